@@ -1,6 +1,6 @@
 /** The earlier names of the renderer API, for renderers that a lab keeps in its own repository. */
 import { warningFinding, errorFinding, keyErrorFinding } from './shared/model/findings.ts'
-import { anySourceLabel, type PortOrRange, portlessProtocolNumbers } from './shared/model/flow.ts'
+import { anySourceLabel, portlessProtocolNumbers, type PortOrRange } from './shared/model/flow.ts'
 import {
   networkAttachmentId,
   clusterFilesystemId,
@@ -10,24 +10,26 @@ import {
   type AgreementCheck,
 } from './shared/model/group.ts'
 import {
+  noEffect,
   type HostAction,
   type HostEffect,
   type GuestAddressChange,
   type GuestRestart,
-  noEffect,
 } from './shared/model/host-effect.ts'
-import type {
-  ImportReader,
-  RunningHostFile,
-  HostFileLocation,
-  ImportRemark,
-  ImportConflict,
-  ImportedService,
-  ImportedSecret,
-  ImportFact,
-  GuestImportFact,
-  InterfaceImportFact,
-  VpnImportFact,
+import {
+  reconcileObservedValues,
+  type ImportReader,
+  type RunningHostFile,
+  type HostFileLocation,
+  type ImportRemark,
+  type ImportConflict,
+  type ImportedService,
+  type ImportedSecret,
+  type ImportFact,
+  type GuestImportFact,
+  type InterfaceImportFact,
+  type VpnImportFact,
+  type ObservedValue,
 } from './shared/model/import-reader.ts'
 import { setDifference, effectSeverities } from './shared/model/lab-effect.ts'
 import {
@@ -43,17 +45,17 @@ import {
   listNodes,
   unknownHostNames,
   serviceDefinition,
-  type LabPath,
-  type DebianRelease,
   defaultDebianRelease,
   newestDebianRelease,
+  asFoundFolder,
+  builtinHostGroups,
+  type LabPath,
+  type DebianRelease,
   type UpkeepPolicy,
   type ManagementAccess,
   type GuestCreateOptions,
   type LinkQuality,
   type InterfaceAddress,
-  asFoundFolder,
-  builtinHostGroups,
   type Json,
 } from './shared/model/lab.ts'
 import type {
@@ -79,7 +81,6 @@ import type {
   RequirementVerdict,
 } from './shared/model/optional-hooks.ts'
 import type { PartRisk, RolloutLayer, PartPrerequisites } from './shared/model/part.ts'
-import { reconcileObservedValues, type ObservedValue } from './shared/model/reconcile-values.ts'
 import {
   filesAndUnitsRollback,
   type PartActivation,

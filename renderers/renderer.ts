@@ -14,7 +14,7 @@ import type { RolloutTransition } from './shared/model/transition.ts'
 import type { Finding } from './shared/model/findings.ts'
 
 export * from './deprecated-names.ts'
-export { reconcileObservedValues, type ObservedValue } from './shared/model/reconcile-values.ts'
+export type { CephSettings } from './shared/model/ceph-settings.ts'
 export * from './shared/model/host-effect.ts'
 export type * from './shared/model/managed-file.ts'
 export * from './shared/model/flow.ts'
@@ -27,7 +27,7 @@ export * from './shared/model/lab.ts'
 export * from './shared/model/lab-effect.ts'
 export { warningFinding, errorFinding, keyErrorFinding, type Finding } from './shared/model/findings.ts'
 export type * from './shared/model/part.ts'
-export type * from './shared/model/import-reader.ts'
+export * from './shared/model/import-reader.ts'
 export * from './shared/model/rollback.ts'
 export type * from './shared/model/optional-hooks.ts'
 export { template, type Placeholder, type Template } from './shared/templates/template.ts'
@@ -127,4 +127,3 @@ export interface Advice extends Finding {
   /** Set if following the advice makes the service use an additional network, which a lab requirement may forbid. */
   readonly takesNetwork?: true
 }
-export type { CephSettings } from './shared/model/ceph-settings.ts'

@@ -1,6 +1,6 @@
 /** Tells reviewers which certificates a change orders, and which are no longer renewed. */
 import { defineEffect, serviceDefinition, setDifference, type Lab, type LabEffect } from '../renderer.ts'
-import { acmeCertificateUses } from '../shared/certificates/certificate-uses.ts'
+import { acmeCertificateUses } from '../shared/certificates.ts'
 import { directoryUrl, formatNameSet } from './authority.ts'
 import type { AcmeService } from './schema.ts'
 import { orderingHosts } from './settings.ts'

@@ -11,14 +11,16 @@ import {
   type Part,
   type PartTask,
 } from '../renderer.ts'
-import { acmeAccountKey, acmeStateFolder } from '../shared/certificates/acme-certificates.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import { acmeAccountKey, acmeStateFolder } from '../shared/certificates.ts'
+import {
+  stopAndDisableUnitActions,
+  systemdUnitActiveProbe,
+  systemdDaemonReloadAction,
+  enableAndRestartActions,
+} from '../shared/units/systemd.ts'
 import { definePart, defineFile } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import { sortedEntries } from '../shared/collections.ts'
-import { enableAndRestartActions } from '../shared/units/unit-actions.ts'
 import { describeCertificateChanges } from './effects.ts'
 import { findCertificatesThatAreSecrets, validateAcmeService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }

@@ -8,10 +8,8 @@ import {
   type Id,
   type Lab,
 } from '../renderer.ts'
-import { acmeCertificateUses, type CertificateUse } from '../shared/certificates/certificate-uses.ts'
+import { acmeCertificateUses, coveringWildcard, validateCaFile, type CertificateUse } from '../shared/certificates.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
-import { coveringWildcard } from '../shared/certificates/acme-certificates.ts'
-import { validateCaFile } from '../shared/certificates/ca-file-problems.ts'
 import { isIpAddress } from '../shared/network/subnet.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { groupByKey, omitUndefined } from '../shared/collections.ts'

@@ -1,8 +1,7 @@
 /** Decides which certificates each host orders, and when it renews them. */
 import { createHash } from 'node:crypto'
 import { serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
-import { acmeCertificateUses, type CertificateUse } from '../shared/certificates/certificate-uses.ts'
-import { listPveproxyHttpCertificates } from '../shared/certificates/pveproxy-uses.ts'
+import { acmeCertificateUses, listPveproxyHttpCertificates, type CertificateUse } from '../shared/certificates.ts'
 import { unique, filterValues, mapValues } from '../shared/collections.ts'
 import { directoryUrl, maxFailedValidationsPerHour } from './authority.ts'
 import { dnsHookSettings, type DnsHookSettings } from './dns/index.ts'

@@ -9,9 +9,7 @@ import {
   type ManagedFile,
   type FileSyntax,
 } from '../renderer.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { systemdUnitActiveProbe, renderSystemdDropIn, stopAndDisableUnitActions } from '../shared/units/systemd.ts'
 import { layers } from '../shared/model/part.ts'
 import { defineProbe, definePart } from '../shared/model/defaults.ts'
 import { template } from '../shared/templates/template.ts'

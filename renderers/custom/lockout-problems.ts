@@ -19,7 +19,7 @@ import { isIgnoredBySudo } from '../shared/access-paths.ts'
 import { isFileLeftUnloaded } from '../shared/boot/next-boot-changes.ts'
 import { unique, groupByKey } from '../shared/collections.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
-import { startAndReloadActions } from '../shared/units/unit-actions.ts'
+import { startAndReloadActions } from '../shared/units/systemd.ts'
 import { hasNftInputHook, findNftRuleBlockingPort } from './nftables-analysis.ts'
 import { layersByName, destinationPath, renderCustomFile, customItems, type CustomItem } from './settings.ts'
 

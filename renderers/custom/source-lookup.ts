@@ -1,6 +1,6 @@
 import { serviceDefinition, type Host, type Lab } from '../renderer.ts'
-import { notifySourceFiles } from '../shared/model/notify-targets.ts'
-import { acmeSourceFiles } from '../shared/certificates/acme-certificates.ts'
+import { notifySourceFiles } from '../shared/health/alert-targets.ts'
+import { acmeSourceFiles } from '../shared/certificates.ts'
 
 /**
  * Finds the source of a host's file in lab/files/. The folders are searched in this order: the host's name, its tags,

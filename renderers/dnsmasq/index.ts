@@ -22,13 +22,17 @@ import {
 } from '../renderer.ts'
 import { interfaceAddressProbe } from '../shared/network/probes.ts'
 import { template } from '../shared/templates/template.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import {
+  systemdUnitActiveProbe,
+  stopAndDisableUnitActions,
+  renderSystemdDropIn,
+  enableAndRestartActions,
+  startAndReloadActions,
+  daemonReloadEffect,
+} from '../shared/units/systemd.ts'
 import { unique } from '../shared/collections.ts'
 import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
-import { renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
-import { enableAndRestartActions, startAndReloadActions, daemonReloadEffect } from '../shared/units/unit-actions.ts'
 import { noEffect } from '../shared/model/host-effect.ts'
 import type { FileContent } from '../shared/model/managed-file.ts'
 import { defineMember, definePool } from '../shared/service-members.ts'

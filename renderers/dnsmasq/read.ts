@@ -14,8 +14,7 @@ import {
 import { nodeInterfaceNameForNetwork } from '../shared/network/attachments.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
 import { unique, omitUndefined, unlessEmpty, compareStringsByCodeUnit } from '../shared/collections.ts'
-import type { ImportRemark } from '../shared/model/import-reader.ts'
-import type { ObservedValue } from '../shared/model/reconcile-values.ts'
+import type { ImportRemark, ObservedValue } from '../shared/model/import-reader.ts'
 import { isReservedDnsmasqOption } from './problems.ts'
 import { dnsmasqConfPath } from './settings.ts'
 

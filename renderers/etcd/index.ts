@@ -19,13 +19,17 @@ import {
   type Lab,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import {
+  systemdUnitActiveProbe,
+  systemdDaemonReloadAction,
+  renderSystemdDropIn,
+  stopAndDisableUnitActions,
+  enableAndRestartActions,
+  daemonReloadEffect,
+} from '../shared/units/systemd.ts'
 import { tcpListenProbe } from '../shared/network/probes.ts'
 import { defineFile, definePart, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
-import { enableAndRestartActions, daemonReloadEffect } from '../shared/units/unit-actions.ts'
 import { defineMember } from '../shared/service-members.ts'
 import environment from './etcd.njk'
 import firstStart from './first-start.njk'

@@ -14,10 +14,9 @@ import {
   type PerHost,
   type Flow,
 } from '../renderer.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { systemdUnitActiveProbe, systemdUnitDependencyId } from '../shared/units/systemd.ts'
 import { defineProbe } from '../shared/model/defaults.ts'
 import { unique, sortedEntries } from '../shared/collections.ts'
-import { systemdUnitDependencyId } from '../shared/units/unit-id.ts'
 import { definePool, selectHostsInOrder } from '../shared/service-members.ts'
 import type { Traffic } from '../shared/model/flow.ts'
 import { haproxyMemberId, haproxyStatusCommand, haproxyUnit, renderHaproxyPart, haproxyReloadCheck } from './part.ts'

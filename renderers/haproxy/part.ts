@@ -13,15 +13,18 @@ import {
   type FileContent,
   type Probe,
 } from '../renderer.ts'
-import { acmeAccountKey, acmeStateFolder } from '../shared/certificates/acme-certificates.ts'
+import { acmeAccountKey, acmeStateFolder } from '../shared/certificates.ts'
 import { template } from '../shared/templates/template.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import {
+  systemdUnitActiveProbe,
+  stopAndDisableUnitActions,
+  startAndReloadActions,
+  daemonReloadEffect,
+} from '../shared/units/systemd.ts'
 import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import { unique } from '../shared/collections.ts'
 import { noEffect } from '../shared/model/host-effect.ts'
-import { startAndReloadActions, daemonReloadEffect } from '../shared/units/unit-actions.ts'
 import { formatHostAndPort } from '../shared/service-members.ts'
 import conf from './haproxy.cfg.njk'
 import hosts from './hosts.njk'

@@ -11,8 +11,7 @@ import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError, unknownHostError } from '../shared/unknown-name.ts'
 import { selectHostsInOrder } from '../shared/service-members.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
-import { validateCaFile } from '../shared/certificates/ca-file-problems.ts'
-import { acmeCertificate, coveringWildcard } from '../shared/certificates/acme-certificates.ts'
+import { validateCaFile, acmeCertificate, coveringWildcard } from '../shared/certificates.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
 import {
   allListenEntries,

@@ -1,8 +1,6 @@
 /** Resolves the frontends and backends of services/haproxy.yaml for each instance. */
 import { serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
-import { acmeCertificate } from '../shared/certificates/acme-certificates.ts'
-import { listPveproxyHttpCertificates } from '../shared/certificates/pveproxy-uses.ts'
-import { haproxyListenIps } from '../shared/certificates/haproxy-listeners.ts'
+import { acmeCertificate, listPveproxyHttpCertificates, haproxyListenIps } from '../shared/certificates.ts'
 import { sortedEntries, unique, groupByKey } from '../shared/collections.ts'
 import { selectHostsInOrder, formatHostAndPort } from '../shared/service-members.ts'
 import type { HaproxyService } from './schema.ts'

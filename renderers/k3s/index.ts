@@ -16,7 +16,7 @@ import {
   type PerHost,
   type Probe,
 } from '../renderer.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { systemdUnitActiveProbe } from '../shared/units/systemd.ts'
 import { defineProbe } from '../shared/model/defaults.ts'
 import { unique } from '../shared/collections.ts'
 import { selectHostsInOrder, definePool, defineMember } from '../shared/service-members.ts'

@@ -7,12 +7,15 @@ import {
   type ManagedFile,
   type Part,
 } from '../renderer.ts'
-import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import {
+  systemdDaemonReloadAction,
+  systemdUnitActiveProbe,
+  stopAndDisableUnitActions,
+  enableAndRestartActions,
+  daemonReloadEffect,
+} from '../shared/units/systemd.ts'
 import { layers } from '../shared/model/part.ts'
 import { defineFile, definePart } from '../shared/model/defaults.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
-import { enableAndRestartActions, daemonReloadEffect } from '../shared/units/unit-actions.ts'
 import type { FileContent } from '../shared/model/managed-file.ts'
 import { formatHostAndPort } from '../shared/service-members.ts'
 import type { K3sSettings } from './settings.ts'

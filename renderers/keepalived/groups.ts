@@ -8,9 +8,8 @@ import {
 } from '../renderer.ts'
 import { groupByKey, sortedEntries, unique, filterValues } from '../shared/collections.ts'
 import type { GroupMember } from '../shared/model/group.ts'
-import { systemdUnitDependencyId } from '../shared/units/unit-id.ts'
+import { systemdUnitDependencyId, systemdUnitActiveProbe } from '../shared/units/systemd.ts'
 import { interfaceAddressProbe } from '../shared/network/probes.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import type { KeepalivedHosts, KeepalivedSettings, VrrpInstance } from './settings.ts'
 
 export function keepalivedAvailabilityGroups(byHost: KeepalivedHosts): readonly Group[] {

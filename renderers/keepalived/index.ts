@@ -16,11 +16,10 @@ import {
   type Flow,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { stopAndDisableUnitActions, systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/systemd.ts'
 import { unique, sortedEntries, groupByKey } from '../shared/collections.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
-import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
 import { keepalivedAvailabilityGroups, keepalivedProbes } from './groups.ts'
 import instanceOf from './instance.njk'
 import conf from './keepalived.conf.njk'

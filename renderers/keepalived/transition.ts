@@ -1,7 +1,7 @@
 /** Compares the routers before and after a change, and plans its rollout. */
 import { isDeepStrictEqual } from 'node:util'
 import type { Id, LockstepMove, RolloutTransition, HostEffect, HostAction } from '../renderer.ts'
-import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import { systemdDaemonReloadAction } from '../shared/units/systemd.ts'
 import { unique } from '../shared/collections.ts'
 import { setDifference } from '../shared/model/lab-effect.ts'
 import type { VrrpInstance, KeepalivedHosts } from './settings.ts'

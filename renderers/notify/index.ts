@@ -14,12 +14,16 @@ import {
 } from '../renderer.ts'
 import { compareEntries } from '../shared/model/compare-entries.ts'
 import { renderHealthCheckPart } from '../shared/health/health-check.ts'
-import { notifyFolder, notifySecretPlaceholder } from '../shared/model/notify-targets.ts'
-import { hostPart, plainFile, unitFile } from '../shared/units/script-part.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { notifyFolder, notifySecretPlaceholder } from '../shared/health/alert-targets.ts'
+import {
+  hostPart,
+  plainFile,
+  unitFile,
+  stopAndDisableUnitActions,
+  systemdUnitActiveProbe,
+  enableAndRestartActions,
+} from '../shared/units/systemd.ts'
 import { unique } from '../shared/collections.ts'
-import { enableAndRestartActions } from '../shared/units/unit-actions.ts'
 import { formatHostAndPort } from '../shared/service-members.ts'
 import { notifyExchangeFlows, notifySettingsByHost, type NotifySettings } from './settings.ts'
 import { validateNotifyTargets } from './problems.ts'

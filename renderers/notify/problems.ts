@@ -8,10 +8,17 @@ import {
   type Lab,
   type Host,
 } from '../renderer.ts'
-import { listMessageTargets, listAlertTargets, type AlertTarget } from '../shared/health/alert-targets.ts'
-import { detectChatWebhook, hasSecretInUrl } from '../shared/health/webhook-url.ts'
-import type { HttpTarget, MailTarget, NotifyTarget } from '../shared/model/notify-targets.ts'
-import type { AcmeCertificate } from '../shared/certificates/acme-certificates.ts'
+import {
+  listMessageTargets,
+  listAlertTargets,
+  detectChatWebhook,
+  hasSecretInUrl,
+  type AlertTarget,
+  type HttpTarget,
+  type MailTarget,
+  type NotifyTarget,
+} from '../shared/health/alert-targets.ts'
+import type { AcmeCertificate } from '../shared/certificates.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import type { NotifyService } from './schema.ts'
 

@@ -11,9 +11,7 @@ import {
   type PerHost,
   type Flow,
 } from '../renderer.ts'
-import { acmeCertificate } from '../shared/certificates/acme-certificates.ts'
-import { acmeCertificateUses } from '../shared/certificates/certificate-uses.ts'
-import { haproxyTlsListeners } from '../shared/certificates/haproxy-listeners.ts'
+import { acmeCertificate, acmeCertificateUses, haproxyTlsListeners } from '../shared/certificates.ts'
 import { isWatchedByProxmoxService, type BackupAndReplicationTargets } from '../shared/health/health-check.ts'
 import { listAlertTargets, type AlertTarget } from '../shared/health/alert-targets.ts'
 import { unique, filterValues, mapValues, groupByKey } from '../shared/collections.ts'

@@ -10,9 +10,8 @@ import {
   type Renderer,
 } from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
-import { findSwitchOnText } from '../shared/model/power-program.ts'
+import { findSwitchOnText, powerSettingsByHost, type PowerSettings } from '../shared/power/power-settings.ts'
 import { renderPowerParts } from '../shared/power/power-parts.ts'
-import { powerSettingsByHost, type PowerSettings } from '../shared/power/power-settings.ts'
 import { inflect } from '../shared/words.ts'
 import { collectFindings } from '../shared/model/findings.ts'
 import schema from './schema.json' with { type: 'json' }

@@ -8,8 +8,13 @@ import {
   type Host,
   type Lab,
 } from '../renderer.ts'
-import { listMessageTargets, type AlertTarget } from '../shared/health/alert-targets.ts'
-import { notifySecretPlaceholder, type HttpTarget, type MailTarget } from '../shared/model/notify-targets.ts'
+import {
+  listMessageTargets,
+  notifySecretPlaceholder,
+  type AlertTarget,
+  type HttpTarget,
+  type MailTarget,
+} from '../shared/health/alert-targets.ts'
 import { formatHostAndPort } from '../shared/service-members.ts'
 import configTemplate from './lab-targets.yml.njk'
 import { alertmanagerConfigPath } from './paths.ts'

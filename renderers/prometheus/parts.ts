@@ -17,14 +17,19 @@ import {
 import { formatHostAndPort } from '../shared/service-members.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import {
+  stopAndDisableUnitActions,
+  systemdUnitActiveProbe,
+  renderSystemdDropIn,
+  systemdDaemonReloadAction,
+  daemonReloadEffect,
+  enableAndRestartActions,
+  startAndReloadActions,
+} from '../shared/units/systemd.ts'
 import { template } from '../shared/templates/template.ts'
 import { mapValues } from '../shared/collections.ts'
-import { implicitTlsMailPort } from '../shared/model/notify-targets.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { implicitTlsMailPort } from '../shared/health/alert-targets.ts'
 import { tcpListenProbe } from '../shared/network/probes.ts'
-import { renderSystemdDropIn, systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
-import { daemonReloadEffect, enableAndRestartActions, startAndReloadActions } from '../shared/units/unit-actions.ts'
 import {
   prometheusPorts,
   type PrometheusSettings,

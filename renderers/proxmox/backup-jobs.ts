@@ -8,8 +8,12 @@ import {
   type Finding,
   type Lab,
 } from '../renderer.ts'
-import { defaultBackupRetention, defaultBackupTime, findBackupInterval } from '../shared/model/backup-interval.ts'
-import { minBackupKeyBytes } from '../shared/model/backup-key.ts'
+import {
+  defaultBackupRetention,
+  defaultBackupTime,
+  findBackupInterval,
+  minBackupKeyBytes,
+} from '../shared/model/backups.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import type { Reporter } from '../shared/model/findings.ts'
 import { filterValues } from '../shared/collections.ts'

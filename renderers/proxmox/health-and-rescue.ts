@@ -3,13 +3,13 @@
  * unreplicated data when a failed node returns.
  */
 import { serviceDefinition, serviceLabPath, type Lab, type Part } from '../renderer.ts'
-import { findBackupInterval } from '../shared/model/backup-interval.ts'
+import { findBackupInterval } from '../shared/model/backups.ts'
 import {
   isWatchedByProxmoxService,
   renderHealthCheckPart,
   type BackupAndReplicationTargets,
 } from '../shared/health/health-check.ts'
-import { hostPart, plainFile, unitFile } from '../shared/units/script-part.ts'
+import { hostPart, plainFile, unitFile } from '../shared/units/systemd.ts'
 import rescue from './rescue.sh'
 import type { ProxmoxService } from './schema.ts'
 import { findReplicatedGuests } from './ha/ha-guests.ts'

@@ -1,6 +1,6 @@
 /** Resolves services/proxmox.yaml and the guests' files to the settings that the nodes store. */
 import type { Lab, PerHost } from '../renderer.ts'
-import { listPveproxyCertificates, type PveproxyCertificate } from '../shared/certificates/pveproxy-uses.ts'
+import { listPveproxyCertificates, type PveproxyCertificate } from '../shared/certificates.ts'
 import type { BackupAndReplicationTargets } from '../shared/health/health-check.ts'
 import { filterValues, omitUndefined, unlessEmpty } from '../shared/collections.ts'
 import { renderVzdumpJobs } from './backup-jobs.ts'

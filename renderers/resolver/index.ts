@@ -24,7 +24,7 @@ import { definePart, defineFile } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
 import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { systemdUnitActiveProbe } from '../shared/units/systemd.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import file from './resolv.conf.njk'
 import schema from './schema.json' with { type: 'json' }

@@ -16,7 +16,7 @@ export function closestNameByEditDistance(
  * kind of name, such as "network".
  */
 export function formatDidYouMeanHelp(word: string, candidates: readonly string[], kind: string): string {
-  const matches = closestMatches(word, candidates)
+  const matches = closestMatches(word, candidates, defaultEditLimit(word))
   if (matches.length > 0 && matches.length <= 3)
     return `did you mean ${joinWithOr(matches.map((name) => `"${name}"`))}?`
   if (candidates.length === 0) return `there is no ${kind} yet: add it, or remove "${truncate(word)}" here`
@@ -30,19 +30,13 @@ function truncate(word: string): string {
 }
 
 /** The result is sorted and has no duplicates. */
-function closestMatches(
-  word: string,
-  candidates: readonly string[],
-  limit = defaultEditLimit(word),
-): readonly string[] {
+function closestMatches(word: string, candidates: readonly string[], limit: number): readonly string[] {
   // The edit distance is at least the difference in length.
   const possible = unique(candidates).filter(({ length }) => Math.abs(length - word.length) <= limit)
   const scored = possible.map((name) => ({ name, distance: editDistance(word.toLowerCase(), name.toLowerCase()) }))
   const best = Math.min(limit, ...scored.map(({ distance }) => distance))
-  return scored
-    .filter(({ distance }) => distance === best)
-    .map(({ name }) => name)
-    .toSorted()
+  const closest = scored.filter(({ distance }) => distance === best)
+  return closest.map(({ name }) => name).toSorted()
 }
 
 function defaultEditLimit(word: string): number {

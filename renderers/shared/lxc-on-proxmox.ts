@@ -1,4 +1,4 @@
-import type { ManagedFile, Host, Lab, LabPath } from '../renderer.ts'
+import { noEffect, type ManagedFile, type Host, type Lab, type LabPath } from '../renderer.ts'
 import { defineFile } from './model/defaults.ts'
 
 /** Whether the host is a Proxmox VE container, in which Proxmox VE rewrites some files at every start. */
@@ -15,6 +15,6 @@ export function renderPveIgnoreMarkerFile(name: 'hosts' | 'resolv.conf', from: r
     path: `/etc/.pve-ignore.${name}`,
     text: [`# Written by quorate: /etc/${name} is quorate's, and Proxmox VE leaves it alone.\n`],
     from,
-    onChange: { acts: [], interrupts: [], maxSeconds: 0 },
+    onChange: noEffect,
   })
 }

@@ -10,13 +10,16 @@ import {
   type Id,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { renderSystemdDropIn, systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import {
+  systemdUnitActiveProbe,
+  renderSystemdDropIn,
+  systemdDaemonReloadAction,
+  stopAndDisableUnitActions,
+  enableAndRestartActions,
+} from '../shared/units/systemd.ts'
 import { tcpListenProbe } from '../shared/network/probes.ts'
 import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
-import { enableAndRestartActions } from '../shared/units/unit-actions.ts'
 import { formatHostAndPort } from '../shared/service-members.ts'
 import defaults from './default.njk'
 import frame from './frame.njk'

@@ -12,8 +12,7 @@ import {
   type Renderer,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { renderSystemdDropIn, systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import { systemdUnitActiveProbe, renderSystemdDropIn, systemdDaemonReloadAction } from '../shared/units/systemd.ts'
 import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import authorizedKeys from './authorized_keys.njk'

@@ -19,7 +19,7 @@ import {
   type PerHost,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { findIrreversibleSysctls } from '../shared/units/irreversible-sysctls.ts'
+import { findIrreversibleSysctls } from '../shared/units/infer-rollback.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import { unknownHostError, errorsForUnknownHostsInList, listHostAndGroupNames } from '../shared/unknown-name.ts'

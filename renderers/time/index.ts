@@ -19,7 +19,7 @@ import {
   type HostEffect,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { systemdUnitActiveProbe } from '../shared/units/systemd.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'

@@ -1,7 +1,7 @@
 /** What a restart or a reload of a VPN's daemon interrupts. */
 import type { HostEffect, HostAction } from '../renderer.ts'
 import { idsDownDuringVpnDisconnect } from '../shared/network/vpn.ts'
-import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import { systemdDaemonReloadAction } from '../shared/units/systemd.ts'
 import type { TincVpn } from './settings.ts'
 
 /**

@@ -8,7 +8,7 @@ import {
   type FileSyntax,
   type FileContent,
 } from '../renderer.ts'
-import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/unit-drop-in.ts'
+import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/systemd.ts'
 import { defineFile } from '../shared/model/defaults.ts'
 import { sortedEntries } from '../shared/collections.ts'
 import { tincReloadActions, tincRestartActions, tincSystemdUnitName } from './effects.ts'

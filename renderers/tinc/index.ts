@@ -12,8 +12,7 @@ import {
   type Flow,
 } from '../renderer.ts'
 import { interfaceAddressProbe } from '../shared/network/probes.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
+import { systemdUnitActiveProbe, stopAndDisableUnitActions } from '../shared/units/systemd.ts'
 import { findVpnPortConflicts } from '../shared/network/vpn-problems.ts'
 import { definePart, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'

@@ -12,11 +12,15 @@ import {
 } from '../renderer.ts'
 import { tcpListenProbe } from '../shared/network/probes.ts'
 import { renderPowerParts } from '../shared/power/power-parts.ts'
-import { hostPart, plainFile, unitFile } from '../shared/units/script-part.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import {
+  hostPart,
+  plainFile,
+  unitFile,
+  stopAndDisableUnitActions,
+  systemdUnitActiveProbe,
+  enableAndRestartActions,
+} from '../shared/units/systemd.ts'
 import { defineProbe, defineFile } from '../shared/model/defaults.ts'
-import { enableAndRestartActions } from '../shared/units/unit-actions.ts'
 import { layers } from '../shared/model/part.ts'
 import { nutPort, type UpsMonitorSettings, type UpsServerSettings, type UpsSettings } from './settings.ts'
 import handleEvent from './handle-event.sh'

@@ -18,9 +18,11 @@ import {
   type FileContent,
   type Placeholder,
 } from '../renderer.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
-import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import {
+  systemdUnitActiveProbe,
+  stopAndDisableUnitActions,
+  systemdDaemonReloadAction,
+} from '../shared/units/systemd.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import { idsDownDuringVpnDisconnect } from '../shared/network/vpn.ts'

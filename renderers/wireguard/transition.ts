@@ -10,7 +10,7 @@ import {
   type HostAction,
 } from '../renderer.ts'
 import { groupByKey } from '../shared/collections.ts'
-import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
+import { systemdDaemonReloadAction } from '../shared/units/systemd.ts'
 import { idsDownDuringVpnDisconnect } from '../shared/network/vpn.ts'
 import { wireguardReloadActions, wgQuickUnit } from './parts.ts'
 import { maxDetourNodeId, type WireguardVpn, type WireguardSettings } from './settings.ts'

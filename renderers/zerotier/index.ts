@@ -22,11 +22,13 @@ import {
   type Probe,
   type FileContent,
 } from '../renderer.ts'
-import { systemdUnitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import {
+  systemdUnitActiveProbe,
+  stopAndDisableUnitActions,
+  systemdDaemonReloadAction,
+} from '../shared/units/systemd.ts'
 import flushed from '../shared/network/flushed.njk'
 import { template } from '../shared/templates/template.ts'
-import { stopAndDisableUnitActions } from '../shared/units/stop-and-disable.ts'
-import { systemdDaemonReloadAction } from '../shared/units/unit-drop-in.ts'
 import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import { nftFingerprint, nftSyntaxCheck, reloadNftUnit } from '../shared/network/nftables.ts'

@@ -1,5 +1,5 @@
 /** What `shutdown` and `startup` share: ask the nodes, show the plan, start their units, and follow them. */
-import { findSwitchOnText } from '../../renderers/shared/model/power-program.ts'
+import { findSwitchOnText } from '../../renderers/shared/power/power-settings.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import { createOperationRunner } from '../lib/hosts/operations/runner.ts'
 import { followNodes, type FollowedNode, type PowerResult } from '../lib/procedures/power/follow-nodes.ts'

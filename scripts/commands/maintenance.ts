@@ -1,5 +1,5 @@
 /** `quorate maintenance start` and `end`: empty a node for planned downtime, and bring it back. */
-import { listUpsDependants } from '../../renderers/shared/model/power-program.ts'
+import { listUpsDependants } from '../../renderers/shared/power/power-settings.ts'
 import {
   findHostsThisProcessDependsOn,
   sshConnectorAndClock,

@@ -7,7 +7,7 @@ import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import { testNotifyTargets, type NodeNotifyResult } from '../lib/hosts/test-notify-targets.ts'
 import { failed, type FailureError, type ExitCode } from '../lib/failure.ts'
-import { listNotifyTargets } from '../../renderers/shared/model/notify-targets.ts'
+import { listNotifyTargets } from '../../renderers/shared/health/alert-targets.ts'
 import { formatFailure } from '../lib/review/text/error-text.ts'
 
 /** Returns 4 if a node cannot be asked, or a target does not accept the message. */

@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path'
 import { runsProxmox } from '../../renderers/renderer.ts'
-import { findBackupInterval } from '../../renderers/shared/model/backup-interval.ts'
+import { findBackupInterval } from '../../renderers/shared/model/backups.ts'
 import { openGuestNameHistory } from '../cli/git-history.ts'
 import { openLab, type ProcedureOptions } from '../cli/open-lab.ts'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'

@@ -3,7 +3,7 @@
  * no key.
  */
 import { resolve } from 'node:path'
-import { isBackupKeySecret } from '../../renderers/shared/model/backup-key.ts'
+import { isBackupKeySecret } from '../../renderers/shared/model/backups.ts'
 import { formatLabProblemsForTerminal } from '../lib/definition/problem.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-secrets.ts'

@@ -4,7 +4,7 @@
  */
 import { relative, resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { isBackupKeySecret } from '../../renderers/shared/model/backup-key.ts'
+import { isBackupKeySecret } from '../../renderers/shared/model/backups.ts'
 import { createRedactingTerminal } from '../cli/redacting-terminal.ts'
 import { requireDeclaredSecret, setSecretInSopsFile } from '../lib/secrets/set-secret.ts'
 import { failed, type ExitCode } from '../lib/failure.ts'

@@ -3,7 +3,7 @@
  * would lock out all other clients, and quorate too.
  */
 import { isManagedHost, noEffect, serviceLabPath, type HostEffect, type Lab, type Part } from '../../renderer.ts'
-import { hostPart, plainFile } from '../../shared/units/script-part.ts'
+import { hostPart, plainFile } from '../../shared/units/systemd.ts'
 import { unique } from '../../shared/collections.ts'
 import { layers } from '../../shared/model/part.ts'
 import { findGuest, listGuestTraffic, usesPort, type PortForward } from './routes.ts'

@@ -3,13 +3,13 @@ import { defineEffect, setDifference, type Lab, type LabEffect } from '../../ren
 import {
   findBackupInterval,
   defaultBackupRetention,
+  backupKeyPath,
   type KeptBackupCounts,
-} from '../../shared/model/backup-interval.ts'
+} from '../../shared/model/backups.ts'
 import { defaultReplicationRateMBps, resolveHaDefinition, findReplicatedGuests, type HaGuest } from '../ha/ha-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { pveStorageType, renderStorageCfgSection } from '../storage.ts'
 import { describeBackupPlace } from '../../shared/formats/parse-storage-cfg.ts'
-import { backupKeyPath } from '../../shared/model/backup-key.ts'
 import { proxmoxService, type PveStorageDefinition } from '../definition.ts'
 import type { GuestBeforeAndAfter } from './guest-pairs.ts'
 

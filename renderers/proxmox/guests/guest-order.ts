@@ -13,7 +13,7 @@ import {
 import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
 import { listGuestItems } from '../../shared/guests/keys.ts'
 import { unique, omitUndefined, unlessEmpty } from '../../shared/collections.ts'
-import { findBackupInterval } from '../../shared/model/backup-interval.ts'
+import { findBackupInterval } from '../../shared/model/backups.ts'
 import type { OrderedGuest } from '../../shared/model/ordered-guest.ts'
 import { maxBackupAgeHours } from '../health-and-rescue.ts'
 import { listLabGuests, proxmoxService, type VmOrContainerHost } from '../definition.ts'

@@ -11,11 +11,14 @@ import {
   type Lab,
   type PerHost,
 } from '../../renderer.ts'
-import { acmeStateFolder } from '../../shared/certificates/acme-certificates.ts'
-import { pveproxyInstallScript, listPveproxyHttpCertificates } from '../../shared/certificates/pveproxy-uses.ts'
+import {
+  acmeStateFolder,
+  pveproxyInstallScript,
+  listPveproxyHttpCertificates,
+  haproxyTlsListeners,
+} from '../../shared/certificates.ts'
 import { defineProbe, definePart, defineFile } from '../../shared/model/defaults.ts'
 import { layers } from '../../shared/model/part.ts'
-import { haproxyTlsListeners } from '../../shared/certificates/haproxy-listeners.ts'
 import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
 import type { ProxmoxService } from '../schema.ts'
 import type { Reporter } from '../../shared/model/findings.ts'

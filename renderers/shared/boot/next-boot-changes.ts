@@ -93,10 +93,8 @@ function describeFile(file: ChangedFile, calls: readonly SystemctlCall[], loader
     return { ...change, note }
   }
   if (kind.installedBy === undefined || kind.installedBy.pattern.test(loaders)) return change
-  return {
-    ...change,
-    note: `The boot uses it only after a command such as "onChange: [{ run: [${kind.installedBy.argv}] }]".`,
-  }
+  const note = `The boot uses it only after a command such as "onChange: [{ run: [${kind.installedBy.argv}] }]".`
+  return { ...change, note }
 }
 
 /** A reload neither resets a kernel variable, nor unloads a module, nor renames a NIC that is in use. */
@@ -120,11 +118,7 @@ function describeUnit(unit: string, calls: readonly SystemctlCall[]): NextBootCh
     return verbs.some((verb) => /start|reload/.test(verb)) ? null : { subject: unit, what: `Enabling ${unit}` }
   const change = { subject: unit, what: `${last === 'mask' ? 'Masking' : 'Disabling'} ${unit}` }
   const provided = accessProvidedByUnit(unit)
+  if (provided === null) return verbs.includes('stop') ? null : change
   // Addresses and sessions may outlive a stopped unit, so stopping it proves nothing.
-  if (provided !== null)
-    return {
-      ...change,
-      note: `The deployment is refused as a lockout unless another enabled unit provides ${provided}.`,
-    }
-  return verbs.includes('stop') ? null : change
+  return { ...change, note: `The deployment is refused as a lockout unless another enabled unit provides ${provided}.` }
 }

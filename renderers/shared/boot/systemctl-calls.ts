@@ -11,6 +11,8 @@ export interface SystemctlCall {
 
 const verbsImpliedByNow: Readonly<Record<string, string>> = { enable: 'start', disable: 'stop', mask: 'stop' }
 const unitSuffix = /\.(?:service|socket|target|timer|path|mount|automount|swap)$/
+const unitFilePath = /^\/(?:etc|lib|usr\/lib|usr\/local\/lib)\/systemd\/system\/([^/]+?)(?:\.d\/[^/]+\.conf)?$/
+const wordBeforeProgram = /^(?:(?:.*\/)?(?:env|sudo|timeout)|exec|if|then|else|do|\d+s?|\w+=.*)$/
 
 /** In running order. Calls in "sh -c" count as if all of them ran. Calls in script files are not seen. */
 export function listSystemctlCalls(acts: readonly HostAction[]): readonly SystemctlCall[] {
@@ -30,19 +32,15 @@ function splitCommands(argv: readonly string[]): readonly (readonly string[])[] 
 }
 
 function parseCall(words: readonly string[], isReversible: boolean): readonly SystemctlCall[] {
-  const start = words.findIndex(
-    (word) => !/^(?:(?:.*\/)?(?:env|sudo|timeout)|exec|if|then|else|do|\d+s?|\w+=.*)$/.test(word),
-  )
+  const start = words.findIndex((word) => !wordBeforeProgram.test(word))
   const [program = '', ...rest] = words.slice(start)
   if (!/(?:^|\/)systemctl$/.test(program)) return []
   // These options leave the next boot of this host alone.
   if (rest.some((word) => /^--(?:runtime|user|global|root|machine|host)\b/.test(word))) return []
   const [given = '', ...names] = rest.filter((word) => !word.startsWith('-'))
   const verb = given === 'reenable' ? 'enable' : given
-  const verbs =
-    rest.includes('--now') && Object.hasOwn(verbsImpliedByNow, verb)
-      ? [verb, verbsImpliedByNow[verb] as string]
-      : [verb]
+  const verbs = [verb]
+  if (rest.includes('--now') && Object.hasOwn(verbsImpliedByNow, verb)) verbs.push(verbsImpliedByNow[verb]!)
   const units = names.filter((name) => /^[\w@:.\\-]+$/.test(name)).map(canonicalUnitName)
   return units.flatMap((unit) => verbs.map((each) => ({ verb: each, unit, isReversible })))
 }
@@ -54,8 +52,6 @@ function canonicalUnitName(name: string): string {
 
 /** Returns the unit that a unit file or a drop-in belongs to, or null for any other path. */
 export function unitOfFile(path: string): string | null {
-  const name = /^\/(?:etc|lib|usr\/lib|usr\/local\/lib)\/systemd\/system\/([^/]+?)(?:\.d\/[^/]+\.conf)?$/.exec(
-    path,
-  )?.[1]
+  const name = unitFilePath.exec(path)?.[1]
   return name !== undefined && unitSuffix.test(name) ? canonicalUnitName(name) : null
 }

@@ -1,8 +1,8 @@
 /** Renders the nodes' health check, which the proxmox service or else "notify" deploys. */
-import { serviceDefinition, type HostAction, type Lab, type LabPath, type Part } from '../../renderer.ts'
-import { findBackupInterval } from '../model/backup-interval.ts'
-import { hostPart, plainFile, unitFile } from '../units/script-part.ts'
-import { stopAndDisableUnitActions } from '../units/stop-and-disable.ts'
+import { serviceDefinition, type Lab, type LabPath, type Part } from '../../renderer.ts'
+import { findBackupInterval } from '../model/backups.ts'
+import { hostPart, plainFile, unitFile, stopAndDisableUnitActions, enableAndRestartActions } from '../units/systemd.ts'
+import type { Host } from '../model/lab.ts'
 import cephHealth from './health-ceph.py'
 import health from './health.py'
 import storageHealth from './storage-health.py'
@@ -28,13 +28,9 @@ export function isWatchedByProxmoxService(lab: Lab): boolean {
   const service = serviceDefinition<{ readonly watch?: boolean }>(lab, 'proxmox')
   if (service === null) return false
   const hasCephAlerts = serviceDefinition(lab, 'ceph') !== null && serviceDefinition(lab, 'prometheus') !== null
-  return (
-    service.watch ??
-    (hasCephAlerts ||
-      Object.values(lab.hosts).some(
-        (host) => host.guest?.lossMinutes !== undefined || findBackupInterval(lab, host) !== undefined,
-      ))
-  )
+  const isProtected = (host: Host) =>
+    host.guest?.lossMinutes !== undefined || findBackupInterval(lab, host) !== undefined
+  return service.watch ?? (hasCephAlerts || Object.values(lab.hosts).some(isProtected))
 }
 
 export function renderHealthCheckPart(
@@ -44,21 +40,15 @@ export function renderHealthCheckPart(
   origin: LabPath,
 ): Part {
   const timer = 'quorate-health.timer'
-  const acts: readonly HostAction[] = [
-    { unit: timer, do: 'enable' },
-    { unit: timer, do: 'restart' },
-  ]
   const files = [
     plainFile(origin, '/etc/quorate/health.py', storageHealth.text + healthScript(targets)),
     plainFile(origin, '/etc/quorate/promises.json', `${JSON.stringify({ node, ...targets }, null, 2)}\n`),
     unitFile(origin, 'quorate-health.service', healthService, []),
-    unitFile(origin, timer, healthTimer, acts),
+    unitFile(origin, timer, healthTimer, enableAndRestartActions(timer)),
   ]
   // Deletes the metrics file, because Prometheus would otherwise keep reporting its last values forever.
-  const removeMetrics = {
-    run: ['sh', '-c', 'rm -f "${QUORATE_ROOT-}/var/lib/prometheus/node-exporter/quorate-health.prom"'],
-  }
-  return hostPart(id, files, [...stopAndDisableUnitActions(timer), removeMetrics])
+  const removeMetrics = 'rm -f "${QUORATE_ROOT-}/var/lib/prometheus/node-exporter/quorate-health.prom"'
+  return hostPart(id, files, [...stopAndDisableUnitActions(timer), { run: ['sh', '-c', removeMetrics] }])
 }
 
 /** Inserts the Ceph check before the results are written. Labs without Ceph get the script unchanged. */

@@ -183,3 +183,26 @@ export interface VpnImportFact {
   readonly addresses: readonly string[]
   readonly mtu: number | null
 }
+
+export interface ObservedValue<T> {
+  readonly at: HostFileLocation
+  readonly value: T
+}
+
+/**
+ * Returns the first observed value, or undefined if there is none. There is no majority vote: if values differ, a
+ * conflict that lists each of them is added to `disagreements`.
+ */
+export function reconcileObservedValues<T extends string | number | null>(
+  what: string,
+  observations: readonly ObservedValue<T>[],
+  disagreements: ImportConflict[],
+): T | undefined {
+  const [first] = observations
+  if (first === undefined) return undefined
+  const values = observations.map(({ value }) => value)
+  const others = observations.filter(({ value }, index) => index > 0 && values.indexOf(value) === index)
+  const places = [first, ...others].map(({ at, value }) => ({ at, says: value === null ? 'nothing' : String(value) }))
+  if (others.length > 0) disagreements.push({ what, places })
+  return first.value
+}

@@ -331,25 +331,20 @@ function indexHosts({ hosts: byName }: Lab): HostIndex {
   if (cached !== undefined) return cached
   const hosts = Object.values(byName)
   const positionsBySelector = new Map<string, number[]>()
-  for (const [position, host] of hosts.entries()) {
-    for (const selector of hostSelectors(host)) {
-      const existing = positionsBySelector.get(selector)
-      if (existing === undefined) positionsBySelector.set(selector, [position])
-      else existing.push(position)
-    }
-  }
+  for (const [position, host] of hosts.entries())
+    for (const selector of hostSelectors(host)) append(positionsBySelector, selector, position)
   const nodes = hosts.filter(({ kind }) => kind === 'node')
   const nodesByNetwork = new Map<string, Host[]>()
-  for (const node of nodes) {
-    for (const network of Object.keys(node.addresses)) {
-      const existing = nodesByNetwork.get(network)
-      if (existing === undefined) nodesByNetwork.set(network, [node])
-      else existing.push(node)
-    }
-  }
+  for (const node of nodes) for (const network of Object.keys(node.addresses)) append(nodesByNetwork, network, node)
   const index = { hosts, nodes, nodesByNetwork, positionsBySelector }
   hostIndexCache.set(byName, index)
   return index
+}
+
+function append<T>(lists: Map<string, T[]>, key: string, item: T): void {
+  const list = lists.get(key)
+  if (list === undefined) lists.set(key, [item])
+  else list.push(item)
 }
 
 /** Returns every name that selects the host in a list of hosts and groups. */

@@ -10,8 +10,7 @@ import {
 } from '../../renderer.ts'
 import { unique } from '../collections.ts'
 import { defineProbe } from '../model/defaults.ts'
-import { systemdDaemonReloadAction } from '../units/unit-drop-in.ts'
-import { startAndReloadActions } from '../units/unit-actions.ts'
+import { systemdDaemonReloadAction, startAndReloadActions } from '../units/systemd.ts'
 import { ipFamily } from './subnet.ts'
 
 /** Returns one set match for each address family in `ips`, such as "ip saddr { 10.0.1.5 }". */

@@ -1,7 +1,11 @@
-/** What the program in program/ needs to know about the lab. It reads these settings from settings.json. */
+/** What the program in program/ and the commands need to know of services/power.yaml and services/ups.yaml. */
 import { isHostSelected, listNodes, runsProxmox, serviceDefinition, type Lab, type PerHost } from '../model/lab.ts'
 import { estimateShutdownSeconds, findGuestTier } from './shutdown-time.ts'
 
+/** The folder on each node with the program that shuts the lab down and starts it. */
+export const powerFolder = '/etc/quorate/power'
+
+/** The program reads these settings from settings.json. */
 export type PowerSettings = {
   readonly node: string
   readonly nodes: PerHost<{ readonly address: string; readonly runsProxmox: boolean }>
@@ -68,4 +72,20 @@ function describeUps(lab: Lab): PowerSettings['ups'] {
   if (ups === null) return null
   const feeds = listNodes(lab).flatMap((node) => (isHostSelected(node, ups.feeds ?? ['nodes']) ? [node.name] : []))
   return { feeds, host: ups.host ?? null, shutdownSeconds: estimateShutdownSeconds(lab, feeds) }
+}
+
+/** Returns the other nodes that learn of a power failure only from this one. */
+export function listUpsDependants(lab: Lab, node: string): readonly string[] {
+  const ups = serviceDefinition<{ readonly host?: string; readonly feeds: readonly string[] }>(lab, 'ups')
+  if (ups?.host !== node) return []
+  return listNodes(lab).flatMap((each) => (each.name !== node && isHostSelected(each, ups.feeds) ? [each.name] : []))
+}
+
+/** Returns how the node is switched on from outside. Its own entry precedes those of its tags, and those the rest. */
+export function findSwitchOnText(lab: Lab, node: string): string | undefined {
+  const host = lab.hosts[node]
+  const texts = serviceDefinition<{ readonly switchOn: Readonly<Record<string, string>> }>(lab, 'power')?.switchOn ?? {}
+  if (host === undefined) return undefined
+  const key = [node, ...host.tags, 'nodes', 'all'].find((each) => Object.hasOwn(texts, each))
+  return key === undefined ? undefined : texts[key]
 }

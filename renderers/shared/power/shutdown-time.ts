@@ -1,6 +1,7 @@
 /** How long a shutdown on battery takes if every guest needs its whole timeout. */
 import { defaultDebianRelease, type Lab } from '../model/lab.ts'
 import type { OrderedGuest } from '../model/ordered-guest.ts'
+import { sumBy } from '../collections.ts'
 
 /** Like pve-guests at a node's shutdown. */
 const defaultTimeoutSeconds = 180
@@ -15,7 +16,9 @@ type Rank = readonly [tier: number, order: number, depth: number]
 
 /** Guests of a lower tier start earlier and stop later. */
 export function findGuestTier({ role, serves }: OrderedGuest): number {
-  return role === 'router' ? 0 : role === 'dns' ? 1 : serves === undefined ? 3 : 2
+  if (role === 'router') return 0
+  if (role === 'dns') return 1
+  return serves === undefined ? 3 : 2
 }
 
 /** Needs `lab.guestOrder`. Guests with the same rank stop together; program/guests.py has the same rule. */
@@ -41,10 +44,8 @@ export function estimateShutdownSeconds(lab: Lab, nodes: readonly string[]): num
     stage.counts.set(node, (stage.counts.get(node) ?? 0) + weight)
     stages.set(key, stage)
   }
-  return [...stages.values()].reduce(
-    (sum, { seconds, counts }) => sum + seconds * Math.ceil(Math.max(...counts.values()) / maxParallelGuests),
-    fixedSeconds,
-  )
+  const countBatches = (counts: Map<string, number>) => Math.ceil(Math.max(...counts.values()) / maxParallelGuests)
+  return fixedSeconds + sumBy(stages.values(), ({ seconds, counts }) => seconds * countBatches(counts))
 }
 
 function lowerRank(one: Rank, other: Rank): Rank {

@@ -29,18 +29,8 @@ export function markAsPlainData<T>(value: T): T {
 
 /** Returns the text that represents a placeholder in template output. Equal placeholders give equal text. */
 export function encodeTemplatePlaceholder(placeholder: Placeholder): string {
-  const fields =
-    'serial' in placeholder
-      ? { serial: placeholder.serial }
-      : {
-          secret: placeholder.secret,
-          kind: placeholder.kind,
-          half: placeholder.half,
-          madeOn: placeholder.madeOn,
-          without: placeholder.without,
-          format: placeholder.format,
-        }
-  return `${startSentinel}${JSON.stringify(fields)}${endSentinel}`
+  const keys = 'serial' in placeholder ? ['serial'] : ['secret', 'kind', 'half', 'madeOn', 'without', 'format']
+  return `${startSentinel}${JSON.stringify(placeholder, keys)}${endSentinel}`
 }
 
 /** Describes a placeholder for error messages. */

@@ -31,45 +31,29 @@ export class TemplateRuntimeError extends Error {
 
 /** Returns the text to print for a value, or throws a TemplateRuntimeError. `lineno` is 0-based, as in nunjucks. */
 export function guardTemplatePrintedValue(value: unknown, lineno: number): string {
-  const line = lineno + 1
-  if (value === undefined || value === null)
-    throw new TemplateRuntimeError('the value to print is undefined or null', line)
+  const error = (problem: string) => new TemplateRuntimeError(problem, lineno + 1)
+  if (value === undefined || value === null) throw error('the value to print is undefined or null')
   if (isTemplatePlaceholder(value)) return encodeTemplatePlaceholder(value)
-  if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'boolean') {
-    throw new TemplateRuntimeError(
-      `${Array.isArray(value) ? 'a list' : 'a map'} cannot be printed; print its entries instead`,
-      line,
-    )
-  }
+  if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'boolean')
+    throw error(`${Array.isArray(value) ? 'a list' : 'a map'} cannot be printed; print its entries instead`)
   const text = String(value)
-  if (unprintable.test(text) || placeholderSentinelPattern.test(text)) {
-    throw new TemplateRuntimeError(
-      `${JSON.stringify(text)} contains a line break or another unprintable character`,
-      line,
-    )
-  }
+  if (unprintable.test(text) || placeholderSentinelPattern.test(text))
+    throw error(`${JSON.stringify(text)} contains a line break or another unprintable character`)
   return text
 }
 
 /** Returns a member of a map or list. Throws a TemplateRuntimeError if the member does not exist. */
 export function guardTemplatePropertyAccess(target: unknown, key: unknown): unknown {
   const name = String(key)
+  const error = (problem: string) => new TemplateRuntimeError(problem, null, name)
   if (target === null || typeof target !== 'object') {
-    throw new TemplateRuntimeError(
-      `cannot look up "${name}" in ${JSON.stringify(target) ?? 'an undefined value'}, which is not a map or a list`,
-      null,
-      name,
-    )
+    const shown = JSON.stringify(target) ?? 'an undefined value'
+    throw error(`cannot look up "${name}" in ${shown}, which is not a map or a list`)
   }
-  if (isTemplatePlaceholder(target))
-    throw new TemplateRuntimeError(`cannot look up "${name}" in a placeholder for a secret or serial`, null, name)
-  if (!Object.hasOwn(target, name)) {
-    const available = Array.isArray(target)
-      ? `a list of length ${target.length}`
-      : formatNameListForError(Object.keys(target))
-    throw new TemplateRuntimeError(`"${name}" is not defined; available: ${available}`, null, name)
-  }
-  return (target as Record<string, unknown>)[name]
+  if (isTemplatePlaceholder(target)) throw error(`cannot look up "${name}" in a placeholder for a secret or serial`)
+  if (Object.hasOwn(target, name)) return (target as Record<string, unknown>)[name]
+  const available = Array.isArray(target) ? `a list of length ${target.length}` : formatAvailableKeys(target)
+  throw error(`"${name}" is not defined; available: ${available}`)
 }
 
 /** Returns the list or map to iterate over. Throws a TemplateRuntimeError for any other value. */
@@ -90,23 +74,18 @@ export function guardTemplateLoopIterable(values: unknown): unknown {
 
 /** Throws a TemplateRuntimeError for a value that a filter would drop or corrupt. */
 export function guardTemplateFilterInput(name: string, value: unknown): void {
-  if (value === undefined || value === null)
-    throw new TemplateRuntimeError(`the input of the filter "${name}" is undefined or null`, null, name)
+  const error = (problem: string) => new TemplateRuntimeError(problem, null, name)
+  if (value === undefined || value === null) throw error(`the input of the filter "${name}" is undefined or null`)
   const values: readonly unknown[] = Array.isArray(value) ? value : [value]
   for (const item of values) {
     if (isTemplatePlaceholder(item))
-      throw new TemplateRuntimeError(
-        `${describePlaceholderForError(item)} cannot be passed to the filter "${name}"`,
-        null,
-        name,
-      )
-    if (typeof item === 'object' && name !== 'length' && name !== 'first' && name !== 'last') {
-      throw new TemplateRuntimeError(`a map cannot be passed to the filter "${name}"`, null, name)
-    }
+      throw error(`${describePlaceholderForError(item)} cannot be passed to the filter "${name}"`)
+    if (typeof item === 'object' && !['length', 'first', 'last'].includes(name))
+      throw error(`a map cannot be passed to the filter "${name}"`)
   }
 }
 
-/** Formats a list of names for an error message. */
-export function formatNameListForError(names: readonly string[]): string {
+export function formatAvailableKeys(map: object): string {
+  const names = Object.keys(map)
   return names.length === 0 ? 'nothing' : names.toSorted().join(', ')
 }

@@ -5,6 +5,7 @@
  */
 import { runInThisContext } from 'node:vm'
 import nunjucks from 'nunjucks'
+import type { FileContent } from '../model/managed-file.ts'
 import {
   describePlaceholderForError,
   findPlaceholdersInValue,
@@ -14,15 +15,14 @@ import {
   type Placeholder,
 } from './placeholder.ts'
 import {
-  formatNameListForError,
   guardTemplateLoopIterable,
   guardTemplatePropertyAccess,
   TemplateRuntimeError,
   guardTemplatePrintedValue,
   guardTemplateFilterInput,
+  formatAvailableKeys,
 } from './template-guard.ts'
 import { analyzeTemplateAst, type TemplateVariableUsage, type TemplateAstNode } from './template-inspection.ts'
-import type { FileContent } from '../model/managed-file.ts'
 
 export interface Template {
   /** The template's path, for error messages. */
@@ -61,17 +61,12 @@ export class TemplateError extends Error {
  * intact at least once. The result is deterministic. Throws a TemplateError.
  */
 export function template(file: Template, values: object): FileContent {
-  const { instance, analysis } = loadTemplate(file)
-  for (const { name, line } of analysis.free) {
-    if (!Object.hasOwn(values, name)) {
-      throw new TemplateError(
-        file.name,
-        line,
-        `"${name}" is not defined; available: ${formatNameListForError(Object.keys(values))}`,
-      )
-    }
+  const loaded = loadTemplate(file)
+  for (const { name, line } of loaded.analysis.free) {
+    if (!Object.hasOwn(values, name))
+      throw new TemplateError(file.name, line, `"${name}" is not defined; available: ${formatAvailableKeys(values)}`)
   }
-  const text = splitOutputAtPlaceholders(render(file, { instance, analysis }, values))
+  const text = splitOutputAtPlaceholders(render(file, loaded, values))
   if (text === null)
     throw new TemplateError(file.name, null, 'a placeholder for a secret or serial was only partly printed')
   const printed = new Set(text.filter((part) => typeof part !== 'string').map(encodeTemplatePlaceholder))

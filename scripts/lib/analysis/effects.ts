@@ -12,7 +12,7 @@ import {
   type Renderer,
   type Host,
 } from '../../../renderers/renderer.ts'
-import { parseBackupKeyPath } from '../../../renderers/shared/model/backup-key.ts'
+import { parseBackupKeyPath } from '../../../renderers/shared/model/backups.ts'
 import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'

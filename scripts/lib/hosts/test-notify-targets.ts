@@ -1,5 +1,5 @@
 /** Asks a node to send a test message to its alert targets. */
-import { notifyFolder } from '../../../renderers/shared/model/notify-targets.ts'
+import { notifyFolder } from '../../../renderers/shared/health/alert-targets.ts'
 import { asFailure, FailureError, type Failure } from '../failure.ts'
 import { runReadOnlyHostCommand } from './client/commands.ts'
 import type { Session } from './session.ts'

@@ -1,13 +1,13 @@
 /** Says which key reads a backup on a Proxmox Backup Server. Only the fingerprints of the keys leave the nodes. */
 import { createHash, pbkdf2Sync } from 'node:crypto'
-import { replacedBackupKeyPath } from '../../../renderers/shared/model/backup-key.ts'
+import { replacedBackupKeyPath } from '../../../renderers/shared/model/backups.ts'
 import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import type { LabRendering, ManagedFileMetadata } from '../bundle/rendering.ts'
 import { refused, type FailureError } from '../failure.ts'
 import keyFunctions from '../host-script/backup-keys.sh'
+import { queryOrFail } from '../hosts/command-runner.ts'
 import type { PveQueryRunner } from './pvesh.ts'
 import type { PveStorageVolume } from './storages.ts'
-import { queryOrFail } from '../hosts/command-runner.ts'
 
 type KeyedBackup = Pick<PveStorageVolume, 'keyFingerprint'>
 type EncryptedVolume = Pick<PveStorageVolume, 'id' | 'createdAt' | 'keyFingerprint'>

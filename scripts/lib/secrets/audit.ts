@@ -1,5 +1,5 @@
 /** Audits a lab's encrypted secrets without a key: which secrets are missing, and who can decrypt them. */
-import { isBackupKeySecret } from '../../../renderers/shared/model/backup-key.ts'
+import { isBackupKeySecret } from '../../../renderers/shared/model/backups.ts'
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { warningFinding, errorFinding, keyErrorFinding } from '../../../renderers/shared/model/findings.ts'
 import type { Finding, SecretFormat, SecretKind } from '../../../renderers/renderer.ts'

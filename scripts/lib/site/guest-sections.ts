@@ -5,7 +5,7 @@ import {
   findBackupSchedule,
   type KeptBackupCounts,
   type GuestBackupSchedule,
-} from '../../../renderers/shared/model/backup-interval.ts'
+} from '../../../renderers/shared/model/backups.ts'
 import { defaultDiskGiB } from '../../../renderers/shared/model/guest-create-options.ts'
 import { deviceKinds, listGuestItems } from '../../../renderers/shared/guests/keys.ts'
 import { formatFlag } from '../../../renderers/shared/guests/properties.ts'

@@ -1,8 +1,10 @@
 /** Units whose files a step removes. Runs the real host script on a folder, with a test double of systemctl. */
 import * as assert from 'uvu/assert'
 import type { HostAction } from '../../../renderers/renderer.ts'
-import { stopAndDisableUnitActions } from '../../../renderers/shared/units/stop-and-disable.ts'
+import { stopAndDisableUnitActions } from '../../../renderers/shared/units/systemd.ts'
 import { callFencedVerb, contentSha256, type LocalHost } from '../local-host.ts'
+import { rawQuery } from '../raw-calls.ts'
+import { expectFailure } from '../../tools/assert-refused.ts'
 import {
   givenArmed,
   givenFailingProgram,
@@ -11,8 +13,6 @@ import {
   givenProgramHook,
   refusalSuite,
 } from './refusals/refusal-cases.ts'
-import { rawQuery } from '../raw-calls.ts'
-import { expectFailure } from '../../tools/assert-refused.ts'
 
 const { test } = refusalSuite('units whose files are removed')
 

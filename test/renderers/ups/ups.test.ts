@@ -1,7 +1,7 @@
 /** The settings, warnings and rollouts of the UPS service. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { listUpsDependants } from '../../../renderers/shared/model/power-program.ts'
+import { listUpsDependants } from '../../../renderers/shared/power/power-settings.ts'
 import { estimateShutdownSeconds } from '../../../renderers/shared/power/shutdown-time.ts'
 import { describeUpsEffects } from '../../../renderers/ups/index.ts'
 import { nutPasswordPlaceholder } from '../../../renderers/ups/parts.ts'

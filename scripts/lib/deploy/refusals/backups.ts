@@ -32,11 +32,7 @@ import { listClusterGuests } from '../../proxmox/guests.ts'
 import { isStorageOnRootFileSystem } from '../../proxmox/storages.ts'
 import { listVmidsInState } from '../../hosts/open-work/list.ts'
 import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
-import {
-  backupKeyPath,
-  parseBackupKeyPath,
-  replacedBackupKeyPath,
-} from '../../../../renderers/shared/model/backup-key.ts'
+import { backupKeyPath, parseBackupKeyPath, replacedBackupKeyPath } from '../../../../renderers/shared/model/backups.ts'
 import { abbreviateFingerprint, fingerprintLabKey, queryBackupKeys, readsBackup } from '../../proxmox/backup-keys.ts'
 import { listBackupsOnStorage } from '../../proxmox/backups.ts'
 import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'

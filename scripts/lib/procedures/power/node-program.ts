@@ -1,5 +1,5 @@
 /** Calls the program that services/power.yaml puts on the nodes. See renderers/shared/power/program/main.py. */
-import { powerFolder } from '../../../../renderers/shared/model/power-program.ts'
+import { powerFolder } from '../../../../renderers/shared/power/power-settings.ts'
 import { asFailure } from '../../failure.ts'
 import { runReadOnlyHostCommand } from '../../hosts/client/commands.ts'
 import type { Session } from '../../hosts/session.ts'

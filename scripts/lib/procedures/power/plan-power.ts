@@ -1,5 +1,5 @@
 /** The operations of `shutdown` and `startup`, with their refusals and durations. The nodes do the work. Pure. */
-import { findSwitchOnText } from '../../../../renderers/shared/model/power-program.ts'
+import { findSwitchOnText } from '../../../../renderers/shared/power/power-settings.ts'
 import { refused, type FailureError } from '../../failure.ts'
 import {
   typicalTime,

@@ -1,6 +1,6 @@
 /** Restores from the nodes' backups what the guests need and the lab does not manage. No file is overwritten. */
 import { parsePveSections } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
-import { parseBackupKeyPath, replacedBackupKeyPath } from '../../../../renderers/shared/model/backup-key.ts'
+import { parseBackupKeyPath, replacedBackupKeyPath } from '../../../../renderers/shared/model/backups.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { addMissingNodeFiles, type ArchivedFile } from '../../hosts/client/recovery.ts'

@@ -4,7 +4,7 @@ import {
   type PveConfigFileSection,
 } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { describeBackupPlace, isSharedStorageSection } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
-import { backupKeyPath } from '../../../../renderers/shared/model/backup-key.ts'
+import { backupKeyPath } from '../../../../renderers/shared/model/backups.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'

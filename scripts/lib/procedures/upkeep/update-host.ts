@@ -4,7 +4,7 @@
  * repeats it.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { findBackupInterval } from '../../../../renderers/shared/model/backup-interval.ts'
+import { findBackupInterval } from '../../../../renderers/shared/model/backups.ts'
 import { FailureError, type Failure } from '../../failure.ts'
 import { backUpGuest } from '../../proxmox/guests/back-up-guest.ts'
 import { listGuestsOnNode } from '../../proxmox/guests.ts'

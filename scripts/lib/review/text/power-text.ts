@@ -1,5 +1,5 @@
 /** The plans and results of `quorate shutdown` and `quorate startup`, for terminals. */
-import { findSwitchOnText } from '../../../../renderers/shared/model/power-program.ts'
+import { findSwitchOnText } from '../../../../renderers/shared/power/power-settings.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { PowerCycledGuest, PowerSurvey } from '../../procedures/power/node-program.ts'
 import type { NodePowerResult } from '../../procedures/power/follow-nodes.ts'

@@ -1,4 +1,5 @@
-import type { Host, Lab } from './lab.ts'
+/** When the lab backs a guest up, and where the encryption key of a Proxmox Backup Server storage is kept. */
+import { serviceDefinition, type Host, type Lab } from './lab.ts'
 
 /** How many daily, weekly, monthly and yearly backups are kept. With `all`, the nodes prune nothing. */
 export type KeptBackupCounts = Readonly<
@@ -29,12 +30,13 @@ export interface GuestBackupSchedule {
 }
 
 function readBackupSettings(lab: Lab): BackupSettings | undefined {
-  return (lab.services['proxmox'] as { readonly backups?: BackupSettings } | undefined)?.backups
+  return serviceDefinition<{ readonly backups?: BackupSettings }>(lab, 'proxmox')?.backups
 }
 
 /** Returns null if none of the lab's jobs backs the guest up. */
 export function findBackupSchedule(lab: Lab, host: Host): GuestBackupSchedule | null {
-  const [interval, settings] = [findBackupInterval(lab, host), readBackupSettings(lab)]
+  const interval = findBackupInterval(lab, host)
+  const settings = readBackupSettings(lab)
   if (interval === undefined || settings === undefined) return null
   const { storage, at = defaultBackupTime, jobs, keep } = settings
   return { interval, at, storage, keep: keep ?? (jobs?.[interval] === undefined ? defaultBackupRetention : null) }
@@ -45,4 +47,27 @@ export function findBackupInterval(lab: Lab, { name, tags, guest }: Host): 'dail
   if (guest === null || guest.backup !== undefined) return guest?.backup
   const { all = false, exclude = [] } = readBackupSettings(lab) ?? {}
   return all && ![name, guest.vmid, ...tags].some((each) => exclude.includes(each)) ? 'daily' : undefined
+}
+
+/** A key file is JSON with two dates and 32 bytes in Base64, so it is longer than this. */
+export const minBackupKeyBytes = 100
+
+/** Proxmox VE encrypts whenever this file exists, whatever storage.cfg says (pve-storage 9.1.7, PBSPlugin.pm). */
+export function backupKeyPath(storage: string): string {
+  return `/etc/pve/priv/storage/${storage}.enc`
+}
+
+/** Where the nodes keep a key that quorate has replaced. No storage's ID has a colon. */
+export function replacedBackupKeyPath(fingerprint: string): string {
+  return backupKeyPath(fingerprint)
+}
+
+/** Returns the ID of the storage, or undefined if the path is not that of a key. */
+export function parseBackupKeyPath(path: string): string | undefined {
+  return /^\/etc\/pve\/priv\/storage\/([^/:]+)\.enc$/.exec(path)?.[1]
+}
+
+/** The key of a Ceph storage has such a name too, but is shorter. */
+export function isBackupKeySecret(id: string, bytes = 0): boolean {
+  return /^proxmox\.storage\..+\.key$/.test(id) && bytes >= minBackupKeyBytes
 }
