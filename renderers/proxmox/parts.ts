@@ -13,7 +13,7 @@ import {
 } from '../renderer.ts'
 import { pveUserRecords } from '../shared/formats/pve-user-records.ts'
 import { listRemovedKeyPrefixes } from '../shared/guests/keys.ts'
-import { isRestartOptional } from '../shared/guests/restarts.ts'
+import { isRestartOptional } from '../shared/guests/changes.ts'
 import { definePart } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import { filterValues } from '../shared/collections.ts'

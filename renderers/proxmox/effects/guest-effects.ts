@@ -12,7 +12,7 @@ import {
 } from '../guests/guest-spec.ts'
 import { describeNicOrder, buildGuestNics } from '../guests/nics.ts'
 import type { VmOrContainerHost } from '../definition.ts'
-import { addedRemovedOrReaddressedNics } from '../../shared/guests/nic-changes.ts'
+import { addedRemovedOrReaddressedNics } from '../../shared/guests/changes.ts'
 import { formatNicId, macKind, nicKind } from '../../shared/guests/nics.ts'
 import { observedChangeEffect } from '../guests/guest-transition.ts'
 import { inflect } from '../../shared/words.ts'

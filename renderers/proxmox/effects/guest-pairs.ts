@@ -1,6 +1,6 @@
 /** Pairs the guests before and after a change, and compares their lines. */
 import type { Lab } from '../../renderer.ts'
-import { listChangedLines, type ChangedLine } from '../../shared/guests/changed-lines.ts'
+import { listChangedLines, type ChangedLine } from '../../shared/guests/changes.ts'
 import { parseGuestLines } from '../../shared/guests/keys.ts'
 import type { GuestLines } from '../../shared/guests/kind.ts'
 import { buildCreatedGuestConfig, type ManagedPveGuestConfig } from '../guests/guest-settings.ts'

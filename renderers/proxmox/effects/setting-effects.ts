@@ -1,7 +1,7 @@
 /** Describes the changed lines of a guest that a step applies, except for its NICs. The step says whether it reboots. */
 import { defineEffect, setDifference, type GuestCreateOptions, type Lab, type LabEffect } from '../../renderer.ts'
 import { parsePvePropertyString } from '../../shared/formats/parse-property-string.ts'
-import { listChangedLines, type ChangedLine } from '../../shared/guests/changed-lines.ts'
+import { listChangedLines, type ChangedLine } from '../../shared/guests/changes.ts'
 import { diskKind, firstDiskKind, mountKind, parseDiskSize, storageKind, tpmKind } from '../../shared/guests/disks.ts'
 import {
   describeGuestKey,

@@ -20,15 +20,17 @@ import {
   isFirstDiskKey,
 } from '../../shared/guests/keys.ts'
 import { canHotplug, type GuestLines } from '../../shared/guests/kind.ts'
-import { diffGuestIpAddresses, isNicMovedToOtherBridge, listNicKeys } from '../../shared/guests/nic-changes.ts'
-import { nicKind } from '../../shared/guests/nics.ts'
 import {
+  diffGuestIpAddresses,
+  isNicMovedToOtherBridge,
+  listNicKeys,
   describeRestartReasonOfChange,
   listRestartCandidates,
   canKeyNeedRestart,
   describeRestartReason,
   isRestartOptional,
-} from '../../shared/guests/restarts.ts'
+} from '../../shared/guests/changes.ts'
+import { nicKind } from '../../shared/guests/nics.ts'
 import { unique, mapValues } from '../../shared/collections.ts'
 import { listReplicaNodes } from '../../shared/guests/settings.ts'
 import { defaultDiskGiB } from '../../shared/model/guest-create-options.ts'

@@ -2,12 +2,14 @@
 import { errorFinding, keyErrorFinding, warningFinding, type Finding, type Lab, type LabPath } from '../../renderer.ts'
 import { nameCharacter } from '../../shared/formats/name-character.ts'
 import { parseGuestKey, describeGuestKey, listGuestItems } from '../../shared/guests/keys.ts'
-import { findBalloonFault, findLineOption, findOptionFault } from '../../shared/guests/option-faults.ts'
 import {
+  findBalloonFault,
+  findLineOption,
+  findOptionFault,
   findForbiddenCharacter,
   findOptionKeyRefusal,
   isValidOptionValue,
-} from '../../shared/guests/option-refusals.ts'
+} from '../../shared/guests/option-checks.ts'
 import { formatOptionValue, type GuestOptionValue } from '../../shared/guests/options.ts'
 import { chooseGuestAccess } from '../../shared/network/attachments.ts'
 import { bindMountKind } from '../../shared/guests/devices.ts'

@@ -34,8 +34,6 @@ export function wildcardNodeInGuestConfigPath(path: string): string {
 
 /** Whether two paths refer to the same file. */
 export function isSamePathIgnoringGuestNode(one: string, other: string): boolean {
-  return (
-    one === other ||
-    (isGuestConfigPath(one) && wildcardNodeInGuestConfigPath(one) === wildcardNodeInGuestConfigPath(other))
-  )
+  if (one === other) return true
+  return isGuestConfigPath(one) && wildcardNodeInGuestConfigPath(one) === wildcardNodeInGuestConfigPath(other)
 }

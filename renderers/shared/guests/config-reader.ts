@@ -7,6 +7,8 @@ import {
 } from '../formats/parse-guest-config.ts'
 import { isPveTrue } from '../formats/parse-property-string.ts'
 
+export type SettingFilter = (key: string, value: string) => boolean
+
 export interface GuestConfigReader {
   readonly type: 'lxc' | 'vm'
   readonly vmid: number
@@ -17,17 +19,14 @@ export interface GuestConfigReader {
   /** Returns the value, and marks the key as handled. */
   take(key: string): string | undefined
   /** Takes all matching settings, in natural order. */
-  takeAll(
-    pattern: RegExp,
-    filter?: (key: string, value: string) => boolean,
-  ): readonly (readonly [key: string, value: string])[]
+  takeAll(pattern: RegExp, filter?: SettingFilter): readonly (readonly [key: string, value: string])[]
   /** Records a setting that stays on the guest. `what` must not contain a value that could be a secret. */
   markUnmanaged(what: string): void
   readonly unmanaged: readonly string[]
 }
 
 export function createGuestConfigReader(
-  type: GuestConfigReader['type'],
+  type: 'lxc' | 'vm',
   vmid: number,
   { values, current }: ParsedGuestConfig,
 ): GuestConfigReader {

@@ -2,6 +2,8 @@
 import { normalizePath } from '../formats/normalize-path.ts'
 import { parseGuestVolume } from '../formats/parse-guest-config.ts'
 import { parsePvePropertyString } from '../formats/parse-property-string.ts'
+import type { PciDevice, UsbDevice, NodeDisk } from '../model/guest-create-options.ts'
+import { mapValues } from '../collections.ts'
 import { omitEmptyValues, trueIfSet, type GuestConfigReader } from './config-reader.ts'
 import {
   classifyDrive,
@@ -36,6 +38,7 @@ export const bindMountKind: GuestKeyKind = {
     formatItems('bindMounts', bindMounts, (mount, folder) => {
       const { source, readOnly, shared, options } = mount
       const help = 'add  shared: true  if every node has the folder with the same content'
+      const details = [`at ${folder}`, readOnly && 'read-only', shared && 'on every node', 'not backed up']
       return {
         key: `bind${escapePath(folder)}`,
         value: formatProperties(source, bindProperties, mount),
@@ -44,14 +47,7 @@ export const bindMountKind: GuestKeyKind = {
         // Proxmox VE mounts the file system on a source below /dev (LXC/Config.pm, classify_mountpoint).
         claim: { resource: source.startsWith('/dev/') ? 'device' : 'folder', id: source, isExclusive: false },
         tie: shared === true ? undefined : { what: `the bind mount of ${source}`, help },
-        summary: [
-          'Bind mount',
-          source,
-          `at ${folder}`,
-          readOnly && 'read-only',
-          shared && 'on every node',
-          'not backed up',
-        ],
+        summary: ['Bind mount', source, ...details],
       }
     }),
   view(_slot, value) {
@@ -61,14 +57,13 @@ export const bindMountKind: GuestKeyKind = {
     return [[key, viewProperties(normalizePath(source), bindProperties, properties)], ...viewSubOptions(key, value)]
   },
   read(config) {
-    const mounts = config
-      .takeAll(/^mp\d+$/, (_slot, value) => isImportedBindMount(value))
-      .map(([slot, value]) => {
-        const { source, properties } = parseGuestVolume(value)
-        const options = omitEmptyValues({ options: readSubOptions(config, bindMountKind, slot, value) })
-        const mount = { source: normalizePath(source), ...readProperties(bindProperties, properties), ...options }
-        return [slot, properties.get('mp') ?? '', mount] as const
-      })
+    const settings = config.takeAll(/^mp\d+$/, (_slot, value) => isImportedBindMount(value))
+    const mounts = settings.map(([slot, value]) => {
+      const { source, properties } = parseGuestVolume(value)
+      const options = omitEmptyValues({ options: readSubOptions(config, bindMountKind, slot, value) })
+      const mount = { source: normalizePath(source), ...readProperties(bindProperties, properties), ...options }
+      return [slot, properties.get('mp') ?? '', mount] as const
+    })
     return omitEmptyValues({ bindMounts: indexByPath(config, mounts) })
   },
 }
@@ -155,12 +150,8 @@ export const pciKind: GuestKeyKind = {
     formatItems('pci', pci, (device) => {
       const { address, mapping, mdev, pcie, primaryGpu, options } = device
       const id = formatPciId(address, mapping)
-      const details = [
-        mapping !== undefined && 'resource mapping',
-        mdev,
-        pcie && 'PCI Express',
-        primaryGpu && 'primary GPU',
-      ]
+      const isMapped = mapping !== undefined
+      const details = [isMapped && 'resource mapping', mdev, pcie && 'PCI Express', primaryGpu && 'primary GPU']
       return {
         key: formatBusKey('pci', id),
         value: formatProperties(id, pciProperties, device),
@@ -178,20 +169,16 @@ export const pciKind: GuestKeyKind = {
     return id === '' ? [] : [[key, viewProperties(id, pciProperties, properties)], ...viewSubOptions(key, value)]
   },
   read(config) {
-    const pci = config.takeAll(/^hostpci\d+$/).flatMap(([slot, value]) => {
+    const pci: PciDevice[] = []
+    for (const [slot, value] of config.takeAll(/^hostpci\d+$/)) {
       const properties = parsePvePropertyString(value, 'host')
-      const address = properties.get('host')
-      if (address?.includes(';') === true) {
-        config.markUnmanaged(`${slot} (a list of PCI functions)`)
-        return []
+      const source = { address: properties.get('host'), mapping: properties.get('mapping') }
+      if (source.address?.includes(';') === true) config.markUnmanaged(`${slot} (a list of PCI functions)`)
+      else {
+        const options = readSubOptions(config, pciKind, slot, value)
+        pci.push(omitEmptyValues({ ...source, ...readProperties(pciProperties, properties), options }))
       }
-      return omitEmptyValues({
-        address,
-        mapping: properties.get('mapping'),
-        ...readProperties(pciProperties, properties),
-        options: readSubOptions(config, pciKind, slot, value),
-      })
-    })
+    }
     return omitEmptyValues({ pci })
   },
 }
@@ -221,42 +208,33 @@ export const usbKind: GuestKeyKind = {
     formatItems('usb', usb, (device) => {
       const { id, port, mapping, usb3 } = device
       const source = mapping === undefined ? `host=${id ?? port}` : `mapping=${mapping}`
+      const details = [mapping !== undefined && 'resource mapping', usb3 && 'USB 3']
       return {
         key: formatBusKey('usb', source),
         value: formatProperties(source, usbProperties, device),
         // A mapping has one device on each node (qemu-server 9.2.6, USB.pm).
         claim: { resource: 'usb', id: source.replace('host=', ''), isExclusive: true },
         tie: describeBusTie('USB', id ?? port, mapping),
-        summary: [
-          'USB device',
-          mapping ?? id ?? `port ${port}`,
-          mapping !== undefined && 'resource mapping',
-          usb3 && 'USB 3',
-        ],
+        summary: ['USB device', mapping ?? id ?? `port ${port}`, ...details],
       }
     }),
   view(_slot, value) {
     const properties = parsePvePropertyString(value, 'host')
     const host = (properties.get('host') ?? '').toLowerCase().replaceAll('0x', '')
     const source = properties.has('mapping') ? `mapping=${properties.get('mapping')}` : `host=${host}`
-    return source === 'host=spice'
-      ? []
-      : [[formatBusKey('usb', source), viewProperties(source, usbProperties, properties)]]
+    if (source === 'host=spice') return []
+    return [[formatBusKey('usb', source), viewProperties(source, usbProperties, properties)]]
   },
   read(config) {
-    const usb = config.takeAll(/^usb\d+$/).flatMap(([slot, value]) => {
+    const usb: UsbDevice[] = []
+    for (const [slot, value] of config.takeAll(/^usb\d+$/)) {
       const properties = parsePvePropertyString(value, 'host')
       const host = properties.get('host')
-      if (host?.toLowerCase() === 'spice') {
-        config.markUnmanaged(`${slot} (a SPICE port)`)
-        return []
-      }
-      return omitEmptyValues({
-        ...(host?.includes(':') === true ? { id: host } : { port: host }),
-        mapping: properties.get('mapping'),
-        ...readProperties(usbProperties, properties),
-      })
-    })
+      const source = host?.includes(':') === true ? { id: host } : { port: host }
+      const mapping = properties.get('mapping')
+      if (host?.toLowerCase() === 'spice') config.markUnmanaged(`${slot} (a SPICE port)`)
+      else usb.push(omitEmptyValues({ ...source, mapping, ...readProperties(usbProperties, properties) }))
+    }
     return omitEmptyValues({ usb })
   },
 }
@@ -289,10 +267,8 @@ export const cdromKind: GuestKeyKind = {
     })),
   view: (slot, value) => (classifyDrive(value) === 'cdrom' ? viewAttachedDrive(`cdrom/${slot}`, value) : []),
   read(config) {
-    const drives = takeDrives(config, isImportedCdDrive).map(
-      ([slot, value]) => [slot, parseGuestVolume(value).source] as const,
-    )
-    return omitEmptyValues({ cdroms: Object.fromEntries(drives) })
+    const drives = Object.fromEntries(takeDrives(config, isImportedCdDrive))
+    return omitEmptyValues({ cdroms: mapValues(drives, (value) => parseGuestVolume(value).source) })
   },
 }
 
@@ -327,16 +303,15 @@ export const nodeDiskKind: GuestKeyKind = {
     }),
   view: (slot, value) => (classifyDrive(value) === 'node-disk' ? viewAttachedDrive(`nodedisk/${slot}`, value) : []),
   read(config) {
-    const disks = takeDrives(config, isImportedNodeDisk).map(([slot, value]) => {
+    const nodeDisks: Record<string, NodeDisk> = {}
+    for (const [slot, value] of takeDrives(config, isImportedNodeDisk)) {
       const { source, properties } = parseGuestVolume(value)
       const { replicate = 1, ...rest } = readSubOptions(config, nodeDiskKind, slot, value)
       const options = replicate === 0 ? rest : { ...rest, replicate }
-      return [
-        slot,
-        { device: source, ...omitEmptyValues({ backup: trueIfSet(properties.get('backup') ?? '1'), options }) },
-      ] as const
-    })
-    return omitEmptyValues({ nodeDisks: Object.fromEntries(disks) })
+      const backup = trueIfSet(properties.get('backup') ?? '1')
+      nodeDisks[slot] = { device: source, ...omitEmptyValues({ backup, options }) }
+    }
+    return omitEmptyValues({ nodeDisks })
   },
 }
 

@@ -6,7 +6,14 @@ import { normalizePath } from '../formats/normalize-path.ts'
 import { parseGuestVolume, type GuestConfigVolume } from '../formats/parse-guest-config.ts'
 import { isPveTrue } from '../formats/parse-property-string.ts'
 import type { VmDisk } from '../model/guest-create-options.ts'
-import { describeUnsupportedVolume, omitEmptyValues, readGuestVolume, type GuestConfigReader } from './config-reader.ts'
+import {
+  describeUnsupportedVolume,
+  omitEmptyValues,
+  readGuestVolume,
+  type GuestConfigReader,
+  type SettingFilter,
+  type ConfiguredVolume,
+} from './config-reader.ts'
 import {
   canHotplug,
   escapePath,
@@ -164,50 +171,50 @@ export function isImportedNodeDisk(_slot: string, value: string): boolean {
 }
 
 /** Takes the drives of one bus after the other. */
-export function takeDrives(
-  config: GuestConfigReader,
-  filter: (slot: string, value: string) => boolean,
-): readonly GuestLine[] {
+export function takeDrives(config: GuestConfigReader, filter: SettingFilter): readonly GuestLine[] {
   return buses.flatMap((bus) => config.takeAll(new RegExp(`^${bus}\\d+$`), filter))
 }
 
 /** The first disk is the first one in the boot order. */
 function readVmDisks(config: GuestConfigReader): LabGuest {
-  const drives = takeDrives(
-    config,
-    (slot, value) => !isImportedCdDrive(slot, value) && !isImportedNodeDisk(slot, value),
-  )
-  const disks = drives.flatMap(([slot, value]) => {
-    const volume = readGuestVolume(config, value)
-    if (/[:/]vm-\d+-cloudinit(?:\.\w+)?$/.test(volume.source)) return []
-    const isCdDrive = volume.properties.get('media') === 'cdrom'
-    if (isCdDrive) config.markUnmanaged(`${slot} (a CD drive)`)
-    else if (volume.diskGiB === undefined) config.markUnmanaged(describeUnsupportedVolume(slot, volume))
-    const isOwnDisk = !isCdDrive && volume.storage !== undefined && volume.otherOwner === undefined
-    return isOwnDisk ? [{ slot, value, ...volume }] : []
-  })
-  const order = [
-    ...(/order=([^,]*)/.exec(config.values.get('boot') ?? '')?.[1]?.split(';') ?? []),
-    config.take('bootdisk'),
-  ]
+  const disks = takeOwnDisks(config)
+  const bootOrder = /order=([^,]*)/.exec(config.values.get('boot') ?? '')?.[1]?.split(';') ?? []
+  const order = [...bootOrder, config.take('bootdisk')]
   const first = order.flatMap((name) => disks.find(({ slot }) => slot === name) ?? [])[0] ?? disks[0]
   if (first === undefined) return {}
-  const others = disks.flatMap(({ slot, value, storage, diskGiB, properties }) => {
-    if (slot === first.slot || diskGiB === undefined) return []
+  const others: Record<string, VmDisk> = {}
+  for (const { slot, value, storage, diskGiB, properties } of disks) {
+    if (slot === first.slot || diskGiB === undefined) continue
     const own = omitEmptyValues({
       storage: storage === first.storage ? undefined : storage,
       ...readProperties(diskProperties, properties),
       options: readSubOptions(config, diskKind, slot, value),
     })
-    return [[slot, { diskGiB, ...own }] as const]
-  })
+    others[slot] = { diskGiB, ...own }
+  }
   return omitEmptyValues({
     storage: first.storage,
     diskGiB: first.diskGiB,
     diskOptions: readSubOptions(config, bootDiskKind, first.slot, first.value),
     bootDisk: first.slot === defaultBootDisk ? undefined : first.slot,
-    disks: Object.fromEntries(others),
+    disks: others,
   })
+}
+
+function takeOwnDisks(config: GuestConfigReader): readonly (ConfiguredVolume & { slot: string; value: string })[] {
+  const isDisk: SettingFilter = (slot, value) => !isImportedCdDrive(slot, value) && !isImportedNodeDisk(slot, value)
+  const disks = []
+  for (const [slot, value] of takeDrives(config, isDisk)) {
+    const volume = readGuestVolume(config, value)
+    if (/[:/]vm-\d+-cloudinit(?:\.\w+)?$/.test(volume.source)) continue
+    if (volume.properties.get('media') === 'cdrom') {
+      config.markUnmanaged(`${slot} (a CD drive)`)
+      continue
+    }
+    if (volume.diskGiB === undefined) config.markUnmanaged(describeUnsupportedVolume(slot, volume))
+    if (volume.storage !== undefined && volume.otherOwner === undefined) disks.push({ slot, value, ...volume })
+  }
+  return disks
 }
 
 /** Its line has the TPM's version instead of a size. */
@@ -329,7 +336,8 @@ export function formatStorageKey(place: string): string {
 
 /** The key under which the disk at this place has its sub-options and, unless it is the first disk, its size. */
 export function formatDiskKey(place: string): string {
-  return place.startsWith('/') ? `mount${escapePath(place)}` : place === 'rootfs' ? place : `drive/${place}`
+  if (place.startsWith('/')) return `mount${escapePath(place)}`
+  return place === 'rootfs' ? place : `drive/${place}`
 }
 
 /** Only the view has these lines: a disk or device, by its key in the configuration, that goes at the next start. */

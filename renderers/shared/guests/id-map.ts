@@ -23,10 +23,8 @@ export function completeIdMap(given: readonly string[]): readonly string[] {
       from < to ? [`${kind} ${from} ${defaultOffset + from} ${to - from}`] : []
     const lines: string[] = []
     let next = 0
-    for (const text of given
-      .filter((each) => each.startsWith(kind))
-      .toSorted((a, b) => parseIdRange(a).inside - parseIdRange(b).inside)) {
-      const { inside, count } = parseIdRange(text)
+    const ranges = given.filter((text) => text.startsWith(kind)).map((text) => ({ text, ...parseIdRange(text) }))
+    for (const { text, inside, count } of ranges.toSorted((a, b) => a.inside - b.inside)) {
       lines.push(...fill(next, Math.min(inside, defaultCount)), text)
       next = inside + count
     }

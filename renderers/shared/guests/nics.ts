@@ -4,24 +4,21 @@
  */
 import { parsePvePropertyString } from '../formats/parse-property-string.ts'
 import type { GuestImportFact } from '../model/import-reader.ts'
+import { filterValues, omitUndefined } from '../collections.ts'
 import { omitEmptyValues, parseWholeNumber, type GuestConfigReader } from './config-reader.ts'
 import { canHotplug, formatItem, type GuestKeyKind, type GuestLine, type GuestLines } from './kind.ts'
 import { findOption } from './option-table.ts'
 import { readSubOptions, viewSubOptions } from './sub-options.ts'
 
-export function formatNicId({
-  bridge,
-  vlan,
-}: {
-  readonly bridge: string | null
-  readonly vlan?: number | string | undefined
-}): string {
+type NicPlace = { readonly bridge: string | null; readonly vlan?: number | string | undefined }
+
+export function formatNicId({ bridge, vlan }: NicPlace): string {
   return vlan === undefined ? `${bridge}` : `${bridge}/${vlan}`
 }
 
 const describeAddress = (id: string) => `its address on ${id}`
 
-/** nic-changes.ts decides which changes count. cloud-init reads a VM's addresses only at boot. */
+/** changes.ts decides which changes count. cloud-init reads a VM's addresses only at boot. */
 export const nicKind: GuestKeyKind = {
   labKeys: ['addresses'],
   proxmoxKeys: ['net#', 'ipconfig#'],
@@ -75,7 +72,7 @@ export const dhcpKind: GuestKeyKind = {
   restart: { when: 'lxc', label: describeAddress },
 }
 
-/** Only the view has these lines. See nic-aliases.ts. */
+/** Only the view has these lines. See view.ts. */
 export const nicAliasKind: GuestKeyKind = { labKeys: [], proxmoxKeys: [], lines: ['alias/NAME'] }
 
 /** Whether a key of the guest's configuration is a NIC. */
@@ -92,19 +89,15 @@ function listConfiguredNics(config: GuestLines) {
       const value = config.get(key) ?? ''
       // A VM's NIC starts with "MODEL=MAC".
       const text = value.replace(/^(?!hwaddr|macaddr)([a-z0-9_-]+)(?:=(?:..:){5}..)?(?=,|$)/, 'model=$1')
-      return {
-        key,
-        value,
-        text,
-        nic: parsePvePropertyString(value),
-        ipConfig: config.get(key.replace('net', 'ipconfig')),
-      }
+      const ipConfig = config.get(key.replace('net', 'ipconfig'))
+      return { key, value, text, nic: parsePvePropertyString(value), ipConfig }
     })
 }
 
 function viewNic(key: string, value: string, config: GuestLines): readonly GuestLine[] {
   const properties = parsePvePropertyString(value)
-  const [bridge, vlan] = [properties.get('bridge'), properties.get('tag')]
+  const bridge = properties.get('bridge')
+  const vlan = properties.get('tag')
   const onBridge = listConfiguredNics(config).filter(({ nic }) => nic.get('bridge') === bridge)
   const first = onBridge.find(({ nic }) => nic.get('tag') === vlan)
   if (bridge === undefined || first?.key !== key) return []
@@ -115,17 +108,18 @@ function viewNic(key: string, value: string, config: GuestLines): readonly Guest
     return setting === undefined ? [] : [`${name}=${setting}`]
   })
   const mac = properties.get('hwaddr') ?? /^[a-z0-9_-]+=((?:..:){5}..)(?:,|$)/.exec(value)?.[1]
-  const lines = (id: string): readonly GuestLine[] => [
-    ...(mac === undefined ? [] : [[`mac/${id}`, mac.toUpperCase()] as const]),
-    [`card/${id}`, settings.join(',')],
-  ]
   const id = formatNicId({ bridge, vlan })
-  const isAliased = onBridge[0] === first && onBridge.every(({ nic }) => nic.has('tag'))
-  return [
-    ...viewSubOptions(`card/${id}`, first.text),
-    ...lines(id),
-    ...(isAliased ? [[`alias/${bridge}`, id] as const, ...lines(bridge)] : []),
-  ]
+  const lines = [...viewSubOptions(`card/${id}`, first.text)]
+  const addNic = (name: string) => {
+    if (mac !== undefined) lines.push([`mac/${name}`, mac.toUpperCase()])
+    lines.push([`card/${name}`, settings.join(',')])
+  }
+  addNic(id)
+  if (onBridge[0] === first && onBridge.every(({ nic }) => nic.has('tag'))) {
+    lines.push([`alias/${bridge}`, id])
+    addNic(bridge)
+  }
+  return lines
 }
 
 const generatedMacPrefix = 'BC:24:11:'
@@ -141,22 +135,16 @@ export function readNics(
     const byDhcp = addresses.get('ip') === 'dhcp' || (config.type === 'vm' && ipValues('ip', 'ip6').length === 0)
     const mac = /=((?:\w\w:){5}\w\w)(?:,|$)/.exec(value)?.[1]?.toUpperCase()
     const defaults = ['model=virtio', `name=${key.replace('net', 'eth')}`, 'host-tunnel=1']
-    const own = Object.entries(readSubOptions(config, nicKind, key, text)).filter(
-      (option) => !defaults.includes(option.join('=')),
-    )
-    const options = {
-      ...Object.fromEntries(own),
-      ...omitEmptyValues({
-        ip6: ipValues('ip6').find((each) => !each.includes('/')),
-        mtu: parseWholeNumber(nic.get('mtu')),
-      }),
-    }
+    const all = readSubOptions(config, nicKind, key, text)
+    const own = filterValues(all, (setting, name) => !defaults.includes(`${name}=${setting}`))
+    const ip6 = ipValues('ip6').find((each) => !each.includes('/'))
+    const options = { ...own, ...omitUndefined({ ip6, mtu: parseWholeNumber(nic.get('mtu')) }) }
     return {
       bridge: nic.get('bridge') ?? '',
-      ...(nic.has('tag') ? { tag: nic.get('tag') ?? '' } : {}),
+      ...omitUndefined({ tag: nic.get('tag') }),
       addresses: ipValues('ip', 'ip6').filter((address) => address.includes('/')),
       gateways: ipValues('gw', 'gw6'),
-      ...(byDhcp ? { byDhcp } : {}),
+      ...(byDhcp && { byDhcp }),
       ...omitEmptyValues({ options, mac: mac?.startsWith(generatedMacPrefix) === true ? undefined : mac }),
     }
   })

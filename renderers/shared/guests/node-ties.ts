@@ -1,4 +1,4 @@
-/** Finds the devices and folders of its node that a guest uses: in the lab, and in its configuration. */
+/** Finds the devices and folders of its node that a guest uses, and decides whether another node can take it over. */
 import { normalizePath } from '../formats/normalize-path.ts'
 import { isGuestVolumeKey, parseGuestVolume, type GuestConfigSetting } from '../formats/parse-guest-config.ts'
 import { parsePvePropertyString } from '../formats/parse-property-string.ts'
@@ -19,13 +19,12 @@ export interface GuestNodeTie {
 
 /** Bind mounts come last, because messages name the first tie, and a folder is the easiest to share. */
 export function listGuestNodeTies(host: Host): readonly GuestNodeTie[] {
-  return listGuestItems(host.guest?.create ?? {}, deviceKinds)
-    .toSorted((a, b) => Number(a.kind === bindMountKind) - Number(b.kind === bindMountKind))
-    .flatMap(({ tie, path = [] }) =>
-      tie === undefined
-        ? []
-        : { what: tie.what, isMapped: tie.isMapped === true, at: hostLabPath(host, ...path), help: tie.help },
-    )
+  const items = listGuestItems(host.guest?.create ?? {}, deviceKinds)
+  const sorted = items.toSorted((a, b) => Number(a.kind === bindMountKind) - Number(b.kind === bindMountKind))
+  return sorted.flatMap(({ tie, path = [] }) => {
+    if (tie === undefined) return []
+    return { what: tie.what, isMapped: tie.isMapped === true, at: hostLabPath(host, ...path), help: tie.help }
+  })
 }
 
 /** A claim, with the item of the guest's file that makes it. */
@@ -72,4 +71,38 @@ function isNodeResource({ key, value }: GuestConfigSetting): boolean {
   if (/^dev\d/.test(key))
     return !isDeviceOfEveryNode(normalizePath(parsePvePropertyString(value, 'path').get('path') ?? ''))
   return /^(?:hostpci|parallel)\d/.test(key) || (/^(?:usb|serial)\d/.test(key) && !/spice|socket/.test(value))
+}
+
+/** The facts come from the lab in an analysis, and from the nodes in a run. */
+export interface GuestPlacementNeeds<Tie> {
+  /** The devices and folders of its node that the guest uses. */
+  readonly ties: readonly Tie[]
+  /** Whether the guest is running when it leaves its node. It is not in a failover. */
+  readonly isRunning: boolean
+  /** The storages and networks that the guest uses, each with whether the node has it. */
+  readonly storages: ReadonlyMap<string, boolean>
+  readonly networks: ReadonlyMap<string, boolean>
+  /** In the same unit. NaN if a value is unknown. */
+  readonly memory: { readonly needed: number; readonly spare: number }
+}
+
+export type GuestPlacementObstacle<Tie> =
+  | { readonly kind: 'device' | 'mapped-device'; readonly ties: readonly [Tie, ...Tie[]] }
+  | { readonly kind: 'storage' | 'network'; readonly name: string }
+  | { readonly kind: 'memory' }
+
+/** Unknown memory is an obstacle. A mapped device is one only while the guest is running. */
+export function findGuestPlacementObstacles<Tie extends { readonly isMapped: boolean }>(
+  needs: GuestPlacementNeeds<Tie>,
+): readonly GuestPlacementObstacle<Tie>[] {
+  const obstacles: GuestPlacementObstacle<Tie>[] = []
+  const [device, ...moreDevices] = needs.ties.filter((tie) => !tie.isMapped)
+  if (device !== undefined) obstacles.push({ kind: 'device', ties: [device, ...moreDevices] })
+  const [mapped, ...moreMapped] = needs.ties.filter((tie) => tie.isMapped)
+  if (mapped !== undefined && needs.isRunning) obstacles.push({ kind: 'mapped-device', ties: [mapped, ...moreMapped] })
+  for (const [name, isPresent] of needs.storages) if (!isPresent) obstacles.push({ kind: 'storage', name })
+  for (const [name, isPresent] of needs.networks) if (!isPresent) obstacles.push({ kind: 'network', name })
+  const fits = needs.memory.needed <= needs.memory.spare
+  if (!fits) obstacles.push({ kind: 'memory' })
+  return obstacles
 }

@@ -3,6 +3,7 @@
  * applies at once. Follows qemu-server 9.2.6 and pve-container 6.1.10; test/proxmox/option-table.test.ts compares it
  * with their schemas. An option that is missing here is passed on all the same.
  */
+import { groupByKey } from '../collections.ts'
 
 const scopeGroups = {
   guest: ['vm', 'lxc'],
@@ -33,17 +34,18 @@ export interface KnownOption extends OptionType {
   readonly isLive: boolean
 }
 
-const [flag, text] = [{ kind: 'boolean' }, { kind: 'text' }] as const
+const flag: OptionType = { kind: 'boolean' }
+const text: OptionType = { kind: 'text' }
 const integer = (min = -Infinity, max = Infinity): OptionType => ({ kind: 'integer', range: [min, max] })
 const number = (min = -Infinity, max = Infinity): OptionType => ({ kind: 'number', range: [min, max] })
 const oneOf = (values: string): OptionType => ({ kind: 'enum', values: values.split(' ') })
 
 const drives = ['scsi', 'virtio', 'sata', 'ide'] as const
-const [vm, lxc, guests] = [['vm'], ['lxc'], scopeGroups.guest] as const
-const [mounts, nics] = [
-  ['rootfs', 'mp'],
-  ['vm-net', 'lxc-net'],
-] as const
+const vm = ['vm'] as const
+const lxc = ['lxc'] as const
+const guests = scopeGroups.guest
+const mounts = ['rootfs', 'mp'] as const
+const nics = ['vm-net', 'lxc-net'] as const
 const live = true
 
 // prettier-ignore
@@ -127,8 +129,7 @@ export const knownOptions: readonly KnownOption[] = rows.flatMap(([scopes, names
   scopes.flatMap((scope) => names.split(' ').map((name) => ({ ...type, scope, name, isLive }))),
 )
 
-const optionsByName = new Map<string, readonly KnownOption[]>()
-for (const option of knownOptions) optionsByName.set(option.name, [...(optionsByName.get(option.name) ?? []), option])
+const optionsByName = groupByKey(knownOptions, ({ name }) => name)
 
 /** Has one entry for each type of guest, or for each kind of hardware, that has the option. */
 export function listOptionsNamed(group: keyof typeof scopeGroups, name: string): readonly KnownOption[] {

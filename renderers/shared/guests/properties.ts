@@ -1,5 +1,6 @@
 /** Converts the properties of a disk or device, such as "ro=1", between the lab, its line and Proxmox VE. */
 import { isPveTrue } from '../formats/parse-property-string.ts'
+import { omitUndefined } from '../collections.ts'
 import { parseWholeNumber } from './config-reader.ts'
 
 type PropertyValue = string | number | boolean
@@ -30,16 +31,15 @@ export function viewProperties(
 
 /** Returns the lab's keys for the properties that Proxmox VE has. A flag that has its default is left out. */
 export function readProperties(properties: GuestProperties, found: ReadonlyMap<string, string>): object {
-  const values = Object.entries(properties).flatMap(
-    ([name, { labKey, default: fallback }]): [string, PropertyValue][] => {
-      const text = found.get(name)
-      if (fallback === undefined || text === undefined) return []
-      if (typeof fallback === 'boolean') return isPveTrue(text) === fallback ? [] : [[labKey, !fallback]]
-      const value = typeof fallback === 'number' ? parseWholeNumber(text) : text
-      return value === undefined ? [] : [[labKey, value]]
-    },
-  )
-  return Object.fromEntries(values)
+  const values: Record<string, PropertyValue | undefined> = {}
+  for (const [name, { labKey, default: fallback }] of Object.entries(properties)) {
+    const text = found.get(name)
+    if (fallback === undefined || text === undefined) continue
+    if (typeof fallback === 'string') values[labKey] = text
+    else if (typeof fallback === 'number') values[labKey] = parseWholeNumber(text)
+    else if (isPveTrue(text) !== fallback) values[labKey] = !fallback
+  }
+  return omitUndefined(values)
 }
 
 /** Spells a boolean as 1 or 0, and leaves any other value as it is. */

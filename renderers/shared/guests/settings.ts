@@ -125,10 +125,8 @@ export const startupKind: GuestKeyKind = {
   },
   read(config) {
     const startup = parsePvePropertyString(config.take('startup') ?? '', 'order')
-    const [order, startDelay, shutdownTimeout] = ['order', 'up', 'down'].map((key) =>
-      parseWholeNumber(startup.get(key)),
-    )
-    return { order, startDelay, shutdownTimeout }
+    const read = (key: string) => parseWholeNumber(startup.get(key))
+    return { order: read('order'), startDelay: read('up'), shutdownTimeout: read('down') }
   },
 }
 
@@ -174,9 +172,8 @@ export const secureBootKind: GuestKeyKind = {
   read(config) {
     const disk = readGuestVolume(config, config.take('efidisk0') ?? '')
     if (disk.otherOwner !== undefined) config.markUnmanaged(describeUnsupportedVolume('efidisk0', disk))
-    return config.values.get('bios') === 'ovmf'
-      ? { secureBoot: trueIfSet(disk.properties.get('pre-enrolled-keys')) }
-      : {}
+    if (config.values.get('bios') !== 'ovmf') return {}
+    return { secureBoot: trueIfSet(disk.properties.get('pre-enrolled-keys')) }
   },
 }
 
@@ -220,7 +217,8 @@ export const sourceKinds: readonly GuestKeyKind[] = [
     read(config) {
       if (config.type === 'vm') return { existing: true }
       // Proxmox VE detects both from the template.
-      const [ostype] = [config.take('ostype'), config.take('arch')]
+      const ostype = config.take('ostype')
+      config.take('arch')
       const { diskGiB } = readGuestVolume(config, config.values.get('rootfs') ?? '')
       return ostype === 'debian' && diskGiB !== undefined ? {} : { existing: true }
     },

@@ -52,13 +52,12 @@ export function readSubOptions(
   key: string,
   value: string,
 ): SubOptions {
-  const options = parseSubOptions(value).flatMap(([name, text]) => {
-    if (Object.hasOwn(kind.properties ?? {}, name)) return []
-    if (findSubOptionRefusal(kind, name) === null && name !== 'link_down')
-      return [[name, /^[\d.]+$/.test(text) && String(Number(text)) === text ? Number(text) : text] as const]
-    config.markUnmanaged(`${name} of ${key}`)
-    return []
-  })
+  const options = new Map<string, string | number>()
+  for (const [name, text] of parseSubOptions(value)) {
+    if (Object.hasOwn(kind.properties ?? {}, name)) continue
+    if (findSubOptionRefusal(kind, name) !== null || name === 'link_down') config.markUnmanaged(`${name} of ${key}`)
+    else options.set(name, /^[\d.]+$/.test(text) && String(Number(text)) === text ? Number(text) : text)
+  }
   return Object.fromEntries(options)
 }
 
@@ -93,10 +92,8 @@ export interface OptionRefusal {
 }
 
 /** Returns null if Proxmox VE gets the option, and validates it. */
-export function findSubOptionRefusal(
-  { properties = {}, refusedOptions = [] }: GuestKeyKind,
-  name: string,
-): OptionRefusal | null {
+export function findSubOptionRefusal(kind: GuestKeyKind, name: string): OptionRefusal | null {
+  const { properties = {}, refusedOptions = [] } = kind
   if (Object.hasOwn(properties, name))
     return { reason: 'has a key of its own', help: `use "${properties[name]?.labKey}", one level further out` }
   const found = [...refusals, ...refusedOptions].find(([pattern]) => pattern.test(name))

@@ -13,7 +13,7 @@ import {
 } from '../../../renderers/renderer.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
 import { findUplinkNetwork } from '../../../renderers/shared/network/attachments.ts'
-import { findGuestPlacementObstacles } from '../../../renderers/shared/model/guest-placement.ts'
+import { findGuestPlacementObstacles } from '../../../renderers/shared/guests/node-ties.ts'
 import { omitUndefined } from '../../../renderers/shared/collections.ts'
 
 /** A guest that another node has to start. */

@@ -1,7 +1,7 @@
 /** What `create.options` accepts, and how the plan classifies changes to a guest's hardware. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { isPassThroughOption } from '../../../renderers/shared/guests/option-refusals.ts'
+import { isPassThroughOption } from '../../../renderers/shared/guests/option-checks.ts'
 import { formatOptionValue } from '../../../renderers/shared/guests/options.ts'
 import { adaptGuestsForRealPveRehearsal } from '../../../scripts/lib/rehearsal/node-image/adapt-guests.ts'
 import { renderHardwareLab } from '../../deployment/labs/guest-lab.ts'

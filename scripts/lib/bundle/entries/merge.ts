@@ -1,5 +1,5 @@
 /** Merges the entries that quorate manages into a file shared with other writers, setting by setting. */
-import { resolveNicAliases, restoreNicAliases } from '../../../../renderers/shared/guests/nic-aliases.ts'
+import { resolveNicAliases, restoreNicAliases } from '../../../../renderers/shared/guests/view.ts'
 import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import {
   isEmptyParent,

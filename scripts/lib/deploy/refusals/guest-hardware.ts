@@ -33,7 +33,7 @@ import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/r
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { PerHost, GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import { findBalloonFault, findOptionFault } from '../../../../renderers/shared/guests/option-faults.ts'
+import { findBalloonFault, findOptionFault } from '../../../../renderers/shared/guests/option-checks.ts'
 
 /**
  * Keeps a run from giving a guest an empty disk in place of its data, and from changing the wrong volume. A problem of a

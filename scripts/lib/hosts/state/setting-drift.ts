@@ -1,6 +1,6 @@
 /** Compares the lab's entries in Proxmox VE's files with the cluster's, and names each setting as the lab does. Pure. */
 import { isGuestConfigPath, wildcardNodeInGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
-import { keepUnreadAddresses, removeManagedNicAliases } from '../../../../renderers/shared/guests/nic-aliases.ts'
+import { keepUnreadAddresses, removeManagedNicAliases } from '../../../../renderers/shared/guests/view.ts'
 import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
 import { isSameFieldValue, haveSameManagedFields } from '../../bundle/entries/merge.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'

@@ -5,7 +5,7 @@ import { defaultDiskGiB } from '../../../../renderers/shared/model/guest-create-
 import { cdromKind } from '../../../../renderers/shared/guests/devices.ts'
 import { diskKind, firstDiskKind } from '../../../../renderers/shared/guests/disks.ts'
 import { parseGuestKey, parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
-import { listRepeatedNicKeys, resolveNicAliases } from '../../../../renderers/shared/guests/nic-aliases.ts'
+import { listRepeatedNicKeys, resolveNicAliases } from '../../../../renderers/shared/guests/view.ts'
 import { macKind, nicKind } from '../../../../renderers/shared/guests/nics.ts'
 import { machineKind, unpinnedMachineKey } from '../../../../renderers/shared/guests/settings.ts'
 import type { GuestDefaults } from '../../definition/guest-defaults/defaults.ts'

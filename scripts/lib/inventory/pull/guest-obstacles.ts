@@ -13,7 +13,7 @@ import { readOptionValue } from '../../../../renderers/shared/guests/import-sett
 import { describeGuestKey, parseGuestKey, type GuestKey } from '../../../../renderers/shared/guests/keys.ts'
 import type { GuestLines } from '../../../../renderers/shared/guests/kind.ts'
 import { nicKind } from '../../../../renderers/shared/guests/nics.ts'
-import { findOptionKeyRefusal, isValidOptionValue } from '../../../../renderers/shared/guests/option-refusals.ts'
+import { findOptionKeyRefusal, isValidOptionValue } from '../../../../renderers/shared/guests/option-checks.ts'
 import { optionKind } from '../../../../renderers/shared/guests/options.ts'
 import { replicationKind, tagsKind } from '../../../../renderers/shared/guests/settings.ts'
 import { findSubOptionRefusal } from '../../../../renderers/shared/guests/sub-options.ts'

@@ -6,9 +6,12 @@ import {
   type GuestConfigSetting,
 } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
 import { parsePvePropertyString } from '../../../../../renderers/shared/formats/parse-property-string.ts'
-import { findGuestPlacementObstacles } from '../../../../../renderers/shared/model/guest-placement.ts'
+import {
+  findGuestPlacementObstacles,
+  listConfiguredNodeTies,
+  type ConfiguredNodeTie,
+} from '../../../../../renderers/shared/guests/node-ties.ts'
 import { isProxmoxNicKey } from '../../../../../renderers/shared/guests/nics.ts'
-import { listConfiguredNodeTies, type ConfiguredNodeTie } from '../../../../../renderers/shared/guests/node-ties.ts'
 import { isStuck } from '../../guest-power.ts'
 import type { PveClusterGuestSummary } from '../../guests.ts'
 import { unique, sumBy } from '../../../../../renderers/shared/collections.ts'
