@@ -1,10 +1,11 @@
+/** What an import reader gets and returns, and how it reports values that differ between hosts. */
+import type { GuestCreateOptions, Json, Lab } from './lab.ts'
+import type { SubOptions } from './guest-create-options.ts'
+
 /**
  * The inverse of a renderer: derives a lab definition from the files of running hosts. Only `quorate import` loads it.
  * Its functions are pure and return plain data.
  */
-import type { GuestCreateOptions, Json, Lab } from './lab.ts'
-import type { SubOptions } from './guest-create-options.ts'
-
 export interface ImportReader {
   /** The files to read, as absolute paths. "*" matches any part of a name. */
   readonly paths: readonly string[]

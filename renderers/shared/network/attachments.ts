@@ -4,7 +4,6 @@
  */
 import { listNodes, runsProxmox, type Attachment, type Host, type Lab, type Network } from '../model/lab.ts'
 import { filterValues } from '../collections.ts'
-import { ipFamily } from './subnet.ts'
 
 export function listIpsInNetwork(host: Host, network: string): readonly string[] {
   return host.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
@@ -78,7 +77,7 @@ export function locateGuestNic({ networks }: Pick<Lab, 'networks'>, { network, b
 /** Returns the gateways that a guest's NIC gets from its network. */
 export function listInheritedGateways({ networks }: Pick<Lab, 'networks'>, nic: Attachment): readonly string[] {
   const { gateway = [], router = [] } = networks[nic.network] ?? {}
-  const isUsable = (ip: string) => nic.addresses.some(({ family }) => family === ipFamily(ip))
+  const isUsable = (ip: string) => nic.addresses.some(({ family }) => ip.includes(':') === (family === 6))
   return nic.inherit === false ? [] : [...gateway.filter(isUsable), ...router]
 }
 
