@@ -150,12 +150,8 @@ function renderHost(report: Reporter, context: RenderContext, host: Host): HostC
     ...(!isManagedHost(host) && { addresses: [], noLogin: true }),
     ...(created && { guest: { tool: created.tool, vmid: created.vmid } }),
   }
-  const system = omitUndefined({
-    platform,
-    debian,
-    os: guest?.os,
-    vmid: guest?.os === 'other' ? guest.vmid : undefined,
-  })
+  const vmid = guest?.os === 'other' ? guest.vmid : undefined
+  const system = omitUndefined({ platform, debian, os: guest?.os, vmid })
   return { format: 1, lab: lab.name, host: name, kind, ...system, way, services, parts, groups: groups.get(name) ?? [] }
 }
 function renderServices(

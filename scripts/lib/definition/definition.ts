@@ -6,7 +6,7 @@ import type { PartiallyResolvedLab } from './resolve/draft.ts'
 import { classifyLabFile, hasNoErrors, definesHost, type DefinitionFile } from './file-kind.ts'
 import { addServiceNetworkFlowsToLab } from './service-settings.ts'
 import { checkLabFormatVersion } from './format-migrations.ts'
-import { sortAndLimitProblems, textSpanToSourcePosition, type Problem } from './problem.ts'
+import { sortAndLimitProblems, textSpanToSourcePosition, spanAt, type Problem } from './problem.ts'
 import { parseLabFiles, type LocatableFile } from './parse-lab-files.ts'
 import { resolveLabFilesToDraft, readLabSettings } from './resolve/resolve-lab.ts'
 import { runLabRules } from './rules/rules.ts'
@@ -107,7 +107,7 @@ function collectTextFiles(sources: readonly LabSourceFile[]): Pick<Lab, 'files' 
 function toProblem(finding: Finding, files: ReadonlyMap<string, LocatableFile>, labPath: string): Problem {
   const { rule, severity, at, message, help } = finding
   const file = files.get(at.file)
-  const span = file?.span(finding) ?? { start: 0, end: 1 }
+  const span = file?.span(finding) ?? spanAt(0)
   // No excerpt is shown from the secrets file, encrypted or not, or from an unexpected file, which may be a misplaced
   // secret. Nor is one shown of a URL that holds a secret.
   const isHidden = rule === 'secret-in-url' || ['secrets', 'unexpected'].includes(classifyLabFile(at.file).kind)

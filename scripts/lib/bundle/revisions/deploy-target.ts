@@ -55,27 +55,25 @@ export async function loadRevisionToDeploy(
   const report = { note: (text: string) => out.note(text), colour, wrapColumns, warnings: false }
   const createRender = (to: LabProblemReporter) => (folder: string) =>
     renderLabOrThrow(folder, resolve(folder, relative(labPath, '.')), renderers, to)
-  const buildRevisionRequest = (name: string) => {
-    const render = createRender({ ...report, note: () => {} })
-    return { repoRoot, git, labPath, packageRoot: quoratePackageRoot, lab: name, render }
+  const place = { repoRoot, git, labPath, packageRoot: quoratePackageRoot }
+  const toTarget = (rendering: LabRendering, commit: string | null, uncommitted: boolean) => {
+    const revisionRequest = { ...place, lab: rendering.lab, render: createRender({ ...report, note: () => {} }) }
+    return { rendering, git, commit, uncommitted, renderers, revisionRequest }
   }
   if (options.at !== undefined) {
     // The working tree is not rendered, because it may contain the very error that is being rolled back.
-    const request = { ...buildRevisionRequest(''), revision: options.at, render: createRender(report) }
-    const { rendering, commit, note } = await renderLabAtGitRevision(request)
+    const old = await renderLabAtGitRevision({ ...place, lab: '', revision: options.at, render: createRender(report) })
     // Throws if git could not read the checkout.
     await checkoutState
-    const revisionRequest = buildRevisionRequest(rendering.lab)
-    if (note === null) return { rendering, git, commit, uncommitted: false, renderers, revisionRequest }
+    if (old.note === null) return toTarget(old.rendering, old.commit, false)
     throw usageError('revision-unrenderable', '--at', {
-      what: `there is nothing to deploy at ${options.at}: ${note}`,
+      what: `there is nothing to deploy at ${options.at}: ${old.note}`,
       next: 'specify a commit that contains the lab',
     })
   }
   const { rendering, sources, lab: current } = await loadValidLabOrThrow(lab, repoRoot, renderers, report)
-  const revisionRequest = buildRevisionRequest(rendering.lab)
   const { commit, uncommitted } = await checkoutState
-  const target = { rendering, git, commit, uncommitted, renderers, revisionRequest }
+  const target = toTarget(rendering, commit, uncommitted)
   if (!options.apply || git === null) return { ...target, lab: current }
   if (commit === null) throw notCommittedError('nothing is committed yet', repoRoot)
   // Check the lab's custom renderers for uncommitted changes again, because they were loaded after git reported its

@@ -39,21 +39,17 @@ export function schemaErrorToFinding(
     def,
     defs,
   }
-  const {
-    rule,
-    message,
-    help: usualHelp,
-  } = getOwn(describersByKeyword, keyword)?.(context) ?? otherError(context, error)
+  const text = getOwn(describersByKeyword, keyword)?.(context) ?? otherError(context, error)
   const isEmptyService = root == null && file.startsWith('services/')
   const help = isEmptyService
     ? `fill in the file, or delete it if you do not need the service; ${explainHelp(def)}`
-    : usualHelp
+    : text.help
   const { additionalProperty, i, j } = params as { additionalProperty?: string; i?: number; j?: number }
   const key = propertyName ?? additionalProperty
   const step = key ?? (i !== undefined && j !== undefined ? Math.max(i, j) : undefined)
   const at = { file, path: step === undefined ? path : [...path, step] }
   const isOnKey = key !== undefined || keyword === 'required' || keyword === 'dependentRequired'
-  return (isOnKey ? keyErrorFinding : errorFinding)(rule, at, message, help)
+  return (isOnKey ? keyErrorFinding : errorFinding)(text.rule, at, text.message, help)
 }
 
 interface ErrorContext {

@@ -28,11 +28,8 @@ export function getSchemaValidator(renderers: readonly ServiceSchema[]): SchemaV
 const definitionsCache = new WeakMap<object, JsonSchemaDefinitions>()
 
 export function getSchemaDefinitions(renderers: readonly ServiceSchema[]): JsonSchemaDefinitions {
-  return getOrCompute(
-    definitionsCache,
-    renderers,
-    () => assembleLabJsonSchema(renderers).$defs as JsonSchemaDefinitions,
-  )
+  const assemble = () => assembleLabJsonSchema(renderers).$defs as JsonSchemaDefinitions
+  return getOrCompute(definitionsCache, renderers, assemble)
 }
 
 function createValidator(renderers: readonly ServiceSchema[]): SchemaValidator {

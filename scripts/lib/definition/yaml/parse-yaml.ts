@@ -77,10 +77,8 @@ function fromDocument(document: Document.Parsed, tokens: CST.Token[], text: stri
     // yaml throws a ReferenceError for "Excessive alias count indicates a resource exhaustion attack".
     if (error instanceof ReferenceError)
       return exceedsLimit('the file has too many values once its aliases (*NAME) are expanded', at)
-    return exceedsLimit(
-      sanitizeForDisplay((error instanceof Error ? error.message : String(error)).split('\n')[0]!),
-      at,
-    )
+    const message = error instanceof Error ? error.message : String(error)
+    return exceedsLimit(sanitizeForDisplay(message.split('\n')[0]!), at)
   }
   const limitMessage = checkExpandedYamlSize(value)
   if (limitMessage !== null) return exceedsLimit(limitMessage, at)
