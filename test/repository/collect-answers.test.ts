@@ -2,8 +2,11 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { collectInitWizardAnswers, type InitCommandOptionValues } from '../../scripts/lib/repository/collect-answers.ts'
-import { defaultLabName } from '../../scripts/lib/repository/lab-name.ts'
+import {
+  collectInitWizardAnswers,
+  defaultLabName,
+  type InitCommandOptionValues,
+} from '../../scripts/lib/repository/collect-answers.ts'
 
 const trio = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24', 'pve3=192.0.2.13/24']
 const home = ['pve1=192.168.1.11/24', 'pve2=192.168.1.12/24']

@@ -4,8 +4,11 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
-import { deriveAnswersFromServers } from '../../scripts/lib/repository/answers-from-servers.ts'
-import { collectInitWizardAnswers, type InitCommandOptionValues } from '../../scripts/lib/repository/collect-answers.ts'
+import {
+  deriveAnswersFromServers,
+  collectInitWizardAnswers,
+  type InitCommandOptionValues,
+} from '../../scripts/lib/repository/collect-answers.ts'
 import { generateNewLabYamlFiles } from '../../scripts/lib/repository/lab-files.ts'
 import type { VerifiedServer } from '../../scripts/lib/repository/server-facts/read-server-facts.ts'
 

@@ -1,7 +1,14 @@
-/** The user's answers to `quorate init`, which describe a new lab. */
+/** The user's answers to `quorate init`, which describe a new lab, and what follows from them. */
 import { newestDebianRelease, type DebianRelease } from '../../../renderers/shared/model/lab.ts'
-import { doSubnetsOverlap, parseIpAddress, subnetOfInterfaceAddress } from '../../../renderers/shared/network/subnet.ts'
+import {
+  doSubnetsOverlap,
+  parseIpAddress,
+  subnetOfInterfaceAddress,
+  isPrivateAddress,
+} from '../../../renderers/shared/network/subnet.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
+import { sanitizeForDisplay } from '../definition/display-value.ts'
+import { failed, type FailureError } from '../failure.ts'
 
 export interface InitWizardAnswers {
   readonly name: string
@@ -80,7 +87,13 @@ export function chooseLabDebianRelease({ nodes }: InitWizardAnswers): DebianRele
 }
 
 export function listNodeSubnets(nodes: readonly InitWizardNode[]): readonly string[] {
-  return unique(nodes.flatMap(({ addresses }) => addresses).flatMap(parseSubnet))
+  const subnets: string[] = []
+  for (const text of nodes.flatMap(({ addresses }) => addresses)) {
+    const address = parseIpAddress(text)
+    if (address === null || address.prefix === null) continue
+    subnets.push(subnetOfInterfaceAddress({ ip: address.ip, prefix: address.prefix }))
+  }
+  return unique(subnets)
 }
 
 /** The first subnet 10.N.0.0/24 that overlaps neither the nodes' subnets nor `others`. */
@@ -90,9 +103,22 @@ export function findFreeSubnet(nodes: readonly InitWizardNode[], others: readonl
   return subnets.find((subnet) => !taken.some((other) => doSubnetsOverlap(subnet, other))) ?? subnets[0]!
 }
 
-function parseSubnet(text: string): readonly string[] {
-  const address = parseIpAddress(text)
-  return address === null || address.prefix === null
-    ? []
-    : [subnetOfInterfaceAddress({ ip: address.ip, prefix: address.prefix })]
+/** The subnet that all nodes are in, preferably IPv4; null if there is none. A /32 or /128 address is in no subnet. */
+export function findSharedSubnet(nodes: readonly InitWizardNode[]): string | null {
+  const [first = [], ...others] = nodes.map((node) => listNodeSubnets([node]))
+  const shared = first.filter(
+    (subnet) => !/^[\d.]+\/3[12]$|\/12[78]$/.test(subnet) && others.every((subnets) => subnets.includes(subnet)),
+  )
+  return shared.find((subnet) => !subnet.includes(':')) ?? shared[0] ?? null
+}
+
+/** Rented servers can share a subnet too, but its other addresses belong to other customers. */
+export function isOnPrivateLan(nodes: readonly InitWizardNode[]): boolean {
+  const subnet = findSharedSubnet(nodes)
+  return subnet !== null && isPrivateAddress(subnet.split('/')[0]!)
+}
+
+/** `option` is the one that sets the value, and `next` says what to enter instead. */
+export function invalidAnswer(what: string, option: string, next: string): FailureError {
+  return failed('usage', `--${option}`, { what: sanitizeForDisplay(what), now: 'nothing was written', next, exit: 2 })
 }

@@ -1,17 +1,23 @@
-/** Collects the settings of a new lab from command-line options or interactive prompts. */
+/** Collects the settings of a new lab from command-line options, interactive prompts or the facts of its servers. */
+import { basename } from 'node:path'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { asFailure, failed } from '../failure.ts'
-import { isProxmoxPlatform, type InitWizardAnswers } from './answers.ts'
-import type { AnswersFromServers } from './answers-from-servers.ts'
-import { findFirstInitAnswerError } from './lab-files.ts'
-import { findSharedSubnet } from './lab-shape.ts'
-import { baseInitWizardQuestions, listInitWizardQuestions, type InitWizardQuestion } from './questions.ts'
-import { invalidInitAnswerError } from './invalid-answer.ts'
+import { parseAndValidateLab } from '../definition/definition.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
+import {
+  isProxmoxPlatform,
+  findSharedSubnet,
+  invalidAnswer,
+  type InitWizardAnswers,
+  type InitWizardNode,
+  type InitWizardStorage,
+} from './answers.ts'
+import type { VerifiedServer } from './server-facts/read-server-facts.ts'
+import { listQuestions, type InitOption, type Question } from './questions.ts'
+import { generateNewLabYamlFiles } from './lab-files.ts'
 
 /** The value of each option. `node` lists all nodes that were given. */
-export type InitCommandOptionValues = Readonly<
-  Partial<Record<Exclude<InitWizardQuestion['option'], 'node'>, string>>
-> & {
+export interface InitCommandOptionValues extends Readonly<Partial<Record<Exclude<InitOption, 'node'>, string>>> {
   readonly node: readonly string[]
 }
 
@@ -36,19 +42,20 @@ export async function collectInitWizardAnswers(
 ): Promise<InitWizardAnswers> {
   const isInteractive = given.node.length === 0 && read === undefined
   if (isInteractive && ask === null) throw noTerminalError
-  let answers = defaultAnswers(name)
-  if (read !== undefined) answers = requireValidAnswers('server', { ...answers, ...read }, renderers)
   const carriers = renderers.filter(({ carrying }) => carrying !== undefined).map(({ service }) => service)
-  for (const question of listInitWizardQuestions(carriers)) {
-    const { option, defaultAnswer } = question
+  const questions = listQuestions(carriers)
+  let answers = defaultAnswers(name, questions)
+  if (read !== undefined) answers = requireValid('server', { ...answers, ...read }, renderers)
+  for (const question of questions) {
+    const { option } = question
     if (read !== undefined && optionsReadFromServers.some((known) => known === option)) continue
-    const applyAnswer: ApplyAnswer = (before, text) =>
-      requireValidAnswers(option, question.applyAnswer(before, text), renderers)
+    const applyAnswer: Question['applyAnswer'] = (before, text) =>
+      requireValid(option, question.applyAnswer(before, text), renderers)
     const values = [given[option] ?? (option === 'shape' ? impliedShape(given, answers) : [])].flat()
     if (values.length > 0) answers = values.reduce(applyAnswer, answers)
     else if (isInteractive && ask !== null && question.isAsked?.(answers) !== false)
-      answers = await promptUntilValid(question, answers, applyAnswer, ask)
-    else answers = [defaultAnswer(answers) ?? []].flat().reduce(applyAnswer, answers)
+      answers = await promptUntilValid({ ...question, applyAnswer }, answers, ask)
+    else answers = applyDefault(answers, { ...question, applyAnswer })
   }
   return answers
 }
@@ -57,85 +64,64 @@ export async function collectInitWizardAnswers(
  * The shape that other options imply, if any. Several `--node` options alone imply VPNs even on a LAN, because scripts
  * for older releases rely on those networks.
  */
-function impliedShape(
-  { vpn, guests, carrier, node, witness = 'none' }: InitCommandOptionValues,
-  { nodes, platform }: InitWizardAnswers,
-): readonly string[] {
+function impliedShape(given: InitCommandOptionValues, { nodes, platform }: InitWizardAnswers): readonly string[] {
+  const { vpn, guests, carrier, node, witness = 'none' } = given
   if ([vpn, guests, carrier].some((value) => value !== undefined && value !== 'none')) return ['rented']
   if (vpn === undefined && node.length > 1 && witness === 'none') return ['rented']
   return vpn === 'none' && isProxmoxPlatform(platform) && findSharedSubnet(nodes) !== null ? ['lan'] : []
 }
 
 /** Defaults for everything except the nodes, so that each answer can be validated as part of a complete lab. */
-function defaultAnswers(name: string): InitWizardAnswers {
-  const blank = {
-    name,
-    domain: '',
-    platform: '',
-    port: '',
-    nodes: [],
-    vpn: null,
-    guests: null,
-    witness: null,
-    recipients: [],
-  }
-  return baseInitWizardQuestions.reduce<InitWizardAnswers>((answers, { defaultAnswer, applyAnswer }) => {
-    const text = defaultAnswer(answers)
-    return text === null ? answers : applyAnswer(answers, text)
-  }, blank)
+function defaultAnswers(name: string, questions: readonly Question[]): InitWizardAnswers {
+  const blank = { domain: '', platform: '', port: '', nodes: [], vpn: null, guests: null, witness: null }
+  return questions.reduce<InitWizardAnswers>(applyDefault, { name, ...blank, recipients: [] })
 }
 
-type ApplyAnswer = (answers: InitWizardAnswers, text: string) => InitWizardAnswers
+function applyDefault(answers: InitWizardAnswers, { defaultAnswer, applyAnswer }: Question): InitWizardAnswers {
+  const text = defaultAnswer(answers)
+  return text === null ? answers : applyAnswer(answers, text)
+}
 
-function requireValidAnswers(
-  option: string,
-  answers: InitWizardAnswers,
-  renderers: readonly Renderer[],
-): InitWizardAnswers {
-  const problem = findFirstInitAnswerError(answers, renderers)
-  if (problem === null) return answers
+/** Used until the first node is entered, because the port cannot be validated without a node. */
+const placeholderNode: InitWizardNode = { name: 'node', addresses: ['192.0.2.1/24'], gateways: [] }
+
+function requireValid(option: string, answers: InitWizardAnswers, renderers: readonly Renderer[]): InitWizardAnswers {
+  const complete = answers.nodes.length === 0 ? { ...answers, nodes: [placeholderNode] } : answers
+  const sources = Object.entries(generateNewLabYamlFiles(complete, renderers)).map(([path, text]) => ({ path, text }))
+  const problem = parseAndValidateLab(sources, 'lab', renderers).problems.find(({ severity }) => severity === 'error')
+  if (problem === undefined) return answers
   // The usual help text for an invalid host name refers to the lab's files, which do not exist yet.
-  throw invalidInitAnswerError(
-    problem.message,
-    option,
-    problem.rule === 'host-name' ? 'choose another name' : problem.help,
-  )
+  throw invalidAnswer(problem.message, option, problem.rule === 'host-name' ? 'choose another name' : problem.help)
 }
 
 async function promptUntilValid(
-  question: InitWizardQuestion,
+  question: Question,
   before: InitWizardAnswers,
-  applyAnswer: ApplyAnswer,
   ask: PromptFunction,
 ): Promise<InitWizardAnswers> {
   const isNode = question.option === 'node'
   const defaultAnswer = question.defaultAnswer(before)
   if (defaultAnswer === null && !isNode) return before
-  let [answers, reason] = [before, '']
+  let answers = before
+  let reason = ''
   for (;;) {
     const line = await ask(`${reason}${question.text}${defaultAnswer === null ? '' : ` [${defaultAnswer}]`}: `)
     if (line === null && question.isOptional === true && reason === '') return answers
     if (line === null) throw noTerminalError
-    const text = line.trim() === '' ? defaultAnswer : line.trim()
-    if (text === null && answers.nodes.length > 0) return answers
-    ;[answers, reason] = text === null ? [answers, noNodeMessage] : tryAnswer(answers, text, applyAnswer)
-    if (!isNode && reason === '') return answers
-  }
-}
-
-const noNodeMessage = '  a lab needs at least one node\n'
-
-/** Returns the updated answers or, if `text` is invalid, the unchanged answers and the reason. */
-function tryAnswer(
-  answers: InitWizardAnswers,
-  text: string,
-  applyAnswer: ApplyAnswer,
-): [InitWizardAnswers, reason: string] {
-  try {
-    return [applyAnswer(answers, text), '']
-  } catch (error) {
-    const { what, next } = asFailure(error).failure
-    return [answers, `  ${what}\n  ${next}\n`]
+    const text = line.trim() || defaultAnswer
+    if (text === null) {
+      if (answers.nodes.length > 0) return answers
+      reason = '  a lab needs at least one node\n'
+      continue
+    }
+    try {
+      answers = question.applyAnswer(answers, text)
+      if (!isNode) return answers
+      reason = ''
+    } catch (error) {
+      const { what, next } = asFailure(error).failure
+      reason = `  ${what}\n  ${next}\n`
+    }
   }
 }
 
@@ -145,3 +131,55 @@ const noTerminalError = failed('usage', '--node', {
   next: 'specify each node: --node pve1=198.51.100.11/24 --node pve2=…; "quorate init --help" lists the other options',
   exit: 2,
 })
+
+/** Derives the default lab name from the folder's name, keeping as much as is valid in a lab name. */
+export function defaultLabName(folder: string): string {
+  const lowerCase = basename(folder).toLowerCase()
+  const hyphenated = lowerCase.match(/[a-z0-9]+/g)?.join('-') ?? ''
+  const name = hyphenated.replace(/^[0-9-]+/, '').slice(0, 32)
+  return name === '' ? 'lab' : name.replace(/-$/, '')
+}
+
+export type AnswersFromServers = Pick<InitWizardAnswers, 'platform' | 'nodes' | 'installed'>
+
+/** Throws a FailureError (exit 2) if the servers differ in a setting that applies to the whole lab. */
+export function deriveAnswersFromServers(servers: readonly VerifiedServer[]): AnswersFromServers {
+  const common = <Value>(title: string, read: (server: VerifiedServer) => Value): Value => {
+    if (new Set(servers.map(read)).size === 1) return read(servers[0]!)
+    const values = servers.map((server) => `${server.name} has ${String(read(server) ?? 'none')}`).join(', ')
+    const next = `use the same ${title} on all servers, or describe them with --node and edit the lab`
+    throw invalidAnswer(`the servers differ in their ${title}: ${values}`, 'server', next)
+  }
+  return {
+    platform: common('platform', ({ platform }) => platform),
+    nodes: servers.map(toNode),
+    installed: {
+      bridge: common('bridge', ({ bridge }) => bridge),
+      mtu: common('MTU', ({ mtu }) => mtu),
+      sshUser: common('SSH user', ({ login }) => login.user),
+      sshPort: common('SSH port', ({ login }) => login.port),
+      usedVmids: servers.flatMap(({ usedVmids }) => usedVmids),
+      dnsServers: servers.flatMap(({ dnsServers }) => dnsServers),
+    },
+  }
+}
+
+function toNode(server: VerifiedServer): InitWizardNode {
+  const { name, addresses, nic, memoryMiB, debian } = server
+  const gateways = server.gateways.map(({ address }) => address)
+  const storages = listGuestStorages(server)
+  return { name, addresses, gateways, port: nic, memory: `${memoryMiB}MiB`, debian, storages }
+}
+
+/** The storage for container disks comes first. Templates go to "local" by default, so it needs no entry. */
+function listGuestStorages({ storages, containerStorage, templateStorage }: VerifiedServer): InitWizardStorage[] {
+  const used: InitWizardStorage[] = []
+  for (const id of unique([containerStorage, templateStorage === 'local' ? null : templateStorage])) {
+    const storage = storages.find((each) => each.id === id)
+    if (storage === undefined) continue
+    const kinds = id === containerStorage ? ['images', 'rootdir'] : []
+    if (id === templateStorage) kinds.push('vztmpl')
+    used.push({ ...storage, content: storage.content.filter((kind) => kinds.includes(kind)) })
+  }
+  return used
+}

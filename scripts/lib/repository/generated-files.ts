@@ -74,12 +74,14 @@ export async function findReplacedEdit(
 /** The pins that differ from this version's, except those that are known to be older. */
 export function listReplacedPins({ path, own, there }: GeneratedFile): readonly ReplacedPin[] {
   const wanted = listPins(own)
-  const replaced = listPins(there).flatMap(({ action, ref, version }) => {
+  const replaced = new Map<string, ReplacedPin>()
+  for (const { action, ref, version } of listPins(there)) {
     const pin = wanted.find((each) => each.action === action)
-    if (pin === undefined || pin.ref === ref || isOlderVersion(version, pin.version)) return []
-    return [{ file: path, action, from: version === pin.version ? ref : version, to: pin.version }]
-  })
-  return [...new Map(replaced.map((pin) => [`${pin.action}@${pin.from}`, pin])).values()]
+    if (pin === undefined || pin.ref === ref || isOlderVersion(version, pin.version)) continue
+    const from = version === pin.version ? ref : version
+    replaced.set(`${action}@${from}`, { file: path, action, from, to: pin.version })
+  }
+  return [...replaced.values()]
 }
 
 function listPins(text: string): readonly Readonly<Record<'action' | 'ref' | 'version', string>>[] {

@@ -9,23 +9,21 @@ import {
   nextFreeIpInSubnet,
   parseIpAddress,
 } from '../../../renderers/shared/network/subnet.ts'
-import { parseAndValidateLab } from '../definition/definition.ts'
 import { classifyLabFile } from '../definition/file-kind.ts'
 import { currentLabFormatVersion } from '../definition/format-migrations.ts'
-import type { Problem } from '../definition/problem.ts'
 import { formatYamlWithSchemaHeader } from '../definition/yaml/format-yaml.ts'
+import { mapValues, unique, filterValues } from '../../../renderers/shared/collections.ts'
 import {
   chooseLabDebianRelease,
-  isProxmoxPlatform,
   listNodeSubnets,
   type InitWizardAnswers,
   type InitWizardNode,
+  type InitWizardStorage,
 } from './answers.ts'
-import { chooseExampleGuestAddress, exampleGuestPath, formatExampleGuest } from './guest-example.ts'
-import { exampleVmPath, formatExampleVm } from './vm-example.ts'
+import { exampleGuestPath, exampleGuestFiles } from './example-guests.ts'
 
 /** Keyed by path relative to the lab's folder. */
-type Files<Content> = Readonly<Record<string, Content>>
+type Files<Content> = Record<string, Content>
 
 const [publicNetwork, clusterNetwork, guestNetwork] = ['public', 'cluster', 'services']
 
@@ -40,27 +38,17 @@ function routedGuestSubnet({ shape, guests }: InitWizardAnswers): string | null 
 
 /** Each file refers to the schema of the quorate package that is installed next to the lab's folder. */
 export function generateNewLabYamlFiles(answers: InitWizardAnswers, renderers: readonly Renderer[]): Files<string> {
-  const files = { ...baseFiles(answers), ...nodeFiles(answers) }
+  const definitions = { ...baseFiles(answers), ...nodeFiles(answers) }
   const isRouted = routedGuestSubnet(answers) !== null
-  const connected = answers.vpn === null && !isRouted ? files : addVpns(files, answers, renderers)
-  const all = { ...connected, ...clusterFile(answers, renderers), ...platformFiles(answers, renderers) }
-  const definitions = Object.entries(all).map(([path, value]) => [path, toYaml(path, value)] as const)
+  if (answers.vpn !== null || isRouted) addVpns(definitions, answers, renderers)
+  const all = { ...definitions, ...clusterFile(answers, renderers), ...platformFiles(answers, renderers) }
+  const network = answers.shape === 'lan' ? managementNetwork(answers) : guestNetwork
   return {
-    ...Object.fromEntries(definitions),
+    ...mapValues(all, (value, path) => toYaml(path, value)),
     ...(isRouted ? routerFiles(answers, renderers) : {}),
-    ...exampleGuestFile(answers),
+    ...exampleGuestFiles(answers, network, relativeSchemaPath(exampleGuestPath)),
   }
 }
-
-/** The first validation error in the answers so far; null if there is none. */
-export function findFirstInitAnswerError(answers: InitWizardAnswers, renderers: readonly Renderer[]): Problem | null {
-  const complete = answers.nodes.length === 0 ? { ...answers, nodes: [placeholderNode] } : answers
-  const sources = Object.entries(generateNewLabYamlFiles(complete, renderers)).map(([path, text]) => ({ path, text }))
-  return parseAndValidateLab(sources, 'lab', renderers).problems.find(({ severity }) => severity === 'error') ?? null
-}
-
-/** Used until the first node is entered, because the port cannot be validated without a node. */
-const placeholderNode: InitWizardNode = { name: 'node', addresses: ['192.0.2.1/24'], gateways: [] }
 
 function toYaml(path: string, value: object): string {
   const kind = classifyLabFile(path)
@@ -115,31 +103,47 @@ function chooseLanGateways(nodes: readonly InitWizardNode[], subnets: readonly s
 }
 
 function nodeFiles(answers: InitWizardAnswers): Files<object> {
-  const { nodes, vpn } = answers
   const guests = routedGuestSubnet(answers)
   const taken = new Set(guests === null ? [] : [routerAddress(guests)])
-  const allocateAddress = (network: string, subnet: string | null) => {
-    const address = subnet === null ? null : nextFreeIpInSubnet(subnet, taken)
-    if (address === null) return {}
-    taken.add(address)
-    return { [network]: address }
-  }
   const labRelease = chooseLabDebianRelease(answers)
-  const entries = nodes.map(({ name, addresses, gateways, memory, debian, port = answers.port }, index) => {
-    const gateway = gateways.length === 0 ? {} : { gateway: scalarOrList(gateways) }
-    const attachment = { port, address: scalarOrList(addresses), ...gateway }
-    const attachments = {
-      [managementNetwork(answers)]: attachment,
-      ...allocateAddress(clusterNetwork, vpn),
-      ...allocateAddress(guestNetwork, guests),
+  const files: Files<object> = {}
+  for (const [index, node] of answers.nodes.entries()) {
+    const { name, gateways, memory, debian = labRelease, port = answers.port } = node
+    const gateway = gateways.length > 0 && { gateway: scalarOrList(gateways) }
+    const management = { port, address: scalarOrList(node.addresses), ...gateway }
+    const addresses: Record<string, unknown> = { [managementNetwork(answers)]: management }
+    for (const [network, subnet] of Object.entries({ [clusterNetwork]: answers.vpn, [guestNetwork]: guests })) {
+      const address = subnet === null ? null : nextFreeIpInSubnet(subnet, taken)
+      if (address === null) continue
+      taken.add(address)
+      addresses[network] = address
     }
-    const release = debian !== undefined && debian !== labRelease && { debian }
-    return [
-      `nodes/${name}.yaml`,
-      { id: index + 1, ...release, ...(memory && { memory }), addresses: attachments },
-    ] as const
-  })
-  return Object.fromEntries(entries)
+    const release = debian !== labRelease && { debian }
+    files[`nodes/${name}.yaml`] = { id: index + 1, ...release, ...(memory && { memory }), addresses }
+  }
+  return files
+}
+
+function addVpns(files: Files<object>, answers: InitWizardAnswers, renderers: readonly Renderer[]): void {
+  const { vpn, guests } = answers
+  const carrier = renderers.find(({ carrying }) => carrying !== undefined)
+  if (carrier === undefined) throw new Error('no service in the registry provides a VPN')
+  const clusterCarrier = renderers.find(({ service }) => service === answers.carrier) ?? carrier
+  // The lower MTU leaves room for the VPN's encapsulation overhead on the internet. IPv6 needs 1280.
+  const mtu = Math.max(1280, Math.min(1400, (answers.installed?.mtu ?? 1500) - 80))
+  const networks: Record<string, Record<string, unknown>> = {}
+  if (vpn !== null)
+    networks[clusterNetwork] = { title: 'Cluster network', carrier: clusterCarrier.service, subnets: [vpn], mtu }
+  if (guests !== null) {
+    const routed = { subnets: [guests], bridge: 'vmbr1', mtu, router: routerAddress(guests) }
+    networks[guestNetwork] = { title: 'Guest network', carrier: carrier.service, ...routed }
+  }
+  files[networksFile] = { ...files[networksFile], ...networks }
+  for (const { service, carrying } of unique([clusterCarrier, carrier])) {
+    const [first, ...others] = Object.keys(filterValues(networks, (network) => network['carrier'] === service))
+    if (first === undefined) continue
+    files[`services/${service}.yaml`] = carrying?.(first, publicNetwork, others, hasDetours(answers)) as object
+  }
 }
 
 /** The subnet's first address, by convention. */
@@ -152,44 +156,18 @@ function scalarOrList(values: readonly string[]): string | readonly string[] {
   return values.length === 1 ? values[0]! : values
 }
 
-function addVpns(files: Files<object>, answers: InitWizardAnswers, renderers: readonly Renderer[]): Files<object> {
-  const carrier = renderers.find(({ carrying }) => carrying !== undefined)
-  if (carrier?.carrying === undefined) throw new Error('no service in the registry provides a VPN')
-  const clusterCarrier = renderers.find(({ service }) => service === answers.carrier) ?? carrier
-  const file = ({ service, carrying }: Renderer, [first, ...others]: readonly string[]) =>
-    first === undefined
-      ? {}
-      : { [`services/${service}.yaml`]: carrying?.(first, publicNetwork, others, hasDetours(answers)) as object }
-  // The lower MTU leaves room for the VPN's encapsulation overhead on the internet. IPv6 needs 1280.
-  const mtu = Math.max(1280, Math.min(1400, (answers.installed?.mtu ?? 1500) - 80))
-  const { vpn, guests } = answers
-  const network = { title: 'Cluster network', carrier: clusterCarrier.service, subnets: [vpn], mtu }
-  const cluster = vpn === null ? {} : { [clusterNetwork]: network }
-  const more = guests === null ? {} : { [guestNetwork]: guestNetworkDefinition(carrier.service, guests, mtu) }
-  return {
-    ...files,
-    [networksFile]: { ...files[networksFile], ...cluster, ...more },
-    ...file(clusterCarrier, Object.keys(cluster)),
-    ...file(carrier, [...(clusterCarrier === carrier ? Object.keys(cluster) : []), ...Object.keys(more)]),
-  }
-}
-
-function guestNetworkDefinition(carrier: string, subnet: string, mtu: number) {
-  const title = 'Guest network'
-  return { title, carrier, subnets: [subnet], bridge: 'vmbr1', mtu, router: routerAddress(subnet) }
-}
-
 /** The service files that route guests to the internet. */
 function routerFiles(answers: InitWizardAnswers, renderers: readonly Renderer[]): Files<string> {
   const names = answers.nodes.map(({ name }) => name)
-  const all = renderers.flatMap(({ service, routing }) => {
-    if (routing === undefined) return []
-    const { service: content, files = {} } = routing(guestNetwork, publicNetwork, names, hasDetours(answers))
-    const extraFiles = Object.entries(files).map(([path, text]) => [`files/${path}`, text] as const)
+  const files: Files<string> = {}
+  for (const { service, routing } of renderers) {
+    if (routing === undefined) continue
+    const content = routing(guestNetwork, publicNetwork, names, hasDetours(answers))
     const path = `services/${service}.yaml`
-    return [[path, toYaml(path, content as object)] as const, ...extraFiles]
-  })
-  return Object.fromEntries(all)
+    files[path] = toYaml(path, content.service as object)
+    for (const [name, text] of Object.entries(content.files ?? {})) files[`files/${name}`] = text
+  }
+  return files
 }
 
 /** The service files that are needed to create guests and to select the nodes' package repository. */
@@ -198,46 +176,27 @@ function platformFiles(answers: InitWizardAnswers, renderers: readonly Renderer[
   if (guests === null && repository === undefined && storage === undefined) return {}
   // Leaves more than half of a gigabit link to corosync and the guests.
   const bandwidth = answers.shape === 'lan' ? { datacenter: { bandwidth: 50 } } : {}
-  const files = renderers.flatMap(({ service, hosting }) => {
+  const files: Files<object> = {}
+  for (const { service, hosting } of renderers) {
     const content = hosting?.(platform as Platform, repository, chooseLabDebianRelease(answers)) ?? null
-    return content === null
-      ? []
-      : [
-          [
-            `services/${service}.yaml`,
-            { ...(content as object), ...bandwidth, ...storageDefinitions(answers) },
-          ] as const,
-        ]
-  })
-  return Object.fromEntries(files)
+    if (content === null) continue
+    files[`services/${service}.yaml`] = { ...(content as object), ...bandwidth, ...storageDefinitions(answers) }
+  }
+  return files
 }
 
 /** Declares the storages as existing, so that guests use them by default and quorate never rewrites their entries. */
 function storageDefinitions({ nodes, storage }: InitWizardAnswers): object {
-  const used = nodes.flatMap(({ name, storages = [] }) =>
-    [...(storage === undefined ? [] : [storage]), ...storages.filter(({ id }) => id !== storage?.id)].map((own) => ({
-      ...own,
-      node: name,
-    })),
-  )
-  const entries = used.map(({ id, type, content }) => {
-    const names = used.filter((other) => other.id === id).map(({ node }) => node)
-    const restriction = names.length < nodes.length ? { nodes: names } : {}
-    return [id, { existing: type, content, ...restriction }] as const
+  const uses: (InitWizardStorage & { readonly node: string })[] = []
+  for (const { name: node, storages = [] } of nodes) {
+    if (storage !== undefined) uses.push({ ...storage, node })
+    for (const own of storages) if (own.id !== storage?.id) uses.push({ ...own, node })
+  }
+  const entries = uses.map(({ id, type, content }) => {
+    const names = uses.filter((other) => other.id === id).map(({ node }) => node)
+    return [id, { existing: type, content, ...(names.length < nodes.length && { nodes: names }) }] as const
   })
   return entries.length === 0 ? {} : { storage: Object.fromEntries(entries) }
-}
-
-function exampleGuestFile(answers: InitWizardAnswers): Files<string> {
-  const address = chooseExampleGuestAddress(answers)
-  if (address === null) return {}
-  const network = answers.shape === 'lan' ? managementNetwork(answers) : guestNetwork
-  const schema = relativeSchemaPath(exampleGuestPath)
-  const second = isProxmoxPlatform(answers.platform) ? chooseExampleGuestAddress(answers, address) : null
-  return {
-    [exampleGuestPath]: formatExampleGuest(answers, address, network, schema),
-    ...(second === null ? {} : { [exampleVmPath]: formatExampleVm(answers, second, network, schema) }),
-  }
 }
 
 /**
@@ -254,9 +213,8 @@ function clusterFile(answers: InitWizardAnswers, renderers: readonly Renderer[])
   if (cluster?.clustering === undefined) throw new Error('no service in the registry creates a cluster')
   const login = answers.witnessUser === undefined ? {} : { ssh: { user: answers.witnessUser } }
   const vote = witness === null ? null : { host: witness, network: management, ...login }
-  return {
-    [`services/${cluster.service}.yaml`]: cluster.clustering(name, networks, vote, hasDetours(answers)) as object,
-  }
+  const content = cluster.clustering(name, networks, vote, hasDetours(answers))
+  return { [`services/${cluster.service}.yaml`]: content as object }
 }
 
 /** Whether the VPN between the nodes can reroute traffic through a third node. */

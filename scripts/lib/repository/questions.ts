@@ -1,26 +1,24 @@
 /** The questions of `quorate init`. Each has a command-line option, a prompt, and usually a default. */
-import { usableIpRangeOfSubnet, parseIpAddress } from '../../../renderers/shared/network/subnet.ts'
-import { findFreeSubnet, isProxmoxPlatform, type InitWizardAnswers, type InitWizardStorage } from './answers.ts'
-import { findSharedSubnet, isOnPrivateLan } from './lab-shape.ts'
-import { parseNodeArgument } from './parse-node.ts'
-import { invalidInitAnswerError } from './invalid-answer.ts'
+import { usableIpRangeOfSubnet, parseIpAddress, ipFromBigInt } from '../../../renderers/shared/network/subnet.ts'
+import base from '../definition/schema/base.schema.json' with { type: 'json' }
+import { inflect } from '../../../renderers/shared/words.ts'
+import {
+  findFreeSubnet,
+  isProxmoxPlatform,
+  findSharedSubnet,
+  isOnPrivateLan,
+  invalidAnswer,
+  type InitWizardAnswers,
+  type InitWizardNode,
+} from './answers.ts'
 
-export interface InitWizardQuestion {
+type NetworkOption = 'port' | 'shape' | 'vpn' | 'carrier' | 'guests' | 'witness'
+export type InitOption =
+  NetworkOption | 'name' | 'domain' | 'platform' | 'node' | 'recipients' | 'repository' | 'storage'
+
+export interface Question {
   /** The command-line option that answers the question. */
-  readonly option:
-    | 'name'
-    | 'domain'
-    | 'platform'
-    | 'port'
-    | 'node'
-    | 'shape'
-    | 'vpn'
-    | 'carrier'
-    | 'guests'
-    | 'recipients'
-    | 'witness'
-    | 'repository'
-    | 'storage'
+  readonly option: InitOption
   readonly text: string
   /** The default answer; null if the question is not asked. */
   readonly defaultAnswer: (answers: InitWizardAnswers) => string | null
@@ -42,8 +40,11 @@ const installerStorageTypes = new Map([
   ['local-btrfs', 'btrfs'],
 ])
 
-/** In the order in which they are asked. The node question repeats until all nodes are entered. */
-export const baseInitWizardQuestions: readonly InitWizardQuestion[] = [
+/**
+ * In the order in which they are asked. The node question repeats until all nodes are entered. `carriers` lists the
+ * available VPN services.
+ */
+export const listQuestions = (carriers: readonly string[]): readonly Question[] => [
   {
     option: 'name',
     text: 'name of the lab',
@@ -92,14 +93,23 @@ export const baseInitWizardQuestions: readonly InitWizardQuestion[] = [
     },
   },
   {
+    option: 'carrier',
+    text: `VPN software: ${carriers.join(' or ')}`,
+    defaultAnswer: ({ vpn }) => (vpn === null ? null : (carriers[0] ?? null)),
+    applyAnswer(answers, name) {
+      if (answers.vpn === null)
+        throw invalidAnswer('a carrier was specified, but no new VPN is being set up', 'carrier', 'omit --carrier')
+      if (!carriers.includes(name))
+        throw invalidAnswer(`"${name}" is not a supported VPN`, 'carrier', `use ${carriers.join(' or ')}`)
+      return name === carriers[0] ? answers : { ...answers, carrier: name }
+    },
+  },
+  {
     option: 'guests',
     text: 'subnet for a guest network that spans all nodes, or "none"',
     defaultAnswer: defaultGuestSubnet,
     isAsked: ({ vpn }) => vpn !== null,
-    applyAnswer: (answers, subnet) => ({
-      ...answers,
-      guests: subnet === 'none' ? null : parseGuestSubnet(subnet, answers),
-    }),
+    applyAnswer: applyGuestSubnet,
   },
   {
     option: 'recipients',
@@ -114,10 +124,7 @@ export const baseInitWizardQuestions: readonly InitWizardQuestion[] = [
     option: 'witness',
     text: '[USER@]ADDRESS of an external quorum device, which adds one vote to an even number of nodes, or "none" (without one, two nodes are not clustered, because neither would have quorum alone)',
     defaultAnswer: ({ nodes }) => (hasEvenCount(nodes) ? 'none' : null),
-    applyAnswer: (answers, address) => ({
-      ...answers,
-      ...(address === 'none' ? { witness: null } : parseWitness(address, answers)),
-    }),
+    applyAnswer: applyWitness,
   },
   {
     option: 'repository',
@@ -127,11 +134,7 @@ export const baseInitWizardQuestions: readonly InitWizardQuestion[] = [
     applyAnswer(answers, repository) {
       if (repository === 'none') return answers
       if (!isProxmoxPlatform(answers.platform))
-        throw invalidInitAnswerError(
-          'these repositories are only available for Proxmox VE',
-          'repository',
-          'omit --repository',
-        )
+        throw invalidAnswer('these repositories are only available for Proxmox VE', 'repository', 'omit --repository')
       return { ...answers, repository }
     },
   },
@@ -141,32 +144,80 @@ export const baseInitWizardQuestions: readonly InitWizardQuestion[] = [
     defaultAnswer: ({ platform, guests, nodes }) =>
       isProxmoxPlatform(platform) && guests !== null && nodes[0]?.storages === undefined ? 'default' : null,
     isOptional: true,
-    applyAnswer: (answers, text) =>
-      text === 'default' ? answers : { ...answers, storage: parseStorage(text, answers) },
+    applyAnswer: applyStorage,
   },
 ]
 
+const nodeHelp =
+  'write NAME=ADDRESS/PREFIX, optionally followed by a comma and the gateway: pve1=198.51.100.11/24,198.51.100.1'
+
+/**
+ * Entries with a prefix length are addresses, and the others are gateways. The gateway defaults to the first address of
+ * each subnet, as at most providers.
+ * Throws a FailureError for a malformed line. The addresses themselves are validated later, with the lab.
+ */
+function parseNodeArgument(text: string, others: readonly InitWizardNode[]): InitWizardNode {
+  const [name = '', list, ...more] = text.split('=').map((part) => part.trim())
+  if (list === undefined || more.length > 0)
+    throw invalidAnswer(`"${text}" is not in the form NAME=ADDRESS/PREFIX`, 'node', nodeHelp)
+  const { pattern, description } = base.$defs['base.hostName']
+  if (!new RegExp(pattern, 'u').test(name))
+    throw invalidAnswer(`"${name}" is not a valid host name`, 'node', description.replace(/\.$/, ''))
+  if (others.some((other) => other.name === name))
+    throw invalidAnswer(`two nodes are named "${name}"`, 'node', 'give each node a unique name')
+  const parts = list.split(',').map((part) => part.trim())
+  const addresses = parts.filter((part) => part.includes('/'))
+  if (addresses.length === 0) throw invalidAnswer(`"${text}" has no address with a prefix length`, 'node', nodeHelp)
+  const gateways = parts.filter((part) => !part.includes('/'))
+  if (gateways.length > 0) return { name, addresses, gateways }
+  const defaults = addresses.flatMap(defaultGateway)
+  for (const address of addresses.filter(isSingleHostPrefix)) {
+    const hasGatewayInFamily = defaults.some((ip) => ip.includes(':') === address.includes(':'))
+    const next = `add it after a comma: ${name}=${list},GATEWAY`
+    if (!hasGatewayInFamily) throw invalidAnswer(`the gateway for ${address} is missing`, 'node', next)
+  }
+  return { name, addresses, gateways: defaults, ...(defaults.length > 0 && { isGatewayGuessed: true }) }
+}
+
+/** A /32 or /128 address. Its gateway is outside its subnet and cannot be guessed. */
+function isSingleHostPrefix(text: string): boolean {
+  const address = parseIpAddress(text)
+  return address?.prefix === (address?.family === 4 ? 32 : 128)
+}
+
+function defaultGateway(text: string): readonly string[] {
+  const address = parseIpAddress(text)
+  if (address === null || address.prefix === null) return []
+  const { family, first, last } = usableIpRangeOfSubnet(text)
+  const gateway = ipFromBigInt(family, first)
+  return first > last || gateway === address.ip ? [] : [gateway]
+}
+
 function applyShape(answers: InitWizardAnswers, shape: string): InitWizardAnswers {
   if (shape === 'rented') return answers
-  if (shape !== 'lan') throw invalidInitAnswerError(`"${shape}" is not a valid shape`, 'shape', 'use lan or rented')
+  if (shape !== 'lan') throw invalidAnswer(`"${shape}" is not a valid shape`, 'shape', 'use lan or rented')
   const subnet = findSharedSubnet(answers.nodes)
-  if (subnet === null)
-    throw invalidInitAnswerError(
-      'the nodes are not in one subnet that has room for guests',
-      'shape',
-      'correct their addresses and prefix lengths, or use rented',
-    )
+  if (subnet === null) {
+    const next = 'correct their addresses and prefix lengths, or use rented'
+    throw invalidAnswer('the nodes are not in one subnet that has room for guests', 'shape', next)
+  }
   const canBridgeGuests = isProxmoxPlatform(answers.platform) && answers.installed?.bridge !== null
   return { ...answers, shape, guests: canBridgeGuests ? subnet : null }
 }
 
 function refuseOnLan({ shape }: InitWizardAnswers, option: string): void {
   if (shape === 'lan')
-    throw invalidInitAnswerError(
-      'a lab on a LAN gets no other network',
-      option,
-      `omit --${option}, or use --shape rented`,
-    )
+    throw invalidAnswer('a lab on a LAN gets no other network', option, `omit --${option}, or use --shape rented`)
+}
+
+function parseSubnet(text: string, nodes: number, option = 'vpn'): string {
+  const next = 'write a subnet in CIDR notation, for example 10.0.0.0/24, or "none"'
+  if (typeof parseIpAddress(text)?.prefix !== 'number')
+    throw invalidAnswer(`"${text}" is not a valid subnet`, option, next)
+  const { first, last } = usableIpRangeOfSubnet(text)
+  if (last - first + 1n < nodes)
+    throw invalidAnswer(`${text} is too small for ${nodes} ${option === 'vpn' ? 'nodes' : 'addresses'}`, option, next)
+  return text
 }
 
 /** A single rented node needs no cluster network, but its guests still need a network of their own. */
@@ -176,61 +227,20 @@ function defaultGuestSubnet({ nodes, vpn, shape, platform }: InitWizardAnswers):
   return isSingleRentedNode ? findFreeSubnet(nodes, [findFreeSubnet(nodes)]) : null
 }
 
-/** Accepts a storage of the installer, or any other as ID:TYPE. The lab's validation checks both parts. */
-function parseStorage(text: string, { platform }: InitWizardAnswers): InitWizardStorage {
-  if (!isProxmoxPlatform(platform))
-    throw invalidInitAnswerError('only Proxmox VE has storages', 'storage', 'omit --storage')
-  const [, id = text, type = installerStorageTypes.get(text)] = /^(.+):(.+)$/.exec(text) ?? []
-  // On Btrfs, the installer disables the storage "local", which otherwise holds the templates.
-  if (type !== undefined)
-    return { id, type, content: ['images', 'rootdir', ...(id === 'local-btrfs' ? ['vztmpl'] : [])] }
-  const next = `use ${[...installerStorageTypes.keys()].join(', ')}, or add the type that "pvesm status" shows, for example tank:zfspool`
-  throw invalidInitAnswerError(`"${text}" is not a storage of the Proxmox VE installer`, 'storage', next)
-}
-
-function hasEvenCount({ length }: readonly unknown[]): boolean {
-  return length > 0 && length % 2 === 0
-}
-
-/** The lab's validation checks that the address is valid and not used by another host. */
-function parseWitness(text: string, { nodes }: InitWizardAnswers): Pick<InitWizardAnswers, 'witness' | 'witnessUser'> {
-  const [, witnessUser, witness = text] = /^(.+)@(.+)$/.exec(text) ?? []
-  if (hasEvenCount(nodes)) return { witness, ...(witnessUser !== undefined && { witnessUser }) }
-  const what = `a quorum device needs an even number of nodes, but there ${nodes.length === 1 ? 'is 1' : `are ${nodes.length}`}`
-  throw invalidInitAnswerError(what, 'witness', 'omit --witness')
-}
-
 /** The guest network is also a VPN, and needs one address for its router in addition to the nodes'. */
-function parseGuestSubnet(text: string, answers: InitWizardAnswers): string {
+function applyGuestSubnet(answers: InitWizardAnswers, text: string): InitWizardAnswers {
+  if (text === 'none') return { ...answers, guests: null }
   const { nodes, vpn } = answers
   refuseOnLan(answers, 'guests')
   if (vpn === null && nodes.length > 1)
-    throw invalidInitAnswerError(
+    throw invalidAnswer(
       'a guest network needs a VPN between the nodes, but the lab has none',
       'guests',
       'omit --guests',
     )
   if (parseIpAddress(text)?.family === 6)
-    throw invalidInitAnswerError(
-      `${text} is not an IPv4 subnet`,
-      'guests',
-      'write an IPv4 subnet, for example 10.1.0.0/24',
-    )
-  return parseSubnet(text, nodes.length + 1, 'guests')
-}
-
-function parseSubnet(text: string, nodes: number, option = 'vpn'): string {
-  const next = 'write a subnet in CIDR notation, for example 10.0.0.0/24, or "none"'
-  if (typeof parseIpAddress(text)?.prefix !== 'number')
-    throw invalidInitAnswerError(`"${text}" is not a valid subnet`, option, next)
-  const { first, last } = usableIpRangeOfSubnet(text)
-  if (last - first + 1n < nodes)
-    throw invalidInitAnswerError(
-      `${text} is too small for ${nodes} ${option === 'vpn' ? 'nodes' : 'addresses'}`,
-      option,
-      next,
-    )
-  return text
+    throw invalidAnswer(`${text} is not an IPv4 subnet`, 'guests', 'write an IPv4 subnet, for example 10.1.0.0/24')
+  return { ...answers, guests: parseSubnet(text, nodes.length + 1, 'guests') }
 }
 
 /** An age recipient is Bech32 (BIP 173) with the prefix "age". */
@@ -239,30 +249,34 @@ function parseRecipient(text: string): string {
   if (/^age1[02-9ac-hj-np-z]{58}$/.test(key)) return key
   // Never print the key if the user pasted the private one by mistake.
   const shown = key.toUpperCase().startsWith('AGE-SECRET-KEY') ? 'a private key' : `"${key}"`
-  throw invalidInitAnswerError(
-    `${shown} is not a public age key`,
-    'recipients',
-    'use the public key that "quorate secrets keygen" prints, which starts with "age1", or "none" to add it later',
-  )
+  const next =
+    'use the public key that "quorate secrets keygen" prints, which starts with "age1", or "none" to add it later'
+  throw invalidAnswer(`${shown} is not a public age key`, 'recipients', next)
 }
 
-/** All questions, including the choice of VPN service. `carriers` lists the available VPN services. */
-export function listInitWizardQuestions(carriers: readonly string[]): readonly InitWizardQuestion[] {
-  const carrier: InitWizardQuestion = {
-    option: 'carrier',
-    text: `VPN software: ${carriers.join(' or ')}`,
-    defaultAnswer: ({ vpn }) => (vpn === null ? null : (carriers[0] ?? null)),
-    applyAnswer(answers, name) {
-      if (answers.vpn === null)
-        throw invalidInitAnswerError(
-          'a carrier was specified, but no new VPN is being set up',
-          'carrier',
-          'omit --carrier',
-        )
-      if (!carriers.includes(name))
-        throw invalidInitAnswerError(`"${name}" is not a supported VPN`, 'carrier', `use ${carriers.join(' or ')}`)
-      return name === carriers[0] ? answers : { ...answers, carrier: name }
-    },
-  }
-  return baseInitWizardQuestions.flatMap((question) => (question.option === 'vpn' ? [question, carrier] : [question]))
+/** The lab's validation checks that the address is valid and not used by another host. */
+function applyWitness(answers: InitWizardAnswers, text: string): InitWizardAnswers {
+  if (text === 'none') return { ...answers, witness: null }
+  const { nodes } = answers
+  const [, witnessUser, witness = text] = /^(.+)@(.+)$/.exec(text) ?? []
+  if (hasEvenCount(nodes)) return { ...answers, witness, ...(witnessUser !== undefined && { witnessUser }) }
+  const what = `a quorum device needs an even number of nodes, but there ${inflect(nodes, 'is', 'are')} ${nodes.length}`
+  throw invalidAnswer(what, 'witness', 'omit --witness')
+}
+
+function hasEvenCount({ length }: readonly unknown[]): boolean {
+  return length > 0 && length % 2 === 0
+}
+
+/** Accepts a storage of the installer, or any other as ID:TYPE. The lab's validation checks both parts. */
+function applyStorage(answers: InitWizardAnswers, text: string): InitWizardAnswers {
+  if (text === 'default') return answers
+  if (!isProxmoxPlatform(answers.platform))
+    throw invalidAnswer('only Proxmox VE has storages', 'storage', 'omit --storage')
+  const [, id = text, type = installerStorageTypes.get(text)] = /^(.+):(.+)$/.exec(text) ?? []
+  // On Btrfs, the installer disables the storage "local", which otherwise holds the templates.
+  const content = id === 'local-btrfs' ? ['images', 'rootdir', 'vztmpl'] : ['images', 'rootdir']
+  if (type !== undefined) return { ...answers, storage: { id, type, content } }
+  const next = `use ${[...installerStorageTypes.keys()].join(', ')}, or add the type that "pvesm status" shows, for example tank:zfspool`
+  throw invalidAnswer(`"${text}" is not a storage of the Proxmox VE installer`, 'storage', next)
 }

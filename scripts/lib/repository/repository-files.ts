@@ -1,18 +1,20 @@
-/**
- * Generates all files of a new lab's repository, except the pinned quorate package, which comes from pack-quorate.ts.
- */
-import { readFile } from 'node:fs/promises'
+/** Generates the files of a new lab's repository. */
+import { readFile, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { execFile } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { promisify } from 'node:util'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { template } from '../../../renderers/shared/templates/template.ts'
 import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
 import { formatYaml } from '../definition/yaml/format-yaml.ts'
 import { quoratePackageRoot } from '../roots.ts'
 import { formatSopsConfig } from '../secrets/first-recipient.ts'
+import { failed } from '../failure.ts'
 import type { InitWizardAnswers } from './answers.ts'
 import { checksumsPath, formatChecksums } from './generated-files.ts'
 import { generateNewLabYamlFiles } from './lab-files.ts'
-import { addNpmSettings, npmSettingsPath } from './npm-settings.ts'
 import readme from './readme.njk'
 
 /** Copied unchanged from quorate's own repository. A test compares this list with the package's contents. */
@@ -33,7 +35,7 @@ export const bundledGitHubWorkflowPaths = [
 /** The CI system that a new lab gets files for. */
 export type LabCiSystem = 'github' | 'none'
 
-/** Returns the files by path relative to the repository, with forward slashes. Needs no network. */
+/** All files except quorate's tarball, by path relative to the repository, with forward slashes. Needs no network. */
 export async function generateNewLabRepositoryFiles(
   answers: InitWizardAnswers,
   renderers: readonly Renderer[],
@@ -42,9 +44,8 @@ export async function generateNewLabRepositoryFiles(
   const { version } = JSON.parse(await readShipped('package.json')) as { readonly version: string }
   // The name that npm, and therefore packQuorateTarball(), gives the file.
   const packageFile = `quorate-${version}.tgz`
-  const lab = Object.entries(generateNewLabYamlFiles(answers, renderers)).map(
-    ([path, text]) => [`lab/${path}`, text] as const,
-  )
+  const labFiles = generateNewLabYamlFiles(answers, renderers)
+  const lab = Object.entries(labFiles).map(([path, text]) => [`lab/${path}`, text] as const)
   const nodes = answers.nodes.map(({ name }) => name)
   const pins = [...nodes, ...(answers.witness === null ? [] : [answers.witness])].map((node) => `${node}=SHA256:…`)
   const addresses = answers.nodes.map(({ name, addresses: [first = ''] }) => `${name}=${first.split('/')[0]}`)
@@ -101,4 +102,43 @@ const dependabotConfig = {
       schedule: { interval: 'weekly' },
     },
   ],
+}
+
+export const npmSettingsPath = '.npmrc'
+
+const npmSettings = `# If quorate is not installed here, npx must fail instead of downloading an unrelated package with that name.
+yes=false
+`
+
+/** Appends the setting to the text of an .npmrc. If the user has set `yes`, the text is returned unchanged. */
+export function addNpmSettings(text: string): string {
+  if (/^[ \t]*yes[ \t]*(?:=|\r?$)/m.test(text)) return text
+  const lineEnd = text.includes('\r\n') ? '\r\n' : '\n'
+  const separator = text === '' || text.endsWith('\n') ? '' : lineEnd
+  return `${text}${separator}${npmSettings.replaceAll('\n', lineEnd)}`
+}
+
+/**
+ * Packs the running quorate from a checkout's sources or from the installed package, and returns it under npm's file
+ * name. The repository includes the tarball, so that `npm install` finds it both locally and in CI. Needs no network.
+ * Throws a FailureError (exit 2).
+ */
+export async function packQuorateTarball(): Promise<Readonly<Record<string, Uint8Array>>> {
+  const folder = await mkdtemp(join(tmpdir(), 'quorate-package-'))
+  const checkoutPackScript = join(quoratePackageRoot, 'scripts/build/package-file.js')
+  const [program, ...args] = existsSync(checkoutPackScript)
+    ? [process.execPath, checkoutPackScript, folder]
+    : ['npm', 'pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', folder]
+  try {
+    await promisify(execFile)(program, args, { cwd: quoratePackageRoot })
+    const [file = ''] = await readdir(folder)
+    return { [file]: await readFile(join(folder, file)) }
+  } catch (error) {
+    const { stderr = '', message } = error as Error & { readonly stderr?: string }
+    const what = `quorate cannot be packaged for the new repository: ${stderr.trim() || message}`
+    const next = 'check that "npm --version" works; in a checkout of quorate, run npm ci'
+    throw failed('pack-failed', quoratePackageRoot, { what, now: 'nothing was written', next, exit: 2, cause: error })
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
 }

@@ -13,7 +13,7 @@ import {
   type LabFormatMigrationResult,
   type LabFormatMigration,
 } from '../definition/format-migrations.ts'
-import { readLabSourceFiles } from '../definition/read-sources.ts'
+import { readLabSourceFiles, type LabSourceFile } from '../definition/read-sources.ts'
 import { failed } from '../failure.ts'
 import { quoratePackageRoot } from '../roots.ts'
 import {
@@ -25,8 +25,7 @@ import {
   type ReplacedEdit,
   type ReplacedPin,
 } from './generated-files.ts'
-import { addNpmSettings, npmSettingsPath } from './npm-settings.ts'
-import { bundledGitHubWorkflowPaths } from './repository-files.ts'
+import { npmSettingsPath, bundledGitHubWorkflowPaths, addNpmSettings } from './repository-files.ts'
 import { upkeepWorkflowPath, insertCronIntoUpkeepWorkflow } from './upkeep-schedule.ts'
 
 export interface LabRepoUpgradeResult extends Omit<LabFormatMigrationResult, 'sources' | 'invalidFiles'> {
@@ -47,7 +46,8 @@ export async function upgradeLabRepoToInstalledVersion(
   labFolder: string,
   all: readonly LabFormatMigration[] = labFormatMigrations,
 ): Promise<LabRepoUpgradeResult> {
-  const { sources, invalidFiles, ...format } = migrateLabFilesToCurrentFormat(readLabSourceFiles(labFolder), all)
+  const original = readLabSourceFiles(labFolder)
+  const { sources, invalidFiles, ...format } = migrateLabFilesToCurrentFormat(original, all)
   if (format.from > format.to)
     throw failed('lab-format-newer', labFolder, {
       what: `the lab's files are in format ${format.from}, but this version of quorate supports only formats up to ${format.to}`,
@@ -63,17 +63,16 @@ export async function upgradeLabRepoToInstalledVersion(
       exit: 1,
     })
   const lab = relative(repoRoot, labFolder).split(sep).join('/')
-  const workflows = await outdatedWorkflows(repoRoot, readUpkeepWindow(labFolder))
-  const texts = new Map([
-    ...sources.map(({ path, text }) => [lab === '' ? path : `${lab}/${path}`, text] as const),
-    ...workflows.map(({ path, own }) => [path, own] as const),
-  ])
+  const workflows = await outdatedWorkflows(repoRoot, readUpkeepWindow(original))
+  const texts = new Map(sources.map(({ path, text }) => [lab === '' ? path : `${lab}/${path}`, text]))
+  for (const { path, own } of workflows) texts.set(path, own)
   await requireCommitted(repoRoot, [...texts.keys()].toSorted())
   const replaced = await listReplacedChanges(repoRoot, workflows)
   // An .npmrc need not be committed, because it may hold a token and the upgrade only appends to it.
-  const npmSettings = await outdatedNpmSettings(repoRoot)
-  if (npmSettings !== null) await appendFile(join(repoRoot, npmSettingsPath), npmSettings)
-  const files = [...texts.keys(), ...(npmSettings === null ? [] : [npmSettingsPath])].toSorted()
+  const npmSettings = (await readIfExists(join(repoRoot, npmSettingsPath))) ?? ''
+  const missingSettings = addNpmSettings(npmSettings).slice(npmSettings.length)
+  if (missingSettings !== '') await appendFile(join(repoRoot, npmSettingsPath), missingSettings)
+  const files = [...texts.keys(), ...(missingSettings === '' ? [] : [npmSettingsPath])].toSorted()
   for (const [path, text] of texts) {
     await mkdir(dirname(join(repoRoot, path)), { recursive: true })
     await writeFile(join(repoRoot, path), text)
@@ -88,9 +87,7 @@ async function listReplacedChanges(
   repoRoot: string,
   outdated: readonly OutdatedFile[],
 ): Promise<Pick<LabRepoUpgradeResult, 'replacedEdits' | 'replacedPins'>> {
-  const files = outdated.flatMap(({ path, own, there }) =>
-    there === null || path === checksumsPath ? [] : [{ path, own, there }],
-  )
+  const files = outdated.filter((file): file is GeneratedFile => file.there !== null && file.path !== checksumsPath)
   const checksums = (await readIfExists(join(repoRoot, checksumsPath))) ?? ''
   const listVersions = async (path: string) => (await (await openGitRepository(repoRoot))?.fileVersions(path)) ?? []
   const edits = await Promise.all(files.map((file) => findReplacedEdit(file, checksums, () => listVersions(file.path))))
@@ -99,33 +96,21 @@ async function listReplacedChanges(
   return { ...(replacedEdits.length > 0 && { replacedEdits }), ...(replacedPins.length > 0 && { replacedPins }) }
 }
 
-/** Returns the lines that the .npmrc lacks, or null if there are none. */
-async function outdatedNpmSettings(repoRoot: string): Promise<string | null> {
-  const text = (await readIfExists(join(repoRoot, npmSettingsPath))) ?? ''
-  return addNpmSettings(text).slice(text.length) || null
-}
-
 /** Parses the raw text, because a lab in an older format does not load. */
-function readUpkeepWindow(labFolder: string): string | undefined {
-  const text = readLabSourceFiles(labFolder).find(({ path }) => path === labFile)?.text ?? ''
+function readUpkeepWindow(sources: readonly LabSourceFile[]): string | undefined {
+  const text = sources.find(({ path }) => path === labFile)?.text ?? ''
   return /^[^#\n]*\bwindow:\s*['"]?((?:Sun|Mon|Tue|Wed|Thu|Fri|Sat) \d\d:\d\d.\d\d:\d\d)/m.exec(text)?.[1]
 }
 
 /** A workflow that the user deleted is not restored. The actions and scripts that workflows use are always included. */
 async function outdatedWorkflows(repoRoot: string, window: string | undefined): Promise<readonly OutdatedFile[]> {
-  const all = await Promise.all(
-    bundledGitHubWorkflowPaths.map(async (path) => {
-      const [own, existing] = await Promise.all(
-        [quoratePackageRoot, repoRoot].map((root) => readIfExists(join(root, path))),
-      )
-      return {
-        path,
-        own: path === upkeepWorkflowPath ? insertCronIntoUpkeepWorkflow(own ?? '', window) : (own ?? ''),
-        there: existing ?? null,
-        isWorkflow: path.startsWith('.github/workflows/'),
-      }
-    }),
-  )
+  const all: (OutdatedFile & { readonly isWorkflow: boolean })[] = []
+  for (const path of bundledGitHubWorkflowPaths) {
+    const shipped = (await readIfExists(join(quoratePackageRoot, path))) ?? ''
+    const own = path === upkeepWorkflowPath ? insertCronIntoUpkeepWorkflow(shipped, window) : shipped
+    const there = await readIfExists(join(repoRoot, path))
+    all.push({ path, own, there, isWorkflow: path.startsWith('.github/workflows/') })
+  }
   // A lab without quorate's workflows may have the user's own under the same names, such as deploy.yml.
   const usesBundledFiles = all.some(
     ({ there, isWorkflow }) => there !== null && (!isWorkflow || there.includes('.github/actions/')),

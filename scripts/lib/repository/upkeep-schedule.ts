@@ -15,12 +15,9 @@ const [minutesPerDay, minutesPerWeek] = [24 * 60, 7 * 24 * 60]
 function listCrons(window: string): readonly string[] {
   const { start, minutes } = parseMaintenanceWindow(window)
   const first = minutes > offsetMinutes + delayMinutes ? offsetMinutes : 0
-  return [first, first + 60]
-    .filter((after) => after === first || after + delayMinutes <= minutes)
-    .map((after) => {
-      const cron = formatCron(start + after)
-      return cron === reportCron ? formatCron(start + after + 1) : cron
-    })
+  const starts = [start + first]
+  if (first + 60 + delayMinutes <= minutes) starts.push(start + first + 60)
+  return starts.map((at) => formatCron(formatCron(at) === reportCron ? at + 1 : at))
 }
 
 function formatCron(minuteOfWeek: number): string {
@@ -31,14 +28,10 @@ function formatCron(minuteOfWeek: number): string {
 /** `text` is the workflow as quorate ships it. */
 export function insertCronIntoUpkeepWorkflow(text: string, window: string | undefined): string {
   if (window === undefined) return text
-  return text.replace(
-    marker,
-    (line, indent: string) =>
-      line +
-      listCrons(window)
-        .map((cron) => `${indent}- cron: '${cron}'\n`)
-        .join(''),
-  )
+  return text.replace(marker, (line, indent: string) => {
+    const entries = listCrons(window).map((cron) => `${indent}- cron: '${cron}'\n`)
+    return line + entries.join('')
+  })
 }
 
 /** The reverse of insertCronIntoUpkeepWorkflow, for any window. */

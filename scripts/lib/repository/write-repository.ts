@@ -13,15 +13,10 @@ export type GitInitResult = 'begun' | 'there' | 'missing'
 
 /** Throws a FailureError (exit 2) if the folder contains anything except .git. */
 export async function requireEmptyRepoFolder(folder: string): Promise<void> {
-  const [first] = await foreignEntries(folder)
+  const first = (await listFolder(folder))?.toSorted().find((name) => name !== '.git')
   if (first === undefined) return
-  const what = `${folder} already contains "${first}"`
-  throw writeError(
-    'folder-not-empty',
-    what,
-    folder,
-    'specify a new or empty folder; you can move your own files into it afterwards',
-  )
+  const next = 'specify a new or empty folder; you can move your own files into it afterwards'
+  throw writeError('folder-not-empty', `${folder} already contains "${first}"`, folder, next)
 }
 
 /**
@@ -40,7 +35,10 @@ export async function writeNewLabRepository(
     const tempFolder = join(isNew ? dirname(folder) : folder, `.${basename(folder)}-half-${randomUUID()}`)
     try {
       await mkdir(tempFolder)
-      for (const [path, content] of Object.entries(files)) await writeInto(tempFolder, path, content)
+      for (const [path, content] of Object.entries(files)) {
+        await mkdir(dirname(join(tempFolder, path)), { recursive: true })
+        await writeFile(join(tempFolder, path), content, { flag: 'wx' })
+      }
       const history = await initGit(isNew ? dirname(folder) : folder, tempFolder)
       await (isNew ? rename(tempFolder, folder) : moveInto(folder, tempFolder))
       return history
@@ -59,11 +57,6 @@ async function initGit(parent: string, tempFolder: string): Promise<GitInitResul
   return (await initGitRepository(tempFolder)) ? 'begun' : 'missing'
 }
 
-async function writeInto(tempFolder: string, path: string, content: string | Uint8Array): Promise<void> {
-  await mkdir(dirname(join(tempFolder, path)), { recursive: true })
-  await writeFile(join(tempFolder, path), content, { flag: 'wx' })
-}
-
 /** Keeps the folder itself, because it may be a shell's working directory. */
 async function moveInto(folder: string, tempFolder: string): Promise<void> {
   const moved: string[] = []
@@ -76,11 +69,6 @@ async function moveInto(folder: string, tempFolder: string): Promise<void> {
     for (const name of moved) await rm(join(folder, name), { recursive: true })
     throw error
   }
-}
-
-async function foreignEntries(folder: string): Promise<readonly string[]> {
-  const entries = (await listFolder(folder)) ?? []
-  return entries.filter((name) => name !== '.git').toSorted()
 }
 
 /** Returns null if the folder does not exist. */

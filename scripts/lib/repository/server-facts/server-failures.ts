@@ -14,19 +14,12 @@ export function needsImportError(login: SshEndpoint, reason: string): FailureErr
   const user = login.user === 'root' ? '' : ` --user ${login.user}`
   const port = login.port === 22 ? '' : ` --port ${login.port}`
   const command = `npx --no-install quorate import NAME=${login.address}${user}${port} --known-hosts ~/.ssh/known_hosts --out lab`
-  return serverError(
-    'server-needs-import',
-    login,
-    `init cannot describe ${login.address}, because ${reason}`,
-    `log in to each server once with ssh, then import them as they are, with one NAME=ADDRESS for each: ${command}`,
-  )
+  const next = `log in to each server once with ssh, then import them as they are, with one NAME=ADDRESS for each: ${command}`
+  return serverError('server-needs-import', login, `init cannot describe ${login.address}, because ${reason}`, next)
 }
 
 export function malformedReportError(login: SshEndpoint, part: string): FailureError {
-  return serverError(
-    'malformed-reply',
-    login,
-    `${login.address} did not report ${part} in a form that quorate can read`,
-    'make sure that the SSH user can run sh, base64 and ip on the server, or describe the server with --node',
-  )
+  const what = `${login.address} did not report ${part} in a form that quorate can read`
+  const next = 'make sure that the SSH user can run sh, base64 and ip on the server, or describe the server with --node'
+  return serverError('malformed-reply', login, what, next)
 }

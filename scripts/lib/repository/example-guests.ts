@@ -1,0 +1,106 @@
+/** The example container and VM of a new lab. They are commented out, so that the lab has no guest yet. */
+import {
+  ipFromBigInt,
+  isIpInSubnet,
+  parseIpAddress,
+  subnetToIpRange,
+  usableIpRangeOfSubnet,
+} from '../../../renderers/shared/network/subnet.ts'
+import { isProxmoxPlatform, chooseLabDebianRelease, type InitWizardAnswers } from './answers.ts'
+
+export const exampleGuestPath = 'guests/wiki.yaml'
+
+const lanNote =
+  "# Make sure that no other device has its address, and that your router's DHCP range does not include it.\n"
+
+/** `schema` is the relative path to lab.schema.json. */
+export function exampleGuestFiles(answers: InitWizardAnswers, network: string, schema: string): Record<string, string> {
+  const address = chooseExampleGuestAddress(answers)
+  if (address === null) return {}
+  const second = isProxmoxPlatform(answers.platform) ? chooseExampleGuestAddress(answers, address) : null
+  const header = `# yaml-language-server: $schema=${schema}#/$defs/guest\n`
+  return {
+    [exampleGuestPath]: header + formatExampleContainer(answers, address, network),
+    ...(second !== null && { 'guests/docker.yaml': header + formatExampleVm(answers, second, network) }),
+  }
+}
+
+/** Null if the lab has no network for guests, or if that network is full. `excludedAddress` is another example's address. */
+export function chooseExampleGuestAddress(answers: InitWizardAnswers, excludedAddress = ''): string | null {
+  const { nodes, guests, witness, shape, installed } = answers
+  if (guests === null) return null
+  const { family, first, last } = usableIpRangeOfSubnet(guests)
+  if (shape !== 'lan') {
+    // The router and the nodes have the first addresses.
+    const free = [19, 20, nodes.length + 1, nodes.length + 2]
+      .map((offset) => first + BigInt(offset))
+      .find((ip) => ip > first + BigInt(nodes.length) && ip <= last && ipFromBigInt(family, ip) !== excludedAddress)
+    return free === undefined ? null : ipFromBigInt(family, free)
+  }
+  const isInLan = (ip: string) => parseIpAddress(ip) !== null && isIpInSubnet(ip, guests)
+  const nodeIps = nodes.flatMap(({ addresses }) => addresses.map((address) => address.split('/')[0]!))
+  const gateways = nodes.flatMap((each) => each.gateways)
+  const others = [...gateways, ...(installed?.dnsServers ?? []), witness ?? '', excludedAddress]
+  const toNumber = (ip: string) => subnetToIpRange(ip).first
+  const taken = new Set([...nodeIps, ...others].filter(isInLan).map(toNumber))
+  // Addresses near a node are most likely outside the router's DHCP range. The gap leaves room for more nodes.
+  const node = toNumber(nodeIps.find(isInLan)!)
+  const offsets = Array.from({ length: taken.size + 9 }, (_, index) => BigInt(index))
+  const candidates = [
+    ...offsets.map((offset) => node + 9n + offset),
+    ...offsets.map((offset) => node - offset),
+    ...offsets.map((offset) => node + offset),
+  ]
+  const free = candidates.find((ip) => ip >= first && ip <= last && !taken.has(ip))
+  return free === undefined ? null : ipFromBigInt(family, free)
+}
+
+function findFreeExampleVmid({ installed }: InitWizardAnswers, from = 110): number {
+  let vmid = from
+  while (installed?.usedVmids.includes(vmid) === true) vmid += 1
+  return vmid
+}
+
+function formatExampleContainer(answers: InitWizardAnswers, address: string, network: string): string {
+  const { nodes, shape } = answers
+  const canCreate = isProxmoxPlatform(answers.platform)
+  const when = canCreate ? 'To have the next deployment create it' : 'After you have created it on the node'
+  const next = `#
+# Next: lab/services/haproxy.yaml forwards traffic to guests, and lab/services/dnsmasq.yaml provides DNS and DHCP.
+# For examples, run "npx --no-install quorate explain haproxy" and "npx --no-install quorate explain dnsmasq".
+`
+  return `# An example container ${shape === 'lan' ? 'on your LAN' : 'with a NIC on vmbr1'}. The file name is the guest's name.
+${shape === 'lan' ? lanNote : ''}# ${when}, uncomment the settings below, then run: npx --no-install quorate check
+#
+# title: The wiki
+# type: lxc
+# vmid: ${findFreeExampleVmid(answers)}
+# node: ${nodes[0]?.name}
+# addresses:
+#   ${network}: ${address}
+${canCreate ? '# create: {}\n' : ''}${shape === 'lan' ? '' : next}`
+}
+
+function formatExampleVm(answers: InitWizardAnswers, address: string, network: string): string {
+  const { nodes, storage, shape } = answers
+  const storages = [...(storage === undefined ? [] : [storage]), ...(nodes[0]?.storages ?? [])]
+  const files = storages.find(({ content }) => content.includes('vztmpl'))?.id ?? 'local'
+  const image = `debian-${chooseLabDebianRelease(answers)}-genericcloud-amd64.qcow2`
+  return `# An example VM. The file name is the guest's name.
+${shape === 'lan' ? lanNote : ''}# It needs a cloud image from https://cloud.debian.org/images/cloud/. Upload the image to the storage "${files}" under "Import",
+# or have the node download it, with a dated URL and its published checksum:  image: { url: URL, sha512: CHECKSUM }
+# For an Ubuntu image add "os: ubuntu". For a system that quorate must not log in to, add "os: other".
+# To have the next deployment create the VM, uncomment the settings below, then run: npx --no-install quorate check
+#
+# type: vm
+# vmid: ${findFreeExampleVmid(answers, findFreeExampleVmid(answers) + 1)}
+# node: ${nodes[0]?.name}
+# memory: 2GiB
+# addresses:
+#   ${network}: ${address}
+# create:
+#   image: ${files}:import/${image}
+#   disk: 16GiB
+#   cores: 2
+`
+}
