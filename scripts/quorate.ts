@@ -1,11 +1,14 @@
 /** The CLI entry point. Runs one command and turns its result or error into a message and an exit code. */
 import { createCliRunner, type CliProcessEnvironment } from './cli/command-line.ts'
 import { listenForSignals } from './cli/interruption.ts'
-import { createRedactingTerminal, type RedactingTerminal } from './cli/redacting-terminal.ts'
+import {
+  createRedactingTerminal,
+  startRecordingProcessOutput,
+  type RedactingTerminal,
+} from './cli/redacting-terminal.ts'
 import { findSecretLeak, readFilesToScanForSecrets } from './lib/secrets/leaks.ts'
 import { FailureError, type ExitCode, type Failure } from './lib/failure.ts'
 import { createTerminalOutput, type TerminalOutput } from './cli/terminal.ts'
-import { startRecordingProcessOutput } from './cli/output-recorder.ts'
 import { githubStepOutputFilePaths, setSecretLeakStepOutput } from './cli/workflow-step.ts'
 import { formatFailure } from './lib/review/text/error-text.ts'
 
@@ -14,26 +17,18 @@ export async function main(): Promise<void> {
   const streams = startRecordingProcessOutput({ 'standard output': process.stdout, 'standard error': process.stderr })
   const terminal = createRedactingTerminal(createTerminalOutput(process.stdout, process.stderr, process.env))
   const args = process.argv.slice(2)
-  installCrashHandler(terminal, args.includes('--debug'))
-  const isWorkflow = process.env['GITHUB_ACTIONS'] === 'true'
-  const readOutput = async () => [
-    ...streams(),
-    ...(await readFilesToScanForSecrets(githubStepOutputFilePaths(process.env))),
-  ]
-  const onLeak = () => setSecretLeakStepOutput(process.env)
-  process.exitCode = await runCli(args, terminal, { onInterrupt: listenForSignals, isWorkflow, readOutput, onLeak })
-}
-
-/**
- * Treats an error outside the command's promise as a bug (exit 4). Node's default exit code, 1, would be mistaken for a
- * problem in the lab definition.
- */
-function installCrashHandler(terminal: TerminalOutput, debug: boolean): void {
+  // An error outside the command's promise is a bug (exit 4). Node's default exit code, 1, would be mistaken for a
+  // problem in the lab definition.
   process.exitCode = 4
   process.once('uncaughtException', (error) => {
-    terminal.note(formatCliError(error, debug).text)
+    terminal.note(formatCliError(error, args.includes('--debug')).text)
     process.exit(4)
   })
+  const isWorkflow = process.env['GITHUB_ACTIONS'] === 'true'
+  const stepFiles = githubStepOutputFilePaths(process.env)
+  const readOutput = async () => [...streams(), ...(await readFilesToScanForSecrets(stepFiles))]
+  const onLeak = () => setSecretLeakStepOutput(process.env)
+  process.exitCode = await runCli(args, terminal, { onInterrupt: listenForSignals, isWorkflow, readOutput, onLeak })
 }
 
 /** Runs a command and returns its exit code. `args` are the arguments after "quorate". */
@@ -46,9 +41,7 @@ export async function runCli(
   return await runCliCommandWithErrorHandling(command, terminal, context, args.includes('--debug'))
 }
 
-/**
- * Runs a command and returns its exit code. Prints errors as messages, and fails if a secret leaked into the output.
- */
+/** Prints errors as messages. Returns 4 if the output or a scanned file contains a secret. */
 export async function runCliCommandWithErrorHandling(
   command: (redacted: RedactingTerminal) => Promise<ExitCode>,
   terminal: TerminalOutput,
@@ -65,25 +58,15 @@ export async function runCliCommandWithErrorHandling(
       return exit
     }
   }
-  const exit = await attempt(async () => await command(redacted))
-  return redacted.maskedSecrets.length === 0
-    ? exit
-    : await attempt(async () => await checkForSecretLeak(exit, redacted, context))
-}
-
-/** Throws a FailureError (exit 4) if the output or a scanned file contains a secret. */
-async function checkForSecretLeak(
-  exit: ExitCode,
-  { maskedSecrets, pathsToScan }: RedactingTerminal,
-  context: Pick<CliProcessEnvironment, 'readOutput' | 'onLeak'>,
-): Promise<ExitCode> {
-  const leak = findSecretLeak(
-    [...(await context.readOutput()), ...(await readFilesToScanForSecrets(pathsToScan))],
-    maskedSecrets,
-  )
-  if (leak === null) return exit
-  context.onLeak()
-  throw leak
+  const exit = await attempt(() => command(redacted))
+  if (redacted.maskedSecrets.length === 0) return exit
+  return await attempt(async () => {
+    const outputs = [...(await context.readOutput()), ...(await readFilesToScanForSecrets(redacted.pathsToScan))]
+    const leak = findSecretLeak(outputs, redacted.maskedSecrets)
+    if (leak === null) return exit
+    context.onLeak()
+    throw leak
+  })
 }
 
 /** Returns the user-facing message and the exit code for an error. Includes the stack trace if `debug` is set. */

@@ -27,16 +27,11 @@ export async function runWithAdviceNotes(
     hasSudoUser ||= Object.values(routes).some(({ user }) => user !== 'root')
     return sshConnectorAndClock.connect(routes, options)
   }
+  const out = (text: string) => terminal.out(collectNotes(text))
+  const note = (text: string) => terminal.note(collectNotes(text))
   try {
-    const exit = await run(
-      {
-        ...terminal,
-        out: (text) => terminal.out(collectNotes(text)),
-        note: (text) => terminal.note(collectNotes(text)),
-      },
-      { ...sshConnectorAndClock, connect },
-    )
-    for (const note of notes) terminal.note(`note: ${note}\n`)
+    const exit = await run({ ...terminal, out, note }, { ...sshConnectorAndClock, connect })
+    for (const text of notes) terminal.note(`note: ${text}\n`)
     return exit
   } catch (error) {
     if (!(error instanceof FailureError)) throw error

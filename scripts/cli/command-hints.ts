@@ -54,8 +54,3 @@ To find changes made on the hosts, run "quorate drift".`,
   { words: ['doc', 'docs', 'search'], hint: 'To look up a key, run "quorate explain WORD".' },
   { words: ['version'], hint: 'To print the version, run "quorate --version".' },
 ]
-
-/** Returns null if there is no hint for the word. */
-export function findCommandHint(word: string): string | null {
-  return commandHints.find(({ words }) => words.includes(word))?.hint ?? null
-}

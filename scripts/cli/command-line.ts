@@ -5,18 +5,16 @@ import { Command, CommanderError } from 'commander'
 import type { OutputToScanForSecrets } from '../lib/secrets/leaks.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { quoratePackageRoot } from '../lib/roots.ts'
-import { findCommandHint } from './command-hints.ts'
 import { assignHelpGroups, formatExample, helpColumns, helpFooter, helpLayout } from './commands/help-layout.ts'
 import type { TerminalOutput } from './terminal.ts'
 import type { RegisterCliCommand } from './commands/add-command.ts'
-import { registerGettingStartedCliCommands } from './commands/getting-started.ts'
-import { registerGitHubCliCommands } from './commands/github.ts'
+import { registerGettingStartedCliCommands, registerShellCompletionCommand } from './commands/getting-started.ts'
+import { registerGitHubCliCommands, registerReviewCliCommands } from './commands/review.ts'
 import { registerHostCliCommands } from './commands/hosts.ts'
-import { registerShellCompletionCommand, registerSubprocessCliCommands } from './commands/internal.ts'
-import { registerReviewCliCommands } from './commands/review.ts'
 import { registerSecretsCliCommands } from './commands/secrets.ts'
 import { watchForInterruption, type InterruptListener } from './interruption.ts'
 import { reportWaitsDuring } from './report-waits.ts'
+import { commandHints } from './command-hints.ts'
 
 /** What the CLI needs from the process that it runs in. */
 export interface CliProcessEnvironment {
@@ -62,19 +60,20 @@ export function createCliRunner(
   registerSecretsCliCommands(add)
   registerHostCliCommands(add)
   registerShellCompletionCommand(add, program)
-  registerSubprocessCliCommands(program, async (parent, part, lab) => {
-    const run =
-      parent === 'bench'
-        ? (await import('./bench/child-process.ts')).runBenchmarkSubprocess
-        : (await import('./rehearse/child-process.ts')).runRehearsalSubprocess
-    exit = await run({ part, lab }, terminal)
-  })
+  for (const [name, load] of Object.entries(childProcesses))
+    program
+      .command(`${name} <part>`, { hidden: true })
+      .option('--lab <dir>', "the lab's folder", 'lab')
+      .action(async (part: string, { lab }: { lab: string }) => {
+        const run = await load()
+        exit = await run(part, lab, terminal)
+      })
   assignHelpGroups(program)
 
   return async (args) => {
     try {
-      const hint = findCommandHint(args[0] ?? '')
-      if (hint !== null) program.error(`error: unknown command '${args[0]}'\n${hint}`)
+      const hint = commandHints.find(({ words }) => words.includes(args[0] ?? ''))?.hint
+      if (hint !== undefined) program.error(`error: unknown command '${args[0]}'\n${hint}`)
       await program.parseAsync(args, { from: 'user' })
       return exit
     } catch (error) {
@@ -90,6 +89,12 @@ function parentCommand(program: Command, name: string): Command {
   if (subcommand === undefined) return program
   const existing = program.commands.find((command) => command.name() === group)
   return existing ?? program.command(group!).description(groupDescriptions[group!] ?? '')
+}
+
+/** The hidden commands that `rehearse` and `bench` start as child processes. */
+const childProcesses = {
+  'rehearse-part': async () => (await import('./rehearse-process.ts')).runRehearsalSubprocess,
+  'bench-part': async () => (await import('./bench-process.ts')).runBenchmarkSubprocess,
 }
 
 /** These wait only for hosts of their own, and print their own progress. */

@@ -1,6 +1,7 @@
 /** Runs a deployment and prints it, for `deploy` and for the commands that end with one. */
 import { resolve } from 'node:path'
-import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
+import { fstatSync } from 'node:fs'
+import { loadRevisionToDeploy, type RenderedRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { refuseUncreatableGuests } from '../lib/bundle/select-hosts.ts'
 import {
@@ -10,28 +11,37 @@ import {
   createDeploymentGitRefUpdater,
   createGitHistoryCallbacks,
   isRollbackToEarlierCommit,
+  type DeploymentGitRefs,
 } from '../lib/deploy/git-refs.ts'
 import { runDeployment as rollOut } from '../lib/deploy/deploy.ts'
 import type { DeployRequest } from '../lib/engine/request.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
-import type { ExitCode } from '../lib/failure.ts'
+import { asFailure, type ExitCode } from '../lib/failure.ts'
 import { formatDeploymentCommitRange } from '../lib/review/text/deployed-commit-text.ts'
 import { listJumpHosts } from '../lib/rollout/planner-options.ts'
 import { selectHostsToDeploy } from '../lib/deploy/select-hosts.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 import { unique } from '../../renderers/shared/collections.ts'
-import { createRedactingTerminal } from './redacting-terminal.ts'
-import {
-  findHostsThisProcessDependsOn,
-  sshConnectorAndClock,
-  createLockHolderIdentity,
-  type HostConnectorAndClock,
-} from './host-transport.ts'
+import { listEncodedFormsOfSecret } from '../lib/secrets/secret-encodings.ts'
+import { loadSopsSecrets, type DecryptedSopsSecrets } from '../lib/secrets/sources.ts'
+import { maskInWorkflowLog } from '../lib/review/github/workflow-commands.ts'
+import { TamperedSecretsError } from '../lib/secrets/errors.ts'
+import type { LabEffect, Lab } from '../../renderers/renderer.ts'
+import { sortKeysDeep } from '../lib/bundle/canonical.ts'
+import type { DeployEvent } from '../lib/hosts/event.ts'
+import type { DeployOutcome } from '../lib/engine/outcome.ts'
+import { createDeployProgressFormatter } from '../lib/review/text/deployment-text.ts'
+import { formatDeploymentOutcome } from '../lib/review/text/outcome-text.ts'
+import { formatRolloutPlan } from '../lib/review/text/rollout-text.ts'
+import { readableColumns } from '../lib/wrap-lines.ts'
+import { listLabChangeEffects } from '../lib/analysis/effects.ts'
+import { readLabAtRevision } from '../lib/bundle/revisions/compare-with-base.ts'
+import type { Rollout } from '../lib/rollout/rollout.ts'
+import { createRedactingTerminal, type RedactingTerminal } from './redacting-terminal.ts'
+import { findHostsThisProcessDependsOn, sshConnectorAndClock, createLockHolderIdentity } from './host-transport.ts'
 import type { TerminalOutput } from './terminal.ts'
-import { parseTimeLimit, type TimeLimitOptions } from './time-limit.ts'
-import type { HostCommandOptions } from './options.ts'
-import { createDeployProgressPrinter } from './deploy-output.ts'
-import { loadDeploySecrets } from './deploy-secrets.ts'
+import { parseTimeLimit, type TimeLimitOptions, type HostCommandOptions } from './options.ts'
+import { printJson } from './print-result.ts'
 
 export interface DeployCommandOptions
   extends HostCommandOptions, TimeLimitOptions, Pick<DeployRequest, 'outerCommand' | 'skipReasons'> {
@@ -66,6 +76,9 @@ export interface DeployCommandOptions
   readonly deferFailure?: (print: (exit: ExitCode) => void) => void
 }
 
+/** Fixed options for the commands that always deploy the whole lab. */
+export const wholeLabOptions = { only: [], cells: [], acceptKey: [], keep: false, artifacts: [] }
+
 /**
  * Prints the progress, then the outcome. Throws a FailureError if it fails before it contacts a host. `adapt` is for
  * the benchmark's simulated hosts.
@@ -73,7 +86,7 @@ export interface DeployCommandOptions
 export async function deployLab(
   given: DeployCommandOptions,
   output: TerminalOutput,
-  transport: HostConnectorAndClock = sshConnectorAndClock,
+  transport = sshConnectorAndClock,
   adapt = (rendering: LabRendering) => rendering,
 ): Promise<ExitCode> {
   const terminal = createRedactingTerminal(output)
@@ -82,19 +95,20 @@ export async function deployLab(
   const target = { ...loaded, rendering: adapt(loaded.rendering) }
   refuseUncreatableGuests(target.rendering, given.createEmpty ?? [])
   const refs = await readDeploymentGitRefs(options.lab, target, options.at)
-  terminal.note(
-    formatDeploymentCommitRange(refs.since, target.commit, target.uncommitted) + (await describeMissingHistory(refs)),
-  )
+  const range = formatDeploymentCommitRange(refs.since, target.commit, target.uncommitted)
+  terminal.note(range + (await describeMissingHistory(refs)))
 
   const { wholeLab, ...hosts } = await selectHostsToDeploy(refs, options.cells)
   const connect = await transport.connect(mergeOldAndNewSshRoutes(wholeLab, hosts.previousRoutes), options)
   const secrets = await loadDeploySecrets(hosts.target, options, terminal)
   const printer = await createDeployProgressPrinter(refs, options, terminal)
   const refUpdater = createDeploymentGitRefUpdater(refs, options)
+  const deployerHosts = await findHostsThisProcessDependsOn(hosts.target, transport)
   const outcome = await rollOut({
     ...options,
     ...hosts,
-    ...(await hostsToDeployLast(hosts.target, transport)),
+    deployLast: unique([...listJumpHosts(hosts.target), ...deployerHosts]).toSorted(),
+    deployerHosts,
     ...createGitHistoryCallbacks(refs),
     ...createLockHolderIdentity(),
     renderers: target.renderers,
@@ -111,17 +125,95 @@ export async function deployLab(
 
   printer.finish(outcome)
   const only = options.cells.length === 0 ? options.only : Object.keys(hosts.target.hosts)
-  terminal.note(
-    await refUpdater.finish(
-      outcome,
-      checkAllHostsReachedCommit(outcome, { ...options, only }, Object.keys(target.rendering.hosts)),
-    ),
-  )
+  const reached = checkAllHostsReachedCommit(outcome, { ...options, only }, Object.keys(target.rendering.hosts))
+  terminal.note(await refUpdater.finish(outcome, reached))
   return outcome.exit
 }
 
-/** The jump hosts of guests, plus the hosts that this process runs on or is routed through. */
-async function hostsToDeployLast(rendering: LabRendering, transport: HostConnectorAndClock) {
-  const deployerHosts = await findHostsThisProcessDependsOn(rendering, transport)
-  return { deployLast: unique([...listJumpHosts(rendering), ...deployerHosts]).toSorted(), deployerHosts }
+/**
+ * Decrypts the lab's secrets and hides them from the output. In a preview, returns null if they cannot be decrypted.
+ * The preview then relies on what the hosts recorded at their last deployment.
+ */
+async function loadDeploySecrets(
+  rendering: LabRendering,
+  { lab, apply, json, artifacts }: DeployCommandOptions,
+  terminal: RedactingTerminal,
+): Promise<DecryptedSopsSecrets | null> {
+  const secrets = await loadSopsSecrets(lab, rendering.secrets).catch((error: unknown) => {
+    if (apply || error instanceof TamperedSecretsError) throw error
+    const { what, where } = asFailure(error).failure
+    terminal.note(`${what} (${where}); files that contain secrets are checked for changes on the hosts instead\n`)
+    return null
+  })
+  if (secrets === null) return null
+  const { allValues } = secrets
+  terminal.maskSecrets(allValues)
+  terminal.addPathsToScan(artifacts)
+  // GitHub Actions learns which values to mask by reading them from standard output. Skip this if the output is
+  // redirected to a file, as with --json, because the secrets would end up in that file.
+  if (!json && process.env['GITHUB_ACTIONS'] === 'true' && !fstatSync(1).isFile())
+    await maskInWorkflowLog(allValues.flatMap(({ value }) => listEncodedFormsOfSecret(value).map((form) => form.text)))
+  return secrets
+}
+
+interface DeployProgressPrinter {
+  readonly report: (event: DeployEvent) => void
+  finish(outcome: DeployOutcome): void
+}
+
+/** The plan and its effects are only printed in a preview. */
+async function createDeployProgressPrinter(
+  { target, deployed }: DeploymentGitRefs,
+  options: DeployCommandOptions,
+  terminal: TerminalOutput,
+): Promise<DeployProgressPrinter> {
+  const groups = process.env['GITHUB_ACTIONS'] === 'true'
+  const progress = createDeployProgressFormatter({ now: () => Date.now(), groups })
+  const effectLister = options.apply ? null : await createEffectLister(target, deployed)
+  let effects: readonly LabEffect[] = []
+  return {
+    report(event) {
+      terminal.note(progress.lines(event))
+      if (event.kind !== 'planned' || effectLister === null) return
+      effects = effectLister(event.rollout)
+      if (options.json) return
+      const commits = { from: deployed?.slice(0, 7) ?? null, to: target.commit?.slice(0, 7) ?? null }
+      const columns = readableColumns(terminal.columns)
+      const layout = { ...commits, columns, colour: terminal.colour, lines: () => null, effects }
+      terminal.out(formatRolloutPlan({ kind: 'rollout', rollout: event.rollout, estimate: event.estimate }, layout))
+    },
+    finish(outcome) {
+      terminal.note(progress.close())
+      if (outcome.estimate !== undefined) options.onEstimate?.(outcome.estimate)
+      printDeployOutcome(effects.length === 0 ? outcome : { ...outcome, effects }, options, terminal)
+    },
+  }
+}
+
+function printDeployOutcome(outcome: DeployOutcome, options: DeployCommandOptions, terminal: TerminalOutput): void {
+  const { json, apply, deferFailure = (print) => print(outcome.exit) } = options
+  if (json) printJson(terminal, sortKeysDeep(outcome))
+  else if (outcome.failure === null) terminal.out(formatDeploymentOutcome(outcome, apply))
+  const { failure } = outcome
+  if (failure === null) return
+  deferFailure((exit) => {
+    // The command has changed more than its deployment knows of.
+    const now = exit === outcome.exit ? failure.now : `in the deployment, ${failure.now}`
+    terminal.note(formatDeploymentOutcome({ ...outcome, exit, failure: { ...failure, now } }, apply))
+  })
+}
+
+/**
+ * Returns a function that lists the effects of a rollout. `deployed` is the commit last deployed to all hosts. If it is
+ * null, the effects come from the rollout alone.
+ */
+async function createEffectLister(
+  { lab, commit, uncommitted, revisionRequest, renderers }: RenderedRevisionToDeploy,
+  deployed: string | null,
+): Promise<(rollout: Rollout) => readonly LabEffect[]> {
+  const read = (revision: string | null): Promise<Lab | null> =>
+    revision === null ? Promise.resolve(null) : readLabAtRevision({ ...revisionRequest, revision }, renderers)
+  const after = lab ?? (await read(commit))
+  const before = deployed === commit && !uncommitted ? null : await read(deployed)
+  return (rollout) => (after === null ? [] : listLabChangeEffects({ before, after, rollout, renderers }))
 }

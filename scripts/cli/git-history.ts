@@ -10,14 +10,14 @@ import { openGitRepository, unshallowAdvice, type GitRepository } from '../lib/b
 import type { DeployRequest } from '../lib/engine/request.ts'
 import type { TerminalOutput } from './terminal.ts'
 
+type NoteOutput = Pick<TerminalOutput, 'note'>
+type AncestryCheck = Pick<DeployRequest, 'isInHistory'>
+
 /**
  * Returns `isInHistory`, which tests whether a commit is in the history of HEAD. Returns an empty object outside a
  * repository. A shallow clone cannot tell, so there the test passes with a warning.
  */
-export async function createGitAncestryCheck(
-  folder: string,
-  terminal: Pick<TerminalOutput, 'note'>,
-): Promise<Pick<DeployRequest, 'isInHistory'>> {
+export async function createGitAncestryCheck(folder: string, terminal: NoteOutput): Promise<AncestryCheck> {
   const git = await openGitRepository(folder)
   const head = (await git?.head()) ?? null
   if (git === null || head === null) return {}
@@ -26,7 +26,7 @@ export async function createGitAncestryCheck(
 }
 
 /** The returned function says whether the clone is shallow, and warns the first time. */
-function createShallowCloneWarning(git: GitRepository, terminal: Pick<TerminalOutput, 'note'>, question: string) {
+function createShallowCloneWarning(git: GitRepository, terminal: NoteOutput, question: string): () => Promise<boolean> {
   const warn = async () => {
     const isShallow = await git.isShallow()
     if (isShallow) terminal.note(`warning: quorate cannot check ${question}, because ${unshallowAdvice}\n`)
@@ -50,7 +50,7 @@ export function openGuestNameHistory(folder: string): Required<GuestNameHistory>
 export async function openGitHistory(
   folder: string,
   renderers: readonly Renderer[],
-  terminal: Pick<TerminalOutput, 'note'>,
+  terminal: NoteOutput,
 ): Promise<DeployedCommitHistory | undefined> {
   const repoRoot = findRepoRoot(folder)
   const git = await openGitRepository(repoRoot)

@@ -1,16 +1,20 @@
-/** How commands connect to the hosts and identify themselves. */
+/** How commands connect to the hosts, identify themselves there, and print what happens on them. */
 import { randomBytes } from 'node:crypto'
 import { hostname, networkInterfaces, userInfo } from 'node:os'
+import { resolve } from 'node:path'
 import type { PerHost } from '../../renderers/renderer.ts'
 import type { LabRendering, SshRoute } from '../lib/bundle/rendering.ts'
-import type { Clock } from '../lib/clock.ts'
+import { wallClock, type Clock } from '../lib/clock.ts'
 import { findLabJumpHosts } from '../lib/ssh/lab-jump-hosts.ts'
 import type { SshHostConnector } from '../lib/ssh/remote.ts'
 import { openUserSshConfig } from '../lib/ssh/user-config.ts'
 import { createSshConnectorFromCliOptions, type SshAccessOptions } from '../lib/ssh/trust/access.ts'
-import { wallClock } from '../lib/wall-clock.ts'
 import { findHostsRunningThisProcess } from '../lib/rollout/planner-options.ts'
 import { unique } from '../../renderers/shared/collections.ts'
+import type { DeployEventListener } from '../lib/hosts/event.ts'
+import { createDeployProgressFormatter } from '../lib/review/text/deployment-text.ts'
+import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
+import type { TerminalOutput } from './terminal.ts'
 
 /** The connection factory and the clock that a command uses for its hosts. */
 export interface HostConnectorAndClock {
@@ -22,13 +26,21 @@ export interface HostConnectorAndClock {
 
 export const sshConnectorAndClock: HostConnectorAndClock = {
   connect: (routes, options) => createSshConnectorFromCliOptions(routes, options, process.env['SSH_AUTH_SOCK']),
-  // The connector prints the warnings about the file.
-  findJumpHosts: (routes) =>
-    findLabJumpHosts(
-      routes,
-      openUserSshConfig(process.env, () => {}),
-    ),
+  findJumpHosts(routes) {
+    // The connector prints the warnings about the file.
+    const config = openUserSshConfig(process.env, () => {})
+    return findLabJumpHosts(routes, config)
+  },
   clock: wallClock,
+}
+
+/** Reads the login key and the pinned host keys, but contacts no host yet. */
+export function createLabConnector(
+  rendering: LabRendering,
+  options: SshAccessOptions,
+  transport: HostConnectorAndClock,
+): Promise<SshHostConnector> {
+  return transport.connect(mergeOldAndNewSshRoutes(rendering, {}), { ...options, lab: resolve(options.lab) })
 }
 
 /** Identifies this run for the lock: the user, the URL of the log, and a unique token. */
@@ -47,4 +59,10 @@ export async function findHostsThisProcessDependsOn(
   const routes = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
   const jumpHosts = (await transport.findJumpHosts?.(routes)) ?? []
   return unique([...findHostsRunningThisProcess(rendering, { hostname: hostname(), addresses }), ...jumpHosts])
+}
+
+/** For a command that has no rollout of its own to fold into log groups. */
+export function createProgressPrinter(terminal: TerminalOutput): DeployEventListener {
+  const progress = createDeployProgressFormatter({ now: () => Date.now(), groups: false })
+  return (event) => terminal.note(progress.lines(event))
 }

@@ -5,7 +5,7 @@ import type { TerminalOutput } from './terminal.ts'
 export type InterruptListener = (stop: () => void) => void
 
 /** `shutdown` and `startup` are missing, because the nodes do that work themselves. */
-const stoppableCommands = new Set([
+export const stoppableCommands: ReadonlySet<string> = new Set([
   'deploy',
   'maintenance end',
   'maintenance start',

@@ -10,6 +10,7 @@ import { formatDurationEstimate } from '../lib/review/text/duration-text.ts'
 import { formatPowerResults } from '../lib/review/text/power-text.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 import { formatFurtherRefusals } from '../lib/review/text/error-text.ts'
+import type { InspectedHosts } from '../lib/procedures/inspected-hosts.ts'
 import type { ProcedureOptions, openLab } from './open-lab.ts'
 import type { TerminalOutput } from './terminal.ts'
 import { printJson } from './print-result.ts'
@@ -36,7 +37,7 @@ export async function runPowerCommand(
 ): Promise<ExitCode> {
   refuseUnknownHostNames(target, options.without, '--without')
   const guests = Object.values(lab.hosts).flatMap(({ name, kind }) => (kind === 'guest' ? [name] : []))
-  const scope = { without: [...options.without, ...guests] }
+  const without = [...options.without, ...guests]
   const print = (text: string) => (options.json ? terminal.note(text) : terminal.out(text))
   const runner = createOperationRunner()
   let survey: PowerSurvey | undefined
@@ -50,39 +51,33 @@ export async function runPowerCommand(
     if (refusal !== undefined) throw refusal
     return plan
   }
-  const run = onHosts(
-    async ({ session, clock, openWork, reportProgress }) => {
-      survey = await surveyNodePower(session, lab, options.without, openWork)
-      const plan = planOrRefuse(survey)
-      const description = command.describe(survey, plan)
-      print(description ?? 'nothing to do\n')
-      if (description === null) return
-      estimate = command.estimate(survey)
-      print(`\nThis takes ${formatDurationEstimate(estimate)}.\n`)
-      if (!options.apply) return print(`\nThis was a dry run. To do it, add ${command.applyOptions}.\n`)
-      // The lock is held only meanwhile, because it could not be released on nodes that are off.
-      if (plan.operations.length > 0)
-        await onHosts(
-          async (leased) => {
-            survey = await surveyNodePower(leased.session, lab, options.without, leased.openWork)
-            await runner.run(planOrRefuse(survey).operations, leased.commands)
-          },
-          { ...scope, apply: true },
-        )
-      result = command.evaluate(await followNodes({ session, clock, reportProgress }, survey))
-      print(`\n${formatPowerResults(result.nodes)}`)
-      if (result.failure !== null) throw new FailureError(result.failure, 4)
-    },
-    { ...scope, apply: false },
-  )
-  const error = await run.catch((thrown: unknown) => {
+  const startUnits = async ({ session, openWork, commands }: InspectedHosts) => {
+    survey = await surveyNodePower(session, lab, options.without, openWork)
+    await runner.run(planOrRefuse(survey).operations, commands)
+  }
+  const run = async ({ session, clock, openWork, reportProgress }: InspectedHosts) => {
+    survey = await surveyNodePower(session, lab, options.without, openWork)
+    const plan = planOrRefuse(survey)
+    const description = command.describe(survey, plan)
+    print(description ?? 'nothing to do\n')
+    if (description === null) return
+    estimate = command.estimate(survey)
+    print(`\nThis takes ${formatDurationEstimate(estimate)}.\n`)
+    if (!options.apply) return print(`\nThis was a dry run. To do it, add ${command.applyOptions}.\n`)
+    // The lock is held only meanwhile, because it could not be released on nodes that are off.
+    if (plan.operations.length > 0) await onHosts(startUnits, { without, apply: true })
+    result = command.evaluate(await followNodes({ session, clock, reportProgress }, survey))
+    print(`\n${formatPowerResults(result.nodes)}`)
+    if (result.failure !== null) throw new FailureError(result.failure, 4)
+  }
+  const error = await onHosts(run, { without, apply: false }).catch((thrown: unknown) => {
     if (!(thrown instanceof FailureError)) throw thrown
     const hasStarted = result.failure === null && runner.listRecords().some((operation) => runner.hasStarted(operation))
     return hasStarted ? reworded(thrown, { now: command.afterFailedRequest }) : thrown
   })
   if (options.json) {
     const plans = [...(survey?.plans ?? [])]
-    const document = {
+    printJson(terminal, {
       format: 1,
       lab: lab.name,
       applied: options.apply,
@@ -93,8 +88,7 @@ export async function runPowerCommand(
       nodes: result.nodes,
       failure: error?.failure ?? null,
       exit: error?.exit ?? 0,
-    }
-    printJson(terminal, document)
+    })
   }
   if (error !== undefined) throw error
   return 0

@@ -30,6 +30,11 @@ export function printJsonLine(terminal: TerminalOutput, document: object): void 
   terminal.out(`${JSON.stringify(document)}\n`)
 }
 
+/** For a deployment within another command, whose standard output is reserved for its own result. */
+export function redirectToStderr(terminal: TerminalOutput): TerminalOutput {
+  return { ...terminal, out: (text) => terminal.note(text) }
+}
+
 export function formatJson(document: object): string {
   return `${JSON.stringify(document, null, 2)}\n`
 }

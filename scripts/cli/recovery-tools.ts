@@ -15,13 +15,14 @@ import { surveyGuests, type RestoreChoices } from '../lib/procedures/restore/sur
 import { usageError, FailureError, type ExitCode } from '../lib/failure.ts'
 import { formatRecoveryOutcome } from '../lib/review/text/recovery-text.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
+import type { InspectedHosts } from '../lib/procedures/inspected-hosts.ts'
 import { openGuestNameHistory } from './git-history.ts'
 import type { HostConnectorAndClock } from './host-transport.ts'
 import { openLab } from './open-lab.ts'
 import type { HostCommandOptions } from './options.ts'
 import type { TerminalOutput } from './terminal.ts'
-import { printResult } from './print-result.ts'
-import { deployLab, type DeployCommandOptions } from './deploy-lab.ts'
+import { printResult, redirectToStderr } from './print-result.ts'
+import { deployLab, wholeLabOptions, type DeployCommandOptions } from './deploy-lab.ts'
 
 export interface RecoveryCommandOptions
   extends
@@ -47,7 +48,7 @@ export async function loadRecoveryTools(
 ): Promise<CommandRecoveryTools> {
   const { without = [], before } = options
   const choices = { ...options, ...(before !== undefined && { beforeMs: parseTime(before) }) }
-  const { commit } = await loadRevisionToDeploy({ ...options, lab: resolve(options.lab) }, terminal)
+  const { commit } = await loadRevisionToDeploy(options, terminal)
   const { target, onHosts } = await openLab(command, options, terminal, transport)
   refuseUnknownHostNames(target, without, '--without')
   refuseUnknownGuests(target, [...options.beside, ...options.acceptIncomplete], `quorate ${command}`)
@@ -55,18 +56,17 @@ export async function loadRecoveryTools(
   const guests = (target.guestOrder ?? []).map(({ name }) => name)
   // The error of a deployment is printed last, with the exit code of the whole command.
   let printFailure: ((exit: ExitCode) => void) | null = null
-  const onNodes: RecoveryTools['onNodes'] = (work, { apply } = options) =>
-    onHosts(
-      async (hosts) => {
-        const context = { ...choices, ...hosts, target, apply, command }
-        const survey = await surveyGuests(context, without, command)
-        return await work({ ...context, nodes: survey.nodes, ...history }, survey)
-      },
-      { apply, without: [...without, ...guests] },
-    ).catch((error: unknown) => {
+  const onNodes: RecoveryTools['onNodes'] = (work, { apply } = options) => {
+    const surveyAndWork = async (hosts: InspectedHosts) => {
+      const context = { ...choices, ...hosts, target, apply, command }
+      const survey = await surveyGuests(context, without, command)
+      return await work({ ...context, nodes: survey.nodes, ...history }, survey)
+    }
+    return onHosts(surveyAndWork, { apply, without: [...without, ...guests] }).catch((error: unknown) => {
       if (error instanceof FailureError) printFailure?.(error.exit)
       throw error
     })
+  }
   let deployments = 0
   const estimates: DurationEstimate[] = []
   return {
@@ -77,32 +77,29 @@ export async function loadRecoveryTools(
       const skipped = [...without, ...unrestored.map(({ name }) => name)]
       const lost = unrestored.filter(({ name }) => !without.includes(name))
       printFailure = null
-      return await deployLab(
-        {
-          ...wholeLab,
-          ...options,
-          // A step may have failed only because a guest was missing, so it is not held.
-          ...(options.apply && commit !== null && { at: commit }),
-          // After the first deployment, the files are no longer edited.
-          override: deployments++ === 0 ? (options.override ?? []) : [],
-          adopt: command === 'rebuild',
-          without: skipped,
-          skipReasons: Object.fromEntries(lost.map(({ name }) => [name, 'not restored yet'])),
-          unrestoredVmids: command === 'rebuild' ? unrestored.map(({ vmid }) => vmid) : [],
-          createEmpty,
-          outerCommand: command,
-          onEstimate: (estimate) => void estimates.push(estimate),
-          deferFailure(print) {
-            printFailure = (exit) => {
-              print(exit)
-              terminal.note(describeHowToResume(command, skipped))
-            }
-          },
-          json: false,
+      const deployOptions: DeployCommandOptions = {
+        ...wholeLabOptions,
+        ...options,
+        // A step may have failed only because a guest was missing, so it is not held.
+        ...(options.apply && commit !== null && { at: commit }),
+        // After the first deployment, the files are no longer edited.
+        override: deployments++ === 0 ? (options.override ?? []) : [],
+        adopt: command === 'rebuild',
+        without: skipped,
+        skipReasons: Object.fromEntries(lost.map(({ name }) => [name, 'not restored yet'])),
+        unrestoredVmids: command === 'rebuild' ? unrestored.map(({ vmid }) => vmid) : [],
+        createEmpty,
+        outerCommand: command,
+        onEstimate: (estimate) => void estimates.push(estimate),
+        deferFailure(print) {
+          printFailure = (exit) => {
+            print(exit)
+            terminal.note(describeHowToResume(command, skipped))
+          }
         },
-        { ...terminal, out: (text) => terminal.note(text) },
-        transport,
-      )
+        json: false,
+      }
+      return await deployLab(deployOptions, redirectToStderr(terminal), transport)
     },
     finish(result) {
       const exit = toRecoveryExitCode(result)
@@ -116,8 +113,6 @@ export async function loadRecoveryTools(
   }
 }
 
-const wholeLab = { only: [], cells: [], acceptKey: [], keep: false, artifacts: [] }
-
 /** A failed deployment's advice is written for `quorate deploy`, which has more options. */
 function describeHowToResume(command: 'restore' | 'rebuild', skipped: readonly string[]): string {
   if (command === 'rebuild')
@@ -127,18 +122,15 @@ function describeHowToResume(command: 'restore' | 'rebuild', skipped: readonly s
 }
 
 export function refuseUnknownGuests({ guestOrder }: LabRendering, names: readonly string[], where: string): void {
-  if (guestOrder === undefined)
-    throw usageError('usage', where, {
-      what: 'the lab has no services/proxmox.yaml',
-      next: 'add that file, with the storage that has the backups',
-    })
+  if (guestOrder === undefined) {
+    const next = 'add that file, with the storage that has the backups'
+    throw usageError('usage', where, { what: 'the lab has no services/proxmox.yaml', next })
+  }
   const known = guestOrder.map(({ name }) => name)
   const unknown = names.find((name) => !known.includes(name))
-  if (unknown !== undefined)
-    throw usageError('unknown-host', where, {
-      what: `"${unknown}" is not a Proxmox VE guest of the lab`,
-      next: formatDidYouMeanHelp(unknown, known, 'guest'),
-    })
+  if (unknown === undefined) return
+  const what = `"${unknown}" is not a Proxmox VE guest of the lab`
+  throw usageError('unknown-host', where, { what, next: formatDidYouMeanHelp(unknown, known, 'guest') })
 }
 
 /** A time without a zone is local, even if it is only a date. */
@@ -146,8 +138,6 @@ function parseTime(text: string): number {
   const [, date, time = '00:00'] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d.*))?$/.exec(text) ?? []
   const ms = Date.parse(`${date}T${time}`)
   if (date !== undefined && !Number.isNaN(ms) && new Date(date).toISOString().startsWith(date)) return ms
-  throw usageError('usage', '--before', {
-    what: `"${text}" is not a time`,
-    next: 'write it as 2026-12-24, 2026-12-24T18:00 or 2026-12-24T18:00Z',
-  })
+  const next = 'write it as 2026-12-24, 2026-12-24T18:00 or 2026-12-24T18:00Z'
+  throw usageError('usage', '--before', { what: `"${text}" is not a time`, next })
 }

@@ -4,8 +4,8 @@
  */
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import { listCurrentWaits, listLongWaits } from '../lib/waits.ts'
-import { createStatusLine } from './status-line.ts'
 import type { TerminalOutput } from './terminal.ts'
+import { stoppableCommands } from './interruption.ts'
 
 /** A shorter wait would only flicker. */
 const minShownSeconds = 2
@@ -18,22 +18,7 @@ const maxSubjects = 3
 const timeColumn = ' '.repeat(10)
 
 /** These never wait for the user, so they also report a wait that has no subject, such as one for git or npm. */
-const unattendedCommands = new Set([
-  'deploy',
-  'drift',
-  'import',
-  'keep',
-  'maintenance end',
-  'maintenance start',
-  'rebuild',
-  'release',
-  'replace',
-  'restore',
-  'restore-test',
-  'status',
-  'trust',
-  'upkeep',
-])
+const unattendedCommands = new Set([...stoppableCommands, 'drift', 'import', 'keep', 'status', 'trust'])
 
 /** `run` must print through the terminal that it is given. */
 export async function reportWaitsDuring<T>(
@@ -83,4 +68,40 @@ function describeWaits(command: string, subjects: readonly string[]): string {
   if (subjects.length === 0) return `quorate ${command} is still running`
   const more = subjects.length > maxSubjects ? `; and ${subjects.length - maxSubjects} more` : ''
   return `still waiting for ${sanitizeForDisplay(subjects.slice(0, maxSubjects).join('; '))}${more}`
+}
+
+/** A line at the bottom of an interactive terminal, which is rewritten in place and removed before any other output. */
+interface StatusLine {
+  /** All other output must go through this. */
+  readonly terminal: TerminalOutput
+  /** Null removes the line. */
+  show(text: string | null): void
+}
+
+const eraseLine = '\r\u001B[2K'
+// The terminal cuts off a long line, because a secret that was cut off here could no longer be masked.
+const [disableWrapping, enableWrapping] = ['\u001B[?7l', '\u001B[?7h']
+
+function createStatusLine(terminal: TerminalOutput): StatusLine {
+  let isShown = false
+  // A prompt leaves the cursor in its line.
+  let isAtLineStart = true
+  const remove = (): void => {
+    if (isShown) terminal.note(eraseLine)
+    isShown = false
+  }
+  const write = (stream: 'out' | 'note', text: string): void => {
+    if (text === '') return
+    remove()
+    isAtLineStart = text.endsWith('\n')
+    terminal[stream](text)
+  }
+  return {
+    terminal: { ...terminal, out: (text) => write('out', text), note: (text) => write('note', text) },
+    show(text) {
+      if (text === null || !isAtLineStart) return remove()
+      terminal.note(`${eraseLine}${disableWrapping}${sanitizeForDisplay(text)}${enableWrapping}`)
+      isShown = true
+    },
+  }
 }

@@ -39,6 +39,7 @@ interface ReviewContext {
   readonly deployed: string | null
   /** The paths that affect the hosts. */
   readonly paths: readonly string[]
+  readonly report: LabProblemReporter
 }
 
 interface Candidate {
@@ -65,9 +66,9 @@ export async function compareLabForReview(
   if (git === null || base === null)
     return { sides: await compareLoadedLab(lab, undefined, report), changeBase: null, undeployed: undefined, note: '' }
   // An upgrade of quorate changes the hosts too.
-  const context = { lab, git, base, deployed, paths: [labPath, ...codePathsAffectingRendering] }
+  const context = { lab, git, base, deployed, paths: [labPath, ...codePathsAffectingRendering], report }
   const found = await findUndeployedBase(git, deployed, base, context.paths)
-  const { sides, ...choice } = await chooseComparison(context, found, report)
+  const { sides, ...choice } = await chooseComparison(context, found)
   const hasChoice = Object.keys(choice).length > 0
   const undeployed = hasChoice
     ? { unfinished: null, included: [], reverted: [], missing: [], ...found, ...choice }
@@ -87,14 +88,10 @@ async function findDefaultBase(git: GitRepository, deployed: string | null, labP
 
 type Choice = Pick<UndeployedBase, 'comparedWith' | 'corrected' | 'otherRisks'> & Pick<Candidate, 'sides'>
 
-async function chooseComparison(
-  context: ReviewContext,
-  undeployed: UndeployedBase | undefined,
-  report: LabProblemReporter,
-): Promise<Choice> {
+async function chooseComparison(context: ReviewContext, undeployed: UndeployedBase | undefined): Promise<Choice> {
   const { lab, git, base } = context
   const fromDeployed = undeployed === undefined ? null : await compareWithDeployed(context, undeployed)
-  const valid = await compareWithLastValid(context, report).catch(async (error: unknown) => {
+  const valid = await compareWithLastValid(context).catch(async (error: unknown) => {
     // For example, the base has an upgrade that cannot be installed.
     if (error instanceof FailureError && fromDeployed !== null && (await editsUndeployedFiles(context))) return null
     throw error
@@ -122,10 +119,9 @@ async function chooseComparison(
 }
 
 /** Null if the hosts are at the base, or if the ref is of no use. After a failed first deployment, they may have nothing. */
-async function compareWithDeployed(
-  { lab, git, base, deployed }: ReviewContext,
-  { unfinished, included, reverted }: UndeployedBase,
-): Promise<Candidate | null> {
+async function compareWithDeployed(context: ReviewContext, undeployed: UndeployedBase): Promise<Candidate | null> {
+  const { lab, git, base, deployed } = context
+  const { unfinished, included, reverted } = undeployed
   if (deployed === null) return unfinished === null ? null : toCandidate(await compareLoadedLab(lab, null, silent))
   const isBehind = included.length + reverted.length > 0 && (await git.isInHistory(deployed, base))
   const isOutdated = unfinished === null && included.length > maxUndeployedCommits
@@ -133,10 +129,8 @@ async function compareWithDeployed(
 }
 
 /** Passes over commits with errors, because they cannot have been deployed. */
-async function compareWithLastValid(
-  { lab, git, base, deployed, paths }: ReviewContext,
-  report: LabProblemReporter,
-): Promise<BaseRevisionComparison> {
+async function compareWithLastValid(context: ReviewContext): Promise<BaseRevisionComparison> {
+  const { lab, git, base, deployed, paths, report } = context
   for (let commit: string | null = base; ;) {
     try {
       return await compareLoadedLab(lab, commit, commit === deployed ? report : silent)

@@ -48,12 +48,9 @@ async function confirmKey(terminal: TerminalOutput, keyboard: PromptInputStream)
   const action =
     identity === undefined ? `Create one in ${newKeyPath()} and add it` : `Add your key (${identity.place})`
   const prompter = createTerminalPrompter(keyboard, terminal)
-  try {
-    const answer = await prompter.ask(`The lab has no age key to encrypt secrets for. ${action} to .sops.yaml? [Y/n] `)
-    return answer !== null && /^(?:y|yes|)$/i.test(answer.trim())
-  } finally {
-    prompter.close()
-  }
+  const question = `The lab has no age key to encrypt secrets for. ${action} to .sops.yaml? [Y/n] `
+  const answer = await prompter.ask(question).finally(() => prompter.close())
+  return answer !== null && /^(?:y|yes|)$/i.test(answer.trim())
 }
 
 export async function setUpAgeKey(location: SecretsFileLocation, terminal: TerminalOutput): Promise<KeygenResult> {

@@ -1,6 +1,5 @@
 import { fstatSync } from 'node:fs'
 import type { Problem } from '../lib/definition/problem.ts'
-import { escapeWorkflowCommands } from './escape-workflow-commands.ts'
 import { readableColumns } from '../lib/wrap-lines.ts'
 
 /** The output of a command. Its result goes to `out`, and everything else to `note`. */
@@ -42,24 +41,16 @@ export function createTerminalOutput(
   const isWorkflow = environment['GITHUB_ACTIONS'] === 'true'
   const isInteractive = (stream: TerminalOutputStream) => stream.isTTY === true && environment['TERM'] !== 'dumb'
   const width = [out.columns, note.columns, Number(environment['COLUMNS'])].find((each = 0) => each > 0)
+  const { NO_COLOR = '', FORCE_COLOR = '', CI = '' } = environment
+  const wantsColour = FORCE_COLOR === '' ? isInteractive(out) && isInteractive(note) : FORCE_COLOR !== '0'
   return {
     out: createWriter(out, isWorkflow),
     note: createWriter(note, isWorkflow),
-    colour: wantsColour(environment) ?? (isInteractive(out) && isInteractive(note)),
+    colour: NO_COLOR === '' && wantsColour,
     columns: width ?? 120,
     ...(width !== undefined && { wrapColumns: readableColumns(width) }),
-    live: isInteractive(note) && !isSet(environment['CI']),
+    live: isInteractive(note) && CI === '',
   }
-}
-
-function wantsColour(environment: NodeJS.ProcessEnv): boolean | undefined {
-  if (isSet(environment['NO_COLOR'])) return false
-  if (isSet(environment['FORCE_COLOR'])) return environment['FORCE_COLOR'] !== '0'
-  return undefined
-}
-
-function isSet(value: string | undefined): boolean {
-  return value !== undefined && value !== ''
 }
 
 /**
@@ -67,17 +58,23 @@ function isSet(value: string | undefined): boolean {
  * a file.
  */
 function createWriter(stream: TerminalOutputStream, isWorkflow: boolean): (text: string) => void {
-  const escape = isWorkflow && !isFile(stream) ? escapeWorkflowCommands : (text: string) => text
+  const isParsed = isWorkflow && (stream.fd === undefined || !fstatSync(stream.fd).isFile())
   let isOpen = true
   stream.on('error', (error) => {
     if (error.code !== 'EPIPE') throw error
     isOpen = false
   })
   return (text) => {
-    if (isOpen) stream.write(escape(text))
+    if (isOpen) stream.write(isParsed ? escapeWorkflowCommands(text) : text)
   }
 }
 
-function isFile({ fd }: TerminalOutputStream): boolean {
-  return fd !== undefined && fstatSync(fd).isFile()
+/**
+ * The runner parses a job's log for commands: "::name::" at the start of a line, and "##[name]" anywhere. Commit
+ * subjects and file contents can contain arbitrary text, so all commands are escaped except group and endgroup, which
+ * quorate prints itself. A JSON document still parses to the same value.
+ */
+function escapeWorkflowCommands(text: string): string {
+  if (text.startsWith('{')) return text.replaceAll('##[', String.raw`##\u005b`)
+  return text.replaceAll('##[', '## [').replaceAll(/^(\s*):(?=:(?!(?:end)?group::))/gm, '$1: ')
 }

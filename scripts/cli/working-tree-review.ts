@@ -7,8 +7,7 @@ import { runDiffCommand } from '../commands/diff.ts'
 import { readPullRequestReviewJsonFiles } from '../lib/review/github/review-folder.ts'
 import { runPlanCommand } from '../commands/plan.ts'
 import type { TerminalOutput } from './terminal.ts'
-
-type CommandRun = (terminal: TerminalOutput) => Promise<unknown>
+import type { CliCommandHandler } from './commands/add-command.ts'
 
 /**
  * Runs check, diff and plan and collects their output. Errors in the lab definition become part of the review. All
@@ -20,19 +19,19 @@ export async function buildWorkingTreeReview(
   terminal: TerminalOutput,
 ): ReturnType<typeof readPullRequestReviewJsonFiles> {
   const folder = await mkdtemp(join(tmpdir(), 'quorate-review-'))
-  const capture = async (name: string, command: CommandRun) => {
+  const options = { lab, format: 'json', json: true, ...(base !== undefined && { base }) } as const
+  const capture = async (name: string, command: CliCommandHandler<typeof options>) => {
     const chunks: string[] = []
     const { colour, columns, live } = terminal
     const note = (text: string) => terminal.note(text)
-    const exit = await command({ colour, columns, live, note, out: (text) => void chunks.push(text) })
+    const exit = await command(options, { colour, columns, live, note, out: (text) => void chunks.push(text) })
     await writeFile(join(folder, `${name}.json`), chunks.join(''))
     return exit
   }
-  const options = { lab, format: 'json', json: true, ...(base === undefined ? {} : { base }) } as const
   try {
-    if ((await capture('problems', async (capturing) => await runCheckCommand({ lab, json: true }, capturing))) === 0) {
-      await capture('changes', async (capturing) => await runDiffCommand(options, capturing))
-      await capture('rollout', async (capturing) => await runPlanCommand(options, capturing))
+    if ((await capture('problems', runCheckCommand)) === 0) {
+      await capture('changes', runDiffCommand)
+      await capture('rollout', runPlanCommand)
     }
     return await readPullRequestReviewJsonFiles(folder)
   } finally {

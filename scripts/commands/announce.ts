@@ -53,50 +53,66 @@ export interface AnnounceCommandOptions {
   readonly json: boolean
 }
 
+interface Announcement extends AnnounceCommandOptions {
+  readonly environment: NodeJS.ProcessEnv
+  /** Records and prints what was sent. */
+  readonly log: (line: string) => void
+}
+
 /** With `dryRun`, prints the text and sends nothing. Throws a FailureError if reporting fails. */
 export async function runAnnounceCommand(
   options: AnnounceCommandOptions,
   terminal: TerminalOutput,
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<ExitCode> {
-  const announcements: string[] = []
+  const told: string[] = []
   const log = (line: string) => {
-    announcements.push(line)
+    told.push(line)
     terminal.note(`${line}\n`)
   }
-  const body = await (options.upkeep !== undefined
-    ? reportUpkeep(options, options.upkeep, environment, log)
-    : options.drift === undefined
-      ? reportDeployment(options, terminal, environment, log)
-      : reportDrift(options, options.drift, environment, log))
-  if (options.json) printJsonLine(terminal, { format: 1, told: announcements, body })
+  const body = await announce({ ...options, environment, log }, terminal)
+  if (options.json) printJsonLine(terminal, { format: 1, told, body })
   else if (options.dryRun) terminal.out(body)
   return 0
 }
 
-async function reportDeployment(
-  options: AnnounceCommandOptions,
-  terminal: TerminalOutput,
-  environment: NodeJS.ProcessEnv,
-  log: (line: string) => void,
-): Promise<string> {
-  if (options.outcome === undefined)
-    throw usageError('no file to report on was given', 'add --outcome FILE or --drift FILE')
-  const outcome = await readOutcome(options.outcome, terminal)
-  const commit = outcome?.commit ?? parseCommitHash('--commit', options.commit)
-  const result = { outcome, commit, head: parseCommitHash('--head', options.head), exit: options.exit ?? null }
+/** Returns the report as Markdown. */
+async function announce(request: Announcement, terminal: TerminalOutput): Promise<string> {
+  const { outcome, drift, upkeep, dryRun, log } = request
+  const { run } = workflowContext(request)
+  if (upkeep !== undefined) {
+    if ((outcome ?? drift) !== undefined)
+      throw usageError('--upkeep cannot be used with --outcome or --drift', 'use only one of them')
+    const document = await readDocument<RollingUpdateOutcome>(upkeep, 'upkeep')
+    if (!dryRun) log(await reportUpdatesInGitHubIssue(document, run, await resolveReportTarget(request)))
+    return rollingUpdateSummaryMarkdown(document, run)
+  }
+  if (drift !== undefined) {
+    if (outcome !== undefined) throw usageError('--outcome and --drift cannot be used together', 'use only one of them')
+    const document = await readDocument<DriftJsonOutput>(drift, 'drift')
+    if (!dryRun) log(await reportDriftInGitHubIssue(document, run, await resolveReportTarget(request)))
+    return driftSummaryMarkdown(document, run)
+  }
+  if (outcome === undefined) throw usageError('no file to report on was given', 'add --outcome FILE or --drift FILE')
+  return await reportDeployment(request, outcome, terminal)
+}
+
+async function reportDeployment(request: Announcement, file: string, terminal: TerminalOutput): Promise<string> {
+  const { environment, log } = request
+  // An aborted run may leave the file missing or truncated. That case is still reported, and never as a success.
+  const outcome = await readDocument<DeployOutcome>(file, 'outcome').catch((error: unknown) => {
+    terminal.note(`the deployment left no usable outcome file: ${asFailure(error).failure.what}\n`)
+    return null
+  })
+  const commit = outcome?.commit ?? parseCommitHash('--commit', request.commit)
+  const result = { outcome, commit, head: parseCommitHash('--head', request.head), exit: request.exit ?? null }
   // An unreadable event must not prevent the report.
   const event = await readGitHubWorkflowEvent(environment['GITHUB_EVENT_PATH']).catch(() => null)
-  const context = {
-    ...workflowContext(options, environment),
-    inputs: event?.inputs ?? {},
-    isWorkflowOutdated: await isDeployWorkflowOutdated(environment),
-  }
+  const isWorkflowOutdated = await isDeployWorkflowOutdated(environment)
+  const context = { ...workflowContext(request), inputs: event?.inputs ?? {}, isWorkflowOutdated }
   if (doesRevertHelp(outcome)) setStepFlag('revert', environment)
-  if (!options.dryRun) {
-    const target = await resolveReportTarget(options, environment)
-    await reportDeploymentToGitHub(result, context, target, log, event?.queuedCommits)
-  }
+  if (!request.dryRun)
+    await reportDeploymentToGitHub(result, context, await resolveReportTarget(request), log, event?.queuedCommits)
   return deploymentSummaryMarkdown(result, context)
 }
 
@@ -106,57 +122,11 @@ async function isDeployWorkflowOutdated({ GITHUB_WORKSPACE: root = '.' }: NodeJS
   return text !== null && !text.includes('inputs.adopt')
 }
 
-async function reportDrift(
-  options: AnnounceCommandOptions,
-  file: string,
-  environment: NodeJS.ProcessEnv,
-  log: (line: string) => void,
-): Promise<string> {
-  if (options.outcome !== undefined)
-    throw usageError('--outcome and --drift cannot be used together', 'use only one of them')
-  const document = await readDocument<DriftJsonOutput>(file, 'drift')
-  const { run } = workflowContext(options, environment)
-  if (!options.dryRun)
-    log(await reportDriftInGitHubIssue(document, run, await resolveReportTarget(options, environment)))
-  return driftSummaryMarkdown(document, run)
-}
-
-async function reportUpkeep(
-  options: AnnounceCommandOptions,
-  file: string,
-  environment: NodeJS.ProcessEnv,
-  log: (line: string) => void,
-): Promise<string> {
-  if ((options.outcome ?? options.drift) !== undefined)
-    throw usageError('--upkeep cannot be used with --outcome or --drift', 'use only one of them')
-  const outcome = await readDocument<RollingUpdateOutcome>(file, 'upkeep')
-  const { run } = workflowContext(options, environment)
-  if (!options.dryRun)
-    log(await reportUpdatesInGitHubIssue(outcome, run, await resolveReportTarget(options, environment)))
-  return rollingUpdateSummaryMarkdown(outcome, run)
-}
-
-/**
- * Returns null if an aborted run left the file missing or truncated. That case is still reported, and never as a
- * success.
- */
-async function readOutcome(file: string, terminal: TerminalOutput): Promise<DeployOutcome | null> {
-  try {
-    return await readDocument<DeployOutcome>(file, 'outcome')
-  } catch (error) {
-    terminal.note(`the deployment left no usable outcome file: ${asFailure(error).failure.what}\n`)
-    return null
-  }
-}
-
 async function readDocument<Document>(file: string, name: JsonOutputSchemaName): Promise<Document> {
-  const failure = (what: string) => {
+  const failure = (reason: string) => {
+    const what = truncateTextWithOmittedCount(sanitizeForDisplay(reason), 300)
     const next = 'check the log of the run that wrote the file'
-    return failed('malformed-document', file, {
-      what: truncateTextWithOmittedCount(sanitizeForDisplay(what), 300),
-      now: 'nothing was sent',
-      next,
-    })
+    return failed('malformed-document', file, { what, now: 'nothing was sent', next })
   }
   const text = await readFile(file, 'utf8').catch((error: unknown) => {
     throw failure(`the file cannot be read: ${error instanceof Error ? error.message : ''}`)
@@ -172,7 +142,7 @@ async function readDocument<Document>(file: string, name: JsonOutputSchemaName):
   return document as Document
 }
 
-function workflowContext({ revert }: AnnounceCommandOptions, environment: NodeJS.ProcessEnv): DeploymentReportContext {
+function workflowContext({ revert, environment }: Announcement): DeploymentReportContext {
   const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: name, GITHUB_RUN_ID: id } = environment
   const linkOrNull = (url: string) => (isSafeLinkUrl(url) ? url : null)
   const repository = server === undefined || name === undefined ? null : linkOrNull(`${server}/${name}`)
@@ -180,16 +150,11 @@ function workflowContext({ revert }: AnnounceCommandOptions, environment: NodeJS
   return { run, repository, revert: revert ?? null }
 }
 
-async function resolveReportTarget(
-  options: AnnounceCommandOptions,
-  environment: NodeJS.ProcessEnv,
-): Promise<GitHubReportTarget> {
+async function resolveReportTarget({ environment, ...options }: Announcement): Promise<GitHubReportTarget> {
   const repository = options.repository ?? environment['GITHUB_REPOSITORY'] ?? ''
   if (!isValidGitHubRepositoryName(repository)) {
-    throw usageError(
-      `${JSON.stringify(repository)} is not a valid repository name`,
-      'add --repository OWNER/NAME, or run this command in a workflow',
-    )
+    const next = 'add --repository OWNER/NAME, or run this command in a workflow'
+    throw usageError(`${JSON.stringify(repository)} is not a valid repository name`, next)
   }
   const url = environment['GITHUB_API_URL'] ?? 'https://api.github.com'
   const github = createGitHubClient(url, environment['GITHUB_TOKEN'] ?? '')
@@ -200,10 +165,8 @@ async function resolveReportTarget(
 function parseCommitHash(option: string, hash: string | undefined): string | null {
   if (hash === undefined || hash === '') return null
   if (/^[0-9a-f]{40,64}$/.test(hash)) return hash
-  throw usageError(
-    `${option} ${JSON.stringify(hash)} is not a full commit hash`,
-    'use the full hash, as printed by "git rev-parse HEAD"',
-  )
+  const next = 'use the full hash, as printed by "git rev-parse HEAD"'
+  throw usageError(`${option} ${JSON.stringify(hash)} is not a full commit hash`, next)
 }
 
 function usageError(what: string, next: string): FailureError {

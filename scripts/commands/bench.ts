@@ -42,9 +42,8 @@ export async function runBenchCommand(options: BenchCommandOptions, terminal: Te
   const { rollouts, notMeasured } = await timeBenchmarkRollouts(await planBenchmarkRollouts(), note)
   if (options.rollouts) {
     for (const what of notMeasured) terminal.note(`Not measured: ${what}\n`)
-    return printResult(terminal, options.json && sortKeysDeep(rollouts), () =>
-      formatRolloutFigures(rollouts, terminal.columns),
-    )
+    const document = options.json && sortKeysDeep(rollouts)
+    return printResult(terminal, document, () => formatRolloutFigures(rollouts, terminal.columns))
   }
   note('measuring size, startup time and memory\n')
   const size = await measureInstallSizeAndStartupTime(runs)
@@ -53,6 +52,10 @@ export async function runBenchCommand(options: BenchCommandOptions, terminal: Te
   const preview = await benchmarkDeployPreviews(runs)
   const hostsReached = localSshdBinaryPath === null ? null : await benchmarkDeployments(hosts, runs, delay, note)
   const carriers = await measureVpnThroughput()
+  const skipped: string[] = []
+  if (carriers === null) skipped.push('VPN throughput, which needs namespaces, tinc, wireguard-tools and wireguard-go')
+  if (localSshdBinaryPath === null)
+    skipped.push('deployments to hosts, because sshd is not installed (apt-get install openssh-server)')
   const report: BenchReport = {
     format: 1,
     hosts,
@@ -63,18 +66,11 @@ export async function runBenchCommand(options: BenchCommandOptions, terminal: Te
     preview,
     rollouts,
     hostsReached,
-    ...(carriers === null ? {} : { userSpaceCarriers: carriers }),
-    notMeasured: [
-      ...(carriers === null ? ['VPN throughput, which needs namespaces, tinc, wireguard-tools and wireguard-go'] : []),
-      ...(localSshdBinaryPath === null
-        ? ['deployments to hosts, because sshd is not installed (apt-get install openssh-server)']
-        : []),
-      ...notMeasured,
-    ],
+    ...(carriers !== null && { userSpaceCarriers: carriers }),
+    notMeasured: [...skipped, ...notMeasured],
   }
-  return printResult(terminal, options.json && sortKeysDeep(report), () =>
-    formatBenchmarkReport(report, terminal.columns),
-  )
+  const document = options.json && sortKeysDeep(report)
+  return printResult(terminal, document, () => formatBenchmarkReport(report, terminal.columns))
 }
 
 /** Formats as minutes and seconds, for example "2:05". */

@@ -1,11 +1,8 @@
 /** `quorate check`: reports all problems of a lab in one run. */
-import { resolve } from 'node:path'
 import { collectFaultToleranceAdvice } from '../lib/analysis/evaluate-requirements.ts'
 import { renderLabFolder } from '../lib/bundle/load-lab.ts'
-import type { LabRendering } from '../lib/bundle/rendering.ts'
 import type { LabDefinitionWithProblems } from '../lib/definition/definition.ts'
 import { formatLabProblemsForTerminal, type Problem } from '../lib/definition/problem.ts'
-import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import {
   formatServiceRecommendations,
@@ -13,8 +10,7 @@ import {
   formatLabRequirementsStatus,
   type AvailabilityRequirementReport,
 } from '../lib/review/text/requirements-text.ts'
-import { findRepoRoot } from '../lib/roots.ts'
-import type { Finding, Lab, Renderer } from '../../renderers/renderer.ts'
+import type { Lab } from '../../renderers/renderer.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
 import { pluralize } from '../../renderers/shared/words.ts'
@@ -22,6 +18,7 @@ import type { LabCommandOptions } from '../cli/options.ts'
 import { addLateFindings } from '../cli/late-findings.ts'
 import { acceptsWarning, formatAcceptance, unusedAcceptanceRule } from '../lib/definition/accepted-warnings.ts'
 import { wrapLines } from '../lib/wrap-lines.ts'
+import { locateLab } from '../cli/lab-folder.ts'
 
 export interface CheckCommandOptions extends LabCommandOptions {
   /** Also validate the rendered files with the daemons' own config checkers. */
@@ -32,22 +29,14 @@ export interface CheckCommandOptions extends LabCommandOptions {
 
 /** Prints the problems and the status of the requirements. Returns 1 if any problem is an error. */
 export async function runCheckCommand(options: CheckCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
-  const folder = resolve(options.lab)
-  const repoRoot = findRepoRoot(folder)
-  const { definition, requirements, advice } = await runChecks(
-    folder,
-    repoRoot,
-    await loadServiceRenderers(repoRoot),
-    options,
-  )
+  const { definition, requirements, advice } = await runChecks(options)
   const { problems } = definition
   const exit = problems.some(({ severity }) => severity === 'error') ? 1 : 0
-  const formatText = () =>
-    formatLabProblemsForTerminal(definition, terminal) +
-    wrapLines(
-      `${formatSummary(definition)}${formatLabRequirementsStatus(requirements ?? [])}${formatServiceRecommendations(advice)}`,
-      terminal.wrapColumns ?? Infinity,
-    )
+  const formatText = () => {
+    const status = formatLabRequirementsStatus(requirements ?? [])
+    const summary = formatSummary(definition) + status + formatServiceRecommendations(advice)
+    return formatLabProblemsForTerminal(definition, terminal) + wrapLines(summary, terminal.wrapColumns ?? Infinity)
+  }
   const document = { format: 1, lab: definition.lab?.name ?? null, files: definition.files, problems, requirements }
   printResult(terminal, options.json && document, formatText, exit)
   terminal.show?.(problems)
@@ -61,36 +50,23 @@ interface CheckResult {
   readonly advice: readonly Problem[]
 }
 
-async function runChecks(
-  folder: string,
-  repoRoot: string,
-  renderers: readonly Renderer[],
-  options: CheckCommandOptions,
-): Promise<CheckResult> {
+async function runChecks(options: CheckCommandOptions): Promise<CheckResult> {
+  const { daemons = false, requireCheckers = false } = options
+  const { folder, repoRoot, renderers } = await locateLab(options.lab)
   const { definition, rendering, sources } = await renderLabFolder(folder, repoRoot, renderers)
-  if (definition.lab === null || rendering === null) return { definition, requirements: null, advice: [] }
-  const { lab } = definition
-  const withLateFindings = await addLateFindings({ lab, definition, rendering, sources }, repoRoot, renderers)
-  const fromDaemons = await daemonCheckFindings(lab, rendering, options)
-  const checked =
-    fromDaemons.length === 0 ? withLateFindings.definition : withLateFindings.definition.withFindings(fromDaemons)
+  const { lab, locate } = definition
+  if (lab === null || rendering === null) return { definition, requirements: null, advice: [] }
+  const late = await addLateFindings({ lab, definition, rendering, sources, repoRoot, renderers })
+  let checked = late.definition
+  if (daemons || requireCheckers) {
+    const { runDaemonConfigCheckersLocally } = await import('../lib/deploy/daemon-checks.ts')
+    const findings = await runDaemonConfigCheckersLocally(lab, rendering, requireCheckers)
+    if (findings.length > 0) checked = checked.withFindings(findings)
+  }
   // Advice is given only once all errors are fixed.
   const advice = checked.lab === null ? [] : collectFaultToleranceAdvice(lab, definition.requirements, renderers)
-  return {
-    definition: checked,
-    requirements: buildLabRequirementReports(withLateFindings.evaluated, definition.locate),
-    advice: advice.map(definition.locate),
-  }
-}
-
-async function daemonCheckFindings(
-  lab: Lab,
-  rendering: LabRendering,
-  { daemons = false, requireCheckers = false }: CheckCommandOptions,
-): Promise<readonly Finding[]> {
-  if (!daemons && !requireCheckers) return []
-  const { runDaemonConfigCheckersLocally } = await import('../lib/deploy/daemon-checks.ts')
-  return await runDaemonConfigCheckersLocally(lab, rendering, requireCheckers)
+  const requirements = buildLabRequirementReports(late.evaluated, locate)
+  return { definition: checked, requirements, advice: advice.map(locate) }
 }
 
 function formatSummary({ lab, files, problems, warnings, acceptances }: LabDefinitionWithProblems): string {

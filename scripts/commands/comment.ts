@@ -1,6 +1,4 @@
-/**
- * `quorate comment`: maintains the single review comment on a pull request, built from the output of other commands.
- */
+/** `quorate comment`: maintains the one review comment on a pull request, built from the output of other commands. */
 import { existsSync } from 'node:fs'
 import { isCodeOrBuildFilePath, isKnownHostsOrSopsConfig } from '../lib/bundle/revisions/code-changes.ts'
 import { failed, type FailureError, type ExitCode } from '../lib/failure.ts'
@@ -32,6 +30,7 @@ import { formatReviewVerdict } from '../lib/review/verdict.ts'
 import { setGitHubActionsStepOutputs } from '../lib/review/github/workflow-commands.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printJsonLine } from '../cli/print-result.ts'
+import { unique } from '../../renderers/shared/collections.ts'
 
 export interface PullRequestCommentOptions {
   /**
@@ -54,61 +53,48 @@ export interface PullRequestCommentOptions {
   readonly json: boolean
 }
 
+interface CommentRequest extends PullRequestCommentOptions {
+  readonly event: GitHubWorkflowEvent
+  readonly environment: NodeJS.ProcessEnv
+  readonly terminal: TerminalOutput
+}
+
+interface Connection {
+  readonly repository: string
+  readonly github: GitHubClient
+}
+
+type Review = Omit<PullRequestReviewCommentData, 'head' | 'artifact'>
+
+const nothingPosted = { format: 1, action: 'none', number: null, url: null, body: null }
+
 /** Posts or updates the comment. With `dryRun`, prints it and sends nothing. Throws a FailureError on failure. */
 export async function runPullRequestCommentCommand(
   options: PullRequestCommentOptions,
   terminal: TerminalOutput,
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<ExitCode> {
-  const received = await readGitHubWorkflowEvent(environment['GITHUB_EVENT_PATH'])
-  if (options.findRuns === true) return await writeRunOutputs(options, received, terminal, environment)
+  let event = await readGitHubWorkflowEvent(environment['GITHUB_EVENT_PATH'])
+  if (options.findRuns === true) return await writeRunOutputs({ ...options, event, environment, terminal })
   const runs = options.runs === undefined ? null : parseReviewRuns(options.runs)
-  const event: GitHubWorkflowEvent =
-    runs === null || received.triggeringRun === null
-      ? received
-      : { ...received, triggeringRun: { ...received.triggeringRun, head: runs.head, url: runs.url } }
-  const artifact = validateArtifactUrl(options.artifact ?? event.triggeringRun?.url ?? null)
+  if (runs !== null && event.triggeringRun !== null)
+    event = { ...event, triggeringRun: { ...event.triggeringRun, head: runs.head, url: runs.url } }
+  const artifact = options.artifact ?? event.triggeringRun?.url ?? null
+  if (artifact !== null && !isSafeLinkUrl(artifact))
+    throw usageError(`--artifact ${JSON.stringify(artifact)} is not an https URL`)
   const review = {
     ...(await loadReview(options, terminal)),
     rehearsalJob: runs?.rehearsalJob ?? inferRehearsalJob(event),
     isDeployEnabled: /^(?:true|manual)$/i.test(environment['QUORATE_DEPLOY'] ?? ''),
   }
-  if (options.dryRun) {
-    const head = event.pullRequest?.head ?? event.triggeringRun?.head ?? null
-    const body = reviewCommentBody({ ...review, head, artifact }, null)
-    if (options.json) printDocument(terminal, { action: 'printed', number: null, url: null, body })
-    else terminal.out(body)
-    await writeStepOutputs(environment, review, null)
-    return 0
-  }
-  const { repository, github } = connect(options, event, environment)
-  const pullRequest = await findPullRequest(options.pullRequest, event, repository, github)
-  if (pullRequest === null) {
-    terminal.note(
-      'no comment was posted, because this commit is not the head of an open pull request; a later push gets its own review\n',
-    )
-    if (options.json) printDocument(terminal, { action: 'none', number: null, url: null, body: null })
-    if (event.isMergeGroup) await writeStepOutputs(environment, review, null)
-    return 0
-  }
-  const author = options.author ?? (await fetchGitHubTokenUsername(github))
-  const { number, head } = pullRequest
-  const code = mergeCodePaths(review.code, await listPullRequestChangedPaths(pullRequest, repository, github))
-  let body = ''
-  const find = (bodies: readonly string[]) => findCommentIndexByMarker(bodies, review.lab)
-  const target = { repository, number, author, find }
-  const posted = await createOrUpdateGitHubComment(
-    github,
-    target,
-    (before) => (body = reviewCommentBody({ ...review, code, head, artifact }, before)),
-  )
-  terminal.note(`${describePostedComment(posted, author)}\n`)
-  if (options.json) printDocument(terminal, { action: posted.action, number, url: posted.url, body })
-  await writeStepOutputs(environment, { ...review, code }, posted.url)
+  if (!options.dryRun) return await postComment({ ...options, event, environment, terminal }, review, artifact)
+  const head = event.pullRequest?.head ?? event.triggeringRun?.head ?? null
+  const body = reviewCommentBody({ ...review, head, artifact }, null)
+  if (options.json) printJsonLine(terminal, { ...nothingPosted, action: 'printed', body })
+  else terminal.out(body)
+  await writeStepOutputs(environment, review, null)
   return 0
 }
-
-type Review = Omit<PullRequestReviewCommentData, 'head' | 'artifact'>
 
 async function loadReview(options: PullRequestCommentOptions, terminal: TerminalOutput): Promise<Review> {
   const { dryRun, review, lab = 'lab', base } = options
@@ -123,101 +109,43 @@ function inferRehearsalJob({ triggeringRun: run }: GitHubWorkflowEvent): Rehears
   return { state: 'failed', url: null }
 }
 
-function connect(
-  options: PullRequestCommentOptions,
-  event: GitHubWorkflowEvent,
-  environment: NodeJS.ProcessEnv,
-): { readonly repository: string; readonly github: GitHubClient } {
-  const repository = requireRepository(options.repository ?? environment['GITHUB_REPOSITORY'] ?? event.repository)
+async function postComment(request: CommentRequest, review: Review, artifact: string | null): Promise<ExitCode> {
+  const { event, environment, terminal } = request
+  const { repository, github } = connect(request)
+  const pullRequest = await findPullRequest(request, { repository, github })
+  if (pullRequest === null) {
+    terminal.note(
+      'no comment was posted, because this commit is not the head of an open pull request; a later push gets its own review\n',
+    )
+    if (request.json) printJsonLine(terminal, nothingPosted)
+    if (event.isMergeGroup) await writeStepOutputs(environment, review, null)
+    return 0
+  }
+  const author = request.author ?? (await fetchGitHubTokenUsername(github))
+  const { number, head } = pullRequest
+  const code = mergeCodePaths(review.code, await listPullRequestChangedPaths(pullRequest, repository, github))
+  let body = ''
+  const find = (bodies: readonly string[]) => findCommentIndexByMarker(bodies, review.lab)
+  const write = (before: string | null) => (body = reviewCommentBody({ ...review, code, head, artifact }, before))
+  const posted = await createOrUpdateGitHubComment(github, { repository, number, author, find }, write)
+  terminal.note(`${describePostedComment(posted, author)}\n`)
+  if (request.json) printJsonLine(terminal, { format: 1, action: posted.action, number, url: posted.url, body })
+  await writeStepOutputs(environment, { ...review, code }, posted.url)
+  return 0
+}
+
+function connect({ repository: given, event, environment }: CommentRequest): Connection {
+  const repository = given ?? environment['GITHUB_REPOSITORY'] ?? event.repository
+  if (repository === null) throw usageError('no repository was specified')
+  if (!isValidGitHubRepositoryName(repository))
+    throw usageError(`${JSON.stringify(repository)} is not a valid repository name`)
   const url = environment['GITHUB_API_URL'] ?? 'https://api.github.com'
   return { repository, github: createGitHubClient(url, environment['GITHUB_TOKEN'] ?? '') }
 }
 
-/** Tells later steps which artifacts to download. The outputs are empty if there is nothing to post yet. */
-async function writeRunOutputs(
-  options: PullRequestCommentOptions,
-  event: GitHubWorkflowEvent,
-  terminal: TerminalOutput,
-  environment: NodeJS.ProcessEnv,
-): Promise<ExitCode> {
-  const { triggeringRun } = event
-  if (triggeringRun === null) {
-    const what = "--find-runs works only in a workflow that a pull request's run has started"
-    const next = 'omit --find-runs, or use the event "workflow_run"'
-    throw failed('usage', 'comment', { what, now: 'nothing was sent', next, exit: 2 })
-  }
-  const { repository, github } = connect(options, event, environment)
-  const isOff = environment['QUORATE_REHEARSAL']?.toLowerCase() === 'false'
-  const found = await findReviewRuns(triggeringRun, isOff, repository, github)
-  terminal.note(
-    found === null
-      ? 'there is nothing to post, because the branch has no open pull request or the review of its latest push has not ended\n'
-      : `the review of ${found.runs.head.slice(0, 7)} has ended; rehearsal: ${found.runs.rehearsalJob.state}\n`,
-  )
-  if (options.json) printDocument(terminal, { action: 'none', number: null, url: null, body: null })
-  if ((environment['GITHUB_OUTPUT'] ?? '') === '') return 0
-  await setGitHubActionsStepOutputs({
-    review: String(found?.reviewId ?? ''),
-    rehearsal: String(found?.rehearsalId ?? ''),
-    runs: found === null ? '' : JSON.stringify(found.runs),
-  })
-  return 0
-}
-
-/** Sets outputs for later steps of the job. They contain no user-supplied text, and the URL comes from GitHub. */
-async function writeStepOutputs(environment: NodeJS.ProcessEnv, review: Review, url: string | null): Promise<void> {
-  const file = environment['GITHUB_OUTPUT']
-  if (file === undefined || file === '') return
-  const verdict = formatReviewVerdict(review)
-  const hosts = new Set(review.changes?.diffs.flatMap((diff) => diff.hosts)).size
-  await setGitHubActionsStepOutputs({
-    verdict,
-    stop: String(verdict.startsWith('❌')),
-    hosts: review.changes === null ? '' : String(hosts),
-    url: url ?? '',
-  })
-}
-
-/**
- * Adds GitHub's own list of changed files to the reported ones, because code in an untrusted pull request could have
- * hidden its own files from the review.
- */
-function mergeCodePaths(
-  reported: readonly string[],
-  { paths, isComplete }: Awaited<ReturnType<typeof listPullRequestChangedPaths>>,
-): readonly string[] {
-  const codePaths = new Set([
-    ...reported,
-    ...paths.filter((path) => isCodeOrBuildFilePath(path) || isKnownHostsOrSopsConfig(path)),
-  ])
-  return [...(isComplete ? [] : ['anything beyond the 3000 files that GitHub lists']), ...[...codePaths].toSorted()]
-}
-
-interface CommentResult {
-  readonly action: PostedGitHubComment['action'] | 'printed' | 'none'
-  readonly number: number | null
-  readonly url: string | null
-  readonly body: string | null
-}
-
-function printDocument(terminal: TerminalOutput, content: CommentResult): void {
-  printJsonLine(terminal, { format: 1, ...content })
-}
-
-function describePostedComment({ action, url, author }: PostedGitHubComment, expected: string): string {
-  const authorHint =
-    action === 'created' && author !== null && author !== expected
-      ? `; its author is ${author}, not ${expected}, so add --author ${author} or every run will post a new comment`
-      : ''
-  return `the comment ${action === 'unchanged' ? 'is unchanged' : `was ${action}`}${url === null ? '' : `: ${url}`}${authorHint}`
-}
-
-async function findPullRequest(
-  option: string | undefined,
-  event: GitHubWorkflowEvent,
-  repository: string,
-  github: GitHubClient,
-): Promise<PullRequest | null> {
+async function findPullRequest(request: CommentRequest, connection: Connection): Promise<PullRequest | null> {
+  const { pullRequest: option, event } = request
+  const { repository, github } = connection
   if (option !== undefined) {
     if (!/^[1-9]\d{0,8}$/.test(option)) throw usageError(`--pull-request ${JSON.stringify(option)} is not a number`)
     return await fetchPullRequest(Number(option), repository, github)
@@ -228,16 +156,64 @@ async function findPullRequest(
   throw usageError('no pull request was specified')
 }
 
-function requireRepository(name: string | null): string {
-  if (name !== null && isValidGitHubRepositoryName(name)) return name
-  throw usageError(
-    name === null ? 'no repository was specified' : `${JSON.stringify(name)} is not a valid repository name`,
-  )
+/**
+ * Adds GitHub's own list of changed files to the reported ones, because code in an untrusted pull request could have
+ * hidden its own files from the review.
+ */
+function mergeCodePaths(
+  reported: readonly string[],
+  { paths, isComplete }: Awaited<ReturnType<typeof listPullRequestChangedPaths>>,
+): readonly string[] {
+  const listed = paths.filter((path) => isCodeOrBuildFilePath(path) || isKnownHostsOrSopsConfig(path))
+  const codePaths = unique([...reported, ...listed]).toSorted()
+  return isComplete ? codePaths : ['anything beyond the 3000 files that GitHub lists', ...codePaths]
 }
 
-function validateArtifactUrl(url: string | null): string | null {
-  if (url === null || isSafeLinkUrl(url)) return url
-  throw usageError(`--artifact ${JSON.stringify(url)} is not an https URL`)
+function describePostedComment({ action, url, author }: PostedGitHubComment, expected: string): string {
+  const state = action === 'unchanged' ? 'is unchanged' : `was ${action}`
+  const text = `the comment ${state}${url === null ? '' : `: ${url}`}`
+  if (action !== 'created' || author === null || author === expected) return text
+  return `${text}; its author is ${author}, not ${expected}, so add --author ${author} or every run will post a new comment`
+}
+
+/** Sets outputs for later steps of the job. They contain no user-supplied text, and the URL comes from GitHub. */
+async function writeStepOutputs(environment: NodeJS.ProcessEnv, review: Review, url: string | null): Promise<void> {
+  if ((environment['GITHUB_OUTPUT'] ?? '') === '') return
+  const verdict = formatReviewVerdict(review)
+  const hosts = new Set(review.changes?.diffs.flatMap((diff) => diff.hosts)).size
+  await setGitHubActionsStepOutputs({
+    verdict,
+    stop: String(verdict.startsWith('❌')),
+    hosts: review.changes === null ? '' : String(hosts),
+    url: url ?? '',
+  })
+}
+
+/** Tells later steps which artifacts to download. The outputs are empty if there is nothing to post yet. */
+async function writeRunOutputs(request: CommentRequest): Promise<ExitCode> {
+  const { environment, terminal } = request
+  const { triggeringRun } = request.event
+  if (triggeringRun === null) {
+    const what = "--find-runs works only in a workflow that a pull request's run has started"
+    const next = 'omit --find-runs, or use the event "workflow_run"'
+    throw failed('usage', 'comment', { what, now: 'nothing was sent', next, exit: 2 })
+  }
+  const { repository, github } = connect(request)
+  const isOff = environment['QUORATE_REHEARSAL']?.toLowerCase() === 'false'
+  const found = await findReviewRuns(triggeringRun, isOff, repository, github)
+  terminal.note(
+    found === null
+      ? 'there is nothing to post, because the branch has no open pull request or the review of its latest push has not ended\n'
+      : `the review of ${found.runs.head.slice(0, 7)} has ended; rehearsal: ${found.runs.rehearsalJob.state}\n`,
+  )
+  if (request.json) printJsonLine(terminal, nothingPosted)
+  if ((environment['GITHUB_OUTPUT'] ?? '') === '') return 0
+  await setGitHubActionsStepOutputs({
+    review: String(found?.reviewId ?? ''),
+    rehearsal: String(found?.rehearsalId ?? ''),
+    runs: found === null ? '' : JSON.stringify(found.runs),
+  })
+  return 0
 }
 
 function usageError(what: string): FailureError {

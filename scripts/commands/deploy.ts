@@ -22,17 +22,8 @@ export async function runDeployCommand(
   } catch (error) {
     if (options.json && process.env['GITHUB_ACTIONS'] === 'true' && error instanceof FailureError && error.exit <= 2) {
       const { failure, exit } = error
-      const outcome: DeployOutcome = {
-        format: 1,
-        lab: '',
-        rollout: null,
-        commit: null,
-        exit,
-        hosts: {},
-        steps: [],
-        failure,
-      }
-      printJson(terminal, outcome)
+      const outcome = { lab: '', rollout: null, commit: null, exit, hosts: {}, steps: [], failure }
+      printJson(terminal, { format: 1, ...outcome } satisfies DeployOutcome)
     }
     throw error
   }

@@ -1,5 +1,4 @@
 /** `quorate diff`: shows what changes on which host, compared with another revision. */
-import { resolve } from 'node:path'
 import { diffAllowedTraffic } from '../lib/analysis/reachability.ts'
 import { describeRenamedHosts } from '../lib/analysis/lab-edits.ts'
 import { listChangedSecuritySensitiveFiles } from '../lib/bundle/revisions/code-changes.ts'
@@ -19,6 +18,7 @@ import type { ValidLab } from '../lib/bundle/load-lab.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import type { KnownWarning } from '../lib/review/review-data.ts'
 import { printJsonLine } from '../cli/print-result.ts'
+import { unlessEmpty } from '../../renderers/shared/collections.ts'
 
 export interface DiffCommandOptions extends LabCommandOptions {
   /** The revision to compare with. Defaults to the merge base with the main branch. */
@@ -29,65 +29,46 @@ export interface DiffCommandOptions extends LabCommandOptions {
 /** Prints the changes from the base revision to the working tree. */
 export async function runDiffCommand(options: DiffCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const { sides, changeBase, undeployed, note } = await compareLabForReview(options, terminal)
-  const { before, after, changes, base, labs, baseLab, loadedBase, renderers } = sides
+  const { before, after, changes, base, labs, baseLab, renderers } = sides
   const diffs = buildLineDiffsForFileChanges(before, after, changes)
   // Changes in reachability can be computed only if the previous lab is available.
   const [oldLab, newLab] = labs.length === 1 || baseLab === null ? [] : [baseLab, labs[1]]
   const reach = oldLab === undefined || newLab === undefined ? undefined : diffAllowedTraffic(oldLab, newLab, renderers)
   if (options.json || options.format === 'json') {
-    const since = await commitsSinceDeployment(options.lab, changeBase)
-    const code = await listChangedSecuritySensitiveFiles(options.lab, changeBase)
-    const marks = diffTopology(before, after, changes)
-    const baseWarnings = loadedBase && (await listWarnings(loadedBase, options.lab, renderers))
-    const unsetSecrets = Object.keys(after.secrets).filter((id) => after.secrets[id]?.fingerprint === 'unset')
-    const document = {
+    const sinceDeployed = await commitsSinceDeployment(options.lab, changeBase)
+    printJsonLine(terminal, {
       format: 1,
       lab: after.lab,
       base,
-      code,
+      code: await listChangedSecuritySensitiveFiles(options.lab, changeBase),
       changes,
       diffs,
-      sinceDeployed: since,
-      marks,
+      sinceDeployed,
+      marks: diffTopology(before, after, changes),
       reach,
-      baseWarnings,
+      baseWarnings: sides.loadedBase && unlessEmpty(await listWarnings(sides.loadedBase, options.lab, renderers)),
       undeployedBase: undeployed,
-      unsetSecrets: unsetSecrets.length === 0 ? undefined : unsetSecrets,
-    }
-    printJsonLine(terminal, document)
+      unsetSecrets: unlessEmpty(Object.keys(after.secrets).filter((id) => after.secrets[id]?.fingerprint === 'unset')),
+    })
     return 0
   }
   if (oldLab !== undefined && newLab !== undefined) terminal.note(describeRenamedHosts(oldLab, newLab))
   terminal.note(`${base.note ?? `compared with ${base.commit?.slice(0, 7)}`}\n`)
   if (note !== '') terminal.note(note)
-  if (options.format === 'mermaid') {
-    terminal.out(renderDiagram(diffTopology(before, after, changes)))
-    return 0
-  }
-  if (options.format === 'markdown') terminal.out(formatFileDiffsAsMarkdown(diffs))
-  else
-    terminal.out(
-      `${formatFileDiffs(diffs, terminal)}${reach === undefined ? '' : formatNetworkReachabilityDiff(reach)}`,
-    )
+  if (options.format === 'mermaid') terminal.out(renderDiagram(diffTopology(before, after, changes)))
+  else if (options.format === 'markdown') terminal.out(formatFileDiffsAsMarkdown(diffs))
+  else terminal.out(formatFileDiffs(diffs, terminal) + (reach ? formatNetworkReachabilityDiff(reach) : ''))
   return 0
 }
 
-/** Undefined if there are none. */
-async function listWarnings(
-  loaded: ValidLab,
-  folder: string,
-  renderers: readonly Renderer[],
-): Promise<readonly KnownWarning[] | undefined> {
+async function listWarnings(loaded: ValidLab, folder: string, renderers: readonly Renderer[]): Promise<KnownWarning[]> {
   // These give only errors, and take long in a large lab.
   const requirements = loaded.definition.requirements.filter(({ priority }) => priority !== 'must')
   const { addLateFindings } = await import('../cli/late-findings.ts')
-  const { definition } = await addLateFindings(
-    { ...loaded, definition: { ...loaded.definition, requirements } },
-    findRepoRoot(resolve(folder)),
-    renderers,
-  )
-  const warnings = definition.problems.filter(({ severity }) => severity === 'warning')
-  return warnings.length === 0 ? undefined : warnings.map(({ rule, file, message }) => ({ rule, file, message }))
+  const definition = { ...loaded.definition, requirements }
+  const checked = await addLateFindings({ ...loaded, definition, repoRoot: findRepoRoot(folder), renderers })
+  const warnings = checked.definition.problems.filter(({ severity }) => severity === 'warning')
+  return warnings.map(({ rule, file, message }) => ({ rule, file, message }))
 }
 
 function renderDiagram(marks: TopologyDiff): string {

@@ -7,6 +7,7 @@ import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
 import { sshConnectorAndClock } from '../cli/host-transport.ts'
 import { queryHostsDeploymentStatus, type StatusCommandOptions } from '../cli/query-status.ts'
+import { mapValues, omitUndefined } from '../../renderers/shared/collections.ts'
 
 /**
  * Returns 0 if every file and unit is as deployed, 1 if there is drift, and 4 if a host should answer and does not, or
@@ -25,44 +26,16 @@ export async function runDriftCommand(
 function toDriftExitCode(state: LabDriftStatus): ExitCode {
   if (hasStuckRollback(state)) return 4
   if (state.missingGuests !== undefined || state.disks !== undefined) return 1
-  const states = Object.values(state.hosts)
-  if (states.some(({ drift: files, units, behind }) => files.length > 0 || units !== undefined || behind !== undefined))
-    return 1
+  for (const { drift, units, behind } of Object.values(state.hosts))
+    if (drift.length > 0 || units !== undefined || behind !== undefined) return 1
   return haveAllHostsAnswered(state) ? 0 : 4
 }
 
-export function buildDriftJsonOutput({
-  format,
-  lab,
-  hosts,
-  settings,
-  disks,
-  missingGuests,
-  pausedPruning,
-  stoppedGuests,
-}: LabDriftStatus) {
-  const entries = Object.entries(hosts).map(
-    ([host, { reachable, why, commit, behind, drift: files, units, stuckRollback }]) => [
-      host,
-      {
-        reachable,
-        why,
-        commit,
-        drift: files,
-        ...(units === undefined ? {} : { units }),
-        ...(behind === undefined ? {} : { behind }),
-        ...(stuckRollback === undefined ? {} : { stuckRollback }),
-      },
-    ],
-  )
-  return {
-    format,
-    lab,
-    hosts: Object.fromEntries(entries) as Record<string, unknown>,
-    ...(settings && { settings }),
-    ...(disks && { disks }),
-    ...(missingGuests && { missingGuests }),
-    ...(pausedPruning && { pausedPruning }),
-    ...(stoppedGuests && { stoppedGuests }),
-  }
+export function buildDriftJsonOutput(state: LabDriftStatus) {
+  const { format, lab, settings, disks, missingGuests, pausedPruning, stoppedGuests } = state
+  const hosts = mapValues(state.hosts, (host): unknown => {
+    const { reachable, why, commit, drift, units, behind, stuckRollback } = host
+    return { reachable, why, commit, drift, ...omitUndefined({ units, behind, stuckRollback }) }
+  })
+  return { format, lab, hosts, ...omitUndefined({ settings, disks, missingGuests, pausedPruning, stoppedGuests }) }
 }

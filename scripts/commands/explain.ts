@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { buildSchemaDocs, searchKeys, type SchemaKeyDoc } from '../lib/definition/schema/key-docs.ts'
-import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import { assembleLabJsonSchema } from '../lib/definition/schema/schema.ts'
 import { usageError, failed, type ExitCode } from '../lib/failure.ts'
 import {
@@ -10,11 +9,9 @@ import {
   formatExplainCommandTopics,
   formatKeyMatches,
 } from '../lib/review/text/explanation-text.ts'
-import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { closestNameByEditDistance } from '../../renderers/shared/did-you-mean.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
-import type { Renderer } from '../../renderers/renderer.ts'
 import {
   explainGuest,
   formatGuestExplanation,
@@ -24,6 +21,7 @@ import { guestDefaultsFile } from '../lib/definition/guest-defaults/defaults.ts'
 import { parseLabFiles } from '../lib/definition/parse-lab-files.ts'
 import { readLabSourceFiles } from '../lib/definition/read-sources.ts'
 import { printJson } from '../cli/print-result.ts'
+import { locateLab, type LabLocation } from '../cli/lab-folder.ts'
 
 export interface ExplainCommandOptions extends LabCommandOptions {
   /** Positional arguments. Each is a path, such as "nodes" or "haproxy.backends.port", a guest, or a word to search for. */
@@ -34,13 +32,11 @@ export interface ExplainCommandOptions extends LabCommandOptions {
  * Explains each argument, or lists all topics if there is none. The lab's folder need not exist, and only locates the
  * guests and custom services. Throws a FailureError (exit 2) if an argument matches nothing.
  */
-export async function runExplainCommand(
-  { lab, json, positionals }: ExplainCommandOptions,
-  terminal: TerminalOutput,
-): Promise<ExitCode> {
-  const renderers = await loadServiceRenderers(findRepoRoot(resolve(lab)))
-  const topics = buildSchemaDocs(assembleLabJsonSchema(renderers))
-  const results = positionals.map((word) => lookUp(word, topics, readGuest(resolve(lab), word, renderers)))
+export async function runExplainCommand(options: ExplainCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
+  const { json, positionals } = options
+  const location = await locateLab(options.lab)
+  const topics = buildSchemaDocs(assembleLabJsonSchema(location.renderers))
+  const results = positionals.map((word) => lookUp(word, topics, readGuest(location, word)))
   const explanations = positionals.length === 0 ? topics : results.flatMap(({ keys }) => keys)
   const guests = results.flatMap(({ guest }) => guest ?? [])
   if (json) printJson(terminal, { format: 1, explanations, ...(guests.length > 0 && { guests }) })
@@ -50,20 +46,14 @@ export async function runExplainCommand(
 }
 
 /** "invalid" if its file or the defaults have an error. */
-function readGuest(
-  lab: string,
-  name: string,
-  renderers: readonly Renderer[],
-): GuestExplanation | 'invalid' | undefined {
-  const paths = [`guests/${name}.yaml`, guestDefaultsFile] as const
-  if (!existsSync(resolve(lab, paths[0]))) return undefined
-  const isUsed = (path: string) => paths.some((each) => each === path)
-  const { byPath, findings } = parseLabFiles(
-    readLabSourceFiles(lab).filter(({ path }) => isUsed(path)),
-    renderers,
-  )
-  const file = byPath.get(paths[0])
-  return findings.some(({ at }) => isUsed(at.file)) ? 'invalid' : file && explainGuest(name, file)
+function readGuest({ folder, renderers }: LabLocation, name: string): GuestExplanation | 'invalid' | undefined {
+  const guestPath = `guests/${name}.yaml`
+  if (!existsSync(resolve(folder, guestPath))) return undefined
+  const paths = [guestPath, guestDefaultsFile]
+  const sources = readLabSourceFiles(folder).filter(({ path }) => paths.includes(path))
+  const { byPath, findings } = parseLabFiles(sources, renderers)
+  const file = byPath.get(guestPath)
+  return findings.some(({ at }) => paths.includes(at.file)) ? 'invalid' : file && explainGuest(name, file)
 }
 
 interface KeyLookup {
@@ -74,10 +64,9 @@ interface KeyLookup {
 }
 
 function formatLookup({ isExact, keys, guest }: KeyLookup, columns: number): string {
-  const parts = [
-    ...(guest === undefined ? [] : [formatGuestExplanation(guest)]),
-    ...(isExact ? [formatSchemaKeyDocumentation(keys[0]!, columns)] : []),
-  ]
+  const parts: string[] = []
+  if (guest !== undefined) parts.push(formatGuestExplanation(guest))
+  if (isExact) parts.push(formatSchemaKeyDocumentation(keys[0]!, columns))
   return parts.length > 0 ? parts.join('\n') : formatKeyMatches(keys, columns)
 }
 
@@ -94,10 +83,8 @@ function lookUp(name: string, topics: readonly SchemaKeyDoc[], file: ReturnType<
       what: `the settings of ${name} have errors`,
       next: 'run "quorate check" to see them',
     })
-  const suggestion = closestNameByEditDistance(
-    name,
-    all.map(({ key }) => stripNamePlaceholders(key)),
-  )
+  const paths = all.map(({ key }) => stripNamePlaceholders(key))
+  const suggestion = closestNameByEditDistance(name, paths)
   const next =
     suggestion === null
       ? 'run "quorate explain" to list all files and services'
@@ -108,10 +95,8 @@ function lookUp(name: string, topics: readonly SchemaKeyDoc[], file: ReturnType<
 
 /** NAME is the placeholder for a user-chosen name, and may be omitted from a key. */
 function stripNamePlaceholders(key: string): string {
-  return key
-    .split('.')
-    .filter((segment) => segment !== 'NAME')
-    .join('.')
+  const segments = key.split('.')
+  return segments.filter((segment) => segment !== 'NAME').join('.')
 }
 
 function flattenKeys(explanation: SchemaKeyDoc): readonly SchemaKeyDoc[] {

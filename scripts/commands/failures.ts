@@ -2,7 +2,6 @@
  * `quorate failures`: shows the impact if a node, a guest or a service that provides a network (such as a VPN) fails,
  * or if two nodes fail at once.
  */
-import { resolve } from 'node:path'
 import type { Finding } from '../../renderers/renderer.ts'
 import {
   analyzeFailureScenarios,
@@ -10,40 +9,29 @@ import {
   type FailureImpact,
 } from '../lib/analysis/analyze-failures.ts'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
-import { loadValidLabOrThrow } from '../lib/bundle/load-lab.ts'
 import type { LabDefinitionWithProblems } from '../lib/definition/definition.ts'
-import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { formatFailureAnalysis } from '../lib/review/text/failures-text.ts'
-import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { wrapLines } from '../lib/wrap-lines.ts'
 import { printResult } from '../cli/print-result.ts'
-
-export type FailureAnalysisCommandOptions = LabCommandOptions
+import { loadLab } from '../cli/lab-folder.ts'
 
 /** Prints the failure scenarios, worst first. Throws a FailureError if the lab cannot be rendered. */
 export async function runFailureAnalysisCommand(
-  options: FailureAnalysisCommandOptions,
+  options: LabCommandOptions,
   terminal: TerminalOutput,
 ): Promise<ExitCode> {
-  const folder = resolve(options.lab)
-  const repoRoot = findRepoRoot(folder)
-  const renderers = await loadServiceRenderers(repoRoot)
-  const { lab, rendering, definition } = await loadValidLabOrThrow(folder, repoRoot, renderers, terminal)
+  const { lab, rendering, definition, renderers } = await loadLab(options.lab, terminal)
   const impacts = analyzeFailureScenarios(lab, rendering, renderers)
-  return printResult(terminal, options.json && sortKeysDeep(failuresDocument(lab.name, impacts, definition)), () =>
-    wrapLines(
-      formatFailureAnalysis(
-        impacts,
-        collectFaultToleranceSuggestions(impacts, definition.locate),
-        terminal.columns,
-        terminal.wrapColumns,
-      ),
-      terminal.wrapColumns ?? Infinity,
-    ),
-  )
+  const formatText = () => {
+    const { columns, wrapColumns } = terminal
+    const suggestions = collectFaultToleranceSuggestions(impacts, definition.locate)
+    return wrapLines(formatFailureAnalysis(impacts, suggestions, columns, wrapColumns), wrapColumns ?? Infinity)
+  }
+  const document = options.json && sortKeysDeep(failuresDocument(lab.name, impacts, definition))
+  return printResult(terminal, document, formatText)
 }
 
 /** Builds the --json output. Format 1 uses the keys "mend" for a fix and "away" for what is down. */

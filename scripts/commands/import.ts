@@ -5,7 +5,6 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join, relative, resolve } from 'node:path'
 import { createRedactingTerminal } from '../cli/redacting-terminal.ts'
-import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import { createSshConnectorFromCliOptions } from '../lib/ssh/trust/access.ts'
 import { filterKnownHostsByEndpoints } from '../lib/ssh/known-hosts.ts'
 import type { ExitCode } from '../lib/failure.ts'
@@ -23,10 +22,10 @@ import {
   isImportedLabDeployable,
   formatLabImportReport,
 } from '../lib/review/text/import-text.ts'
-import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
 import { readEarlierSettings } from '../lib/inventory/earlier-settings.ts'
+import { locateLab } from '../cli/lab-folder.ts'
 
 export interface ImportCommandOptions {
   /** Positional arguments: the hosts, as NAME=ADDRESS. */
@@ -46,31 +45,22 @@ export async function runImportCommand(options: ImportCommandOptions, terminal: 
   const routes = parseImportHostArguments(options.positionals, options.user, Number(options.port))
   await requireEmptyLabFolder(lab)
   const connect = await createSshConnectorFromCliOptions(routes, { ...options, lab }, process.env['SSH_AUTH_SOCK'])
-  const repoRoot = findRepoRoot(lab)
-  const renderers = await loadServiceRenderers(repoRoot)
+  const { repoRoot, renderers } = await locateLab(lab)
   const readers = await loadImportReaders(renderers)
   const hosts = await scanHostsForImport(routes, connect, readers)
-  const inventory = buildLabFromScannedHosts(
-    hosts,
-    renderers,
-    readers,
-    routes,
-    { ...resolveLabFolderAndSchemaPaths(lab, repoRoot), earlierSettings: readEarlierSettings(resolve('lab'), routes) },
-    await readCephForImport(hosts, routes, connect),
-  )
+  const paths = resolveLabFolderAndSchemaPaths(lab, repoRoot)
+  const earlierSettings = readEarlierSettings(resolve('lab'), routes)
+  const ceph = await readCephForImport(hosts, routes, connect)
+  const inventory = buildLabFromScannedHosts(hosts, renderers, readers, routes, { ...paths, earlierSettings }, ceph)
   const redacted = createRedactingTerminal(terminal)
   redacted.maskSecrets(inventory.seenSecrets)
   const endpoints = Object.values(routes).map(({ addresses: [address = ''], port }) => ({ address, port }))
-  const pins = filterKnownHostsByEndpoints(
-    await readFile(options.knownHosts ?? join(lab, 'known_hosts'), 'utf8'),
-    endpoints,
-  )
+  const knownHosts = await readFile(options.knownHosts ?? join(lab, 'known_hosts'), 'utf8')
+  const pins = filterKnownHostsByEndpoints(knownHosts, endpoints)
   await writeNewLabFolder(lab, [...inventory.sources, { path: 'known_hosts', text: pins }])
   const secrets = await encryptImportedSecrets(lab, inventory.secrets)
-  const stripped = excludeFilesWithUnencryptedSecrets(
-    inventory,
-    secrets.unset.map(({ secret }) => secret.id),
-  )
+  const unset = secrets.unset.map(({ secret }) => secret.id)
+  const stripped = excludeFilesWithUnencryptedSecrets(inventory, unset)
   for (const { path, text } of stripped.emptied) {
     await mkdir(dirname(join(lab, path)), { recursive: true })
     await writeFile(join(lab, path), text)

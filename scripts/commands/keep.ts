@@ -1,22 +1,18 @@
 /** `quorate keep`: saves encrypted node backups outside the lab, with everything needed to rebuild the nodes. */
 import { join, resolve } from 'node:path'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
-import { renderLabOrThrow } from '../lib/bundle/load-lab.ts'
 import { readNodeBackupSettings } from '../lib/definition/resolve/node-backup-settings.ts'
-import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
-import { readLabSourceFiles } from '../lib/definition/read-sources.ts'
-import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
 import { asFailure, failed, type FailureError, type ExitCode } from '../lib/failure.ts'
 import { nodesDueForBackup, saveNodeBackup, listNodeBackups } from '../lib/inventory/node-backups/backup-folder.ts'
 import { downloadNodeBackup } from '../lib/inventory/node-backups/download-backup.ts'
-import { findRepoRoot } from '../lib/roots.ts'
 import { findNodeBackupSopsRule, createAgeEncrypter } from '../lib/secrets/encrypt-backups.ts'
-import { sshConnectorAndClock, type HostConnectorAndClock } from '../cli/host-transport.ts'
+import { sshConnectorAndClock, createLabConnector } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import { printResult } from '../cli/print-result.ts'
 import { unique } from '../../renderers/shared/collections.ts'
+import { loadLab, withoutWarnings } from '../cli/lab-folder.ts'
 
 export interface NodeBackupCommandOptions extends HostCommandOptions {
   /** Destination folder for the backups. */
@@ -32,81 +28,54 @@ export interface NodeBackupCommandOptions extends HostCommandOptions {
 export async function runNodeBackupCommand(
   options: NodeBackupCommandOptions,
   terminal: TerminalOutput,
-  transport: HostConnectorAndClock = sshConnectorAndClock,
+  transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
-  const lab = resolve(options.lab)
-  const repoRoot = findRepoRoot(lab)
-  const report = {
-    note: (text: string) => terminal.note(text),
-    colour: terminal.colour,
-    wrapColumns: terminal.wrapColumns,
-    warnings: false,
-  }
-  const rendering = await renderLabOrThrow(lab, repoRoot, await loadServiceRenderers(repoRoot), report)
+  const { folder: lab, repoRoot, sources, rendering } = await loadLab(options.lab, withoutWarnings(terminal))
   const encrypt = await createAgeEncrypter(await findNodeBackupSopsRule(lab, repoRoot))
-  const { hours, copies } = readNodeBackupSettings(readLabSourceFiles(lab))
+  const { hours, copies } = readNodeBackupSettings(sources)
   const folder = resolve(options.to)
   const existing = await listNodeBackups(folder)
   const nodes = Object.values(rendering.hosts).filter(({ kind }) => kind === 'node')
   const names = nodes.map(({ host }) => host)
   const due = options.now ? names : nodesDueForBackup(names, existing, transport.clock.now(), hours)
-  const connect =
-    due.length === 0 ? null : await transport.connect(mergeOldAndNewSshRoutes(rendering, {}), { ...options, lab })
-  const saved: Record<string, string> = {}
+  const connect = due.length === 0 ? null : await createLabConnector(rendering, options, transport)
+  const backups: NewestBackups = {}
   const failures: FailureError[] = []
   for (const { host, way } of nodes) {
+    backups[host] = { newest: existing.find(({ node }) => node === host)?.name ?? null, isNew: false }
     if (connect === null || !due.includes(host)) continue
     try {
       const remote = await connect(host, way)
       const archive = await downloadNodeBackup(host, remote).finally(() => remote.close())
-      saved[host] = await saveNodeBackup(folder, host, transport.clock.now(), await encrypt(archive), copies)
+      const newest = await saveNodeBackup(folder, host, transport.clock.now(), await encrypt(archive), copies)
+      backups[host] = { newest, isNew: true }
     } catch (error) {
       failures.push(asFailure(error))
     }
   }
-  const document = buildNodeBackupJsonOutput(
-    rendering.lab,
-    folder,
-    names,
-    { ...newestBackupPerNode(existing), ...saved },
-    Object.keys(saved),
-  )
-  printResult(terminal, options.json && sortKeysDeep(document), () => formatNodeBackups(document))
+  const document = { format: 1, lab: rendering.lab, folder, nodes: backups }
+  printResult(terminal, options.json && sortKeysDeep(document), () => formatNodeBackups(folder, backups))
   if (failures.length > 0) throw combineFailures(failures)
   return 0
 }
 
-function combineFailures(failures: readonly FailureError[]): FailureError {
-  const distinct = (key: 'what' | 'where' | 'next') => unique(failures.map(({ failure }) => failure[key]))
-  const [what, where, next] = [distinct('what').join('; '), distinct('where').join(', '), distinct('next').join('; ')]
-  return failed(failures[0]?.failure.code ?? 'node-backup-failed', where, {
-    what,
-    now: 'earlier backups of these nodes are unchanged',
-    next,
-    cause: failures[0],
-  })
-}
+/** By node. `newest` is a file name, and `isNew` says whether this run has saved it. */
+type NewestBackups = Record<string, { readonly newest: string | null; readonly isNew: boolean }>
 
-/** Builds the --json output of `quorate keep`. */
-export function buildNodeBackupJsonOutput(
-  lab: string,
-  folder: string,
-  nodes: readonly string[],
-  newest: Readonly<Record<string, string>>,
-  savedNow: readonly string[],
-) {
-  const entries = nodes.map((node) => [node, { newest: newest[node] ?? null, isNew: savedNow.includes(node) }] as const)
-  return { format: 1, lab, folder, nodes: Object.fromEntries(entries) }
-}
-
-function formatNodeBackups({ folder, nodes }: ReturnType<typeof buildNodeBackupJsonOutput>): string {
-  const lines = Object.entries(nodes).map(([node, { newest, isNew }]) => {
+function formatNodeBackups(folder: string, backups: NewestBackups): string {
+  const lines = Object.entries(backups).map(([node, { newest, isNew }]) => {
     if (newest === null) return `${node}  has no backup`
     return `${node}  ${isNew ? 'backed up' : 'latest backup'}: ${join(folder, newest)}`
   })
   return `${lines.map(sanitizeForDisplay).join('\n')}\n`
 }
 
-function newestBackupPerNode(files: Awaited<ReturnType<typeof listNodeBackups>>): Readonly<Record<string, string>> {
-  return Object.fromEntries(files.toReversed().map(({ node, name }) => [node, name]))
+function combineFailures(failures: readonly FailureError[]): FailureError {
+  const distinct = (key: 'what' | 'where' | 'next') => unique(failures.map(({ failure }) => failure[key]))
+  return failed(failures[0]?.failure.code ?? 'node-backup-failed', distinct('where').join(', '), {
+    what: distinct('what').join('; '),
+    now: 'earlier backups of these nodes are unchanged',
+    next: distinct('next').join('; '),
+    cause: failures[0],
+  })
 }

@@ -1,10 +1,6 @@
 /** `quorate maintenance start` and `end`: empty a node for planned downtime, and bring it back. */
 import { listUpsDependants } from '../../renderers/shared/power/power-settings.ts'
-import {
-  findHostsThisProcessDependsOn,
-  sshConnectorAndClock,
-  type HostConnectorAndClock,
-} from '../cli/host-transport.ts'
+import { findHostsThisProcessDependsOn, sshConnectorAndClock } from '../cli/host-transport.ts'
 import { openLab, type ProcedureOptions } from '../cli/open-lab.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { analyzeSecondFailures } from '../lib/analysis/second-failures.ts'
@@ -21,9 +17,11 @@ import { addLiveStorageUsers } from '../lib/proxmox/storage-users.ts'
 import { inspectHaState } from '../lib/hosts/state/inspect.ts'
 import { listDebianReleases } from '../lib/procedures/upkeep/migration-targets.ts'
 import { asFailure, FailureError, usageError, type ExitCode } from '../lib/failure.ts'
-import { formatMaintenanceReport, type MaintenanceReport } from '../lib/review/text/maintenance-text.ts'
+import { formatMaintenanceReport } from '../lib/review/text/maintenance-text.ts'
 import { createGroupHealthCheck } from '../lib/engine/step/soak.ts'
 import { printResult } from '../cli/print-result.ts'
+import type { InspectedHosts } from '../lib/procedures/inspected-hosts.ts'
+import { mapValues } from '../../renderers/shared/collections.ts'
 
 export interface MaintenanceCommandOptions extends ProcedureOptions {
   /** Positional argument: the node. */
@@ -39,15 +37,10 @@ export async function runMaintenanceCommand(
   action: MaintenanceAction,
   options: MaintenanceCommandOptions,
   terminal: TerminalOutput,
-  transport: HostConnectorAndClock = sshConnectorAndClock,
+  transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
-  const {
-    positionals: [node = ''],
-    apply,
-    without,
-    acceptOutage,
-    interruption,
-  } = options
+  const { apply, without, acceptOutage, interruption } = options
+  const [node = ''] = options.positionals
   const hold = parseAlertHold(options)
   const { lab, target, renderers, onHosts } = await openLab(`maintenance ${action}`, options, terminal, transport)
   refuseUnknownHostNames(target, [node], `quorate maintenance ${action}`)
@@ -58,54 +51,37 @@ export async function runMaintenanceCommand(
   const deployerHosts = await findHostsThisProcessDependsOn(omitNodesOfGuests(target), transport)
   const given = { lab, target, node, apply, without, acceptOutage, deployerHosts, interruption, ...hold }
   const guests = Object.keys(target.hosts).filter((host) => target.hosts[host]?.kind === 'guest')
-  const waitForNode = () =>
-    onHosts((hosts) => waitUntilNodeAnswers(hosts, target, node), { apply: false, without: [...without, ...guests] })
+  const waitForNode = (hosts: InspectedHosts) => waitUntilNodeAnswers(hosts, target, node)
   let liveTarget = target
-  const run = () =>
-    onHosts(async (hosts) => {
-      const { session, commands, clock, facts, stopped } = hosts
-      liveTarget = await addLiveStorageUsers(commands, target, (host) => facts.get(host)?.pve?.isMounted === true)
-      const request = {
-        ...given,
-        ...hosts,
-        ...(await detectCephForUpdate(session, target, facts, options.acceptCephCheck)),
-        target: liveTarget,
-        queryHaState: async () => (await inspectHaState(node, session)).ha,
-        without: [...without, ...stopped.keys()],
-        command: `maintenance ${action} ${node}`,
-        unattended: false,
-        releases: listDebianReleases(facts),
-        checkGroupHealth: createGroupHealthCheck(session, clock),
-      }
-      return await runMaintenance(request, action)
-    })
-  const outcome = await (action === 'end' && apply ? waitForNode().then(run) : run()).catch(
-    (error: unknown): MaintenanceOutcome => {
-      const { failure, exit } = asFailure(error)
-      return {
-        operations: [],
-        state: null,
-        down: [],
-        guestNodes: {},
-        alertsHeldUntil: null,
-        refusals: [],
-        failure,
-        exit,
-      }
-    },
-  )
+  const run = async (hosts: InspectedHosts) => {
+    const { session, commands, clock, facts, stopped } = hosts
+    liveTarget = await addLiveStorageUsers(commands, target, (host) => facts.get(host)?.pve?.isMounted === true)
+    const request = {
+      ...given,
+      ...hosts,
+      ...(await detectCephForUpdate(session, target, facts, options.acceptCephCheck)),
+      target: liveTarget,
+      queryHaState: async () => (await inspectHaState(node, session)).ha,
+      without: [...without, ...stopped.keys()],
+      command: `maintenance ${action} ${node}`,
+      unattended: false,
+      releases: listDebianReleases(facts),
+      checkGroupHealth: createGroupHealthCheck(session, clock),
+    }
+    return await runMaintenance(request, action)
+  }
+  let outcome: MaintenanceOutcome
+  try {
+    if (action === 'end' && apply) await onHosts(waitForNode, { apply: false, without: [...without, ...guests] })
+    outcome = await onHosts(run)
+  } catch (error) {
+    const { failure, exit } = asFailure(error)
+    const nothingDone = { operations: [], state: null, down: [], guestNodes: {}, alertsHeldUntil: null, refusals: [] }
+    outcome = { ...nothingDone, failure, exit }
+  }
   const secondFailures = action === 'start' ? analyzeSecondFailures(lab, liveTarget, renderers, node, outcome) : []
   const withoutUps = action === 'start' ? listUpsDependants(lab, node) : []
-  const report: MaintenanceReport = {
-    format: 1,
-    lab: lab.name,
-    node,
-    action,
-    apply,
-    ...outcome,
-    secondFailures,
-    withoutUps,
-  }
+  const report = { format: 1, lab: lab.name, node, action, apply, ...outcome, secondFailures, withoutUps } as const
   printResult(terminal, options.json && report, () => formatMaintenanceReport(report))
   if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
   return 0
@@ -120,8 +96,6 @@ function parseAlertHold({ holdAlerts }: MaintenanceCommandOptions): { readonly h
 
 /** A guest that runs quorate may have left its node in the lab, so only the cluster can tell which node it needs. */
 function omitNodesOfGuests(target: LabRendering): LabRendering {
-  const hosts = Object.values(target.hosts).map(
-    (bundle) => [bundle.host, { ...bundle, way: { ...bundle.way, via: [] } }] as const,
-  )
-  return { ...target, hosts: Object.fromEntries(hosts) }
+  const hosts = mapValues(target.hosts, (bundle) => ({ ...bundle, way: { ...bundle.way, via: [] } }))
+  return { ...target, hosts }
 }

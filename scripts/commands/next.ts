@@ -1,15 +1,14 @@
 /** `quorate next`: finds a free address, VMID, virtual router ID or port. */
-import { relative, resolve, sep } from 'node:path'
+import { relative, sep } from 'node:path'
 import { nextFreeIpPerSubnet, nextFreePort, nextFreeVrrpRouterId, nextFreeVmid } from '../lib/analysis/next-free.ts'
 import { parseAndValidateLab } from '../lib/definition/definition.ts'
 import type { PartiallyResolvedLab } from '../lib/definition/resolve/draft.ts'
-import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import { readLabSourceFiles } from '../lib/definition/read-sources.ts'
 import type { ExitCode } from '../lib/failure.ts'
-import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { printJsonLine } from '../cli/print-result.ts'
+import { locateLab } from '../cli/lab-folder.ts'
 
 export interface NextFreeValueCommandOptions extends LabCommandOptions {
   /** Positional arguments: what to find ("address", "vmid", "vrid", "port"), then the network or service. */
@@ -21,10 +20,9 @@ export async function runNextFreeValueCommand(
   { lab, json, positionals }: NextFreeValueCommandOptions,
   terminal: TerminalOutput,
 ): Promise<ExitCode> {
-  const folder = resolve(lab)
-  const repoRoot = findRepoRoot(folder)
+  const { folder, repoRoot, renderers } = await locateLab(lab)
   const path = relative(repoRoot, folder).split(sep).join('/')
-  const { draft } = parseAndValidateLab(readLabSourceFiles(folder), path, await loadServiceRenderers(repoRoot))
+  const { draft } = parseAndValidateLab(readLabSourceFiles(folder), path, renderers)
   // The argument parser has already rejected any other value.
   const [what, scope] = positionals as [keyof typeof finders, string?]
   const free = finders[what](draft, scope)

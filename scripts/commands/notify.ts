@@ -31,10 +31,8 @@ export async function runNotifyCommand(
   )
   const text = nodes.flatMap(formatResult).map(sanitizeForDisplay).join('\n')
   const document = { format: 1, lab: lab.name, applied: options.apply, nodes }
-  const exit = nodes.every(({ failure, targets }) => failure === null && targets.every(({ sent }) => sent !== false))
-    ? 0
-    : 4
-  return printResult(terminal, options.json && document, () => `${text}\n`, exit)
+  const hasFailed = nodes.some(({ failure, targets }) => failure !== null || targets.some(({ sent }) => sent === false))
+  return printResult(terminal, options.json && document, () => `${text}\n`, hasFailed ? 4 : 0)
 }
 
 function usageError(what: string, next: string): FailureError {

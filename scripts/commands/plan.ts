@@ -27,11 +27,7 @@ export interface PlanCommandOptions extends LabCommandOptions {
  */
 export async function runPlanCommand(options: PlanCommandOptions, output: TerminalOutput): Promise<ExitCode> {
   const columns = readableColumns(output.columns)
-  const terminal: TerminalOutput = {
-    ...output,
-    wrapColumns: columns,
-    note: (text) => output.note(wrapLines(text, columns)),
-  }
+  const terminal = { ...output, wrapColumns: columns, note: (text: string) => output.note(wrapLines(text, columns)) }
   const { sides, note } = await compareLabForReview(options, terminal)
   const { before, after, base, labs } = sides
   if (base.note !== null) terminal.note(`${base.note}\n`)

@@ -2,7 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { runsProxmox } from '../../renderers/renderer.ts'
-import { sshConnectorAndClock, type HostConnectorAndClock } from '../cli/host-transport.ts'
+import { sshConnectorAndClock, createLabConnector } from '../cli/host-transport.ts'
 import { openLab } from '../cli/open-lab.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
@@ -16,6 +16,7 @@ import { loadImportReaders } from '../lib/inventory/readers.ts'
 import { scanHostsForImport } from '../lib/inventory/scan-hosts.ts'
 import { buildPullDocument, formatPullReport } from '../lib/review/text/pull-text.ts'
 import { findRepoRoot } from '../lib/roots.ts'
+import { filterValues } from '../../renderers/shared/collections.ts'
 
 export interface PullCommandOptions extends HostCommandOptions {
   /** Positional arguments: the guests to limit the pull to, by name or VMID. */
@@ -27,7 +28,7 @@ export interface PullCommandOptions extends HostCommandOptions {
 export async function runPullCommand(
   options: PullCommandOptions,
   terminal: TerminalOutput,
-  transport: HostConnectorAndClock = sshConnectorAndClock,
+  transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
   const folder = resolve(options.lab)
   const { lab, sources, target, renderers, onHosts } = await openLab(null, options, terminal, transport)
@@ -42,26 +43,13 @@ export async function runPullCommand(
   refuseUnsettledNodes([...facts.values()])
   const routes = mergeOldAndNewSshRoutes(target, {})
   // If no node has answered, this fails with the reason.
-  const answering = Object.entries(routes).filter(([host]) =>
-    facts.size === 0 ? !without.includes(host) : facts.has(host),
-  )
-  const nodes = await scanHostsForImport(
-    Object.fromEntries(answering),
-    await transport.connect(routes, { ...options, lab: folder }),
-    [service],
-  )
+  const answering = filterValues(routes, (_, host) => (facts.size === 0 ? !without.includes(host) : facts.has(host)))
+  const nodes = await scanHostsForImport(answering, await createLabConnector(target, options, transport), [service])
   for (const host of Object.keys(routes).filter((each) => !without.includes(each) && !facts.has(each)))
     terminal.note(`warning: ${host} does not answer, so the settings of its guests are not pulled\n`)
   const { schema } = resolveLabFolderAndSchemaPaths(folder, findRepoRoot(folder))
-  const plan = planPull({
-    tree: { sources, lab, rendering: target },
-    reader: service.reader,
-    renderers,
-    schema,
-    nodes,
-    facts,
-    guests: options.positionals,
-  })
+  const tree = { sources, lab, rendering: target }
+  const plan = planPull({ tree, reader: service.reader, renderers, schema, nodes, facts, guests: options.positionals })
   for (const { path, after } of options.apply ? plan.files : []) {
     await mkdir(dirname(join(folder, path)), { recursive: true })
     await writeFile(join(folder, path), after)

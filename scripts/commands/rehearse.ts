@@ -30,7 +30,7 @@ import { compareLabForReview } from '../cli/review-comparison.ts'
 import { formatJson, printResult } from '../cli/print-result.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { whileWaiting } from '../lib/waits.ts'
-import type { RehearsalSubprocessMessage } from '../cli/rehearse/subprocess-message.ts'
+import type { RehearsalSubprocessMessage } from '../cli/rehearse-process.ts'
 
 export interface RehearseCommandOptions extends LabCommandOptions {
   /** The base revision. Defaults to the merge base with the main branch. */
@@ -52,7 +52,7 @@ export interface RehearseCommandOptions extends LabCommandOptions {
 /** Cache for images, shared between rehearsals. */
 const imageFolder = '/var/cache/quorate/images'
 /** Cache for rehearsal hosts with a base revision already deployed. */
-const baseFolder = '/var/cache/quorate/bases'
+const baseCacheFolder = '/var/cache/quorate/bases'
 
 /**
  * Prints the report. Returns 0 if every prediction held, otherwise 3. Throws a FailureError if the rollout could not be
@@ -68,14 +68,10 @@ export async function runRehearseCommand(options: RehearseCommandOptions, termin
   )
   if (sides.base.note !== null) terminal.note(`${sides.base.note}\n`)
   if (undeployed !== undefined) terminal.note(note)
-  const reportImageBuild = (packages: readonly string[], suite: string) =>
+  const onImageBuild = (packages: readonly string[], suite: string) =>
     terminal.note(`building a ${suite} image with ${packages.join(' ')}; it will be cached in ${imageFolder}\n`)
-  const request = {
-    ...(await whileWaiting('condition', 'the images of the rehearsal hosts', () =>
-      buildRehearsalRequest(options, sides, { quorate: launcher, imageFolder, onImageBuild: reportImageBuild }),
-    )),
-    baseCacheFolder: baseFolder,
-  }
+  const build = () => buildRehearsalRequest(options, sides, { quorate: launcher, imageFolder, onImageBuild })
+  const request = await whileWaiting('condition', 'the images of the rehearsal hosts', build)
   const inotifyNote = await raiseInotifyLimit()
   if (inotifyNote !== null) terminal.note(`${inotifyNote}\n`)
   // A rehearsal's guests have their disks on the node, so they outlast a storage server.
@@ -83,13 +79,11 @@ export async function runRehearseCommand(options: RehearseCommandOptions, termin
   const nodeFailures = analyzeFailureScenarios(sides.labs.at(-1) as Lab, withoutServers, sides.renderers, ['node'])
   const addPredictions = (report: RehearsalReport) =>
     addPredictionsToRehearsalReport(report, nodeFailures, collectAvailabilityGroups(sides.after), options.eachNode)
-  const runOnce = () => runInSandbox(request, options, terminal, addPredictions)
+  const runOnce = () => runInSandbox({ ...request, baseCacheFolder }, options, terminal, addPredictions)
   const first = await runOnce()
-  if (first.lastMessage?.kind !== 'failure' || first.lastMessage.failure.code !== 'kept-base-unusable')
-    return toExitCode(first)
-  terminal.note(
-    `${first.lastMessage.failure.what}; the cached base was removed, and the base revision will be deployed again\n`,
-  )
+  const failure = first.lastMessage?.kind === 'failure' ? first.lastMessage.failure : null
+  if (failure?.code !== 'kept-base-unusable') return toExitCode(first)
+  terminal.note(`${failure.what}; the cached base was removed, and the base revision will be deployed again\n`)
   return toExitCode(await runOnce())
 }
 
@@ -114,22 +108,17 @@ async function runInSandbox(
   let stage = 'starting'
   // The wait ends with the report, because --keep then waits for the user.
   let endWait = () => {}
-  void whileWaiting(
-    'condition',
-    () => `the rehearsal (${stage})`,
-    () => new Promise<void>((end) => (endWait = end)),
-  )
+  const describeWait = () => `the rehearsal (${stage})`
+  void whileWaiting('condition', describeWait, () => new Promise<void>((end) => (endWait = end)))
   try {
-    const lines = createDeployProgressFormatter({
-      now: () => Date.now(),
-      groups: process.env['GITHUB_ACTIONS'] === 'true',
-    })
+    const groups = process.env['GITHUB_ACTIONS'] === 'true'
+    const progress = createDeployProgressFormatter({ now: () => Date.now(), groups })
     const onLine = (line: string) => {
       const message = JSON.parse(line) as RehearsalSubprocessMessage
-      if (message.kind === 'stage') stage = message.text
-      if (message.kind === 'stage')
-        terminal.note(lines.lines({ kind: 'progress', host: 'rehearsal', detail: message.text }))
-      else if (message.kind === 'event') terminal.note(lines.lines(message.event))
+      if (message.kind === 'stage') {
+        stage = message.text
+        terminal.note(progress.lines({ kind: 'progress', host: 'rehearsal', detail: stage }))
+      } else if (message.kind === 'event') terminal.note(progress.lines(message.event))
       else if (message.kind === 'failure') lastMessage = message
       else {
         lastMessage = { ...message, report: addPredictions(message.report) }
@@ -138,14 +127,9 @@ async function runInSandbox(
       }
     }
     const input = JSON.stringify({ ...request, folder: join(enclosure.folder, 'machines'), cgroup: enclosure.cgroup })
-    await runInRehearsalSandbox(
-      enclosure,
-      [...launcher, 'rehearse-part', 'inside', '--lab', options.lab],
-      input,
-      onLine,
-      interrupted.signal,
-    )
-    terminal.note(lines.close())
+    const command = [...launcher, 'rehearse-part', 'inside', '--lab', options.lab]
+    await runInRehearsalSandbox(enclosure, command, input, onLine, interrupted.signal)
+    terminal.note(progress.close())
   } finally {
     process.off('SIGINT', onSignal).off('SIGTERM', onSignal)
     await removeRehearsalSandbox(enclosure).finally(endWait)
@@ -191,38 +175,23 @@ const noSuchMachineExit = 113
 /** Opens a shell on a rehearsal host that was left running with --keep. */
 async function openShell(host: string, lab: string): Promise<ExitCode> {
   const sandboxPid = await findRunningRehearsalPid(resolve(lab))
-  if (sandboxPid === null)
-    throw rehearsalError(
-      'rehearsal-not-running',
-      `no rehearsal hosts are running for ${lab}`,
-      'start them in another terminal: quorate rehearse --keep',
-      4,
-    )
+  if (sandboxPid === null) {
+    const next = 'start them in another terminal: quorate rehearse --keep'
+    throw rehearsalError('rehearsal-not-running', `no rehearsal hosts are running for ${lab}`, next, 4)
+  }
   const nsenterArgs = ['--target', String(sandboxPid), '--mount', '--net', '--pid', '--']
   // Finds systemd-nspawn by the machine name in its arguments. Its only child is the machine's PID 1.
   const script = `p=$(pgrep -x -f "systemd-nspawn .*--machine=$1 .*") || exit ${noSuchMachineExit}; exec nsenter --target "$(pgrep -P "$p" | head -n 1)" --all --wd=/ -- /bin/bash -l`
   const { status } = spawnSync('nsenter', [...nsenterArgs, '/bin/sh', '-c', script, 'sh', host], { stdio: 'inherit' })
-  if (status === noSuchMachineExit)
-    throw rehearsalError(
-      'unknown-host',
-      `no rehearsal host named "${host}" is running`,
-      'name a host that is part of the rehearsal',
-      2,
-    )
-  return 0
+  if (status !== noSuchMachineExit) return 0
+  const what = `no rehearsal host named "${host}" is running`
+  throw rehearsalError('unknown-host', what, 'name a host that is part of the rehearsal', 2)
 }
 
 async function isInstalled(program: string): Promise<boolean> {
   const folders = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin', '/sbin']
-  const found = await Promise.all(
-    folders.map((folder) =>
-      access(join(folder, program), constants.X_OK).then(
-        () => true,
-        () => false,
-      ),
-    ),
-  )
-  return found.includes(true)
+  const results = await Promise.allSettled(folders.map((folder) => access(join(folder, program), constants.X_OK)))
+  return results.some(({ status }) => status === 'fulfilled')
 }
 
 function rehearsalError(code: FailureCode, what: string, next: string, exit: ExitCode): FailureError {

@@ -1,20 +1,20 @@
 /** `quorate release`: stops managing hosts. Their configuration stays, and quorate's own state is removed from them. */
-import { resolve } from 'node:path'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
-import { renderLabOrThrow } from '../lib/bundle/load-lab.ts'
-import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
-import { createLockHolderIdentity, sshConnectorAndClock } from '../cli/host-transport.ts'
+import {
+  createLockHolderIdentity,
+  sshConnectorAndClock,
+  createProgressPrinter,
+  createLabConnector,
+} from '../cli/host-transport.ts'
 import { releaseHostsFromManagement, type UnmanageHostsOutcome } from '../lib/procedures/release.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
-import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
 import { FailureError, type ExitCode } from '../lib/failure.ts'
 import { formatHostsReleasedFromManagement } from '../lib/review/text/release-text.ts'
-import { findRepoRoot } from '../lib/roots.ts'
 import { createGitAncestryCheck } from '../cli/git-history.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import { printResult } from '../cli/print-result.ts'
-import { createProgressPrinter } from '../cli/deploy-output.ts'
+import { loadLab, withoutWarnings } from '../cli/lab-folder.ts'
 
 export interface ReleaseHostsCommandOptions extends HostCommandOptions {
   readonly apply: boolean
@@ -28,27 +28,18 @@ export async function runReleaseHostsCommand(
   terminal: TerminalOutput,
   transport = sshConnectorAndClock,
 ): Promise<ExitCode> {
-  const lab = resolve(options.lab)
-  const repoRoot = findRepoRoot(lab)
-  const report = {
-    note: (text: string) => terminal.note(text),
-    colour: terminal.colour,
-    wrapColumns: terminal.wrapColumns,
-    warnings: false,
-  }
-  const rendering = await renderLabOrThrow(lab, repoRoot, await loadServiceRenderers(repoRoot), report)
+  const { folder, rendering } = await loadLab(options.lab, withoutWarnings(terminal))
   refuseUnknownHostNames(rendering, options.positionals, 'quorate release')
-  const connect = await transport.connect(mergeOldAndNewSshRoutes(rendering, {}), { ...options, lab })
   const outcome = await releaseHostsFromManagement({
     rendering,
     hosts: options.positionals,
     apply: options.apply,
     interruption: options.interruption,
-    connect,
+    connect: await createLabConnector(rendering, options, transport),
     report: createProgressPrinter(terminal),
     ...createLockHolderIdentity(),
     run: 'quorate release',
-    ...(await createGitAncestryCheck(lab, terminal)),
+    ...(await createGitAncestryCheck(folder, terminal)),
   })
   const nodes = options.positionals.filter((host) => rendering.hosts[host]?.kind === 'node')
   const document = buildHostReleaseJsonOutput(rendering.lab, outcome)

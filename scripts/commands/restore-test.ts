@@ -11,11 +11,11 @@ import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import { runRestoreTest, type RestoreTestResult } from '../lib/procedures/restore-test/restore-test.ts'
 import { findStopReason, type StopReason } from '../lib/hosts/stop.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
-import { failed, type ExitCode, type Failure } from '../lib/failure.ts'
+import { failed, type ExitCode } from '../lib/failure.ts'
 import { sshConnectorAndClock } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
-import { parseTimeLimit, type TimeLimitOptions } from '../cli/time-limit.ts'
+import { parseTimeLimit, type TimeLimitOptions } from '../cli/options.ts'
 import { estimateRestoreAndStart } from '../lib/procedures/restore/recovery.ts'
 import { formatDurationLines } from '../lib/review/text/duration-text.ts'
 import { addDurations, typicalTime, type DurationEstimate } from '../lib/rollout/typical-times.ts'
@@ -61,23 +61,13 @@ function estimateTests(guests: readonly RestoreTestResult[]): DurationEstimate {
 }
 
 function untestedResult(guest: string, reason: StopReason): RestoreTestResult {
-  const failure: Failure = {
-    ...reason,
-    where: guest,
-    now: 'its backup was not tested',
-    next: `run "quorate restore-test ${guest} --apply"`,
-  }
+  const next = `run "quorate restore-test ${guest} --apply"`
+  const failure = { ...reason, where: guest, now: 'its backup was not tested', next }
   return { guest, backup: null, passed: [], failure }
 }
 
-function formatRestoreResult({
-  guest,
-  backup,
-  passed,
-  skipped,
-  otherSystem,
-  failure,
-}: RestoreTestResult): readonly string[] {
+function formatRestoreResult(result: RestoreTestResult): readonly string[] {
+  const { guest, backup, passed, skipped, otherSystem, failure } = result
   if (failure !== null) return formatFailure(`${guest}  failed: ${failure.what}`, failure)
   if (passed.length === 0)
     return [`${guest}  there is enough space to restore ${backup}; add --apply to restore and test it`]

@@ -37,7 +37,8 @@ function formatText(found: LabSecretsReport, colour: boolean): string {
   const lines = secrets.map(({ id, kind, set, madeOn }) => {
     const undeclared = isBackupKeySecret(id, found.metadata.sizes[id]) ? 'keep it while backups need it' : 'unused'
     const use = madeOn === undefined ? (kind ?? undeclared) : `${kind}, generated on ${madeOn}`
-    return `${set ? 'set  ' : madeOn === undefined ? 'unset' : 'host '}  ${id.padEnd(widest)}  ${use}\n`
+    const ifNotSet = madeOn === undefined ? 'unset' : 'host '
+    return `${set ? 'set  ' : ifNotSet}  ${id.padEnd(widest)}  ${use}\n`
   })
   const report = formatLabProblemsForTerminal({ problems: found.problems, files: 1 }, { colour })
   return `${lines.join('')}${report === '' ? `${summary(found)}\n` : `\n${report}`}`

@@ -1,6 +1,5 @@
 /** `quorate secrets edit`: opens the decrypted secrets in an editor through `sops`, then checks the result. */
-import { existsSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
+import { existsSync, readFileSync } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import { createSopsFailureError } from '../lib/secrets/set-secret.ts'
 import { runSops, sopsExitHelp } from '../lib/secrets/sops-program.ts'
@@ -24,25 +23,18 @@ export async function runSecretsEditCommand(
 ): Promise<ExitCode> {
   const folder = resolve(options.lab)
   const { file, repoRoot } = await offerFirstAgeKey(await inspectLabSecrets(folder), terminal, keyboard)
-  const before = await readIfExists(file)
+  const read = () => (existsSync(file) ? readFileSync(file, 'utf8') : '')
+  const before = read()
   const { code } = await runSops(['edit', file], { folder: dirname(file) })
   if (code !== 0 && code !== sopsUnchangedExit) {
-    throw createSopsFailureError(
-      'save the edited secrets',
-      file,
-      'see its output above',
-      sopsExitHelp(code, file, 'fix the error that sops reported, then try again'),
-    )
+    const next = sopsExitHelp(code, file, 'fix the error that sops reported, then try again')
+    throw createSopsFailureError('save the edited secrets', file, 'see its output above', next)
   }
-  const changed = (await readIfExists(file)) !== before
+  const changed = read() !== before
   const { problems } = await inspectLabSecrets(folder)
   terminal.note(formatLabProblemsForTerminal({ problems, files: 1 }, terminal))
   const displayPath = relative(repoRoot, file)
   const text = changed ? `${displayPath} was changed; commit it\n` : 'nothing was changed\n'
   printResult(terminal, options.json && { format: 1, file: displayPath, changed }, () => text)
   return problems.some(({ severity }) => severity === 'error') ? 1 : 0
-}
-
-async function readIfExists(file: string): Promise<string> {
-  return existsSync(file) ? await readFile(file, 'utf8') : ''
 }

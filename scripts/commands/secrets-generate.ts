@@ -12,23 +12,22 @@ import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-sec
 import type { SecretCommandOptions } from '../cli/options.ts'
 import { offerFirstAgeKey } from '../cli/set-up-age-key.ts'
 import { printJson } from '../cli/print-result.ts'
+import { filterValues } from '../../renderers/shared/collections.ts'
 
 export async function runSecretsGenerateCommand(
   options: SecretCommandOptions,
   terminal: TerminalOutput,
   keyboard: PromptInputStream = process.stdin,
 ): Promise<ExitCode> {
-  const found = await inspectLabSecrets(resolve(options.lab))
+  const folder = resolve(options.lab)
+  const found = await inspectLabSecrets(folder)
   for (const id of options.positionals) requireGeneratable(id, found)
-  const unset = Object.keys(found.declared).filter(
-    (id) => found.declared[id]?.format !== undefined && !isSet(id, found),
-  )
+  const unset = Object.keys(filterValues(found.declared, ({ format }, id) => format !== undefined && !isSet(id, found)))
   const ids = unset.filter((id) => options.positionals.length === 0 || options.positionals.includes(id))
   const file = relative(found.repoRoot, found.file)
   for (const [index, id] of ids.entries()) {
     // Each write changes the file, so it is read again for the next one.
-    const lab =
-      index === 0 ? await offerFirstAgeKey(found, terminal, keyboard) : await inspectLabSecrets(resolve(options.lab))
+    const lab = index === 0 ? await offerFirstAgeKey(found, terminal, keyboard) : await inspectLabSecrets(folder)
     await setSecretInSopsFile(lab, id, generateValue(lab.declared[id]?.format))
     if (!options.json) terminal.out(`"${id}" is set in ${file}\n`)
   }

@@ -9,26 +9,21 @@ import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-sec
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { pluralize } from '../../renderers/shared/words.ts'
-import { printJson } from '../cli/print-result.ts'
+import { printResult } from '../cli/print-result.ts'
 
 export async function runSecretsRotateCommand(options: LabCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const lab = await inspectLabSecrets(resolve(options.lab))
   const { file, rule } = lab
   const displayPath = relative(lab.repoRoot, file)
-  if (lab.text === null)
-    throw failed('secret-missing', displayPath, {
-      what: 'there is no secrets.yaml',
-      now: 'nothing was changed',
-      next: 'set a secret first',
-      exit: 1,
-    })
-  if (rule !== null && rule.problem !== null)
-    throw failed('recipients-unusable', rule.file, {
-      what: `${rule.file} ${rule.problem}`,
-      now: 'nothing was changed',
-      next: 'fix the file so that the recipients can be determined, then try again',
-      exit: 1,
-    })
+  const now = 'nothing was changed'
+  if (lab.text === null) {
+    const what = 'there is no secrets.yaml'
+    throw failed('secret-missing', displayPath, { what, now, next: 'set a secret first', exit: 1 })
+  }
+  if (rule !== null && rule.problem !== null) {
+    const next = 'fix the file so that the recipients can be determined, then try again'
+    throw failed('recipients-unusable', rule.file, { what: `${rule.file} ${rule.problem}`, now, next, exit: 1 })
+  }
   // Back up first, so that a full disk cannot prevent a restore. The backup is encrypted like the file itself.
   const backup = join(dirname(file), `.${basename(file)}.before`)
   await copyFile(file, backup)
@@ -44,23 +39,17 @@ export async function runSecretsRotateCommand(options: LabCommandOptions, termin
     throw error
   }
   await rm(backup)
-  if (options.json) printJson(terminal, { format: 1, file: displayPath, changed: true })
-  else terminal.out(formatSuccess(displayPath, rule?.recipients.length ?? null, formatBackupKeyCaution(lab.metadata)))
-  return 0
+  const recipients = rule === null ? 'the same recipients as before' : pluralize(rule.recipients.length, 'recipient')
+  const caution = formatBackupKeyCaution(lab.metadata)
+  const text =
+    `${displayPath} was re-encrypted with a new data key for ${recipients}; commit it\n` +
+    'Former recipients still know the old values, so change any secret that they should no longer have.\n' +
+    (caution === null ? '' : `But ${caution}.\n`)
+  return printResult(terminal, options.json && { format: 1, file: displayPath, changed: true }, () => text)
 }
 
 async function runSopsOrThrow(args: readonly string[], action: string, { file }: LabSecretsReport): Promise<void> {
   const { code, words } = await runSops(args, { folder: dirname(file), input: '' })
   const next = 'make sure that sops can find your age identity (SOPS_AGE_KEY_FILE), then try again'
   if (code !== 0) throw createSopsFailureError(action, file, words, next)
-}
-
-function formatSuccess(file: string, recipientCount: number | null, caution: string | null): string {
-  const recipients =
-    recipientCount === null ? 'for the same recipients as before' : `for ${pluralize(recipientCount, 'recipient')}`
-  return (
-    `${file} was re-encrypted with a new data key ${recipients}; commit it\n` +
-    'Former recipients still know the old values, so change any secret that they should no longer have.\n' +
-    (caution === null ? '' : `But ${caution}.\n`)
-  )
 }

@@ -13,7 +13,7 @@ import { promptWithoutEcho, type PromptInputStream } from '../cli/prompts.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { SecretCommandOptions } from '../cli/options.ts'
 import { offerFirstAgeKey } from '../cli/set-up-age-key.ts'
-import { printJson } from '../cli/print-result.ts'
+import { printResult } from '../cli/print-result.ts'
 
 export async function runSecretsSetCommand(
   options: SecretCommandOptions,
@@ -25,10 +25,8 @@ export async function runSecretsSetCommand(
   const id = options.positionals[0]!
   requireDeclaredSecret(id, found.declared)
   const lab = await offerFirstAgeKey(found, terminal, keyboard)
-  const isInteractive = keyboard.isTTY === true
-  const value = isInteractive
-    ? await promptWithoutEcho(`value of ${id} (input is hidden): `, keyboard, redacted)
-    : await text(keyboard)
+  const question = `value of ${id} (input is hidden): `
+  const value = keyboard.isTTY === true ? await promptWithoutEcho(question, keyboard, redacted) : await text(keyboard)
   if (value.trim() === '')
     throw failed('usage', 'secrets set', {
       what: `no value for "${id}" was given on standard input`,
@@ -39,11 +37,9 @@ export async function runSecretsSetCommand(
   redacted.maskSecrets([{ id, value }])
   await setSecretInSopsFile(lab, id, stripTrailingNewline(value))
   const file = relative(lab.repoRoot, lab.file)
-  if (options.json) printJson(redacted, { format: 1, file, changed: true })
-  else
-    redacted.out(
-      `"${id}" is set in ${file}; commit the file, and the next deployment will install the secret on the hosts\n`,
-    )
+  const next = 'commit the file, and the next deployment will install the secret on the hosts'
+  const document = { format: 1, file, changed: true }
+  printResult(redacted, options.json && document, () => `"${id}" is set in ${file}; ${next}\n`)
   if (isBackupKeySecret(id, lab.metadata.sizes[id]))
     redacted.note(
       `Existing backups need the earlier value of this key. To keep it in the lab, see "Replace a key" in quorate's docs/backups.md.\n`,

@@ -6,12 +6,9 @@ import { analyzeFailureScenarios } from '../lib/analysis/analyze-failures.ts'
 import { addLateFindings } from '../cli/late-findings.ts'
 import { unusedAcceptanceRule } from '../lib/definition/accepted-warnings.ts'
 import { describeCurrentRevision } from '../lib/bundle/revisions/git.ts'
-import { loadValidLabOrThrow } from '../lib/bundle/load-lab.ts'
-import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import { failed, type ExitCode } from '../lib/failure.ts'
 import { buildLabRequirementReports } from '../lib/review/text/requirements-text.ts'
 import { readPullRequestReviewJsonFiles } from '../lib/review/github/review-folder.ts'
-import { findRepoRoot } from '../lib/roots.ts'
 import type { LiveLabState } from '../lib/site/live-state.ts'
 import { generateDocsSitePages } from '../lib/site/generate-pages.ts'
 import { writeDocsSiteAtomically } from '../lib/site/write-site.ts'
@@ -19,6 +16,7 @@ import type { TerminalOutput } from '../cli/terminal.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import { printJsonLine } from '../cli/print-result.ts'
 import { sumBy } from '../../renderers/shared/collections.ts'
+import { loadLab } from '../cli/lab-folder.ts'
 
 export interface DocsSiteCommandOptions extends HostCommandOptions {
   /** Output folder. */
@@ -36,13 +34,13 @@ export interface DocsSiteCommandOptions extends HostCommandOptions {
  * contains other files.
  */
 export async function runDocsSiteCommand(options: DocsSiteCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
-  if (options.out === undefined) throw missingOutputError
-  const folder = resolve(options.lab)
-  const repoRoot = findRepoRoot(folder)
-  const renderers = await loadServiceRenderers(repoRoot)
-  const loaded = await loadValidLabOrThrow(folder, repoRoot, renderers, terminal)
-  const { lab, rendering, definition } = loaded
-  const { evaluated, definition: checked } = await addLateFindings(loaded, repoRoot, renderers)
+  if (options.out === undefined) {
+    const what = 'no output folder was given'
+    throw failed('usage', 'command line', { what, now: 'nothing was written', next: 'add --out DIR', exit: 2 })
+  }
+  const loaded = await loadLab(options.lab, terminal)
+  const { lab, rendering, definition, repoRoot, renderers } = loaded
+  const { evaluated, definition: checked } = await addLateFindings(loaded)
   const review = options.review === undefined ? null : await readPullRequestReviewJsonFiles(options.review)
   const live = options.live ? await queryLiveState(options, terminal) : null
   const pages = generateDocsSitePages({
@@ -74,10 +72,3 @@ async function queryLiveState(options: DocsSiteCommandOptions, terminal: Termina
   const at = new Date().toISOString()
   return { at, state: await queryHostsDeploymentStatus({ ...options, host: [] }, terminal) }
 }
-
-const missingOutputError = failed('usage', 'command line', {
-  what: 'no output folder was given',
-  now: 'nothing was written',
-  next: 'add --out DIR',
-  exit: 2,
-})

@@ -31,9 +31,8 @@ export async function runStatusCommand(
   const exit = haveAllHostsAnswered(state) && !hasStuckRollback(state) ? 0 : 4
   if (options.json) return printResult(terminal, sortKeysDeep(document), () => formatLabStatus(state, Date.now()), exit)
   const isAnyBehind = Object.values(state.hosts).some(({ behind }) => behind !== undefined)
-  terminal.out(
-    `${formatLabStatus(state, Date.now())}${isAnyBehind ? '' : formatDeployedCommit(since)}${formatUnfinishedDeployment(unfinished)}`,
-  )
+  const deployed = isAnyBehind ? '' : formatDeployedCommit(since)
+  terminal.out(`${formatLabStatus(state, Date.now())}${deployed}${formatUnfinishedDeployment(unfinished)}`)
   if (git !== null && head !== null) terminal.out(await formatUnknownCommits(state, git, head))
   return exit
 }
@@ -43,10 +42,8 @@ async function formatUnknownCommits({ hosts }: LabDriftStatus, git: GitRepositor
   const all = Object.entries(hosts).map(([host, { commit }]) => ({ host, commit }))
   const newer = await findHostsAheadOfCheckout(all, (commit) => git.isInHistory(commit, head))
   if (newer.length === 0) return ''
-  const advice = (await git.isShallow())
-    ? unshallowAdvice
-    : 'run "git pull" to fetch what is missing, if it has been pushed'
-  return `${describeHostsAheadOfCheckout(newer)}; ${advice}\n`
+  const pullAdvice = 'run "git pull" to fetch what is missing, if it has been pushed'
+  return `${describeHostsAheadOfCheckout(newer)}; ${(await git.isShallow()) ? unshallowAdvice : pullAdvice}\n`
 }
 
 export function buildStatusJsonOutput(

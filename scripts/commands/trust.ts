@@ -1,8 +1,5 @@
 /** `quorate trust`: shows the SSH host keys, and pins those that the user has verified on the hosts' consoles. */
-import { resolve } from 'node:path'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
-import { renderLabOrThrow } from '../lib/bundle/load-lab.ts'
-import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import { createKeyScannerFromCliOptions, knownHostsPath, parseKnownHostsFile } from '../lib/ssh/trust/access.ts'
 import {
   listHostsToPin,
@@ -16,10 +13,10 @@ import { pinHostKeys } from '../lib/ssh/trust/pin-host-keys.ts'
 import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { buildHostKeyTrustJsonOutput, formatHostKeyReport } from '../lib/review/text/host-keys-text.ts'
-import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
+import { loadLab, withoutWarnings } from '../cli/lab-folder.ts'
 
 export type TrustHostKeysCommandOptions = HostCommandOptions & TrustCommandArguments
 
@@ -32,25 +29,13 @@ export async function runTrustHostKeysCommand(
   terminal: TerminalOutput,
   access = createKeyScannerFromCliOptions,
 ): Promise<ExitCode> {
-  const lab = resolve(options.lab)
-  const repoRoot = findRepoRoot(lab)
-  const report = {
-    note: (text: string) => terminal.note(text),
-    colour: terminal.colour,
-    wrapColumns: terminal.wrapColumns,
-    warnings: false,
-  }
-  const rendering = await renderLabOrThrow(lab, repoRoot, await loadServiceRenderers(repoRoot), report)
+  const { folder: lab, rendering } = await loadLab(options.lab, withoutWarnings(terminal))
   const request = await parseHostKeyTrustRequest(options, rendering)
   const file = knownHostsPath({ ...options, lab })
   const pins = await openKnownHostsFile(file)
   const pinnedBefore = parseKnownHostsFile(pins.text, file)
-  const readKeys = await access(
-    mergeOldAndNewSshRoutes(rendering, {}),
-    pinnedBefore,
-    { ...options, lab },
-    process.env['SSH_AUTH_SOCK'],
-  )
+  const routes = mergeOldAndNewSshRoutes(rendering, {})
+  const readKeys = await access(routes, pinnedBefore, { ...options, lab }, process.env['SSH_AUTH_SOCK'])
   const presented = await scanHostKeys(listHostsToPin(rendering), request.hosts, readKeys)
   const change = pinHostKeys(request, presented, pins.text, pinnedBefore)
   if (change.text !== pins.text) await pins.replace(change.text)

@@ -12,22 +12,15 @@ import { pluralize } from '../../renderers/shared/words.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { printResult } from '../cli/print-result.ts'
 
-export type RepositoryUpgradeOptions = LabCommandOptions
-
 /** Prints the updated files. On a FailureError (exit 2), nothing was written. */
 export async function runRepositoryUpgradeCommand(
-  options: RepositoryUpgradeOptions,
+  options: LabCommandOptions,
   terminal: TerminalOutput,
 ): Promise<ExitCode> {
-  const lab = resolve(options.lab)
-  const upgraded = await upgradeLabRepoToInstalledVersion(findRepoRoot(lab), lab)
-  return printResult(terminal, options.json && buildUpgradeJsonOutput(upgraded), () =>
-    formatRepositoryUpgradeResult(upgraded),
-  )
-}
-
-export function buildUpgradeJsonOutput({ from, to, changes, ...files }: LabRepoUpgradeResult) {
-  return { format: 1, lab: { from, to, changes }, ...files }
+  const result = await upgradeLabRepoToInstalledVersion(findRepoRoot(options.lab), resolve(options.lab))
+  const { from, to, changes, ...files } = result
+  const document = { format: 1, lab: { from, to, changes }, ...files }
+  return printResult(terminal, options.json && document, () => formatRepositoryUpgradeResult(result))
 }
 
 export function formatRepositoryUpgradeResult(result: LabRepoUpgradeResult): string {
@@ -50,19 +43,17 @@ export function formatRepositoryUpgradeResult(result: LabRepoUpgradeResult): str
 const maxEditLines = 20
 
 function listReplacedLines({ replacedEdits = [], replacedPins = [] }: LabRepoUpgradeResult): readonly string[] {
-  const edits = replacedEdits.flatMap(({ file, diff }) => {
-    if (diff === null) return [`  ${file}: git has no unedited version to compare it with`]
-    const lines = diff.split('\n').filter((line) => /^[-+]/.test(line))
-    const more = lines.length > maxEditLines ? [`… and ${pluralize(lines.length - maxEditLines, 'more line')}`] : []
-    return [`  ${file}:`, ...[...lines.slice(0, maxEditLines), ...more].map((line) => `    ${line}`)]
-  })
-  const pins = replacedPins.map(({ file, action, from, to }) => `  ${file}: ${action} ${from} is now ${to}`)
-  return [
-    ...(edits.length === 0
-      ? []
-      : ['warning: these edits were replaced; to keep one, repeat it in the new file:', ...edits]),
-    ...(pins.length === 0
-      ? []
-      : ['warning: these newer pins were replaced; Dependabot or you can update them again:', ...pins]),
-  ].map(sanitizeForDisplay)
+  const lines: string[] = []
+  if (replacedEdits.length > 0)
+    lines.push('warning: these edits were replaced; to keep one, repeat it in the new file:')
+  for (const { file, diff } of replacedEdits) {
+    lines.push(diff === null ? `  ${file}: git has no unedited version to compare it with` : `  ${file}:`)
+    const edited = diff?.split('\n').filter((line) => /^[-+]/.test(line)) ?? []
+    for (const line of edited.slice(0, maxEditLines)) lines.push(`    ${line}`)
+    if (edited.length > maxEditLines) lines.push(`    … and ${pluralize(edited.length - maxEditLines, 'more line')}`)
+  }
+  if (replacedPins.length > 0)
+    lines.push('warning: these newer pins were replaced; Dependabot or you can update them again:')
+  for (const { file, action, from, to } of replacedPins) lines.push(`  ${file}: ${action} ${from} is now ${to}`)
+  return lines.map(sanitizeForDisplay)
 }

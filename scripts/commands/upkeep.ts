@@ -13,23 +13,16 @@ import { formatPasteableConfigSnippets } from '../lib/review/text/outcome-text.t
 import { formatHostUpdateRunOutcome } from '../lib/review/text/upkeep-text.ts'
 import { findHostsThisProcessDependsOn, sshConnectorAndClock } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
-import { parseTimeLimit, type TimeLimitOptions } from '../cli/time-limit.ts'
+import { parseTimeLimit, type TimeLimitOptions } from '../cli/options.ts'
 import { createGroupHealthCheck } from '../lib/engine/step/soak.ts'
 import { printJsonLine, printResult } from '../cli/print-result.ts'
 
-type UpkeepOptionNames =
-  | 'only'
-  | 'without'
-  | 'acceptOutage'
-  | 'fresh'
-  | 'unattended'
-  | 'postponeRestarts'
-  | 'powerSwitchTried'
-  | 'backupFirst'
-  | 'retryKernel'
+type HostChoices = 'only' | 'without' | 'acceptOutage'
+type Switches = 'fresh' | 'unattended' | 'postponeRestarts' | 'powerSwitchTried' | 'backupFirst' | 'retryKernel'
+
 export type HostUpdatesCommandOptions = ProcedureOptions &
   TimeLimitOptions &
-  Pick<RollingUpdateRequest, UpkeepOptionNames> & { readonly acceptCephCheck?: readonly string[] }
+  Pick<RollingUpdateRequest, HostChoices | Switches> & { readonly acceptCephCheck?: readonly string[] }
 
 export async function runHostUpdatesCommand(
   options: HostUpdatesCommandOptions,
@@ -42,11 +35,9 @@ export async function runHostUpdatesCommand(
   refuseUnknownHostNames(target, options.without, '--without')
   const window = lab.upkeep?.window
   if (options.unattended && window === undefined) {
+    const what = '--unattended needs a maintenance window, but the lab has none'
     const next = 'add a window to lab.yaml, for example upkeep: { window: Sun 03:00-05:00 }'
-    throw usageError('usage', 'lab.yaml', {
-      what: '--unattended needs a maintenance window, but the lab has none',
-      next,
-    })
+    throw usageError('usage', 'lab.yaml', { what, next })
   }
   if (options.unattended && !isInMaintenanceWindow(window, transport.clock.now())) {
     terminal.note(`no host was contacted, because it is outside the maintenance window (${window} UTC)\n`)
@@ -54,14 +45,8 @@ export async function runHostUpdatesCommand(
     return 0
   }
   const programs = renderers.flatMap((renderer) => renderer.program?.(lab) ?? [])
-  const request = {
-    ...options,
-    ...limit,
-    lab,
-    target,
-    programs,
-    deployerHosts: await findHostsThisProcessDependsOn(target, transport),
-  }
+  const deployerHosts = await findHostsThisProcessDependsOn(target, transport)
+  const request = { ...options, ...limit, lab, target, programs, deployerHosts }
   const outcome = await onHosts(async (hosts) => {
     const { session, facts, stopped } = hosts
     const detected = await detectCephForUpdate(session, target, facts, options.acceptCephCheck)

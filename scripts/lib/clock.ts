@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+
 /** The time source of a deployment. It is injected so that tests and the demo can speed time up. */
 export interface Clock {
   /** Milliseconds since 1970. Monotonic from the start of the run, even if the system clock is changed. */
@@ -16,4 +18,16 @@ export interface Clock {
   readonly soakPauseMs?: number
   /** The maximum interval for polling the health of daemons or HA. Defaults to the value for real hosts. */
   readonly maxPollIntervalMs?: number
+}
+
+/** The real-time clock, used with real hosts. */
+export const wallClock: Clock = {
+  // Monotonic, because the system clock may be changed during a soak or before a deadline.
+  now: () => performance.timeOrigin + performance.now(),
+  // Round up, because Node.js rounds down and a caller that wakes too early has to wait again.
+  sleep: (ms) => sleep(Math.ceil(ms)),
+  after: (ms, callback) => {
+    const timer = setTimeout(callback, ms).unref()
+    return () => clearTimeout(timer)
+  },
 }

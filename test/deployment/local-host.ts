@@ -9,7 +9,7 @@ import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import type { RemoteHostConnection } from '../../scripts/lib/ssh/remote.ts'
 import { openMultiHostSshSession, type Session } from '../../scripts/lib/hosts/session.ts'
-import { wallClock } from '../../scripts/lib/wall-clock.ts'
+import { wallClock } from '../../scripts/lib/clock.ts'
 import { createMemoryFolder } from '../memory-folder.ts'
 import { rawQuery, rawWrite } from './raw-calls.ts'
 

@@ -1,7 +1,6 @@
 /** Types and helpers for registering a command with its options, its example and its lazily loaded module. */
 import type { Command } from 'commander'
 import type { ExitCode } from '../../lib/failure.ts'
-import type { HostConnectorAndClock } from '../host-transport.ts'
 import type { TerminalOutput } from '../terminal.ts'
 
 /** The entry function that a command's module exports. */
@@ -15,31 +14,14 @@ export type RegisterCliCommand = <Options>(
   load: () => Promise<CliCommandHandler<Options>>,
 ) => Command
 
-/** Registers a command that connects to the hosts of the lab in --lab. */
-export type RegisterHostCliCommand = <Options extends { readonly lab: string }>(
-  name: string,
-  summary: string,
-  example: string,
-  load: () => Promise<
-    (options: Options, terminal: TerminalOutput, transport: HostConnectorAndClock) => Promise<ExitCode>
-  >,
-) => Command
-
-export function withAdviceNotes(add: RegisterCliCommand): RegisterHostCliCommand {
-  return (name, summary, example, load) =>
-    add(name, summary, example, async () => {
-      const [run, { runWithAdviceNotes }] = await Promise.all([load(), import('../advice-notes.ts')])
-      return (options: Parameters<typeof run>[0], terminal) =>
-        runWithAdviceNotes(options.lab, terminal, (watched, transport) => run(options, watched, transport))
-    })
+export function withLabOption(add: RegisterCliCommand): RegisterCliCommand {
+  return (...command) => add(...command).option('--lab <dir>', "the lab's folder", 'lab')
 }
 
-export function addLabFolderCliOption(command: Command): Command {
-  return command.option('--lab <dir>', "the lab's folder", 'lab')
-}
-
-export function addSshAccessCliOptions(command: Command): Command {
-  return addLabFolderCliOption(command)
-    .option('--identity <file>', 'SSH private key (default: the keys that ssh uses)')
-    .option('--known-hosts <file>', "pinned SSH host keys (default: known_hosts in the lab's folder)")
+export function withLabAndSshOptions(add: RegisterCliCommand): RegisterCliCommand {
+  const addWithLab = withLabOption(add)
+  return (...command) =>
+    addWithLab(...command)
+      .option('--identity <file>', 'SSH private key (default: the keys that ssh uses)')
+      .option('--known-hosts <file>', "pinned SSH host keys (default: known_hosts in the lab's folder)")
 }

@@ -1,13 +1,10 @@
-import { type RegisterCliCommand, addLabFolderCliOption } from './add-command.ts'
+/** Registers the commands for trying and setting up quorate, and for creating or upgrading a lab's repository. */
+import { Argument, type Command } from 'commander'
+import { withLabOption, type RegisterCliCommand } from './add-command.ts'
 
-/** Registers the commands for trying quorate and for creating or upgrading a lab's repository. */
 export function registerGettingStartedCliCommands(add: RegisterCliCommand): void {
-  add(
-    'demo',
-    'try quorate on simulated hosts',
-    'demo',
-    async () => (await import('../../commands/demo.ts')).runDemoCommand,
-  )
+  const loadDemo = async () => (await import('../../commands/demo.ts')).runDemoCommand
+  add('demo', 'try quorate on simulated hosts', 'demo', loadDemo)
     .option('--folder <dir>', 'output folder for the rendered files, the plan and the report (default: quorate-demo)')
     .option(
       '--lab <dir>',
@@ -17,9 +14,7 @@ export function registerGettingStartedCliCommands(add: RegisterCliCommand): void
 
   addInit(add)
   const loadUpgrade = async () => (await import('../../commands/upgrade.ts')).runRepositoryUpgradeCommand
-  addLabFolderCliOption(
-    add('upgrade', 'update the workflows and lab format to this quorate version', 'upgrade', loadUpgrade),
-  )
+  withLabOption(add)('upgrade', 'update the workflows and lab format to this quorate version', 'upgrade', loadUpgrade)
 
   const loadBench = async () => (await import('../../commands/bench.ts')).runBenchCommand
   add('bench', "measure quorate's performance against plain ssh and sftp", 'bench --hosts 3', loadBench)
@@ -31,12 +26,8 @@ export function registerGettingStartedCliCommands(add: RegisterCliCommand): void
 
 function addInit(add: RegisterCliCommand): void {
   const example = 'init my-lab --node pve1=198.51.100.11/24 --node pve2=203.0.113.12/24 --node pve3=192.0.2.13/24'
-  add(
-    'init',
-    'create the repository of a new lab',
-    example,
-    async () => (await import('../../commands/init.ts')).runInitCommand,
-  )
+  const load = async () => (await import('../../commands/init.ts')).runInitCommand
+  add('init', 'create the repository of a new lab', example, load)
     .argument('<dir>', 'a new or empty folder')
     .option(
       '--node <name=address...>',
@@ -80,4 +71,11 @@ function addInit(add: RegisterCliCommand): void {
       '--witness <address>',
       '[USER@]ADDRESS of an external quorum device, or "none". It breaks ties between an even number of nodes. Without one, a two-node lab is not clustered (default: none)',
     )
+}
+
+/** Takes `program` because completion has to list all other commands. */
+export function registerShellCompletionCommand(add: RegisterCliCommand, program: Command): void {
+  const load = async () => (await import('../../commands/completion.ts')).runShellCompletionCommand.bind(null, program)
+  const shell = new Argument('<shell>', 'your shell').choices(['bash', 'zsh', 'fish'])
+  add('completion', 'print a shell completion script', 'completion bash', load).addArgument(shell)
 }

@@ -74,9 +74,8 @@ function sortByList<Item>(items: readonly Item[], order: readonly string[], name
 
 /** Like commander's default, but omits empty default values. */
 function optionDescription({ description, argChoices, defaultValue }: Option): string {
-  const notes = [
-    ...(argChoices === undefined ? [] : [argChoices.join(', ')]),
-    ...(typeof defaultValue === 'string' ? [`default: ${defaultValue}`] : []),
-  ]
+  const notes: string[] = []
+  if (argChoices !== undefined) notes.push(argChoices.join(', '))
+  if (typeof defaultValue === 'string') notes.push(`default: ${defaultValue}`)
   return notes.length === 0 ? description : `${description} (${notes.join('; ')})`
 }

@@ -1,23 +1,26 @@
-import { Option } from 'commander'
-import type { TrustHostKeysCommandOptions } from '../../commands/trust.ts'
-import {
-  type CliCommandHandler,
-  type RegisterCliCommand,
-  type RegisterHostCliCommand,
-  addSshAccessCliOptions,
-  withAdviceNotes,
-} from './add-command.ts'
-import { registerMaintenanceCliCommands } from './maintenance.ts'
-import { registerPowerCliCommands } from './power.ts'
-import { registerRecoveryCliCommands } from './recovery.ts'
-
 /** Registers the commands that connect to hosts. */
+import { Option, type Command } from 'commander'
+import type { TrustHostKeysCommandOptions } from '../../commands/trust.ts'
+import type { MaintenanceAction } from '../../lib/procedures/maintenance/run-maintenance.ts'
+import type { ExitCode } from '../../lib/failure.ts'
+import type { HostConnectorAndClock } from '../host-transport.ts'
+import type { TerminalOutput } from '../terminal.ts'
+import { withLabAndSshOptions, type CliCommandHandler, type RegisterCliCommand } from './add-command.ts'
+
+/** Registers a command that connects to the hosts of the lab in --lab. */
+type RegisterHostCliCommand = <Options extends { readonly lab: string }>(
+  name: string,
+  summary: string,
+  example: string,
+  load: () => Promise<
+    (options: Options, terminal: TerminalOutput, transport: HostConnectorAndClock) => Promise<ExitCode>
+  >,
+) => Command
+
 export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
-  const add = withAdviceNotes(addCommand)
+  const add = withAdviceNotes(withLabAndSshOptions(addCommand))
   const loadDeploy = async () => (await import('../../commands/deploy.ts')).runDeployCommand
-  addSshAccessCliOptions(
-    add('deploy', 'deploy the lab to its hosts (a dry run without --apply)', 'deploy --apply', loadDeploy),
-  )
+  add('deploy', 'deploy the lab to its hosts (a dry run without --apply)', 'deploy --apply', loadDeploy)
     .option('--apply', 'make the changes', false)
     .option('--at <rev>', 'deploy this commit; use an older commit to roll back')
     .option('--only <host...>', 'limit to these hosts', [])
@@ -58,16 +61,16 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
     )
 
   const loadDrift = async () => (await import('../../commands/drift.ts')).runDriftCommand
-  addSshAccessCliOptions(
-    add('drift', 'find changes made on the hosts since the last deployment', 'drift', loadDrift),
-  ).option('--host <name...>', 'limit to these hosts', [])
+  const drift = add('drift', 'find changes made on the hosts since the last deployment', 'drift', loadDrift)
+  drift.option('--host <name...>', 'limit to these hosts', [])
 
   const loadPull = async () => (await import('../../commands/pull.ts')).runPullCommand
-  addSshAccessCliOptions(add('pull', 'copy changes from the web interface into the lab', 'pull --apply', loadPull))
+  add('pull', 'copy changes from the web interface into the lab', 'pull --apply', loadPull)
     .argument('[guest...]', 'limit to these guests, by name or VMID')
     .option('--apply', "write the lab's files, instead of only showing the diff", false)
 
   const loadImport = async () => (await import('../../commands/import.ts')).runImportCommand
+  const importExample = 'import pve1=198.51.100.11 pve2=203.0.113.12 pve3=192.0.2.13'
   addCommand('import', 'create a lab from the configuration of existing hosts', importExample, loadImport)
     .argument('<host...>', 'the nodes and guests to import, each as NAME=ADDRESS or a resolvable name')
     .option('--out <dir>', 'a new or empty folder for the lab', 'lab')
@@ -77,20 +80,16 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
     .option('--known-hosts <file>', "pinned SSH host keys (default: known_hosts in the new lab's folder)")
 
   const loadStatus = async () => (await import('../../commands/status.ts')).runStatusCommand
-  addSshAccessCliOptions(add('status', 'show what is deployed on each host', 'status', loadStatus)).option(
-    '--host <name...>',
-    'limit to these hosts',
-    [],
-  )
+  const status = add('status', 'show what is deployed on each host', 'status', loadStatus)
+  status.option('--host <name...>', 'limit to these hosts', [])
 
   const loadTrust = async (): Promise<CliCommandHandler<TrustHostKeysCommandOptions>> => {
     const { runTrustHostKeysCommand } = await import('../../commands/trust.ts')
     // It reads host keys with a scanner of its own, instead of the transport.
     return (options, terminal) => runTrustHostKeysCommand(options, terminal)
   }
-  addSshAccessCliOptions(
-    add('trust', 'show SSH host keys, and pin those that you have verified', trustExample, loadTrust),
-  )
+  const trustExample = 'trust pve1 --fingerprint SHA256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU'
+  add('trust', 'show SSH host keys, and pin those that you have verified', trustExample, loadTrust)
     .argument('[host...]', "HOST shows that host's key, and HOST=SHA256:… pins it (default: show all hosts' keys)")
     .option(
       '--fingerprint <fingerprint>',
@@ -101,35 +100,120 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
     .option('--replace <host...>', 'remove pinned keys that these hosts no longer have', [])
 
   const loadRelease = async () => (await import('../../commands/release.ts')).runReleaseHostsCommand
-  addSshAccessCliOptions(add('release', 'stop managing hosts (a dry run without --apply)', 'release pve3', loadRelease))
+  add('release', 'stop managing hosts (a dry run without --apply)', 'release pve3', loadRelease)
     .argument('<host...>', 'the hosts to release; their files and units are left in place')
     .option('--apply', 'make the changes', false)
 
   addReplace(add)
-  registerRecoveryCliCommands(add)
-  registerPowerCliCommands(add)
+  addRestoreAndRebuild(add)
+  addShutdownAndStartup(add)
   addRestoreTest(add)
   addUpkeep(add)
-  registerMaintenanceCliCommands(add)
-  addNotify(add)
-  addPeer(add)
+  addMaintenance(add)
+
+  const loadNotify = async () => (await import('../../commands/notify.ts')).runNotifyCommand
+  add('notify', 'send a test alert (a dry run without --apply)', 'notify --apply', loadNotify)
+    .option('--apply', 'send a test message from each node to each target', false)
+    .option('--host <name...>', 'limit to these nodes', [])
+
+  const loadPeer = async () => (await import('../../commands/peer.ts')).runPeerProfilesCommand
+  add('peer', "print a device's WireGuard profiles, one per node", 'peer laptop', loadPeer)
+    .argument('<name>', 'a name under "peers" in services/wireguard.yaml')
+    .option('--host <node...>', 'limit to these nodes', [])
+    .option('--private-key <file>', "insert the device's private key from this file, which is outside the repository")
+    .option('--out <dir>', 'write the profiles to this folder, as NODE.conf; existing files are never overwritten')
 
   const loadKeep = async () => (await import('../../commands/keep.ts')).runNodeBackupCommand
-  const keepSummary = 'save encrypted node backups on a machine outside the lab'
-  addSshAccessCliOptions(add('keep', keepSummary, 'keep --to /srv/kept', loadKeep))
+  add('keep', 'save encrypted node backups on a machine outside the lab', 'keep --to /srv/kept', loadKeep)
     .requiredOption('--to <dir>', 'backup folder, on a machine that is not part of the lab')
     .option('--now', 'back up every node, even if its last backup is recent enough (see "keep" in lab.yaml)', false)
 }
 
-/** The workflows use the variable, because an older quorate ignores it after a revert. */
-function timeLimitOption(description: string): Option {
-  return new Option('--time-limit <minutes>', description).env('QUORATE_TIME_LIMIT')
+function addReplace(add: RegisterHostCliCommand): void {
+  const load = async () => (await import('../../commands/replace.ts')).runReplaceNodeCommand
+  const summary = 'replace a dead node (a dry run without --apply)'
+  const replace = add('replace', summary, 'replace pve2 --off-for-good --apply', load)
+    .argument('<node>', "the node to replace; its file in the lab must have the new server's address")
+    .option('--off-for-good', 'confirm that the old server is off and will never boot from its old disks again', false)
+    .option('--apply', 'make the changes', false)
+    .option('--at <rev>', 'deploy this commit, after a failed deployment')
+    .option('--without <host...>', 'also treat these hosts as down', [])
+    .option('--adopt', 'overwrite existing files on the new server that quorate did not write', false)
+  addDeployOverrides(replace)
+}
+
+function addRestoreAndRebuild(add: RegisterHostCliCommand): void {
+  const loadRestore = async () => (await import('../../commands/restore.ts')).runRestoreCommand
+  const restoreSummary = 'restore missing guests (a dry run without --apply)'
+  addRecoveryOptions(add('restore', restoreSummary, 'restore wiki --apply', loadRestore))
+    .argument('<guest...>', 'the guests to restore; one that exists is never overwritten')
+    .option('--backup <volume>', 'restore this backup, whatever its name, size or verification')
+    .option('--without <host...>', 'treat these hosts as down', [])
+
+  const loadRebuild = async () => (await import('../../commands/rebuild.ts')).runRebuildCommand
+  const rebuildSummary = 'rebuild the lab on new nodes (a dry run without --apply)'
+  addRecoveryOptions(add('rebuild', rebuildSummary, 'rebuild --off-for-good --apply', loadRebuild))
+    .option(
+      '--off-for-good',
+      'confirm that the old servers are off and will never boot from their old disks again',
+      false,
+    )
+    .option('--from <dir>', 'first restore storages, keys, snippets and mappings from the node backups of "keep"')
+    .option('--create-empty <guest...>', 'create these guests without their data, instead of restoring them', [])
+}
+
+function addRecoveryOptions(command: Command): Command {
+  command
+    .option('--apply', 'make the changes', false)
+    .option('--before <time>', 'use the newest backups from before this time, such as 2026-12-24T18:00')
+    .option('--storage <id>', 'put all disks on this storage (default: where each was)')
+    .option('--beside <guest...>', 'restore these guests although some of their volumes have survived', [])
+    .option(
+      '--accept-incomplete <guest...>',
+      'start these guests although they lack a disk, bind-mounted data or their firewall',
+      [],
+    )
+  return addDeployOverrides(command)
+}
+
+/** For the commands that end with a deployment. */
+function addDeployOverrides(command: Command): Command {
+  return command
+    .option('--override <host:path...>', 'overwrite edited files, as in deploy', [])
+    .option('--accept-outage <group...>', 'allow outages, as in deploy', [])
+    .option('--accept-ceph-check <name...>', 'continue despite these Ceph health checks, as in deploy', [])
+    .option('--accept-loss <what...>', 'allow data loss, as in deploy', [])
+}
+
+function addShutdownAndStartup(add: RegisterHostCliCommand): void {
+  const loadShutdown = async () => (await import('../../commands/shutdown.ts')).runShutdownCommand
+  const summary = 'switch the whole lab off (a dry run without --apply)'
+  add('shutdown', summary, 'shutdown --apply --confirm home', loadShutdown)
+    .option('--apply', 'shut down the guests, and power off the nodes', false)
+    .option('--confirm <lab>', "the lab's name, which --apply needs")
+    .option('--without <host...>', 'nodes that are already off', [])
+
+  const loadStartup = async () => (await import('../../commands/startup.ts')).runStartupCommand
+  add('startup', 'finish starting the lab, or undo a shutdown', 'startup --apply', loadStartup)
+    .option('--apply', 'start the guests that were running, and arm HA', false)
+    .option('--without <host...>', 'do not wait for these nodes, and let HA recover their guests', [])
+}
+
+function addRestoreTest(add: RegisterHostCliCommand): void {
+  const load = async () => (await import('../../commands/restore-test.ts')).runBackupRestoreTestCommand
+  add('restore-test', 'test guest backups (a dry run without --apply)', 'restore-test wiki --apply', load)
+    .argument('[guest...]', 'the guests to test (default: all that have "backup" in their file)')
+    .addOption(timeLimitOption('test no further guest after this time'))
+    .option(
+      '--apply',
+      'restore the latest backup as a temporary guest, test it and remove it; a dry run only checks for free space',
+      false,
+    )
 }
 
 function addUpkeep(add: RegisterHostCliCommand): void {
   const load = async () => (await import('../../commands/upkeep.ts')).runHostUpdatesCommand
-  const summary = 'update and reboot hosts in turn (a dry run without --apply)'
-  addSshAccessCliOptions(add('upkeep', summary, 'upkeep --apply', load))
+  add('upkeep', 'update and reboot hosts in turn (a dry run without --apply)', 'upkeep --apply', load)
     .option('--apply', 'install the updates, which cannot be rolled back', false)
     .option('--only <host...>', 'limit to these hosts; the others get the same package versions later', [])
     .option('--without <host...>', 'treat these hosts as down, and update the others if that is safe', [])
@@ -152,50 +236,41 @@ function addUpkeep(add: RegisterHostCliCommand): void {
     .option('--unattended', 'follow the "upkeep" settings in lab.yaml, for scheduled runs', false)
 }
 
-function addPeer(add: RegisterHostCliCommand): void {
-  const load = async () => (await import('../../commands/peer.ts')).runPeerProfilesCommand
-  addSshAccessCliOptions(add('peer', "print a device's WireGuard profiles, one per node", 'peer laptop', load))
-    .argument('<name>', 'a name under "peers" in services/wireguard.yaml')
-    .option('--host <node...>', 'limit to these nodes', [])
-    .option('--private-key <file>', "insert the device's private key from this file, which is outside the repository")
-    .option('--out <dir>', 'write the profiles to this folder, as NODE.conf; existing files are never overwritten')
-}
-
-function addNotify(add: RegisterHostCliCommand): void {
-  const load = async () => (await import('../../commands/notify.ts')).runNotifyCommand
-  addSshAccessCliOptions(add('notify', 'send a test alert (a dry run without --apply)', 'notify --apply', load))
-    .option('--apply', 'send a test message from each node to each target', false)
-    .option('--host <name...>', 'limit to these nodes', [])
-}
-
-function addRestoreTest(add: RegisterHostCliCommand): void {
-  const load = async () => (await import('../../commands/restore-test.ts')).runBackupRestoreTestCommand
-  const summary = 'test guest backups (a dry run without --apply)'
-  addSshAccessCliOptions(add('restore-test', summary, 'restore-test wiki --apply', load))
-    .argument('[guest...]', 'the guests to test (default: all that have "backup" in their file)')
-    .addOption(timeLimitOption('test no further guest after this time'))
+function addMaintenance(add: RegisterHostCliCommand): void {
+  addMaintenanceAction(add, 'start', 'empty a node so that it can be powered off')
     .option(
-      '--apply',
-      'restore the latest backup as a temporary guest, test it and remove it; a dry run only checks for free space',
-      false,
+      '--accept-outage <group...>',
+      'allow these groups to fall below their minimum. To override other safety checks, pass ceph (continue although Ceph is unhealthy or does not answer), guest@NAME (shut down an HA guest that fits on no other node) or way@NAME (shut down a guest that is a router)',
+      [],
     )
+    .option('--accept-ceph-check <name...>', 'continue despite these Ceph health checks, such as OSD_NEARFULL', [])
+    .option('--hold-alerts <hours>', "hold back the node's alerts for this long, instead of 24 hours")
+  addMaintenanceAction(add, 'end', 'bring back a node and its guests').option(
+    '--accept-outage <group...>',
+    "do not wait for these groups to be healthy; the node's name stands for its own services and pools",
+    [],
+  )
 }
 
-function addReplace(add: RegisterHostCliCommand): void {
-  const load = async () => (await import('../../commands/replace.ts')).runReplaceNodeCommand
-  const summary = 'replace a dead node (a dry run without --apply)'
-  addSshAccessCliOptions(add('replace', summary, 'replace pve2 --off-for-good --apply', load))
-    .argument('<node>', "the node to replace; its file in the lab must have the new server's address")
-    .option('--off-for-good', 'confirm that the old server is off and will never boot from its old disks again', false)
+function addMaintenanceAction(add: RegisterHostCliCommand, action: MaintenanceAction, summary: string): Command {
+  const load = async () => (await import('../../commands/maintenance.ts')).runMaintenanceCommand.bind(null, action)
+  const name = `maintenance ${action}`
+  return add(name, `${summary} (a dry run without --apply)`, `${name} pve2 --apply`, load)
+    .argument('<node>', 'the node')
     .option('--apply', 'make the changes', false)
-    .option('--at <rev>', 'deploy this commit, after a failed deployment')
-    .option('--without <host...>', 'also treat these hosts as down', [])
-    .option('--adopt', 'overwrite existing files on the new server that quorate did not write', false)
-    .option('--override <host:path...>', 'overwrite edited files, as in deploy', [])
-    .option('--accept-outage <group...>', 'allow outages, as in deploy', [])
-    .option('--accept-ceph-check <name...>', 'continue despite these Ceph health checks, as in deploy', [])
-    .option('--accept-loss <what...>', 'allow data loss, as in deploy', [])
+    .option('--without <host...>', 'treat these other hosts as down', [])
 }
 
-const trustExample = 'trust pve1 --fingerprint SHA256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU'
-const importExample = 'import pve1=198.51.100.11 pve2=203.0.113.12 pve3=192.0.2.13'
+/** The workflows use the variable, because an older quorate ignores it after a revert. */
+function timeLimitOption(description: string): Option {
+  return new Option('--time-limit <minutes>', description).env('QUORATE_TIME_LIMIT')
+}
+
+function withAdviceNotes(add: RegisterCliCommand): RegisterHostCliCommand {
+  return (name, summary, example, load) =>
+    add(name, summary, example, async () => {
+      const [run, { runWithAdviceNotes }] = await Promise.all([load(), import('../advice-notes.ts')])
+      return (options: Parameters<typeof run>[0], terminal) =>
+        runWithAdviceNotes(options.lab, terminal, (watched, transport) => run(options, watched, transport))
+    })
+}

@@ -1,61 +1,38 @@
 import { FailureError, reworded } from '../../lib/failure.ts'
-import { type RegisterCliCommand, addLabFolderCliOption } from './add-command.ts'
+import { withLabOption, type RegisterCliCommand } from './add-command.ts'
 
 /** Registers the `secrets` commands. `check` needs no key. Only `edit` and `rotate` always need sops. */
 export function registerSecretsCliCommands(addCommand: RegisterCliCommand): void {
-  const add = withLabOptionInErrors(addCommand)
+  const add = withLabOptionInErrors(withLabOption(addCommand))
+  const nameHelp = 'the name of the secret, as listed by "secrets check"'
+
   const loadCheck = async () => (await import('../../commands/secrets-check.ts')).runSecretsCheckCommand
-  addLabFolderCliOption(
-    add(
-      'secrets check',
-      'check that all secrets are set and encrypted for the right recipients',
-      'secrets check',
-      loadCheck,
-    ),
-  )
+  const checkSummary = 'check that all secrets are set and encrypted for the right recipients'
+  add('secrets check', checkSummary, 'secrets check', loadCheck)
 
   const loadKeygen = async () => (await import('../../commands/secrets-keygen.ts')).runSecretsKeygenCommand
-  addLabFolderCliOption(
-    add(
-      'secrets keygen',
-      'create your age key, and add it to .sops.yaml if that lists none',
-      'secrets keygen',
-      loadKeygen,
-    ),
-  )
+  const keygenSummary = 'create your age key, and add it to .sops.yaml if that lists none'
+  add('secrets keygen', keygenSummary, 'secrets keygen', loadKeygen)
 
   const loadSet = async () => (await import('../../commands/secrets-set.ts')).runSecretsSetCommand
-  addLabFolderCliOption(
-    add('secrets set', 'set a secret from a hidden prompt or standard input', setExample, loadSet),
-  ).argument('<name>', 'the name of the secret, as listed by "secrets check"')
+  const setSummary = 'set a secret from a hidden prompt or standard input'
+  add('secrets set', setSummary, 'secrets set keepalived.services.password', loadSet).argument('<name>', nameHelp)
 
   const loadGenerate = async () => (await import('../../commands/secrets-generate.ts')).runSecretsGenerateCommand
-  addLabFolderCliOption(
-    add(
-      'secrets generate',
-      'generate missing API tokens, UPS passwords and the ACME key',
-      'secrets generate',
-      loadGenerate,
-    ),
-  ).argument('[name...]', 'the secrets to generate; default: all that can be generated and have no value')
+  const generateSummary = 'generate missing API tokens, UPS passwords and the ACME key'
+  const namesHelp = 'the secrets to generate; default: all that can be generated and have no value'
+  add('secrets generate', generateSummary, 'secrets generate', loadGenerate).argument('[name...]', namesHelp)
 
   const loadGet = async () => (await import('../../commands/secrets-get.ts')).runSecretsGetCommand
-  addLabFolderCliOption(
-    add('secrets get', "print a secret's value", 'secrets get proxmox.tokens.tofu-pve-ci', loadGet),
-  ).argument('<name>', 'the name of the secret, as listed by "secrets check"')
+  const getExample = 'secrets get proxmox.tokens.tofu-pve-ci'
+  add('secrets get', "print a secret's value", getExample, loadGet).argument('<name>', nameHelp)
 
   const loadEdit = async () => (await import('../../commands/secrets-edit.ts')).runSecretsEditCommand
-  addLabFolderCliOption(add('secrets edit', 'open the secrets in an editor', 'secrets edit', loadEdit))
+  add('secrets edit', 'open the secrets in an editor', 'secrets edit', loadEdit)
 
   const loadRotate = async () => (await import('../../commands/secrets-rotate.ts')).runSecretsRotateCommand
-  addLabFolderCliOption(
-    add(
-      'secrets rotate',
-      're-encrypt the secrets with a new data key, for the recipients in .sops.yaml',
-      'secrets rotate',
-      loadRotate,
-    ),
-  )
+  const rotateSummary = 're-encrypt the secrets with a new data key, for the recipients in .sops.yaml'
+  add('secrets rotate', rotateSummary, 'secrets rotate', loadRotate)
 }
 
 function withLabOptionInErrors(add: RegisterCliCommand): RegisterCliCommand {
@@ -71,5 +48,3 @@ function withLabOptionInErrors(add: RegisterCliCommand): RegisterCliCommand {
         })
     })
 }
-
-const setExample = 'secrets set keepalived.services.password'

@@ -8,6 +8,8 @@ import { quoratePackageRoot } from '../../lib/roots.ts'
 
 /** Marks a folder as created by the demo, so that the next run may empty it. */
 const markerFile = '.quorate-demo'
+const markerText = 'Written by "quorate demo", which deletes everything in this folder when it runs again.\n'
+const exampleLab = join(quoratePackageRoot, 'docs/examples/demo')
 
 export interface DemoLabEdit {
   /** Relative to the lab's folder. */
@@ -20,10 +22,7 @@ export interface DemoLabEdit {
  * Empties `folder` and copies a lab, by default the example lab, to `folder/lab`. Throws a FailureError (exit 2) if the
  * folder has files that are not from a demo.
  */
-export async function resetDemoFolder(
-  folder: string,
-  from: string = join(quoratePackageRoot, 'docs/examples/demo'),
-): Promise<string> {
+export async function resetDemoFolder(folder: string, from = exampleLab): Promise<string> {
   await mkdir(folder, { recursive: true })
   const entries = (await readdir(folder)).toSorted()
   if (entries.length > 0 && !entries.includes(markerFile))
@@ -36,10 +35,7 @@ export async function resetDemoFolder(
   // A simulated node that was left without quorum has a read-only /etc/pve.
   spawnSync('chmod', ['-R', 'u+rwX', folder])
   for (const name of entries.filter((entry) => entry !== markerFile)) await rm(join(folder, name), { recursive: true })
-  await writeFile(
-    join(folder, markerFile),
-    'Written by "quorate demo", which deletes everything in this folder when it runs again.\n',
-  )
+  await writeFile(join(folder, markerFile), markerText)
   const lab = join(folder, 'lab')
   await cp(from, lab, { recursive: true })
   return lab
@@ -62,9 +58,6 @@ export async function applyDemoEdits(lab: string, edits: readonly DemoLabEdit[])
 
 function changedLines(before: string, after: string): string {
   const patch = createTwoFilesPatch('', '', before, after, '', '', { context: 0 })
-  return patch
-    .split('\n')
-    .filter((line) => /^[-+](?!--|\+\+)/.test(line))
-    .map((line) => `  ${line}\n`)
-    .join('')
+  const lines = patch.split('\n').filter((line) => /^[-+](?!--|\+\+)/.test(line))
+  return lines.map((line) => `  ${line}\n`).join('')
 }

@@ -2,6 +2,7 @@
 import type { HostConfigBundle, LabRendering } from '../../lib/bundle/rendering.ts'
 import { usesCeph } from '../../lib/rehearsal/machines/omit-ceph.ts'
 import { omitGuestProbesAndDeviceChecks } from '../../lib/rehearsal/omit-guest-checks.ts'
+import { mapValues } from '../../../renderers/shared/collections.ts'
 
 /** Daemons that have no test double. Their checks and health probes are skipped. */
 const unsimulatedServices = ['haproxy', 'prometheus', 'k3s', 'ups']
@@ -16,10 +17,10 @@ export function findServicesDemoCannotSimulate(rendering: LabRendering): readonl
 
 export function stripChecksDemoCannotSimulate(original: LabRendering): LabRendering {
   const rendering = omitGuestProbesAndDeviceChecks(original)
-  return { ...rendering, hosts: Object.fromEntries(Object.entries(rendering.hosts).map(stripBundleChecks)) }
+  return { ...rendering, hosts: mapValues(rendering.hosts, stripBundleChecks) }
 }
 
-function stripBundleChecks([host, bundle]: readonly [string, HostConfigBundle]): readonly [string, HostConfigBundle] {
+function stripBundleChecks(bundle: HostConfigBundle): HostConfigBundle {
   const parts = bundle.parts.map((part) =>
     unsimulatedServices.includes(part.service) ? { ...part, check: [], probe: [] } : part,
   )
@@ -28,5 +29,5 @@ function stripBundleChecks([host, bundle]: readonly [string, HostConfigBundle]):
       ? { ...group, agree: [], members: group.members.map((member) => ({ ...member, up: [] })) }
       : group,
   )
-  return [host, { ...bundle, parts, groups }]
+  return { ...bundle, parts, groups }
 }

@@ -1,9 +1,8 @@
 /** How every command reaches the hosts. `withHosts` is enough to read, and `withLease` in lease/ allows changes. */
 import type { PerHost } from '../../../renderers/renderer.ts'
-import type { Clock } from '../clock.ts'
+import { wallClock, type Clock } from '../clock.ts'
 import type { SshHostConnector } from '../ssh/remote.ts'
 import type { OrderedSshRoute } from '../ssh/routes.ts'
-import { wallClock } from '../wall-clock.ts'
 import { createQueryRunner, type HostCommandRunner } from './command-runner.ts'
 import type { DeployEventListener } from './event.ts'
 import { openMultiHostSshSession, type Session } from './session.ts'

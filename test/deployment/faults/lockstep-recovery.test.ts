@@ -6,7 +6,7 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 import type { HostFacts, ConfigGenerationState } from '../../../scripts/lib/hosts/state/facts.ts'
 import { armLockstepRollbackTimers } from '../../../scripts/lib/engine/step/lockstep.ts'
 import { recoverFromKilledDeployment } from '../../../scripts/lib/engine/after-failure/killed-run.ts'
-import { wallClock } from '../../../scripts/lib/wall-clock.ts'
+import { wallClock } from '../../../scripts/lib/clock.ts'
 import type { RolloutStepContext } from '../../../scripts/lib/engine/step/context.ts'
 import { fakeSession, completeReply } from '../raw-calls.ts'
 

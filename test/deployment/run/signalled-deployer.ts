@@ -2,10 +2,9 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { sshConnectorAndClock, type HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
-import type { Clock } from '../../../scripts/lib/clock.ts'
+import { wallClock, type Clock } from '../../../scripts/lib/clock.ts'
 import { createSshConnector } from '../../../scripts/lib/ssh/connector.ts'
 import { parseKnownHosts } from '../../../scripts/lib/ssh/known-hosts.ts'
-import { wallClock } from '../../../scripts/lib/wall-clock.ts'
 import { main } from '../../../scripts/quorate.ts'
 import { interceptMessages } from '../intercept-messages.ts'
 

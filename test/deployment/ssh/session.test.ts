@@ -2,7 +2,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { SshHostConnector } from '../../../scripts/lib/ssh/remote.ts'
 import { openMultiHostSshSession } from '../../../scripts/lib/hosts/session.ts'
-import { wallClock } from '../../../scripts/lib/wall-clock.ts'
+import { wallClock } from '../../../scripts/lib/clock.ts'
 import { rawQuery, rawWrite } from '../raw-calls.ts'
 
 const ways = { n1: { addresses: ['192.0.2.1'], port: 22, user: 'root', via: [] } }

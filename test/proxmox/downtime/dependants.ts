@@ -10,7 +10,7 @@ import {
   startDependants,
   stopDependants,
 } from '../../../scripts/lib/proxmox/guests/dependants.ts'
-import { wallClock } from '../../../scripts/lib/wall-clock.ts'
+import { wallClock } from '../../../scripts/lib/clock.ts'
 import type { ProxmoxNodes } from '../harness/nodes.ts'
 import { printProgress } from '../harness/sequential-suite.ts'
 import type { LabUser } from '../harness/user.ts'

@@ -2,33 +2,28 @@
  * The child processes of a rehearsal: the main process inside its namespaces, the deployer, and the clients that use
  * the lab's services.
  */
-import { resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { loadServiceRenderers } from '../../lib/definition/load-renderers.ts'
-import { FailureError, type ExitCode } from '../../lib/failure.ts'
-import { findRepoRoot } from '../../lib/roots.ts'
-import { runRehearsalDeployFromStdin } from '../../lib/rehearsal/deployer-process.ts'
-import { runRehearsal } from '../../lib/rehearsal/rehearsal.ts'
-import type { RehearsalRequest } from '../../lib/rehearsal/request.ts'
-import { runTestClientRequestLoop } from '../../lib/rehearsal/sampling/test-client.ts'
-import type { TerminalOutput } from '../terminal.ts'
-import type { RehearsalSubprocessMessage } from './subprocess-message.ts'
+import { FailureError, type ExitCode, type Failure } from '../lib/failure.ts'
+import { runRehearsalDeployFromStdin } from '../lib/rehearsal/deployer-process.ts'
+import { runRehearsal } from '../lib/rehearsal/rehearsal.ts'
+import type { RehearsalRequest, RehearsalProgressListener } from '../lib/rehearsal/request.ts'
+import { runTestClientRequestLoop } from '../lib/rehearsal/sampling/test-client.ts'
+import type { RehearsalReport } from '../lib/rehearsal/report.ts'
+import type { TerminalOutput } from './terminal.ts'
+import { locateLab } from './lab-folder.ts'
 
-export interface RehearsalSubprocessOptions {
-  readonly part: string
-  /** The lab's folder. */
-  readonly lab: string
-}
+/** One line of output from the child process that runs inside the rehearsal's namespaces. */
+export type RehearsalSubprocessMessage =
+  | Parameters<RehearsalProgressListener>[0]
+  | { readonly kind: 'report'; readonly report: RehearsalReport }
+  | { readonly kind: 'failure'; readonly failure: Failure; readonly exit: ExitCode }
 
 /** Reads its instructions from standard input and writes results to standard output, one JSON document per line. */
-export async function runRehearsalSubprocess(
-  { part, lab }: RehearsalSubprocessOptions,
-  terminal: TerminalOutput,
-): Promise<ExitCode> {
+export async function runRehearsalSubprocess(part: string, lab: string, terminal: TerminalOutput): Promise<ExitCode> {
   const print = (line: string) => terminal.out(line)
   if (part === 'visitor') await runTestClientRequestLoop(process.stdin, print)
   else if (part === 'deployer')
-    await runRehearsalDeployFromStdin(process.stdin, print, await loadServiceRenderers(findRepoRoot(resolve(lab))))
+    await runRehearsalDeployFromStdin(process.stdin, print, (await locateLab(lab)).renderers)
   else await runInsideNamespaces(print).finally(() => process.stdout.write('', () => process.exit()))
   return 0
 }
