@@ -1,13 +1,5 @@
 /** Finds certificates that the authority would refuse, or that nothing would order. */
-import {
-  serviceDefinition,
-  serviceLabPath,
-  warningFinding,
-  setDifference,
-  type Finding,
-  type Id,
-  type Lab,
-} from '../renderer.ts'
+import { serviceDefinition, serviceLabPath, setDifference, type Finding, type Id, type Lab } from '../renderer.ts'
 import { acmeCertificateUses, coveringWildcard, validateCaFile, type CertificateUse } from '../shared/certificates.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { isIpAddress } from '../shared/network/subnet.ts'
@@ -67,7 +59,7 @@ function checkCertificate(report: Reporter, service: AcmeService, uses: readonly
   if (isUsed) return
   const message = `no host orders the certificate "${name}", because no service uses it`
   const help = `add "certificate: ${name}" to a listen entry in services/haproxy.yaml, or remove the certificate`
-  report.add([{ ...warningFinding('certificate-unused', report.location, message, help), onKey: true }])
+  report.keyWarning('certificate-unused', message, help)
 }
 
 function checkChallenge(report: Reporter, service: AcmeService, name: string): void {
@@ -127,7 +119,7 @@ function checkHostCount(report: Reporter, directory: string, certificates: reado
   const message = `${hosts} hosts each order the certificate ${quoted}, ${consequence} Let's Encrypt issues only ${limit} certificates a week for the same names`
   const help = `use the certificate on at most ${limit - 1} hosts${isLetsEncrypt ? '' : ', unless your authority allows more'}`
   if (isLetsEncrypt && hosts > limit) report.keyError('certificate-limit', message, help)
-  else report.add([{ ...warningFinding('certificate-limit', report.location, message, help), onKey: true }])
+  else report.keyWarning('certificate-limit', message, help)
 }
 
 function checkDomainLimit(report: Reporter, service: AcmeService, uses: readonly CertificateUse[]): void {
@@ -143,7 +135,7 @@ function checkDomainLimit(report: Reporter, service: AcmeService, uses: readonly
     if (size <= maxCertificatesPerDomainAndWeek) continue
     const message = `the hosts order ${size} certificates under ${domain}, but Let's Encrypt issues only ${maxCertificatesPerDomainAndWeek} new ones a week for one domain`
     const help = 'list several names in one certificate, or use a wildcard'
-    report.add([{ ...warningFinding('certificate-domain-limit', report.location, message, help), onKey: true }])
+    report.keyWarning('certificate-domain-limit', message, help)
   }
 }
 
@@ -159,7 +151,7 @@ function checkProvidersUsed(report: Reporter, { certificates, dns = {} }: AcmeSe
   for (const name of setDifference(Object.keys(dns), used)) {
     const message = `no certificate uses the DNS provider "${name}"`
     const help = `add "dns: ${name}" to a certificate, or remove the provider`
-    report.add([{ ...warningFinding('dns-provider-unused', report.at(name).location, message, help), onKey: true }])
+    report.at(name).keyWarning('dns-provider-unused', message, help)
   }
 }
 

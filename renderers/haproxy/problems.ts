@@ -1,12 +1,4 @@
-import {
-  warningFinding,
-  serviceDefinition,
-  serviceLabPath,
-  runsProxmox,
-  hostLabPath,
-  type Finding,
-  type Lab,
-} from '../renderer.ts'
+import { serviceDefinition, serviceLabPath, runsProxmox, hostLabPath, type Finding, type Lab } from '../renderer.ts'
 import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError, unknownHostError } from '../shared/unknown-name.ts'
 import { selectHostsInOrder } from '../shared/service-members.ts'
@@ -101,7 +93,7 @@ function checkHttpsPorts(report: Reporter, lab: Lab, backend: BackendDefinition)
     const message = `HAProxy sends plain HTTP to port ${port} of ${server}, which is normally an HTTPS port`
     const help =
       'add "tls:" with the "name" or "caFile" of the certificate, or skip verification with  tls: { verify: false }'
-    return report.add([{ ...warningFinding('backend-needs-tls', report.location, message, help), onKey: true }])
+    return report.keyWarning('backend-needs-tls', message, help)
   }
 }
 
@@ -116,9 +108,7 @@ function checkRouteNames(report: Reporter, lab: Lab, name: string, frontend: Fro
     if (names.has(host) || names.has(coveringWildcard(host))) continue
     const message = `no certificate of "${name}" is valid for ${host}, so clients would reject the connection`
     const help = `add ${host} to the "names" of "${used[0]}" in services/acme.yaml, or remove the route`
-    report.add([
-      { ...warningFinding('route-without-certificate', report.at(host).location, message, help), onKey: true },
-    ])
+    report.at(host).keyWarning('route-without-certificate', message, help)
   }
 }
 
@@ -140,7 +130,7 @@ function checkUnusedBackends(report: Reporter, { frontends, backends }: HaproxyS
     if (used.has(name)) continue
     const message = `no frontend uses the backend "${name}"`
     const help = 'use it in a frontend, or remove it'
-    report.add([{ ...warningFinding('backend-unused', report.at(name).location, message, help), onKey: true }])
+    report.at(name).keyWarning('backend-unused', message, help)
   }
 }
 

@@ -1,13 +1,5 @@
 /** Finds targets that cannot be reached, that reveal a secret, or that depend on the lab whose failure they report. */
-import {
-  labFile,
-  serviceDefinition,
-  warningFinding,
-  listNodes,
-  type Finding,
-  type Lab,
-  type Host,
-} from '../renderer.ts'
+import { labFile, serviceDefinition, listNodes, type Finding, type Lab, type Host } from '../renderer.ts'
 import {
   listMessageTargets,
   listAlertTargets,
@@ -19,7 +11,7 @@ import {
   type NotifyTarget,
 } from '../shared/health/alert-targets.ts'
 import type { AcmeCertificate } from '../shared/certificates.ts'
-import { collectFindings, type Reporter } from '../shared/model/findings.ts'
+import { collectFindings, keyWarningFinding, type Reporter } from '../shared/model/findings.ts'
 import type { NotifyService } from './schema.ts'
 
 export function validateNotifyTargets(lab: Lab): readonly Finding[] {
@@ -29,7 +21,7 @@ export function validateNotifyTargets(lab: Lab): readonly Finding[] {
   if (targets.length === 0) {
     const message = 'a heartbeat receives no alerts, so the nodes report no problem while one of them runs'
     const help = 'add a target with email, ntfy, discord, slack or webhook'
-    return [{ ...warningFinding('nobody-is-told', { file: labFile, path: ['notify'] }, message, help), onKey: true }]
+    return [keyWarningFinding('nobody-is-told', { file: labFile, path: ['notify'] }, message, help)]
   }
   const findings = collectFindings({ file: labFile, path: ['notify'] }, (report) => {
     for (const [name, target] of targets) {
@@ -73,7 +65,7 @@ function checkUrl(report: Reporter, name: string, { url, secrets }: HttpTarget, 
       chat === null
         ? `remove "url", ${useSecret}`
         : `write  ${name}: { ${chat}: {} }  and store the URL as the secret notify.${name}.url; for another kind of server, replace "url" with  secretUrl: true`
-    report.add([{ ...warningFinding('secret-in-url', report.location, message, help), onKey: true }])
+    report.keyWarning('secret-in-url', message, help)
   } else if (url.startsWith('http:') && secrets.includes('token')) {
     report.at('token').warning('notify-plain-token', 'with http://, the token is sent unencrypted', 'use https://')
   }
@@ -97,7 +89,7 @@ function findTargetsInsideLab(lab: Lab): readonly Finding[] {
     if (dependency === null) return []
     const at = { file: labFile, path: ['notify', name, target.kind] }
     const help = 'have at least one target outside the lab'
-    return [{ ...warningFinding('notify-inside-lab', at, `"${name}" ${dependency}`, help), onKey: true }]
+    return [keyWarningFinding('notify-inside-lab', at, `"${name}" ${dependency}`, help)]
   })
   return findings.length === targets.length ? findings : []
 }

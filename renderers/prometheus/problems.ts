@@ -2,7 +2,6 @@ import {
   hostLabPath,
   selectHosts,
   selectServiceHosts,
-  warningFinding,
   serviceDefinition,
   serviceLabPath,
   listNodes,
@@ -225,7 +224,7 @@ function checkWebhookUrl(report: Reporter, url: string): void {
     const message = 'the URL seems to contain a secret, which anyone who can read the lab would see'
     const help =
       'remove "alertmanager", and add the target to "notify" in lab.yaml, as discord, slack or a webhook with secretUrl'
-    report.add([{ ...warningFinding('secret-in-url', report.location, message, help), onKey: true }])
+    report.keyWarning('secret-in-url', message, help)
   }
 }
 

@@ -28,7 +28,7 @@ test('no command formats its own JSON document', () => {
   // The rehearsal's child process sends messages to its parent, not to the user.
   assert.equal(
     listFilesWith(ownJson).filter((path) => /^scripts\/(?:cli|commands)\//.test(path)),
-    ['scripts/cli/print-result.ts', 'scripts/cli/rehearse/child-process.ts'],
+    ['scripts/cli/print-result.ts', 'scripts/cli/rehearse-process.ts'],
   )
 })
 
