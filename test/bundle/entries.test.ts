@@ -151,6 +151,11 @@ test('a role on several lines loses only the privileges that left the lab', () =
   )
 })
 
+test('a user on two lines keeps the fields of the last one, which is the one that Proxmox VE uses', () => {
+  const text = 'user:ann@pve:1:0:::old@example.com:::\nuser:ann@pve:0:0:::new@example.com:::\n'
+  assert.is(put(users, text, 'user:ann@pve:::Ann:::::\n'), 'user:ann@pve:0:0:Ann::new@example.com:::\n')
+})
+
 test('groups and roles are written before the ACLs that use them', () => {
   const fresh = 'role:Mine:A:\ngroup:mine::x:\nacl:1:/mine:@mine:Mine:\n'
   assert.is(put(users, '', fresh), 'group:mine::x:\nrole:Mine:A:\nacl:1:/mine:@mine:Mine:\n')

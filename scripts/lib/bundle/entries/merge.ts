@@ -47,10 +47,10 @@ export function mergeIntoSharedConfigFile(
     const isRepeated = placed.has(name) && !hasComment
     placed.add(name)
     const wanted = ours.get(name) ?? (staying.has(name) ? empty : undefined)
-    // A role is merged as a whole. If that changes it, the result replaces all of its lines.
-    const whole = empty === undefined && format.isCumulative?.(current) === true ? combined?.get(name) : undefined
+    // An entry on several lines is merged as its consumer reads it. The result replaces all of its lines.
+    const whole = empty === undefined ? combined?.get(name) : undefined
     const result = threeWayMergeConfigEntry(format, whole ?? current, previous.get(name) ?? [], wanted)
-    if (whole !== undefined && result === whole) return [[name, current]]
+    if (whole !== undefined && result === whole && format.isCumulative?.(current) === true) return [[name, current]]
     if (isRepeated) return []
     return result === undefined || (isRemoved(name) && isEmptyParent(format, result)) ? [] : [[name, result]]
   }
