@@ -11,6 +11,7 @@ import {
   findBackupsLostToRetention,
 } from '../../../scripts/lib/proxmox/cluster/config/backup-loss.ts'
 import { pveConfigFileNames, type PveConfigFiles } from '../../../scripts/lib/proxmox/cluster/config/config-files.ts'
+import { mapGuestPools } from '../../../scripts/lib/proxmox/cluster/config/backup-coverage.ts'
 
 const now = Date.UTC(2026, 5, 15)
 const emptyFiles = Object.fromEntries(pveConfigFileNames.map((name) => [name, ''])) as PveConfigFiles
@@ -159,6 +160,11 @@ test('a job without a retention gets none back, and one that was set by hand dur
 test('import reads a paused job with its own retention', () => {
   const { backups, remarks } = importBackupJobs(pausePruning(running, 5), renderBackupLab({}).lab, () => true)
   assert.equal([backups?.keep, remarks], [{ days: 2 }, []])
+})
+
+test('a guest that two pools list is in the first one, as Proxmox VE reads it', () => {
+  const pools = mapGuestPools({ 'user.cfg': 'pool:first::110,120::\npool:second::110,130::\n' } as PveConfigFiles)
+  assert.equal(Object.fromEntries(pools), { 110: 'first', 120: 'first', 130: 'second' })
 })
 
 test.run()

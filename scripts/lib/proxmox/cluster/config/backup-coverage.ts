@@ -51,9 +51,11 @@ export function listPoolMembers(config: PveConfigFiles): readonly (readonly [vmi
   return pools.flatMap(([name = '', , members = '']) => splitPveListValue(members).map((vmid) => [vmid, name] as const))
 }
 
-/** Returns the pools by VMID. */
+/** Returns the pools by VMID. Proxmox VE ignores a VMID that an earlier pool has. */
 export function mapGuestPools(config: PveConfigFiles): ReadonlyMap<string, string> {
-  return new Map(listPoolMembers(config))
+  const pools = new Map<string, string>()
+  for (const [vmid, pool] of listPoolMembers(config)) if (!pools.has(vmid)) pools.set(vmid, pool)
+  return pools
 }
 
 export function listJobsCoveringGuest(config: PveConfigFiles, vmid: string, node?: string): PveConfigFileSection[] {

@@ -2,6 +2,7 @@
 import type { Session } from '../../../hosts/session.ts'
 import { inspectFilesOnHost } from '../../../hosts/state/inspect.ts'
 import { unique } from '../../../../../renderers/shared/collections.ts'
+import { splitUserCfgLine } from '../../../../../renderers/shared/formats/pve-user-records.ts'
 
 export const pveConfigFileNames = [
   'datacenter.cfg',
@@ -60,7 +61,7 @@ export async function readPveConfigFiles(session: Session, node: string): Promis
 
 /** Returns the fields of each user.cfg line of the given kind, without the leading kind field. */
 export function parseUserCfgRecords(text: string, kind: string): readonly (readonly string[])[] {
-  const lines = text.split('\n').map((line) => line.split(':').map((field) => field.trim()))
+  const lines = text.split('\n').map(splitUserCfgLine)
   return lines.filter(([first]) => first === kind).map((fields) => fields.slice(1))
 }
 
