@@ -1,7 +1,6 @@
 /** Runs the scripts from `quorate completion` in a real shell. */
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -9,8 +8,9 @@ import { runCli } from '../../scripts/quorate.ts'
 import type { TerminalOutput } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { plainCliHooks } from '../tools/recording-terminal.ts'
+import { createTempFolder } from '../tools/folders.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'quorate-completion-'))
+const folder = createTempFolder()
 test.before(() => {
   for (const host of ['nodes/pve1', 'nodes/pve2', 'guests/dns1']) {
     const path = join(folder, 'lab', `${host}.yaml`)
@@ -18,7 +18,6 @@ test.before(() => {
     writeFileSync(path, '')
   }
 })
-test.after(() => rmSync(folder, { recursive: true, force: true }))
 
 /** Returns the output of the command. */
 async function printed(...args: readonly string[]): Promise<string> {

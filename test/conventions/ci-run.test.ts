@@ -1,13 +1,12 @@
 import { spawnSync } from 'node:child_process'
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { createTempFolder } from '../tools/folders.ts'
 import { repositoryRoot } from './source-tree.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'quorate-ci-'))
-test.after(() => rmSync(folder, { recursive: true, force: true }))
+const folder = createTempFolder()
 
 const passes = (count: number) => `echo '${count} passed, 0 failed, 0 skipped'`
 

@@ -1,15 +1,15 @@
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { fullHostShellScript } from '../../scripts/lib/host-script/host-script.ts'
 import { simulatedProgramsFolder } from '../../scripts/lib/simulator/lab.ts'
 import { withoutComments } from '../../scripts/build/text-files.js'
-import { readSourceTree, repositoryRoot } from './source-tree.ts'
 import { isExhaustiveRun } from '../tools/cases.ts'
 import { testUnlessSkipped } from '../tools/unless.ts'
+import { createTempFolder } from '../tools/folders.ts'
+import { readSourceTree, repositoryRoot } from './source-tree.ts'
 
 const missing = spawnSync('shellcheck', ['--version']).error !== undefined
 const shellcheckTest = testUnlessSkipped(missing ? 'shellcheck is not installed' : null, test)
@@ -27,8 +27,7 @@ const scripts = [
 const isPlayed = (path: string) => path.startsWith(`${simulatedFolder}/`)
 const placeOf = ({ text }: { readonly text: string }) => fullHostShellScript.indexOf(withoutComments(text))
 const parts = ends.filter(isPart).toSorted((a, b) => placeOf(a) - placeOf(b))
-const folder = mkdtempSync(join(tmpdir(), 'quorate-shell-'))
-test.after(() => rmSync(folder, { recursive: true, force: true }))
+const folder = createTempFolder()
 const hostSide = join(folder, 'host-side.sh')
 writeFileSync(hostSide, parts.map(({ text }) => text).join('\n'))
 const upkeep = join(folder, 'upkeep.sh')

@@ -1,5 +1,4 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -7,16 +6,15 @@ import { runCheckCommand } from '../../scripts/commands/check.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
+import { createTempFolder } from '../tools/folders.ts'
 
 const test = suite<{ base: string; lab: string }>('check')
 
 test.before.each((context) => {
-  context.base = mkdtempSync(join(tmpdir(), 'quorate-check-'))
+  context.base = createTempFolder()
   context.lab = join(context.base, 'lab')
   cpSync(join(quoratePackageRoot, 'docs/examples/demo'), context.lab, { recursive: true })
 })
-
-test.after.each(({ base }) => rmSync(base, { recursive: true }))
 
 async function run(lab: string, json: boolean) {
   const { printed, terminal } = recordingTerminal()

@@ -1,6 +1,5 @@
 /** `quorate explain` and docs/services.md match the schema. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -12,6 +11,7 @@ import { serviceReferenceMarkdown } from '../../scripts/lib/review/markdown/refe
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
+import { withTempFolder } from '../tools/folders.ts'
 
 const all = buildSchemaDocs(assembleLabJsonSchema(renderers))
 
@@ -57,8 +57,7 @@ test('every "Default:" in a description is extracted from the text', () => {
 })
 
 test("explain --json matches its contract, and includes the repository's custom services", async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-explain-'))
-  try {
+  await withTempFolder(async (folder) => {
     mkdirSync(join(folder, 'renderers'))
     writeFileSync(join(folder, 'package.json'), '{}')
     writeFileSync(join(folder, 'renderers/index.ts'), `export const renderers = [{ service: 'own', schema: ${own} }]`)
@@ -68,9 +67,7 @@ test("explain --json matches its contract, and includes the repository's custom 
       document.explanations[0]?.keys.map(({ key, type, keys }) => [key, type, keys.map((each) => each.key)]),
       [['own.next', 'map', []]],
     )
-  } finally {
-    rmSync(folder, { recursive: true })
-  }
+  })
   assertContract('explain', JSON.parse(await printed([], true)))
 })
 

@@ -1,5 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -10,13 +9,11 @@ import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { freshBuild } from '../../scripts/build/build.js'
 import type { runCli } from '../../scripts/quorate.ts'
 import { plainCliHooks, recordingTerminal } from '../tools/recording-terminal.ts'
-
-const root = mkdtempSync(join(tmpdir(), 'quorate-registry-'))
-test.after(() => rmSync(root, { recursive: true, force: true }))
+import { createTempFolder } from '../tools/folders.ts'
 
 /** Creates a repository with this registry, or without one if it is null. */
 function repository(registry: string | null): string {
-  const folder = mkdtempSync(join(root, 'repository-'))
+  const folder = createTempFolder()
   symlinkSync(join(quoratePackageRoot, 'node_modules'), join(folder, 'node_modules'))
   if (registry === null) return folder
   rmSync(join(folder, 'node_modules'))

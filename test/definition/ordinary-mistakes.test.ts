@@ -1,6 +1,5 @@
 /** Typical beginner errors. Each message names the cause and points to its location. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -8,6 +7,7 @@ import { renderers } from '../../renderers/index.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/problem.ts'
 import { quorate } from '../docs/typing.ts'
+import { createTempFolder } from '../tools/folders.ts'
 import { exampleSources } from './broken-lab.ts'
 
 const [node, wiki, haproxy, proxmox] = [
@@ -152,7 +152,7 @@ for (const [name, [file, wrong, said]] of Object.entries(named)) {
 }
 
 test('errors name the right folder if run in the wrong one, and "quorate trust" if no keys are pinned', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-wrong-'))
+  const folder = createTempFolder()
   const here = process.cwd()
   try {
     for (const [path, text] of sound) {
@@ -172,7 +172,6 @@ test('errors name the right folder if run in the wrong one, and "quorate trust" 
     assert.match(said, /no SSH host keys are pinned yet, because \S+\/lab\/known_hosts does not exist[^]*quorate trust/)
   } finally {
     process.chdir(here)
-    rmSync(folder, { recursive: true })
   }
 })
 

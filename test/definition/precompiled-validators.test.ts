@@ -2,8 +2,7 @@
  * For every invalid lab, the precompiled validators of a build report the same errors as those compiled from the
  * sources.
  */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -12,14 +11,14 @@ import { freshBuild } from '../../scripts/build/build.js'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
 import type { runCli } from '../../scripts/quorate.ts'
-import { brokenLabNames, brokenLabSources } from './broken-lab.ts'
 import { recordingTerminal, plainCliHooks } from '../tools/recording-terminal.ts'
 import { sampleCases } from '../tools/cases.ts'
+import { withTempFolder } from '../tools/folders.ts'
+import { brokenLabNames, brokenLabSources } from './broken-lab.ts'
 
 test('the built package reports the same errors as the sources', async () => {
   const built = (await import(await freshBuild())) as { readonly runCli: typeof runCli }
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-test-'))
-  try {
+  await withTempFolder(async (folder) => {
     for (const name of sampleCases(brokenLabNames, 3)) {
       const sources = brokenLabSources(name)
       if (sources.some(({ readError }) => readError !== undefined)) continue
@@ -37,9 +36,7 @@ test('the built package reports the same errors as the sources', async () => {
         all.filter(({ severity, rule }) => severity === 'error' && rule !== 'must-fails')
       assert.equal(errors(problems), errors(expected), name)
     }
-  } finally {
-    rmSync(folder, { recursive: true })
-  }
+  })
 })
 
 test.run()

@@ -1,22 +1,20 @@
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
+import { createTempFolder } from '../tools/folders.ts'
 
 const test = suite<{ base: string; lab: string }>('source')
 
 test.before.each((context) => {
-  context.base = mkdtempSync(join(tmpdir(), 'quorate-source-'))
+  context.base = createTempFolder()
   context.lab = join(context.base, 'lab')
   mkdirSync(context.lab)
 })
-
-test.after.each(({ base }) => rmSync(base, { recursive: true }))
 
 function put(lab: string, path: string, content: string | Uint8Array): void {
   mkdirSync(dirname(join(lab, path)), { recursive: true })

@@ -2,8 +2,7 @@
  * The examples shown by the editor, `quorate explain` and docs/services.md are valid when copied unchanged into the
  * example lab.
  */
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -14,9 +13,9 @@ import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schem
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { withWireguard } from '../renderers/services/wireguard-lab.ts'
 import { applyLabEdit } from '../twin/edited-lab.ts'
+import { createTempFolder } from '../tools/folders.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'quorate-examples-'))
-test.after(() => rmSync(folder, { recursive: true, force: true }))
+const folder = createTempFolder()
 
 const topics = buildSchemaDocs(assembleLabJsonSchema(renderers))
 /** For folders with one file per host, the host that the example describes. */

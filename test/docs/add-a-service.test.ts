@@ -1,7 +1,6 @@
 /** Follows docs/add-a-service.md in a copy of this repository. */
 import { spawnSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -9,10 +8,10 @@ import type { Renderer } from '../../renderers/renderer.ts'
 import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
 import { isExhaustiveRun } from '../tools/cases.ts'
 import { parseTextArchive } from '../tools/text-archive.ts'
+import { createTempFolder } from '../tools/folders.ts'
 
 const page = readFileSync(join(repositoryRoot, 'docs/add-a-service.md'), 'utf8')
-const copy = mkdtempSync(join(tmpdir(), 'quorate-service-'))
-test.after(() => rmSync(copy, { recursive: true, force: true }))
+const copy = createTempFolder()
 
 /** The page's service, and the same under a name that is not a valid identifier. */
 const services = [

@@ -1,7 +1,6 @@
 /** Runs every command in the documentation on simulated hosts, and checks that each does what the text says. */
 import { execFile, execFileSync, spawnSync } from 'node:child_process'
-import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { test } from 'uvu'
@@ -11,6 +10,7 @@ import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { loadServiceRenderers } from '../../scripts/lib/definition/load-renderers.ts'
 import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/simulator/lab.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
+import { createTempFolder } from '../tools/folders.ts'
 import { firstDayTasks, readPage, testedElsewhere, typedPages } from './manual.ts'
 import { enter, quorate, startAgent, stepsOf, withKeys } from './typing.ts'
 
@@ -90,7 +90,7 @@ async function logInThroughNode(
 const name = 'every command in the manual exits with the documented code'
 const hasAgent = spawnSync('/bin/sh', ['-c', 'command -v ssh-agent && command -v ssh-add']).status === 0
 const typed = async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-support-'))
+  const folder = createTempFolder()
   const here = process.cwd()
   const variablesBefore = ['SSH_AUTH_SOCK', 'XDG_CONFIG_HOME'].map((key) => [key, process.env[key]] as const)
   const rendering = await wholeLab(folder)
@@ -124,7 +124,6 @@ const typed = async () => {
       else process.env[key] = value
     agent.end()
     await lab.close()
-    rmSync(folder, { recursive: true, force: true })
   }
 }
 if (hasAgent) test(name, typed)

@@ -1,16 +1,16 @@
 /** Checks the manual's YAML examples against a new lab, and the comment that the README shows. */
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
 import { storageSecrets } from '../pictures/readme-comment.ts'
+import { createTempFolder } from '../tools/folders.ts'
 import { documents, readPage, applyExample, listYamlBlocks } from './manual.ts'
 import { quorate } from './typing.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'quorate-examples-'))
+const folder = createTempFolder()
 const here = process.cwd()
 
 const git = (...args: readonly string[]) =>
@@ -67,7 +67,6 @@ test.before.each(() => {
 
 test.after(() => {
   process.chdir(here)
-  rmSync(folder, { recursive: true, force: true })
 })
 
 test('the picture in the README has the headline of the comment for its guest', async () => {

@@ -1,16 +1,16 @@
 /** Follows docs/home-lab.md from `init` on. test/demo/home-lab.test.ts deploys the result. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
 import { repositoryRoot } from '../conventions/source-tree.ts'
+import { createTempFolder } from '../tools/folders.ts'
 import { readPage, applyExample, listYamlBlocks } from './manual.ts'
 import { quorate } from './typing.ts'
 
 const page = 'docs/home-lab.md'
-const folder = mkdtempSync(join(tmpdir(), 'quorate-home-'))
+const folder = createTempFolder()
 const here = process.cwd()
 
 function readLabValues(lab: string) {
@@ -20,7 +20,6 @@ function readLabValues(lab: string) {
 
 test.after(() => {
   process.chdir(here)
-  rmSync(folder, { recursive: true, force: true })
 })
 
 test('each stage passes check without a warning, and the last one gives the files in docs/examples/home', async () => {

@@ -1,7 +1,6 @@
 /** Runs the scripts and the crontab of docs/other-ci.md on a simulated host, without GitHub's variables or an SSH agent. */
 import { execFileSync } from 'node:child_process'
-import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { test } from 'uvu'
@@ -13,6 +12,7 @@ import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/simulato
 import { runSecretsSetCommand } from '../../scripts/commands/secrets-set.ts'
 import { withEnvironment } from '../tools/environment.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
+import { createTempFolder } from '../tools/folders.ts'
 import { startBareShell, type BareShell } from './bare-shell.ts'
 import { readPage } from './manual.ts'
 import { enter, quorate } from './typing.ts'
@@ -84,7 +84,7 @@ function assertExit({ exit, said }: Awaited<ReturnType<BareShell['run']>>, expec
 }
 
 test.before(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'quorate-test-'))
+  folder = createTempFolder()
   for (const [path, text] of Object.entries(labFiles)) write(at('work/lab', path), text)
   git(folder, 'init', '--bare', '--initial-branch=main', 'origin')
   git(at('work'), 'init')
@@ -107,7 +107,6 @@ test.after(async () => {
   leave()
   shell.close()
   await hosts.close()
-  rmSync(folder, { recursive: true, force: true })
 })
 
 test('the deploy job deploys, keeps its exit code, and stores the deployed commit in the origin', async () => {

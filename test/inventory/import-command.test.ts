@@ -1,6 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { mkdtemp } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -14,15 +12,15 @@ import { startTestBench } from '../deployment/bench.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
 import { useAndClose } from '../tools/closing.ts'
+import { createTempFolder } from '../tools/folders.ts'
 
 const test = suite<{ folder: string; path: string | undefined }>('quorate import')
-test.before.each(async (context) => {
-  context.folder = await mkdtemp(join(tmpdir(), 'quorate-import-'))
+test.before.each((context) => {
+  context.folder = createTempFolder()
   context.path = process.env['PATH']
 })
-test.after.each(({ folder, path }) => {
+test.after.each(({ path }) => {
   process.env['PATH'] = path
-  rmSync(folder, { recursive: true, force: true })
 })
 
 test('importing a host over SSH writes a valid lab, with the pinned host key and without any secret', async ({

@@ -3,8 +3,7 @@
  * with age and tar.
  */
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Decrypter, generateIdentity, identityToRecipient } from 'age-encryption'
 import { test } from 'uvu'
@@ -20,9 +19,9 @@ import { startTestBench } from '../deployment/bench.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
 import { useAndClose } from '../tools/closing.ts'
 import { assertFailure } from '../tools/assert-refused.ts'
+import { createTempFolder } from '../tools/folders.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'quorate-keep-'))
-test.after(() => rmSync(folder, { recursive: true, force: true }))
+const folder = createTempFolder()
 
 /** Writes the relevant part of what `quorate init` generates. */
 async function writeLab(recipient: string): Promise<string> {

@@ -1,13 +1,10 @@
 import { execFile } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, mkdirSync, readdirSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { repositoryRoot } from '../conventions/source-tree.ts'
-
-const root = mkdtempSync(join(tmpdir(), 'quorate-launcher-'))
-test.after(() => rmSync(root, { recursive: true, force: true }))
+import { createTempFolder } from '../tools/folders.ts'
 
 const sources: Readonly<Record<string, string>> = {
   'package.json': '{ "name": "quorate", "type": "module" }',
@@ -27,7 +24,7 @@ const real = ['scripts/launcher.js', 'scripts/build', 'renderers/shared/template
 
 /** Creates a separate checkout with the real launcher and build scripts and a toy project. */
 function checkout(): string {
-  const folder = mkdtempSync(join(root, 'checkout-'))
+  const folder = createTempFolder()
   for (const [path, text] of Object.entries(sources)) write(folder, path, text)
   for (const path of real) cpSync(join(repositoryRoot, path), join(folder, path), { recursive: true })
   symlinkSync(join(repositoryRoot, 'node_modules'), join(folder, 'node_modules'))
@@ -48,7 +45,7 @@ async function runLauncher(
     const child = execFile(
       process.execPath,
       [...nodeOptions, join(folder, 'scripts/launcher.js')],
-      { cwd: root },
+      { cwd: createTempFolder() },
       (_, out, err) => resolve({ exit: child.exitCode ?? -1, out, err }),
     )
   })

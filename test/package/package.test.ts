@@ -6,7 +6,6 @@ import {
   existsSync,
   lstatSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -17,13 +16,13 @@ import {
 } from 'node:fs'
 import module from 'node:module'
 import { createServer, type AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { dirname, join, relative, posix } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { generateSingleServiceBenchmarkLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { generateSshKeyPair } from '../../scripts/lib/simulator/ssh-server.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
+import { createTempFolder } from '../tools/folders.ts'
 
 interface RelativeLink {
   readonly page: string
@@ -60,7 +59,7 @@ const packed = [
   'scripts',
 ]
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-package-'))
+const root = createTempFolder()
 const repository = join(root, 'lab-repository')
 const quiet = ['--no-audit', '--no-fund', '--loglevel', 'error']
 
@@ -84,7 +83,6 @@ test.before(() => {
     cwd: repository,
   })
 })
-test.after(() => rmSync(root, { recursive: true, force: true }))
 
 /**
  * For a git URL, npm installs the development dependencies and then builds the package. This keeps only the build

@@ -1,10 +1,9 @@
 /** Runs the real npm against a registry on loopback that offers an unrelated package named quorate. */
 import { execFile, execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -14,6 +13,7 @@ import { generateNewLabRepositoryFiles } from '../../scripts/lib/repository/repo
 import { writeNewLabRepository } from '../../scripts/lib/repository/write-repository.ts'
 import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
 import { documents, readPage } from '../docs/manual.ts'
+import { createTempFolder } from '../tools/folders.ts'
 
 let root = ''
 let downloads = 0
@@ -30,7 +30,7 @@ const registry = createServer(({ url, headers }, response) => {
 
 /** A package whose command prints `word`. */
 function packageTarball(version: string, word: string): Buffer {
-  const folder = join(mkdtempSync(join(root, 'pack-')), 'package')
+  const folder = join(createTempFolder(), 'package')
   mkdirSync(folder)
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ name: 'quorate', version, bin: { quorate: 'run' } }))
   writeFileSync(join(folder, 'run'), `#!/bin/sh\necho ${word}\n`, { mode: 0o755 })
@@ -41,7 +41,7 @@ function packageTarball(version: string, word: string): Buffer {
 async function shell(cwd: string, line: string): Promise<{ readonly failed: boolean; readonly said: string }> {
   const env = {
     PATH: process.env['PATH']?.replaceAll(/[^:]*node_modules\/\.bin:/g, ''),
-    HOME: mkdtempSync(join(root, 'home-')),
+    HOME: createTempFolder(),
     npm_config_registry: `http://127.0.0.1:${(registry.address() as AddressInfo).port}/`,
     npm_config_prefix: join(root, 'global'),
     npm_config_audit: 'false',
@@ -70,12 +70,11 @@ const packageCommand =
 const documentedForm = 'npx --no-install quorate'
 
 test.before(async () => {
-  root = mkdtempSync(join(tmpdir(), 'quorate-test-'))
+  root = createTempFolder()
   await once(registry.listen(0, '127.0.0.1'), 'listening')
 })
 test.after(() => {
   registry.close()
-  rmSync(root, { recursive: true, force: true })
 })
 
 test('the manual, messages, workflows and new labs always write "npx --no-install quorate"', () => {

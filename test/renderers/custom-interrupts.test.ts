@@ -1,11 +1,11 @@
 /** `check` warns about entries under `interrupts` that name nothing. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { renderLabFolder } from '../../scripts/lib/bundle/load-lab.ts'
+import { withTempFolder } from '../tools/folders.ts'
 import { buildSmallLab } from './small-lab.ts'
 import { patchService } from './small-lab-patches.ts'
 
@@ -21,8 +21,7 @@ const group = patchService('groups', 'site: { guests: [web], minimum: 1, probe: 
 
 /** Also asserts that the lab can still be deployed. */
 async function listWarnings(...patches: readonly string[]): Promise<readonly string[]> {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-interrupts-'))
-  try {
+  return await withTempFolder(async (folder) => {
     for (const [path, value] of Object.entries(buildSmallLab(corosync, group, ...patches))) {
       mkdirSync(dirname(join(folder, 'lab', path)), { recursive: true })
       writeFileSync(join(folder, 'lab', path), typeof value === 'string' ? value : JSON.stringify(value))
@@ -31,9 +30,7 @@ async function listWarnings(...patches: readonly string[]): Promise<readonly str
     assert.ok(rendering, JSON.stringify(definition.problems))
     const found = definition.problems.filter(({ rule }) => rule === 'unknown-interruption')
     return found.map(({ severity, message, help }) => `${severity}: ${message}; ${help}`)
-  } finally {
-    rmSync(folder, { recursive: true })
-  }
+  })
 }
 
 test('an unknown name gets a warning that lists the valid ones', async () => {

@@ -1,7 +1,6 @@
 /** `quorate upgrade` as a user calls it. */
 import { execFileSync } from 'node:child_process'
-import { appendFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { appendFile, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -16,6 +15,7 @@ import { writeNewLabRepository } from '../../scripts/lib/repository/write-reposi
 import { runRepositoryUpgradeCommand, formatRepositoryUpgradeResult } from '../../scripts/commands/upgrade.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { assertFailure } from '../tools/assert-refused.ts'
+import { createTempFolder } from '../tools/folders.ts'
 
 const workflow = '.github/workflows/deploy.yml'
 const site = '.github/workflows/site.yml'
@@ -23,12 +23,11 @@ const action = '.github/actions/deployed.sh'
 
 const test = suite<{ folder: string }>('upgrade')
 test.before.each(async (context) => {
-  context.folder = join(await mkdtemp(join(tmpdir(), 'quorate-test-')), 'lab')
+  context.folder = join(createTempFolder(), 'lab')
   const answers = await collectInitWizardAnswers({ node: ['pve1=198.51.100.11/24'] }, 'lab', renderers, null)
   await writeNewLabRepository(context.folder, await generateNewLabRepositoryFiles(answers, renderers))
   commit(context.folder)
 })
-test.after.each(async ({ folder }) => rm(join(folder, '..'), { recursive: true, force: true }))
 
 function commit(folder: string): void {
   const who = ['-c', 'user.name=A', '-c', 'user.email=a@example.org']

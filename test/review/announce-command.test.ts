@@ -1,5 +1,4 @@
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -8,11 +7,12 @@ import { FailureError } from '../../scripts/lib/failure.ts'
 import type { DriftJsonOutput } from '../../scripts/lib/review/github/announce-drift.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
+import { recordingTerminal } from '../tools/recording-terminal.ts'
+import { createTempFolder } from '../tools/folders.ts'
 import { commit, sampleEndings } from './endings.ts'
 import { startFakeGithub, type FakeGithub } from './fake-github.ts'
 import { assertSafeMarkdown } from './markdown-rules.ts'
 import { hostileTexts } from './reviews.ts'
-import { recordingTerminal } from '../tools/recording-terminal.ts'
 
 const token = 'ghs_poisonousToken'
 const bot = { login: 'github-actions[bot]' }
@@ -25,12 +25,11 @@ interface Context {
 const test = suite<Context>('announce')
 test.before.each(async (context) => {
   context.github = await startFakeGithub(token)
-  context.folder = await mkdtemp(join(tmpdir(), 'quorate-announce-'))
+  context.folder = createTempFolder()
   const merged = { number: 8, merged_at: '2026-01-01T10:00:00Z', merge_commit_sha: commit, commits: [commit] }
   context.github.afterMerge.merged.push(merged)
 })
-test.after.each(async ({ github, folder }) => {
-  await rm(folder, { recursive: true })
+test.after.each(async ({ github }) => {
   await github.close()
 })
 

@@ -1,6 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -8,10 +7,11 @@ import { runPullRequestCommentCommand, type PullRequestCommentOptions } from '..
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
-import { startFakeGithub, type FakeGithub } from './fake-github.ts'
-import { sampleHeadCommit, sampleReviews } from './reviews.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
 import type { PullRequestReviewCommentData } from '../../scripts/lib/review/review-data.ts'
+import { createTempFolder } from '../tools/folders.ts'
+import { startFakeGithub, type FakeGithub } from './fake-github.ts'
+import { sampleHeadCommit, sampleReviews } from './reviews.ts'
 
 const token = 'ghs_poisonousToken'
 const second = '7'.repeat(40)
@@ -19,12 +19,11 @@ const second = '7'.repeat(40)
 const test = suite<{ github: FakeGithub; folder: string }>('comment')
 test.before.each(async (context) => {
   context.github = await startFakeGithub(token)
-  context.folder = await mkdtemp(join(tmpdir(), 'quorate-comment-'))
+  context.folder = createTempFolder()
   await mkdir(join(context.folder, 'review'))
 })
-test.after.each(async ({ github, folder }) => {
+test.after.each(async ({ github }) => {
   await github.close()
-  await rm(folder, { recursive: true })
 })
 
 interface Call {

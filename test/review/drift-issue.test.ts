@@ -1,6 +1,5 @@
 /** End-to-end test from a manually edited file on a host to the issue that reports the drift. */
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -10,14 +9,15 @@ import { queryLabDriftStatus } from '../../scripts/lib/procedures/status/drift.t
 import { assertContract } from '../contracts/contract.ts'
 import { startTestBench } from '../deployment/bench.ts'
 import { renderSmallLab, webRenderer } from '../deployment/labs/small-lab.ts'
-import { startFakeGithub } from './fake-github.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
+import { createTempFolder } from '../tools/folders.ts'
+import { startFakeGithub } from './fake-github.ts'
 
 test('one issue is open from the first edit on a host until every file is as deployed again', async () => {
   const wanted = renderSmallLab({ body: 'one', more: true })
   const bench = await startTestBench(wanted, 20, [webRenderer])
   const github = await startFakeGithub('ghs_token')
-  const folder = await mkdtemp(join(tmpdir(), 'quorate-drift-'))
+  const folder = createTempFolder()
   const look = async () => {
     const document = buildDriftJsonOutput(await queryLabDriftStatus(wanted, [], bench.connect))
     assertContract('drift', document)
@@ -43,7 +43,6 @@ test('one issue is open from the first edit on a host until every file is as dep
     assert.is(after.length, 1)
     assert.is(after[0]?.[0], 'closed')
   } finally {
-    await rm(folder, { recursive: true })
     await bench.close()
     await github.close()
   }

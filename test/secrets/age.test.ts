@@ -1,29 +1,28 @@
 /** Tests decryption with an age identity from every location that SOPS searches. */
 import { randomBytes } from 'node:crypto'
-import { chmod, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { chmod, mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { generateIdentity, generateHybridIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { decryptSecretsFile } from '../../scripts/lib/secrets/decrypt.ts'
-import { ageLines, writeSopsText } from './sops-writer.ts'
 import { expectFailureMessage } from '../tools/assert-refused.ts'
+import { createTempFolder } from '../tools/folders.ts'
+import { ageLines, writeSopsText } from './sops-writer.ts'
 
 const variables = ['HOME', 'XDG_CONFIG_HOME', 'PATH', 'SOPS_AGE_KEY', 'SOPS_AGE_KEY_FILE', 'SOPS_AGE_KEY_CMD']
 const test = suite<{ folder: string; before: readonly (string | undefined)[] }>('age')
-test.before.each(async (context) => {
-  context.folder = await mkdtemp(join(tmpdir(), 'quorate-test-'))
+test.before.each((context) => {
+  context.folder = createTempFolder()
   context.before = variables.map((name) => process.env[name])
   for (const name of variables) delete process.env[name]
   process.env['HOME'] = context.folder
 })
-test.after.each(async ({ folder, before }) => {
+test.after.each(({ before }) => {
   for (const [index, name] of variables.entries()) {
     if (before[index] === undefined) delete process.env[name]
     else process.env[name] = before[index]
   }
-  await rm(folder, { recursive: true, force: true })
 })
 
 /** Writes a file with one secret, encrypted for these identities. */

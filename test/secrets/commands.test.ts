@@ -1,8 +1,7 @@
 /** Tests `quorate secrets` on the example lab. sops is a test double that writes files in the real format. */
 import { generateKeyPairSync, randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { fileURLToPath } from 'node:url'
@@ -15,10 +14,11 @@ import { runSecretsEditCommand } from '../../scripts/commands/secrets-edit.ts'
 import { runSecretsRotateCommand } from '../../scripts/commands/secrets-rotate.ts'
 import { runSecretsSetCommand } from '../../scripts/commands/secrets-set.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { ageLines, writeSopsText, type SopsOptions, type SopsEntries } from './sops-writer.ts'
-import { installFakeSops } from './fake-sops.ts'
 import { expectFailure, assertFailure } from '../tools/assert-refused.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
+import { createTempFolder } from '../tools/folders.ts'
+import { ageLines, writeSopsText, type SopsOptions, type SopsEntries } from './sops-writer.ts'
+import { installFakeSops } from './fake-sops.ts'
 
 const exampleLab = fileURLToPath(new URL('../../docs/examples/demo', import.meta.url))
 const mine = await identityToRecipient(await generateIdentity())
@@ -39,16 +39,15 @@ const all: SopsEntries = [
 
 const test = suite<{ folder: string; lab: string; path: string | undefined }>('the secrets commands')
 test.before.each(async (context) => {
-  context.folder = await mkdtemp(join(tmpdir(), 'quorate-test-'))
+  context.folder = createTempFolder()
   context.lab = join(context.folder, 'lab')
   context.path = process.env['PATH']
   await cp(exampleLab, context.lab, { recursive: true })
   await writeFile(join(context.folder, 'package.json'), '{}\n')
   process.env['PATH'] = '/nonexistent'
 })
-test.after.each(async ({ folder, path }) => {
+test.after.each(({ path }) => {
   process.env['PATH'] = path
-  await rm(folder, { recursive: true, force: true })
 })
 
 async function textFor(

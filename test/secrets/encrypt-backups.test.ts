@@ -1,6 +1,5 @@
 /** Tests which recipients the backups of `quorate keep` are encrypted for. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Decrypter, generateIdentity, identityToRecipient } from 'age-encryption'
 import { test } from 'uvu'
@@ -8,12 +7,12 @@ import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { findNodeBackupSopsRule, createAgeEncrypter } from '../../scripts/lib/secrets/encrypt-backups.ts'
 import { assertFailure } from '../tools/assert-refused.ts'
+import { createTempFolder } from '../tools/folders.ts'
 
 const [anna, ben] = [await generateIdentity(), await generateIdentity()]
 const groups = `{ path_regex: 'secrets\\.yaml$', key_groups: [{ age: [${await identityToRecipient(anna)}] }, { age: [${await identityToRecipient(ben)}] }]`
-const repository = mkdtempSync(join(tmpdir(), 'quorate-seal-'))
+const repository = createTempFolder()
 mkdirSync(join(repository, 'lab'))
-test.after(() => rmSync(repository, { recursive: true, force: true }))
 
 async function encryptBackup(...rules: readonly string[]): Promise<Uint8Array> {
   writeFileSync(join(repository, '.sops.yaml'), `creation_rules:\n${rules.map((rule) => `  - ${rule}\n`).join('')}`)

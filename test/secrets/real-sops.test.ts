@@ -1,8 +1,7 @@
 /** Tests `quorate secrets` with the real sops, and reads the result back as a deployment does. */
 import { execFileSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
-import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { fileURLToPath } from 'node:url'
@@ -17,6 +16,7 @@ import { runSecretsCheckCommand } from '../../scripts/commands/secrets-check.ts'
 import { runSecretsEditCommand } from '../../scripts/commands/secrets-edit.ts'
 import { runSecretsRotateCommand } from '../../scripts/commands/secrets-rotate.ts'
 import { runSecretsSetCommand } from '../../scripts/commands/secrets-set.ts'
+import { createTempFolder } from '../tools/folders.ts'
 import { sopsSkipReason } from './sops-skip.ts'
 
 const exampleLab = fileURLToPath(new URL('../../docs/examples/demo', import.meta.url))
@@ -26,7 +26,7 @@ const [mine, others] = [await generateIdentity(), await generateIdentity()]
 
 const all = suite<{ folder: string; lab: string; environment: NodeJS.ProcessEnv }>('secrets with the real sops')
 all.before.each(async (context) => {
-  context.folder = await mkdtemp(join(tmpdir(), 'quorate-test-'))
+  context.folder = createTempFolder()
   context.lab = join(context.folder, 'lab')
   context.environment = { ...process.env }
   await cp(exampleLab, context.lab, { recursive: true })
@@ -34,9 +34,8 @@ all.before.each(async (context) => {
   await writeSopsConfig(context.folder, [mine])
   process.env['SOPS_AGE_KEY'] = mine
 })
-all.after.each(async ({ folder, environment }) => {
+all.after.each(({ environment }) => {
   process.env = environment
-  await rm(folder, { recursive: true, force: true })
 })
 
 const test =

@@ -2,8 +2,7 @@
  * Opens the site from disk in a real browser, and checks that it makes no network requests, has no broken links and is
  * accessible.
  */
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import axe from 'axe-core'
@@ -14,9 +13,10 @@ import { emptyLabDesiredState } from '../../scripts/lib/bundle/render.ts'
 import { generateDocsSitePages } from '../../scripts/lib/site/generate-pages.ts'
 import { writeDocsSiteAtomically } from '../../scripts/lib/site/write-site.ts'
 import { passedRehearsal } from '../review/rehearsal-reports.ts'
+import { sampleCases } from '../tools/cases.ts'
+import { createTempFolder } from '../tools/folders.ts'
 import { mixedLiveState } from './live-states.ts'
 import { buildSiteInput, planBetween, sizedLab } from './sized-lab.ts'
-import { sampleCases } from '../tools/cases.ts'
 
 const program = ['/usr/bin/chromium', '/usr/bin/chromium-browser'].find((path) => existsSync(path))
 
@@ -33,7 +33,7 @@ const test = suite<Context>('the site in a browser')
 
 test.before(async (context) => {
   if (program === undefined) return
-  context.folder = mkdtempSync(join(tmpdir(), 'quorate-site-'))
+  context.folder = createTempFolder()
   const all = buildSiteInput(sizedLab(3, 7))
   const more = {
     plan: planBetween(emptyLabDesiredState('example'), all.rendering),
@@ -55,9 +55,8 @@ test.before(async (context) => {
   })
 })
 
-test.after(async ({ browser, folder }) => {
+test.after(async ({ browser }) => {
   await browser?.close()
-  if (folder !== undefined) rmSync(folder, { recursive: true })
 })
 
 /** Skipped if no browser is installed. */

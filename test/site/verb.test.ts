@@ -1,6 +1,5 @@
 /** Tests `quorate site` as a user calls it, including in a lab that contains secrets. */
-import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
@@ -11,14 +10,14 @@ import { runDocsSiteCommand, type DocsSiteCommandOptions } from '../../scripts/c
 import { assertContract } from '../contracts/contract.ts'
 import { ageLines, writeSopsText } from '../secrets/sops-writer.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
+import { createTempFolder } from '../tools/folders.ts'
 
 const password = 'P0i%>~9z'
 const test = suite<{ folder: string }>('site')
 test.before.each(async (context) => {
-  context.folder = await mkdtemp(join(tmpdir(), 'quorate-test-'))
+  context.folder = createTempFolder()
   await cp(join(quoratePackageRoot, 'lab'), join(context.folder, 'lab'), { recursive: true })
 })
-test.after.each(async ({ folder }) => rm(folder, { recursive: true, force: true }))
 
 async function ran(folder: string, options: Partial<DocsSiteCommandOptions> = {}) {
   const printed = { out: '', note: '', error: '' }

@@ -1,17 +1,16 @@
-import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { writeDocsSiteAtomically } from '../../scripts/lib/site/write-site.ts'
 import { expectFailureMessage } from '../tools/assert-refused.ts'
+import { createTempFolder } from '../tools/folders.ts'
 
 const test = suite<{ folder: string; out: string }>('writing a site')
-test.before.each(async (context) => {
-  context.folder = await mkdtemp(join(tmpdir(), 'quorate-test-'))
+test.before.each((context) => {
+  context.folder = createTempFolder()
   context.out = join(context.folder, 'deep', 'out')
 })
-test.after.each(async ({ folder }) => rm(folder, { recursive: true, force: true }))
 
 const index = { file: 'index.html', text: 'new' }
 

@@ -16,6 +16,16 @@ export async function withTempFolder<Result>(use: (folder: string) => Result | P
   }
 }
 
+const removedOnExit: string[] = []
+
+/** Creates a folder that is removed when the process exits. For a single block, use `withTempFolder`. */
+export function createTempFolder(): string {
+  const folder = createFolder()
+  if (removedOnExit.length === 0) process.once('exit', () => removedOnExit.forEach(remove))
+  removedOnExit.push(folder)
+  return folder
+}
+
 /** Creates a suite in which each test gets an empty folder. */
 export function suiteWithFolder(title: string) {
   const test = suite<{ folder: string }>(title)

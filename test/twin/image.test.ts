@@ -1,6 +1,5 @@
 /** Tests the image cache with a fake mmdebstrap that changes the folder's timestamp as the real one does. */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
@@ -10,6 +9,7 @@ import {
   ensureRootfsImageWithPackages,
   ensureRootfsImageForEachHost,
 } from '../../scripts/lib/rehearsal/machines/image.ts'
+import { createTempFolder } from '../tools/folders.ts'
 import { renderEdited } from './edited-lab.ts'
 
 const path = process.env['PATH'] ?? ''
@@ -19,7 +19,7 @@ async function withImages(
   end: string,
   run: (images: string, made: () => readonly string[]) => Promise<void>,
 ): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-image-'))
+  const folder = createTempFolder()
   const log = join(folder, 'log')
   const script = [
     '#!/bin/sh',
@@ -37,7 +37,6 @@ async function withImages(
     await run(join(folder, 'images'), () => readFileSync(log, 'utf8').split('\n').slice(0, -1))
   } finally {
     process.env['PATH'] = path
-    rmSync(folder, { recursive: true, force: true })
   }
 }
 

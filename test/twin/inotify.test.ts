@@ -1,14 +1,13 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { raiseInotifyLimit } from '../../scripts/lib/rehearsal/machines/inotify.ts'
+import { withTempFolder } from '../tools/folders.ts'
 
-test('the default inotify limit is raised with a notice, and a high enough limit is left alone', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-inotify-'))
-  const file = join(folder, 'max_user_instances')
-  try {
+test('the default inotify limit is raised with a notice, and a high enough limit is left alone', () =>
+  withTempFolder(async (folder) => {
+    const file = join(folder, 'max_user_instances')
     writeFileSync(file, '128\n')
     assert.match((await raiseInotifyLimit(file)) ?? '', 'from 128 to 1024')
     assert.is(readFileSync(file, 'utf8'), '1024')
@@ -16,9 +15,6 @@ test('the default inotify limit is raised with a notice, and a high enough limit
     writeFileSync(file, '8192\n')
     assert.is(await raiseInotifyLimit(file), null)
     assert.is(readFileSync(file, 'utf8'), '8192\n')
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
-})
+  }))
 
 test.run()

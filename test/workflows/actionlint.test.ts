@@ -1,14 +1,13 @@
 import { spawnSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
+import { createTempFolder } from '../tools/folders.ts'
 
 const workflows = readSourceTree('.github/workflows')
-const folder = mkdtempSync(join(tmpdir(), 'quorate-actionlint-'))
-test.after(() => rmSync(folder, { recursive: true, force: true }))
+const folder = createTempFolder()
 
 /** Runs actionlint on all workflows below a folder, and returns its output and exit code. */
 function actionlint(cwd: string): { readonly status: number | null; readonly words: string } {
@@ -22,7 +21,7 @@ function actionlint(cwd: string): { readonly status: number | null; readonly wor
 }
 
 test('the workflows pass actionlint', () => {
-  const cwd = mkdtempSync(join(folder, 'lint-'))
+  const cwd = createTempFolder()
   cpSync(join(repositoryRoot, '.github'), join(cwd, '.github'), { recursive: true })
   // actionlint does not know this key, which GitHub added in May 2026. The test of queued deployments checks its value.
   for (const path of ['deploy', 'restore-test', 'upkeep'].map((name) => join(cwd, `.github/workflows/${name}.yml`)))

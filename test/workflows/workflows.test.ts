@@ -1,19 +1,17 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
 import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
 import { createTemporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
+import { createTempFolder } from '../tools/folders.ts'
 import { refuseNewWorkflowFiles, runDeployedScript } from './deployed-script.ts'
 import { workflowProblems } from './workflow-rules.ts'
 
 const workflows = readSourceTree('.github/workflows')
 const actions = readSourceTree('.github/actions', /\.yml$/)
-const folder = mkdtempSync(join(tmpdir(), 'quorate-workflows-'))
-test.after(() => rmSync(folder, { recursive: true, force: true }))
 
 test('the workflows and actions use least privilege, pin their actions, and put no untrusted text in a shell', () => {
   assert.equal([...workflows, ...actions].flatMap(workflowProblems), [])
@@ -441,7 +439,7 @@ function stepOf(job: string, name: string, exit: number, env: Readonly<Record<st
   const deploy = parse(readFileSync(join(repositoryRoot, '.github/workflows/deploy.yml'), 'utf8')) as Jobs
   const script = deploy.jobs[job]?.steps.find((step) => step.name === name)?.run
   assert.ok(script, name)
-  const cwd = mkdtempSync(join(folder, 'step-'))
+  const cwd = createTempFolder()
   mkdirSync(join(cwd, 'node_modules/.bin'), { recursive: true })
   const quorate = `#!/bin/sh\nprintf '%s|' "$@" >>said\necho $$ >pid\necho "\${PLAN-document}"\nexit ${exit}\n`
   writeFileSync(join(cwd, 'node_modules/.bin/quorate'), quorate, { mode: 0o755 })
@@ -580,8 +578,8 @@ test('the commit to deploy is resolved first, and an invalid input stops the job
 })
 
 test('the VPN is up for one job only, and its key is in a private file that is removed afterwards', () => {
-  const bin = mkdtempSync(join(folder, 'bin-'))
-  const temporary = mkdtempSync(join(folder, 'runner-'))
+  const bin = createTempFolder()
+  const temporary = createTempFolder()
   const log = join(bin, 'log')
   writeFileSync(join(bin, 'sudo'), '#!/bin/sh\nexec "$@"\n', { mode: 0o755 })
   const said = `#!/bin/sh\nprintf '%s ' "$@" "$(stat -c %a "$2")" "$(cat "$2")" >>${log}\n`
@@ -623,7 +621,7 @@ test('an outcome that contains a secret is deleted before any later step reads i
   )
   assert.equal(readers.slice(0, 2), [deploys, withholds])
   assert.ok(readers.length > 2)
-  const temporary = mkdtempSync(join(folder, 'leak-'))
+  const temporary = createTempFolder()
   writeFileSync(join(temporary, 'outcome.json'), 'poison')
   spawnSync('bash', ['-e', '-c', steps[withholds]?.run ?? ''], { env: { ...process.env, RUNNER_TEMP: temporary } })
   assert.not.ok(existsSync(join(temporary, 'outcome.json')))
@@ -644,7 +642,7 @@ test('the git credential helper returns the GitHub token', () => {
     {
       env: {
         PATH: process.env['PATH'],
-        HOME: folder,
+        HOME: createTempFolder(),
         GH_TOKEN: 'poison',
         GIT_CONFIG_NOSYSTEM: '1',
         GIT_TERMINAL_PROMPT: '0',

@@ -1,11 +1,11 @@
 /** A copy of the demo lab that a test edits as a user would. It is removed when the process exits. */
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { renderLabOrThrow } from '../../../scripts/lib/bundle/load-lab.ts'
 import { quoratePackageRoot } from '../../../scripts/lib/roots.ts'
+import { createTempFolder } from '../../tools/folders.ts'
 
 export type DemoLabCopy = ReturnType<typeof copyDemoLab>
 
@@ -19,18 +19,12 @@ export const unneededForNodeTests = [
 /** The same, for tests that need only corosync's VPN. */
 export const unneededForClusterTests = [...unneededForNodeTests, 'VPN services']
 
-const folders: string[] = []
-process.once('exit', () => {
-  for (const folder of folders) rmSync(folder, { recursive: true, force: true })
-})
-
 /**
  * `without` lists the files, folders and VPNs (as "VPN cluster") to leave out. That saves time, because each is probed
  * at every step.
  */
 export function copyDemoLab(...without: readonly string[]) {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-edited-'))
-  folders.push(folder)
+  const folder = createTempFolder()
   const lab = join(folder, 'lab')
   cpSync(join(quoratePackageRoot, 'docs/examples/demo'), lab, { recursive: true })
   const read = (path: string) => readFileSync(join(lab, path), 'utf8')

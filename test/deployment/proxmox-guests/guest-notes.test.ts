@@ -1,7 +1,6 @@
 /** A guest's notes, from the lab to Proxmox VE's comment lines and back. */
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import * as fc from 'fast-check'
@@ -12,6 +11,7 @@ import { decodeDescription, formatOptionValue, viewDescription } from '../../../
 import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { startTestBench } from '../bench.ts'
 import { guestLabFiles, hardwareConfigPaths, renderHardwareLab } from '../labs/guest-lab.ts'
+import { withTempFolder } from '../../tools/folders.ts'
 
 const format = (note: string) => formatOptionValue('description', note)
 
@@ -95,22 +95,18 @@ test('a note is created, is no drift, and is restored by a rollback', async () =
   }
 })
 
-test('a note that Proxmox VE garbles on its way to another node is reported as that', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-notes-'))
-  const script = `. "$1"; T=$2 G=$2 f_index=1 guest_at=x guest_tool=pct guest_id=110 own_node=pve1 guest_node=$3
+test('a note that Proxmox VE garbles on its way to another node is reported as that', () =>
+  withTempFolder((folder) => {
+    const script = `. "$1"; T=$2 G=$2 f_index=1 guest_at=x guest_tool=pct guest_id=110 own_node=pve1 guest_node=$3
     mkdir -p "$G/new"; echo "description: $4" >"$G/new/1"; : >"$T/err"
     print_guest_changes() { echo 'theirs: description|'; }
     check_applied || cat "$T/err"`
-  const source = fileURLToPath(new URL('../../../scripts/lib/host-script/update-guest.sh', import.meta.url))
-  const explain = (node: string, note: string) =>
-    execFileSync('sh', ['-c', script, 'sh', source, folder, node, format(note)], { encoding: 'utf8' })
-  try {
+    const source = fileURLToPath(new URL('../../../scripts/lib/host-script/update-guest.sh', import.meta.url))
+    const explain = (node: string, note: string) =>
+      execFileSync('sh', ['-c', script, 'sh', source, folder, node, format(note)], { encoding: 'utf8' })
     assert.match(explain('pve2', 'Café'), 'forwards only ASCII to pve2: migrate it back to pve1')
     assert.match(explain('pve2', 'a: 100%C3'), 'reported success')
     assert.match(explain('pve1', 'Café'), 'reported success')
-  } finally {
-    rmSync(folder, { recursive: true })
-  }
-})
+  }))
 
 test.run()

@@ -1,18 +1,17 @@
 /** A guest's view is derived twice, because a host must be able to roll back alone. */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { normalizeGuestConfig } from '../../../renderers/shared/guests/view.ts'
 import { hostScriptSectionDeclarations } from '../../../scripts/lib/host-script/parts.ts'
+import { createTempFolder } from '../../tools/folders.ts'
 import { containerConfigs, vmConfigs } from './generated-configs.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'quorate-views-'))
+const folder = createTempFolder()
 mkdirSync(join(folder, 'views'))
-test.after(() => rmSync(folder, { recursive: true }))
 
 const programs = Object.entries(hostScriptSectionDeclarations).flatMap(([name, { file }]) =>
   name.startsWith('guest-') ? [file.text] : [],

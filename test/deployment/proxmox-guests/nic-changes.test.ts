@@ -1,7 +1,6 @@
 /** Runs the host script's awk programs on a guest's NICs, with the deployer's merge in between. */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -14,10 +13,10 @@ import {
   type CoManagedFileManifest,
 } from '../../../scripts/lib/hosts/state/shared-entries.ts'
 import { selectSharedConfigFileFormat } from '../../../scripts/lib/bundle/entries/pve-formats.ts'
+import { createTempFolder } from '../../tools/folders.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'quorate-nics-'))
+const folder = createTempFolder()
 mkdirSync(join(folder, 'views'))
-test.after(() => rmSync(folder, { recursive: true }))
 
 const programs = Object.entries(hostScriptSectionDeclarations).flatMap(([name, { file }]) =>
   /^(?:guest|update)-/.test(name) ? [file.text] : [],

@@ -1,19 +1,18 @@
 /** What the check of a container's paths makes of a node's files, without a deployment. */
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { findPathProblems } from '../../../scripts/lib/proxmox/guests/passthrough/missing-paths.ts'
 import type { PveQueryRunner } from '../../../scripts/lib/proxmox/pvesh.ts'
 import { renderHardwareLab } from '../labs/guest-lab.ts'
+import { createTempFolder } from '../../tools/folders.ts'
 
 const test = suite('paths of a node')
 let root: string
 
-test.before.each(() => void (root = mkdtempSync(join(tmpdir(), 'quorate-paths-'))))
-test.after.each(() => rmSync(root, { recursive: true }))
+test.before.each(() => void (root = createTempFolder()))
 
 const node: PveQueryRunner = {
   query(_node, [program, ...args]) {

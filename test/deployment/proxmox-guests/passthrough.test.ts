@@ -1,7 +1,6 @@
 /** Devices that must not be passed through, in a made-up sysfs tree. zpool and pvs are test doubles. */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -17,6 +16,7 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { startTestBench } from '../bench.ts'
 import { renderGuestLab } from '../labs/guest-lab.ts'
+import { createTempFolder } from '../../tools/folders.ts'
 
 function createSysfsWriter(root: string) {
   const prepare = (path: string) => {
@@ -100,14 +100,14 @@ function writeNode(root: string): void {
 }
 
 function queryDevices() {
-  const root = mkdtempSync(join(tmpdir(), 'sysfs-'))
+  const root = createTempFolder()
   writeNode(root)
   const env = { QUORATE_ROOT: root, PATH: `${root}/bin:/usr/bin:/bin` }
   const query: HostCommandRunner['query'] = (_node, [program = '', ...args]) => {
     const { status, stdout, stderr } = spawnSync(program, args, { env, encoding: 'utf8' })
     return Promise.resolve({ exit: status ?? 1, stdout, stderr })
   }
-  return queryNodeDevices({ query, run: query }, 'pve1').finally(() => rmSync(root, { recursive: true }))
+  return queryNodeDevices({ query, run: query }, 'pve1')
 }
 
 test('a whole disk is refused if the node uses any part of it, or another guest has it', async () => {

@@ -1,7 +1,6 @@
 /** Who depends on a storage, read by the real script from configurations in a temporary /etc/pve. */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -17,6 +16,7 @@ import {
 import type { HostDowntimeRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
 import { formatStorages, renderGuestLab, renderStorageLab } from '../labs/guest-lab.ts'
+import { withTempFolder } from '../../tools/folders.ts'
 
 type Files = Readonly<Record<string, string>>
 
@@ -36,26 +36,23 @@ const cluster: Files = {
 }
 
 async function read(nodes: Readonly<Record<string, Files>>, changing: readonly number[] = [], target = lab) {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-users-'))
-  const asked: string[] = []
-  for (const [node, files] of Object.entries(nodes))
-    for (const [name, text] of Object.entries(files)) {
-      const path = join(folder, node, 'etc/pve', name)
-      mkdirSync(dirname(path), { recursive: true })
-      writeFileSync(path, text)
+  return await withTempFolder(async (folder) => {
+    const asked: string[] = []
+    for (const [node, files] of Object.entries(nodes))
+      for (const [name, text] of Object.entries(files)) {
+        const path = join(folder, node, 'etc/pve', name)
+        mkdirSync(dirname(path), { recursive: true })
+        writeFileSync(path, text)
+      }
+    const query = (node: string, [program = '', ...args]: readonly string[]) => {
+      asked.push(node)
+      const env = { PATH: process.env['PATH'], QUORATE_ROOT: join(folder, node) }
+      const { status, stdout, stderr } = spawnSync(program, args, { env, encoding: 'utf8' })
+      assert.not.match(stdout, 'hunter2')
+      return Promise.resolve({ exit: status ?? 1, stdout, stderr })
     }
-  const query = (node: string, [program = '', ...args]: readonly string[]) => {
-    asked.push(node)
-    const env = { PATH: process.env['PATH'], QUORATE_ROOT: join(folder, node) }
-    const { status, stdout, stderr } = spawnSync(program, args, { env, encoding: 'utf8' })
-    assert.not.match(stdout, 'hunter2')
-    return Promise.resolve({ exit: status ?? 1, stdout, stderr })
-  }
-  try {
     return { asked, live: await addLiveStorageUsers({ query }, target, () => true, changing) }
-  } finally {
-    rmSync(folder, { recursive: true })
-  }
+  })
 }
 
 const list = (live: LabRendering, server = 'nas') => findStorageDependants(live, [server]).map(({ name }) => name)

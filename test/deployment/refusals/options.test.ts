@@ -3,19 +3,17 @@ import { generateKeyPairSync } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { createSshConnectorFromCliOptions } from '../../../scripts/lib/ssh/trust/access.ts'
 import { parseHostKeyTrustRequest } from '../../../scripts/lib/ssh/trust/trust-request.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
+import { createTempFolder } from '../../tools/folders.ts'
 
 const test = suite<{ lab: string }>('options for SSH')
-test.before.each(async (context) => {
-  context.lab = await mkdtemp(join(tmpdir(), 'quorate-test-'))
+test.before.each((context) => {
+  context.lab = createTempFolder()
   writeFileSync(join(context.lab, 'known_hosts'), '')
 })
-test.after.each(({ lab }) => rm(lab, { recursive: true }))
 
 test('a lab without known_hosts is refused', ({ lab }) =>
   assertRefused(

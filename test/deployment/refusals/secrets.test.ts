@@ -1,8 +1,7 @@
 /** A secret that cannot be decrypted, or is not there, is never replaced by an empty value. */
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
@@ -13,6 +12,7 @@ import { setSecretInSopsFile } from '../../../scripts/lib/secrets/set-secret.ts'
 import { ageLines, writeSopsText } from '../../secrets/sops-writer.ts'
 import { installFakeSops } from '../../secrets/fake-sops.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
+import { createTempFolder } from '../../tools/folders.ts'
 
 const key = randomBytes(32)
 const recipient = await identityToRecipient(await generateIdentity())
@@ -27,16 +27,15 @@ function setEnvironment(env: NodeJS.ProcessEnv): void {
 }
 
 test.before.each(async (context) => {
-  context.folder = await mkdtemp(join(tmpdir(), 'quorate-test-'))
+  context.folder = createTempFolder()
   context.file = join(context.folder, 'secrets.yaml')
   context.env = { ...process.env }
   await writeFile(context.file, encrypted)
   // The identities of the person who runs the tests must not be found.
   setEnvironment({ HOME: context.folder, XDG_CONFIG_HOME: context.folder })
 })
-test.after.each(async ({ folder, env }) => {
+test.after.each(({ env }) => {
   setEnvironment(env)
-  await rm(folder, { recursive: true })
 })
 
 test('secrets are refused if there is no age identity', ({ file }) =>

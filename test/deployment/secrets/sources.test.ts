@@ -1,6 +1,5 @@
 import { createPrivateKey, createPublicKey, generateKeyPairSync, randomBytes, X509Certificate } from 'node:crypto'
-import { chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
@@ -9,16 +8,16 @@ import { fillSecretAndSerialPlaceholders } from '../../../scripts/lib/bundle/fil
 import { loadSopsSecrets, createFakeSecrets } from '../../../scripts/lib/secrets/sources.ts'
 import { ageLines, writeSopsText, type SopsEntries } from '../../secrets/sops-writer.ts'
 import { expectFailureMessage } from '../../tools/assert-refused.ts'
+import { createTempFolder } from '../../tools/folders.ts'
 
 const test = suite<{ folder: string; path: string | undefined }>('secrets')
-test.before.each(async (context) => {
-  context.folder = await mkdtemp(join(tmpdir(), 'quorate-test-'))
+test.before.each((context) => {
+  context.folder = createTempFolder()
   context.path = process.env['PATH']
 })
-test.after.each(async ({ folder, path }) => {
+test.after.each(({ path }) => {
   process.env['PATH'] = path
   delete process.env['SOPS_AGE_KEY']
-  await rm(folder, { recursive: true, force: true })
 })
 
 const forPgp = writeSopsText([['a', 'x']], { metadata: ['pgp:', '    - fp: 85D77543B3D624B63CEA9E6DBC17301B491B3F21'] })

@@ -1,21 +1,21 @@
 /** Each kind of key that cannot log in is reported with its cause. Uses a real OpenSSH server. */
 import { execFileSync, spawn } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir, userInfo } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { waitForSshdPort, findFreePort, localSshdBinaryPath } from '../../../scripts/lib/bench/openssh-servers.ts'
 import { createSshConnectorFromCliOptions } from '../../../scripts/lib/ssh/trust/access.ts'
 import { HostRespondedButUnusableError } from '../../../scripts/lib/ssh/reachable-host-error.ts'
-import { openSshSkipReason } from './loopback-sshd.ts'
 import { expectFailure, assertFailure } from '../../tools/assert-refused.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
+import { createTempFolder } from '../../tools/folders.ts'
+import { openSshSkipReason } from './loopback-sshd.ts'
 
 const real = testUnlessSkipped(openSshSkipReason, test)
 
-const folder = mkdtempSync(join(tmpdir(), 'quorate-refused-'))
-test.after(() => rmSync(folder, { recursive: true }))
+const folder = createTempFolder()
 
 function keyPair(name: string, passphrase: string, ...format: readonly string[]): string {
   const file = join(folder, name)

@@ -1,6 +1,6 @@
 import { execFileSync, spawn } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir, userInfo } from 'node:os'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -18,7 +18,6 @@ import { createFakeSecrets } from '../../../scripts/lib/secrets/sources.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { runTrustHostKeysCommand, type TrustHostKeysCommandOptions } from '../../../scripts/commands/trust.ts'
 import { assertContract } from '../../contracts/contract.ts'
-import { openSshSkipReason } from './loopback-sshd.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 import { createSshHostKeyScanner } from '../../../scripts/lib/ssh/key-scan.ts'
 import { createSshConnector } from '../../../scripts/lib/ssh/connector.ts'
@@ -26,6 +25,8 @@ import { testUnlessSkipped } from '../../tools/unless.ts'
 import { recordingTerminal } from '../../tools/recording-terminal.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
+import { createTempFolder } from '../../tools/folders.ts'
+import { openSshSkipReason } from './loopback-sshd.ts'
 
 interface Context {
   readonly lab: BenchmarkSshServers
@@ -42,7 +43,7 @@ const { username } = userInfo()
 if (openSshSkipReason === null) {
   test.before(async (context) => {
     const lab = await startBenchmarkSshServers(addresses, ['etc/web', 'usr/sbin'])
-    const folder = join(mkdtempSync(join(tmpdir(), 'quorate-trust-')), 'lab')
+    const folder = join(createTempFolder(), 'lab')
     Object.assign(context, { lab, folder })
     mkdirSync(join(folder, 'nodes'), { recursive: true })
     const management = `management: { network: public, user: ${username} }`
@@ -54,9 +55,8 @@ if (openSshSkipReason === null) {
       writeFileSync(join(folder, `nodes/${host}.yaml`), text)
     }
   })
-  test.after(async ({ lab, folder }: Partial<Context>) => {
+  test.after(async ({ lab }: Partial<Context>) => {
     await lab?.close()
-    if (folder !== undefined) rmSync(join(folder, '..'), { recursive: true })
   })
 }
 
@@ -216,7 +216,7 @@ function clock() {
 
 /** Runs a server that has a host key of each type and rejects all logins. */
 async function withKeyServer(does: (port: number, folder: string) => Promise<void>): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-keys-'))
+  const folder = createTempFolder()
   const port = await findFreePort()
   const keys = ['ed25519', 'ecdsa', 'rsa'].map((type) => join(folder, type))
   for (const key of keys) execFileSync('ssh-keygen', ['-q', '-t', key.slice(folder.length + 1), '-N', '', '-f', key])
@@ -231,7 +231,6 @@ async function withKeyServer(does: (port: number, folder: string) => Promise<voi
   } finally {
     child.kill()
     await gone
-    rmSync(folder, { recursive: true })
   }
 }
 

@@ -1,6 +1,5 @@
 /** `quorate trust` offers the quorum device's host key, but does not depend on it. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -10,11 +9,11 @@ import { generateSshKeyPair } from '../../../scripts/lib/simulator/ssh-server.ts
 import { runTrustHostKeysCommand } from '../../../scripts/commands/trust.ts'
 import { recordingTerminal } from '../../tools/recording-terminal.ts'
 import { deviceAddress, pairLabFiles } from '../labs/quorum-device-lab.ts'
+import { createTempFolder } from '../../tools/folders.ts'
 
 const newKey = () => Buffer.from(generateSshKeyPair().publicKey.split(' ')[1]!, 'base64')
-const folder = mkdtempSync(join(tmpdir(), 'quorate-trust-'))
+const folder = createTempFolder()
 const lab = join(folder, 'lab')
-test.after(() => rmSync(folder, { recursive: true }))
 
 test('a quorum device needs neither SSH nor a pin, can be pinned by its address, and a changed key is an error', async () => {
   for (const name of ['nodes', 'services']) mkdirSync(join(lab, name), { recursive: true })

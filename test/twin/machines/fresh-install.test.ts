@@ -1,11 +1,11 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { collectInitWizardAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
 import { generateNewLabYamlFiles } from '../../../scripts/lib/repository/lab-files.ts'
 import { repositoryRoot } from '../../conventions/source-tree.ts'
+import { withTempFolder } from '../../tools/folders.ts'
 import type { FreshInstallResult } from './inside/fresh.ts'
 import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
 
@@ -13,9 +13,8 @@ const node = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24', 'pve3=192.0.2.13/
 
 twinTest(
   'one deployment forms a cluster of three fresh servers, which survives reboots and the removal of a node',
-  async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'quorate-fresh-'))
-    try {
+  () =>
+    withTempFolder(async (folder) => {
       for (const [path, text] of Object.entries(
         generateNewLabYamlFiles(
           await collectInitWizardAnswers({ node, guests: 'none' }, 'lab', renderers, null),
@@ -44,10 +43,7 @@ twinTest(
       assert.equal(found.restarted, Array(3).fill(`3 writable ${conf}`))
       assert.equal(found.left, [`2 writable ${conf}`, `2 writable ${conf}`, ''])
       assert.equal(rehearsalLeftovers(), [])
-    } finally {
-      rmSync(folder, { recursive: true, force: true })
-    }
-  },
+    }),
 )
 
 twinTest.run()

@@ -1,17 +1,16 @@
 /** The `ceph` test double follows the state of its daemons, in the format that the product parses. */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { cephReportCommands, parseCephReport } from '../../../scripts/lib/proxmox/ceph/report.ts'
 import { simulatedProgramsFolder } from '../../../scripts/lib/simulator/lab.ts'
 import { installSimulatedCeph } from '../../deployment/labs/simulated-ceph.ts'
+import { withTempFolder } from '../../tools/folders.ts'
 
-test('a stopped OSD is reported, and blocks the OSDs of other nodes until it has recovered', () => {
-  const lab = mkdtempSync(join(tmpdir(), 'quorate-ceph-'))
-  try {
+test('a stopped OSD is reported, and blocks the OSDs of other nodes until it has recovered', () =>
+  withTempFolder((lab) => {
     const nodes = ['a', 'b', 'c']
     const ceph = installSimulatedCeph((host) => join(lab, host), {
       monitors: nodes,
@@ -44,9 +43,6 @@ test('a stopped OSD is reported, and blocks the OSDs of other nodes until it has
     assert.is(mayStop('2'), 16)
     writeFileSync(join(lab, 'a/proc/uptime'), '70.00 0\n')
     assert.is(mayStop('2'), 0)
-  } finally {
-    rmSync(lab, { recursive: true })
-  }
-})
+  }))
 
 test.run()

@@ -2,8 +2,7 @@
  * Deploys the example lab with the production deployer, from bare hosts to a faulty change that is rolled back
  * automatically.
  */
-import { cpSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -16,6 +15,7 @@ import { quoratePackageRoot } from '../../../scripts/lib/roots.ts'
 import { applyDemoEdits, type DemoLabEdit } from '../../../scripts/cli/demo/demo-folder.ts'
 import { startTestBench, type TestBench } from '../../deployment/bench.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
+import { createTempFolder } from '../../tools/folders.ts'
 
 interface Context {
   folder: string
@@ -39,15 +39,14 @@ const smallerMtu: readonly DemoLabEdit[] = [
 const wrongPort: readonly DemoLabEdit[] = [{ file: 'nodes/pve2.yaml', from: 'port: eno1', to: 'port: eno2' }]
 
 test.before(async (context) => {
-  context.folder = mkdtempSync(join(tmpdir(), 'quorate-example-'))
+  context.folder = createTempFolder()
   cpSync(join(quoratePackageRoot, 'docs/examples/demo'), join(context.folder, 'lab'), { recursive: true })
   context.renderers = await loadServiceRenderers(quoratePackageRoot)
   context.held = await rendered(context)
   context.bench = await startTestBench(context.held, 12, context.renderers)
 })
-test.after(async ({ bench, folder }) => {
+test.after(async ({ bench }) => {
   await bench?.close()
-  rmSync(folder, { recursive: true, force: true })
 })
 
 test('the first deployment configures all fresh hosts', async ({ bench, held }) => {

@@ -1,5 +1,5 @@
 import { connect } from 'node:net'
-import { existsSync, symlinkSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { existsSync, symlinkSync, readFileSync, statSync } from 'node:fs'
 import { spawn } from 'node:child_process'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,9 +9,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Client as Ssh, ClientChannel, SFTPWrapper } from 'ssh2'
 import { generateSshKeyPair } from '../../../scripts/lib/simulator/ssh-server.ts'
+import { nodeTypeScriptArgs } from '../../tools/typescript.ts'
+import { createTempFolder } from '../../tools/folders.ts'
 import { loginTestClient } from './client.ts'
 import { smallNodeAddress, smallLabNodes, withSmallLab } from './small-lab.ts'
-import { nodeTypeScriptArgs } from '../../tools/typescript.ts'
 
 /** The library accepts more flags than its types declare. */
 const exclusively = { writeStreamOptions: { flags: 'wx' as 'w', mode: 0o600 as const } }
@@ -181,7 +182,7 @@ test('closing the lab closes its ports and connections, and ends its processes',
 })
 
 test("the hosts' processes end if the process that started the lab is killed", async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-orphan-'))
+  const folder = createTempFolder()
   const program = fileURLToPath(new URL('orphan.ts', import.meta.url))
   const holder = spawn(process.execPath, nodeTypeScriptArgs(program, folder))
   try {
@@ -193,7 +194,6 @@ test("the hosts' processes end if the process that started the lab is killed", a
     while (isRunning(pid)) await new Promise((resolve) => setTimeout(resolve, 20))
   } finally {
     holder.kill('SIGKILL')
-    rmSync(folder, { recursive: true, force: true })
   }
 })
 
