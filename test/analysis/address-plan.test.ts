@@ -1,19 +1,13 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { renderers } from '../../renderers/index.ts'
 import type { Lab, Network } from '../../renderers/renderer.ts'
 import { listSubnetAddressUsage, type IpAddressUsage } from '../../scripts/lib/analysis/address-plan.ts'
-import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
+import { parseValidLab } from '../definition/valid-lab.ts'
 
-const { lab } = parseAndValidateLab(
-  readLabSourceFiles(join(quoratePackageRoot, 'docs/examples/demo')),
-  'lab',
-  renderers,
-)
-if (lab === null) throw new Error('the example lab has an error')
+const lab = parseValidLab(readLabSourceFiles(join(quoratePackageRoot, 'docs/examples/demo')))
 
 function listUsage(name: string, change: Partial<Network> = {}, of: Lab = lab as Lab): readonly string[] {
   const network = { ...of.networks[name]!, ...change }

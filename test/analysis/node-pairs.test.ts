@@ -10,15 +10,14 @@ import { maxNodesForFullPairFailureAnalysis } from '../../scripts/lib/analysis/f
 import { benchmarkQuorumCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
 import { generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
+import { parseValidLab } from '../definition/valid-lab.ts'
 import { renderVariant } from './variant.ts'
 
 const registry = [...renderers, benchmarkQuorumCellsRenderer]
 
 function ofCells(hosts: number, shape: 'cells' | 'one-vpn'): readonly FailureImpact[] {
-  const { lab } = parseAndValidateLab(generateSyntheticLab({ hosts, shape, edition: 0 }), 'lab', registry)
-  if (lab === null) throw new Error('the lab is not sound')
+  const lab = parseValidLab(generateSyntheticLab({ hosts, shape, edition: 0 }), registry)
   return analyzeFailureScenarios(lab, renderLab(lab, registry, {}).rendering, registry)
 }
 

@@ -7,11 +7,12 @@ import { describeRenamedHosts } from '../../scripts/lib/analysis/lab-edits.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { formatNetworkReachabilityDiff } from '../../scripts/lib/review/text/reachability-text.ts'
 import { exampleSources } from '../definition/broken-lab.ts'
+import { labValuesToSources } from '../settings/lab-files.ts'
 
 /** The example lab with these files added or replaced. */
 function labWith(files: Readonly<Record<string, string>>): Lab {
   const texts = { ...Object.fromEntries(exampleSources().map(({ path, text }) => [path, text])), ...files }
-  const sources = Object.entries(texts).map(([path, text]) => ({ path, text }))
+  const sources = labValuesToSources(texts)
   const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
   assert.ok(lab !== null, JSON.stringify(problems))
   return lab

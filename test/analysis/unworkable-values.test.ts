@@ -16,7 +16,7 @@ import { requireValidLabState } from '../settings/state.ts'
 import { docker, everydayLab, proxmox, wiki } from '../review/everyday-lab.ts'
 
 function problemsOf(edit: LabValues, texts: Readonly<Record<string, string>> = {}): string {
-  const more = Object.entries(texts).map(([path, text]) => ({ path, text }))
+  const more = labValuesToSources(texts)
   const { problems } = parseAndValidateLab(
     [...labValuesToSources(applyMergePatch(everydayLab, edit)), ...more],
     'lab',

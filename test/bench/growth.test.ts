@@ -9,15 +9,15 @@ import { tinc } from '../../renderers/tinc/index.ts'
 import type { TincSettings } from '../../renderers/tinc/settings.ts'
 import { generateSyntheticLab, type SyntheticLabOptions } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { inspectFilesOnHost } from '../../scripts/lib/hosts/state/inspect.ts'
 import { uploadAndStageHostFiles, type StagedFile } from '../../scripts/lib/hosts/client/stage.ts'
 import { createLocalHost, minimalManifest } from '../deployment/local-host.ts'
+import { sampleCases } from '../tools/cases.ts'
+import { rawWrite } from '../deployment/raw-calls.ts'
+import { parseValidLab } from '../definition/valid-lab.ts'
 import { runCountingProgram } from './work-counter.ts'
 import type { PreviewWorkCounts } from './counted-previews.ts'
 import { previewChanges, smallHostCount, largeHostCount, measurePreviews, previewRenderers } from './previews.ts'
-import { sampleCases } from '../tools/cases.ts'
-import { rawWrite } from '../deployment/raw-calls.ts'
 
 /** The maximum cost factor per doubling. 2 is linear, 4 is quadratic. */
 const most = 2.3
@@ -46,8 +46,7 @@ function perDoubling(before: number, after: number): number {
 }
 
 function renderSyntheticLab(hosts: number, shape: SyntheticLabOptions['shape']) {
-  const { lab } = parseAndValidateLab(generateSyntheticLab({ hosts, shape, edition: 0 }), 'lab', previewRenderers)
-  if (lab === null) throw new Error('the lab is invalid')
+  const lab = parseValidLab(generateSyntheticLab({ hosts, shape, edition: 0 }), previewRenderers)
   return { lab, rendering: renderLab(lab, previewRenderers, {}).rendering }
 }
 

@@ -6,9 +6,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { generateSingleServiceBenchmarkLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { startBenchmarkSshServers, type BenchmarkSshServers } from '../../scripts/lib/bench/openssh-servers.ts'
-import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
-import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { runDeployment } from '../../scripts/lib/deploy/deploy.ts'
 import { parseKnownHosts } from '../../scripts/lib/ssh/known-hosts.ts'
 import type { SshHostConnector } from '../../scripts/lib/ssh/remote.ts'
@@ -18,6 +16,7 @@ import { openSshSkipReason } from '../deployment/ssh/loopback-sshd.ts'
 import { createSshConnector } from '../../scripts/lib/ssh/connector.ts'
 import { testUnlessSkipped } from '../tools/unless.ts'
 import { expectSuccess } from '../tools/succeeded.ts'
+import { renderLabSources } from '../definition/valid-lab.ts'
 
 const test = suite<{ lab: BenchmarkSshServers }>('round trips to a host')
 const real = testUnlessSkipped(openSshSkipReason, test)
@@ -34,13 +33,7 @@ if (openSshSkipReason === null) {
 }
 
 function rendered(edition: 0 | 1): LabRendering {
-  const { lab } = parseAndValidateLab(
-    generateSingleServiceBenchmarkLab(addresses, userInfo().username, edition),
-    'lab',
-    renderers,
-  )
-  if (lab === null) throw new Error('the lab is invalid')
-  return renderLab(lab, renderers, {}).rendering
+  return renderLabSources(generateSingleServiceBenchmarkLab(addresses, userInfo().username, edition))
 }
 
 /** Deploys and returns the requests sent to n2: the verb of each call, "connect" and "put". */

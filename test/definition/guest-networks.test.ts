@@ -9,6 +9,7 @@ import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { hostUnreachableError, sshEndpointUnreachableError } from '../../scripts/lib/ssh/connect-errors.ts'
 import { mergeOldAndNewSshRoutes } from '../../scripts/lib/ssh/routes.ts'
 import { buildRehearsalNetworkTopology } from '../../scripts/lib/rehearsal/machines/topology.ts'
+import { labValuesToSources } from '../settings/lab-files.ts'
 
 type Files = Readonly<Record<string, string>>
 
@@ -35,7 +36,7 @@ function parse(...changes: readonly Files[]) {
     'services/interfaces.yaml': 'hosts: [nodes]\n',
   }
   const files = Object.assign(base, networks(), node(1), node(2), camera('iot: 10.20.0.5'), ...changes) as Files
-  const sources = Object.entries(files).map(([path, text]) => ({ path, text }))
+  const sources = labValuesToSources(files)
   return parseAndValidateLab(sources, 'lab', renderers)
 }
 

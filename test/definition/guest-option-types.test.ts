@@ -7,6 +7,7 @@ import { isPassThroughOption } from '../../renderers/shared/guests/option-checks
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { refuseRejectedOptions } from '../../scripts/lib/deploy/refusals/guest-hardware.ts'
 import { guestLabFiles } from '../deployment/labs/guest-lab.ts'
+import { labValuesToSources } from '../settings/lab-files.ts'
 
 function check(type: string, create: string, more = '', defaults?: string): string {
   const source = type === 'vm' && !/clone|existing/.test(create) ? 'image: local:import/a.qcow2, ' : ''
@@ -16,7 +17,7 @@ function check(type: string, create: string, more = '', defaults?: string): stri
     'guests/wiki.yaml': `type: ${type}\nvmid: 110\nnode: pve1\n${nic}create: { ${source}${create} }\n${more}\n`,
     ...(defaults === undefined ? {} : { 'guest-defaults.yaml': defaults }),
   }
-  const sources = Object.entries(files).map(([path, text]) => ({ path, text }))
+  const sources = labValuesToSources(files)
   return parseAndValidateLab(sources, '', renderers)
     .problems.filter(({ file, rule }) => /wiki|defaults/.test(file) && !rule.includes('gateway'))
     .map(({ file, severity, rule, message, help }) => `${severity} ${rule} ${file}: ${message}; ${help}`)

@@ -5,6 +5,7 @@ import { renderers } from '../../renderers/index.ts'
 import { formatGuestLines, parseGuestKey } from '../../renderers/shared/guests/keys.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { formatContainer, guestLabFiles } from '../deployment/labs/guest-lab.ts'
+import { labValuesToSources } from '../settings/lab-files.ts'
 
 function load(create: string, defaults?: string) {
   const files = {
@@ -13,7 +14,7 @@ function load(create: string, defaults?: string) {
     'guests/wiki.yaml': formatContainer(110, 'pve1', create),
     ...(defaults !== undefined && { 'guest-defaults.yaml': `lxc: { create: { ${defaults} } }\n` }),
   }
-  const sources = Object.entries(files).map(([path, text]) => ({ path, text }))
+  const sources = labValuesToSources(files)
   const { lab, problems } = parseAndValidateLab(sources, '', renderers)
   return {
     create: lab?.hosts['wiki']?.guest?.create,

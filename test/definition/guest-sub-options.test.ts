@@ -9,6 +9,7 @@ import { listConfiguredNodeTies } from '../../renderers/shared/guests/node-ties.
 import { buildSshRoute } from '../../scripts/lib/bundle/ssh-route.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { guestLabFiles } from '../deployment/labs/guest-lab.ts'
+import { labValuesToSources } from '../settings/lab-files.ts'
 
 function load(type: string, create: string, more = '') {
   const source = type === 'vm' ? { image: 'local:import/a.qcow2' } : {}
@@ -29,11 +30,7 @@ function load(type: string, create: string, more = '') {
     'services/proxmox.yaml':
       'version: 9\nstorage: { tank: { zfspool: tank, content: [images, rootdir] }, thick: { lvm: data, content: [images, rootdir] } }\n',
   }
-  return parseAndValidateLab(
-    Object.entries(files).map(([path, text]) => ({ path, text })),
-    '',
-    renderers,
-  )
+  return parseAndValidateLab(labValuesToSources(files), '', renderers)
 }
 
 const survives = 'survives: { node: 15m }'

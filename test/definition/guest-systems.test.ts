@@ -12,6 +12,7 @@ import type { HostFacts } from '../../scripts/lib/hosts/state/facts.ts'
 import { findPackageUpgradeRisks, parsePendingAptUpdates } from '../../scripts/lib/procedures/upkeep/pending-updates.ts'
 import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
 import { omitWhatNeedsOtherSystems } from '../../scripts/lib/rehearsal/machines/omit-other-systems.ts'
+import { labValuesToSources } from '../settings/lab-files.ts'
 
 type Files = Readonly<Record<string, string>>
 
@@ -42,12 +43,7 @@ const agent: Renderer = {
 }
 const registry = [...renderers, agent]
 
-const define = (files: Files) =>
-  parseAndValidateLab(
-    Object.entries({ ...base, ...files }).map(([path, text]) => ({ path, text })),
-    'lab',
-    registry,
-  )
+const define = (files: Files) => parseAndValidateLab(labValuesToSources({ ...base, ...files }), 'lab', registry)
 const errors = (files: Files) => define(files).errors.map(({ rule, at }) => `${rule} ${at.path.join('.')}`)
 
 function render(files: Files) {

@@ -41,7 +41,7 @@ const withCustom: readonly Renderer[] = [...renderers, { ...renderers[0]!, servi
 const defs = assembleLabJsonSchema(withCustom).$defs as JsonSchemaDefinitions
 
 function parseFiles(files: Files) {
-  const sources = Object.entries(files).map(([path, text]) => ({ path, text }))
+  const sources = labValuesToSources(files)
   return parseLabFiles(sources, withCustom)
 }
 
@@ -122,10 +122,7 @@ test("a custom service's version or mode is reported even if its schema takes on
 })
 
 function check(files: Files) {
-  const sources = [
-    ...labValuesToSources(buildSmallLab()),
-    ...Object.entries(files).map(([path, text]) => ({ path, text })),
-  ]
+  const sources = [...labValuesToSources(buildSmallLab()), ...labValuesToSources(files)]
   const { lab, problems } = parseAndValidateLab(sources, '', renderers)
   return {
     lab,

@@ -11,6 +11,7 @@ import {
 } from '../../scripts/lib/repository/collect-answers.ts'
 import { generateNewLabYamlFiles } from '../../scripts/lib/repository/lab-files.ts'
 import type { VerifiedServer } from '../../scripts/lib/repository/server-facts/read-server-facts.ts'
+import { renderLabFiles } from '../definition/valid-lab.ts'
 
 async function renderExample(
   given: Partial<InitCommandOptionValues>,
@@ -58,8 +59,7 @@ test('a LAN gets the gateway, so that the examples have only an address and the 
   for (const name of ['wiki', 'docker']) assert.match(files[`guests/${name}.yaml`] ?? '', /^# {3}lan: [\d.]+$/m)
   const renderHosts = (networks = '') => {
     const all = { ...files, 'networks.yaml': networks, 'services/interfaces.yaml': 'hosts: [nodes]' }
-    const sources = Object.entries(all).map(([path, text]) => ({ path, text }))
-    return renderLab(parseAndValidateLab(sources, 'lab', renderers).lab!, renderers, {}).rendering.hosts
+    return renderLabFiles(all).hosts
   }
   assert.equal(renderHosts(files['networks.yaml']), renderHosts(files['networks.yaml']?.replace(/ {2}gateway.*\n/, '')))
   assert.not.match((await renderExample({ node: ['a=198.51.100.11/24'] })).files['networks.yaml'] ?? '', 'gateway')

@@ -1,14 +1,13 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Host, Lab } from '../../renderers/shared/model/lab.ts'
+import type { Host } from '../../renderers/shared/model/lab.ts'
 import { renderers } from '../../renderers/index.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 import { labAsciiDiagram } from '../../scripts/lib/review/markdown/lab-ascii-diagram.ts'
+import { parseValidLab } from '../definition/valid-lab.ts'
 
-const { lab } = parseAndValidateLab(readLabSourceFiles('docs/examples/demo'), 'lab', renderers)
-if (lab === null) throw new Error('the example lab has errors')
-const example: Lab = lab
+const example = parseValidLab(readLabSourceFiles('docs/examples/demo'))
 
 test("the example lab is drawn with its nodes side by side, their networks, and each network's guests", () => {
   assert.equal(labAsciiDiagram(example), [

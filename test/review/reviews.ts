@@ -13,9 +13,10 @@ import type { RolloutPlannerResult } from '../../scripts/lib/rollout/plan.ts'
 import type { RolloutPlan } from '../../scripts/lib/rollout/rollout.ts'
 import { planChange } from '../rollout/lab.ts'
 import { sketchRendering } from '../rollout/sketch.ts'
-import { renderExample, renderLabSources, renderWithFingerprint } from './labs.ts'
-import { failedRehearsal, passedRehearsal } from './rehearsal-reports.ts'
+import { renderLabSources } from '../definition/valid-lab.ts'
 import type { PullRequestReviewCommentData } from '../../scripts/lib/review/review-data.ts'
+import { renderExample, renderWithFingerprint } from './labs.ts'
+import { failedRehearsal, passedRehearsal } from './rehearsal-reports.ts'
 
 export const sampleHeadCommit = '9e8d7c6'.padEnd(40, '0')
 export const sampleBaseCommit = 'a1b2c3d'.padEnd(40, '0')

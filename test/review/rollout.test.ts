@@ -13,7 +13,8 @@ import { formatTextTable } from '../../scripts/lib/review/text/text-table.ts'
 import { planChange, expectRollout, threeNodeGroups, threeNodeRendering } from '../rollout/lab.ts'
 import { sketchRendering, type PartSketch } from '../rollout/sketch.ts'
 import { assertGolden } from '../tools/golden.ts'
-import { renderExample, renderLabSources, renderWithFingerprint } from './labs.ts'
+import { renderLabSources } from '../definition/valid-lab.ts'
+import { renderExample, renderWithFingerprint } from './labs.ts'
 
 const options = { columns: 120, from: 'a1b2c3d', to: '9e8d7c6', lines: () => 2 }
 

@@ -9,6 +9,7 @@ import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import { withLabValue } from '../renderers/with-lab-value.ts'
+import { loadTestLab } from '../renderers/lab-folder.ts'
 
 const { lab } = parseAndValidateLab(readLabSourceFiles('docs/examples/demo'), 'lab', renderers)
 const all = [
@@ -136,8 +137,7 @@ test("a dead node's replacement may have a new key and a new address, and its pe
 })
 
 test('a shared certificate is renewed on one host at a time, each with a reload', async () => {
-  const front = parseAndValidateLab(readLabSourceFiles('test/labs/front'), 'lab', renderers).lab
-  if (front === null) throw new Error('the lab "front" has errors')
+  const front = await loadTestLab('front')
   const sides = ['old', 'new'].map(
     (fingerprint) => renderLab(front, renderers, { 'haproxy.certificates.front': fingerprint }).rendering,
   )

@@ -1,8 +1,6 @@
 /** Three Debian nodes with the networks "lan" and "backup". The tests' Ceph uses "lan". */
-import { renderers } from '../../../renderers/index.ts'
-import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
+import { renderLabFiles } from '../../definition/valid-lab.ts'
 
 export const cephLabNodes = ['n1', 'n2', 'n3']
 
@@ -23,14 +21,10 @@ export function renderCephLab(files: Readonly<Record<string, string>>): LabRende
     const backup = `backup: { port: eno2, address: 10.5.0.${index + 1}/24 }`
     return [`nodes/${name}.yaml`, `id: ${index + 1}\naddresses: { ${lan}, ${backup} }\n`] as const
   })
-  const sources = {
+  return renderLabFiles({
     'lab.yaml': 'name: stored\nplatform: debian\nmanagement: { network: lan }\n',
     'networks.yaml': 'lan: { carrier: physical }\nbackup: { carrier: physical, subnets: [10.5.0.0/24] }\n',
     ...Object.fromEntries(nodes),
     ...files,
-  }
-  const parsed = Object.entries(sources).map(([path, text]) => ({ path, text }))
-  const { lab, problems } = parseAndValidateLab(parsed, 'lab', renderers)
-  if (lab === null) throw new Error(JSON.stringify(problems))
-  return renderLab(lab, renderers, {}).rendering
+  })
 }

@@ -7,15 +7,14 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import type { Lab } from '../../../renderers/renderer.ts'
-import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { hostFilePath, readHostFile, startTestBench, type TestBench } from '../bench.ts'
 import { createTransport } from '../histories/run-deployer.ts'
 import { runCommandLine } from '../labs/cli-lab.ts'
 import { renderGuestLab, newGuestConfigPaths, renderNewGuestsLab } from '../labs/guest-lab.ts'
+import { labValuesToSources } from '../../settings/lab-files.ts'
+import { renderLabSources } from '../../definition/valid-lab.ts'
 
 function restoreState(bench: TestBench, name: string, host = 'pve1'): Readonly<Record<string, string>> {
   const json = readFileSync(new URL(`${name}.json`, import.meta.url), 'utf8')
@@ -62,8 +61,8 @@ test('a rollback that an earlier release left stuck fails status and drift, unti
     'services/custom.yaml': 'page: { title: page, hosts: [n1], layer: monitoring, files: [/etc/page] }\n',
     'files/all/etc/page': 'one\n',
   }
-  const sources = Object.entries(files).map(([path, text]) => ({ path, text }))
-  const lab = renderLab(parseAndValidateLab(sources, 'lab', renderers).lab as Lab, renderers, {}).rendering
+  const sources = labValuesToSources(files)
+  const lab = renderLabSources(sources)
   return useAndClose(startTestBench(lab, 20, renderers), async (bench) => {
     restoreState(bench, 'release-1726e8c3/stuck-rollback', 'n1')
     const folder = hostFilePath(bench, 'n1', 'srv/lab')

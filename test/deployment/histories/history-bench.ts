@@ -4,14 +4,13 @@ import { cpSync, mkdirSync, readdirSync, rmSync, symlinkSync, utimesSync, writeF
 import { dirname, join } from 'node:path'
 import { setTimeout as wall } from 'node:timers/promises'
 import { renderers } from '../../../renderers/index.ts'
-import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import type { SimulatedLab } from '../../../scripts/lib/simulator/lab.ts'
 import { createTemporaryRepository } from '../../bundle/temporary-repository.ts'
 import { startTestBench } from '../bench.ts'
 import { isLeased, pendingTimers } from '../host-inventory.ts'
 import { removeHostFolders } from '../remove-hosts.ts'
+import { renderLabFiles } from '../../definition/valid-lab.ts'
 import { readClusterState } from './cluster-state.ts'
 import { formatLabFiles, guestSlots, initialLab, newModelGuest, nodeNames, vmids, type ModelLab } from './lab-model.ts'
 import { installProxmoxFaultSwitch } from './proxmox-fault.ts'
@@ -115,10 +114,7 @@ async function startBench(copyFrom?: BenchFolders): Promise<HistoryBench> {
 
 function renderAllHosts(): LabRendering {
   const files = formatLabFiles({ ...initialLab, guests: vmids.map((vmid) => newModelGuest(vmid, 'pve1')) })
-  const sources = Object.entries(files).map(([path, text]) => ({ path, text }))
-  const { lab, problems, secrets } = parseAndValidateLab(sources, 'lab', renderers)
-  if (lab === null) throw new Error(problems.map(({ message }) => message).join('\n'))
-  return renderLab(lab, renderers, secrets.fingerprints).rendering
+  return renderLabFiles(files)
 }
 
 async function waitUntilQuiet(hosts: SimulatedLab): Promise<void> {

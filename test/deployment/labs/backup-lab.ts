@@ -4,10 +4,11 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path'
 import { renderers } from '../../../renderers/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import type { DeployRequest } from '../../../scripts/lib/engine/request.ts'
 import { createSecretSource } from '../../../scripts/lib/secrets/sources.ts'
 import { startTestBench } from '../bench.ts'
+import { labValuesToSources } from '../../settings/lab-files.ts'
+import { parseValidLab } from '../../definition/valid-lab.ts'
 import { guestLabFiles } from './guest-lab.ts'
 
 export interface BackupLab {
@@ -49,9 +50,8 @@ export function renderBackupLab({
     ...Object.keys(servers).map((id) => [`proxmox.storage.${id}.password`, password] as const),
     ...Object.entries(keys).map(([id, key]) => [`proxmox.storage.${id}.key`, key] as const),
   ])
-  const sources = Object.entries(files).map(([path, text]) => ({ path, text }))
-  const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
-  if (lab === null) throw new Error(problems.map(({ message }) => message).join('\n'))
+  const sources = labValuesToSources(files)
+  const lab = parseValidLab(sources)
   const fingerprints = [...values].map(([id, value]) => [id, createHash('sha256').update(value).digest('hex')] as const)
   const { rendering } = renderLab(lab, renderers, Object.fromEntries(fingerprints))
   return { lab, rendering, secrets: createSecretSource((id) => values.get(id) ?? '') }

@@ -1,9 +1,7 @@
 /** A small lab of two nodes that runs every service that can be removed on its own. */
-import { renderers } from '../../../renderers/index.ts'
-import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { stripChecksDemoCannotSimulate } from '../../../scripts/cli/demo/unsimulated-services.ts'
+import { renderLabFiles } from '../../definition/valid-lab.ts'
 
 /** File contents by path relative to the lab's folder. Null removes a file. */
 export type LabFileOverrides = Readonly<Record<string, string | null>>
@@ -65,8 +63,5 @@ export function renderAllServicesLab(nodes: readonly number[] = [1, 2], files: L
     'files/nodes/etc/page': 'a page\n',
     ...files,
   }
-  const sources = Object.entries(texts).flatMap(([path, text]) => (text === null ? [] : [{ path, text }]))
-  const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
-  if (lab === null) throw new Error(JSON.stringify(problems, null, 1))
-  return stripChecksDemoCannotSimulate(renderLab(lab, renderers, {}).rendering)
+  return stripChecksDemoCannotSimulate(renderLabFiles(texts))
 }

@@ -1,8 +1,6 @@
 /** A cluster of two Proxmox VE nodes with a guest that quorate creates, and variants with other guests. */
-import { renderers } from '../../../renderers/index.ts'
-import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
+import { renderLabFiles } from '../../definition/valid-lab.ts'
 
 export const guestLabYaml = 'name: guests\nplatform: proxmox\ndebian: 13\nmanagement: { network: public }\n'
 
@@ -18,12 +16,7 @@ export const guestLabFiles = {
 
 /** `changed` overrides files by path. Null removes a file. */
 export function renderGuestLab(changed: Readonly<Record<string, string | null>> = {}): LabRendering {
-  const sources = Object.entries({ ...guestLabFiles, ...changed }).flatMap(([path, text]) =>
-    text === null ? [] : [{ path, text }],
-  )
-  const { lab, problems, secrets } = parseAndValidateLab(sources, 'lab', renderers)
-  if (lab === null) throw new Error(problems.map(({ message }) => message).join('\n'))
-  return renderLab(lab, renderers, secrets.fingerprints).rendering
+  return renderLabFiles({ ...guestLabFiles, ...changed })
 }
 
 export interface HardwareLab {

@@ -1,10 +1,9 @@
 /** Renders the lab that `quorate init` writes for new servers. */
 import { renderers } from '../../../renderers/index.ts'
-import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { collectInitWizardAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
 import { generateNewLabYamlFiles } from '../../../scripts/lib/repository/lab-files.ts'
+import { renderLabFiles } from '../../definition/valid-lab.ts'
 
 const addresses = ['198.51.100.11/24', '203.0.113.12/24', '192.0.2.13/24', '198.51.100.14/24']
 
@@ -20,8 +19,5 @@ export async function renderInitLab(
       renderers,
     ),
   )
-  const sources = Object.entries(files).map(([path, text]) => ({ path, text }))
-  const { lab, problems, secrets } = parseAndValidateLab(sources, 'lab', renderers)
-  if (lab === null) throw new Error(problems.map(({ message }) => message).join('\n'))
-  return renderLab(lab, renderers, secrets.fingerprints).rendering
+  return renderLabFiles(files)
 }

@@ -1,10 +1,9 @@
 /** Two nodes, and a simulated quorum device that is not a lab host. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { renderers } from '../../../renderers/index.ts'
-import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { hostFilePath, startTestBench, type TestBench } from '../bench.ts'
+import { renderLabFiles } from '../../definition/valid-lab.ts'
 
 export const deviceAddress = '192.0.2.53'
 
@@ -25,10 +24,7 @@ export function renderPair(
   platform: 'proxmox' | 'debian',
   device: string | null = `{ host: ${deviceAddress}, network: lan }`,
 ): LabRendering {
-  const sources = Object.entries(pairLabFiles(platform, device)).map(([path, text]) => ({ path, text }))
-  const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
-  if (lab === null) throw new Error(problems.map(({ message }) => message).join('\n'))
-  return renderLab(lab, renderers, {}).rendering
+  return renderLabFiles(pairLabFiles(platform, device))
 }
 
 /** The simulated host "device" can install corosync-qnetd. The nodes have no certificates. */

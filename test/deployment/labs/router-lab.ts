@@ -12,7 +12,7 @@ import type { Clock } from '../../../scripts/lib/clock.ts'
 import type { DeployRequest } from '../../../scripts/lib/engine/request.ts'
 import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
-import { buildSmallLab } from './small-lab.ts'
+import { buildBareLab } from './small-lab.ts'
 
 /** The master is first. */
 export const routerLabHosts = ['n1', 'n2', 'n3'] as const
@@ -89,7 +89,7 @@ while read -r word password; do [ "$word" != auth_pass ] || diary="$diary $1 $pa
 printf '%s\n' "$diary" >>"$LAB/.lab/told"`
 
 function renderRouterLab(fingerprint: string): LabRendering {
-  const plain = buildSmallLab(routerLabHosts)
+  const plain = buildBareLab(routerLabHosts)
   const network = plain.networks['public']
   if (network === undefined) throw new Error('the small lab has another network now')
   const router = { network: 'public', id: 10, password: true, priorities: { n1: 250, n2: 230, n3: 210 } }

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert'
 import { noEffect, type EntryOwnership, type Renderer } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { buildSmallLab } from './small-lab.ts'
+import { buildBareLab } from './small-lab.ts'
 
 export interface SharedFileSettings {
   /** The path relative to /etc/pve. */
@@ -49,7 +49,7 @@ export function renderSharedFileLab(
   sharedFile: SharedFileSettings | null,
   hosts: readonly string[] = ['n1', 'n2'],
 ): LabRendering {
-  const lab = buildSmallLab(hosts)
+  const lab = buildBareLab(hosts)
   const nodes = Object.entries(lab.hosts).map(([name, host]) => [name, { ...host, platform: 'proxmox' as const }])
   const services = sharedFile === null ? {} : { shared: JSON.parse(JSON.stringify(sharedFile)) }
   const result = renderLab({ ...lab, hosts: Object.fromEntries(nodes), services }, [sharedFileRenderer], {})

@@ -98,12 +98,12 @@ export function renderSmallLab(
   hosts = ['n1', 'n2', 'n3'],
   user = 'root',
 ): LabRendering {
-  return renderLab({ ...buildSmallLab(hosts, user), services: { web: { ...settings, byHost } } }, [webRenderer], {})
+  return renderLab({ ...buildBareLab(hosts, user), services: { web: { ...settings, byHost } } }, [webRenderer], {})
     .rendering
 }
 
 /** Returns the small lab's hosts, without any service. */
-export function buildSmallLab(hosts: readonly string[], user = 'root'): Lab {
+export function buildBareLab(hosts: readonly string[], user = 'root'): Lab {
   return {
     name: 'small',
     domain: null,
@@ -158,7 +158,7 @@ export function renderMeshLab(
   fingerprints: Readonly<Record<string, string>>,
   network: Readonly<Record<string, Json>> = {},
 ): LabRendering {
-  const plain = buildSmallLab(hosts)
+  const plain = buildBareLab(hosts)
   const meshAddress = (index: number) => `10.9.0.${index + 1}`
   const entries = Object.values(plain.hosts).map((host, index) => {
     const mesh = { addresses: [{ ip: meshAddress(index), prefix: 24, family: 4 as const }] }

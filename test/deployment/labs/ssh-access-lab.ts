@@ -1,8 +1,6 @@
 /** A lab for deployments that affect SSH access: three nodes with their interfaces, and sshd's ports. */
-import { renderers } from '../../../renderers/index.ts'
-import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
+import { renderLabFiles } from '../../definition/valid-lab.ts'
 
 export interface SshAccessLabOptions {
   /** The addresses of n1. The default is `oldN1Address`. */
@@ -29,7 +27,7 @@ export function renderSshAccessLab({
 }: SshAccessLabOptions): LabRendering {
   const node = (id: number, ips: readonly string[], gateway: string) =>
     `id: ${id}\naddresses:\n  public: { port: eno1, address: [${ips.map((ip) => `${ip}/24`).join(', ')}], gateway: ${gateway} }\n`
-  const sources = {
+  return renderLabFiles({
     'lab.yaml': `name: doors\nplatform: debian\nmanagement: { port: ${JSON.stringify(port)}, user: ${user}, network: public }\n`,
     'networks.yaml': 'public: { carrier: physical }\n',
     'nodes/n1.yaml': node(1, addresses, '198.51.100.1'),
@@ -39,14 +37,7 @@ export function renderSshAccessLab({
     'services/custom.yaml': custom,
     'services/sysctl.yaml': `values: { nodes: { vm.swappiness: ${swappiness} } }\n`,
     'files/nodes/etc/ssh/sshd_config.d/10-lab.conf': listens.map((listenPort) => `Port ${listenPort}\n`).join(''),
-  }
-  const { lab, problems } = parseAndValidateLab(
-    Object.entries(sources).map(([path, text]) => ({ path, text })),
-    'lab',
-    renderers,
-  )
-  if (lab === null) throw new Error(JSON.stringify(problems))
-  return renderLab(lab, renderers, {}).rendering
+  })
 }
 
 const custom = `sshd:

@@ -4,15 +4,14 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { renderers } from '../../../renderers/index.ts'
 import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
-import { emptyLabDesiredState, renderLab } from '../../../scripts/lib/bundle/render.ts'
+import { emptyLabDesiredState } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { listBootChecks } from '../../../scripts/lib/engine/step/boot-checks/boot-checks.ts'
 import { judgeCheck } from '../../../scripts/lib/engine/step/files/validate.ts'
 import { omitGuestProbesAndDeviceChecks } from '../../../scripts/lib/rehearsal/omit-guest-checks.ts'
 import { withTempFolder } from '../../tools/folders.ts'
+import { renderLabFiles } from '../../definition/valid-lab.ts'
 import { command, labWithItem } from './boot-lab.ts'
 
 function testWith(program: string, title: string, run: () => Promise<void>): void {
@@ -26,8 +25,7 @@ async function check(
   keys = {},
   adapt = (target: LabRendering) => target,
 ): Promise<string> {
-  const sources = Object.entries(labWithItem(files, keys)).map(([path, text]) => ({ path, text }))
-  const target = adapt(renderLab(parseAndValidateLab(sources, 'lab', renderers).lab!, renderers, {}).rendering)
+  const target = adapt(renderLabFiles(labWithItem(files, keys)))
   const changes = listRenderedFileChanges(emptyLabDesiredState(target.lab), target)
   return await withTempFolder((folder) => {
     for (const [path, text] of Object.entries(files)) {

@@ -7,20 +7,16 @@ import { findRootParameter, grubCommandLine } from '../../../renderers/shared/bo
 import { listLabChangeEffects } from '../../../scripts/lib/analysis/effects.ts'
 import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { buildPlanJsonOutput } from '../../../scripts/lib/review/rollout-document.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import type { GitLabFiles } from '../labs/git-lab.ts'
+import { parseValidLab } from '../../definition/valid-lab.ts'
+import { labValuesToSources } from '../../settings/lab-files.ts'
 import { command, labWithItem } from './boot-lab.ts'
 
 function render(files: GitLabFiles) {
-  const { lab, problems } = parseAndValidateLab(
-    Object.entries(files).map(([path, text]) => ({ path, text })),
-    'lab',
-    renderers,
-  )
-  if (lab === null) throw new Error(JSON.stringify(problems))
+  const lab = parseValidLab(labValuesToSources(files))
   return { lab, rendering: renderLab(lab, renderers, {}).rendering }
 }
 

@@ -12,6 +12,7 @@ import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.
 import { startTestBench } from '../bench.ts'
 import { guestLabFiles, hardwareConfigPaths, renderHardwareLab } from '../labs/guest-lab.ts'
 import { withTempFolder } from '../../tools/folders.ts'
+import { labValuesToSources } from '../../settings/lab-files.ts'
 
 const format = (note: string) => formatOptionValue('description', note)
 
@@ -23,7 +24,7 @@ function load(description: string, file = 'guests/wiki.yaml') {
     'guests/wiki.yaml': `${guest}create: {}\n`,
     [file]: file.startsWith('guests/') ? guest + create.slice(2) : `lxc:\n${create}`,
   }
-  const sources = Object.entries(files).map(([path, text]) => ({ path, text }))
+  const sources = labValuesToSources(files)
   const { lab, problems } = parseAndValidateLab(sources, '', renderers)
   const errors = problems.filter(({ severity }) => severity === 'error').map(({ message }) => message)
   return errors.join() || format(String(lab?.hosts['wiki']?.guest?.create?.options?.['description']))

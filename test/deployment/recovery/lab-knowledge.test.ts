@@ -11,6 +11,7 @@ import { findBundleFileByPath } from '../../../scripts/lib/hosts/state/bundle-lo
 import { createLookupOfGuestsNeededByWrites } from '../../../scripts/lib/rollout/steps/new-guests.ts'
 import { guestLabFiles, renderGuestLab } from '../labs/guest-lab.ts'
 import { applyHolds } from '../../../scripts/lib/deploy/holds.ts'
+import { labValuesToSources } from '../../settings/lab-files.ts'
 
 const guest = (name: string, id: number, keys: object = {}) => ({
   [`guests/${name}.yaml`]: JSON.stringify({
@@ -35,11 +36,7 @@ const proxmox = (keys: object = {}, storage: object = {}) => ({
 })
 const base = { ...proxmox(), ...guest('wiki', 110), ...guest('nas', 50) }
 const parse = (files: object) =>
-  parseAndValidateLab(
-    Object.entries({ ...guestLabFiles, ...base, ...files }).map(([path, text]) => ({ path, text })),
-    'lab',
-    renderers,
-  )
+  parseAndValidateLab(labValuesToSources({ ...guestLabFiles, ...base, ...files }), 'lab', renderers)
 const listProblems = (files: object) =>
   parse(files)
     .problems.filter(({ rule }) => rule.endsWith('-cycle'))

@@ -8,14 +8,14 @@ import { drainNode, listGuestsToDrain } from '../../../scripts/lib/procedures/up
 import type { RollingUpdateRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
 import { completeHostUpdate, beginHostUpdate } from '../../../scripts/lib/procedures/upkeep/update-host.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
-import { buildSmallLab, renderSmallLab } from '../labs/small-lab.ts'
+import { buildBareLab, renderSmallLab } from '../labs/small-lab.ts'
 
 const running = 'boot 1\nkernel 1 1 kexec\ntime 0\n'
 
 /** Three healthy, read-only hosts. `look` is their status output, and `pending` lists their pending package updates. */
 function createFakeHosts(look: string, pending = '', without: readonly string[] = []): RollingUpdateRequest {
   return {
-    lab: buildSmallLab(['n1', 'n2', 'n3']),
+    lab: buildBareLab(['n1', 'n2', 'n3']),
     target: renderSmallLab({ body: 'one' }),
     clock: instantClock(),
     programs: [],

@@ -10,13 +10,13 @@ import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { hostFilePath, readHostFile, startDeployedBench, type TestBench } from '../bench.ts'
 import { interceptMessages, neverSettles } from '../intercept-messages.ts'
-import { buildSmallLab, webRenderer, withUnhealthyProbes } from '../labs/small-lab.ts'
+import { buildBareLab, webRenderer, withUnhealthyProbes } from '../labs/small-lab.ts'
 
 const hosts = ['a', 'b', 'c', 'd', 'e']
 
 /** Five guests, of which two must be up. */
 function render(body: string) {
-  const lab = { ...buildSmallLab(hosts), services: { web: { body, tells: 'restart' } } }
+  const lab = { ...buildBareLab(hosts), services: { web: { body, tells: 'restart' } } }
   const { rendering } = renderLab(lab, [webRenderer], {})
   const guests = withGuests(rendering).hosts
   const bundles = hosts.map((host) => [host, { ...guests[host]!, way: rendering.hosts[host]!.way }])
@@ -117,7 +117,7 @@ function withSysctl(rendering: ReturnType<typeof render>) {
       probe: [],
       files: part.files.map((file) => ({ ...file, path: '/etc/web/tune.conf', onChange: noEffect })),
     }))
-  const lab = { ...buildSmallLab(hosts), services: { web: { body: 'tuned' }, tune: {} } }
+  const lab = { ...buildBareLab(hosts), services: { web: { body: 'tuned' }, tune: {} } }
   const added = renderLab(lab, [{ ...tuned, parts }], {}).rendering
   const bundles = hosts.map((host) => {
     const [bundle, more] = [rendering.hosts[host], added.hosts[host]!]
@@ -168,7 +168,7 @@ const reloading = (unit: string): Renderer => ({
 function findFullyWatchedHosts(unit: string) {
   const renderers = [reloading(unit)]
   const renderNodes = (body: string) =>
-    renderLab({ ...buildSmallLab(['a', 'b', 'c']), services: { web: { body } } }, renderers, {}).rendering
+    renderLab({ ...buildBareLab(['a', 'b', 'c']), services: { web: { body } } }, renderers, {}).rendering
   return useAndClose(startDeployedBench(renderNodes('one'), 20, renderers), async (bench) => {
     const watched = new Set<string>()
     let current = ''

@@ -13,7 +13,7 @@ import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
 import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
 import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/outcome-text.ts'
 import { hostFilePath, startTestBench, startDeployedBench } from '../bench.ts'
-import { buildSmallLab, renderSmallLab, webRenderer, type WebServiceSettings } from '../labs/small-lab.ts'
+import { buildBareLab, renderSmallLab, webRenderer, type WebServiceSettings } from '../labs/small-lab.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
@@ -89,7 +89,7 @@ test('if one manually configured host is blocked, the suggested --only deploys t
 /** The same service without groups, so that the hosts' steps run in parallel. */
 const withoutGroups: Renderer = { ...webRenderer, groups: () => [] }
 const renderWithoutGroups = (settings: WebServiceSettings) =>
-  renderLab({ ...buildSmallLab(['n1', 'n2'], 'root'), services: { web: { ...settings } } }, [withoutGroups], {})
+  renderLab({ ...buildBareLab(['n1', 'n2'], 'root'), services: { web: { ...settings } } }, [withoutGroups], {})
     .rendering
 
 test('if two parallel steps fail and one rollback is unconfirmed, the advice is to check that host', () =>

@@ -4,7 +4,7 @@ import type { Renderer } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
 import { startDeployedBench } from '../bench.ts'
-import { buildSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { buildBareLab, webRenderer } from '../labs/small-lab.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 
@@ -27,7 +27,7 @@ const voting: Renderer = {
 }
 
 const rendering = (body: string) =>
-  renderLab({ ...buildSmallLab(hosts), services: { web: { body, tells: 'restart' } } }, [voting], {}).rendering
+  renderLab({ ...buildBareLab(hosts), services: { web: { body, tells: 'restart' } } }, [voting], {}).rendering
 
 test('steps of two independent quorums are monitored in parallel if HA need not be disarmed', () =>
   useAndClose(startDeployedBench(rendering('one'), 30, [voting]), async (bench) => {

@@ -4,29 +4,17 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { hasStuckRollback, queryLabDriftStatus } from '../../../scripts/lib/procedures/status/drift.ts'
 import { formatDriftReport, formatLabStatus } from '../../../scripts/lib/review/text/lab-state-text.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { hostFilePath, startDeployedBench, type TestBench } from '../bench.ts'
 import { customItemSources, failingItem, type CustomItem, type CustomItems } from '../labs/custom-items.ts'
+import { renderDebianLab } from '../labs/debian-lab.ts'
 
 function render(items: CustomItems, nodes = 1): LabRendering {
-  const sources = [
-    { path: 'lab.yaml', text: 'name: small\nplatform: debian\nmanagement: { network: public }\n' },
-    { path: 'networks.yaml', text: 'public: { carrier: physical }\n' },
-    ...[1, 2].slice(0, nodes).map((id) => ({
-      path: `nodes/n${id}.yaml`,
-      text: `id: ${id}\naddresses: { public: { port: eno1, address: 192.0.2.1${id}/24 } }\n`,
-    })),
-    ...customItemSources(items),
-  ]
-  const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
-  if (lab === null) throw new Error(JSON.stringify(problems))
-  return renderLab(lab, renderers, {}).rendering
+  return renderDebianLab(nodes, customItemSources(items))
 }
 
 const shell = (script: string) => ({ run: ['sh', '-c', `cd "$QUORATE_ROOT" && ${script}`] })

@@ -8,12 +8,11 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { generateSingleServiceBenchmarkLab } from '../../../scripts/lib/bench/synthetic-labs.ts'
-import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import type { SshHostConnector } from '../../../scripts/lib/ssh/remote.ts'
 import { startTestBench } from '../bench.ts'
 import { interceptMessages } from '../intercept-messages.ts'
 import { useAndClose } from '../../tools/closing.ts'
+import { renderLabSources } from '../../definition/valid-lab.ts'
 
 const hosts = Array.from({ length: 300 }, (_, index) => `h${String(index + 1).padStart(4, '0')}`)
 const addresses = Object.fromEntries(
@@ -26,9 +25,7 @@ function rendered(edition: 0 | 1) {
   const files = generateSingleServiceBenchmarkLab(addresses, 'root', edition).map((file) =>
     file.path === 'lab.yaml' ? { ...file, text: `${file.text}timeoutFactor: 10\n` } : file,
   )
-  const { lab, problems } = parseAndValidateLab(files, 'lab', renderers)
-  if (lab === null) throw new Error(JSON.stringify(problems[0]))
-  return renderLab(lab, renderers, {}).rendering
+  return renderLabSources(files)
 }
 
 setFlagsFromString('--expose-gc')

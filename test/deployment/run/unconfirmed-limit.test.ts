@@ -5,11 +5,11 @@ import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { startTestBench } from '../bench.ts'
 import { interceptMessages } from '../intercept-messages.ts'
-import { buildSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { buildBareLab, webRenderer } from '../labs/small-lab.ts'
 
 const hosts = Array.from({ length: 17 }, (_, index) => `h${index + 1}`)
 const renderers = [{ ...webRenderer, groups: () => [] }]
-const { rendering } = renderLab({ ...buildSmallLab(hosts), services: { web: { body: 'one' } } }, renderers, {})
+const { rendering } = renderLab({ ...buildBareLab(hosts), services: { web: { body: 'one' } } }, renderers, {})
 
 test('a change reaches more than 16 hosts only after it is confirmed on one', () =>
   useAndClose(startTestBench(rendering, 1, renderers), async (bench) => {

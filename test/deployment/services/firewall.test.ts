@@ -8,12 +8,12 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
-import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { startTestBench } from '../bench.ts'
 import { useAndClose } from '../../tools/closing.ts'
+import { renderDebianLab } from '../labs/debian-lab.ts'
+import { labValuesToSources } from '../../settings/lab-files.ts'
 
 const firewall = (port: number) => ({
   'services/firewall.yaml': `hosts: [all]\nflows: { web: { from: [anywhere], to: [all], tcp: [${port}] } }\n`,
@@ -25,20 +25,7 @@ const page = (port: number) => ({
 
 /** Renders a lab with `hosts` servers and these services. */
 function rendered(hosts: number, services: Readonly<Record<string, string>>): LabRendering {
-  const nodes = Array.from({ length: hosts }, (_, index) => {
-    const address = `public: { port: eno1, address: 192.0.2.${11 + index}/24 }`
-    return [`nodes/n${index + 1}.yaml`, `id: ${index + 1}\naddresses: { ${address} }\n`] as const
-  })
-  const sources = {
-    'lab.yaml': 'name: walled\nplatform: debian\nmanagement: { network: public }\n',
-    'networks.yaml': 'public: { carrier: physical }\n',
-    ...Object.fromEntries(nodes),
-    ...services,
-  }
-  const files = Object.entries(sources).map(([path, text]) => ({ path, text }))
-  const { lab, problems } = parseAndValidateLab(files, 'lab', renderers)
-  if (lab === null) throw new Error(JSON.stringify(problems))
-  return renderLab(lab, renderers, {}).rendering
+  return renderDebianLab(hosts, labValuesToSources(services))
 }
 
 test('ports open before all other steps and close after them, on one host first', () => {

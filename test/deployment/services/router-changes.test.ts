@@ -6,7 +6,7 @@ import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import { startEditedLab } from '../labs/edited-lab.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { startTestBench } from '../bench.ts'
-import { buildSmallLab } from '../labs/small-lab.ts'
+import { buildBareLab } from '../labs/small-lab.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 
 const conf = 'services/keepalived.yaml'
@@ -104,7 +104,7 @@ test('a standby router can be removed, and can replace the master in the two com
 const hosts = ['n1', 'n2', 'n3']
 
 function withRouter(...router: readonly string[]) {
-  const plain = buildSmallLab(hosts)
+  const plain = buildBareLab(hosts)
   const main = { network: 'public', id: 10, priorities: { n1: 250, n2: 230, n3: 210 } }
   const network = { ...plain.networks['public']!, interface: 'eth0', subnets: ['192.0.2.0/24'], router }
   const lab = { ...plain, networks: { public: network }, services: { keepalived: { routers: { main } } } }

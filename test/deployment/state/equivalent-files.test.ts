@@ -12,7 +12,7 @@ import { queryLabDriftStatus } from '../../../scripts/lib/procedures/status/drif
 import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/outcome-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { readHostFile, hostFilePath, startTestBench, type TestBench } from '../bench.ts'
-import { buildSmallLab, webRenderer, type WebServiceSettings } from '../labs/small-lab.ts'
+import { buildBareLab, webRenderer, type WebServiceSettings } from '../labs/small-lab.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
@@ -30,7 +30,7 @@ const worded: Renderer = {
 }
 
 function rendered(settings: WebServiceSettings): LabRendering {
-  const lab = { ...buildSmallLab(['n1', 'n2', 'n3']), services: { web: { ...settings } } }
+  const lab = { ...buildBareLab(['n1', 'n2', 'n3']), services: { web: { ...settings } } }
   return renderLab(lab, [worded], {}).rendering
 }
 

@@ -7,9 +7,7 @@ import { renderers } from '../../../renderers/index.ts'
 import { describeLeftoverFiles } from '../../../scripts/lib/analysis/leftover-effects.ts'
 import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
 import { buildLineDiffsForFileChanges } from '../../../scripts/lib/bundle/diff.ts'
-import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { queryLabDriftStatus } from '../../../scripts/lib/procedures/status/drift.ts'
 import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
 import type { DeployRequest } from '../../../scripts/lib/engine/request.ts'
@@ -20,6 +18,8 @@ import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import type { Rollout } from '../../../scripts/lib/rollout/rollout.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { customItemSources, failingItem, type CustomItems } from '../labs/custom-items.ts'
+import type { LabSourceFile } from '../../../scripts/lib/definition/read-sources.ts'
+import { renderDebianLab } from '../labs/debian-lab.ts'
 
 const dropIn = '/etc/ssh/sshd_config.d/40-lab.conf'
 const modprobe = '/etc/modprobe.d/lab.conf'
@@ -27,17 +27,8 @@ const sshdFile = { [dropIn]: 'MaxAuthTries 4\n' }
 const page = { '/etc/page': 'a page\n' }
 const sshd = { one: { files: sshdFile } }
 
-function render(items: CustomItems, more: ReturnType<typeof customItemSources> = []): LabRendering {
-  const sources = [
-    { path: 'lab.yaml', text: 'name: small\nplatform: debian\nmanagement: { network: public }\n' },
-    { path: 'networks.yaml', text: 'public: { carrier: physical }\n' },
-    { path: 'nodes/n1.yaml', text: 'id: 1\naddresses: { public: { port: eno1, address: 192.0.2.11/24 } }\n' },
-    ...customItemSources(items),
-    ...more,
-  ]
-  const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
-  if (lab === null) throw new Error(JSON.stringify(problems))
-  return renderLab(lab, renderers, {}).rendering
+function render(items: CustomItems, more: readonly LabSourceFile[] = []): LabRendering {
+  return renderDebianLab(1, [...customItemSources(items), ...more])
 }
 
 function review(from: CustomItems, to: CustomItems): Rollout {

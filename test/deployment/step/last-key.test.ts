@@ -5,13 +5,12 @@ import ssh2 from 'ssh2'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
+import { renderLabFiles } from '../../definition/valid-lab.ts'
 
 const annasKey = `ssh-ed25519 ${Buffer.from(`\0\0\0\x0bssh-ed25519\0\0\0 ${'x'.repeat(32)}`).toString('base64')} anna`
 
@@ -19,17 +18,13 @@ const annasKey = `ssh-ed25519 ${Buffer.from(`\0\0\0\x0bssh-ed25519\0\0\0 ${'x'.r
 function withKeys(keys: Readonly<Record<string, readonly string[]>>, platform = 'debian'): LabRendering {
   const node = (id: number) =>
     `id: ${id}\naddresses: { public: { port: eno1, address: 192.0.2.1${id}/24, gateway: 192.0.2.1 } }\n`
-  const sources = {
+  return renderLabFiles({
     'lab.yaml': `name: keys\nplatform: ${platform}\nmanagement: { network: public }\n`,
     'networks.yaml': 'public: { carrier: physical }\n',
     'nodes/n1.yaml': node(1),
     'nodes/n2.yaml': node(2),
     'services/sshd.yaml': JSON.stringify({ hosts: ['nodes'], keys }),
-  }
-  const texts = Object.entries(sources).map(([path, text]) => ({ path, text }))
-  const { lab, problems } = parseAndValidateLab(texts, 'lab', renderers)
-  if (lab === null) throw new Error(JSON.stringify(problems))
-  return renderLab(lab, renderers, {}).rendering
+  })
 }
 
 function keyOf({ lab }: TestBench): string {

@@ -8,7 +8,7 @@ import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { startTestBench, startDeployedBench, type TestBench } from '../bench.ts'
 import { interceptMessages } from '../intercept-messages.ts'
-import { buildSmallLab, renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { buildBareLab, renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 
@@ -53,7 +53,7 @@ const notes: Renderer = {
 }
 
 function side(text: string, asks = ''): LabRendering {
-  return renderLab({ ...buildSmallLab(['n1', 'n2']), services: { notes: { text, asks } } }, [notes], {}).rendering
+  return renderLab({ ...buildBareLab(['n1', 'n2']), services: { notes: { text, asks } } }, [notes], {}).rendering
 }
 
 const test = suite<{ bench: TestBench }>('steps on one host')

@@ -1,15 +1,15 @@
 /** A small lab for the traffic checks, and helpers to run those checks against hosts with scripted responses. */
 import { renderers } from '../../../renderers/index.ts'
 import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
-import { emptyLabDesiredState, renderLab } from '../../../scripts/lib/bundle/render.ts'
+import { emptyLabDesiredState } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import type { TabSeparatedFields, HostScriptResponse } from '../../../scripts/lib/hosts/script-call.ts'
 import type { Session } from '../../../scripts/lib/hosts/session.ts'
 import { defaultDeployOptions, type DeployRequest } from '../../../scripts/lib/engine/request.ts'
 import type { RolloutState } from '../../../scripts/lib/engine/step/rollout-state.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { completeReply, fakeSession } from '../raw-calls.ts'
+import { renderLabFiles } from '../../definition/valid-lab.ts'
 
 export type TrafficLabFiles = Readonly<Record<string, string>>
 
@@ -21,20 +21,13 @@ export function renderTrafficLab(files: TrafficLabFiles): LabRendering {
     const address = `[192.0.2.1${index + 1}/24, '2001:db8::1${index + 1}/64']`
     return [`nodes/${name}.yaml`, `id: ${index + 1}\naddresses:\n  lan: { port: eno1, address: ${address} }\n`] as const
   })
-  const sources: TrafficLabFiles = {
+  return renderLabFiles({
     'lab.yaml': 'name: home\nplatform: proxmox\nmanagement: { network: lan }\n',
     'networks.yaml': `lan: { carrier: physical, bridge: vmbr0, subnets: [192.0.2.0/24, '2001:db8::/64'], router: [192.0.2.1] }\n`,
     'guests/app.yaml': 'type: lxc\nvmid: 101\nnode: pve1\naddresses: { lan: 192.0.2.101 }\n',
     ...Object.fromEntries(nodeFiles),
     ...files,
-  }
-  const { lab, problems, secrets } = parseAndValidateLab(
-    Object.entries(sources).map(([path, text]) => ({ path, text })),
-    'lab',
-    renderers,
-  )
-  if (lab === null) throw new Error(problems.map(({ message }) => message).join('\n'))
-  return renderLab(lab, renderers, secrets.fingerprints).rendering
+  })
 }
 
 export function firewallServiceFile(flows = '', more = ''): TrafficLabFiles {

@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { guestLabFiles } from '../../deployment/labs/guest-lab.ts'
+import { labValuesToSources } from '../../settings/lab-files.ts'
 
 const vm = (vmid: number, node: string, create: string) =>
   `{ type: vm, vmid: ${vmid}, node: ${node}, os: other, addresses: { public: dhcp }, create: { ${create.includes('existing') ? '' : 'iso: local:iso/a.iso, '}${create} } }`
@@ -16,7 +17,7 @@ function check(first: string, second: string, node = 'pve1', service = ''): stri
     'services/corosync.yaml': 'cluster: pair\nlinks: [public]\n',
     'services/proxmox.yaml': `version: 9\n${service}`,
   }
-  const sources = Object.entries(files).map(([path, text]) => ({ path, text }))
+  const sources = labValuesToSources(files)
   return parseAndValidateLab(sources, 'lab', renderers)
     .problems.filter(({ rule }) => /^device-(?:shared|listed|not)/.test(rule))
     .map(({ severity, message, help }) => `${severity} ${message}: ${help}`)

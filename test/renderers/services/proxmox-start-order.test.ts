@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import { guestLabFiles } from '../../deployment/labs/guest-lab.ts'
+import { labValuesToSources } from '../../settings/lab-files.ts'
 
 interface Guest {
   order: number | undefined
@@ -18,7 +19,7 @@ function listWarnings(guests: readonly Guest[]) {
     const text = JSON.stringify({ type: 'lxc', addresses: { public: `192.0.2.${50 + index}` }, ...keys })
     return { path: `guests/g${index}.yaml`, text }
   })
-  const sources = [...Object.entries(guestLabFiles).map(([path, text]) => ({ path, text })), ...files]
+  const sources = [...labValuesToSources(guestLabFiles), ...files]
   const { lab, problems } = parseAndValidateLab(sources, 'lab', renderers)
   assert.ok(lab, JSON.stringify(problems))
   return problems.filter(({ rule }) => rule === 'start-order')
