@@ -26,7 +26,7 @@ export { listGuestNodeTies, type GuestNodeTie } from './shared/guests/node-ties.
 export * from './shared/model/lab.ts'
 export * from './shared/model/lab-effect.ts'
 export { warningFinding, errorFinding, keyErrorFinding, type Finding } from './shared/model/findings.ts'
-export type * from './shared/model/part.ts'
+export type { Part, PartPrerequisites, PartRisk, PartTask, RolloutLayer } from './shared/model/part.ts'
 export * from './shared/model/import-reader.ts'
 export * from './shared/model/rollback.ts'
 export type * from './shared/model/optional-hooks.ts'

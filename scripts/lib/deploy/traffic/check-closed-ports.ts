@@ -9,6 +9,7 @@ import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import type { ServiceNetworkFlow } from '../../bundle/lab-traffic.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { collectWrittenHosts } from '../step-writes.ts'
+import { layers } from '../../../../renderers/shared/model/part.ts'
 import { buildAddressBook } from './address-book.ts'
 import { findClosedConnections, type ClosingHost, type ClosedConnection } from './closed-connections.ts'
 import { findPacketFilterChanges, isPacketFilterStricter } from './packet-filter.ts'
@@ -31,7 +32,7 @@ export interface PortCheck {
 }
 
 /** The rollout layers of VPNs and network interfaces. */
-const networkLayers: readonly number[] = [4, 6, 7]
+const networkLayers: readonly number[] = [layers.vpn, layers.quorumVpn, layers.interfaces]
 
 interface CheckContext {
   readonly run: TrafficRun

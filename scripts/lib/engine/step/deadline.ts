@@ -7,6 +7,7 @@ import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { Session } from '../../hosts/session.ts'
 import { replaceTimeoutAdvice, timeoutAdvice } from '../../ssh/too-slow.ts'
+import { layers } from '../../../../renderers/shared/model/part.ts'
 import type { PreparedRolloutStep } from './job.ts'
 
 /**
@@ -93,7 +94,7 @@ export function isQuorumAtRisk(step: TimedStep): boolean {
 function quorumsAtRisk({ groups, layer }: TimedStep): Step['groups'] {
   return groups.filter(
     ({ kind, before, during, external }) =>
-      kind === 'quorum' && external === undefined && (during < before || layer === 8),
+      kind === 'quorum' && external === undefined && (during < before || layer === layers.clusterMembership),
   )
 }
 

@@ -4,7 +4,7 @@ import type { HostConfigBundle, ServicePartManifest } from '../../bundle/renderi
 import { isFileOfUnit, parseUnitCommands, findUnitBootProblems } from '../../hosts/state/boot-units.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
+import { isCustomPart, layers } from '../../../../renderers/shared/model/part.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
 import type { ActionNotes } from '../../hosts/client/stage.ts'
@@ -74,7 +74,7 @@ export function buildActionNotes(
   const restored =
     rollbackSources === null ? [] : select((action) => versions.some((part) => part.isCustom && has(part.next, action)))
   const replaced = versions.flatMap((part) => listReplacedCommands(part, actions, added))
-  return { isEssential: layer === 0 || layer >= 4, added, retired, restored, replaced }
+  return { isEssential: layer === layers.allowing || layer >= layers.vpn, added, retired, restored, replaced }
 }
 
 /** A built-in service derives some actions from the change, so all of them count as known once it is deployed. */

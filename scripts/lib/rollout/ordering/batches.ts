@@ -13,6 +13,7 @@ import { isLowRiskStep } from '../safety/step-risk.ts'
 import { computeChangeSignature } from '../steps/change-signature.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import { firstHost, writtenHosts, type Step } from '../rollout.ts'
+import { layers } from '../../../../renderers/shared/model/part.ts'
 import type { HostCells } from './cells.ts'
 
 /** A step's place in a batch of two or more. */
@@ -119,7 +120,7 @@ function splitIntoRuns(ordered: readonly DraftStep[], isBatchable: (draft: Draft
 /** Whether the step's locks keep it apart from the same change on other guests, so that a batch can save time. */
 function runsAlone({ model, cells }: BatchingContext, draft: DraftStep): boolean {
   if (groupsAffectedByStep(model, draft, true).length > 0) return true
-  return draft.layer >= 4 && draft.writes.some(({ host }) => cells.criticalHosts.has(host))
+  return draft.layer >= layers.vpn && draft.writes.some(({ host }) => cells.criticalHosts.has(host))
 }
 
 /**
@@ -128,7 +129,7 @@ function runsAlone({ model, cells }: BatchingContext, draft: DraftStep): boolean
  */
 function canaryKey({ model, cells }: BatchingContext, draft: DraftStep): string {
   const scope =
-    isLowRiskStep(draft) || draft.layer === 0
+    isLowRiskStep(draft) || draft.layer === layers.allowing
       ? groupsAffectedByStep(model, draft, true)
       : cells.findCell(firstHost(draft))
   return canonicalJson([scope, draft.layer, computeChangeSignature(model, draft)])

@@ -8,6 +8,7 @@ import { findFailoverGroupMasters, membersOfGroups, type PlannerModel } from '..
 import { createNewGuestPrerequisiteLookup } from '../steps/new-guests.ts'
 import { restartedGuestNames } from '../steps/guest-restarts.ts'
 import { firstHost } from '../rollout.ts'
+import { layers } from '../../../../renderers/shared/model/part.ts'
 import {
   findNewVirtualIpSteps,
   mustWaitForGuestNicChange,
@@ -152,7 +153,7 @@ function restartDependency(
  * regardless of dependencies.
  */
 function isForcedEarlier(a: Pick<PartBatch, 'layer'>, b: Pick<PartBatch, 'layer'>): boolean {
-  return a.layer !== b.layer && (a.layer === 0 || b.layer === 9)
+  return a.layer !== b.layer && (a.layer === layers.allowing || b.layer === layers.revoking)
 }
 
 /**

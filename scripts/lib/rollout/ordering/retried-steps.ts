@@ -6,6 +6,7 @@ import type { PlannerModel } from '../planner-model.ts'
 import type { PlannerOptions } from '../planner-options.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import { createLookupOfGuestsNeededByWrites } from '../steps/new-guests.ts'
+import { layers } from '../../../../renderers/shared/model/part.ts'
 import type { StepOrderingRules } from './precedence.ts'
 
 /** A guest has to exist before the steps that prepare the installation of its packages. */
@@ -51,5 +52,9 @@ export function assignRetryPhases(
 
 /** Every layer relies on the new firewall openings, the cluster on its networks, and revoking access on all new access. */
 function reliesOnLayer({ layer }: DraftStep, earlier: DraftStep): boolean {
-  return earlier.layer === 0 || (layer === 8 && earlier.layer >= 6) || layer === 9
+  return (
+    earlier.layer === layers.allowing ||
+    (layer === layers.clusterMembership && earlier.layer >= layers.quorumVpn) ||
+    layer === layers.revoking
+  )
 }

@@ -21,6 +21,7 @@ import { findSshAccessChanges } from '../safety/ssh-access.ts'
 import { createNewGuestPrerequisiteLookup } from '../steps/new-guests.ts'
 import type { Group } from '../../../../renderers/renderer.ts'
 import type { SshAccessChange } from '../rollout.ts'
+import { layers } from '../../../../renderers/shared/model/part.ts'
 import { batchGuestSteps, type BatchMembership } from './batches.ts'
 import { computeIndependentHostCells } from './cells.ts'
 import { canaryOrderingLocks } from './canary.ts'
@@ -99,7 +100,7 @@ export function packStepsIntoParallelWaves(steps: readonly StepLocks[]): readonl
 function relaxLocksForBatch(claims: StepLocks, { layer }: DraftStep, batch: BatchMembership | undefined): StepLocks {
   if (batch === undefined) return claims
   const groups = new Set([...batch.sharedGroups.keys()].map((group) => `group ${group}`))
-  const isShared = (key: string) => groups.has(key) || (layer >= 4 && key.startsWith('cell '))
+  const isShared = (key: string) => groups.has(key) || (layer >= layers.vpn && key.startsWith('cell '))
   return new Map([...claims].map(([key, mode]) => [key, isShared(key) ? batch.mode : mode]))
 }
 

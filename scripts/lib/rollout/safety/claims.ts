@@ -7,6 +7,7 @@ import { stoppedDependantNames } from '../steps/guest-restarts.ts'
 import { isNewAvailabilityGroup, type PlannerModel } from '../planner-model.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { writtenHosts } from '../rollout.ts'
+import { layers } from '../../../../renderers/shared/model/part.ts'
 import { stepRiskRank, memberKindAddedToNewGroups, isLowRiskStep, isNonDisruptiveStep } from './step-risk.ts'
 import { hasLostMemberDependency } from './interruption.ts'
 
@@ -49,7 +50,7 @@ export function computeStepResourceLocks(
   for (const member of model.index.members(draft.down))
     if (model.before.deployed.has(member.id) && isAffected(member, draft)) claims.set(`way ${member.id}`, mode)
   const [cost, addedMemberKind] = [stepRiskRank(model, draft), memberKindAddedToNewGroups(model, draft)]
-  const risky = draft.layer >= 4 && hosts.some((host) => cellMap.criticalHosts.has(host))
+  const risky = draft.layer >= layers.vpn && hosts.some((host) => cellMap.criticalHosts.has(host))
   for (const host of hosts) {
     const cell = cellMap.findCell(host)
     claims.set(`cell ${cell}`, risky ? exclusiveMode : cost < 1 ? 'interrupts nothing' : `layer ${cost}`)

@@ -14,9 +14,10 @@ import type { RolloutPlanRefusal, SshAccessChange } from '../rollout.ts'
 import { findRenderedHostBundle, type PlannerModel } from '../planner-model.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { SshRoute } from '../../bundle/rendering.ts'
+import { layers } from '../../../../renderers/shared/model/part.ts'
 
 /** The layers that control SSH access: sshd, firewall, keys and network interfaces. */
-const accessLayers: readonly number[] = [5, 7, 9]
+const accessLayers: readonly number[] = [layers.access, layers.interfaces, layers.revoking]
 
 /** The steps that affect SSH access, in order, each with its effects on the hosts that it writes to, sorted by host. */
 export type AccessChangesByStep = ReadonlyMap<DraftStep, readonly SshAccessChange[]>

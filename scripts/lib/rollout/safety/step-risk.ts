@@ -1,10 +1,11 @@
 /** Ranks steps by the worst damage that they can cause. */
 import type { DraftStep } from '../steps/draft.ts'
 import { isNewAvailabilityGroup, groupsOfMembers, type PlannerModel } from '../planner-model.ts'
+import { layers } from '../../../../renderers/shared/model/part.ts'
 
 /** Whether the step cannot break SSH access, a network or a quorum. */
 export function isLowRiskStep({ layer }: Pick<DraftStep, 'layer'>): boolean {
-  return layer >= 1 && layer <= 3
+  return layer >= layers.applications && layer <= layers.infrastructure
 }
 
 /**

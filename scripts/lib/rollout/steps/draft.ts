@@ -16,6 +16,7 @@ import type { ServicePartManifest } from '../../bundle/rendering.ts'
 import type { PlannerOptions } from '../planner-options.ts'
 import { guestsLosingAddress, type Step, type StepChangesOnHost } from '../rollout.ts'
 import { partMemberIds, type PlannerModel } from '../planner-model.ts'
+import { layers } from '../../../../renderers/shared/model/part.ts'
 import { mergeSystemdUnitActions } from './merge-steps.ts'
 import { restartedGuestNames, applyGuestRestartPolicy, stoppedDependantNames } from './guest-restarts.ts'
 import {
@@ -130,7 +131,7 @@ function buildDraft(context: ServiceContext, changes: readonly FileChange[]): Dr
   return {
     service,
     part,
-    layer: layer === 4 && carriers.has(part) ? 6 : layer,
+    layer: layer === layers.vpn && carriers.has(part) ? layers.quorumVpn : layer,
     reach,
     kind: kinds.length === 1 ? kinds[0]! : 'changed',
     writes: reach === 'cluster' ? clusterWrites(context, hostChanges) : hostChanges.map(toHostWrite),

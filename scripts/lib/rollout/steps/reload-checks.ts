@@ -2,12 +2,13 @@
 import type { Renderer } from '../../../../renderers/renderer.ts'
 import { groupsOfMembers, type PlannerModel } from '../planner-model.ts'
 import type { ReloadedUnit } from '../rollout.ts'
+import { layers } from '../../../../renderers/shared/model/part.ts'
 import { computeChangeSignature } from './change-signature.ts'
 import type { DraftStep } from './draft.ts'
 import { describePartActivation } from './rollback.ts'
 
 /** From the router layer on, a bad change may show only after a protocol's timeout. */
-const eligibleLayers: readonly number[] = [1, 2]
+const eligibleLayers: readonly number[] = [layers.applications, layers.nameServices]
 
 /**
  * `waves` has all steps. A canary keeps its full watch, so only the steps qualify that follow the same change on

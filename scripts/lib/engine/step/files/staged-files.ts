@@ -45,6 +45,7 @@ import { listRemovedAccountIds } from '../../../bundle/entries/accounts.ts'
 import { pveLoginFiles } from '../../../proxmox/cluster/config/login-files.ts'
 import { pveConfigFileNameFromPath } from '../../../proxmox/cluster/config/config-files.ts'
 import { notStartedError, type CoManagedFileWrite } from '../step-result.ts'
+import { layers } from '../../../../../renderers/shared/model/part.ts'
 
 export async function buildStagingRequest(
   session: Session,
@@ -138,7 +139,7 @@ export function listAdoptedFilePaths(upToDateFiles: readonly DesiredFile[]): rea
  * checked.
  */
 function undoneGenerations({ rollbackSources }: RolloutState, layer: number, write: StepChangesOnHost): string[] {
-  if (rollbackSources === null || layer === 8) return []
+  if (rollbackSources === null || layer === layers.clusterMembership) return []
   const sources = write.changes.flatMap(({ path }) => rollbackSources.get(`${write.host}:${path}`) ?? [])
   return unique(sources.map((source) => source.split('/')[0]!)).toSorted()
 }
