@@ -1,4 +1,8 @@
-import { nodeInterfaceNameForNetwork, firstHostAddressInNetwork } from '../shared/network/attachments.ts'
+import {
+  nodeInterfaceNameForNetwork,
+  firstHostAddressInNetwork,
+  listIpsInNetwork,
+} from '../shared/network/attachments.ts'
 import {
   hostLabPath,
   labFile,
@@ -17,7 +21,7 @@ import {
 import { unknownHostError, unknownNetworkError } from '../shared/unknown-name.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { groupByKey } from '../shared/collections.ts'
-import { hostIpsInNetwork, splitIpRange } from './settings.ts'
+import { splitIpRange } from './settings.ts'
 import type { DnsmasqService } from './schema.ts'
 
 /**
@@ -76,7 +80,7 @@ export function isReservedDnsmasqOption(line: string, additions: boolean): boole
 function checkServer(report: Reporter, lab: Lab, { network, servers }: DnsmasqService, name: string): void {
   const host = lab.hosts[name]
   if (host === undefined) return report.add([unknownHostError(Object.keys(lab.hosts), name, report.location)])
-  if (hostIpsInNetwork(host, network).length === 0) {
+  if (listIpsInNetwork(host, network).length === 0) {
     const message = `${name} serves "${network}" but has no address in that network`
     const help = `give ${name} an address in "${network}"`
     return report.about(hostLabPath(host, 'addresses')).keyError('server-without-address', message, help)
@@ -98,7 +102,7 @@ function checkUpstream(report: Reporter, lab: Lab, { network, servers, upstream 
   // All servers have the same upstream list, so one of them cannot answer for the others.
   for (const [index, entry] of upstream.entries()) {
     const ip = entry.replace(/#53$/, '')
-    const server = Object.keys(servers).find((name) => hostIpsInNetwork(lab.hosts[name], network).includes(ip))
+    const server = Object.keys(servers).find((name) => listIpsInNetwork(lab.hosts[name], network).includes(ip))
     if (server === undefined) continue
     const message = `${entry} is dnsmasq itself on ${server}, so it cannot be an upstream server`
     report.at(index).warning('upstream-is-self', message, "use your router's or a public DNS server instead")
@@ -151,7 +155,7 @@ function isIpInRange(ip: string, range: string): boolean {
 function usedAddresses(lab: Lab, network: Network): readonly { readonly ip: string; readonly owner: string }[] {
   const used: { ip: string; owner: string }[] = []
   const add = (ips: readonly string[], owner: string) => ips.forEach((ip) => used.push({ ip, owner }))
-  for (const host of Object.values(lab.hosts)) add(hostIpsInNetwork(host, network.name), `the address of ${host.name}`)
+  for (const host of Object.values(lab.hosts)) add(listIpsInNetwork(host, network.name), `the address of ${host.name}`)
   add(network.router, 'the address of the virtual router')
   add(network.gateway ?? [], 'the address of the gateway')
   for (const [name, ips] of Object.entries(network.virtual ?? {})) add(ips, `the virtual IP "${name}"`)
@@ -179,7 +183,7 @@ function checkReservations(report: Reporter, lab: Lab, service: DnsmasqService, 
     const holder = reservedFor === name ? owner : `reserved for ${reservedFor}`
     if (holder !== undefined) atAddress.error('address-taken', `${address} is already ${holder}`, help)
     checkMac(report.at(name, 'mac'), name, mac, byMac.get(mac.toLowerCase())![0]!.name)
-    if (host !== undefined && !hostIpsInNetwork(host, network.name).includes(address)) {
+    if (host !== undefined && !listIpsInNetwork(host, network.name).includes(address)) {
       const message = `${name} is already a host in this lab, and does not have this address in "${network.name}"`
       report.at(name).keyError('name-taken', message, 'choose another name, or use the host’s own address')
     }

@@ -3,6 +3,7 @@ import {
   isOnUnmanagedBridge,
   nodeInterfaceNameForNetwork,
   firstHostAddressInNetwork,
+  listIpsInNetwork,
 } from '../shared/network/attachments.ts'
 import { hasWireguardPeers, peerInterfaceName } from '../shared/network/vpn.ts'
 import {
@@ -74,7 +75,7 @@ function serverSettings(lab: Lab, service: DnsmasqService, host: Host): DnsmasqS
     interface: server.interface ?? nodeInterfaceNameForNetwork(lab, host, service.network) ?? 'eth0',
     ...lateInterfaceSetting(host, network),
     ...(host.kind === 'node' && hasWireguardPeers(lab) ? { peerInterface: peerInterfaceName } : {}),
-    addresses: hostIpsInNetwork(host, service.network),
+    addresses: listIpsInNetwork(host, service.network),
     domain: lab.domain,
     upstream: service.upstream ?? [],
     ...(service.options === undefined ? {} : { options: service.options }),
@@ -88,7 +89,7 @@ function serverSettings(lab: Lab, service: DnsmasqService, host: Host): DnsmasqS
     routers: [...(network?.router ?? []), ...(network?.gateway ?? [])].filter(isIpv4),
     servers: Object.keys(service.servers)
       .toSorted()
-      .flatMap((name) => hostIpsInNetwork(lab.hosts[name], service.network))
+      .flatMap((name) => listIpsInNetwork(lab.hosts[name], service.network))
       .filter(isIpv4),
     hosts: [
       ...Object.values(lab.hosts)
@@ -107,7 +108,7 @@ function serverSettings(lab: Lab, service: DnsmasqService, host: Host): DnsmasqS
  * configuration that was written by hand gets no such names, because it may have them already.
  */
 function listNamedIps(lab: Lab, host: Host, network: string, isByHand: boolean): readonly string[] {
-  const own = hostIpsInNetwork(host, network)
+  const own = listIpsInNetwork(host, network)
   if (own.length > 0 || host.guest === null || isByHand) return own
   const other = Object.values(host.addresses).find(({ network: name, addresses }) => {
     const settings = lab.networks[name]
@@ -127,10 +128,6 @@ function lateInterfaceSetting(host: Host, network: Network | undefined): Pick<Dn
 export function splitIpRange(range: string): readonly [string, string] {
   const [first = '', last = ''] = range.split('-')
   return [first, last]
-}
-
-export function hostIpsInNetwork(host: Host | undefined, network: string): readonly string[] {
-  return host?.addresses[network]?.addresses.map((address) => address.ip) ?? []
 }
 
 /** Includes the guests that use DHCP and have both an address and a MAC address in their own file. */

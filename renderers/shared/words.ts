@@ -28,3 +28,9 @@ export function pluralize(count: number, singular: string, plural?: string): str
 export function formatNamesWithHasOrHave(names: readonly string[]): string {
   return `${names.join(', ')} ${inflect(names, 'has', 'have')}`
 }
+
+/** Returns, for example, "a, b and 3 more". */
+export function formatTruncatedList(items: readonly string[], maximum: number): string {
+  const more = items.length > maximum ? ` and ${items.length - maximum} more` : ''
+  return `${items.slice(0, maximum).join(', ')}${more}`
+}

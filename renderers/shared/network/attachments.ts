@@ -5,8 +5,8 @@
 import { listNodes, runsProxmox, type Attachment, type Host, type Lab, type Network } from '../model/lab.ts'
 import { filterValues } from '../collections.ts'
 
-export function listIpsInNetwork(host: Host, network: string): readonly string[] {
-  return host.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
+export function listIpsInNetwork(host: Host | undefined, network: string): readonly string[] {
+  return host?.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
 }
 
 /** Returns the host's addresses with their prefixes, such as "10.0.1.5/24". */

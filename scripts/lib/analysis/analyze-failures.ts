@@ -14,6 +14,7 @@ import { compareStringsByCodeUnit, unique, sumBy, groupByKey } from '../../../re
 import type { LabRendering } from '../bundle/rendering.ts'
 import { collectAvailabilityGroups } from '../rollout/groups.ts'
 import type { Problem } from '../definition/problem.ts'
+import { enabledRenderers } from '../definition/service-settings.ts'
 import {
   hostFailure,
   failedComponentIds,
@@ -94,7 +95,7 @@ export function analyzeFailureScenarios(
   const groups = [...collectAvailabilityGroups(rendering).values()]
   const essential = userFacingGroups(lab, groups, renderers)
   const members = unique([...groups, ...essential].flatMap((group) => group.members))
-  const running = renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
+  const running = enabledRenderers(lab, renderers)
   const failover = running.flatMap((renderer) => renderer.failover?.(lab) ?? [])[0] ?? null
   const diskGroups = running.flatMap((renderer) => Object.entries(renderer.diskGroups?.(lab) ?? {}))
   const provided = groups.flatMap((group) =>

@@ -18,7 +18,7 @@ import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
 import { typicalSeconds } from '../rollout/typical-times.ts'
-import { cachedServiceSettings } from '../definition/service-settings.ts'
+import { cachedServiceSettings, enabledRenderers } from '../definition/service-settings.ts'
 import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
 import { allOtherPortsLabel, diffAllowedTraffic, type TrafficRule } from './reachability.ts'
 import { describeLeftoverFiles } from './leftover-effects.ts'
@@ -212,7 +212,7 @@ function describeLoginStart(host: Host): string {
 }
 
 function listServices(lab: Lab, host: string, renderers: readonly Renderer[]): readonly string[] {
-  const running = renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
+  const running = enabledRenderers(lab, renderers)
   return running.filter((each) => Object.hasOwn(cachedServiceSettings(lab, each), host)).map(({ service }) => service)
 }
 
@@ -227,7 +227,7 @@ const restartHeld = defineEffect('restart-held', 'notice', 'Does not restart', '
 /** Adds what else a guest's restart interrupts: the storages that it serves, and the guests that use them. */
 function addStorageEffects(lab: Lab, renderers: readonly Renderer[], effects: LabEffect[]): LabEffect[] {
   if (!effects.some(isRestart)) return effects
-  const running = renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
+  const running = enabledRenderers(lab, renderers)
   const guestOrder = running.flatMap((renderer) => renderer.guestOrder?.(lab) ?? [])
   const servers = new Map(guestOrder.flatMap(({ name, serves }) => (serves === undefined ? [] : [[name, serves]])))
   const described = new Set<string>()

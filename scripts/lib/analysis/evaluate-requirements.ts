@@ -10,6 +10,7 @@ import {
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { LabAvailabilityRequirement } from '../definition/definition.ts'
 import { asMap } from '../../../renderers/shared/collections.ts'
+import { enabledRenderers } from '../definition/service-settings.ts'
 import {
   builtinRequirementChecks,
   createLabRequirementCheckContext,
@@ -87,7 +88,7 @@ export function collectFaultToleranceAdvice(
   requirements: readonly LabAvailabilityRequirement[],
   renderers: readonly Renderer[],
 ): readonly Finding[] {
-  const running = renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
+  const running = enabledRenderers(lab, renderers)
   return running.flatMap(({ service, advice }) => {
     const isRestricted = requirements.some(
       ({ check, argument }) => check === 'network' && asMap(argument)['onlyFor'] === service,

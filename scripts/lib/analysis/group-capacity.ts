@@ -1,6 +1,7 @@
 /** Selects the groups whose failure users would notice, and computes what each has left during a failure. */
 import { networkAttachmentId, type Group, type Id, type Lab, type Renderer } from '../../../renderers/renderer.ts'
 import { groupByKey, sumBy } from '../../../renderers/shared/collections.ts'
+import { enabledRenderers } from '../definition/service-settings.ts'
 
 /**
  * Returns the groups that users rely on:
@@ -15,8 +16,7 @@ export function userFacingGroups(lab: Lab, groups: readonly Group[], renderers: 
     const isCarrier = kind === 'pool' && members.every(({ provides }) => provides.length > 0)
     return !isCarrier && (minimum > 0 || members.length === 1)
   })
-  const pools = renderers
-    .filter(({ service }) => Object.hasOwn(lab.services, service))
+  const pools = enabledRenderers(lab, renderers)
     .flatMap((renderer) => Object.entries(renderer.pools?.(lab) ?? {}))
     .map(([id, names]) => workloadPool(lab, id, names))
   const all = [...serviceGroups, ...pools]

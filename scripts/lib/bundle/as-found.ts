@@ -16,8 +16,7 @@ import {
 } from '../../../renderers/renderer.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import { collectFindings, type Reporter } from '../../../renderers/shared/model/findings.ts'
-import { getOrCompute } from '../definition/lookup.ts'
-import { groupByKey } from '../../../renderers/shared/collections.ts'
+import { getOrCompute, groupByKey } from '../../../renderers/shared/collections.ts'
 import type { RenderedServiceFile, ServicePart } from './rendering.ts'
 import { formatTextWithPlaceholderNames } from './text.ts'
 

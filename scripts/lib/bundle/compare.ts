@@ -1,7 +1,6 @@
 /** Compares two renderings file by file, and finds a bundle's files by path. */
 import { isGuestConfigPath, wildcardNodeInGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
-import { unique } from '../../../renderers/shared/collections.ts'
-import { getOwn } from '../definition/lookup.ts'
+import { unique, getOwn } from '../../../renderers/shared/collections.ts'
 import type { Sha256, HostConfigBundle, LabRendering, ManagedFileMetadata } from './rendering.ts'
 
 export interface FileChange {

@@ -7,9 +7,8 @@ import {
   type Id,
   type ManagedFile,
 } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../../../renderers/shared/collections.ts'
+import { compareStringsByCodeUnit, getOrCompute, getOwn } from '../../../renderers/shared/collections.ts'
 import { errorFinding } from '../../../renderers/shared/model/findings.ts'
-import { getOrCompute, getOwn } from '../definition/lookup.ts'
 import { toSortedMap } from '../definition/sort-keys.ts'
 import { canonicalJson, sha256 } from './canonical.ts'
 import { parseSharedConfigFileEntries } from './entries/format.ts'

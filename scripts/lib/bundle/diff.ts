@@ -1,8 +1,7 @@
 /** Turns file changes into line diffs for review. Secrets appear as placeholders, so a diff never contains a value. */
 import { createRequire } from 'node:module'
 import type { Id } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, unique } from '../../../renderers/shared/collections.ts'
-import { getOrCompute, getOwn } from '../definition/lookup.ts'
+import { compareStringsByCodeUnit, unique, getOrCompute, getOwn } from '../../../renderers/shared/collections.ts'
 import { findFileInHostBundle, type FileChange, type BundleFile } from './compare.ts'
 import type { LabRendering } from './rendering.ts'
 import { listSecretPlaceholders, formatTextWithPlaceholderNames } from './text.ts'

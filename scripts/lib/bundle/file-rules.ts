@@ -7,7 +7,7 @@ import {
   type LabPath,
 } from '../../../renderers/renderer.ts'
 import type { Reporter } from '../../../renderers/shared/model/findings.ts'
-import { getOrCompute } from '../definition/lookup.ts'
+import { getOrCompute } from '../../../renderers/shared/collections.ts'
 import { isSecretFieldValue } from './entries/format.ts'
 import type { RenderedServiceFile, ServicePart, ServicePartManifest } from './rendering.ts'
 import { endsWithNewline, maxBytesWithPlaceholdersFilled, formatTextWithPlaceholderNames } from './text.ts'

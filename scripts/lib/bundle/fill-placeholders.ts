@@ -2,7 +2,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import type { Id, SecretPlaceholder, SecretKind, FileContent } from '../../../renderers/renderer.ts'
 import { failed } from '../failure.ts'
-import { getOwn } from '../definition/lookup.ts'
+import { getOwn } from '../../../renderers/shared/collections.ts'
 import { isPemPlaceholder, isX25519Key, maxSecretBytes } from './text.ts'
 
 /** Provides the values of secrets. */

@@ -22,11 +22,12 @@ import {
   omitUndefined,
   unlessEmpty,
   isRecord,
+  getOwn,
+  getOrCompute,
 } from '../../../renderers/shared/collections.ts'
 import { findUplinkNetwork } from '../../../renderers/shared/network/attachments.ts'
 import { collectFindings, type Reporter } from '../../../renderers/shared/model/findings.ts'
 import { labFile } from '../../../renderers/shared/model/lab.ts'
-import { getOwn, getOrCompute } from '../definition/lookup.ts'
 import { createAsFoundOverlay, type AsFoundOverlay } from './as-found.ts'
 import { sortKeysDeep } from './canonical.ts'
 import { createRenderedFileContentStore, type ContentStore, type SecretFingerprints } from './content-store.ts'

@@ -1,9 +1,8 @@
 /** The SSH route to a host, which is stored in the host's bundle, and the endpoints at which quorate can log in. */
 import { networkAttachmentId, listNodes, type Host, type Lab, type QuorumDevice } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, unique, groupByKey } from '../../../renderers/shared/collections.ts'
+import { compareStringsByCodeUnit, unique, groupByKey, getOwn } from '../../../renderers/shared/collections.ts'
 import { chooseGuestAccess, nodeBridgeName } from '../../../renderers/shared/network/attachments.ts'
 import { findLoginUser } from '../../../renderers/shared/model/login-user.ts'
-import { getOwn } from '../definition/lookup.ts'
 import type { SshRouteNetworkDependency, SshRoute, LabRendering } from './rendering.ts'
 
 /**

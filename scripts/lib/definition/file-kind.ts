@@ -1,8 +1,7 @@
 /** The kinds of files in a lab's folder, which follow from their paths, and what a parsed definition file holds. */
 import { asFoundFolder } from '../../../renderers/shared/model/lab.ts'
 import { closestNameByEditDistance } from '../../../renderers/shared/did-you-mean.ts'
-import { filterValues, asMap } from '../../../renderers/shared/collections.ts'
-import { getOwn } from './lookup.ts'
+import { filterValues, asMap, getOwn } from '../../../renderers/shared/collections.ts'
 
 export type LabFileKind =
   /**

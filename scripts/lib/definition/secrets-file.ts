@@ -2,10 +2,9 @@
 import { createHash } from 'node:crypto'
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import type { Finding, SecretKind } from '../../../renderers/renderer.ts'
-import { isRecord, asMap, mapValues, sortedEntries } from '../../../renderers/shared/collections.ts'
+import { isRecord, asMap, mapValues, sortedEntries, getOwn } from '../../../renderers/shared/collections.ts'
 import { collectFindings, type Reporter } from '../../../renderers/shared/model/findings.ts'
 import { toSortedMap } from './sort-keys.ts'
-import { getOwn } from './lookup.ts'
 
 export interface SecretsFileMetadata {
   /**

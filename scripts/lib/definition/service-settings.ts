@@ -7,9 +7,8 @@ import {
   type PerHost,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { filterValues } from '../../../renderers/shared/collections.ts'
+import { filterValues, getOrCompute } from '../../../renderers/shared/collections.ts'
 import { sortKeysDeep } from './sort-keys.ts'
-import { getOrCompute } from './lookup.ts'
 
 export function enabledRenderers(lab: Lab, renderers: readonly Renderer[]): readonly Renderer[] {
   return renderers.filter(({ service }) => Object.hasOwn(lab.services, service))

@@ -11,6 +11,7 @@ import { deviceKinds, listGuestItems } from '../../../renderers/shared/guests/ke
 import { formatFlag } from '../../../renderers/shared/guests/properties.ts'
 import type { GuestFailover } from '../analysis/guest-failover.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
+import { enabledRenderers } from '../definition/service-settings.ts'
 import { pageLink, pageLinks } from './links.ts'
 import { html, type HtmlValue, type Markup } from './markup.ts'
 import type { DocsSiteInputData } from './site-data.ts'
@@ -19,7 +20,7 @@ import { htmlDefinitionList, htmlTable } from './table.ts'
 /** Returns a function that gives a guest's sections, and null for a node. The whole lab is searched only once. */
 export function createGuestSectionLookup(site: DocsSiteInputData): (host: Host) => Markup | null {
   const { lab, rendering, renderers, failures } = site
-  const running = renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
+  const running = enabledRenderers(lab, renderers)
   const failoverGuests = running.flatMap((renderer) => renderer.failover?.(lab)?.guests ?? [])
   const haGuests = new Map(failoverGuests.map((each) => [each.guest, each]))
   const nodeFailures = failures.filter(({ kind }) => kind === 'node')

@@ -10,7 +10,7 @@ import type { HostCommandRunner } from '../../../scripts/lib/hosts/command-runne
 import {
   queryNodeDevices,
   findPassthroughProblems,
-  findDiskProblems,
+  findNodeDiskProblems,
 } from '../../../scripts/lib/proxmox/guests/passthrough/node-devices.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
@@ -120,7 +120,7 @@ test('a whole disk is refused if the node uses any part of it, or another guest 
     disks: { scsi1: `/dev/disk/by-id/${name}` },
   })
   const find = (...guests: GuestPassthrough[]) =>
-    findDiskProblems(guests[0]!, guests, devices)
+    findNodeDiskProblems(guests[0]!, guests, devices)
       .map(({ what }) => what)
       .join()
   const expected = {

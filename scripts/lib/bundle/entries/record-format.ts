@@ -5,13 +5,12 @@
  * (pve-access-control, AccessControl.pm parse_user_config).
  */
 import type { RecordLayout } from '../../../../renderers/renderer.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
+import { unique, getOwn } from '../../../../renderers/shared/collections.ts'
 import {
   splitUserCfgLine,
   isCumulativeUserRecord,
   combineUserRecords,
 } from '../../../../renderers/shared/formats/pve-user-records.ts'
-import { getOwn } from '../../definition/lookup.ts'
 import { splitPveListValue } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { scalarLayout, splitLinesKeepEnds, type SharedEntry, type SharedConfigFileFormat } from './format.ts'
 

@@ -4,7 +4,7 @@ import { createRequire } from 'node:module'
 import type { SimpleGit } from 'simple-git'
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { getOrCompute } from '../../definition/lookup.ts'
+import { getOrCompute } from '../../../../renderers/shared/collections.ts'
 
 export interface GitRepository {
   /** The opened folder relative to the root of the working tree, with "/". Empty at the root. */

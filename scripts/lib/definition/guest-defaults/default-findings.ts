@@ -1,12 +1,12 @@
 /** The findings that belong in guest-defaults.yaml, although they come from the guests. */
 import type { Finding, LabPath } from '../../../../renderers/renderer.ts'
 import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
-import { warningFinding } from '../../../../renderers/shared/model/findings.ts'
 import { networksFile } from '../../../../renderers/shared/model/lab.ts'
 import { formatUntrustedValueForMessage as show } from '../display-value.ts'
 import type { ParsedLabFiles } from '../parse-lab-files.ts'
 import { formatYaml } from '../yaml/format-yaml.ts'
 import { asMap } from '../../../../renderers/shared/collections.ts'
+import { keyWarningFinding } from '../../../../renderers/shared/model/findings.ts'
 import { guestDefaultsFile, readGuestDefaults } from './defaults.ts'
 
 /** Moves each finding to the line that its value came from. One that many guests share is reported once. */
@@ -41,7 +41,7 @@ export function findUnusedDefaults({ byPath, definitions }: ParsedLabFiles): rea
     const similar = closestNameByEditDistance(name, [...known])
     const help = similar === null ? `${advice}, or remove these defaults` : `did you mean "${similar}"?`
     const at = { file: guestDefaultsFile, path }
-    findings.push({ ...warningFinding('defaults-unused', at, `${message} ${show(name)}`, help), onKey: true })
+    findings.push(keyWarningFinding('defaults-unused', at, `${message} ${show(name)}`, help))
   }
   for (const tag of byTag.keys())
     warnIfUnknown(['tags', tag], tags, 'no guest has the tag', `add  tags: ${formatYaml([tag]).trim()}  to a guest`)

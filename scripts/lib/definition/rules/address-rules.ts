@@ -20,7 +20,7 @@ import {
 } from '../../../../renderers/shared/network/subnet.ts'
 import type { PartiallyResolvedLab, LocatedAddress, LocatedGateway } from '../resolve/draft.ts'
 import type { Reporter } from '../../../../renderers/shared/model/findings.ts'
-import { getOrCompute } from '../lookup.ts'
+import { getOrCompute } from '../../../../renderers/shared/collections.ts'
 
 /** Checks each address against its network's subnets and the reserved addresses of its family. */
 export function checkHostAddresses(report: Reporter, draft: PartiallyResolvedLab): void {

@@ -10,8 +10,7 @@ import {
 } from '../../../../renderers/shared/network/attachments.ts'
 import { formatMebibytes } from '../resolve/mebibytes.ts'
 import type { Reporter } from '../../../../renderers/shared/model/findings.ts'
-import { getOrCompute } from '../lookup.ts'
-import { groupByKey, sumBy } from '../../../../renderers/shared/collections.ts'
+import { getOrCompute, groupByKey, sumBy } from '../../../../renderers/shared/collections.ts'
 
 export function checkLabHasNodes(report: Reporter, { lab, unresolved }: PartiallyResolvedLab): void {
   // An unresolved host may be a node.

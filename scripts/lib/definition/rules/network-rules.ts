@@ -20,8 +20,7 @@ import { findUntaggedNetwork, nodeBridgeName } from '../../../../renderers/share
 import { findNodeMtu } from '../../../../renderers/shared/network/node-links.ts'
 import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.ts'
 import type { Reporter } from '../../../../renderers/shared/model/findings.ts'
-import { filterValues } from '../../../../renderers/shared/collections.ts'
-import { getOwn, getOrCompute } from '../lookup.ts'
+import { filterValues, getOwn, getOrCompute } from '../../../../renderers/shared/collections.ts'
 
 /**
  * The management network must be physical. If it were one of the lab's own VPNs, an error in that VPN would cut the

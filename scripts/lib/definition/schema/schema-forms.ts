@@ -1,7 +1,7 @@
 /** Finds out what a schema allows without compiling it, which would take longer than all of `check`. */
 import { valueAtPath } from '../value-at-path.ts'
 import type { YamlPath } from '../yaml/format-yaml.ts'
-import { getOrCompute } from '../lookup.ts'
+import { getOrCompute } from '../../../../renderers/shared/collections.ts'
 
 /** The subset of JSON Schema that is needed to document a key. */
 export interface JsonSchemaNode {

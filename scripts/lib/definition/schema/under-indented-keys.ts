@@ -2,10 +2,9 @@
 import type { ErrorObject } from 'ajv/dist/2020.js'
 import { formatUntrustedValueForMessage as show } from '../display-value.ts'
 import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
-import { isRecord } from '../../../../renderers/shared/collections.ts'
+import { isRecord, getOwn } from '../../../../renderers/shared/collections.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
-import { getOwn } from '../lookup.ts'
 import { resolveSchemaRef, type JsonSchemaDefinitions, type JsonSchemaNode } from './schema-forms.ts'
 import { parseJsonPointer } from './schema-error-messages.ts'
 

@@ -14,7 +14,7 @@ import {
 } from 'yaml'
 import { spanAt, type TextSpan } from '../problem.ts'
 import { normalizePathKey } from '../../../../renderers/shared/formats/normalize-path.ts'
-import { getOrCompute } from '../lookup.ts'
+import { getOrCompute } from '../../../../renderers/shared/collections.ts'
 import type { YamlPath } from './format-yaml.ts'
 
 /**

@@ -14,7 +14,7 @@ import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/r
 import {
   queryNodeDevices,
   findPassthroughProblems,
-  findDiskProblems,
+  findNodeDiskProblems,
   type NodeDevices,
 } from '../../proxmox/guests/passthrough/node-devices.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
@@ -172,7 +172,7 @@ export function refuseUnavailableDevices(
   const neighbours = Object.values(passthrough).filter(({ nodes }) => nodes[0] === node)
   const [problem] = [
     ...findPassthroughProblems(wanted, devices, isHomeNode),
-    ...(isHomeNode ? findDiskProblems(wanted, neighbours, devices) : []),
+    ...(isHomeNode ? findNodeDiskProblems(wanted, neighbours, devices) : []),
   ]
   if (problem === undefined) return
   const what = `${guest} cannot get its devices on ${node}: ${problem.what}`

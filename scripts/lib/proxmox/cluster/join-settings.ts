@@ -17,8 +17,8 @@ import type { Session } from '../../hosts/session.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import { saveEtcPveOnJoiningNode } from '../../hosts/client/proxmox-cluster.ts'
 import type { StorageConfig } from '../storages.ts'
+import { formatTruncatedList } from '../../../../renderers/shared/words.ts'
 import {
-  formatTruncatedList,
   parseUserCfgRecords,
   readPveConfigFiles,
   type PveConfigFiles,

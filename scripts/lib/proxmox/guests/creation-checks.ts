@@ -21,7 +21,7 @@ import { isBackupVolume } from '../backups.ts'
 import { pmxcfsGuestPath, kindOf } from '../guest-kinds.ts'
 import { findClusterGuestByVmid } from '../guests.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
-import { formatTruncatedList } from '../cluster/config/config-files.ts'
+import { formatTruncatedList } from '../../../../renderers/shared/words.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { adviseOnLostGuests } from './missing-guests.ts'
 

@@ -14,13 +14,9 @@ import {
 } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { readPauseTime, resumePruning } from '../../../../../renderers/shared/formats/paused-pruning.ts'
 import { unique, unlessEmpty } from '../../../../../renderers/shared/collections.ts'
+import { formatTruncatedList } from '../../../../../renderers/shared/words.ts'
 import { backupJobStorage, coversGuest, mapGuestPools, parseBackupJobs, selectsGuest } from './backup-coverage.ts'
-import {
-  formatTruncatedList,
-  type PveConfigChange,
-  type PveConfigFiles,
-  type PveConfigProblem,
-} from './config-files.ts'
+import type { PveConfigChange, PveConfigFiles, PveConfigProblem } from './config-files.ts'
 import {
   estimateRetentionSeconds,
   predictPrunedBackups,

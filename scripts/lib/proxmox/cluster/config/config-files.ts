@@ -64,9 +64,3 @@ export function parseUserCfgRecords(text: string, kind: string): readonly (reado
   const lines = text.split('\n').map(splitUserCfgLine)
   return lines.filter(([first]) => first === kind).map((fields) => fields.slice(1))
 }
-
-/** Returns, for example, "a, b and 3 more". */
-export function formatTruncatedList(items: readonly string[], maximum: number): string {
-  const more = items.length > maximum ? ` and ${items.length - maximum} more` : ''
-  return `${items.slice(0, maximum).join(', ')}${more}`
-}

@@ -17,12 +17,8 @@ import { mapConcurrently } from '../../../map-concurrently.ts'
 import { describeCephCommandFailure, runCephOnAnyHost } from '../../ceph/read-cluster.ts'
 import { runReadOnlyHostCommand } from '../../../hosts/client/commands.ts'
 import { kindOf } from '../../guest-kinds.ts'
-import {
-  formatTruncatedList,
-  type PveConfigChange,
-  type PveConfigProblem,
-  type PveConfigCheckResult,
-} from './config-files.ts'
+import { formatTruncatedList } from '../../../../../renderers/shared/words.ts'
+import type { PveConfigChange, PveConfigProblem, PveConfigCheckResult } from './config-files.ts'
 
 type Storage = PveConfigFileSection
 

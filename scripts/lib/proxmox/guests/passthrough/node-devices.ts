@@ -113,7 +113,7 @@ function findUsbProblems(port: string | undefined, id: string | undefined, { usb
 }
 
 /** `neighbours` are the lab's guests on the node, including this one. They may name one disk by different IDs. */
-export function findDiskProblems(
+export function findNodeDiskProblems(
   { vmid, disks: wanted = {} }: GuestPassthrough,
   neighbours: readonly GuestPassthrough[],
   { disks, used, attached }: NodeDevices,
