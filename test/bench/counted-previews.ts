@@ -2,7 +2,7 @@
  * Counts the work of the previews for a lab and for one with four times as many hosts. Prints `PreviewWorkCounts` for
  * each kind of change.
  */
-import type { DeployPreviewStageDurations } from '../../scripts/lib/bench/preview-stages.ts'
+import type { PreviewStageTimes } from '../../scripts/lib/bench/preview-stages.ts'
 import { previewChanges, smallHostCount, largeHostCount, measurePreviews } from './previews.ts'
 import { startWorkCounter } from './work-counter.ts'
 
@@ -14,7 +14,7 @@ const counts = previewChanges.map(([title, to]): readonly [string, PreviewWorkCo
   const [before, after] = [smallHostCount, largeHostCount].map((hosts) =>
     measurePreviews(hosts, { shape: 'cells', to }, work.done),
   )
-  const names = Object.keys(before!) as (keyof DeployPreviewStageDurations)[]
+  const names = Object.keys(before!) as (keyof PreviewStageTimes)[]
   return [title, Object.fromEntries(names.map((name) => [name, [before![name], after![name]]]))]
 })
 work.end()

@@ -2,7 +2,7 @@
 import { renderers } from '../../renderers/index.ts'
 import { benchmarkQuorumCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
 import { generateSyntheticLab, type SyntheticLabOptions } from '../../scripts/lib/bench/synthetic-labs.ts'
-import { measureDeployPreviewStages, type DeployPreviewStageDurations } from '../../scripts/lib/bench/preview-stages.ts'
+import { measurePreviewStages, type PreviewStageTimes } from '../../scripts/lib/bench/preview-stages.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 
 export const previewRenderers = [...renderers, benchmarkQuorumCellsRenderer]
@@ -15,16 +15,12 @@ export const previewChanges = [
 
 type PreviewScenario = Pick<SyntheticLabOptions, 'shape'> & { readonly to: 1 | 2 }
 
-export function measurePreviews(
-  hosts: number,
-  { shape, to }: PreviewScenario,
-  now: () => number,
-): DeployPreviewStageDurations {
+export function measurePreviews(hosts: number, { shape, to }: PreviewScenario, now: () => number): PreviewStageTimes {
   // Clears the cache, which would otherwise still have the files shared with the previous lab.
   parseAndValidateLab([], 'lab', previewRenderers)
   const sides = [
     generateSyntheticLab({ hosts, shape, edition: 0 }),
     generateSyntheticLab({ hosts, shape, edition: to }),
   ] as const
-  return measureDeployPreviewStages(sides, previewRenderers, now)
+  return measurePreviewStages(sides, previewRenderers, now)
 }

@@ -3,10 +3,10 @@ import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import {
-  loadCachedRehearsalBaseline,
-  saveRehearsalBaselineToCache,
-  rehearsalBaselineCachePath,
-  type RehearsalBaselineKeysAndSecrets,
+  loadCachedBase,
+  saveCachedBase,
+  baseCachePath,
+  type CachedBaseKeys,
 } from '../../scripts/lib/rehearsal/base-cache.ts'
 import type { RehearsalRequest } from '../../scripts/lib/rehearsal/request.ts'
 import { renderEdited } from './edited-lab.ts'
@@ -16,7 +16,7 @@ import { testUnlessSkipped } from '../tools/unless.ts'
 const test = suiteWithFolder('the base cache')
 const rootTest = testUnlessSkipped(process.getuid?.() === 0 ? null : 'needs root', test)
 
-const belongings: RehearsalBaselineKeysAndSecrets = {
+const belongings: CachedBaseKeys = {
   client: { privateKey: 'made up', publicKey: 'made up' },
   knownHosts: '192.0.2.1 made up',
   generatedSecrets: { 'password router': 'made up' },
@@ -29,27 +29,27 @@ const copy = async (folder: string) => {
 
 test('only its owner can read a cached base', async ({ folder }) => {
   const bases = join(folder, 'bases')
-  await saveRehearsalBaselineToCache(join(bases, 'one'), copy)
+  await saveCachedBase(join(bases, 'one'), copy)
   assert.is(statSync(bases).mode & 0o777, 0o700)
   assert.is(statSync(join(bases, 'one')).mode & 0o777, 0o700)
 })
 
 rootTest('a cached base is loaded as it was saved', async ({ folder }) => {
   const bases = join(folder, 'bases')
-  await saveRehearsalBaselineToCache(join(bases, 'one'), copy)
-  const found = await loadCachedRehearsalBaseline(join(bases, 'one'))
+  await saveCachedBase(join(bases, 'one'), copy)
+  const found = await loadCachedBase(join(bases, 'one'))
   assert.equal(found, { folder: join(bases, 'one'), metadata: belongings })
-  assert.is(await loadCachedRehearsalBaseline(join(bases, 'another')), null)
+  assert.is(await loadCachedBase(join(bases, 'another')), null)
 })
 
 test('the cache keeps the four newest bases, and nothing of a failed save', async ({ folder }) => {
   for (const name of ['a', 'b', 'c', 'd', 'e', 'f']) {
-    await saveRehearsalBaselineToCache(join(folder, name), copy)
+    await saveCachedBase(join(folder, name), copy)
     await new Promise((resolve) => setTimeout(resolve, 10))
   }
   assert.equal(readdirSync(folder).toSorted(), ['c', 'd', 'e', 'f'])
   const full = () => Promise.reject(new Error('no space left on device'))
-  await saveRehearsalBaselineToCache(join(folder, 'g'), full).then(
+  await saveCachedBase(join(folder, 'g'), full).then(
     () => assert.unreachable(),
     (error: Error) => assert.is(error.message, 'no space left on device'),
   )
@@ -63,9 +63,9 @@ test('a damaged or world-writable base is removed and reported as unusable', asy
   }
   for (const [name, damage] of Object.entries(damages)) {
     const place = join(folder, name)
-    await saveRehearsalBaselineToCache(place, copy)
+    await saveCachedBase(place, copy)
     damage(place)
-    await loadCachedRehearsalBaseline(place).then(
+    await loadCachedBase(place).then(
       () => assert.unreachable(),
       (error: unknown) => assert.is(error instanceof FailureError && error.failure.code, 'kept-base-unusable'),
     )
@@ -83,8 +83,7 @@ test('the cache key depends on the base, the network and the images, but not on 
   installed('Package: tinc\nVersion: 1.0.36-2\n')
   const images = { pve1: { folder: image, packages: ['tinc'] } }
   const request = { baseCacheFolder: folder, before: rendering, after: rendering, topology: {}, images }
-  const place = (changes: object) =>
-    rehearsalBaselineCachePath({ ...request, ...changes } as unknown as RehearsalRequest)
+  const place = (changes: object) => baseCachePath({ ...request, ...changes } as unknown as RehearsalRequest)
   const first = await place({})
   assert.is(await place({ after: other.rendering }), first, 'the change itself does not matter')
   const others = [

@@ -4,14 +4,14 @@ import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
 import type { RehearsalFault } from '../../scripts/lib/rehearsal/faults/fault.ts'
 import { buildRehearsalReport, type RehearsalObservations } from '../../scripts/lib/rehearsal/build-report.ts'
 import type { RehearsalRequest } from '../../scripts/lib/rehearsal/request.ts'
-import type { RehearsalAvailabilitySamples } from '../../scripts/lib/rehearsal/sampling/start-sampling.ts'
-import type { HostStateAfterInjectedFault } from '../../scripts/lib/rehearsal/rollout-with-fault.ts'
+import type { RehearsalSamples } from '../../scripts/lib/rehearsal/sampling/start-sampling.ts'
+import type { StateAfterFault } from '../../scripts/lib/rehearsal/rollout-with-fault.ts'
 
 const rendering = { lab: 'x', hosts: {} }
 const topology = { nodes: [], guests: [], testClients: [], segments: [] }
 
 /** Builds the report for one rollout that was hit by a unit fault, followed by a successful recovery run. */
-function buildFaultReport(name: RehearsalFault['name'], exit: number, stateAfterFault: HostStateAfterInjectedFault) {
+function buildFaultReport(name: RehearsalFault['name'], exit: number, stateAfterFault: StateAfterFault) {
   const fault: RehearsalFault = { name, host: 'a', step: 1, phase: 'gated' }
   const failure =
     exit === 0
@@ -86,7 +86,7 @@ const against: readonly (readonly [
   what: string,
   name: RehearsalFault['name'],
   exit: number,
-  stateAfterFault: HostStateAfterInjectedFault,
+  stateAfterFault: StateAfterFault,
   why: string,
 ])[] = [
   [
@@ -145,7 +145,7 @@ test('a group below its minimum is a violation, unless the outage was accepted',
       sampled: {
         series: [{ id: 'web@a', kind: 'member', intervalMs: 1000, samples }],
         agreementHistories: [],
-      } as unknown as RehearsalAvailabilitySamples,
+      } as unknown as RehearsalSamples,
       groups: [group],
       linkShapingErrors: new Map(),
       cpuStarvation: null,

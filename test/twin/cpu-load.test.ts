@@ -2,7 +2,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import {
   addCpuOverloadCaveatToFindings,
-  longestCorosyncSchedulingStall,
+  longestCorosyncStall,
   startCpuLoadMonitor,
 } from '../../scripts/lib/rehearsal/sampling/cpu-load.ts'
 import type { RehearsalMachine } from '../../scripts/lib/rehearsal/machines/machine.ts'
@@ -20,8 +20,8 @@ const twin = (said: Readonly<Record<string, string>>) => ({
 })
 
 test("the longest scheduling stall is read from corosync's log", () => {
-  assert.is(longestCorosyncSchedulingStall('a new membership was formed\n'), null)
-  assert.equal(longestCorosyncSchedulingStall(`${skip('3021.1234')}x\n${skip('4200.5')}`), {
+  assert.is(longestCorosyncStall('a new membership was formed\n'), null)
+  assert.equal(longestCorosyncStall(`${skip('3021.1234')}x\n${skip('4200.5')}`), {
     ms: 4200.5,
     threshold: 2920,
   })

@@ -7,13 +7,10 @@ import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { formatTextWithPlaceholderNames } from '../../scripts/lib/bundle/text.ts'
 import {
   manuallyInstalledServices,
-  omitServicesFromRenderedLab,
+  omitRenderedServices,
 } from '../../scripts/lib/rehearsal/machines/manual-services.ts'
 import { listWhatRehearsalDidNotTest } from '../../scripts/lib/rehearsal/limitations.ts'
-import {
-  hostsWithNetworkBonds,
-  simplifyNetworkConfigForRehearsal,
-} from '../../scripts/lib/rehearsal/machines/simplify-interfaces.ts'
+import { hostsWithNetworkBonds, simplifyInterfaces } from '../../scripts/lib/rehearsal/machines/simplify-interfaces.ts'
 import type { RehearsalRequest } from '../../scripts/lib/rehearsal/request.ts'
 import { withLabValue } from '../renderers/with-lab-value.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'
@@ -78,7 +75,7 @@ test('a bond becomes a single NIC in a rehearsal, and is listed as a limitation'
   assert.equal(listLimitations({ a: slow }, [], ['pve1']), [
     'the bonds on pve1: rehearsal hosts use a single NIC for each bond',
   ])
-  const played = simplifyNetworkConfigForRehearsal(rendering)
+  const played = simplifyInterfaces(rendering)
   const file = played.hosts['pve1']?.parts
     .flatMap(({ files }) => files)
     .find(({ path }) => path.endsWith('/interfaces'))
@@ -105,13 +102,13 @@ test('an address from an external DHCP server becomes a static address in a rehe
   const { rendering } = renderLab(lab, renderers, {})
   const { rendering: usual } = renderLab(fixed, renderers, {})
   assert.match(textOf(rendering), /^iface vmbr0 inet dhcp$/m)
-  assert.is(textOf(simplifyNetworkConfigForRehearsal(rendering)), textOf(usual))
+  assert.is(textOf(simplifyInterfaces(rendering)), textOf(usual))
 })
 
 test('a manually installed service is left out with its groups, and other services stay', async () => {
   const { rendering } = renderLab(await loadTestLab('trinity'), renderers, {})
   assert.equal(manuallyInstalledServices([rendering]), ['k3s'])
-  const { hosts } = omitServicesFromRenderedLab(rendering, ['k3s'])
+  const { hosts } = omitRenderedServices(rendering, ['k3s'])
   const groups = Object.values(hosts).flatMap((bundle) => bundle.groups.map(({ id }) => id))
   assert.ok(groups.includes('etcd') && groups.includes('keepalived.api'))
   assert.not.ok(groups.some((id) => id.startsWith('k3s')))

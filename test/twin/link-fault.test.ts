@@ -10,12 +10,9 @@ import {
   nodeNetnsSetupIpCommands,
   simulatedWanNetnsName,
   simulatedWanSetupIpCommands,
-  type RehearsalNodeLinkState,
+  type TwinLinkState,
 } from '../../scripts/lib/rehearsal/machines/network-commands.ts'
-import {
-  buildRehearsalNetworkTopology,
-  type RehearsalNodeNetworkLayout,
-} from '../../scripts/lib/rehearsal/machines/topology.ts'
+import { buildRehearsalNetworkTopology, type TwinNode } from '../../scripts/lib/rehearsal/machines/topology.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'
 
 /** Runs sh in temporary mount, network and PID namespaces. */
@@ -26,11 +23,7 @@ const { status, stderr } = runInNamespaces('mount -t tmpfs tmpfs /run && ip link
 /** Returns the ping results for each pair of three nodes, after each state change of the link between the first two. */
 async function pingAfterEachChange(): Promise<readonly string[]> {
   const wiring = buildRehearsalNetworkTopology([await loadTestLab('example')])
-  const [one, other, third] = wiring.nodes as readonly [
-    RehearsalNodeNetworkLayout,
-    RehearsalNodeNetworkLayout,
-    RehearsalNodeNetworkLayout,
-  ]
+  const [one, other, third] = wiring.nodes as readonly [TwinNode, TwinNode, TwinNode]
   const ip = (lines: readonly string[]) => lines.map((line) => `ip ${line}`)
   const up = wiring.nodes.flatMap(({ name, nics }) =>
     nics.flatMap(({ port, addresses, gateways }) => [
@@ -39,14 +32,14 @@ async function pingAfterEachChange(): Promise<readonly string[]> {
       ...gateways.map((gateway) => `-n ${name} route add default via ${gateway} dev ${port}`),
     ]),
   )
-  const address = ({ nics }: RehearsalNodeNetworkLayout, family: number) =>
+  const address = ({ nics }: TwinNode, family: number) =>
     nics.flatMap(({ addresses }) => addresses).find((a) => a.family === family)?.ip
-  const ping = (from: RehearsalNodeNetworkLayout, to: RehearsalNodeNetworkLayout, family: number) => {
+  const ping = (from: TwinNode, to: TwinNode, family: number) => {
     const there = address(to, family)
     return there === undefined ? [] : [`ip netns exec ${from.name} ping -c1 -W1 ${there} 2>&1 | tr '\\n' ' '; echo`]
   }
   const asked = [4, 6].flatMap((family) => [...ping(one, other, family), ...ping(one, third, family)])
-  const changeLinkState = (from: RehearsalNodeLinkState, to: RehearsalNodeLinkState) => [
+  const changeLinkState = (from: TwinLinkState, to: TwinLinkState) => [
     ...ip(cutOrRestoreNodeLinkCommands(one, other, from, to)),
     ...asked,
   ]

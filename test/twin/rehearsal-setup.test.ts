@@ -6,11 +6,8 @@ import {
   freshlyInstalledGuestFiles,
   freshlyInstalledNodeFiles,
 } from '../../scripts/lib/rehearsal/machines/initial-files.ts'
-import { describeRehearsalFault, parseFaultInjectionCliOption } from '../../scripts/lib/rehearsal/faults/fault.ts'
-import {
-  parseHostHealthSamplerOutput,
-  planHostHealthSampling,
-} from '../../scripts/lib/rehearsal/sampling/host-sampler.ts'
+import { describeRehearsalFault, parseFaultOption } from '../../scripts/lib/rehearsal/faults/fault.ts'
+import { parseSamplerOutput, planHostHealthSampling } from '../../scripts/lib/rehearsal/sampling/host-sampler.ts'
 import { rehearsalImageAptPackages } from '../../scripts/lib/rehearsal/machines/image.ts'
 import { buildRehearsalNetworkTopology } from '../../scripts/lib/rehearsal/machines/topology.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
@@ -20,36 +17,33 @@ import { loadTestLab } from '../renderers/lab-folder.ts'
 const nodes = ['pve1', 'pve2']
 
 test('--fault is parsed with its host, step and phase, and has defaults for all three', () => {
-  assert.equal(parseFaultInjectionCliOption('node-killed:pve2@3.activated', nodes), {
+  assert.equal(parseFaultOption('node-killed:pve2@3.activated', nodes), {
     name: 'node-killed',
     host: 'pve2',
     step: 3,
     phase: 'activated',
   })
-  assert.equal(parseFaultInjectionCliOption('deployer-killed', nodes), {
+  assert.equal(parseFaultOption('deployer-killed', nodes), {
     name: 'deployer-killed',
     host: null,
     step: 1,
     phase: 'armed',
   })
-  assert.is(
-    describeRehearsalFault(parseFaultInjectionCliOption('wan-cut:pve1@2', nodes)),
-    'wan-cut on pve1 at step 2, phase armed',
-  )
+  assert.is(describeRehearsalFault(parseFaultOption('wan-cut:pve1@2', nodes)), 'wan-cut on pve1 at step 2, phase armed')
 })
 
 test('a unit fault is injected before the step is armed, unless an earlier phase is given', () => {
-  assert.is(parseFaultInjectionCliOption('config-refused', nodes).phase, 'gated')
-  assert.is(parseFaultInjectionCliOption('unit-dies@2', nodes).phase, 'gated')
-  assert.is(parseFaultInjectionCliOption('unit-dies@2.staged', nodes).phase, 'staged')
+  assert.is(parseFaultOption('config-refused', nodes).phase, 'gated')
+  assert.is(parseFaultOption('unit-dies@2', nodes).phase, 'gated')
+  assert.is(parseFaultOption('unit-dies@2.staged', nodes).phase, 'staged')
 })
 
 test('a link fault accepts node names with hyphens, and happens after the rollout unless a step is given', () => {
   const line = { name: 'line-cut', host: 'pve-1-pve-2', ends: ['pve-1', 'pve-2'], phase: 'armed' }
-  assert.equal(parseFaultInjectionCliOption('line-cut:pve-1-pve-2', ['pve-1', 'pve-2', 'pve']), { ...line, step: 0 })
-  assert.equal(parseFaultInjectionCliOption('line-cut:pve-1-pve-2@2', ['pve-1', 'pve-2', 'pve']), { ...line, step: 2 })
+  assert.equal(parseFaultOption('line-cut:pve-1-pve-2', ['pve-1', 'pve-2', 'pve']), { ...line, step: 0 })
+  assert.equal(parseFaultOption('line-cut:pve-1-pve-2@2', ['pve-1', 'pve-2', 'pve']), { ...line, step: 2 })
   assert.is(
-    describeRehearsalFault(parseFaultInjectionCliOption('line-refused:pve1-pve2', nodes)),
+    describeRehearsalFault(parseFaultOption('line-refused:pve1-pve2', nodes)),
     'line-refused on pve1-pve2 after the rollout',
   )
 })
@@ -67,7 +61,7 @@ for (const [text, why] of [
 ] as const) {
   test(`an invalid --fault is refused with exit code 2: ${text}`, () => {
     assert.throws(
-      () => parseFaultInjectionCliOption(text, nodes),
+      () => parseFaultOption(text, nodes),
       (error: unknown) => error instanceof FailureError && error.exit === 2 && error.failure.what.includes(why),
     )
   })
@@ -169,7 +163,7 @@ test("the sampler's output gives one sample per member and pass, and a truncated
   }
   const text =
     '\u001e10.00 0 0\nfine\n\u001e10.10 1 1\nowner me\n\u001e11.00 0 0\n\n\u001e11.10 1 0\nnobody\n\u001e12.00 0'
-  const { series, agreementHistories } = parseHostHealthSamplerOutput(text, questions, 1000)
+  const { series, agreementHistories } = parseSamplerOutput(text, questions, 1000)
   assert.equal(
     series.map(({ id, samples }) => [id, samples]),
     [
@@ -205,7 +199,7 @@ test('the output of one "systemctl is-active" call for several units gives each 
   })
   const members = ['one', 'two', 'three'].map((id) => ({ id, probes: [active(id)] }))
   const text = '\u001e1.00 0 0\nactive\nfailed\nreloading\n\u001e2.00 0 3\ninactive\nfailed\n\u001e3.00'
-  const { series } = parseHostHealthSamplerOutput(text, { host: 'a', members, agreements: [] }, 0)
+  const { series } = parseSamplerOutput(text, { host: 'a', members, agreements: [] }, 0)
   assert.equal(
     series.map(({ id, samples }) => [id, samples.map(({ isUp }) => isUp)]),
     [

@@ -7,7 +7,7 @@ import {
   measureInjectedFaultImpact,
   measureGroupAvailability,
   measureStepOutages,
-  type RolloutStepTimeWindow,
+  type StepWindow,
 } from '../../scripts/lib/rehearsal/report.ts'
 import type { AvailabilityTimeSeries } from '../../scripts/lib/rehearsal/sampling/series.ts'
 
@@ -38,7 +38,7 @@ function series(id: string, kind: AvailabilityTimeSeries['kind'], from: number, 
   return { id, kind, intervalMs: 100, samples }
 }
 
-const during = (first: Step): RolloutStepTimeWindow => ({ step: first, from: 4000, to: 12_000 })
+const during = (first: Step): StepWindow => ({ step: first, from: 4000, to: 12_000 })
 const findViolations = (interrupts: readonly string[], maxSeconds: number, from: number, to: number) =>
   measureStepOutages(
     [during(step(1, interrupts, maxSeconds))],

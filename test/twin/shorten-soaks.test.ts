@@ -4,7 +4,7 @@ import type { Clock } from '../../scripts/lib/clock.ts'
 import type { DeployEvent, RolloutStepPhase } from '../../scripts/lib/hosts/event.ts'
 import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
 import { waitOutShortenedSoakPeriods } from '../../scripts/lib/rehearsal/rollout-with-fault.ts'
-import { createRehearsalSoakTimeShortener } from '../../scripts/lib/rehearsal/shorten-soaks.ts'
+import { createSoakShortener } from '../../scripts/lib/rehearsal/shorten-soaks.ts'
 
 /** A fake clock that advances on each call to sleep. */
 function wallClock(): Clock {
@@ -33,7 +33,7 @@ const rollout = { waves: steps.map((each) => [each]) }
 
 function createShortener(full: number) {
   const wall = wallClock()
-  const soaks = createRehearsalSoakTimeShortener(wall, full)
+  const soaks = createSoakShortener(wall, full)
   soaks.onEvent({ kind: 'planned', rollout, steps: 6 } as unknown as DeployEvent)
   const tell = (id: number, phase: RolloutStepPhase) =>
     soaks.onEvent({ kind: 'phase', step: id, steps: 6, hosts: [], phase, detail: '', isRollback: false })

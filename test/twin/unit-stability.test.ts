@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { DeployEvent, RolloutStepPhase } from '../../scripts/lib/hosts/event.ts'
-import { createSystemdUnitStabilityMonitor } from '../../scripts/lib/rehearsal/sampling/unit-monitor.ts'
+import { createUnitMonitor } from '../../scripts/lib/rehearsal/sampling/unit-monitor.ts'
 
 const step = (id: number, host: string, unit: string) => ({
   id,
@@ -22,7 +22,7 @@ async function collectUnitProblems(then: Readonly<Record<string, string>>): Prom
     seen.add(unit)
     return Promise.resolve({ exit: 0, stdout, stderr: '' })
   }
-  const care = createSystemdUnitStabilityMonitor(() => ({ exec }))
+  const care = createUnitMonitor(() => ({ exec }))
   const reportPhase = (id: number, phase: RolloutStepPhase) =>
     care.onEvent({ kind: 'phase', step: id, steps: 3, hosts: ['b'], phase, detail: '', isRollback: false })
   care.onEvent({ kind: 'planned', rollout, steps: 3 } as unknown as DeployEvent)

@@ -18,7 +18,7 @@ import { pregenerateFakeSecrets } from '../../lib/secrets/sources.ts'
 import { listJumpHosts } from '../../lib/rollout/planner-options.ts'
 import { debianCodenames } from '../../lib/rehearsal/debian-codenames.ts'
 import { omitCeph } from '../../lib/rehearsal/machines/omit-ceph.ts'
-import { simulatedHostStateFolder } from '../../lib/simulator/install-debian.ts'
+import { simStateFolder } from '../../lib/simulator/install-debian.ts'
 import { startSimulatedLab, type SimulatedLab } from '../../lib/simulator/lab.ts'
 import { substituteGuestSources } from '../../lib/rehearsal/substitute-guest-sources.ts'
 import { createSshConnector } from '../../lib/ssh/connector.ts'
@@ -108,5 +108,5 @@ function provideGuestStorages(lab: SimulatedLab, { hosts }: LabRendering, { gues
   ])
   if (storages.length === 0) return
   for (const { host } of Object.values(hosts).filter(({ kind }) => kind === 'node'))
-    writeFileSync(join(lab.folder(host), simulatedHostStateFolder, 'storages'), `${storages.join('\n')}\n`)
+    writeFileSync(join(lab.folder(host), simStateFolder, 'storages'), `${storages.join('\n')}\n`)
 }

@@ -6,15 +6,13 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { HostFileTexts } from './changed-files.ts'
 import type { SandboxedSshServers } from './openssh-servers.ts'
-import { runExternalProgramForBenchmark } from './run-program.ts'
+import { runBenchProgram } from './run-program.ts'
 import { measureSeconds } from './timing.ts'
 import type { HostWorkload } from './workloads.ts'
 
 /** Returns a version such as "2.14.18", or null if Ansible is not installed. */
 export async function ansibleVersion(): Promise<string | null> {
-  const output = await runExternalProgramForBenchmark('ansible-playbook', ['--version'], { env: utf8Locale }).catch(
-    () => '',
-  )
+  const output = await runBenchProgram('ansible-playbook', ['--version'], { env: utf8Locale }).catch(() => '')
   return /\[core ([^\]]+)\]/.exec(output)?.[1] ?? null
 }
 
@@ -66,12 +64,10 @@ export async function timeAnsibleRollout(
     ANSIBLE_STDOUT_CALLBACK: 'minimal',
   }
   try {
-    return await measureSeconds(() =>
-      runExternalProgramForBenchmark('ansible-playbook', ['-i', inventory, playbook], { env }),
-    )
+    return await measureSeconds(() => runBenchProgram('ansible-playbook', ['-i', inventory, playbook], { env }))
   } finally {
     // Close the master connections that ControlPersist would keep open.
-    const close = (host: string) => runExternalProgramForBenchmark('ssh', ['-F', sshConfig, '-O', 'exit', host])
+    const close = (host: string) => runBenchProgram('ssh', ['-F', sshConfig, '-O', 'exit', host])
     await Promise.allSettled([...rollout.jumpHosts.keys()].map(close))
     rmSync(folder, { recursive: true, force: true })
   }

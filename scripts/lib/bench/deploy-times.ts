@@ -6,10 +6,10 @@ import {
   runPlainSshBenchmarkBaseline,
   runSftpUploadBenchmarkBaseline,
 } from './ssh-baseline.ts'
-import { benchmarkChangedFilesPerHost } from './synthetic-labs.ts'
+import { agentFileCount } from './synthetic-labs.ts'
 import { compareTimingsWithBaseline, type BenchReport } from './report.ts'
-import { runExternalProgramForBenchmark } from './run-program.ts'
-import { startBenchEnvironment, type BenchEnvironment, type BenchmarkLatencyMode } from './environment.ts'
+import { runBenchProgram } from './run-program.ts'
+import { startBenchEnvironment, type BenchEnvironment, type LatencyMode } from './environment.ts'
 import { timeTasksRoundRobin, summarizeTimings } from './timing.ts'
 
 /**
@@ -43,7 +43,7 @@ export async function benchmarkDeployments(
     return {
       unchanged: direct.unchanged,
       againstNode: direct.againstNode,
-      changed: { ...direct.changed, files: benchmarkChangedFilesPerHost, soakSeconds },
+      changed: { ...direct.changed, files: agentFileCount, soakSeconds },
       delayed: { ms: delay, unchanged: delayed.unchanged, changed: delayed.changed },
       roundTrips: await countRoundTrips(environment, hosts),
       ansible: null,
@@ -55,7 +55,7 @@ export async function benchmarkDeployments(
 
 async function measureRoute(
   environment: BenchEnvironment,
-  route: BenchmarkLatencyMode,
+  route: LatencyMode,
   runs: number,
   note: (text: string) => void,
 ) {
@@ -75,7 +75,7 @@ async function measureRoute(
   let edition: 0 | 1 = 0
   for (let run = first; run <= runs; run += 1) {
     note(
-      `changing ${benchmarkChangedFilesPerHost} files and restarting a unit on each host: ${run === 0 ? 'warm-up run' : `run ${run} of ${runs}`}\n`,
+      `changing ${agentFileCount} files and restarting a unit on each host: ${run === 0 ? 'warm-up run' : `run ${run} of ${runs}`}\n`,
     )
     edition = edition === 0 ? 1 : 0
     await environment.commitEdition(edition)
@@ -120,12 +120,9 @@ async function countRoundTrips(environment: BenchEnvironment, hosts: number) {
 }
 
 /** Runs the equivalent of `quorate deploy --apply` in a separate process and returns the number of confirmed steps. */
-async function runDeploy(
-  environment: BenchEnvironment,
-  route: BenchmarkLatencyMode,
-): Promise<{ readonly steps: number }> {
+async function runDeploy(environment: BenchEnvironment, route: LatencyMode): Promise<{ readonly steps: number }> {
   const args = [environment.launcher, 'bench-part', 'deploy', '--lab', environment.lab]
-  const output = await runExternalProgramForBenchmark(process.execPath, args, {
+  const output = await runBenchProgram(process.execPath, args, {
     cwd: environment.folder,
     stdin: JSON.stringify(environment.sshAccess(route)),
   })

@@ -6,12 +6,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { sumBy } from '../../../renderers/shared/collections.ts'
-import type { BenchmarkHostSshEndpoint, BenchmarkSshKeyFiles } from './ssh-baseline.ts'
+import type { BenchEndpoint, BenchmarkSshKeyFiles } from './ssh-baseline.ts'
 import { generateSingleServiceBenchmarkLab } from './synthetic-labs.ts'
 import { startBenchmarkSshServers } from './openssh-servers.ts'
 import { startLatencyProxy } from './latency-proxy.ts'
-import { createBenchmarkLabRepository } from './lab-repository.ts'
-import { createBenchmarkCliLauncher } from './installed-launcher.ts'
+import { createBenchRepository } from './lab-repository.ts'
+import { createInstalledLauncher } from './installed-launcher.ts'
 
 export interface BenchEnvironment {
   /** Path of the lab folder. */
@@ -21,9 +21,9 @@ export interface BenchEnvironment {
   readonly launcher: string
   readonly keys: BenchmarkSshKeyFiles
   /** The hosts' SSH endpoints, either direct or through the latency proxies. */
-  endpoints(route: BenchmarkLatencyMode): readonly BenchmarkHostSshEndpoint[]
+  endpoints(route: LatencyMode): readonly BenchEndpoint[]
   /** The input for `bench-part`. */
-  sshAccess(route: BenchmarkLatencyMode): BenchmarkSshPortsAndKeys
+  sshAccess(route: LatencyMode): BenchmarkSshPortsAndKeys
   /** Writes the given version of the benchmark lab and commits it. */
   commitEdition(edition: 0 | 1): Promise<void>
   /** Total round trips through the proxies so far, for all hosts. */
@@ -31,7 +31,7 @@ export interface BenchEnvironment {
   close(): Promise<void>
 }
 
-export type BenchmarkLatencyMode = 'straight' | 'delayed'
+export type LatencyMode = 'straight' | 'delayed'
 
 /** The loopback port for each address in the lab, and the keys needed to connect. */
 export interface BenchmarkSshPortsAndKeys {
@@ -50,7 +50,7 @@ export async function startBenchEnvironment(hosts: number, delayMs: number): Pro
   const proxies = await Promise.all(
     Object.values(addresses).map((address) => startLatencyProxy(servers.port(address), delayMs)),
   )
-  const routePorts = (route: BenchmarkLatencyMode): readonly number[] => {
+  const routePorts = (route: LatencyMode): readonly number[] => {
     if (route === 'straight') return Object.values(addresses).map((address) => servers.port(address))
     return proxies.map(({ port }) => port)
   }
@@ -58,11 +58,11 @@ export async function startBenchEnvironment(hosts: number, delayMs: number): Pro
   process.once('exit', cleanUp)
   const knownHosts = join(folder, 'known_hosts')
   writeFileSync(knownHosts, knownHostsByName(servers.knownHosts, addresses))
-  const { lab, commit } = await createBenchmarkLabRepository(join(folder, 'repository'))
+  const { lab, commit } = await createBenchRepository(join(folder, 'repository'))
   return {
     lab,
     folder,
-    launcher: createBenchmarkCliLauncher(folder),
+    launcher: createInstalledLauncher(folder),
     keys: { identity: servers.identity, knownHosts },
     endpoints: (route) =>
       Object.keys(addresses).map((host, index) => ({

@@ -16,11 +16,11 @@ import { adaptRenderingToTestDoubles } from './adapt-to-test-doubles.ts'
 import type { BenchmarkSshPortsAndKeys } from './environment.ts'
 import { deployToNewSimulatedHosts } from './first-deployment.ts'
 import { copySimulatedHosts } from './host-folders.ts'
-import { createBenchmarkCliLauncher } from './installed-launcher.ts'
-import { createBenchmarkLabRepository } from './lab-repository.ts'
+import { createInstalledLauncher } from './installed-launcher.ts'
+import { createBenchRepository } from './lab-repository.ts'
 import { startSandboxedSshServers, type SandboxedHost, type SandboxedSshServers } from './openssh-servers.ts'
-import { readExampleLab, renderLabSources, type PlannedBenchmarkRollout } from './rollout-estimates.ts'
-import { runExternalProgramForBenchmark } from './run-program.ts'
+import { readExampleLab, renderLabSources, type PlannedBenchRollout } from './rollout-estimates.ts'
+import { runBenchProgram } from './run-program.ts'
 import { encryptBenchmarkSecrets } from './secrets-file.ts'
 
 export interface ExampleLabHosts {
@@ -32,13 +32,13 @@ export interface ExampleLabHosts {
    * Boots a fresh copy of the hosts, on which the unchanged lab is deployed, commits the change, and calls `use`. Its
    * argument runs `quorate deploy --apply` in a separate process.
    */
-  withChange<T>(change: PlannedBenchmarkRollout, use: (deploy: () => Promise<DeployOutcome>) => Promise<T>): Promise<T>
+  withChange<T>(change: PlannedBenchRollout, use: (deploy: () => Promise<DeployOutcome>) => Promise<T>): Promise<T>
 }
 
 /** Writes only inside `folder`, which must be a real path. The caller closes `servers`. */
 export async function startExampleLabHosts(
   folder: string,
-  changes: readonly PlannedBenchmarkRollout[],
+  changes: readonly PlannedBenchRollout[],
 ): Promise<ExampleLabHosts> {
   const [hostsFolder, snapshot, repository] = [join(folder, 'hosts'), join(folder, 'deployed'), join(folder, 'git')]
   const renderers = await loadServiceRenderers(quoratePackageRoot)
@@ -47,7 +47,7 @@ export async function startExampleLabHosts(
   const env = { SOPS_AGE_KEY_FILE: join(folder, 'age.key') }
   const sources = [...readExampleLab(), ...(await encryptBenchmarkSecrets(declared, secrets, env.SOPS_AGE_KEY_FILE))]
   const current = adaptRenderingToTestDoubles(renderLabSources(sources, renderers))
-  const launcher = createBenchmarkCliLauncher(folder)
+  const launcher = createInstalledLauncher(folder)
   const names = new Set(changes.flatMap(({ after }) => Object.keys(after.hosts)))
   const servers = await startSandboxedSshServers(
     folder,
@@ -64,11 +64,10 @@ export async function startExampleLabHosts(
 
   const commitChange = async (changed: readonly LabSourceFile[], after: LabRendering) => {
     rmSync(repository, { recursive: true, force: true })
-    const { lab, commit } = await createBenchmarkLabRepository(repository)
+    const { lab, commit } = await createBenchRepository(repository)
     const args = [launcher, 'bench-part', 'simulated', '--lab', lab]
     const options = { cwd: repository, env, stdin: JSON.stringify(describeSshAccess(after, servers)) }
-    const deploy = async () =>
-      JSON.parse(await runExternalProgramForBenchmark(process.execPath, args, options)) as DeployOutcome
+    const deploy = async () => JSON.parse(await runBenchProgram(process.execPath, args, options)) as DeployOutcome
     await commit(sources)
     // This also records the deployed commit, which an everyday change starts from.
     if ((await deploy()).steps.length > 0) throw new Error('the hosts were not up to date before the change')

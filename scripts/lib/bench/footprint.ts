@@ -4,23 +4,23 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { quoratePackageRoot } from '../roots.ts'
 import { unique, sumBy } from '../../../renderers/shared/collections.ts'
-import { runExternalProgramForBenchmark } from './run-program.ts'
+import { runBenchProgram } from './run-program.ts'
 import { timeTasksRoundRobin, type TimingStats } from './timing.ts'
-import { createBenchmarkCliLauncher } from './installed-launcher.ts'
+import { createInstalledLauncher } from './installed-launcher.ts'
 
-export interface InstallSizeAndStartupTime {
+export interface InstallFootprint {
   /** Installed size in bytes of the package and of all its dependencies. Null if npm cannot report it. */
   readonly size: { readonly own: number; readonly dependencies: number; readonly packages: number } | null
   readonly starts: Readonly<Record<'node' | 'help' | 'check', TimingStats>>
 }
 
-export async function measureInstallSizeAndStartupTime(runs: number): Promise<InstallSizeAndStartupTime> {
+export async function measureInstallSizeAndStartupTime(runs: number): Promise<InstallFootprint> {
   const node = async (...args: readonly string[]) => {
-    await runExternalProgramForBenchmark(process.execPath, args)
+    await runBenchProgram(process.execPath, args)
   }
   const folder = mkdtempSync(join(tmpdir(), 'quorate-installed-'))
   try {
-    const installed = createBenchmarkCliLauncher(folder)
+    const installed = createInstalledLauncher(folder)
     const starts = await timeTasksRoundRobin(
       {
         node: () => node('-e', '0'),
@@ -35,18 +35,14 @@ export async function measureInstallSizeAndStartupTime(runs: number): Promise<In
   }
 }
 
-async function installedSize(): Promise<NonNullable<InstallSizeAndStartupTime['size']>> {
-  const packed = await runExternalProgramForBenchmark('npm', ['pack', '--dry-run', '--json'], {
+async function installedSize(): Promise<NonNullable<InstallFootprint['size']>> {
+  const packed = await runBenchProgram('npm', ['pack', '--dry-run', '--json'], {
     cwd: quoratePackageRoot,
   })
   const [{ unpackedSize }] = JSON.parse(packed.slice(packed.indexOf('['))) as [{ unpackedSize: number }]
-  const listed = await runExternalProgramForBenchmark(
-    'npm',
-    ['ls', '--omit=dev', '--omit=peer', '--all', '--parseable'],
-    {
-      cwd: quoratePackageRoot,
-    },
-  )
+  const listed = await runBenchProgram('npm', ['ls', '--omit=dev', '--omit=peer', '--all', '--parseable'], {
+    cwd: quoratePackageRoot,
+  })
   const folders = unique(listed.split('\n').filter((line) => line.includes('node_modules')))
   const dependencies = sumBy(folders, (folder) => packageBytes(folder))
   return { own: unpackedSize, dependencies, packages: folders.length }

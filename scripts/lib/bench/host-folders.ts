@@ -2,10 +2,10 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { simulatedHostStateFolder } from '../simulator/install-debian.ts'
+import { simStateFolder } from '../simulator/install-debian.ts'
 
 /** The test double of chown records a file's owner here, under the file's inode number. */
-const ownersFolder = join(simulatedHostStateFolder, 'owners')
+const ownersFolder = join(simStateFolder, 'owners')
 
 /** Replaces `to`. */
 export function copySimulatedHosts(from: string, to: string): void {

@@ -9,7 +9,7 @@ const launcher = join(quoratePackageRoot, 'scripts', 'launcher.js')
  * Creates a launcher for the running build in `folder`, laid out as in an installed package, and returns its path. The
  * launcher of a git checkout is not used, because it first checks whether the sources have changed.
  */
-export function createBenchmarkCliLauncher(folder: string): string {
+export function createInstalledLauncher(folder: string): string {
   const build = new URL('./quorate.js', import.meta.url)
   if (!existsSync(fileURLToPath(build))) return launcher
   for (const name of ['dist', 'scripts']) mkdirSync(join(folder, name))

@@ -2,20 +2,20 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { LabSourceFile } from '../definition/read-sources.ts'
-import { runExternalProgramForBenchmark } from './run-program.ts'
+import { runBenchProgram } from './run-program.ts'
 
-export interface BenchmarkLabRepository {
+export interface BenchRepository {
   /** Path of the lab folder. */
   readonly lab: string
   /** Writes the files into the lab, and commits them. */
   readonly commit: (sources: readonly LabSourceFile[]) => Promise<void>
 }
 
-export async function createBenchmarkLabRepository(folder: string): Promise<BenchmarkLabRepository> {
+export async function createBenchRepository(folder: string): Promise<BenchRepository> {
   const lab = join(folder, 'lab')
   mkdirSync(lab, { recursive: true })
   const git = (...args: readonly string[]) =>
-    runExternalProgramForBenchmark('git', ['-c', 'user.name=bench', '-c', 'user.email=bench@localhost', ...args], {
+    runBenchProgram('git', ['-c', 'user.name=bench', '-c', 'user.email=bench@localhost', ...args], {
       cwd: folder,
     })
   await git('init', '-q', '-b', 'main')

@@ -11,16 +11,16 @@ import type { LabSourceFile } from '../definition/read-sources.ts'
 import { planRollout } from '../rollout/plan.ts'
 
 /** Milliseconds per stage, for both revisions together. */
-export type DeployPreviewStageDurations = Readonly<Record<'check' | 'render' | 'compare' | 'diff' | 'plan', number>>
+export type PreviewStageTimes = Readonly<Record<'check' | 'render' | 'compare' | 'diff' | 'plan', number>>
 
 /** Runs every stage of a preview once. `now` is a monotonic clock in milliseconds. */
-export function measureDeployPreviewStages(
+export function measurePreviewStages(
   revisions: readonly [before: readonly LabSourceFile[], after: readonly LabSourceFile[]],
   renderers: readonly Renderer[],
   now: () => number,
-): DeployPreviewStageDurations {
+): PreviewStageTimes {
   const spent = { check: 0, render: 0, compare: 0, diff: 0, plan: 0 }
-  const measure = <T>(stage: keyof DeployPreviewStageDurations, work: () => T): T => {
+  const measure = <T>(stage: keyof PreviewStageTimes, work: () => T): T => {
     const start = now()
     const result = work()
     spent[stage] += now() - start

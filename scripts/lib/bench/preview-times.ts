@@ -5,7 +5,7 @@ import { readLabSourceFiles } from '../definition/read-sources.ts'
 import { quoratePackageRoot } from '../roots.ts'
 import { benchmarkQuorumCellsRenderer } from './cells-renderer.ts'
 import { generateSyntheticLab } from './synthetic-labs.ts'
-import { measureDeployPreviewStages, type DeployPreviewStageDurations } from './preview-stages.ts'
+import { measurePreviewStages, type PreviewStageTimes } from './preview-stages.ts'
 import type { BenchReport } from './report.ts'
 import { summarizeTimings } from './timing.ts'
 
@@ -28,14 +28,13 @@ export async function benchmarkDeployPreviews(runs: number): Promise<BenchReport
     ] as const
   const all = [...renderers, benchmarkQuorumCellsRenderer]
   const medianTimes = (
-    revisions: Parameters<typeof measureDeployPreviewStages>[0],
+    revisions: Parameters<typeof measurePreviewStages>[0],
     registry: typeof renderers,
-  ): DeployPreviewStageDurations => {
+  ): PreviewStageTimes => {
     const results = Array.from({ length: runs }, () =>
-      measureDeployPreviewStages(revisions, registry, () => performance.now()),
+      measurePreviewStages(revisions, registry, () => performance.now()),
     )
-    const stage = (name: keyof DeployPreviewStageDurations) =>
-      summarizeTimings(results.map((times) => times[name])).median
+    const stage = (name: keyof PreviewStageTimes) => summarizeTimings(results.map((times) => times[name])).median
     return {
       check: stage('check'),
       render: stage('render'),

@@ -1,6 +1,6 @@
 /** The results of a benchmark, as plain data that --json prints. */
-import type { InstallSizeAndStartupTime } from './footprint.ts'
-import type { DeployPreviewStageDurations } from './preview-stages.ts'
+import type { InstallFootprint } from './footprint.ts'
+import type { PreviewStageTimes } from './preview-stages.ts'
 import type { RolloutFigures } from './rollout-times.ts'
 import type { TimingStats } from './timing.ts'
 
@@ -38,12 +38,12 @@ export interface BenchReport {
     readonly ansible: null
   } | null
   /** Median milliseconds per stage, for the example lab and for synthetic labs of 300 hosts. */
-  readonly preview: Readonly<Record<'example' | 'cells' | 'oneVpn', DeployPreviewStageDurations>>
+  readonly preview: Readonly<Record<'example' | 'cells' | 'oneVpn', PreviewStageTimes>>
   /** Typical changes to the example lab. */
   readonly rollouts?: readonly RolloutFigures[]
   /** Throughput of one TCP stream in Mbit/s, by VPN program. */
   readonly userSpaceCarriers?: Readonly<Record<string, number>>
-  readonly footprint: InstallSizeAndStartupTime
+  readonly footprint: InstallFootprint
   /** The peak resident memory of `plan` for one more guest in the example lab. Absent in reports from older releases. */
   readonly planPeakBytes?: number
   /** The measurements that were skipped, with reasons. */

@@ -24,7 +24,7 @@ export interface RolloutDurationEstimate {
   readonly seconds: number
 }
 
-export interface PlannedBenchmarkRollout {
+export interface PlannedBenchRollout {
   readonly estimate: RolloutDurationEstimate
   /** Whether the benchmark also deploys the change, to time it. */
   readonly isTimed: boolean
@@ -50,7 +50,7 @@ export function addGuestToExampleLab(sources: readonly LabSourceFile[]): readonl
   return [...sources, ...copies]
 }
 
-export async function planBenchmarkRollouts(): Promise<readonly PlannedBenchmarkRollout[]> {
+export async function planBenchmarkRollouts(): Promise<readonly PlannedBenchRollout[]> {
   const renderers = await loadServiceRenderers(quoratePackageRoot)
   const example = readExampleLab()
   const current = renderLabSources(example, renderers)

@@ -12,7 +12,7 @@ import {
 import { startExampleLabHosts, type ExampleLabHosts } from './example-hosts.ts'
 import { removeSimulatedHosts } from './host-folders.ts'
 import { localSshdBinaryPath } from './openssh-servers.ts'
-import type { PlannedBenchmarkRollout, RolloutDurationEstimate } from './rollout-estimates.ts'
+import type { PlannedBenchRollout, RolloutDurationEstimate } from './rollout-estimates.ts'
 import { measureSeconds } from './timing.ts'
 
 /** Each time is that of one complete run, and is absent if it was not measured. */
@@ -33,7 +33,7 @@ export interface TimedBenchmarkRollouts {
 
 /** `note` receives progress messages. */
 export async function timeBenchmarkRollouts(
-  planned: readonly PlannedBenchmarkRollout[],
+  planned: readonly PlannedBenchRollout[],
   note: (text: string) => void,
 ): Promise<TimedBenchmarkRollouts> {
   const timed = planned.filter(({ isTimed }) => isTimed)
@@ -74,7 +74,7 @@ interface RolloutTimingContext {
 }
 
 /** quorate runs first, because Ansible copies the files that quorate has written, with their secrets. */
-async function timeChange({ hosts, ansible, folder, note }: RolloutTimingContext, change: PlannedBenchmarkRollout) {
+async function timeChange({ hosts, ansible, folder, note }: RolloutTimingContext, change: PlannedBenchRollout) {
   const { estimate, workloads, after } = change
   const jumpHosts = new Map(Object.values(after.hosts).map(({ host, way }) => [host, way.via[0] ?? null]))
   let figures: RolloutFigures = estimate
@@ -116,7 +116,7 @@ const ansibleRuns: readonly {
 /** `run` returns its duration in seconds. Throws unless the hosts have the new files afterwards. */
 function runAndVerify(
   hosts: ExampleLabHosts,
-  change: PlannedBenchmarkRollout,
+  change: PlannedBenchRollout,
   expected: HostFileTexts,
   run: (deploy: () => Promise<unknown>) => Promise<number>,
 ): Promise<{ readonly seconds: number; readonly texts: HostFileTexts }> {

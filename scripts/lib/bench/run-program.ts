@@ -19,7 +19,7 @@ export function stopExternalPrograms(): void {
  * Waits for the program to exit and returns its standard output. If it fails, throws an error with the end of its
  * output.
  */
-export async function runExternalProgramForBenchmark(
+export async function runBenchProgram(
   program: string,
   args: readonly string[],
   { cwd, stdin = '', env = {} }: RunOptions = {},

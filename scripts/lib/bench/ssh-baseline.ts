@@ -5,11 +5,11 @@
 import { writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import { benchmarkChangedFilesPerHost } from './synthetic-labs.ts'
-import { runExternalProgramForBenchmark } from './run-program.ts'
+import { agentFileCount } from './synthetic-labs.ts'
+import { runBenchProgram } from './run-program.ts'
 
 /** The SSH endpoint of one benchmark host. */
-export interface BenchmarkHostSshEndpoint {
+export interface BenchEndpoint {
   readonly host: string
   /** Port on 127.0.0.1. */
   readonly port: number
@@ -26,12 +26,12 @@ export interface BenchmarkSshKeyFiles {
 
 /** Runs `ssh host true` on all hosts in parallel. */
 export async function runPlainSshBenchmarkBaseline(
-  endpoints: readonly BenchmarkHostSshEndpoint[],
+  endpoints: readonly BenchEndpoint[],
   keys: BenchmarkSshKeyFiles,
 ): Promise<void> {
   await Promise.all(
     endpoints.map((endpoint) =>
-      runExternalProgramForBenchmark('ssh', [
+      runBenchProgram('ssh', [
         ...benchmarkSshClientArgs(endpoint, keys),
         '-p',
         `${endpoint.port}`,
@@ -51,11 +51,11 @@ for (const port of ports) {
 
 /** Runs `true` on all hosts from a minimal Node.js program that uses the same SSH library as quorate. */
 export async function runNodeJsSshBenchmarkBaseline(
-  endpoints: readonly BenchmarkHostSshEndpoint[],
+  endpoints: readonly BenchEndpoint[],
   { identity }: BenchmarkSshKeyFiles,
 ): Promise<void> {
   const library = createRequire(import.meta.url).resolve('ssh2')
-  await runExternalProgramForBenchmark(process.execPath, [
+  await runBenchProgram(process.execPath, [
     '-e',
     loginScript,
     library,
@@ -69,7 +69,7 @@ export async function runNodeJsSshBenchmarkBaseline(
  * files to upload are created in `folder`.
  */
 export async function runSftpUploadBenchmarkBaseline(
-  endpoints: readonly BenchmarkHostSshEndpoint[],
+  endpoints: readonly BenchEndpoint[],
   keys: BenchmarkSshKeyFiles,
   folder: string,
   edition: number,
@@ -77,19 +77,15 @@ export async function runSftpUploadBenchmarkBaseline(
   await Promise.all(
     endpoints.map(async (endpoint) => {
       const options = benchmarkSshClientArgs(endpoint, keys)
-      const puts = Array.from({ length: benchmarkChangedFilesPerHost }, (_, file) => {
+      const puts = Array.from({ length: agentFileCount }, (_, file) => {
         const path = join(folder, `${endpoint.host}-${file}`)
         writeFileSync(path, generateBenchmarkUploadContent(edition))
         return `put ${path} ${join(endpoint.root, 'etc/agent', `floor-${file}.conf`)}\n`
       })
-      await runExternalProgramForBenchmark(
-        'sftp',
-        [...options, '-q', '-b', '-', '-P', `${endpoint.port}`, '127.0.0.1'],
-        {
-          stdin: puts.join(''),
-        },
-      )
-      await runExternalProgramForBenchmark('ssh', [
+      await runBenchProgram('sftp', [...options, '-q', '-b', '-', '-P', `${endpoint.port}`, '127.0.0.1'], {
+        stdin: puts.join(''),
+      })
+      await runBenchProgram('ssh', [
         ...options,
         '-p',
         `${endpoint.port}`,
@@ -106,7 +102,7 @@ export function generateBenchmarkUploadContent(edition: number): string {
 }
 
 export function benchmarkSshClientArgs(
-  { host }: BenchmarkHostSshEndpoint,
+  { host }: BenchEndpoint,
   { identity, knownHosts }: BenchmarkSshKeyFiles,
 ): readonly string[] {
   const settings = {

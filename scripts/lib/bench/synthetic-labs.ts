@@ -20,22 +20,22 @@ export interface SyntheticLabOptions {
   readonly edition: 0 | 1 | 2
 }
 
-export interface BenchmarkHostCluster {
+export interface SyntheticCell {
   readonly name: string
   readonly hosts: readonly string[]
 }
 
 /** The number of files that a change touches on each host. */
-export const benchmarkChangedFilesPerHost = 12
+export const agentFileCount = 12
 /** Realistic sizes for a Proxmox VE cluster. Each node is in exactly one cell. */
 const cellSizes = [3, 5, 7, 9, 4, 6, 8]
 const minCellSize = 3
 
 /** Splits the hosts into cells of 3 to 9, cycling through the sizes. */
-export function splitHostsIntoBenchmarkClusters(hosts: number): readonly BenchmarkHostCluster[] {
+export function splitHostsIntoBenchmarkClusters(hosts: number): readonly SyntheticCell[] {
   if (!Number.isInteger(hosts) || hosts < minCellSize)
     throw new Error(`a lab of cells needs at least ${minCellSize} hosts, not ${hosts}`)
-  const cells: BenchmarkHostCluster[] = []
+  const cells: SyntheticCell[] = []
   for (let first = 0; first < hosts;) {
     const size = nextCellSize(hosts - first, cellSizes[cells.length % cellSizes.length] ?? minCellSize)
     const names = Array.from({ length: size }, (_, index) => numberedName('h', first + index + 1))
@@ -115,7 +115,7 @@ export function generateSingleServiceBenchmarkLab(
 
 /** The definition and files of the dummy agent service. */
 function agentFiles(edition: number): Readonly<Record<string, string>> {
-  const files = Array.from({ length: benchmarkChangedFilesPerHost }, (_, file) => customFile(file, edition))
+  const files = Array.from({ length: agentFileCount }, (_, file) => customFile(file, edition))
   return Object.assign({ 'services/custom.yaml': customServiceYaml() }, ...files) as Record<string, string>
 }
 
@@ -131,7 +131,7 @@ function customServiceYaml(): string {
     '  title: Something outside any quorum',
     '  hosts: [nodes]',
     '  layer: monitoring',
-    `  files: [${Array.from({ length: benchmarkChangedFilesPerHost }, (_, file) => agentFilePath(file)).join(', ')}]`,
+    `  files: [${Array.from({ length: agentFileCount }, (_, file) => agentFilePath(file)).join(', ')}]`,
     '  onChange: [{ unit: agent.service, do: restart }]',
     '',
   ].join('\n')

@@ -3,12 +3,12 @@
  * the results do not predict real speeds.
  */
 import script from './carriers.sh'
-import { runExternalProgramForBenchmark } from './run-program.ts'
+import { runBenchProgram } from './run-program.ts'
 
 /** Returns Mbit/s by program name, or null if this machine lacks the programs or namespace support. */
 export async function measureVpnThroughput(): Promise<Readonly<Record<string, number>> | null> {
   const args = ['-rnmp', '--fork', '--mount-proc', '--kill-child', 'sh', '-c', script.text, 'sh', process.execPath]
-  const output = await runExternalProgramForBenchmark('unshare', args).catch(() => null)
+  const output = await runBenchProgram('unshare', args).catch(() => null)
   return output === null
     ? null
     : Object.fromEntries([...output.matchAll(/^(\S+) (\d+)$/gm)].map(([, name = '', speed]) => [name, Number(speed)]))

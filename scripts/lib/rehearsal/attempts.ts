@@ -9,7 +9,7 @@ import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
 import { stepThresholdToShortenAllSoaks, rehearsalHealthTimeoutMs, type RehearsalContext } from './rehearsal-context.ts'
 import { waitForHealthyRehearsalGroups } from './sampling/group-health.ts'
 
-export interface RehearsalRolloutAttempt {
+export interface RolloutAttempt {
   readonly result: RehearsalRolloutResult
   /** Describes what was still unhealthy at the end. Null if everything was healthy. */
   readonly healthProblem: string | null
@@ -19,9 +19,9 @@ export interface RehearsalRolloutAttempt {
   readonly fileStates: Readonly<Record<string, string>>
 }
 
-export interface RehearsalAttemptResults {
+export interface AttemptResults {
   /** At least one, in the order of the faults. */
-  readonly attempts: readonly RehearsalRolloutAttempt[]
+  readonly attempts: readonly RolloutAttempt[]
   /** Why the remaining faults were skipped. Null if all were tried. */
   readonly stopReason: string | null
 }
@@ -35,7 +35,7 @@ export async function rehearseRolloutOncePerFault(
   faults: readonly RehearsalFault[],
   isFirstDeployment: boolean,
   resume: (host: string) => void,
-): Promise<RehearsalAttemptResults> {
+): Promise<AttemptResults> {
   const attempts = [await runAttempt(context, faults[0] ?? null, isFirstDeployment, resume)]
   for (const [index, fault] of faults.slice(1).entries()) {
     const reason = attempts.at(-1)?.healthProblem ?? (fault.step === 0 ? null : await redeployBase(context))
@@ -56,7 +56,7 @@ async function runAttempt(
   fault: RehearsalFault | null,
   isFirstDeployment: boolean,
   resume: (host: string) => void,
-): Promise<RehearsalRolloutAttempt> {
+): Promise<RolloutAttempt> {
   const { twin, revisions, groups } = context
   const result = await rollOutOnRehearsalHosts(context, fault, isFirstDeployment, resume)
   const healthProblem = await waitForHealthyRehearsalGroups(groups, twin.machine, rehearsalHealthTimeoutMs)

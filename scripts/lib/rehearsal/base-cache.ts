@@ -12,13 +12,13 @@ import { failed, type FailureError } from '../failure.ts'
 import type { SshKeyPair } from '../simulator/ssh-server.ts'
 import type { RehearsalRequest } from './request.ts'
 
-export interface CachedRehearsalBaseline {
+export interface CachedBase {
   readonly folder: string
-  readonly metadata: RehearsalBaselineKeysAndSecrets
+  readonly metadata: CachedBaseKeys
 }
 
 /** The SSH keys and secrets that belong to the cached disks. */
-export interface RehearsalBaselineKeysAndSecrets {
+export interface CachedBaseKeys {
   readonly client: SshKeyPair
   readonly knownHosts: string
   /** Generated secret values, keyed by "kind id". */
@@ -35,7 +35,7 @@ const maxBaseMib = 512
 /**
  * Returns the cache path for this request's base, whether or not it exists. Returns null if the base cannot be cached.
  */
-export async function rehearsalBaselineCachePath(request: RehearsalRequest): Promise<string | null> {
+export async function baseCachePath(request: RehearsalRequest): Promise<string | null> {
   const { baseCacheFolder, before, after, topology, images } = request
   // Do not cache a lab that creates guests, because a rehearsal node forgets which of them were running when it is
   // powered off.
@@ -58,24 +58,22 @@ export async function rehearsalBaselineCachePath(request: RehearsalRequest): Pro
 }
 
 /** Returns null if the base is not cached. */
-export async function loadCachedRehearsalBaseline(path: string | null): Promise<CachedRehearsalBaseline | null> {
+export async function loadCachedBase(path: string | null): Promise<CachedBase | null> {
   if (path === null) return null
   const found = await stat(path).catch(() => null)
   if (found === null) return null
   try {
     if (found.uid !== 0 || (found.mode & 0o077) !== 0) throw new Error('users other than root can read or write it')
-    const metadata = JSON.parse(
-      await readFile(join(path, 'belongings.json'), 'utf8'),
-    ) as RehearsalBaselineKeysAndSecrets
+    const metadata = JSON.parse(await readFile(join(path, 'belongings.json'), 'utf8')) as CachedBaseKeys
     await utimes(path, new Date(), new Date())
     return { folder: path, metadata }
   } catch (error) {
-    throw await discardCachedRehearsalBaseline(path, error)
+    throw await discardCachedBase(path, error)
   }
 }
 
 /** Removes a cached base and returns a failure that tells the user to run the rehearsal again. */
-export async function discardCachedRehearsalBaseline(path: string, cause: unknown): Promise<FailureError> {
+export async function discardCachedBase(path: string, cause: unknown): Promise<FailureError> {
   await rm(path, { recursive: true, force: true })
   const reason = cause instanceof Error ? cause.message : String(cause)
   const next = 'run the rehearsal again, which redeploys the base revision'
@@ -91,9 +89,9 @@ export async function discardCachedRehearsalBaseline(path: string, cause: unknow
  * Saves a base atomically, unless it is larger than `maxBaseMib`. `copyDisks` writes one file per disk into the given
  * folder.
  */
-export async function saveRehearsalBaselineToCache(
+export async function saveCachedBase(
   path: string,
-  copyDisks: (folder: string) => Promise<RehearsalBaselineKeysAndSecrets>,
+  copyDisks: (folder: string) => Promise<CachedBaseKeys>,
 ): Promise<void> {
   const bases = dirname(path)
   const partial = join(bases, `.half-${randomBytes(8).toString('hex')}`)

@@ -2,8 +2,8 @@
 import type { Group } from '../../../renderers/renderer.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
-import type { NodePowerLossTestResult, InjectedFault } from './faults/inject.ts'
-import { describeRehearsalFault, describeFaultInjectionTiming, type RehearsalFault } from './faults/fault.ts'
+import type { PowerLossResult, InjectedFault } from './faults/inject.ts'
+import { describeRehearsalFault, describeFaultTiming, type RehearsalFault } from './faults/fault.ts'
 import { listWhatRehearsalDidNotTest, listRehearsalTestDoubles } from './limitations.ts'
 import {
   clientServiceDependencyIds,
@@ -14,20 +14,20 @@ import {
   measureStepOutages,
   rolloutStepTimeWindows,
   type MeasuredInjectedFaultImpact,
-  type MeasuredGroupAvailability,
+  type MeasuredGroup,
   type RehearsalReport,
 } from './report.ts'
 import type { RehearsalRequest } from './request.ts'
-import type { HostStateAfterInjectedFault, RehearsalRolloutResult } from './rollout-with-fault.ts'
-import type { RehearsalRolloutAttempt, RehearsalAttemptResults } from './attempts.ts'
-import type { RehearsalAvailabilitySamples } from './sampling/start-sampling.ts'
+import type { StateAfterFault, RehearsalRolloutResult } from './rollout-with-fault.ts'
+import type { RolloutAttempt, AttemptResults } from './attempts.ts'
+import type { RehearsalSamples } from './sampling/start-sampling.ts'
 import type { AvailabilityTimeSeries } from './sampling/series.ts'
 import { findQuorumLossesDuringLinkFault } from './sampling/quorum-loss.ts'
-import type { RehearsalNetworkTopology } from './machines/topology.ts'
+import type { TwinTopology } from './machines/topology.ts'
 
-export interface RehearsalObservations extends RehearsalAttemptResults {
-  readonly powerLossTests: readonly NodePowerLossTestResult[]
-  readonly sampled: RehearsalAvailabilitySamples
+export interface RehearsalObservations extends AttemptResults {
+  readonly powerLossTests: readonly PowerLossResult[]
+  readonly sampled: RehearsalSamples
   readonly groups: readonly Group[]
   /** By node, the reason why the lab's latency and packet loss could not be applied to its links. */
   readonly linkShapingErrors: ReadonlyMap<string, string>
@@ -144,7 +144,7 @@ function trimUntilFirstSuccess(
 
 /** Lists the ways in which a rollout did not end as expected. */
 function attemptViolations(
-  { result, healthProblem, fileStates }: RehearsalRolloutAttempt,
+  { result, healthProblem, fileStates }: RolloutAttempt,
   fault: RehearsalFault | null,
   quorumLosses: readonly string[],
 ): readonly string[] {
@@ -180,7 +180,7 @@ function attemptViolations(
 /** Checks a rollout that reported a complete rollback. */
 function rollbackViolations(
   injected: InjectedFault | null,
-  stateAfterFault: HostStateAfterInjectedFault | null,
+  stateAfterFault: StateAfterFault | null,
 ): readonly string[] {
   if (stateAfterFault === null) return []
   const hosts = Object.entries(stateAfterFault.fileStates).filter(
@@ -194,14 +194,14 @@ function rollbackViolations(
   ]
 }
 
-function belowMinimumViolations(groups: readonly MeasuredGroupAvailability[]): readonly string[] {
+function belowMinimumViolations(groups: readonly MeasuredGroup[]): readonly string[] {
   const belowMinimum = groups.filter(({ fewest, needs }) => fewest < needs)
   return belowMinimum.map(({ id, fewest, needs }) => `${id} dropped to ${fewest}, below its minimum of ${needs}`)
 }
 
 function measureFaults(
   { attempts, powerLossTests, sampled, groups }: RehearsalObservations,
-  { guests }: RehearsalNetworkTopology,
+  { guests }: TwinTopology,
 ): readonly MeasuredInjectedFaultImpact[] {
   const { series } = sampled
   const affectedHosts = (host: string) => [host, ...guests.filter(({ node }) => node === host).map(({ name }) => name)]
@@ -214,7 +214,7 @@ function measureFaults(
     const measurement = {
       name: fault.name,
       host,
-      when: describeFaultInjectionTiming(fault),
+      when: describeFaultTiming(fault),
       rollout,
       from,
       to: checkedAt,

@@ -7,12 +7,12 @@ import { failed } from '../failure.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
 import { findRepoRoot } from '../roots.ts'
 import { omitGuestProbesAndDeviceChecks } from './omit-guest-checks.ts'
-import { manuallyInstalledServices, omitServicesFromRenderedLab } from './machines/manual-services.ts'
+import { manuallyInstalledServices, omitRenderedServices } from './machines/manual-services.ts'
 import { omitCeph, usesCeph } from './machines/omit-ceph.ts'
 import { omitQuorumDevice } from './machines/omit-quorum-device.ts'
-import { parseFaultInjectionCliOption } from './faults/fault.ts'
+import { parseFaultOption } from './faults/fault.ts'
 import { ensureRootfsImageForEachHost } from './machines/image.ts'
-import { hostsWithNetworkBonds, simplifyNetworkConfigForRehearsal } from './machines/simplify-interfaces.ts'
+import { hostsWithNetworkBonds, simplifyInterfaces } from './machines/simplify-interfaces.ts'
 import { usePveNodeImageInRehearsal } from './node-image/apply-node-image.ts'
 import type { RehearsalRequest } from './request.ts'
 import { substituteGuestSources } from './substitute-guest-sources.ts'
@@ -47,8 +47,8 @@ export async function buildRehearsalRequest(
   const { labs, base } = revisions
   const omittedServices = manuallyInstalledServices([revisions.before, revisions.after])
   const adaptForTwin = (rendering: LabRendering) =>
-    simplifyNetworkConfigForRehearsal(
-      omitServicesFromRenderedLab(
+    simplifyInterfaces(
+      omitRenderedServices(
         omitQuorumDevice(
           omitWhatNeedsOtherSystems(
             substituteGuestSources(omitGuestProbesAndDeviceChecks(omitCeph(rendering, revisions.renderers))),
@@ -71,7 +71,7 @@ export async function buildRehearsalRequest(
     })
   rejectExternalVoters([before, after])
   const nodes = topology.nodes.map(({ name }) => name)
-  const faults = options.fault.map((text) => parseFaultInjectionCliOption(text, nodes))
+  const faults = options.fault.map((text) => parseFaultOption(text, nodes))
   if (faults.length > 1 && Object.values(before.hosts).every(({ parts }) => parts.length === 0))
     throw failed('usage', '--fault', {
       what: 'several faults need a base revision to redeploy between them, but the base revision is empty',
@@ -127,7 +127,7 @@ function rejectExternalVoters(revisions: readonly LabRendering[]): void {
   })
 }
 
-/** A rehearsal connects such guests to bridges of its own. See `RehearsalGuestNic.routedFrom`. */
+/** A rehearsal connects such guests to bridges of its own. See `TwinGuestNic.routedFrom`. */
 function omitGuestBridges({ guestBridges: _bridges, ...rendering }: LabRendering): LabRendering {
   return rendering
 }

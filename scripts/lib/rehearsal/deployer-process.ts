@@ -15,11 +15,11 @@ import { createFakeSecrets } from '../secrets/sources.ts'
 import { wallClock } from '../clock.ts'
 import { mergeOldAndNewSshRoutes } from '../ssh/routes.ts'
 import { createSshConnector } from '../ssh/connector.ts'
-import { createRehearsalSoakTimeShortener } from './shorten-soaks.ts'
+import { createSoakShortener } from './shorten-soaks.ts'
 import { declareUbuntuGuestsAsDebian } from './machines/omit-other-systems.ts'
 
 /** The deployer's input. It is passed on standard input, so that no key appears in process arguments or on disk. */
-export interface RehearsalDeploySubprocessInput {
+export interface DeployerInput {
   readonly target: LabRendering
   /** The previous rendering, which has the hosts' previous SSH routes. */
   readonly previous: LabRendering
@@ -39,7 +39,7 @@ export interface RehearsalDeploySubprocessInput {
   readonly fullSoaksFrom?: number
 }
 
-export type RehearsalDeploySubprocessMessage =
+export type DeployerMessage =
   | { readonly kind: 'event'; readonly event: DeployEvent }
   | { readonly kind: 'outcome'; readonly outcome: DeployOutcome; readonly shortened: readonly number[] }
 
@@ -58,9 +58,9 @@ export interface RehearsalDeploySubprocess {
  * Starts `argv`, which must run `runRehearsalDeployFromStdin` on its standard input and output. `report` is called for
  * each event.
  */
-export function startRehearsalDeploySubprocess(
+export function startDeployerProcess(
   argv: readonly string[],
-  request: RehearsalDeploySubprocessInput,
+  request: DeployerInput,
   report: (event: DeployEvent) => void,
 ): RehearsalDeploySubprocess {
   const [program = '', ...args] = argv
@@ -71,7 +71,7 @@ export function startRehearsalDeploySubprocess(
   let shortened: readonly number[] = []
   const lines = createInterface({ input: child.stdout })
   lines.on('line', (line) => {
-    const message = JSON.parse(line) as RehearsalDeploySubprocessMessage
+    const message = JSON.parse(line) as DeployerMessage
     if (message.kind === 'event') report(message.event)
     else [last, shortened] = [message.outcome, message.shortened]
   })
@@ -95,8 +95,8 @@ export async function runRehearsalDeployFromStdin(
   print: (line: string) => void,
   renderers: readonly Renderer[],
 ): Promise<void> {
-  const request = JSON.parse(await text(input)) as RehearsalDeploySubprocessInput
-  const send = (message: RehearsalDeploySubprocessMessage) => print(`${JSON.stringify(message)}\n`)
+  const request = JSON.parse(await text(input)) as DeployerInput
+  const send = (message: DeployerMessage) => print(`${JSON.stringify(message)}\n`)
   const previousRoutes = Object.fromEntries(Object.values(request.previous.hosts).map(({ host, way }) => [host, way]))
   const target = addEmptyBundlesForRemovedNodes(declareUbuntuGuestsAsDebian(request.target), request.previous.hosts)
   const connect = createSshConnector({
@@ -104,7 +104,7 @@ export async function runRehearsalDeployFromStdin(
     knownHosts: parseKnownHosts(request.knownHosts),
     identity: { privateKey: request.privateKey },
   })
-  const soakShortener = createRehearsalSoakTimeShortener(wallClock, request.fullSoaksFrom ?? 0)
+  const soakShortener = createSoakShortener(wallClock, request.fullSoaksFrom ?? 0)
   const outcome = await runDeployment({
     ...defaultDeployOptions,
     target,

@@ -1,10 +1,10 @@
 /** Lists what a rehearsal only simulates and what it leaves out. Pure. */
 import type { Group, LinkQuality } from '../../../renderers/renderer.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
-import type { RehearsalPveNodeImageSetup } from './node-image/node-files.ts'
+import type { NodeImageSetup } from './node-image/node-files.ts'
 import type { RehearsalRequest } from './request.ts'
-import { clientServicesWithoutTestClient, type RehearsalAvailabilitySamples } from './sampling/start-sampling.ts'
-import type { RehearsalNetworkTopology } from './machines/topology.ts'
+import { clientServicesWithoutTestClient, type RehearsalSamples } from './sampling/start-sampling.ts'
+import type { TwinTopology } from './machines/topology.ts'
 
 /** Describes the components that are replaced by test doubles. */
 export function listRehearsalTestDoubles({ before, after, realNodes }: RehearsalRequest): readonly string[] {
@@ -27,7 +27,7 @@ export function listRehearsalTestDoubles({ before, after, realNodes }: Rehearsal
   ]
 }
 
-function simulatedOnImage({ image, datasets, files }: RehearsalPveNodeImageSetup): readonly string[] {
+function simulatedOnImage({ image, datasets, files }: NodeImageSetup): readonly string[] {
   return [
     'the watchdog: HA arms it, but it never resets a node',
     ...(image.missing.length === 0 ? [] : [`${image.missing.join(', ')}: not in the node image`]),
@@ -45,7 +45,7 @@ function simulatedOnImage({ image, datasets, files }: RehearsalPveNodeImageSetup
 export function listWhatRehearsalDidNotTest(
   request: RehearsalRequest,
   groups: readonly Group[],
-  { series }: RehearsalAvailabilitySamples,
+  { series }: RehearsalSamples,
   startedAt: number,
   isFirstDeployment: boolean,
   shapingErrors: ReadonlyMap<string, string>,
@@ -95,10 +95,7 @@ function bondsNotRehearsed({ bonded = [] }: RehearsalRequest): readonly string[]
 }
 
 /** Describes links whose latency and loss are not specified in the lab or could not be applied here. */
-function linksNotRehearsed(
-  { nodes }: RehearsalNetworkTopology,
-  shapingErrors: ReadonlyMap<string, string>,
-): readonly string[] {
+function linksNotRehearsed({ nodes }: TwinTopology, shapingErrors: ReadonlyMap<string, string>): readonly string[] {
   const unspecified = nodes
     .filter(({ nics }) => nics.every(({ linkQuality }) => linkQuality === null))
     .map(({ name }) => name)

@@ -10,14 +10,9 @@ import type { DeployEvent } from '../hosts/event.ts'
 import { failed, type FailureError } from '../failure.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import { runProcessOrThrow } from './run-process.ts'
-import { startRehearsalDeploySubprocess, type RehearsalDeploySubprocess } from './deployer-process.ts'
+import { startDeployerProcess, type RehearsalDeploySubprocess } from './deployer-process.ts'
 import type { RehearsalRequest, RehearsalProgressListener } from './request.ts'
-import {
-  loadCachedRehearsalBaseline,
-  saveRehearsalBaselineToCache,
-  rehearsalBaselineCachePath,
-  discardCachedRehearsalBaseline,
-} from './base-cache.ts'
+import { loadCachedBase, saveCachedBase, baseCachePath, discardCachedBase } from './base-cache.ts'
 import { generateRehearsalSecrets, type RehearsalRevisionWithSecrets } from './throwaway-secrets.ts'
 import { createRehearsalEnvironment, type RehearsalEnvironment } from './twin.ts'
 import { waitForHealthyRehearsalGroups } from './sampling/group-health.ts'
@@ -72,13 +67,13 @@ export async function createRehearsalContext(
   const { topology, before, after, images, cgroup, realNodes } = request
   await mountRehearsalTmpfsFolders(request.folder)
   const guests = topology.guests.map(({ name }) => name)
-  const cachePath = await rehearsalBaselineCachePath(request)
-  const cached = await loadCachedRehearsalBaseline(cachePath)
+  const cachePath = await baseCachePath(request)
+  const cached = await loadCachedBase(cachePath)
   // A guest that changes to `os: other` needs SSH access until the base revision is deployed.
   const managedBefore = Object.entries(before.hosts).filter(([host]) => after.hosts[host]?.os === 'other')
   const bundles = { ...before.hosts, ...after.hosts, ...Object.fromEntries(managedBefore) }
   const failSetup = async (error: unknown): Promise<never> => {
-    throw cached === null ? error : await discardCachedRehearsalBaseline(cached.folder, error)
+    throw cached === null ? error : await discardCachedBase(cached.folder, error)
   }
   const twin = await createRehearsalEnvironment({
     topology,
@@ -98,7 +93,7 @@ export async function createRehearsalContext(
     guests,
     groups: listRenderedAvailabilityGroups(after).filter(({ external }) => external === undefined),
     deploy: (revision, options, report) =>
-      startRehearsalDeploySubprocess(
+      startDeployerProcess(
         [...request.quorate, 'rehearse-part', 'deployer', '--lab', request.lab],
         {
           ...options,
@@ -120,7 +115,7 @@ export async function createRehearsalContext(
     async cacheBase() {
       if (cachePath === null) return
       const generatedSecrets = Object.fromEntries(revisions.before.generated)
-      await saveRehearsalBaselineToCache(cachePath, async (folder) => ({
+      await saveCachedBase(cachePath, async (folder) => ({
         ...(await twin.copyDisks(folder)),
         generatedSecrets,
         runs,

@@ -6,7 +6,7 @@ import type { ExitCode, Failure } from '../failure.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { networkAttachmentId, type Group } from '../../../renderers/renderer.ts'
 import { sumBy, unique } from '../../../renderers/shared/collections.ts'
-import type { MemberConsensusValueHistory } from './sampling/host-sampler.ts'
+import type { AgreementHistory } from './sampling/host-sampler.ts'
 import {
   findAvailabilityGaps,
   longestAvailabilityGapSeconds,
@@ -40,7 +40,7 @@ export interface RehearsalReport {
   /** The final state of each host's files: "old", "new", "unchanged", or a list of paths if the state is mixed. */
   readonly hosts: Readonly<Record<string, string>>
   readonly steps: readonly RehearsalStepMeasurement[]
-  readonly groups: readonly MeasuredGroupAvailability[]
+  readonly groups: readonly MeasuredGroup[]
   readonly offers: readonly MeasuredClientServiceAvailability[]
   readonly faults: readonly MeasuredInjectedFaultImpact[]
 }
@@ -57,7 +57,7 @@ export interface RehearsalStepMeasurement {
   readonly measured: readonly { readonly id: string; readonly seconds: number }[]
 }
 
-export interface MeasuredGroupAvailability {
+export interface MeasuredGroup {
   readonly id: string
   readonly kind: 'quorum' | 'pool'
   /** Total votes of a quorum, or total members of a pool. */
@@ -94,7 +94,7 @@ export interface MeasuredInjectedFaultImpact {
 }
 
 /** The period in which a step ran, in milliseconds since the epoch. */
-export interface RolloutStepTimeWindow {
+export interface StepWindow {
   readonly step: Step
   readonly from: number
   readonly to: number
@@ -108,7 +108,7 @@ export const minReportedOutageSeconds = 1
  * each client-facing service to the IDs whose interruption may take that service down.
  */
 export function measureStepOutages(
-  windows: readonly RolloutStepTimeWindow[],
+  windows: readonly StepWindow[],
   series: readonly AvailabilityTimeSeries[],
   dependencies: ReadonlyMap<string, readonly string[]>,
   startedAt: number,
@@ -141,7 +141,7 @@ export function measureStepOutages(
   return { steps, violations }
 }
 
-function outagesDuringSteps(windows: readonly RolloutStepTimeWindow[], target: AvailabilityTimeSeries) {
+function outagesDuringSteps(windows: readonly StepWindow[], target: AvailabilityTimeSeries) {
   const first = Math.min(...windows.map(({ from }) => from))
   const last = Math.max(...windows.map(({ to }) => to))
   if (windows.length === 0) return []
@@ -200,7 +200,7 @@ export function measureGroupAvailability(
   from: number,
   to: number,
   { missingSamplePolicy, minSeconds }: OutageCounting = countEveryGap,
-): readonly MeasuredGroupAvailability[] {
+): readonly MeasuredGroup[] {
   return groups.flatMap((group) => {
     const weight = (member: { readonly votes: number }) => (group.kind === 'quorum' ? member.votes : 1)
     const sampledMembers = group.members.flatMap((member) => {
@@ -255,11 +255,7 @@ export function measureClientServiceAvailability(
  * Finds periods in which two hosts both claimed an exclusive resource. A host counts as the owner only between two
  * samples that both show it, so a handover between samples is not reported.
  */
-export function findSplitBrains(
-  histories: readonly MemberConsensusValueHistory[],
-  from: number,
-  to: number,
-): readonly string[] {
+export function findSplitBrains(histories: readonly AgreementHistory[], from: number, to: number): readonly string[] {
   const exclusive = histories.filter(({ across }) => across === 'one')
   const titles = unique(exclusive.map(({ title }) => title))
   return titles.flatMap((title) => {
@@ -279,7 +275,7 @@ export function findSplitBrains(
 /** A host with no sample for this long is treated as having been off, because a response takes at most 2 s. */
 const maxSilenceMs = 3000
 
-function ownershipPeriods({ host, readings }: MemberConsensusValueHistory, from: number, to: number) {
+function ownershipPeriods({ host, readings }: AgreementHistory, from: number, to: number) {
   const found: { host: string; from: number; to: number }[] = []
   let open: { host: string; from: number; to: number } | null = null
   for (const { at, value } of readings) {
@@ -294,7 +290,7 @@ function ownershipPeriods({ host, readings }: MemberConsensusValueHistory, from:
 export function rolloutStepTimeWindows(
   rollout: Rollout,
   times: ReadonlyMap<number, { readonly from: number; readonly to: number }>,
-): readonly RolloutStepTimeWindow[] {
+): readonly StepWindow[] {
   return rollout.waves.flat().flatMap((step) => {
     const time = times.get(step.id)
     return time === undefined ? [] : [{ step, ...time }]

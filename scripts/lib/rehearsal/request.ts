@@ -6,11 +6,11 @@ import type { LabRendering } from '../bundle/rendering.ts'
 import type { DeployEvent } from '../hosts/event.ts'
 import type { RehearsalFault } from './faults/fault.ts'
 import type { RehearsalRootfsImage } from './machines/image.ts'
-import type { RehearsalNetworkTopology } from './machines/topology.ts'
-import type { RehearsalPveNodeImageSetup } from './node-image/node-files.ts'
+import type { TwinTopology } from './machines/topology.ts'
+import type { NodeImageSetup } from './node-image/node-files.ts'
 
 export interface RehearsalRequest {
-  readonly topology: RehearsalNetworkTopology
+  readonly topology: TwinTopology
   readonly before: LabRendering
   readonly after: LabRendering
   /** Services that are left out of both revisions, because their programs must be installed manually. */
@@ -28,7 +28,7 @@ export interface RehearsalRequest {
   /** Keyed by host. */
   readonly images: Readonly<Record<string, RehearsalRootfsImage>>
   /** If absent, the Proxmox VE nodes run Debian with test doubles. */
-  readonly realNodes?: RehearsalPveNodeImageSetup
+  readonly realNodes?: NodeImageSetup
   /** VMs with "create" that run as separate machines beside the real nodes. */
   readonly uncreatedVms?: readonly string[]
   /** The folder where deployed bases are cached. If absent, nothing is cached. */

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { DeployEvent } from '../hosts/event.ts'
 import type { DeployOutcome } from '../engine/outcome.ts'
 import type { Rollout } from '../rollout/rollout.ts'
-import { createSystemdUnitStabilityMonitor, type SystemdUnitStabilityMonitor } from './sampling/unit-monitor.ts'
+import { createUnitMonitor, type UnitMonitor } from './sampling/unit-monitor.ts'
 import {
   repairInjectedFault,
   injectRehearsalFault,
@@ -14,11 +14,7 @@ import type { RehearsalDeploySubprocess } from './deployer-process.ts'
 import { describeRehearsalFault, isSystemdUnitFault, type RehearsalFault } from './faults/fault.ts'
 import { classifyHostFilesAsOldOrNew } from './machines/file-states.ts'
 import { stepThresholdToShortenAllSoaks, type RehearsalContext } from './rehearsal-context.ts'
-import {
-  waitForSystemdUnitFault,
-  findSystemdUnitToInjectFault,
-  querySystemdUnitStateOnMachine,
-} from './faults/unit-fault.ts'
+import { waitForSystemdUnitFault, findSystemdUnitToInjectFault, queryUnitState } from './faults/unit-fault.ts'
 
 export interface RehearsalRolloutResult {
   /** Null if the deployer was killed. */
@@ -31,7 +27,7 @@ export interface RehearsalRolloutResult {
   /** Null if no fault was injected. */
   readonly injectedFault: InjectedFault | null
   /** The state of the hosts before the recovery deployment. Null if no fault was injected. */
-  readonly stateAfterFault: HostStateAfterInjectedFault | null
+  readonly stateAfterFault: StateAfterFault | null
   /** Describes why the fault could not be injected or repaired. Null if both worked. */
   readonly faultError: string | null
   /** Absent if no soak was shortened. */
@@ -46,7 +42,7 @@ export interface ShortenedSoakTestFindings {
   readonly problems: readonly string[]
 }
 
-export interface HostStateAfterInjectedFault {
+export interface StateAfterFault {
   /**
    * The state of each host's files after all rollback timers have fired: "old", "new", or a list of paths if it is
    * mixed.
@@ -83,7 +79,7 @@ export async function rollOutOnRehearsalHosts(
   }
   let rollout: Rollout | null = null
   let planned: Rollout | null = null
-  const unitMonitor = createSystemdUnitStabilityMonitor(twin.machine)
+  const unitMonitor = createUnitMonitor(twin.machine)
   const onEvent = (event: DeployEvent) => {
     reportEvent(event)
     unitMonitor.onEvent(event)
@@ -151,7 +147,7 @@ export async function rollOutOnRehearsalHosts(
  */
 export async function waitOutShortenedSoakPeriods(
   steps: readonly number[],
-  unitMonitor: Pick<SystemdUnitStabilityMonitor, 'collectProblems'> | null,
+  unitMonitor: Pick<UnitMonitor, 'collectProblems'> | null,
   rollout: Rollout | null,
   times: Map<number, { from: number; to: number }>,
   until: (time: number) => Promise<unknown> = (time) => sleep(Math.max(0, time - Date.now())),
@@ -202,7 +198,7 @@ async function runFaultInjection(
   if (isSystemdUnitFault(fault.name)) run?.freeze()
   await tryFaultAction(progress, injected, 'injected', async () => {
     if (isSystemdUnitFault(fault.name) && unit !== null)
-      progress.unitStateBefore = await querySystemdUnitStateOnMachine(twin.machine(host), unit)
+      progress.unitStateBefore = await queryUnitState(twin.machine(host), unit)
     await injectRehearsalFault(twin, injected, () => run?.kill())
   })
   run?.thaw()
@@ -214,13 +210,13 @@ async function recoverFromFault(
   progress: FaultProgress,
   injected: InjectedFault,
   resume: (host: string) => void,
-): Promise<HostStateAfterInjectedFault> {
+): Promise<StateAfterFault> {
   const { fault, host, unit } = injected
   await sleep(settleMs)
-  let state: HostStateAfterInjectedFault['unit'] = null
+  let state: StateAfterFault['unit'] = null
   if (isSystemdUnitFault(fault.name) && unit !== null && progress.faultError === null) {
     await tryFaultAction(progress, injected, 'injected', () => waitForSystemdUnitFault(twin.machine(host), unit))
-    state = { before: progress.unitStateBefore, after: await querySystemdUnitStateOnMachine(twin.machine(host), unit) }
+    state = { before: progress.unitStateBefore, after: await queryUnitState(twin.machine(host), unit) }
   }
   reportStage(`fixing the fault ${describeRehearsalFault({ ...fault, host })}`)
   await tryFaultAction(progress, injected, 'fixed', () => repairInjectedFault(twin, injected, resume))

@@ -6,7 +6,7 @@
 import type { Clock } from '../clock.ts'
 import type { DeployEvent } from '../hosts/event.ts'
 
-export interface RehearsalSoakTimeShortener {
+export interface SoakShortener {
   /** The clock for the deployment. It skips ahead while every running step is only waiting out a shortened soak. */
   readonly clock: Clock
   /** Must receive every event before any other listener. */
@@ -33,7 +33,7 @@ interface RunningStep {
 }
 
 /** Soaks are not shortened from step `fullSoaksFrom` on. */
-export function createRehearsalSoakTimeShortener(wall: Clock, fullSoaksFrom: number): RehearsalSoakTimeShortener {
+export function createSoakShortener(wall: Clock, fullSoaksFrom: number): SoakShortener {
   const kinds = new Map<number, string>()
   const completedKinds = new Set<string>()
   const running = new Map<number, RunningStep>()

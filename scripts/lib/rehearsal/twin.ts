@@ -7,15 +7,11 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import pLimit from 'p-limit'
 import type { HostConfigBundle } from '../bundle/rendering.ts'
-import {
-  freshlyInstalledGuestFiles,
-  freshlyInstalledNodeFiles,
-  type RehearsalMachineFile,
-} from './machines/initial-files.ts'
+import { freshlyInstalledGuestFiles, freshlyInstalledNodeFiles, type MachineFile } from './machines/initial-files.ts'
 import { runProcessOrThrow, runProcess } from './run-process.ts'
 import { generateSshKeyPair } from '../simulator/ssh-server.ts'
 import type { RehearsalRootfsImage } from './machines/image.ts'
-import type { RehearsalBaselineKeysAndSecrets, CachedRehearsalBaseline } from './base-cache.ts'
+import type { CachedBaseKeys, CachedBase } from './base-cache.ts'
 import { createRehearsalMachine, type RehearsalMachine } from './machines/machine.ts'
 import { proxmoxTestDoubleFiles } from './machines/proxmox-doubles.ts'
 import {
@@ -24,7 +20,7 @@ import {
   createGuestBridgeIpCommands,
   netemLatencyAndLossCommands,
   cutOrRestoreNodeLinkCommands,
-  type RehearsalNodeLinkState,
+  type TwinLinkState,
   createNetnsCommands,
   nodeNetnsSetupIpCommands,
   nodeNetnsTeardownIpCommands,
@@ -35,19 +31,13 @@ import {
   simulatedWanSetupIpCommands,
 } from './machines/network-commands.ts'
 import { waitForMachineBoot, waitForSshBanner, pollRehearsalConditionOrThrow } from './machines/wait.ts'
-import { wrapLxcAsRehearsalMachine, findContainerInitPid } from './node-image/container.ts'
-import { prepareNestedGuestNspawnSettings } from './node-image/prepare-nested-guests.ts'
-import { pveNodeImageOverlayFiles, type RehearsalPveNodeImageSetup } from './node-image/node-files.ts'
-import type {
-  RehearsalGuestNetworkLayout,
-  RehearsalGuestNic,
-  RehearsalNodeNetworkLayout,
-  RehearsalTestClient,
-  RehearsalNetworkTopology,
-} from './machines/topology.ts'
+import { wrapContainer, findContainerInitPid } from './node-image/container.ts'
+import { prepareHypervisorSettings } from './node-image/prepare-nested-guests.ts'
+import { pveNodeImageOverlayFiles, type NodeImageSetup } from './node-image/node-files.ts'
+import type { TwinGuest, TwinGuestNic, TwinNode, TwinClient, TwinTopology } from './machines/topology.ts'
 
 export interface RehearsalEnvironmentOptions {
-  readonly topology: RehearsalNetworkTopology
+  readonly topology: TwinTopology
   /** The bundles of both revisions, by host. The newer revision takes precedence. */
   readonly bundles: Readonly<Record<string, HostConfigBundle>>
   /** Keyed by host. */
@@ -57,9 +47,9 @@ export interface RehearsalEnvironmentOptions {
   /** The parent of the machines' cgroups. */
   readonly cgroup: string
   /** The cached base to start from, or null to start with fresh machines. */
-  readonly cached: CachedRehearsalBaseline | null
+  readonly cached: CachedBase | null
   /** If undefined, Proxmox VE nodes use test doubles. */
-  readonly realNodes?: RehearsalPveNodeImageSetup | undefined
+  readonly realNodes?: NodeImageSetup | undefined
 }
 
 export interface RehearsalEnvironment {
@@ -87,9 +77,9 @@ export interface RehearsalEnvironment {
   reinstall(node: string): Promise<void>
   setUplinks(node: string, state: 'down' | 'up'): Promise<void>
   /** Changes the link between two nodes without affecting their links to other nodes. */
-  setLinkState(ends: readonly [string, string], from: RehearsalNodeLinkState, to: RehearsalNodeLinkState): Promise<void>
+  setLinkState(ends: readonly [string, string], from: TwinLinkState, to: TwinLinkState): Promise<void>
   /** Writes every machine's disk into a folder, and returns the SSH keys that belong to those disks. */
-  copyDisks(folder: string): Promise<Pick<RehearsalBaselineKeysAndSecrets, 'client' | 'knownHosts'>>
+  copyDisks(folder: string): Promise<Pick<CachedBaseKeys, 'client' | 'knownHosts'>>
   close(): Promise<void>
 }
 
@@ -112,11 +102,11 @@ export async function createRehearsalEnvironment(options: RehearsalEnvironmentOp
   const machines = new Map<string, RehearsalMachine>()
   let knownHosts = cached?.metadata.knownHosts ?? ''
   const hypervisor =
-    realNodes === undefined ? null : await prepareNestedGuestNspawnSettings(realNodes, join(folder, '.shared'))
+    realNodes === undefined ? null : await prepareHypervisorSettings(realNodes, join(folder, '.shared'))
   const nodeFiles = realNodes === undefined ? proxmoxTestDoubleFiles : pveNodeImageOverlayFiles(realNodes)
   const prepareMachine = async (
     name: string,
-    createFiles: (install: Parameters<typeof freshlyInstalledNodeFiles>[1]) => readonly RehearsalMachineFile[],
+    createFiles: (install: Parameters<typeof freshlyInstalledNodeFiles>[1]) => readonly MachineFile[],
   ) => {
     const bundle = bundles[name]
     const { folder: system, packages } = hostImage(images, name)
@@ -159,9 +149,7 @@ export async function createRehearsalEnvironment(options: RehearsalEnvironmentOp
   for (const { name } of topology.guests) await runIpBatch(createNetnsCommands(name))
 
   const nodes = topology.nodes.flatMap(({ name }) => machines.get(name) ?? [])
-  const containers = new Map(
-    topology.containers?.map(({ name, vmid }) => [name, wrapLxcAsRehearsalMachine(nodes, name, vmid)]),
-  )
+  const containers = new Map(topology.containers?.map(({ name, vmid }) => [name, wrapContainer(nodes, name, vmid)]))
   /** By node, the containers that were running when it lost power. */
   const stopped = new Map<string, readonly string[]>()
   const bootMs = realNodes === undefined ? debianBootTimeoutMs : proxmoxBootTimeoutMs
@@ -171,7 +159,7 @@ export async function createRehearsalEnvironment(options: RehearsalEnvironmentOp
     if (found === undefined) throw new Error(`${host} is not a rehearsal host`)
     return found
   }
-  const nodeLayout = (name: string): RehearsalNodeNetworkLayout => {
+  const nodeLayout = (name: string): TwinNode => {
     const found = topology.nodes.find((node) => node.name === name)
     if (found === undefined) throw new Error(`${name} is not a node of the rehearsal`)
     return found
@@ -194,14 +182,14 @@ export async function createRehearsalEnvironment(options: RehearsalEnvironmentOp
     })
   /** Guests start concurrently, and may share a bridge. */
   const guestBridges = new Map<string, Promise<unknown>>()
-  const createGuestBridge = (node: string, port: RehearsalGuestNic) => {
+  const createGuestBridge = (node: string, port: TwinGuestNic) => {
     const key = `${port.bridge}@${node}`
     const create = async () =>
       (await hasBridge(node, port.bridge)) || runIpBatch(createGuestBridgeIpCommands(node, port))
     guestBridges.set(key, (guestBridges.get(key) ?? Promise.resolve()).then(create))
     return guestBridges.get(key)
   }
-  const startGuest = async (guest: RehearsalGuestNetworkLayout) => {
+  const startGuest = async (guest: TwinGuest) => {
     for (const port of guest.ports) {
       if (port.routedFrom !== undefined) await createGuestBridge(guest.node, port)
       await waitForBridge(guest.node, port.bridge)
@@ -211,19 +199,19 @@ export async function createRehearsalEnvironment(options: RehearsalEnvironmentOp
     await waitForGuestSshd(guest.name)
   }
   /** The node that each test client is connected to. */
-  const attachedClients = new Map<RehearsalTestClient, string>()
+  const attachedClients = new Map<TwinClient, string>()
   /**
    * Several nodes may power off or on at once. Test clients are moved for one node at a time, and never to a node that
    * is powering off.
    */
   const serialize = pLimit(1)
   const poweringOff = new Set<string>()
-  const attachClient = async (testClient: RehearsalTestClient, node: string) => {
+  const attachClient = async (testClient: TwinClient, node: string) => {
     await waitForBridge(node, testClient.bridge)
     await runIpBatch(attachTestClientIpCommands({ ...testClient, node }, topology.testClients.indexOf(testClient)))
     attachedClients.set(testClient, node)
   }
-  const detachClient = async (testClient: RehearsalTestClient) => {
+  const detachClient = async (testClient: TwinClient) => {
     await runIpBatch(detachTestClientIpCommands(testClient))
     attachedClients.delete(testClient)
   }

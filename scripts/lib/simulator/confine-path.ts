@@ -7,11 +7,7 @@ import { basename, dirname, join, resolve, sep } from 'node:path'
  * `follow` decides whether a symbolic link in the last component is followed, and is false for exclusive creation.
  * Throws EACCES for a path outside `folders`, and ENOENT if the parent is missing.
  */
-export async function resolvePathWithinAllowedFolders(
-  path: string,
-  folders: readonly string[],
-  follow: boolean,
-): Promise<string> {
+export async function confinePath(path: string, folders: readonly string[], follow: boolean): Promise<string> {
   const wanted = resolve(folders[0] ?? '/', path)
   if (folders.includes(wanted)) return wanted
   const real =

@@ -7,15 +7,15 @@ import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import type { SimulatedClock } from './clock.ts'
 import atHand from './at-hand.sh'
-import { markSimulatedClockBusyForProgram } from './track-busy.ts'
+import { markBusyForProgram } from './track-busy.ts'
 import { pipeProcessToSshChannel } from './exec-channel.ts'
-import { simulatedHostStateFolder } from './install-debian.ts'
+import { simStateFolder } from './install-debian.ts'
 import type { SimulatedProcessManager } from './process-manager.ts'
 import { serveSftp } from './sftp-server.ts'
 import { createSshServer, type SimulatedExecChannel, type SshKeyPair } from './ssh-server.ts'
-import { openSimulatedUptimeAndDateFiles } from './time-files.ts'
-import { runSimulatedTransientServices } from './transient-services.ts'
-import { runSimulatedTransientTimers } from './transient-timers.ts'
+import { openTimeFiles } from './time-files.ts'
+import { runTransientServices } from './transient-services.ts'
+import { runTransientTimers } from './transient-timers.ts'
 import { readIfExists } from './file-races.ts'
 
 /** A message is one client request: a command, the start of SFTP, a jump to another host, or one SFTP request. */
@@ -68,7 +68,7 @@ export interface SimulatedHostOptions {
   onChange(): void
 }
 
-export interface SimulatedHostLifecycleHandle {
+export interface SimulatedHostHandle {
   readonly node: SimulatedHost
   /** Runs a program on the host and resolves when it exits. Resolves immediately if the host is off. */
   run(argv: readonly string[]): Promise<void>
@@ -80,9 +80,9 @@ export interface SimulatedHostLifecycleHandle {
 const volatileFolders = ['units', 'ip', 'link', 'firing', 'loaded']
 
 /** Boots a host whose folder was populated by `installSimulatedDebian`. */
-export async function startSimulatedHost(options: SimulatedHostOptions): Promise<SimulatedHostLifecycleHandle> {
+export async function startSimulatedHost(options: SimulatedHostOptions): Promise<SimulatedHostHandle> {
   const { name, folder, clock, processes } = options
-  const sim = join(folder, simulatedHostStateFolder)
+  const sim = join(folder, simStateFolder)
   const sockets = new Set<Socket>()
   let messages = 0
   let isOn = false
@@ -104,7 +104,7 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
     SHELL: '/bin/sh',
     LANG: 'C.UTF-8',
   }
-  const time = openSimulatedUptimeAndDateFiles(folder, clock)
+  const time = openTimeFiles(folder, clock)
   const writeTime = () => time.update(booted)
   const ticking = setInterval(writeTime, 100).unref()
 
@@ -128,7 +128,7 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
   const run = (argv: readonly string[]) =>
     new Promise<void>((resolve) => {
       if (!isOn) return resolve()
-      const done = markSimulatedClockBusyForProgram(clock, sim)
+      const done = markBusyForProgram(clock, sim)
       const child = spawn(argv)
       child.stdin.end()
       child.stdout.resume()
@@ -141,8 +141,8 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
       child.once('close', onExit)
     }).then(settle)
 
-  const timers = runSimulatedTransientTimers(sim, clock, run)
-  const services = runSimulatedTransientServices(sim, clock, spawn, settle)
+  const timers = runTransientTimers(sim, clock, run)
+  const services = runTransientServices(sim, clock, spawn, settle)
   // Coalesce change events, because programs write several files at once.
   let isScheduled = false
   const scheduleSettle = () => {

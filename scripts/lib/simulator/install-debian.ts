@@ -9,13 +9,13 @@ import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import { listLabUnits } from '../hosts/state/boot-units.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { writeSimulatedPackageDatabase } from './package-database.ts'
-import { deriveHostingProviderNetwork } from './provider-network.ts'
+import { deriveProviderNetwork } from './provider-network.ts'
 
 /**
  * The folder, relative to a host's root, where the simulated programs keep their state. It survives reboots, except for
  * the volatile parts that host.ts clears.
  */
-export const simulatedHostStateFolder = 'run/sim'
+export const simStateFolder = 'run/sim'
 
 const folders = [
   'etc/network',
@@ -46,7 +46,7 @@ export function installSimulatedDebian(
   shared: string,
   routed: readonly string[] = [],
 ): void {
-  const sim = join(folder, simulatedHostStateFolder)
+  const sim = join(folder, simStateFolder)
   for (const name of folders) mkdirSync(join(folder, name), { recursive: true })
   for (const name of stateSubfolders) mkdirSync(join(sim, name), { recursive: true })
   for (const { needs } of bundle.parts) {
@@ -68,7 +68,7 @@ export function installSimulatedDebian(
   writeFileSync(join(sim, 'lab'), `${dirname(shared)}\n`)
   writeFileSync(join(sim, 'kind'), `${bundle.kind}\n`)
   writeFileSync(join(sim, 'via'), bundle.way.via.map((node) => `${node}\n`).join(''))
-  const { addresses, gateways, ports } = deriveHostingProviderNetwork(bundle, rendering)
+  const { addresses, gateways, ports } = deriveProviderNetwork(bundle, rendering)
   writeFileSync(join(sim, 'public'), addresses.map(({ device, address }) => `${device} ${address}\n`).join(''))
   const extraAddresses = routed.filter((address) => !bundle.way.addresses.includes(address))
   writeFileSync(join(sim, 'routed'), extraAddresses.map((address) => `${address}\n`).join(''))

@@ -4,12 +4,12 @@
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { simulatedHostStateFolder } from './install-debian.ts'
-import { ensureSymlinkInSimulatedHost } from './symlink.ts'
+import { simStateFolder } from './install-debian.ts'
+import { ensureSymlink } from './symlink.ts'
 import { generateSshKeyPair, type SshKeyPair } from './ssh-server.ts'
 
 /** The host's own pmxcfs contents, used while it does not share a cluster's. */
-export const simulatedLocalPmxcfsPath = 'var/lib/pve-cluster/tree'
+export const localPmxcfsPath = 'var/lib/pve-cluster/tree'
 
 const units = ['pve-cluster.service', 'corosync.service', 'pvedaemon.service', 'pveproxy.service']
 
@@ -29,21 +29,17 @@ export function installSimulatedProxmox(folder: string, name: string, login: str
   write('etc/ssh/sshd_config', 'Include /etc/ssh/sshd_config.d/*.conf\nPermitRootLogin yes\n')
   write('etc/ssh/ssh_host_rsa_key.pub', `${fakePublicKey(`${name}, the host`)}\n`)
   for (const kind of ['lxc', 'qemu-server', 'openvz', 'priv'])
-    mkdirSync(join(folder, simulatedLocalPmxcfsPath, 'nodes', name, kind), { recursive: true })
-  write(`${dirname(simulatedLocalPmxcfsPath)}/config.db`, 'stands for the database: what is in it is in tree/\n')
-  write(`${simulatedLocalPmxcfsPath}/priv/authorized_keys`, `${rootKey}\n`)
+    mkdirSync(join(folder, localPmxcfsPath, 'nodes', name, kind), { recursive: true })
+  write(`${dirname(localPmxcfsPath)}/config.db`, 'stands for the database: what is in it is in tree/\n')
+  write(`${localPmxcfsPath}/priv/authorized_keys`, `${rootKey}\n`)
   for (const tree of pmxcfsTrees(folder)) authorizeKey(join(tree, 'priv/authorized_keys'), login)
   for (const unit of units) write(`lib/systemd/system/${unit}`, `[Unit]\nDescription=${unit}\n`)
-  ensureSymlinkInSimulatedHost(folder, 'root/.ssh/authorized_keys', '../../etc/pve/priv/authorized_keys')
+  ensureSymlink(folder, 'root/.ssh/authorized_keys', '../../etc/pve/priv/authorized_keys')
   mkdirSync(join(folder, 'var/lib/pve-cluster/unmounted'), { recursive: true })
-  ensureSymlinkInSimulatedHost(folder, 'etc/pve', '../var/lib/pve-cluster/unmounted')
+  ensureSymlink(folder, 'etc/pve', '../var/lib/pve-cluster/unmounted')
   for (const unit of units.slice(0, 2))
-    ensureSymlinkInSimulatedHost(
-      folder,
-      `etc/systemd/system/multi-user.target.wants/${unit}`,
-      `/lib/systemd/system/${unit}`,
-    )
-  write(`${simulatedHostStateFolder}/pmxcfs`, 'stopped\n')
+    ensureSymlink(folder, `etc/systemd/system/multi-user.target.wants/${unit}`, `/lib/systemd/system/${unit}`)
+  write(`${simStateFolder}/pmxcfs`, 'stopped\n')
 }
 
 /**
@@ -66,7 +62,7 @@ export function loadOrCreateSshHostKey(folder: string): SshKeyPair {
 function pmxcfsTrees(folder: string): readonly string[] {
   const shared = join(dirname(folder), '.lab/pve')
   const names = existsSync(shared) ? readdirSync(shared) : []
-  return [join(folder, simulatedLocalPmxcfsPath), ...names.map((name) => join(shared, name))]
+  return [join(folder, localPmxcfsPath), ...names.map((name) => join(shared, name))]
 }
 
 function authorizeKey(file: string, key: string): void {

@@ -15,12 +15,12 @@ import { sumBy } from '../../../renderers/shared/collections.ts'
 import { createSimulatedClock, type SimulatedClock } from './clock.ts'
 import { preconfigureSimulatedHost } from './preconfigure-host.ts'
 import { createSimulatedCluster } from './preformed-cluster.ts'
-import { installSimulatedDebian, simulatedHostStateFolder } from './install-debian.ts'
+import { installSimulatedDebian, simStateFolder } from './install-debian.ts'
 import { loadOrCreateSshHostKey, installSimulatedProxmox } from './install-proxmox.ts'
 import { isAuthorizedRootKey } from './authorized-keys.ts'
 import { createSimulatedGuestPowerSync, currentSimulatedGuestIps, writeSimulatedGuestConfig } from './created-guests.ts'
-import { startSimulatedHost, type SimulatedHost, type SimulatedHostLifecycleHandle } from './host.ts'
-import { startSimulatedHostProcessManager } from './process-manager.ts'
+import { startSimulatedHost, type SimulatedHost, type SimulatedHostHandle } from './host.ts'
+import { startProcessManager } from './process-manager.ts'
 import { generateSshKeyPair } from './ssh-server.ts'
 import { createSimulatedPmxcfsSync } from './pmxcfs-sync.ts'
 
@@ -103,10 +103,10 @@ export async function startSimulatedLab({
   cpSync(simulatedProgramsFolder, join(shared, 'bin'), { recursive: true })
   for (const name of readdirSync(join(shared, 'bin'))) chmodSync(join(shared, 'bin', name), 0o755)
   const client = generateSshKeyPair()
-  const processes = startSimulatedHostProcessManager()
+  const processes = startProcessManager()
   const nodes = new Map<
     string,
-    SimulatedHostLifecycleHandle & { readonly route: SshRoute; readonly endpoints: readonly SimulatedSshEndpoint[] }
+    SimulatedHostHandle & { readonly route: SshRoute; readonly endpoints: readonly SimulatedSshEndpoint[] }
   >()
   const knownHostsLines: string[] = []
   const trees = createSimulatedPmxcfsSync(shared, () => [...nodes.values()])
@@ -129,8 +129,7 @@ export async function startSimulatedLab({
             sshdPorts(root, route.port).includes(port)
           )
         const isRouted =
-          route.addresses.includes(address) ||
-          readLines(join(root, simulatedHostStateFolder, 'routed')).includes(address)
+          route.addresses.includes(address) || readLines(join(root, simStateFolder, 'routed')).includes(address)
         return isRouted && includesEndpoint(endpoints, { address, port }) && sshdPorts(root, route.port).includes(port)
       },
     )?.[1]
@@ -269,7 +268,7 @@ function includesEndpoint(
 
 /** Returns the ports that sshd loaded at its last reload or restart, or the port from the lab if there was none yet. */
 function sshdPorts(root: string, port: number): readonly number[] {
-  const file = join(root, simulatedHostStateFolder, 'loaded/ssh')
+  const file = join(root, simStateFolder, 'loaded/ssh')
   if (!existsSync(file)) return [port]
   const ports = readLines(file)
   return ports.length === 0 ? [22] : ports.map(Number)

@@ -4,10 +4,10 @@
  */
 import { existsSync, readlinkSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { simulatedHostStateFolder } from './install-debian.ts'
-import { simulatedLocalPmxcfsPath } from './install-proxmox.ts'
+import { simStateFolder } from './install-debian.ts'
+import { localPmxcfsPath } from './install-proxmox.ts'
 import { createCachedReaddir } from './cached-readdir.ts'
-import type { SimulatedHostLifecycleHandle } from './host.ts'
+import type { SimulatedHostHandle } from './host.ts'
 import { ignoreRaces, readIfExists } from './file-races.ts'
 
 const guestKinds = { 'qemu-server': 'qemu', openvz: 'openvz', lxc: 'lxc' } as const
@@ -20,7 +20,7 @@ export interface SimulatedPmxcfsSync {
 /** Covers the hosts that run a simulated pmxcfs. `shared` is the folder that all hosts share. */
 export function createSimulatedPmxcfsSync(
   shared: string,
-  hosts: () => readonly SimulatedHostLifecycleHandle[],
+  hosts: () => readonly SimulatedHostHandle[],
 ): SimulatedPmxcfsSync {
   let network = ''
   let isSyncing = false
@@ -30,14 +30,14 @@ export function createSimulatedPmxcfsSync(
   const listFolder: ListFolder = (folder) => ignoreRaces(() => read(folder)) ?? []
   return {
     poll() {
-      const nodes = hosts().filter(({ node }) => existsSync(join(node.folder, simulatedHostStateFolder, 'pmxcfs')))
-      const first = nodes.find(({ node }) => existsSync(join(node.folder, simulatedHostStateFolder, 'on')))
+      const nodes = hosts().filter(({ node }) => existsSync(join(node.folder, simStateFolder, 'pmxcfs')))
+      const first = nodes.find(({ node }) => existsSync(join(node.folder, simStateFolder, 'on')))
       if (first === undefined) return
       const trees = listFolder(join(shared, 'pve'))
       // Skip the local tree of a host that has the shared tree mounted, because nothing reads it.
       const standalone = nodes.filter(({ node }) => !mountedTree(node.folder).includes('/.lab/pve/'))
       const all = [
-        ...standalone.map(({ node }) => join(node.folder, simulatedLocalPmxcfsPath)),
+        ...standalone.map(({ node }) => join(node.folder, localPmxcfsPath)),
         ...trees.map((at) => join(shared, 'pve', at)),
       ]
       for (const tree of all) {
@@ -47,7 +47,7 @@ export function createSimulatedPmxcfsSync(
         if (lists.get(tree) !== state && ignoreRaces(() => syncVmList(file, list)) === true) lists.set(tree, state)
       }
       const now = nodes
-        .map(({ node }) => connectivityFingerprint(join(node.folder, simulatedHostStateFolder), listFolder))
+        .map(({ node }) => connectivityFingerprint(join(node.folder, simStateFolder), listFolder))
         .join('\n')
       // Changes during a running sync are picked up by the next poll.
       if (now !== network && !isSyncing) {

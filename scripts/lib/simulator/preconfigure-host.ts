@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path'
 import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import type { HostConfigBundle, ManagedFileMetadata, LabRendering } from '../bundle/rendering.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
-import { ensureSymlinkInSimulatedHost } from './symlink.ts'
+import { ensureSymlink } from './symlink.ts'
 
 const wantsFolder = 'etc/systemd/system/multi-user.target.wants'
 
@@ -21,7 +21,7 @@ export function preconfigureSimulatedHost(
   const files = bundle.parts.flatMap((part) => part.files)
   for (const file of files) writeBundleFile(folder, file, rendering, secrets)
   for (const unit of enabledUnits(files)) {
-    ensureSymlinkInSimulatedHost(folder, `${wantsFolder}/${unit}`, `/lib/systemd/system/${unit.replace(/@[^.]*/, '@')}`)
+    ensureSymlink(folder, `${wantsFolder}/${unit}`, `/lib/systemd/system/${unit.replace(/@[^.]*/, '@')}`)
   }
 }
 

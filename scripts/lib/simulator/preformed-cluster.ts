@@ -5,8 +5,8 @@
 import { randomBytes } from 'node:crypto'
 import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { simulatedHostStateFolder } from './install-debian.ts'
-import { simulatedLocalPmxcfsPath } from './install-proxmox.ts'
+import { simStateFolder } from './install-debian.ts'
+import { localPmxcfsPath } from './install-proxmox.ts'
 
 export interface SimulatedClusterBuilder {
   /** From this call on, files written to the host's /etc/pve are shared with all members. */
@@ -24,11 +24,8 @@ export function createSimulatedCluster(labFolder: string, name: string): Simulat
     addHost(folder) {
       hosts.push(folder)
       const keys = join(tree, 'priv/authorized_keys')
-      const all = new Set([
-        ...readLines(keys),
-        ...readLines(join(folder, simulatedLocalPmxcfsPath, 'priv/authorized_keys')),
-      ])
-      cpSync(join(folder, simulatedLocalPmxcfsPath), tree, { recursive: true })
+      const all = new Set([...readLines(keys), ...readLines(join(folder, localPmxcfsPath, 'priv/authorized_keys'))])
+      cpSync(join(folder, localPmxcfsPath), tree, { recursive: true })
       writeFileSync(keys, [...all].map((line) => `${line}\n`).join(''))
       linkEtcPve(folder, '../../.lab/forming')
     },
@@ -42,8 +39,8 @@ export function createSimulatedCluster(labFolder: string, name: string): Simulat
         if (!existsSync(join(corosyncFolder, 'authkey'))) writeFileSync(join(corosyncFolder, 'authkey'), key)
         chmodSync(join(corosyncFolder, 'authkey'), 0o400)
         cpSync(conf, join(corosyncFolder, 'corosync.conf'))
-        rmSync(join(folder, simulatedLocalPmxcfsPath), { recursive: true })
-        cpSync(tree, join(folder, simulatedLocalPmxcfsPath), { recursive: true })
+        rmSync(join(folder, localPmxcfsPath), { recursive: true })
+        cpSync(tree, join(folder, localPmxcfsPath), { recursive: true })
         linkEtcPve(folder, '../var/lib/pve-cluster/unmounted')
       }
       rmSync(tree, { recursive: true })
@@ -59,7 +56,7 @@ function linkEtcPve(folder: string, target: string): void {
 /** Uses the hosts' initial public addresses. */
 function generateCorosyncConf(name: string, hosts: readonly string[]): string {
   const nodes = hosts.map((folder, index) => {
-    const address = readFileSync(join(folder, simulatedHostStateFolder, 'public'), 'utf8').split(/[\s/]/)[1] ?? ''
+    const address = readFileSync(join(folder, simStateFolder, 'public'), 'utf8').split(/[\s/]/)[1] ?? ''
     return `  node {\n    name: ${basename(folder)}\n    nodeid: ${index + 1}\n    quorum_votes: 1\n    ring0_addr: ${address}\n  }\n`
   })
   const totem = `  cluster_name: ${name}\n  config_version: ${hosts.length}\n  interface {\n    linknumber: 0\n  }\n  ip_version: ipv4-6\n  link_mode: passive\n  secauth: on\n  token_coefficient: 125\n  version: 2\n`

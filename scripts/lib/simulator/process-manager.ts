@@ -17,7 +17,7 @@ export interface SimulatedSpawnOptions {
 }
 
 /** Also starts a guard process that kills any remaining programs if this process is killed. */
-export function startSimulatedHostProcessManager(): SimulatedProcessManager {
+export function startProcessManager(): SimulatedProcessManager {
   const running = new Map<ChildProcessWithoutNullStreams, { readonly host: string; readonly exited: Promise<void> }>()
   const guard = spawn('/bin/sh', ['-c', reaper.text], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] })
   const guardExited = new Promise<void>((resolve) => guard.once('close', () => resolve()))

@@ -6,7 +6,7 @@ import { replaceDhcpWithStaticAddresses } from '../../../renderers/shared/format
 import type { FileContent } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 
-export interface SimulatedHostingProviderNetwork {
+export interface ProviderNetwork {
   /** Addresses include the prefix length, as in "198.51.100.11/24". */
   readonly addresses: readonly { readonly device: string; readonly address: string }[]
   readonly gateways: readonly string[]
@@ -23,10 +23,7 @@ interface Stanza {
  * Reads a host's management addresses and their gateways from its rendered /etc/network/interfaces (interfaces(5)).
  * Falls back to the management addresses on eth0.
  */
-export function deriveHostingProviderNetwork(
-  bundle: HostConfigBundle,
-  rendering: LabRendering,
-): SimulatedHostingProviderNetwork {
+export function deriveProviderNetwork(bundle: HostConfigBundle, rendering: LabRendering): ProviderNetwork {
   const managementAddresses = new Set(bundle.way.addresses)
   const isManagementAddress = (address: string) => managementAddresses.has(address.split('/')[0] ?? '')
   const all = parseStanzas(renderedInterfaces(bundle, rendering))

@@ -4,7 +4,7 @@
  */
 import { constants } from 'node:fs'
 import * as fs from 'node:fs/promises'
-import { resolvePathWithinAllowedFolders } from './confine-path.ts'
+import { confinePath } from './confine-path.ts'
 import type { SftpServerStream } from './ssh-server.ts'
 
 export interface SftpServerOptions {
@@ -45,7 +45,7 @@ export function serveSftp(
   }
 
   on('OPEN', async (id, name: string, flags: number, { mode = 0o666 }: { readonly mode?: number }) => {
-    const target = await resolvePathWithinAllowedFolders(name, folders, (flags & exclusiveFlag) === 0)
+    const target = await confinePath(name, folders, (flags & exclusiveFlag) === 0)
     const handle = Buffer.alloc(4)
     handle.writeUInt32BE(next)
     files.set(next, await fs.open(target, toOpenFlags(flags), mode & 0o7777))

@@ -2,7 +2,7 @@ import { mkdirSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
 /** Creates the symbolic link `path` to `target` inside a simulated host's folder, unless `path` already exists. */
-export function ensureSymlinkInSimulatedHost(folder: string, path: string, target: string): void {
+export function ensureSymlink(folder: string, path: string, target: string): void {
   mkdirSync(dirname(join(folder, path)), { recursive: true })
   try {
     symlinkSync(target, join(folder, path))

@@ -3,7 +3,7 @@ import { closeSync, openSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Clock } from '../clock.ts'
 
-export interface SimulatedUptimeAndDateFiles {
+export interface TimeFiles {
   /** Writes the current time. `booted` is the host's boot time in milliseconds since the epoch. */
   update(booted: number): void
   close(): void
@@ -13,10 +13,7 @@ export interface SimulatedUptimeAndDateFiles {
  * Opens /proc/uptime and /run/date, which has the ctime(3) format. The date is outside the watched folders, because it
  * changes every second.
  */
-export function openSimulatedUptimeAndDateFiles(
-  folder: string,
-  clock: Pick<Clock, 'now'>,
-): SimulatedUptimeAndDateFiles {
+export function openTimeFiles(folder: string, clock: Pick<Clock, 'now'>): TimeFiles {
   const uptime = openSync(join(folder, 'proc/uptime'), 'w')
   const date = openSync(join(folder, 'run/date'), 'w')
   let lastSecond = 0

@@ -11,7 +11,7 @@ import { readIfExists } from './file-races.ts'
  * Marks the clock as busy until the returned function is called, except while a program on the host is waiting. A
  * program signals that by writing its PID to run/sim/waits.
  */
-export function markSimulatedClockBusyForProgram(clock: SimulatedClock, sim: string): () => void {
+export function markBusyForProgram(clock: SimulatedClock, sim: string): () => void {
   let done: (() => void) | null = clock.markBusy()
   const poller = setInterval(() => {
     if (isWaiting(join(sim, 'waits'))) {

@@ -5,7 +5,7 @@
 import type { ChildProcessWithoutNullStreams } from 'node:child_process'
 import { appendFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { markSimulatedClockBusyForProgram } from './track-busy.ts'
+import { markBusyForProgram } from './track-busy.ts'
 import type { SimulatedClock } from './clock.ts'
 import { readIfExists } from './file-races.ts'
 
@@ -17,7 +17,7 @@ export interface SimulatedSystemdServiceRunner {
 }
 
 /** `start` starts a program on the host. `onExit` is called when a service has exited. */
-export function runSimulatedTransientServices(
+export function runTransientServices(
   sim: string,
   clock: SimulatedClock,
   start: (argv: readonly string[]) => ChildProcessWithoutNullStreams,
@@ -33,7 +33,7 @@ export function runSimulatedTransientServices(
     const child = start(argv)
     running.set(unit, child)
     let result = 'exit-code'
-    const done = markSimulatedClockBusyForProgram(clock, sim)
+    const done = markBusyForProgram(clock, sim)
     const limit = Number(seconds)
     const cancelTimeout =
       limit === 0 ? () => {} : clock.after(limit * 1000, () => terminate(child, () => (result = 'timeout')))

@@ -15,7 +15,7 @@ export interface SimulatedSystemdTimerRunner {
 }
 
 /** `run` executes a timer's command on the host. */
-export function runSimulatedTransientTimers(
+export function runTransientTimers(
   sim: string,
   clock: SimulatedClock,
   run: (argv: readonly string[]) => Promise<void>,

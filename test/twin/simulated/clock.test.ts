@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { markSimulatedClockBusyForProgram } from '../../../scripts/lib/simulator/track-busy.ts'
+import { markBusyForProgram } from '../../../scripts/lib/simulator/track-busy.ts'
 import { createSimulatedClock } from '../../../scripts/lib/simulator/clock.ts'
 
 const wall = (ms: number) => new Promise((resolve) => void setTimeout(resolve, ms))
@@ -67,7 +67,7 @@ test('a waiting program does not keep the clock busy, and a stale wait marker is
     while (!is()) await wall(10)
   }
   try {
-    const over = markSimulatedClockBusyForProgram(clock, sim)
+    const over = markBusyForProgram(clock, sim)
     assert.is(works, 1)
     writeFileSync(join(sim, 'waits'), `${process.pid}\n`)
     await until(() => works === 0)

@@ -58,7 +58,7 @@ export interface RehearsalFault {
  * Parses "NAME", "NAME:HOST", "NAME@STEP" or "NAME:HOST@STEP.PHASE". The default is the first step, or after the
  * rollout for link faults. The default phase is "armed", or "gated" for unit faults.
  */
-export function parseFaultInjectionCliOption(text: string, nodes: readonly string[]): RehearsalFault {
+export function parseFaultOption(text: string, nodes: readonly string[]): RehearsalFault {
   const [, name = '', host, step, phase] = /^([a-z-]+)(?::([^@]+))?(?:@(\d+)(?:\.([a-z]+))?)?$/.exec(text) ?? []
   const faultName = rehearsalFaultNames.find((candidate) => candidate === name)
   if (faultName === undefined)
@@ -93,11 +93,11 @@ export function isSystemdUnitFault(name: RehearsalFault['name']): name is System
 
 /** Returns text such as "node-killed on pve1 at step 1, phase armed". */
 export function describeRehearsalFault(fault: RehearsalFault): string {
-  return `${fault.name}${fault.host === null ? '' : ` on ${fault.host}`} ${describeFaultInjectionTiming(fault)}`
+  return `${fault.name}${fault.host === null ? '' : ` on ${fault.host}`} ${describeFaultTiming(fault)}`
 }
 
 /** Returns text such as "at step 1, phase armed". */
-export function describeFaultInjectionTiming({ step, phase }: Pick<RehearsalFault, 'step' | 'phase'>): string {
+export function describeFaultTiming({ step, phase }: Pick<RehearsalFault, 'step' | 'phase'>): string {
   return step === 0 ? 'after the rollout' : `at step ${step}, phase ${phase}`
 }
 

@@ -85,7 +85,7 @@ export async function waitForRollbackTimers(twin: RehearsalEnvironment): Promise
   }
 }
 
-export interface NodePowerLossTestResult {
+export interface PowerLossResult {
   readonly host: string
   /**
    * `at` is the time of the kill, and `until` the time of recovery or of giving up. Both are milliseconds since the
@@ -105,10 +105,10 @@ export async function testPowerLossNodeByNode(
   context: RehearsalContext,
   resume: (host: string) => void,
   eachNode: boolean,
-): Promise<readonly NodePowerLossTestResult[]> {
+): Promise<readonly PowerLossResult[]> {
   const { twin, groups, nodes } = context
   const first = (await findFailoverMasterNode(twin, groups, nodes)) ?? nodes[0] ?? ''
-  const killed: NodePowerLossTestResult[] = []
+  const killed: PowerLossResult[] = []
   for (const host of [first, ...(eachNode ? nodes.filter((node) => node !== first) : [])]) {
     killed.push(await killAndWatch(context, host, resume))
     if (killed.at(-1)?.recoverySeconds === null) break
@@ -121,7 +121,7 @@ async function killAndWatch(
   { twin, groups, reportStage }: RehearsalContext,
   host: string,
   resume: (host: string) => void,
-): Promise<NodePowerLossTestResult> {
+): Promise<PowerLossResult> {
   reportStage(`killing ${host}`)
   const at = Date.now()
   await twin.powerOff(host)

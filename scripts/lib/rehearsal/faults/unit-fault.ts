@@ -75,7 +75,7 @@ export async function waitForSystemdUnitFault(machine: RehearsalMachine, unit: s
 }
 
 /** Returns the systemd state, such as "active", "failed" or "inactive". */
-export async function querySystemdUnitStateOnMachine(machine: RehearsalMachine, unit: string): Promise<string> {
+export async function queryUnitState(machine: RehearsalMachine, unit: string): Promise<string> {
   return (await machine.exec(['systemctl', 'is-active', unit])).stdout.trim()
 }
 
@@ -84,7 +84,7 @@ export async function removeSystemdUnitFault(machine: RehearsalMachine, unit: st
   await machine.exec(['systemctl', 'stop', `${timer}.timer`])
   await execOrThrow(machine, ['rm', '-rf', dropInPath(unit), folder])
   await execOrThrow(machine, ['systemctl', 'daemon-reload'])
-  if ((await querySystemdUnitStateOnMachine(machine, unit)) !== 'failed') return
+  if ((await queryUnitState(machine, unit)) !== 'failed') return
   await execOrThrow(machine, ['systemctl', 'reset-failed', unit])
   await execOrThrow(machine, ['systemctl', 'start', unit])
 }

@@ -9,7 +9,7 @@ import { compareStringsByCodeUnit } from '../../../../renderers/shared/collectio
 import { failed } from '../../failure.ts'
 import { debianCodenames } from '../debian-codenames.ts'
 
-export interface RehearsalImageAptSources {
+export interface ImageSources {
   /** A release name such as "trixie". */
   readonly suite: string
   /** In the form that mmdebstrap accepts: file paths, or sources.list(5) lines. */
@@ -26,7 +26,7 @@ const keyring = 'usr/share/keyrings/debian-archive-keyring.gpg'
 export async function resolveRehearsalImageAptSources(
   debian: DebianRelease | undefined,
   root = '/',
-): Promise<RehearsalImageAptSources> {
+): Promise<ImageSources> {
   const { isDebian, codename: localSuite } = await readOsRelease(root)
   const suite = debian === undefined && !isDebian ? localSuite : debianCodenames[debian ?? defaultDebianRelease]
   const files = await readSourceFiles(root)

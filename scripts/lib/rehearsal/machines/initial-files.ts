@@ -1,19 +1,14 @@
 /** The files that a rented or newly installed machine has before quorate first deploys to it. Pure. */
 import type { SshKeyPair } from '../../simulator/ssh-server.ts'
-import type {
-  RehearsalNodeNic,
-  RehearsalGuestNetworkLayout,
-  RehearsalGuestNic,
-  RehearsalNodeNetworkLayout,
-} from './topology.ts'
+import type { TwinNodeNic, TwinGuest, TwinGuestNic, TwinNode } from './topology.ts'
 
-export interface RehearsalMachineFile {
+export interface MachineFile {
   readonly path: string
   readonly mode: number
   readonly content: string | Buffer
 }
 
-export interface FreshInstallFilesOptions {
+export interface FreshInstall {
   readonly hostKey: SshKeyPair
   /** The only account that may log in, which has full privileges, and its public key. */
   readonly login: { readonly user: string; readonly key: string }
@@ -26,10 +21,7 @@ export interface FreshInstallFilesOptions {
 }
 
 /** The node has only its physical ports, with no VPN and no bridge for guests. */
-export function freshlyInstalledNodeFiles(
-  { name, nics }: RehearsalNodeNetworkLayout,
-  options: FreshInstallFilesOptions,
-): readonly RehearsalMachineFile[] {
+export function freshlyInstalledNodeFiles({ name, nics }: TwinNode, options: FreshInstall): readonly MachineFile[] {
   const address = nics[0]?.addresses[0]?.ip ?? '127.0.1.1'
   const network = options.ifupdown
     ? [{ path: '/etc/network/interfaces', mode: 0o644, content: renderInterfaces(nics) }]
@@ -43,23 +35,20 @@ export function freshlyInstalledNodeFiles(
 }
 
 /** The guest has the addresses and default route that its node would set up. */
-export function freshlyInstalledGuestFiles(
-  { name, ports }: RehearsalGuestNetworkLayout,
-  options: FreshInstallFilesOptions,
-): readonly RehearsalMachineFile[] {
+export function freshlyInstalledGuestFiles({ name, ports }: TwinGuest, options: FreshInstall): readonly MachineFile[] {
   const address = ports[0]?.addresses[0]?.ip ?? '127.0.1.1'
   return [...commonFiles(name, address, options), ...ports.map((port) => networkdFile(port.port, port)), enableNetworkd]
 }
 
 /** Debian does not load br_netfilter, and Proxmox VE turns it off. The kernel that the machines share may have it. */
-const noBridgeNetfilter: RehearsalMachineFile = {
+const noBridgeNetfilter: MachineFile = {
   path: '/usr/lib/sysctl.d/10-twin.conf',
   mode: 0o644,
   content: '-net.bridge.bridge-nf-call-iptables = 0\n-net.bridge.bridge-nf-call-ip6tables = 0\n',
 }
 
 /** Equivalent to enabling systemd-networkd. */
-const enableNetworkd: RehearsalMachineFile = {
+const enableNetworkd: MachineFile = {
   path: '/etc/systemd/system/multi-user.target.d/networkd.conf',
   mode: 0o644,
   content: '[Unit]\nWants=systemd-networkd.service\n',
@@ -68,8 +57,8 @@ const enableNetworkd: RehearsalMachineFile = {
 function commonFiles(
   name: string,
   address: string,
-  { hostKey, login, chrony, authkey }: FreshInstallFilesOptions,
-): readonly RehearsalMachineFile[] {
+  { hostKey, login, chrony, authkey }: FreshInstall,
+): readonly MachineFile[] {
   const cluster = authkey === null ? [] : [{ path: '/etc/corosync/authkey', mode: 0o400, content: authkey }]
   return [
     { path: '/etc/hostname', mode: 0o644, content: `${name}\n` },
@@ -90,12 +79,12 @@ function commonFiles(
   ]
 }
 
-function authorizedKeysFile(home: string, mode: number, key: string): RehearsalMachineFile {
+function authorizedKeysFile(home: string, mode: number, key: string): MachineFile {
   return { path: `${home}/.ssh/authorized_keys`, mode, content: `${key}\n` }
 }
 
 /** Creates a non-root user with the sudo rule that quorate requires. */
-function sudoUserFiles({ user, key }: FreshInstallFilesOptions['login']): readonly RehearsalMachineFile[] {
+function sudoUserFiles({ user, key }: FreshInstall['login']): readonly MachineFile[] {
   const home = `/home/${user}`
   return [
     // The file must be world-readable, because root owns it here and sshd reads it as the user.
@@ -110,7 +99,7 @@ function sudoUserFiles({ user, key }: FreshInstallFilesOptions['login']): readon
  * private copies over them. /proc/sys/kernel/random stays as it is, including the boot ID that systemd-nspawn mounts
  * there.
  */
-const privateSysctlFiles: readonly RehearsalMachineFile[] = [
+const privateSysctlFiles: readonly MachineFile[] = [
   {
     path: '/usr/local/lib/quorate-twin/variables.sh',
     mode: 0o644,
@@ -148,12 +137,12 @@ ExecStart=/bin/sh /usr/local/lib/quorate-twin/variables.sh
  * These generators do nothing in a container, but systemd runs them on every reload. An empty file masks a generator
  * (systemd.generator(7)).
  */
-const maskedGenerators: readonly RehearsalMachineFile[] = 'debug getty gpt-auto hibernate-resume run system-update tpm2'
+const maskedGenerators: readonly MachineFile[] = 'debug getty gpt-auto hibernate-resume run system-update tpm2'
   .split(' ')
   .map((name) => ({ path: `/etc/systemd/system-generators/systemd-${name}-generator`, mode: 0o644, content: '' }))
 
 /** All machines share the kernel's clock, so chronyd queries the time but does not set it (-x). */
-const chronyMonitorOnlyFiles: readonly RehearsalMachineFile[] = [
+const chronyMonitorOnlyFiles: readonly MachineFile[] = [
   { path: '/etc/default/chrony', mode: 0o644, content: 'DAEMON_OPTS="-F 1 -x"\n' },
   {
     path: '/etc/systemd/system/chrony.service.d/twin.conf',
@@ -163,7 +152,7 @@ const chronyMonitorOnlyFiles: readonly RehearsalMachineFile[] = [
 ]
 
 /** Renders /etc/network/interfaces as the Proxmox VE or Debian installer writes it. */
-function renderInterfaces(nics: readonly RehearsalNodeNic[]): string {
+function renderInterfaces(nics: readonly TwinNodeNic[]): string {
   const stanzas = nics.map(({ port, bridge, addresses, gateways }) => {
     const name = bridge ?? port
     const families = (['inet', 'inet6'] as const).flatMap((family) => {
@@ -187,8 +176,8 @@ function renderInterfaces(nics: readonly RehearsalNodeNic[]): string {
 
 function networkdFile(
   port: string,
-  { addresses, gateways, mtu, routedFrom }: Pick<RehearsalGuestNic, 'addresses' | 'gateways' | 'mtu' | 'routedFrom'>,
-): RehearsalMachineFile {
+  { addresses, gateways, mtu, routedFrom }: Pick<TwinGuestNic, 'addresses' | 'gateways' | 'mtu' | 'routedFrom'>,
+): MachineFile {
   const lines = [
     ...addresses.map(({ ip, prefix }) => `Address=${ip}/${prefix}`),
     ...gateways.map((ip) => `Gateway=${ip}`),

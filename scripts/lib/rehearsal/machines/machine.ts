@@ -8,9 +8,9 @@ import { mkdir, readdir, readFile, rmdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { failed } from '../../failure.ts'
-import type { RehearsalMachineFile } from './initial-files.ts'
+import type { MachineFile } from './initial-files.ts'
 import { runProcessOrThrow, runProcess, type ProcessResult } from '../run-process.ts'
-import { nestedGuestNspawnArgs, prepareCgroupV2ForNspawn, type NestedGuestNspawnSettings } from './nested-guests.ts'
+import { nestedGuestNspawnArgs, prepareCgroupV2ForNspawn, type HypervisorSettings } from './nested-guests.ts'
 import { removePathsFromMachineRootfs, writeFilesIntoMachineRootfs } from './write-files.ts'
 
 export interface RehearsalMachineOptions {
@@ -21,11 +21,11 @@ export interface RehearsalMachineOptions {
   readonly folder: string
   /** The cgroup path relative to each hierarchy's root, such as "quorate-twin/4711/pve1". */
   readonly cgroup: string
-  readonly files: readonly RehearsalMachineFile[]
+  readonly files: readonly MachineFile[]
   /** A saved disk (see `copyDisk`) to restore before `files` are written, or null for an empty disk. */
   readonly disk: string | null
   /** Absent if the machine runs no guests of its own. */
-  readonly hypervisor?: NestedGuestNspawnSettings
+  readonly hypervisor?: HypervisorSettings
 }
 
 export interface RehearsalMachine {

@@ -12,7 +12,7 @@ export function manuallyInstalledServices(renderings: readonly LabRendering[]): 
 }
 
 /** Returns the rendering as if the lab did not have these services. */
-export function omitServicesFromRenderedLab(rendering: LabRendering, services: readonly string[]): LabRendering {
+export function omitRenderedServices(rendering: LabRendering, services: readonly string[]): LabRendering {
   const hosts = Object.entries(rendering.hosts).map(
     ([host, bundle]) => [host, bundleWithoutServices(bundle, services)] as const,
   )

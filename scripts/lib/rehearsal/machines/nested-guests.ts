@@ -6,7 +6,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 
-export interface NestedGuestNspawnSettings {
+export interface HypervisorSettings {
   readonly diskMib: number
   /** Paths to remove from the image before the first boot. */
   readonly removed: readonly string[]
@@ -20,7 +20,7 @@ export interface NestedGuestNspawnSettings {
  */
 const capabilities = ['CAP_NET_ADMIN', 'CAP_SYS_NICE', 'CAP_IPC_LOCK']
 
-export function nestedGuestNspawnArgs({ writable, readOnly }: NestedGuestNspawnSettings): readonly string[] {
+export function nestedGuestNspawnArgs({ writable, readOnly }: HypervisorSettings): readonly string[] {
   // pct needs a loop device to mount a disk image from a directory storage.
   const loops = readdirSync('/dev').filter((name) => /^loop(\d+|-control)$/.test(name))
   return [

@@ -1,10 +1,5 @@
 /** Generates the commands that build a rehearsal's network, mostly as ordered `ip -batch` lines. Pure. */
-import type {
-  RehearsalGuestNic,
-  RehearsalNodeNetworkLayout,
-  RehearsalTestClient,
-  RehearsalNetworkTopology,
-} from './topology.ts'
+import type { TwinGuestNic, TwinNode, TwinClient, TwinTopology } from './topology.ts'
 
 /**
  * Namespaces that belong to no machine have a dot in their name. Machine namespaces are named after hosts, which have
@@ -23,7 +18,7 @@ export function simulatedWanSetupIpCommands({
   segments,
   deployerUplink,
   internetAddress,
-}: RehearsalNetworkTopology): readonly string[] {
+}: TwinTopology): readonly string[] {
   return [
     'link set lo up',
     `netns add ${simulatedWanNetnsName}`,
@@ -46,7 +41,7 @@ export function simulatedWanSetupIpCommands({
 }
 
 /** Creates a node's network namespace and connects its ports. */
-export function nodeNetnsSetupIpCommands(node: RehearsalNodeNetworkLayout): readonly string[] {
+export function nodeNetnsSetupIpCommands(node: TwinNode): readonly string[] {
   return [
     `netns add ${node.name}`,
     `-n ${node.name} link set lo up`,
@@ -57,10 +52,7 @@ export function nodeNetnsSetupIpCommands(node: RehearsalNodeNetworkLayout): read
 /**
  * Returns the tc-netem(8) argument lists that apply the lab's latency and packet loss to both ends of a node's links.
  */
-export function netemLatencyAndLossCommands({
-  name,
-  nics,
-}: RehearsalNodeNetworkLayout): readonly (readonly string[])[] {
+export function netemLatencyAndLossCommands({ name, nics }: TwinNode): readonly (readonly string[])[] {
   return nics.flatMap(({ port, linkQuality }, index) => {
     if (linkQuality === null) return []
     const { latencyMs, lossPercent } = linkQuality
@@ -74,7 +66,7 @@ export function netemLatencyAndLossCommands({
 }
 
 /** Deletes the links first, because the namespace may be destroyed only some time later. */
-export function nodeNetnsTeardownIpCommands({ name, nics }: RehearsalNodeNetworkLayout): readonly string[] {
+export function nodeNetnsTeardownIpCommands({ name, nics }: TwinNode): readonly string[] {
   return [
     ...nics.map((_, index) => `-n ${simulatedWanNetnsName} link del ${wanPortName(name, index)}`),
     `netns del ${name}`,
@@ -82,10 +74,7 @@ export function nodeNetnsTeardownIpCommands({ name, nics }: RehearsalNodeNetwork
 }
 
 /** Takes all physical links of a node down or up, as if its cables were unplugged or plugged in. */
-export function nodeUplinkUpDownIpCommands(
-  { name, nics }: RehearsalNodeNetworkLayout,
-  state: 'down' | 'up',
-): readonly string[] {
+export function nodeUplinkUpDownIpCommands({ name, nics }: TwinNode, state: 'down' | 'up'): readonly string[] {
   return nics.map((_, index) => `-n ${simulatedWanNetnsName} link set ${wanPortName(name, index)} ${state}`)
 }
 
@@ -93,21 +82,21 @@ export function nodeUplinkUpDownIpCommands(
  * The state of the link between two nodes: working ('up'), dropping packets ('silent'), or rejected by a router
  * ('refused').
  */
-export type RehearsalNodeLinkState = 'up' | 'silent' | 'refused'
+export type TwinLinkState = 'up' | 'silent' | 'refused'
 
 /**
  * Switches a link from 'up' to a broken state, or back. Between nodes on the same switch, packets are always
  * dropped, because there is no router to reject them.
  */
 export function cutOrRestoreNodeLinkCommands(
-  one: RehearsalNodeNetworkLayout,
-  other: RehearsalNodeNetworkLayout,
-  from: RehearsalNodeLinkState,
-  to: RehearsalNodeLinkState,
+  one: TwinNode,
+  other: TwinNode,
+  from: TwinLinkState,
+  to: TwinLinkState,
 ): readonly string[] {
   const [verb, state] = to === 'up' ? (['del', from] as const) : (['add', to] as const)
   const action = state === 'refused' ? 'prohibit' : 'blackhole'
-  const addresses = ({ nics }: RehearsalNodeNetworkLayout) => nics.flatMap((nic) => nic.addresses)
+  const addresses = ({ nics }: TwinNode) => nics.flatMap((nic) => nic.addresses)
   const directions = addresses(one).flatMap((a) =>
     addresses(other).flatMap((b) => (a.family === b.family ? [[a, b] as const, [b, a] as const] : [])),
   )
@@ -126,7 +115,7 @@ export function cutOrRestoreNodeLinkCommands(
   ]
 }
 
-function connectPortCommands({ name, nics }: RehearsalNodeNetworkLayout, index: number): readonly string[] {
+function connectPortCommands({ name, nics }: TwinNode, index: number): readonly string[] {
   const nic = nics[index]
   if (nic === undefined) return []
   return [
@@ -149,7 +138,7 @@ export function createNetnsCommands(name: string): readonly string[] {
 }
 
 /** Connects a guest's port to a bridge on its node. */
-export function attachGuestToBridgeIpCommands(name: string, node: string, port: RehearsalGuestNic): readonly string[] {
+export function attachGuestToBridgeIpCommands(name: string, node: string, port: TwinGuestNic): readonly string[] {
   const mtu = port.mtu === null ? '' : ` mtu ${port.mtu}`
   return [
     `-n ${node} link add ${port.peer}${mtu} type veth peer name ${port.port}${mtu} netns ${name}`,
@@ -163,13 +152,13 @@ export function attachGuestToBridgeIpCommands(name: string, node: string, port: 
 }
 
 /** Creates the bridge of a port that has `routedFrom`. */
-export function createGuestBridgeIpCommands(node: string, { bridge }: RehearsalGuestNic): readonly string[] {
+export function createGuestBridgeIpCommands(node: string, { bridge }: TwinGuestNic): readonly string[] {
   return [`-n ${node} link add ${bridge} type bridge`, `-n ${node} link set ${bridge} up`]
 }
 
 /** Connects a test client to a bridge and configures its address. */
 export function attachTestClientIpCommands(
-  { network, node, bridge, address, gateways, mtu }: RehearsalTestClient,
+  { network, node, bridge, address, gateways, mtu }: TwinClient,
   index: number,
 ): readonly string[] {
   const name = testClientNetnsName(network)
@@ -190,7 +179,7 @@ export function attachTestClientIpCommands(
  * Deletes the link from the test client's end. The node's end would otherwise last as long as any process remains in
  * the node's namespace.
  */
-export function detachTestClientIpCommands({ network }: RehearsalTestClient): readonly string[] {
+export function detachTestClientIpCommands({ network }: TwinClient): readonly string[] {
   return [`-n ${testClientNetnsName(network)} link del eth0`]
 }
 

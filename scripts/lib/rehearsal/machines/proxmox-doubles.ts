@@ -2,7 +2,7 @@
  * Test doubles that make a Debian machine look like a newly installed, standalone Proxmox VE node, with /etc/pve,
  * pvecm, qm and pct.
  */
-import type { RehearsalMachineFile } from './initial-files.ts'
+import type { MachineFile } from './initial-files.ts'
 import clusterSetup from '../proxmox/cluster_setup.py'
 import corosyncConf from '../proxmox/corosync_conf.py'
 import group from '../proxmox/group.py'
@@ -80,7 +80,7 @@ exit 255
 `
 
 /** Added on top of a node's initial files. They include no corosync key. */
-export const proxmoxTestDoubleFiles: readonly RehearsalMachineFile[] = [
+export const proxmoxTestDoubleFiles: readonly MachineFile[] = [
   ...Object.entries(pythonModules).map(([name, { text }]) => ({
     path: `${folder}/${name}`,
     mode: 0o644,

@@ -19,7 +19,7 @@ export function hostsWithNetworkBonds({ hosts, contents }: LabRendering): readon
 }
 
 /** Replaces each bond with a plain port of the same name, and makes all addresses static. */
-export function simplifyNetworkConfigForRehearsal(rendering: LabRendering): LabRendering {
+export function simplifyInterfaces(rendering: LabRendering): LabRendering {
   const contents = new Map(Object.entries(rendering.contents))
   const simplifyFile = (file: ManagedFileMetadata): ManagedFileMetadata => {
     const text = isInterfacesFile(file.path) ? mapLiteralText(contents.get(file.content), simplify) : null

@@ -18,10 +18,10 @@ import { failed } from '../../failure.ts'
 import { listInheritedGateways, nodeBridgeName } from '../../../../renderers/shared/network/attachments.ts'
 import { buildSshRoute, isPlaceholderAddress } from '../../bundle/ssh-route.ts'
 
-export interface RehearsalNetworkTopology {
+export interface TwinTopology {
   /** Sorted by name. */
-  readonly nodes: readonly RehearsalNodeNetworkLayout[]
-  readonly guests: readonly RehearsalGuestNetworkLayout[]
+  readonly nodes: readonly TwinNode[]
+  readonly guests: readonly TwinGuest[]
   /** Guests that the real pct creates and connects. Absent without a node image. */
   readonly containers?: readonly { readonly name: string; readonly node: string; readonly vmid: number }[]
   /** The segments that simulate the internet and the providers' networks. */
@@ -31,7 +31,7 @@ export interface RehearsalNetworkTopology {
   /** A simulated internet address, used to test outbound connectivity from guest networks. */
   readonly internetAddress: string
   /** Test clients that use the lab's services, one per guest network. */
-  readonly testClients: readonly RehearsalTestClient[]
+  readonly testClients: readonly TwinClient[]
   /**
    * For each node's connection to a network, such as "net:cluster@pve1", the address to ping and the nodes that ping
    * it.
@@ -39,13 +39,13 @@ export interface RehearsalNetworkTopology {
   readonly attachments: readonly NodeNetworkPingTarget[]
 }
 
-export interface RehearsalNodeNetworkLayout {
+export interface TwinNode {
   readonly name: string
-  readonly nics: readonly RehearsalNodeNic[]
+  readonly nics: readonly TwinNodeNic[]
 }
 
 /** A node's physical port, connected to a segment. */
-export interface RehearsalNodeNic {
+export interface TwinNodeNic {
   readonly port: string
   readonly network: string
   /** Index into `segments`. */
@@ -58,13 +58,13 @@ export interface RehearsalNodeNic {
   readonly linkQuality: LinkQuality | null
 }
 
-export interface RehearsalGuestNetworkLayout {
+export interface TwinGuest {
   readonly name: string
   readonly node: string
-  readonly ports: readonly RehearsalGuestNic[]
+  readonly ports: readonly TwinGuestNic[]
 }
 
-export interface RehearsalGuestNic {
+export interface TwinGuestNic {
   /** The interface name inside the guest, such as "eth0". */
   readonly port: string
   /** The other end of the veth pair, on the node. It is named as in Proxmox VE and has at most 15 bytes. */
@@ -92,7 +92,7 @@ export interface RehearsalDeployerUplink {
   readonly gateways: readonly string[]
 }
 
-export interface RehearsalTestClient {
+export interface TwinClient {
   readonly network: string
   readonly node: string
   /**
@@ -129,7 +129,7 @@ const reservedSubnets = ['198.18.0.0/15', '2001:2::/48'] as const
  * `labs` are the revisions before and after the change. Hosts that are in only one of them are included, and the last
  * revision decides where a host is placed.
  */
-export function buildRehearsalNetworkTopology(labs: readonly Lab[]): RehearsalNetworkTopology {
+export function buildRehearsalNetworkTopology(labs: readonly Lab[]): TwinTopology {
   const hosts = new Map(
     labs.flatMap((lab) => Object.values(lab.hosts).map((host) => [host.name, { lab, host }] as const)),
   )
@@ -162,7 +162,7 @@ function connectNodePort(
   { name }: Host,
   { network, port }: Attachment,
   segments: SegmentDraft[],
-): readonly RehearsalNodeNic[] {
+): readonly TwinNodeNic[] {
   // A port that has the same name as the bridge means that the bridge has no physical port.
   if (port === null || labs.some((lab) => lab.networks[network]?.bridge === port)) return []
   const attachments = labs.flatMap((lab) => lab.hosts[name]?.addresses[network] ?? [])
@@ -193,7 +193,7 @@ function connectNodePort(
   ]
 }
 
-function guestWiring(lab: Lab, host: Host): readonly RehearsalGuestNetworkLayout[] {
+function guestWiring(lab: Lab, host: Host): readonly TwinGuest[] {
   const { name, guest } = host
   if (guest === null) return []
   const node = lab.hosts[guest.node]
@@ -201,7 +201,7 @@ function guestWiring(lab: Lab, host: Host): readonly RehearsalGuestNetworkLayout
     ({ network }) => (lab.networks[network]?.bridge ?? null) !== null,
   )
   const placeholders = buildSshRoute(lab, host).addresses.filter(isPlaceholderAddress)
-  const ports = attachments.map((attachment, index): RehearsalGuestNic => {
+  const ports = attachments.map((attachment, index): TwinGuestNic => {
     const { network: networkName, addresses, gateways } = attachment
     const network = lab.networks[networkName]!
     const nic = { port: `eth${index}`, peer: `veth${guest.vmid}i${index}`, mtu: network.mtu }
@@ -223,9 +223,7 @@ function guestWiring(lab: Lab, host: Host): readonly RehearsalGuestNetworkLayout
   return [{ name, node: guest.node, ports }]
 }
 
-function externalAddresses(
-  inUse: readonly string[],
-): Pick<RehearsalNetworkTopology, 'deployerUplink' | 'internetAddress'> {
+function externalAddresses(inUse: readonly string[]): Pick<TwinTopology, 'deployerUplink' | 'internetAddress'> {
   const conflict = inUse.find((subnet) => reservedSubnets.some((reserved) => doSubnetsOverlap(subnet, reserved)))
   if (conflict !== undefined)
     throw failed('rehearsal-unsupported', 'rehearse', {
@@ -240,7 +238,7 @@ function externalAddresses(
 }
 
 /** Places each test client on the last node without guests if possible, so that its requests cross the VPN. */
-function placeTestClients(labs: readonly Lab[]): readonly RehearsalTestClient[] {
+function placeTestClients(labs: readonly Lab[]): readonly TwinClient[] {
   const lab = labs.at(-1) as Lab
   const inUse = new Set(
     labs.flatMap((candidate) => [

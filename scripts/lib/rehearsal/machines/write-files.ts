@@ -5,12 +5,12 @@
 import { chmod, mkdir, readdir, realpath, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { failed } from '../../failure.ts'
-import type { RehearsalMachineFile } from './initial-files.ts'
+import type { MachineFile } from './initial-files.ts'
 
 /**
  * Overwrites existing files. Throws a FailureError (exit 4) if a parent directory resolves to a path outside `root`.
  */
-export async function writeFilesIntoMachineRootfs(root: string, files: readonly RehearsalMachineFile[]): Promise<void> {
+export async function writeFilesIntoMachineRootfs(root: string, files: readonly MachineFile[]): Promise<void> {
   for (const { path, content, mode } of files) {
     const target = join(await ensureDirectoryInside(root, dirname(path)), basename(path))
     await rm(target, { force: true })

@@ -5,11 +5,7 @@ import { runProcess } from '../run-process.ts'
 import type { RehearsalMachine } from '../machines/machine.ts'
 
 /** `nodes` are all nodes that may run the container, because HA can move it. Power operations are not supported. */
-export function wrapLxcAsRehearsalMachine(
-  nodes: readonly RehearsalMachine[],
-  name: string,
-  vmid: number,
-): RehearsalMachine {
+export function wrapContainer(nodes: readonly RehearsalMachine[], name: string, vmid: number): RehearsalMachine {
   const findInit = () => nodes.map((node) => findContainerInitPid(node, vmid)).find((pid) => pid !== null) ?? null
   const nsenterPrefix = () => {
     const pid = findInit()

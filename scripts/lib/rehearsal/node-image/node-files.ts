@@ -1,11 +1,11 @@
 /** The files that turn a node image into a newly installed node. Pure. */
-import type { RehearsalMachineFile } from '../machines/initial-files.ts'
+import type { MachineFile } from '../machines/initial-files.ts'
 import { proxmoxTestDoubleFiles } from '../machines/proxmox-doubles.ts'
 import watchdogMux from '../proxmox/watchdog_mux.py'
 import zfs from '../proxmox/zfs.py'
 import type { PveNodeRootfsImage } from './read-node-image.ts'
 
-export interface RehearsalPveNodeImageSetup {
+export interface NodeImageSetup {
   readonly image: PveNodeRootfsImage
   /** The initial storage.cfg of every node. */
   readonly storage: string
@@ -51,14 +51,10 @@ const maskedUnits = [
 ]
 
 /** Added on top of a node's initial files. */
-export function pveNodeImageOverlayFiles({
-  image,
-  storage,
-  datasets,
-}: RehearsalPveNodeImageSetup): readonly RehearsalMachineFile[] {
-  const file = (path: string, content: string, mode = 0o644): RehearsalMachineFile => ({ path, mode, content })
+export function pveNodeImageOverlayFiles({ image, storage, datasets }: NodeImageSetup): readonly MachineFile[] {
+  const file = (path: string, content: string, mode = 0o644): MachineFile => ({ path, mode, content })
   const units = '/etc/systemd/system'
-  const isTestDouble = ({ path }: RehearsalMachineFile) =>
+  const isTestDouble = ({ path }: MachineFile) =>
     path.startsWith(folder) || image.missing.some((name) => path.endsWith(`/${name}`))
   return [
     ...(image.missing.length === 0 ? [] : proxmoxTestDoubleFiles.filter(isTestDouble)),

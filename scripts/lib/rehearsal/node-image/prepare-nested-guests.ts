@@ -1,8 +1,8 @@
 /** Prepares the disk size, mounts and identity reset for all nodes that boot from a node image. */
 import { mkdir } from 'node:fs/promises'
 import { runProcessOrThrow } from '../run-process.ts'
-import type { NestedGuestNspawnSettings } from '../machines/nested-guests.ts'
-import { rehearsalSharedStoragePath, type RehearsalPveNodeImageSetup } from './node-files.ts'
+import type { HypervisorSettings } from '../machines/nested-guests.ts'
+import { rehearsalSharedStoragePath, type NodeImageSetup } from './node-files.ts'
 
 /** Large enough for guests and their backups. Memory is taken only as the disk fills. */
 const diskMib = 6144
@@ -21,10 +21,10 @@ const identityPaths: readonly string[] = [
 ]
 
 /** `shared` is the mount point on this machine for the directory that all nodes share. */
-export async function prepareNestedGuestNspawnSettings(
-  { files }: RehearsalPveNodeImageSetup,
+export async function prepareHypervisorSettings(
+  { files }: NodeImageSetup,
   shared: string,
-): Promise<NestedGuestNspawnSettings> {
+): Promise<HypervisorSettings> {
   await mkdir(shared)
   await runProcessOrThrow(['mount', '-t', 'tmpfs', '-o', `size=${diskMib}m,mode=755`, 'twin-shared', shared])
   return { diskMib, removed: identityPaths, writable: { [rehearsalSharedStoragePath]: shared }, readOnly: files }

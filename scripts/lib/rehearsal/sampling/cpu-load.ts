@@ -32,7 +32,7 @@ export function startCpuLoadMonitor(): CpuLoadMonitor {
         running.map(async (node) => {
           const argv = ['journalctl', '--unit=corosync', '--output=cat', '--no-pager', '--grep=not scheduled']
           const { stdout } = await twin.machine(node).exec(argv)
-          return [node, longestCorosyncSchedulingStall(stdout)] as const
+          return [node, longestCorosyncStall(stdout)] as const
         }),
       )
       const [node, stall] = stalls.toSorted(([, a], [, b]) => (b?.ms ?? 0) - (a?.ms ?? 0))[0] ?? ['', null]
@@ -50,9 +50,7 @@ export function startCpuLoadMonitor(): CpuLoadMonitor {
 }
 
 /** Parses corosync's journal. Returns null if corosync was always scheduled in time. */
-export function longestCorosyncSchedulingStall(
-  journal: string,
-): { readonly ms: number; readonly threshold: number } | null {
+export function longestCorosyncStall(journal: string): { readonly ms: number; readonly threshold: number } | null {
   const all = [...journal.matchAll(notScheduledPattern)].map(([, ms, threshold]) => ({
     ms: Number(ms),
     threshold: Number(threshold),

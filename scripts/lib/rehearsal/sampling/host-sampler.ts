@@ -13,7 +13,7 @@ import script from './host-sampler.sh'
 import type { AvailabilitySample, AvailabilityTimeSeries } from './series.ts'
 
 /** The health probes and agreement checks to sample on one machine. */
-export interface HostHealthSamplingPlan {
+export interface SamplingPlan {
   readonly host: string
   readonly members: readonly { readonly id: string; readonly probes: readonly Probe[] }[]
   readonly agreements: readonly { readonly group: string; readonly agreement: AgreementCheck }[]
@@ -22,7 +22,7 @@ export interface HostHealthSamplingPlan {
 /**
  * The values that one group member reported over time for an agreement check, which compares values across the members.
  */
-export interface MemberConsensusValueHistory {
+export interface AgreementHistory {
   readonly group: string
   readonly title: string
   readonly across: AgreementCheck['across']
@@ -32,7 +32,7 @@ export interface MemberConsensusValueHistory {
 
 export interface HostHealthSamples {
   readonly series: readonly AvailabilityTimeSeries[]
-  readonly agreementHistories: readonly MemberConsensusValueHistory[]
+  readonly agreementHistories: readonly AgreementHistory[]
 }
 
 export interface HostHealthSampler {
@@ -49,7 +49,7 @@ const cycleMs = 700
  * Lists each host's group members, each with those of its probes that do not depend on peers. Members without any probe
  * are skipped.
  */
-export function planHostHealthSampling(groups: readonly Group[]): readonly HostHealthSamplingPlan[] {
+export function planHostHealthSampling(groups: readonly Group[]): readonly SamplingPlan[] {
   const members = groups.flatMap((group) => group.members.map((member) => ({ group, member })))
   const hosts = unique(members.map(({ member }) => member.host)).filter((host) => host !== '')
   return hosts.flatMap((host) => {
@@ -72,7 +72,7 @@ function localProbes({ up }: GroupMember): readonly Probe[] {
 }
 
 /** Samples until it is stopped or the machine goes down. */
-export function startHostHealthSampler(machine: RehearsalMachine, plan: HostHealthSamplingPlan): HostHealthSampler {
+export function startHostHealthSampler(machine: RehearsalMachine, plan: SamplingPlan): HostHealthSampler {
   const calls = batchCalls(plan)
   const [program = '', ...args]: readonly string[] = [...machine.nsenterPrefix(), '/bin/sh', '-c', script.text]
   const offset = Date.now() - uptimeMs()
@@ -98,7 +98,7 @@ export function startHostHealthSampler(machine: RehearsalMachine, plan: HostHeal
       await exited
       // The script inside the machine survives the kill, and exits when its output is closed.
       child.stdout.destroy()
-      return parseHostHealthSamplerOutput(Buffer.concat(output).toString(), plan, offset)
+      return parseSamplerOutput(Buffer.concat(output).toString(), plan, offset)
     },
   }
 }
@@ -111,7 +111,7 @@ interface SamplerCall {
   readonly commandKeys: readonly string[]
 }
 
-function batchCalls({ members, agreements }: HostHealthSamplingPlan): readonly SamplerCall[] {
+function batchCalls({ members, agreements }: SamplingPlan): readonly SamplerCall[] {
   const all = [
     ...members.flatMap(({ probes }) => probes.map(({ run }) => run)),
     ...agreements.map(({ agreement }) => agreement.run),
@@ -150,11 +150,7 @@ function splitResults(
  * Converts the sampler's output to series. `offset` is the time at which the machine's uptime was 0, in milliseconds
  * since the epoch.
  */
-export function parseHostHealthSamplerOutput(
-  text: string,
-  plan: HostHealthSamplingPlan,
-  offset: number,
-): HostHealthSamples {
+export function parseSamplerOutput(text: string, plan: SamplingPlan, offset: number): HostHealthSamples {
   const calls = batchCalls(plan)
   const latest = new Map<string, CommandResult>()
   const samples = new Map<string, AvailabilitySample[]>()

@@ -4,7 +4,7 @@
  */
 import type { Group } from '../../../../renderers/renderer.ts'
 import { minReportedOutageSeconds, formatOutageSeconds } from '../report.ts'
-import type { RehearsalRolloutAttempt } from '../attempts.ts'
+import type { RolloutAttempt } from '../attempts.ts'
 import { findAvailabilityGaps, longestAvailabilityGapSeconds, type AvailabilityTimeSeries } from './series.ts'
 import { isNetworkLinkFault } from '../faults/fault.ts'
 
@@ -13,7 +13,7 @@ import { isNetworkLinkFault } from '../faults/fault.ts'
  * down.
  */
 export function findQuorumLossesDuringLinkFault(
-  { result: { injectedFault: injected, rollout }, checkedAt }: RehearsalRolloutAttempt,
+  { result: { injectedFault: injected, rollout }, checkedAt }: RolloutAttempt,
   groups: readonly Pick<Group, 'kind' | 'members'>[],
   series: readonly AvailabilityTimeSeries[],
 ): readonly string[] {

@@ -5,37 +5,33 @@
 import type { Group, ClientFacingService } from '../../../../renderers/renderer.ts'
 import type { RehearsalEnvironment } from '../twin.ts'
 import { testClientNetnsName } from '../machines/network-commands.ts'
-import type { RehearsalNetworkTopology } from '../machines/topology.ts'
+import type { TwinTopology } from '../machines/topology.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import {
   planHostHealthSampling,
   startHostHealthSampler,
   type HostHealthSampler,
-  type MemberConsensusValueHistory,
+  type AgreementHistory,
 } from './host-sampler.ts'
 import { pingIntervalMs, startPingSampler, type PingSampler } from './ping.ts'
 import type { AvailabilityTimeSeries } from './series.ts'
-import {
-  spawnRehearsalTestClient,
-  type ServiceTestableByRequest,
-  type RehearsalTestClientProcess,
-} from './test-client.ts'
+import { spawnRehearsalTestClient, type RequestedOffer, type RehearsalTestClientProcess } from './test-client.ts'
 
-export interface RehearsalAvailabilitySamples {
+export interface RehearsalSamples {
   readonly series: readonly AvailabilityTimeSeries[]
-  readonly agreementHistories: readonly MemberConsensusValueHistory[]
+  readonly agreementHistories: readonly AgreementHistory[]
 }
 
-export interface RehearsalAvailabilitySampler {
+export interface RehearsalSampler {
   /** Resumes sampling on a machine that was powered on again. */
   resume(host: string): void
   /** Stops all samplers and returns their samples. */
-  stop(): Promise<RehearsalAvailabilitySamples>
+  stop(): Promise<RehearsalSamples>
 }
 
 export interface RehearsalSamplerOptions {
   readonly twin: RehearsalEnvironment
-  readonly topology: RehearsalNetworkTopology
+  readonly topology: TwinTopology
   readonly groups: readonly Group[]
   /** The command that runs a test client. See `spawnRehearsalTestClient`. */
   readonly clientCommand: readonly string[]
@@ -44,7 +40,7 @@ export interface RehearsalSamplerOptions {
 /** Returns the client-facing services that cannot be tested because their network has no test client. */
 export function clientServicesWithoutTestClient(
   groups: readonly Group[],
-  { testClients }: RehearsalNetworkTopology,
+  { testClients }: TwinTopology,
 ): readonly ClientFacingService[] {
   return groups.flatMap(({ offers = [] }) =>
     offers.filter(({ network }) => !testClients.some((client) => client.network === network)),
@@ -56,7 +52,7 @@ export function startRehearsalAvailabilitySampler({
   topology,
   groups,
   clientCommand,
-}: RehearsalSamplerOptions): RehearsalAvailabilitySampler {
+}: RehearsalSamplerOptions): RehearsalSampler {
   const hosts: HostHealthSampler[] = []
   const plans = planHostHealthSampling(groups)
   const resume = (host: string) => {
@@ -80,7 +76,7 @@ export function startRehearsalAvailabilitySampler({
         pinged.push({ id: offer.title, ping: startPingSampler(namespace, topology.internetAddress) })
     }
     const requested = networkOffers.filter(
-      (offer): offer is ServiceTestableByRequest => offer.kind !== 'address' && offer.kind !== 'way-out',
+      (offer): offer is RequestedOffer => offer.kind !== 'address' && offer.kind !== 'way-out',
     )
     if (requested.length > 0) clients.push(spawnRehearsalTestClient(clientCommand, namespace, requested))
   }
@@ -146,9 +142,7 @@ function joinSeries(series: readonly AvailabilityTimeSeries[]): readonly Availab
   })
 }
 
-function joinAgreementHistories(
-  agreementHistories: readonly MemberConsensusValueHistory[],
-): readonly MemberConsensusValueHistory[] {
+function joinAgreementHistories(agreementHistories: readonly AgreementHistory[]): readonly AgreementHistory[] {
   const keys = unique(agreementHistories.map(({ group, title, host }) => JSON.stringify([group, title, host])))
   return keys.flatMap((key) => {
     const parts = agreementHistories.filter(({ group, title, host }) => JSON.stringify([group, title, host]) === key)

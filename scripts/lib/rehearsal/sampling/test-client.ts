@@ -12,7 +12,7 @@ import { createDhcpClient, type DhcpLease } from './dhcp-client.ts'
 import type { AvailabilitySample, AvailabilityTimeSeries } from './series.ts'
 
 /** The client-facing services that the test client checks with a request. Plain addresses are pinged instead. */
-export type ServiceTestableByRequest = Extract<ClientFacingService, { readonly kind: 'names' | 'leases' | 'port' }>
+export type RequestedOffer = Extract<ClientFacingService, { readonly kind: 'names' | 'leases' | 'port' }>
 
 export interface RehearsalTestClientProcess {
   stop(): Promise<readonly AvailabilityTimeSeries[]>
@@ -28,9 +28,7 @@ interface CheckResult {
 }
 
 /** The interval between checks and the timeout of each check, by kind of service. */
-const timing: Readonly<
-  Record<ServiceTestableByRequest['kind'], { readonly intervalMs: number; readonly timeoutMs: number }>
-> = {
+const timing: Readonly<Record<RequestedOffer['kind'], { readonly intervalMs: number; readonly timeoutMs: number }>> = {
   names: { intervalMs: 100, timeoutMs: 1000 },
   leases: { intervalMs: 500, timeoutMs: 2000 },
   port: { intervalMs: 200, timeoutMs: 1000 },
@@ -43,7 +41,7 @@ const timing: Readonly<
 export function spawnRehearsalTestClient(
   argv: readonly string[],
   namespace: string,
-  offers: readonly ServiceTestableByRequest[],
+  offers: readonly RequestedOffer[],
 ): RehearsalTestClientProcess {
   const child = spawn('ip', ['netns', 'exec', namespace, ...argv], { stdio: ['pipe', 'pipe', 'inherit'] })
   const output: Buffer[] = []
@@ -81,7 +79,7 @@ export async function runTestClientRequestLoop(
   input: NodeJS.ReadableStream,
   print: (line: string) => void,
 ): Promise<void> {
-  const offers = JSON.parse(await text(input)) as readonly ServiceTestableByRequest[]
+  const offers = JSON.parse(await text(input)) as readonly RequestedOffer[]
   await Promise.all(
     offers.map(async (offer, index) => {
       const check = await createCheck(offer)
@@ -96,7 +94,7 @@ export async function runTestClientRequestLoop(
   )
 }
 
-async function createCheck(offer: ServiceTestableByRequest): Promise<() => Promise<boolean>> {
+async function createCheck(offer: RequestedOffer): Promise<() => Promise<boolean>> {
   const { timeoutMs } = timing[offer.kind]
   if (offer.kind === 'port') return () => isPortOpen(offer.address, offer.port, timeoutMs)
   if (offer.kind === 'names') {

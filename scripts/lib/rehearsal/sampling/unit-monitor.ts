@@ -8,7 +8,7 @@ import { systemdUnitMinUptimeSeconds } from '../../rollout/duration.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import type { RehearsalMachine } from '../machines/machine.ts'
 
-export interface SystemdUnitStabilityMonitor {
+export interface UnitMonitor {
   /** Must receive every deployment event. */
   onEvent(event: DeployEvent): void
   /** Waits until the units of these steps have been watched long enough, then returns one sentence per problem. */
@@ -26,9 +26,7 @@ interface WatchedUnit {
 
 const loadingActions: readonly string[] = ['start', 'reload', 'restart']
 
-export function createSystemdUnitStabilityMonitor(
-  machine: (host: string) => Pick<RehearsalMachine, 'exec'>,
-): SystemdUnitStabilityMonitor {
+export function createUnitMonitor(machine: (host: string) => Pick<RehearsalMachine, 'exec'>): UnitMonitor {
   let steps = new Map<number, Step>()
   /** The latest start, reload or restart of each unit, keyed by host and unit. */
   const watched = new Map<string, WatchedUnit>()
