@@ -7,15 +7,16 @@ import type { SecretValueProvider } from '../../scripts/lib/bundle/fill-placehol
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { runDeployment } from '../../scripts/lib/deploy/deploy.ts'
 import type { DeployEvent } from '../../scripts/lib/hosts/event.ts'
-import { parseKnownHosts } from '../../scripts/lib/ssh/known-hosts.ts'
 import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
 import type { SshHostConnector, SshConnectOptions } from '../../scripts/lib/ssh/remote.ts'
-import { defaultDeployOptions, type DeployRequest } from '../../scripts/lib/engine/request.ts'
+import type { DeployRequest } from '../../scripts/lib/engine/request.ts'
 import { startSimulatedLab, type SimulatedLab, type SimulatedLabOptions } from '../../scripts/lib/simulator/lab.ts'
 import { createSshConnector } from '../../scripts/lib/ssh/connector.ts'
 import { cachedFakeSecrets } from '../quick-secrets.ts'
 import { createMemoryFolder } from '../memory-folder.ts'
 import { isExhaustiveRun } from '../tools/cases.ts'
+import { omitUndefined } from '../../renderers/shared/collections.ts'
+import { createSimulatedDeployer } from '../../scripts/lib/simulator/deployer.ts'
 import { removeHostFolders } from './remove-hosts.ts'
 
 export interface TestBench {
@@ -62,47 +63,26 @@ export async function startTestBench(
   rendering: LabRendering,
   pace: number,
   registry: readonly Renderer[],
-  {
-    configured = false,
-    extraEndpoints = {},
-    copyFrom,
-    proxmox,
-    uncreatedGuests,
-    ...timeouts
-  }: Pick<SshConnectOptions, 'connectMs' | 'keepaliveMs'> & TestBenchOptions = {},
+  options: Pick<SshConnectOptions, 'connectMs' | 'keepaliveMs'> & TestBenchOptions = {},
 ): Promise<TestBench> {
+  const { configured, extraEndpoints, copyFrom, proxmox, uncreatedGuests, ...timeouts } = options
   const folder = createMemoryFolder('quorate-deployment-')
   if (copyFrom !== undefined) execFileSync('cp', ['-a', `${copyFrom}/.`, folder])
   const secrets = cachedFakeSecrets()
-  const lab = await startSimulatedLab({
-    rendering,
-    folder,
-    pace,
-    extraEndpoints,
-    ...(configured ? { configured: secrets } : {}),
-    ...(proxmox === undefined ? {} : { proxmox }),
-    ...(uncreatedGuests === undefined ? {} : { uncreatedGuests }),
-  })
-  const ways = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
-  const identity = { privateKey: lab.privateKey }
-  const knownHosts = parseKnownHosts(lab.knownHosts)
-  const createConnect = (more: Pick<SshConnectOptions, 'connectMs'>) =>
-    createSshConnector({ routes: ways, knownHosts, identity, dial: lab.dial, ...timeouts, ...more })
-  const connect = createConnect({})
+  const hosts = { extraEndpoints, proxmox, uncreatedGuests, configured: configured ? secrets : undefined }
+  const lab = await startSimulatedLab({ rendering, folder, pace, ...omitUndefined(hosts) })
+  const { ssh, defaults } = createSimulatedDeployer(lab, rendering, 'test', timeouts)
+  const { connect } = defaults
   const events: DeployEvent[] = []
   const createRequest = (target: LabRendering, more: Partial<DeployRequest>): DeployRequest => ({
+    ...defaults,
     target,
     renderers: registry,
     secrets,
     commit: 'a'.repeat(40),
-    apply: true,
-    ...defaultDeployOptions,
     deployLast: [],
-    previousRoutes: ways,
-    connect,
-    clock: lab.clock,
+    previousRoutes: ssh.routes,
     report: (event) => void events.push(event),
-    owner: 'test',
     run: 'by hand',
     token: `t${(runs += 1)}`,
     ...more,
@@ -111,7 +91,7 @@ export async function startTestBench(
     lab,
     secrets,
     connect,
-    connectWithin: (connectMs) => createConnect({ connectMs }),
+    connectWithin: (connectMs) => createSshConnector({ ...ssh, connectMs }),
     events,
     deployOnce: (target, more) => runDeployment(createRequest(target, more)),
     async deploy(target, more = {}) {

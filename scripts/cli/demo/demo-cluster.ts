@@ -6,22 +6,20 @@ import { defaultDebianRelease } from '../../../renderers/shared/model/lab.ts'
 import { storageKind } from '../../../renderers/shared/guests/disks.ts'
 import { parseGuestKey, parseGuestLines } from '../../../renderers/shared/guests/keys.ts'
 import type { LabRendering } from '../../lib/bundle/rendering.ts'
-import { stripChecksDemoCannotSimulate } from './unsimulated-services.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { runDeployment } from '../../lib/deploy/deploy.ts'
 import type { DeployEvent } from '../../lib/hosts/event.ts'
-import { parseKnownHosts } from '../../lib/ssh/known-hosts.ts'
 import type { DeployOutcome } from '../../lib/engine/outcome.ts'
 import { listServicePartRisks } from '../../lib/bundle/risks.ts'
-import { defaultDeployOptions } from '../../lib/engine/request.ts'
 import { pregenerateFakeSecrets } from '../../lib/secrets/sources.ts'
 import { listJumpHosts } from '../../lib/rollout/planner-options.ts'
 import { debianCodenames } from '../../lib/rehearsal/debian-codenames.ts'
 import { omitCeph } from '../../lib/rehearsal/machines/omit-ceph.ts'
-import { simStateFolder } from '../../lib/simulator/install-debian.ts'
+import { simStateFolder, writeFileLines } from '../../lib/simulator/host-folder.ts'
 import { startSimulatedLab, type SimulatedLab } from '../../lib/simulator/lab.ts'
 import { substituteGuestSources } from '../../lib/rehearsal/substitute-guest-sources.ts'
-import { createSshConnector } from '../../lib/ssh/connector.ts'
+import { createSimulatedDeployer } from '../../lib/simulator/deployer.ts'
+import { stripChecksDemoCannotSimulate } from './unsimulated-services.ts'
 
 /**
  * Simulated time runs this many times faster than real time. Measured in simulated time, soak periods and deadlines are
@@ -48,22 +46,9 @@ export async function startDemoCluster(
 ): Promise<DemoCluster> {
   // Generate throwaway values, because a demo must not use real secrets.
   const secrets = await pregenerateFakeSecrets(rendering.secrets)
-  const lab = await startSimulatedLab({
-    rendering,
-    folder,
-    pace: demoClockSpeedFactor,
-    ...(hosts === 'bare' ? {} : { configured: secrets }),
-  })
-  const routes = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
-  const connect = createSshConnector({
-    routes,
-    knownHosts: parseKnownHosts(lab.knownHosts),
-    identity: { privateKey: lab.privateKey },
-    dial: lab.dial,
-    // The timeout is generous, because both ends of the connection are in this process and a slow login only means a
-    // busy machine. An unreachable host is detected in simulated time instead.
-    connectMs: 120_000,
-  })
+  const options = { rendering, folder, pace: demoClockSpeedFactor }
+  const lab = await startSimulatedLab(hosts === 'bare' ? options : { ...options, configured: secrets })
+  const { defaults } = createSimulatedDeployer(lab, rendering, 'demo')
   let runs = 0
   return {
     clock: lab.clock,
@@ -71,20 +56,14 @@ export async function startDemoCluster(
       provideGuestStorages(lab, rendering, target)
       provideDebianReleases(lab, rendering)
       return runDeployment({
+        ...defaults,
         target: stripChecksDemoCannotSimulate(substituteGuestSources(omitCeph(target, renderers))),
         renderers,
         secrets,
-        commit: null,
-        apply: true,
-        ...defaultDeployOptions,
         acceptOutage: listServicePartRisks(target).map(({ id }) => id),
         acceptLoss: 'all',
         deployLast: listJumpHosts(target),
-        connect,
-        clock: lab.clock,
         report,
-        owner: 'demo',
-        run: 'demo',
         token: `demo-${(runs += 1)}`,
       })
     },
@@ -100,13 +79,13 @@ function provideDebianReleases(lab: SimulatedLab, { hosts }: LabRendering): void
 
 /** A lab may use storages that it does not create, such as the installer's local-zfs. The simulated nodes get them. */
 function provideGuestStorages(lab: SimulatedLab, { hosts }: LabRendering, { guests = {} }: LabRendering): void {
-  const storages = Object.values(guests).flatMap(({ storage, settings = [] }) => [
-    storage ?? '',
-    ...[...parseGuestLines(settings.join('\n'))].flatMap(([key, id]) =>
-      parseGuestKey(key).kind === storageKind ? [id] : [],
-    ),
-  ])
+  const storages: string[] = []
+  for (const { storage, settings = [] } of Object.values(guests)) {
+    storages.push(storage ?? '')
+    for (const [key, id] of parseGuestLines(settings.join('\n')))
+      if (parseGuestKey(key).kind === storageKind) storages.push(id)
+  }
   if (storages.length === 0) return
   for (const { host } of Object.values(hosts).filter(({ kind }) => kind === 'node'))
-    writeFileSync(join(lab.folder(host), simStateFolder, 'storages'), `${storages.join('\n')}\n`)
+    writeFileLines(join(lab.folder(host), simStateFolder, 'storages'), storages)
 }

@@ -2,7 +2,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { simStateFolder } from '../simulator/install-debian.ts'
+import { simStateFolder } from '../simulator/host-folder.ts'
 
 /** The test double of chown records a file's owner here, under the file's inode number. */
 const ownersFolder = join(simStateFolder, 'owners')

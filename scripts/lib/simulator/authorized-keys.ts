@@ -1,6 +1,4 @@
-/**
- * Authorizes root logins to a simulated Proxmox VE host from the current contents of the files that sshd would read.
- */
+/** Authorizes root logins to a simulated Proxmox VE host from the files that sshd would read at that moment. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
@@ -9,19 +7,15 @@ import { join } from 'node:path'
  * or a different tree is mounted.
  */
 export function isAuthorizedRootKey(folder: string, key: string): boolean {
-  return authorizedKeysFiles(folder).some((file) =>
-    readLines(join(folder, file)).some((line) => line.split(/\s+/).includes(key)),
-  )
+  const lines = authorizedKeysFiles(folder).flatMap((file) => readLines(join(folder, file)))
+  return lines.some((line) => line.split(/\s+/).includes(key))
 }
 
 /** Per sshd_config(5), the first AuthorizedKeysFile wins, and drop-ins are read first. */
 function authorizedKeysFiles(folder: string): readonly string[] {
   const dropInFolder = 'etc/ssh/sshd_config.d'
-  const files = [
-    ...listConfFiles(join(folder, dropInFolder)).map((name) => `${dropInFolder}/${name}`),
-    'etc/ssh/sshd_config',
-  ]
-  const directive = files
+  const dropIns = listConfFiles(join(folder, dropInFolder)).map((name) => `${dropInFolder}/${name}`)
+  const directive = [...dropIns, 'etc/ssh/sshd_config']
     .flatMap((file) => readLines(join(folder, file)))
     .map((line) => line.trim().split(/\s+/))
     .find(([keyword]) => keyword?.toLowerCase() === 'authorizedkeysfile')

@@ -2,7 +2,10 @@
  * The clock of a simulated lab. It runs in real time while a host is busy, and `pace` times faster while everything is
  * waiting.
  */
+import { existsSync, closeSync, openSync, writeSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Clock } from '../clock.ts'
+import { readIfExists } from './host-folder.ts'
 
 export interface SimulatedClock extends Clock {
   readonly pace: number
@@ -100,4 +103,65 @@ export function createSimulatedClock(pace: number): SimulatedClock {
       }
     },
   }
+}
+
+/**
+ * Marks the clock as busy until the returned function is called, except while a program on the host is waiting. A
+ * program signals that by writing its PID to run/sim/waits.
+ */
+export function markBusyForProgram(clock: SimulatedClock, sim: string): () => void {
+  let done: (() => void) | null = clock.markBusy()
+  const poller = setInterval(() => {
+    if (isWaiting(join(sim, 'waits'))) {
+      done?.()
+      done = null
+    } else done ??= clock.markBusy()
+  }, 50).unref()
+  return () => {
+    clearInterval(poller)
+    done?.()
+  }
+}
+
+/** A process that has been killed does not count as waiting. */
+function isWaiting(file: string): boolean {
+  const pid = readIfExists(file)?.trim() ?? ''
+  return pid !== '' && existsSync(`/proc/${pid}`)
+}
+
+export interface TimeFiles {
+  /** Writes the current time. `booted` is the host's boot time in milliseconds since the epoch. */
+  update(booted: number): void
+  close(): void
+}
+
+/**
+ * Publishes the simulated time in /proc/uptime and /run/date, because a host's programs have no other way to read it.
+ * The date has the ctime(3) format. It is outside the watched folders, because it changes every second.
+ */
+export function openTimeFiles(folder: string, clock: Pick<Clock, 'now'>): TimeFiles {
+  const uptime = openSync(join(folder, 'proc/uptime'), 'w')
+  const date = openSync(join(folder, 'run/date'), 'w')
+  let lastSecond = 0
+  return {
+    update(booted) {
+      const seconds = ((clock.now() - booted) / 1000).toFixed(2)
+      // Overwrite in place with a fixed length, so that a concurrent reader always sees a complete line.
+      writeSync(uptime, `${`${seconds} ${seconds}`.padEnd(40)}\n`, 0)
+      const second = Math.floor(clock.now() / 1000)
+      if (second === lastSecond) return
+      lastSecond = second
+      writeSync(date, `${ctime(new Date(second * 1000))}\n`, 0)
+    },
+    close() {
+      closeSync(uptime)
+      closeSync(date)
+    },
+  }
+}
+
+/** Formats a date as "Mon Nov  3 18:22:04 2025". */
+function ctime(date: Date): string {
+  const [weekday, month, , year, time] = date.toString().split(' ')
+  return `${weekday} ${month} ${String(date.getDate()).padStart(2)} ${time} ${year}`
 }

@@ -1,9 +1,8 @@
 /** Powers the guests created by the simulated pct and qm on and off, following the state on their node. */
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { basename, join } from 'node:path'
 import type { GuestCreationPlan, PerHost } from '../../../renderers/renderer.ts'
 import type { SimulatedHost } from './host.ts'
-import { readIfExists } from './file-races.ts'
+import { readIfExists, writeWithFolders } from './host-folder.ts'
 
 /**
  * Returns a function to call after every change. `uncreated` has the guests that do not exist yet, by name. `nodes` are
@@ -76,14 +75,15 @@ export function writeSimulatedGuestConfig(folder: string, guest: GuestCreationPl
   const { commands } = guest.substitute ?? guest
   const [args = [], [, , , disk = '', size = ''] = []] = commands
   const first = args.findIndex((arg) => arg.startsWith('--'))
-  const lines = args.slice(first).flatMap((arg, index, all) => {
+  const options = args.slice(first)
+  const lines: string[] = []
+  for (const [index, arg] of options.entries()) {
     const key = arg.slice(2)
-    if (index % 2 === 1 || omittedOptions.includes(key)) return []
-    return [`${key}: ${storedOptionValue(key, all[index + 1] ?? '', vmid, key === disk ? size : null)}\n`]
-  })
+    if (index % 2 === 1 || omittedOptions.includes(key)) continue
+    lines.push(`${key}: ${storedOptionValue(key, options[index + 1] ?? '', vmid, key === disk ? size : null)}\n`)
+  }
   const path = join(folder, 'etc/pve/nodes', node, tool === 'pct' ? 'lxc' : 'qemu-server', `${vmid}.conf`)
-  mkdirSync(dirname(path), { recursive: true })
-  writeFileSync(path, lines.toSorted().join(''))
+  writeWithFolders(path, lines.toSorted().join(''))
 }
 
 /** Expands a request for a new volume, such as "STORE:8,mp=/srv", to the allocated volume. */

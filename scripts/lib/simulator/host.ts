@@ -5,18 +5,14 @@ import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
-import type { SimulatedClock } from './clock.ts'
+import { once } from 'node:events'
+import { markBusyForProgram, openTimeFiles, type SimulatedClock } from './clock.ts'
 import atHand from './at-hand.sh'
-import { markBusyForProgram } from './track-busy.ts'
-import { pipeProcessToSshChannel } from './exec-channel.ts'
-import { simStateFolder } from './install-debian.ts'
+import { pipeProcessToSshChannel, createSshServer, type SimulatedExecChannel, type SshKeyPair } from './ssh-server.ts'
+import { simStateFolder, readFileLines } from './host-folder.ts'
 import type { SimulatedProcessManager } from './process-manager.ts'
 import { serveSftp } from './sftp-server.ts'
-import { createSshServer, type SimulatedExecChannel, type SshKeyPair } from './ssh-server.ts'
-import { openTimeFiles } from './time-files.ts'
-import { runTransientServices } from './transient-services.ts'
-import { runTransientTimers } from './transient-timers.ts'
-import { readIfExists } from './file-races.ts'
+import { runTransientServices, runTransientTimers } from './transient-units.ts'
 
 /** A message is one client request: a command, the start of SFTP, a jump to another host, or one SFTP request. */
 export interface SimulatedHost {
@@ -111,8 +107,9 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
   const breakConnections = () => {
     for (const socket of sockets) socket.destroy()
   }
-  const reachable = (address?: string) =>
-    isOn && !existsSync(join(sim, 'cut')) && (address === undefined || !unreachableAddresses(sim).includes(address))
+  // "dead" has the provider's addresses that the host no longer configures, while another of its addresses still works.
+  const isDead = (address?: string) => address !== undefined && readFileLines(join(sim, 'dead')).includes(address)
+  const reachable = (address?: string) => isOn && !existsSync(join(sim, 'cut')) && !isDead(address)
   const settle = () => {
     if (!isOn) return
     timers.poll()
@@ -160,9 +157,7 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
   const freezeNow = () => {
     if (thawed) return
     let resolve = () => {}
-    const promise = new Promise<void>((done) => {
-      resolve = done
-    })
+    const promise = new Promise<void>((done) => (resolve = done))
     thawed = { promise, resolve }
     for (const socket of sockets) pauseSocket(socket)
   }
@@ -226,10 +221,7 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
     socket.on('close', done)
     serveSsh(socket, done)
   })
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', reject)
-    server.listen(0, '127.0.0.1', resolve)
-  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
 
   const powerOff = async (mayBootAgain = true) => {
     isOn = false
@@ -244,6 +236,7 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
       for (const file of readdirSync(join(sim, part))) rmSync(join(sim, part, file), { recursive: true, force: true })
   }
   const powerOn = async () => {
+    if (isOn) return
     isOn = true
     booted = clock.now()
     writeFileSync(join(folder, 'proc/sys/kernel/random/boot_id'), `${randomUUID()}\n`)
@@ -257,9 +250,7 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
     port: (server.address() as AddressInfo).port,
     messages: () => messages,
     reachable,
-    drop: ({ after }) => {
-      dropAt = messages + after
-    },
+    drop: ({ after }) => void (dropAt = messages + after),
     freeze: ({ after }) => {
       freezeAt = messages + after
       if (after <= 0) freezeNow()
@@ -268,30 +259,21 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
       freezeAt = Infinity
       const frozen = thawed
       thawed = null
-      for (const socket of sockets) resumeSocket(socket)
+      for (const socket of sockets) {
+        socket.uncork()
+        socket.resume()
+      }
       frozen?.resolve()
     },
-    refuse: () => {
-      isRefusing = true
-    },
-    accept: () => {
-      isRefusing = false
-    },
-    failNextExec: (result) => {
-      failure = result
-    },
+    refuse: () => void (isRefusing = true),
+    accept: () => void (isRefusing = false),
+    failNextExec: (result) => void (failure = result),
     kill: () => powerOff(),
-    boot: async () => {
-      if (!isOn) await powerOn()
-    },
+    boot: powerOn,
   }
   await powerOn()
   let closing: Promise<void> | null = null
-  return {
-    node,
-    run,
-    close: (mayBootAgain) => (closing ??= end(mayBootAgain)),
-  }
+  return { node, run, close: (mayBootAgain) => (closing ??= end(mayBootAgain)) }
 
   async function end(mayBootAgain: boolean): Promise<void> {
     clearInterval(ticking)
@@ -304,22 +286,8 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
   }
 }
 
-/**
- * Returns the provider-assigned addresses that are unreachable because the host no longer configures them. Applies only
- * while another address of the host still works.
- */
-function unreachableAddresses(sim: string): readonly string[] {
-  const file = join(sim, 'dead')
-  return readIfExists(file)?.split('\n') ?? []
-}
-
 /** Stops traffic in both directions without closing the connection. */
 function pauseSocket(socket: Socket): void {
   socket.pause()
   socket.cork()
-}
-
-function resumeSocket(socket: Socket): void {
-  socket.uncork()
-  socket.resume()
 }

@@ -4,18 +4,13 @@
  */
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { HostAction } from '../../../renderers/renderer.ts'
+import type { FileContent } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import { listLabUnits } from '../hosts/state/boot-units.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
-import { writeSimulatedPackageDatabase } from './package-database.ts'
-import { deriveProviderNetwork } from './provider-network.ts'
-
-/**
- * The folder, relative to a host's root, where the simulated programs keep their state. It survives reboots, except for
- * the volatile parts that host.ts clears.
- */
-export const simStateFolder = 'run/sim'
+import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
+import { replaceDhcpWithStaticAddresses } from '../../../renderers/shared/formats/interfaces.ts'
+import { ensureSymlink, simStateFolder, writeFileLines, writeWithFolders } from './host-folder.ts'
 
 const folders = [
   'etc/network',
@@ -30,82 +25,176 @@ const folders = [
 ]
 const stateSubfolders = ['units', 'ip', 'link', 'timers', 'services', 'firing', 'loaded']
 
-const installSection = '[Install]\nWantedBy=multi-user.target\n'
-
 /** Units that come with Debian itself, regardless of the lab's packages. */
 const debianUnits = ['networking.service', 'ssh.service', 'systemd-sysctl.service', 'multi-user.target']
 
 /**
- * Populates a host's folder. `shared` is the sub-folder of the lab folder that all hosts share. `routed` lists extra
- * addresses that the provider routes to the host, which respond once the host has configured them.
+ * Populates a host's folder, which is directly inside the lab's folder. `routed` lists extra addresses that the provider
+ * routes to the host, which respond once the host has configured them.
  */
 export function installSimulatedDebian(
   folder: string,
   bundle: HostConfigBundle,
   rendering: LabRendering,
-  shared: string,
-  routed: readonly string[] = [],
+  routed: readonly string[],
 ): void {
   const sim = join(folder, simStateFolder)
   for (const name of folders) mkdirSync(join(folder, name), { recursive: true })
   for (const name of stateSubfolders) mkdirSync(join(sim, name), { recursive: true })
   for (const { needs } of bundle.parts) {
     for (const name of needs.directories) mkdirSync(join(folder, name), { recursive: true })
-    for (const path of [
-      ...Object.values({ ...needs.packages, ...needs.installed }),
-      ...Object.keys(needs.byHand ?? {}),
-    ])
-      writeProgramStub(join(folder, path))
+    const programs = [...Object.values({ ...needs.packages, ...needs.installed }), ...Object.keys(needs.byHand ?? {})]
+    for (const path of programs) writeProgramStub(join(folder, path))
   }
-  for (const unit of requiredUnits(bundle))
-    writeUnitStub(
-      folder,
-      unit,
-      ['enabled', 'running'].includes(listLabUnits(bundle).get(unit) ?? '') ? installSection : '',
-    )
+  writeUnitStubs(folder, bundle)
   writeSimulatedPackageDatabase(sim, bundle)
-  writeFileSync(join(sim, 'host'), `${bundle.host}\n`)
-  writeFileSync(join(sim, 'lab'), `${dirname(shared)}\n`)
-  writeFileSync(join(sim, 'kind'), `${bundle.kind}\n`)
-  writeFileSync(join(sim, 'via'), bundle.way.via.map((node) => `${node}\n`).join(''))
-  const { addresses, gateways, ports } = deriveProviderNetwork(bundle, rendering)
-  writeFileSync(join(sim, 'public'), addresses.map(({ device, address }) => `${device} ${address}\n`).join(''))
+  writeProviderNetwork(sim, bundle, rendering)
+  writeFileLines(join(sim, 'host'), [bundle.host])
+  writeFileLines(join(sim, 'lab'), [dirname(folder)])
+  writeFileLines(join(sim, 'kind'), [bundle.kind])
+  writeFileLines(join(sim, 'via'), bundle.way.via)
   const extraAddresses = routed.filter((address) => !bundle.way.addresses.includes(address))
-  writeFileSync(join(sim, 'routed'), extraAddresses.map((address) => `${address}\n`).join(''))
-  if (extraAddresses.length > 0)
-    writeFileSync(join(sim, 'dead'), extraAddresses.map((address) => `${address}\n`).join(''))
+  writeFileLines(join(sim, 'routed'), extraAddresses)
+  if (extraAddresses.length > 0) writeFileLines(join(sim, 'dead'), extraAddresses)
   // Bridges that the lab does not manage.
-  const bridges = (rendering.guestBridges ?? []).filter(
-    ({ node, isCreatedOnDemand }) => node === bundle.host && isCreatedOnDemand === undefined,
-  )
-  if (bridges.length > 0) writeFileSync(join(sim, 'bridges'), bridges.map(({ name }) => `${name}\n`).join(''))
-  writeFileSync(join(sim, 'cables'), ports.map((port) => `${port}\n`).join(''))
-  writeFileSync(join(sim, 'gateways'), gateways.map((address) => `${address}\n`).join(''))
+  const bridges = (rendering.guestBridges ?? [])
+    .filter(({ node, isCreatedOnDemand }) => node === bundle.host && isCreatedOnDemand === undefined)
+    .map(({ name }) => name)
+  if (bridges.length > 0) writeFileLines(join(sim, 'bridges'), bridges)
 }
 
 function writeProgramStub(path: string): void {
-  mkdirSync(dirname(path), { recursive: true })
   if (existsSync(path)) return
-  writeFileSync(path, '#!/bin/sh\n# Stands for the program: the simulated one is found by PATH.\n')
+  writeWithFolders(path, '#!/bin/sh\n# Stands for the program: the simulated one is found by PATH.\n')
   chmodSync(path, 0o755)
 }
 
-/**
- * Returns Debian's own units plus the units that the bundle acts on. Units whose file is in the bundle are left out.
- */
-function requiredUnits(bundle: HostConfigBundle): readonly string[] {
-  const effects = bundle.parts.flatMap((part) => [part.onRemove, ...part.files.map((file) => file.onChange)])
-  const actionUnits = effects
-    .flatMap(({ acts }) => acts)
-    .flatMap((action: HostAction) => ('unit' in action ? [action.unit] : []))
+/** Writes Debian's own units and those that the bundle acts on, unless the bundle has the unit's file. */
+function writeUnitStubs(folder: string, bundle: HostConfigBundle): void {
   const provided = new Set(bundle.parts.flatMap((part) => part.files.map((file) => file.path.split('/').at(-1))))
-  return unique([...debianUnits, ...actionUnits])
-    .filter((unit) => !provided.has(unit))
-    .toSorted()
+  const labUnits = listLabUnits(bundle)
+  for (const unit of unique([...debianUnits, ...bundle.parts.flatMap(listActionUnits)]).toSorted()) {
+    if (provided.has(unit)) continue
+    const file = unitFileName(unit)
+    const isEnabled = ['enabled', 'running'].includes(labUnits.get(unit) ?? '')
+    const install = isEnabled ? '[Install]\nWantedBy=multi-user.target\n' : ''
+    writeFileSync(join(folder, 'lib/systemd/system', file), `[Unit]\nDescription=${file}\n${install}`)
+  }
 }
 
-/** For an instance such as tinc@cluster.service, writes the template tinc@.service. */
-function writeUnitStub(folder: string, unit: string, install: string): void {
-  const file = unit.includes('@') ? unit.replace(/@[^.]*/, '@') : unit
-  writeFileSync(join(folder, 'lib/systemd/system', file), `[Unit]\nDescription=${file}\n${install}`)
+function listActionUnits({ onRemove, files }: HostConfigBundle['parts'][number]): readonly string[] {
+  const actions = [onRemove, ...files.map(({ onChange }) => onChange)].flatMap(({ acts }) => acts)
+  return actions.filter((action) => 'unit' in action).map(({ unit }) => unit)
+}
+
+/** For an instance such as tinc@cluster.service, returns the template tinc@.service. */
+function unitFileName(unit: string): string {
+  return unit.replace(/@[^.]*/, '@')
+}
+
+/**
+ * Marks every package that the host's parts need as available and installed. A rendering does not say which package
+ * provides a unit, so units are assigned to the first package of their part. `sim` is the host's simulation state
+ * folder. The simulated apt and dpkg read this database in bin/packages.sh.
+ */
+export function writeSimulatedPackageDatabase(sim: string, { parts }: HostConfigBundle): void {
+  const packages = new Map<string, Set<string>>()
+  for (const part of parts) {
+    const units = listActionUnits(part).filter((unit) => !unit.includes('@'))
+    for (const [index, [name, path]] of Object.entries(part.needs.packages).entries()) {
+      const lines = packages.get(name) ?? new Set()
+      lines.add(`path ${path}`)
+      if (index === 0) for (const unit of units) lines.add(`unit ${unit}`)
+      packages.set(name, lines)
+    }
+  }
+  for (const folder of ['archive', 'dpkg']) mkdirSync(join(sim, folder), { recursive: true })
+  for (const [name, lines] of packages) {
+    // Keep the existing entry if the host's folder is being reused.
+    if (existsSync(join(sim, 'archive', name))) continue
+    writeFileLines(join(sim, 'archive', name), [...lines])
+    writeFileSync(join(sim, 'dpkg', name), 'ii\n')
+  }
+}
+
+/**
+ * Simulates a manually configured host, to which quorate has never deployed. Call this after `installSimulatedDebian`.
+ * The units start when the host boots.
+ */
+export function preconfigureSimulatedHost(
+  folder: string,
+  bundle: HostConfigBundle,
+  rendering: LabRendering,
+  secrets: SecretValueProvider,
+): void {
+  const files = bundle.parts.flatMap((part) => part.files)
+  for (const { path, content, mode } of files) {
+    const text = rendering.contents[content] ?? []
+    const serials: Record<string, number> = {}
+    for (const piece of text) if (typeof piece === 'object' && 'serial' in piece) serials[piece.serial] = 1
+    writeWithFolders(join(folder, path), fillSecretAndSerialPlaceholders(text, secrets, serials))
+    chmodSync(join(folder, path), Number.parseInt(mode, 8))
+  }
+  for (const action of files.flatMap(({ onChange }) => onChange.acts))
+    if ('unit' in action && action.do === 'enable') enableSimulatedUnit(folder, action.unit)
+}
+
+export function enableSimulatedUnit(folder: string, unit: string): void {
+  const link = `etc/systemd/system/multi-user.target.wants/${unit}`
+  ensureSymlink(folder, link, `/lib/systemd/system/${unitFileName(unit)}`)
+}
+
+interface Stanza {
+  readonly device: string
+  /** The words of each line. */
+  readonly lines: readonly (readonly string[])[]
+}
+
+/**
+ * Records the network that a rented server is delivered with. It cannot be changed, and a host that leaves it becomes
+ * unreachable. It is read from the rendered /etc/network/interfaces (interfaces(5)), and defaults to the management
+ * addresses on eth0. Only the ports in "cables" have a link.
+ */
+function writeProviderNetwork(sim: string, bundle: HostConfigBundle, rendering: LabRendering): void {
+  const stanzas = parseStanzas(renderedInterfaces(bundle, rendering))
+  const isManagementAddress = (address: string) => bundle.way.addresses.includes(address.split('/')[0] ?? '')
+  const addresses: string[] = []
+  const gateways: string[] = []
+  const cables: string[] = []
+  for (const stanza of stanzas) {
+    const own = optionValues(stanza, 'address').filter(isManagementAddress)
+    if (own.length === 0) continue
+    for (const address of own) addresses.push(`${stanza.device} ${address}`)
+    gateways.push(...optionValues(stanza, 'gateway'))
+    for (const port of optionValues(stanza, 'bridge-ports')) cables.push(...physicalPorts(port, stanzas))
+  }
+  if (addresses.length === 0)
+    for (const address of bundle.way.addresses) addresses.push(`eth0 ${address}/${address.includes(':') ? 64 : 24}`)
+  writeFileLines(join(sim, 'public'), addresses)
+  writeFileLines(join(sim, 'gateways'), gateways)
+  writeFileLines(join(sim, 'cables'), cables)
+}
+
+/** For a bond, returns its member ports. */
+function physicalPorts(port: string, stanzas: readonly Stanza[]): readonly string[] {
+  const slaves = stanzas.filter(({ device }) => device === port).flatMap((bond) => optionValues(bond, 'bond-slaves'))
+  return slaves.length > 0 ? slaves : [port]
+}
+
+function renderedInterfaces(bundle: HostConfigBundle, rendering: LabRendering): string {
+  const file = bundle.parts.flatMap((part) => part.files).find(({ path }) => path === '/etc/network/interfaces')
+  const text: FileContent = file === undefined ? [] : (rendering.contents[file.content] ?? [])
+  return replaceDhcpWithStaticAddresses(text.filter((piece) => typeof piece === 'string').join(''))
+}
+
+function parseStanzas(text: string): readonly Stanza[] {
+  const blocks = text.split(/^(?=iface\s)/m).filter((block) => block.startsWith('iface'))
+  return blocks.map((block) => {
+    const [head = [], ...lines] = block.split('\n').map((line) => line.trim().split(/\s+/))
+    return { device: head[1] ?? '', lines }
+  })
+}
+
+function optionValues({ lines }: Stanza, key: string): readonly string[] {
+  return lines.filter(([name]) => name === key).map(([, value = '']) => value)
 }

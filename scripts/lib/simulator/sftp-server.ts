@@ -4,7 +4,7 @@
  */
 import { constants } from 'node:fs'
 import * as fs from 'node:fs/promises'
-import { confinePath } from './confine-path.ts'
+import { basename, dirname, join, resolve, sep } from 'node:path'
 import type { SftpServerStream } from './ssh-server.ts'
 
 export interface SftpServerOptions {
@@ -22,10 +22,8 @@ const truncateFlag = 16
 const exclusiveFlag = 32
 
 /** Handles a client's requests in order until the channel ends, then closes any open files. */
-export function serveSftp(
-  stream: SftpServerStream,
-  { folders, acceptMessage, waitUntilThawed }: SftpServerOptions,
-): void {
+export function serveSftp(stream: SftpServerStream, options: SftpServerOptions): void {
+  const { folders, acceptMessage, waitUntilThawed } = options
   const files = new Map<number, fs.FileHandle>()
   let next = 0
   let queue = Promise.resolve()
@@ -93,4 +91,43 @@ function toSftpStatus(error: unknown): [code: number, message: string] {
   if (code === 'ENOENT' || code === 'ENOTDIR' || code === 'EBADF' || code === 'ELOOP') return [2, 'No such file']
   if (code === 'EACCES' || code === 'EPERM' || code === 'EFAULT') return [3, 'Permission denied']
   return [4, 'Failure']
+}
+
+/**
+ * Resolves a client's path to a real path. Relative paths start at the first of `folders`, which must be real paths.
+ * `follow` decides whether a symbolic link in the last component is followed, and is false for exclusive creation.
+ * Throws EACCES for a path outside `folders`, and ENOENT if the parent is missing.
+ */
+export async function confinePath(path: string, folders: readonly string[], follow: boolean): Promise<string> {
+  const wanted = resolve(folders[0] ?? '/', path)
+  if (folders.includes(wanted)) return wanted
+  let real = follow ? await realpathIfExists(wanted) : null
+  if (real === null) {
+    const parent = dirname(wanted)
+    // Check the parent first, so that ENOENT does not reveal which folders exist outside the host's own.
+    if (!isInside(parent, folders)) throw outsideError(parent)
+    real = join(await fs.realpath(parent), basename(wanted))
+  }
+  if (!isInside(real, folders)) throw outsideError(path)
+  return real
+}
+
+async function realpathIfExists(path: string): Promise<string | null> {
+  try {
+    return await fs.realpath(path)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    // Reject a dangling link, because creating the file would follow it.
+    const entry = await fs.lstat(path).catch(() => null)
+    if (entry?.isSymbolicLink()) throw outsideError(path)
+    return null
+  }
+}
+
+function isInside(path: string, folders: readonly string[]): boolean {
+  return folders.some((folder) => path === folder || path.startsWith(folder + sep))
+}
+
+function outsideError(path: string): Error {
+  return Object.assign(new Error(`${path} is outside of the host's folder`), { code: 'EACCES' })
 }

@@ -4,7 +4,8 @@
  */
 import type { Socket } from 'node:net'
 import type { EventEmitter } from 'node:events'
-import type { Duplex, Writable } from 'node:stream'
+import type { Duplex, Writable, Readable } from 'node:stream'
+import type { ChildProcessWithoutNullStreams } from 'node:child_process'
 import ssh2, { type AuthContext, type Connection, type ServerChannel, type Session } from 'ssh2'
 
 export interface SshKeyPair {
@@ -50,10 +51,13 @@ const maxSessions = 10
  */
 export function generateSshKeyPair(): SshKeyPair {
   const pair = ssh2.utils.generateKeyPairSync('ed25519')
-  if (ssh2.utils.parseKey(pair.private) instanceof Error || ssh2.utils.parseKey(pair.public) instanceof Error) {
-    return generateSshKeyPair()
-  }
+  if ([pair.private, pair.public].some((key) => ssh2.utils.parseKey(key) instanceof Error)) return generateSshKeyPair()
   return { privateKey: pair.private, publicKey: pair.public.split(' ').slice(0, 2).join(' ') }
+}
+
+/** A line for known_hosts. It includes the port unless that is 22, as described in sshd(8). */
+export function formatHostKeyLine(address: string, port: number, { publicKey }: SshKeyPair): string {
+  return `${port === 22 ? address : `[${address}]:${port}`} ${publicKey}\n`
 }
 
 /**
@@ -98,9 +102,7 @@ function serve(connection: Connection, handlers: SshRequestHandlers): void {
     if (sessions >= maxSessions) return reject()
     sessions += 1
     const session = accept()
-    session.on('close', () => {
-      sessions -= 1
-    })
+    session.on('close', () => (sessions -= 1))
     serveSession(session, handlers)
   })
   connection.on('tcpip', (accept, reject, { destIP, destPort }) => {
@@ -134,4 +136,78 @@ function serveSession(session: Session, handlers: SshRequestHandlers): void {
   session.on('sftp', (accept) => {
     if (handlers.acceptMessage()) handlers.sftp(accept())
   })
+}
+
+/** Hooks around each request to a persistent shell, which the deployer reuses for several calls. */
+export interface PersistentSshShellHooks {
+  /** Resolves to false if the request is to be dropped. */
+  onRequest(): Promise<boolean>
+  onResponse(): void
+}
+
+/**
+ * Resolves when the command has exited and all its output has been sent. If the client disconnects, the command's input
+ * and output are closed but it keeps running, as under sshd. `hooks.onRequest` is not called for the first request.
+ */
+export async function pipeProcessToSshChannel(
+  child: ChildProcessWithoutNullStreams,
+  channel: SimulatedExecChannel,
+  hooks: PersistentSshShellHooks,
+): Promise<void> {
+  let isRequestPending = true
+  const closed = new Promise<void>((resolve) => channel.once('close', resolve))
+  // A command may exit before it has read all its input.
+  child.stdin.on('error', () => child.stdin.destroy())
+  channel.on('error', () => channel.close())
+  const forwardInput = async () => {
+    for await (const chunk of channel.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
+      if (!isRequestPending) {
+        isRequestPending = true
+        if (!(await hooks.onRequest())) return
+      }
+      if (child.stdin.writable) await write(child.stdin, chunk, closed)
+    }
+    child.stdin.end()
+  }
+  const detectResponseEnd = (chunk: Buffer) => {
+    if (chunk.at(-1) !== 0) return
+    isRequestPending = false
+    hooks.onResponse()
+  }
+  forwardInput().catch(() => child.stdin.end())
+  void closed.then(() => {
+    child.stdin.end()
+    child.stdout.destroy()
+    child.stderr.destroy()
+  })
+  const ended = new Promise<{ code: number | null; signal: NodeJS.Signals | null; why: string }>((resolve) => {
+    child.once('error', (error) => resolve({ code: 126, signal: null, why: error.message }))
+    child.once('close', (code, signal) => resolve({ code, signal, why: '' }))
+  })
+  const forwardOutput = async (source: Readable, sink: Writable, onChunk?: (chunk: Buffer) => void) => {
+    try {
+      for await (const chunk of source as AsyncIterable<Buffer>) {
+        onChunk?.(chunk)
+        await write(sink, chunk, closed)
+      }
+    } catch (error) {
+      // A premature close only means that the client disconnected.
+      if ((error as NodeJS.ErrnoException).code !== 'ERR_STREAM_PREMATURE_CLOSE') throw error
+    }
+  }
+  const stdoutSent = forwardOutput(child.stdout, channel, detectResponseEnd)
+  await Promise.all([stdoutSent, forwardOutput(child.stderr, channel.stderr)])
+  const { code, signal, why: errorMessage } = await ended
+  if (errorMessage !== '') await write(channel.stderr, Buffer.from(`${errorMessage}\n`), closed)
+  if (code !== null) channel.exit(code)
+  else channel.exit((signal ?? 'SIGKILL').slice(3), false, '')
+  channel.end()
+}
+
+/**
+ * Waits until the bytes are sent, which provides backpressure. Also resolves on `closed`, because a closed channel
+ * never calls back.
+ */
+function write(sink: Writable, chunk: Buffer, closed: Promise<void>): Promise<void> {
+  return Promise.race([new Promise<void>((resolve) => void sink.write(chunk, () => resolve())), closed])
 }

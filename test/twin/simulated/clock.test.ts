@@ -3,8 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { markBusyForProgram } from '../../../scripts/lib/simulator/track-busy.ts'
-import { createSimulatedClock } from '../../../scripts/lib/simulator/clock.ts'
+import { markBusyForProgram, createSimulatedClock } from '../../../scripts/lib/simulator/clock.ts'
 
 const wall = (ms: number) => new Promise((resolve) => void setTimeout(resolve, ms))
 
