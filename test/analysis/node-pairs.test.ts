@@ -7,8 +7,7 @@ import {
   type FailureImpact,
 } from '../../scripts/lib/analysis/analyze-failures.ts'
 import { maxNodesForFullPairFailureAnalysis } from '../../scripts/lib/analysis/failure-scenario.ts'
-import { benchmarkQuorumCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
-import { generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
+import { benchmarkQuorumCellsRenderer, generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
 import { parseValidLab } from '../definition/valid-lab.ts'

@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { benchmarkDeployments } from '../../scripts/lib/bench/deploy-times.ts'
-import { measurePlanPeakBytes } from '../../scripts/lib/bench/plan-memory.ts'
+import { measurePlanPeakBytes } from '../../scripts/lib/bench/footprint.ts'
 import type { BenchReport } from '../../scripts/lib/bench/report.ts'
 import { timeTasksRoundRobin, summarizeTimings } from '../../scripts/lib/bench/timing.ts'
 import { formatBenchmarkReport } from '../../scripts/lib/review/text/bench-text.ts'

@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { assertWorkloadFilesChanged, renderWorkloadFiles } from '../../scripts/lib/bench/changed-files.ts'
+import { assertWorkloadFilesChanged, renderWorkloadFiles } from '../../scripts/lib/bench/workloads.ts'
 import { createFakeSecrets } from '../../scripts/lib/secrets/sources.ts'
 
 const files = [

@@ -2,7 +2,7 @@
  * Counts the work of the previews for a lab and for one with four times as many hosts. Prints `PreviewWorkCounts` for
  * each kind of change.
  */
-import type { PreviewStageTimes } from '../../scripts/lib/bench/preview-stages.ts'
+import type { PreviewStageTimes } from '../../scripts/lib/bench/preview-times.ts'
 import { previewChanges, smallHostCount, largeHostCount, measurePreviews } from './previews.ts'
 import { startWorkCounter } from './work-counter.ts'
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { copySimulatedHosts, removeSimulatedHosts } from '../../scripts/lib/bench/host-folders.ts'
+import { copySimulatedHosts, removeSimulatedHosts } from '../../scripts/lib/bench/example-hosts.ts'
 
 test('a copy of a simulated host keeps the recorded owners of its files', () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-copy-'))

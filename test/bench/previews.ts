@@ -1,8 +1,11 @@
 /** The labs whose previews are compared, by counted work and by time. */
 import { renderers } from '../../renderers/index.ts'
-import { benchmarkQuorumCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
-import { generateSyntheticLab, type SyntheticLabOptions } from '../../scripts/lib/bench/synthetic-labs.ts'
-import { measurePreviewStages, type PreviewStageTimes } from '../../scripts/lib/bench/preview-stages.ts'
+import {
+  benchmarkQuorumCellsRenderer,
+  generateSyntheticLab,
+  type SyntheticLabOptions,
+} from '../../scripts/lib/bench/synthetic-labs.ts'
+import { measurePreviewStages, type PreviewStageTimes } from '../../scripts/lib/bench/preview-times.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 
 export const previewRenderers = [...renderers, benchmarkQuorumCellsRenderer]

@@ -1,8 +1,11 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { benchmarkQuorumCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
-import { splitHostsIntoBenchmarkClusters, generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
+import {
+  benchmarkQuorumCellsRenderer,
+  splitHostsIntoBenchmarkClusters,
+  generateSyntheticLab,
+} from '../../scripts/lib/bench/synthetic-labs.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { encryptBenchmarkSecrets } from '../../scripts/lib/bench/secrets-file.ts'
+import { encryptBenchmarkSecrets } from '../../scripts/lib/bench/example-hosts.ts'
 import { renderLabOrThrow } from '../../scripts/lib/bundle/load-lab.ts'
 import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 import { createTemporaryRepository } from '../bundle/temporary-repository.ts'

@@ -2,8 +2,11 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { HostEffect, RolloutLayer } from '../../renderers/renderer.ts'
-import { benchmarkQuorumCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
-import { splitHostsIntoBenchmarkClusters, generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
+import {
+  benchmarkQuorumCellsRenderer,
+  splitHostsIntoBenchmarkClusters,
+  generateSyntheticLab,
+} from '../../scripts/lib/bench/synthetic-labs.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'

@@ -5,6 +5,7 @@
 import type { Probe } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import { substituteGuestSources } from '../rehearsal/substitute-guest-sources.ts'
+import { mapHostBundles } from '../simulator/bundles.ts'
 
 const servicesWithoutTestDouble = ['k3s', 'prometheus']
 
@@ -13,8 +14,7 @@ const servicesWithoutTestDouble = ['k3s', 'prometheus']
  * it may install its packages, which a simulated host already has.
  */
 export function adaptRenderingToTestDoubles(rendering: LabRendering): LabRendering {
-  const hosts = Object.entries(rendering.hosts).map(([host, bundle]) => [host, adaptBundle(bundle)] as const)
-  return substituteGuestSources({ ...rendering, packages: 'install', hosts: Object.fromEntries(hosts) })
+  return substituteGuestSources({ ...mapHostBundles(rendering, adaptBundle), packages: 'install' })
 }
 
 function adaptBundle(bundle: HostConfigBundle): HostConfigBundle {

@@ -2,13 +2,13 @@
  * Times Ansible on the files and commands of a rollout. It is tuned for speed: it gathers no facts, uses pipelining,
  * and reuses its connections, also those to the jump hosts.
  */
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { HostFileTexts } from './changed-files.ts'
-import type { SandboxedSshServers } from './openssh-servers.ts'
-import { runBenchProgram } from './run-program.ts'
+import { writeWithFolders } from '../simulator/host-folder.ts'
+import type { HostFileTexts, HostWorkload } from './workloads.ts'
+import { readServerPublicKey, type SandboxedSshServers } from './openssh-servers.ts'
+import { runBenchProgram } from './programs.ts'
 import { measureSeconds } from './timing.ts'
-import type { HostWorkload } from './workloads.ts'
 
 /** Returns a version such as "2.14.18", or null if Ansible is not installed. */
 export async function ansibleVersion(): Promise<string | null> {
@@ -40,8 +40,7 @@ export async function timeAnsibleRollout(
   folder: string,
 ): Promise<number> {
   const write = (name: string, text: string) => {
-    mkdirSync(dirname(join(folder, name)), { recursive: true })
-    writeFileSync(join(folder, name), text)
+    writeWithFolders(join(folder, name), text)
     return join(folder, name)
   }
   for (const [name, text] of rollout.texts) write(join('files', name), text)
@@ -111,20 +110,18 @@ function listPlays(workloads: readonly HostWorkload[], concurrency: AnsibleConcu
   const play = (hosts: readonly HostWorkload[], tasks: readonly object[]) => ({
     hosts: hosts.map(({ host }) => host),
     gather_facts: false,
-    ...(concurrency === 'serial' ? { serial: 1 } : {}),
+    ...(concurrency === 'serial' && { serial: 1 }),
     tasks,
   })
   const run = (list: string) => ({ 'ansible.builtin.command': { argv: '{{ item }}' }, loop: `{{ ${list} }}` })
   const copy = { src: '{{ item.src }}', dest: '{{ item.dest }}', mode: '{{ item.mode }}' }
   const nodes = workloads.filter(({ creation }) => creation.length > 0)
-  return [
-    ...(nodes.length === 0 ? [] : [play(nodes, [run('creation')])]),
-    play(workloads, [{ 'ansible.builtin.copy': copy, loop: '{{ files }}' }, run('commands')]),
-  ]
+  const deploy = play(workloads, [{ 'ansible.builtin.copy': copy, loop: '{{ files }}' }, run('commands')])
+  return nodes.length === 0 ? [deploy] : [play(nodes, [run('creation')]), deploy]
 }
 
 function formatKnownHosts({ jumpHosts, servers }: AnsibleRollout): string {
-  return [...jumpHosts.keys()].map((host) => `${host} ${readFileSync(`${servers.hostKey(host)}.pub`, 'utf8')}`).join('')
+  return [...jumpHosts.keys()].map((host) => `${host} ${readServerPublicKey(servers, host)}`).join('')
 }
 
 function formatSshConfig({ jumpHosts, servers }: AnsibleRollout, knownHosts: string, folder: string): string {

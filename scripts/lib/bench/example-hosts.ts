@@ -2,26 +2,39 @@
  * The example lab's hosts for timed runs. They are simulated hosts with a real clock, and each has a real OpenSSH server
  * on loopback in front of it.
  */
-import { copyFileSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { copyFileSync, mkdirSync, readFileSync, renameSync, rmSync, existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { execFileSync, spawnSync } from 'node:child_process'
 import type { SecretValueProvider } from '../bundle/fill-placeholders.ts'
-import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
 import { loadServiceRenderers } from '../definition/load-renderers.ts'
 import type { LabSourceFile } from '../definition/read-sources.ts'
 import type { DeployOutcome } from '../engine/outcome.ts'
 import { pregenerateFakeSecrets } from '../secrets/sources.ts'
 import { quoratePackageRoot } from '../roots.ts'
 import { startSimulatedLab } from '../simulator/lab.ts'
+import type { Renderer } from '../../../renderers/renderer.ts'
+import { runDeployment } from '../deploy/deploy.ts'
+import { listJumpHosts } from '../rollout/planner-options.ts'
+import { writeWithFolders, simStateFolder } from '../simulator/host-folder.ts'
+import { createSimulatedDeployer } from '../simulator/deployer.ts'
+import { secretsFileName } from '../definition/secrets-file.ts'
+import { parseAgeIdentities } from '../secrets/age-identities.ts'
+import { decryptSopsDataKey } from '../secrets/data-key.ts'
+import { createSopsText, updateSopsText } from '../secrets/encrypt-file.ts'
+import { generateAgeIdentityFile } from '../secrets/own-identity.ts'
+import { parseSopsFile } from '../secrets/sops-file.ts'
+import { unique, filterValues } from '../../../renderers/shared/collections.ts'
 import { adaptRenderingToTestDoubles } from './adapt-to-test-doubles.ts'
-import type { BenchmarkSshPortsAndKeys } from './environment.ts'
-import { deployToNewSimulatedHosts } from './first-deployment.ts'
-import { copySimulatedHosts } from './host-folders.ts'
-import { createInstalledLauncher } from './installed-launcher.ts'
-import { createBenchRepository } from './lab-repository.ts'
-import { startSandboxedSshServers, type SandboxedHost, type SandboxedSshServers } from './openssh-servers.ts'
+import type { BenchmarkSshPortsAndKeys } from './loopback-connector.ts'
+import { createInstalledLauncher, createBenchRepository, runBenchProgram } from './programs.ts'
+import {
+  startSandboxedSshServers,
+  readServerPublicKey,
+  type SandboxedHost,
+  type SandboxedSshServers,
+} from './openssh-servers.ts'
 import { readExampleLab, renderLabSources, type PlannedBenchRollout } from './rollout-estimates.ts'
-import { runBenchProgram } from './run-program.ts'
-import { encryptBenchmarkSecrets } from './secrets-file.ts'
 
 export interface ExampleLabHosts {
   /** Has one root directory per host. */
@@ -40,7 +53,9 @@ export async function startExampleLabHosts(
   folder: string,
   changes: readonly PlannedBenchRollout[],
 ): Promise<ExampleLabHosts> {
-  const [hostsFolder, snapshot, repository] = [join(folder, 'hosts'), join(folder, 'deployed'), join(folder, 'git')]
+  const hostsFolder = join(folder, 'hosts')
+  const snapshot = join(folder, 'deployed')
+  const repository = join(folder, 'git')
   const renderers = await loadServiceRenderers(quoratePackageRoot)
   const declared = renderLabSources(readExampleLab(), renderers).secrets
   const secrets = await pregenerateFakeSecrets(declared)
@@ -48,11 +63,9 @@ export async function startExampleLabHosts(
   const sources = [...readExampleLab(), ...(await encryptBenchmarkSecrets(declared, secrets, env.SOPS_AGE_KEY_FILE))]
   const current = adaptRenderingToTestDoubles(renderLabSources(sources, renderers))
   const launcher = createInstalledLauncher(folder)
-  const names = new Set(changes.flatMap(({ after }) => Object.keys(after.hosts)))
-  const servers = await startSandboxedSshServers(
-    folder,
-    [...names].map((name) => describeSandbox(hostsFolder, name)),
-  )
+  const names = unique(changes.flatMap(({ after }) => Object.keys(after.hosts)))
+  const sandboxes = names.map((name) => describeSandbox(hostsFolder, name))
+  const servers = await startSandboxedSshServers(folder, sandboxes)
   try {
     installHostKeys(hostsFolder, current, servers)
     await deployToNewSimulatedHosts(hostsFolder, current, renderers, secrets)
@@ -82,9 +95,8 @@ export async function startExampleLabHosts(
       copySimulatedHosts(snapshot, hostsFolder)
       installHostKeys(hostsFolder, after, servers)
       // The simulated lab powers a guest in `guests` off until its node starts it.
-      const newGuests = Object.entries(after.guests ?? {}).filter(([name]) => current.hosts[name] === undefined)
-      const rendering = { ...after, guests: Object.fromEntries(newGuests) }
-      const simulated = await startSimulatedLab({ rendering, folder: hostsFolder, pace: 1 })
+      const guests = filterValues(after.guests ?? {}, (_, name) => current.hosts[name] === undefined)
+      const simulated = await startSimulatedLab({ rendering: { ...after, guests }, folder: hostsFolder, pace: 1 })
       try {
         return await use(await commitChange(changed, after))
       } finally {
@@ -113,12 +125,101 @@ function installHostKeys(hostsFolder: string, { hosts }: LabRendering, servers: 
 
 /** As in a real lab, the keys of the guests that quorate creates are not pinned. */
 function describeSshAccess({ hosts }: LabRendering, servers: SandboxedSshServers): BenchmarkSshPortsAndKeys {
-  const bundles = Object.values(hosts)
-  const ports = bundles.flatMap(({ host, way }) =>
-    way.addresses.map((address) => [address, servers.port(host)] as const),
-  )
-  const pin = ({ host }: HostConfigBundle) =>
-    `[127.0.0.1]:${servers.port(host)} ${readFileSync(`${servers.hostKey(host)}.pub`, 'utf8')}`
-  const pinned = bundles.filter(({ way }) => way.guest === undefined)
-  return { ports: Object.fromEntries(ports), knownHosts: pinned.map(pin).join(''), identity: servers.identity }
+  const ports: Record<string, number> = {}
+  let knownHosts = ''
+  for (const { host, way } of Object.values(hosts)) {
+    const port = servers.port(host)
+    for (const address of way.addresses) ports[address] = port
+    if (way.guest === undefined) knownHosts += `[127.0.0.1]:${port} ${readServerPublicKey(servers, host)}`
+  }
+  return { ports, knownHosts, identity: servers.identity }
+}
+
+/**
+ * The hosts start with their files in place, because adopting them is faster than deploying everything. They are left in
+ * `folder`, powered off. Every timed run starts from this state.
+ */
+export async function deployToNewSimulatedHosts(
+  folder: string,
+  target: LabRendering,
+  renderers: readonly Renderer[],
+  secrets: SecretValueProvider,
+): Promise<void> {
+  const lab = await startSimulatedLab({ rendering: target, folder, pace: 50, configured: secrets })
+  try {
+    // The test doubles of pct and qm look for this file on the guest's node.
+    for (const { node, vmid } of Object.values(target.guests ?? {}))
+      writeWithFolders(join(lab.folder(node), 'run/guests', String(vmid)), 'running')
+    const { defaults } = createSimulatedDeployer(lab, target, 'bench')
+    const deployLast = listJumpHosts(target)
+    const { failure } = await runDeployment({ ...defaults, target, renderers, secrets, adopt: true, deployLast })
+    if (failure !== null) throw new Error(`the first deployment failed: ${failure.what}`)
+  } finally {
+    await lab.close()
+  }
+}
+
+/**
+ * Returns a secrets.yaml with throwaway values, so that a timed deployment decrypts it like any other. Writes a new age
+ * identity to `keyFile`. Returns no file if the lab stores no secret.
+ */
+export async function encryptBenchmarkSecrets(
+  declared: LabRendering['secrets'],
+  values: SecretValueProvider,
+  keyFile: string,
+): Promise<readonly LabSourceFile[]> {
+  const [first, ...others] = Object.entries(declared)
+    .filter(([, { madeOn }]) => madeOn === undefined)
+    .map(([id, { kind }]) => ({
+      path: id.split('.'),
+      value: values.value(id, kind, kind === 'rsa-key-pair' ? 'private' : 'whole'),
+    }))
+  if (first === undefined) return []
+  let text = requireText(await createSopsText([await generateAgeIdentityFile(keyFile)], first))
+  const identities = parseAgeIdentities(readFileSync(keyFile, 'utf8'), keyFile)
+  const found = await decryptSopsDataKey(parseSopsFile(text, secretsFileName).recipients, identities, secretsFileName)
+  for (const secret of others)
+    text = requireText('key' in found ? updateSopsText(text, secretsFileName, found.key, secret) : null)
+  return [{ path: secretsFileName, text }]
+}
+
+function requireText(text: string | null): string {
+  if (text === null) throw new Error("the benchmark's secrets cannot be encrypted")
+  return text
+}
+
+/** The test double of chown records a file's owner here, under the file's inode number. */
+const ownersFolder = join(simStateFolder, 'owners')
+
+/** Copies the folder with the hosts' root directories, replacing `to`. The hosts must be powered off. */
+export function copySimulatedHosts(from: string, to: string): void {
+  removeSimulatedHosts(to)
+  execFileSync('cp', ['-a', from, to])
+  for (const host of readdirSync(from).filter((name) => existsSync(join(from, name, ownersFolder))))
+    copyRecordedOwners(join(from, host), join(to, host))
+}
+
+export function removeSimulatedHosts(folder: string): void {
+  // Without quorum, /etc/pve is read-only for an ordinary user.
+  spawnSync('chmod', ['-R', 'u+rwX', folder])
+  // Retry, because a process started by a session may briefly outlive its connection.
+  rmSync(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 })
+}
+
+function copyRecordedOwners(from: string, to: string): void {
+  const recorded = new Set(readdirSync(join(from, ownersFolder)))
+  const newInodes = listInodes(to)
+  rmSync(join(to, ownersFolder), { recursive: true })
+  mkdirSync(join(to, ownersFolder))
+  for (const [path, inode] of listInodes(from)) {
+    const newInode = newInodes.get(path)
+    if (recorded.has(inode) && newInode !== undefined)
+      copyFileSync(join(from, ownersFolder, inode), join(to, ownersFolder, newInode))
+  }
+}
+
+/** Inode numbers by relative path. */
+function listInodes(root: string): ReadonlyMap<string, string> {
+  const output = execFileSync('find', [root, '-printf', String.raw`%i %P\n`], { encoding: 'utf8' })
+  return new Map([...output.matchAll(/^(\d+) (.+)$/gm)].map(([, inode = '', path = '']) => [path, inode]))
 }

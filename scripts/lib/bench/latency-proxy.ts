@@ -26,14 +26,11 @@ export async function startLatencyProxy(targetPort: number, delayMs: number): Pr
       last = now
       tripCount += 1
     })
-    for (const [from, to] of [
-      [client, upstream],
-      [upstream, client],
-    ] as const) {
-      sockets.add(from)
-      forward(from, to, delayMs)
-      from.on('error', () => to.destroy())
-      from.on('close', () => sockets.delete(from))
+    forward(client, upstream, delayMs)
+    forward(upstream, client, delayMs)
+    for (const socket of [client, upstream]) {
+      sockets.add(socket)
+      socket.on('close', () => sockets.delete(socket))
     }
   })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
@@ -54,4 +51,5 @@ function forward(from: Socket, to: Socket, delayMs: number): void {
   from.on('data', (chunk: Buffer) => later(() => to.writable && to.write(chunk)))
   from.on('end', () => later(() => to.end()))
   from.on('close', () => later(() => to.destroy()))
+  from.on('error', () => to.destroy())
 }

@@ -17,6 +17,8 @@ import { connect, createServer, type AddressInfo } from 'node:net'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
+import { readIfExists } from '../simulator/host-folder.ts'
+import { probeTcpPort } from '../rehearsal/machines/wait.ts'
 
 export const localSshdBinaryPath = ['/usr/sbin/sshd', '/usr/local/sbin/sshd'].find((path) => existsSync(path)) ?? null
 
@@ -92,9 +94,8 @@ export async function startSandboxedSshServers(
       const port = await findFreePort()
       const config = join(folder, `${host.name}.conf`)
       writeFileSync(config, sshdConfig(host, port, { hostKey: hostKey(host.name), identity, systemFolders }))
-      const child = spawn(localSshdBinaryPath ?? '', ['-D', '-e', '-f', config], {
-        stdio: ['ignore', 'ignore', 'pipe'],
-      })
+      const args = ['-D', '-e', '-f', config]
+      const child = spawn(localSshdBinaryPath ?? '', args, { stdio: ['ignore', 'ignore', 'pipe'] })
       let errors = ''
       child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()))
       servers.push({ child, exited: new Promise((resolve) => child.once('close', () => resolve())) })
@@ -109,6 +110,11 @@ export async function startSandboxedSshServers(
   return { port: (host) => ports.get(host) ?? 1, hostKey, identity, close }
 }
 
+/** The result ends with a line break. */
+export function readServerPublicKey(servers: SandboxedSshServers, host: string): string {
+  return readFileSync(`${servers.hostKey(host)}.pub`, 'utf8')
+}
+
 /**
  * Starts hosts that have only fake systemd tools. `hosts` maps each host name to its address in the lab. `folders` are
  * created on every host.
@@ -121,15 +127,13 @@ export async function startBenchmarkSshServers(
   // Retry, because a process started by a session may briefly outlive its server.
   const cleanUp = () => rmSync(base, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 })
   process.once('exit', cleanUp)
-  for (const host of Object.keys(hosts)) {
+  const sandboxes = Object.keys(hosts).map((host) => {
     for (const folder of ['run/systemd/system', 'etc/systemd/system', ...folders])
       mkdirSync(join(base, host, folder), { recursive: true })
     writeFakePrograms(base, host)
-  }
-  const servers = await startSandboxedSshServers(
-    base,
-    Object.keys(hosts).map((name) => ({ name, root: join(base, name), programs: join(base, `${name}.bin`) })),
-  )
+    return { name: host, root: join(base, host), programs: join(base, `${host}.bin`) }
+  })
+  const servers = await startSandboxedSshServers(base, sandboxes)
   const names = new Map(Object.entries(hosts).map(([host, address]) => [address, host]))
   const port = (address: string) => servers.port(names.get(address) ?? '')
   return {
@@ -142,16 +146,11 @@ export async function startBenchmarkSshServers(
         socket.once('error', reject)
       }),
     knownHosts: Object.entries(hosts)
-      .map(([host, address]) => `${address} ${readFileSync(`${servers.hostKey(host)}.pub`, 'utf8')}`)
+      .map(([host, address]) => `${address} ${readServerPublicKey(servers, host)}`)
       .join(''),
     privateKey: readFileSync(servers.identity, 'utf8'),
     root: (host) => join(base, host),
-    systemctlCalls: (host) =>
-      existsSync(join(base, `${host}.told`))
-        ? readFileSync(join(base, `${host}.told`), 'utf8')
-            .split('\n')
-            .slice(0, -1)
-        : [],
+    systemctlCalls: (host) => (readIfExists(join(base, `${host}.told`)) ?? '').split('\n').slice(0, -1),
     async close() {
       await servers.close()
       process.off('exit', cleanUp)
@@ -166,11 +165,8 @@ interface SshdFiles {
   readonly systemFolders: readonly string[]
 }
 
-function sshdConfig(
-  { root, programs, env }: SandboxedHost,
-  port: number,
-  { hostKey, identity, systemFolders }: SshdFiles,
-): string {
+function sshdConfig({ root, programs, env }: SandboxedHost, port: number, files: SshdFiles): string {
+  const { hostKey, identity, systemFolders } = files
   // bash reads ~/.bashrc for every command from sshd, except in a nested shell. SHLVL=1 keeps that file out of the
   // measurement.
   const variables = { ...env, SHLVL: '1', QUORATE_ROOT: root, PATH: [programs, ...systemFolders].join(':') }
@@ -201,21 +197,12 @@ function sshdConfig(
  * change the machine that runs the benchmark. Note that sshd ignores every `SetEnv` line except the first.
  */
 export function assertSshServerUsesSandboxRoot(port: number, identity: string, root: string): void {
-  const options = [
-    'BatchMode=yes',
-    'StrictHostKeyChecking=no',
-    'UserKnownHostsFile=/dev/null',
-    'LogLevel=ERROR',
-  ].flatMap((option) => ['-o', option])
-  const actualRoot = execFileSync(
-    'ssh',
-    ['-F', 'none', '-i', identity, '-p', String(port), ...options, '127.0.0.1', 'printf %s "$QUORATE_ROOT"'],
-    { encoding: 'utf8' },
-  )
-  if (actualRoot !== root)
-    throw new Error(
-      `Commands run through the sshd on port ${port} use ${actualRoot === '' ? "this machine's own /" : actualRoot} as their root instead of ${root}`,
-    )
+  const options = ['BatchMode=yes', 'StrictHostKeyChecking=no', 'UserKnownHostsFile=/dev/null', 'LogLevel=ERROR']
+  const args = ['-F', 'none', '-i', identity, '-p', String(port), ...options.flatMap((option) => ['-o', option])]
+  const actualRoot = execFileSync('ssh', [...args, '127.0.0.1', 'printf %s "$QUORATE_ROOT"'], { encoding: 'utf8' })
+  if (actualRoot === root) return
+  const used = actualRoot === '' ? "this machine's own /" : actualRoot
+  throw new Error(`Commands run through the sshd on port ${port} use ${used} as their root instead of ${root}`)
 }
 
 /** Fakes as much of systemd as a deployment needs. Every unit is healthy, and timers are accepted but never fire. */
@@ -261,15 +248,7 @@ export function findFreePort(): Promise<number> {
  */
 export async function waitForSshdPort(port: number, errors: () => string): Promise<void> {
   for (let attempt = 0; attempt < 200; attempt += 1) {
-    const open = await new Promise<boolean>((resolve) => {
-      const socket = connect({ host: '127.0.0.1', port })
-      socket.once('connect', () => {
-        socket.destroy()
-        resolve(true)
-      })
-      socket.once('error', () => resolve(false))
-    })
-    if (open) return
+    if (await probeTcpPort({ host: '127.0.0.1', port }, 'connect')) return
     await new Promise((resolve) => setTimeout(resolve, 25))
   }
   throw new Error(`sshd does not answer on port ${port}: ${errors()}`)

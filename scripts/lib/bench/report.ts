@@ -1,8 +1,8 @@
 /** The results of a benchmark, as plain data that --json prints. */
 import type { InstallFootprint } from './footprint.ts'
-import type { PreviewStageTimes } from './preview-stages.ts'
 import type { RolloutFigures } from './rollout-times.ts'
 import type { TimingStats } from './timing.ts'
+import type { PreviewTimes } from './preview-times.ts'
 
 export interface BenchReport {
   readonly format: 1
@@ -38,7 +38,7 @@ export interface BenchReport {
     readonly ansible: null
   } | null
   /** Median milliseconds per stage, for the example lab and for synthetic labs of 300 hosts. */
-  readonly preview: Readonly<Record<'example' | 'cells' | 'oneVpn', PreviewStageTimes>>
+  readonly preview: PreviewTimes
   /** Typical changes to the example lab. */
   readonly rollouts?: readonly RolloutFigures[]
   /** Throughput of one TCP stream in Mbit/s, by VPN program. */
@@ -55,12 +55,4 @@ export interface BenchmarkBaselineComparison {
   readonly floor: TimingStats
   /** quorate's median divided by the baseline's median. */
   readonly ratio: number
-}
-
-/** Compares timings of the same work from the same benchmark run. `floor` is the baseline. */
-export function compareTimingsWithBaseline({
-  quorate,
-  floor,
-}: Readonly<Record<'quorate' | 'floor', TimingStats>>): BenchmarkBaselineComparison {
-  return { quorate, floor, ratio: quorate.median / floor.median }
 }

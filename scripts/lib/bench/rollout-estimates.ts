@@ -36,18 +36,21 @@ export interface PlannedBenchRollout {
   readonly workloads: readonly HostWorkload[]
 }
 
-export function readExampleLab(): readonly LabSourceFile[] {
+type Sources = readonly LabSourceFile[]
+
+export function readExampleLab(): Sources {
   return readLabSourceFiles(join(quoratePackageRoot, 'lab'))
 }
 
-export function addGuestToExampleLab(sources: readonly LabSourceFile[]): readonly LabSourceFile[] {
-  const copies = sources
-    .filter(({ path }) => path === 'guests/vdi2.yaml')
-    .map(({ text }) => ({
-      path: 'guests/vdi3.yaml',
-      text: text.replace('vmid: 122', 'vmid: 123').replace('10.0.1.22', '10.0.1.23'),
-    }))
-  return [...sources, ...copies]
+export function editLabSource(sources: Sources, path: string, change: (text: string) => string): Sources {
+  return sources.map((source) => (source.path === path ? { ...source, text: change(source.text) } : source))
+}
+
+export function addGuestToExampleLab(sources: Sources): Sources {
+  const model = sources.find(({ path }) => path === 'guests/vdi2.yaml')
+  if (model === undefined) return sources
+  const text = model.text.replace('vmid: 122', 'vmid: 123').replace('10.0.1.22', '10.0.1.23')
+  return [...sources, { path: 'guests/vdi3.yaml', text }]
 }
 
 export async function planBenchmarkRollouts(): Promise<readonly PlannedBenchRollout[]> {
@@ -56,9 +59,8 @@ export async function planBenchmarkRollouts(): Promise<readonly PlannedBenchRoll
   const current = renderLabSources(example, renderers)
   const plan = (name: string, sources: readonly LabSourceFile[], isTimed: boolean, before = current) => {
     const after = renderLabSources(sources, renderers)
-    const result = planRollout(before, after, listRenderedFileChanges(before, after), renderers, {
-      last: listJumpHosts(after),
-    })
+    const changes = listRenderedFileChanges(before, after)
+    const result = planRollout(before, after, changes, renderers, { last: listJumpHosts(after) })
     if (result.kind === 'refused') throw new Error(`no rollout can be planned for ${name}: ${result.refusals[0]?.why}`)
     const { rollout } = result
     const adapted = adaptRenderingToTestDoubles(after)
@@ -67,8 +69,7 @@ export async function planBenchmarkRollouts(): Promise<readonly PlannedBenchRoll
     const estimate = { name, ...counts, seconds: estimateRolloutSeconds(rollout) }
     return { estimate, isTimed, sources, after: adapted, workloads }
   }
-  const edit = (path: string, change: (text: string) => string) =>
-    example.map((source) => (source.path === path ? { ...source, text: change(source.text) } : source))
+  const edit = (path: string, change: (text: string) => string) => editLabSource(example, path, change)
   const lowerMtu = edit('networks.yaml', (text) => text.replace('mtu: 1400', 'mtu: 1380'))
   const sysctl = edit('services/sysctl.yaml', (text) => `${text}values: { all: { net.ipv4.tcp_mtu_probing: 1 } }\n`)
   return [

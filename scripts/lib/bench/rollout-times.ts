@@ -2,15 +2,9 @@
 import { mkdtempSync, realpathSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { ansibleVersion, timeAnsibleRollout, type AnsibleConcurrency } from './ansible.ts'
-import {
-  assertWorkloadFilesChanged,
-  readWorkloadFiles,
-  renderWorkloadFiles,
-  type HostFileTexts,
-} from './changed-files.ts'
-import { startExampleLabHosts, type ExampleLabHosts } from './example-hosts.ts'
-import { removeSimulatedHosts } from './host-folders.ts'
+import { ansibleVersion, timeAnsibleRollout } from './ansible.ts'
+import { assertWorkloadFilesChanged, readWorkloadFiles, renderWorkloadFiles, type HostFileTexts } from './workloads.ts'
+import { startExampleLabHosts, removeSimulatedHosts, type ExampleLabHosts } from './example-hosts.ts'
 import { localSshdBinaryPath } from './openssh-servers.ts'
 import type { PlannedBenchRollout, RolloutDurationEstimate } from './rollout-estimates.ts'
 import { measureSeconds } from './timing.ts'
@@ -83,20 +77,24 @@ async function timeChange({ hosts, ansible, folder, note }: RolloutTimingContext
     tool = name
     note(`timing ${estimate.name} with ${tool}\n`)
   }
+  /** `run` returns its duration in seconds. Throws unless the hosts have the new files afterwards. */
+  const runAndVerify = (expected: HostFileTexts, run: (deploy: () => Promise<unknown>) => Promise<number>) =>
+    hosts.withChange(change, async (deploy) => {
+      const before = readWorkloadFiles(hosts.hostsFolder, workloads)
+      const seconds = await run(deploy)
+      const texts = readWorkloadFiles(hosts.hostsFolder, workloads)
+      assertWorkloadFilesChanged(workloads, { before, after: texts, expected })
+      return { seconds, texts }
+    })
   try {
     announce('quorate')
-    const { seconds, texts } = await runAndVerify(
-      hosts,
-      change,
-      renderWorkloadFiles(workloads, hosts.secrets),
-      measureSeconds,
-    )
+    const { seconds, texts } = await runAndVerify(renderWorkloadFiles(workloads, hosts.secrets), measureSeconds)
     figures = { ...figures, measuredSeconds: seconds }
     const rollout = { workloads, texts, jumpHosts, servers: hosts.servers, hostsFolder: hosts.hostsFolder }
     for (const { key, concurrency, title } of ansible === null ? [] : ansibleRuns) {
       announce(`Ansible ${ansible}, ${title}`)
       const run = () => timeAnsibleRollout(rollout, concurrency, join(folder, 'ansible'))
-      figures = { ...figures, [key]: (await runAndVerify(hosts, change, texts, run)).seconds }
+      figures = { ...figures, [key]: (await runAndVerify(texts, run)).seconds }
     }
     return { figures, notMeasured: [] }
   } catch (error) {
@@ -104,30 +102,10 @@ async function timeChange({ hosts, ansible, folder, note }: RolloutTimingContext
   }
 }
 
-const ansibleRuns: readonly {
-  readonly key: keyof RolloutFigures
-  readonly concurrency: AnsibleConcurrency
-  readonly title: string
-}[] = [
+const ansibleRuns = [
   { key: 'ansibleSeconds', concurrency: 'serial', title: 'one host at a time' },
   { key: 'ansibleForksSeconds', concurrency: 'forks', title: 'five forks' },
-]
-
-/** `run` returns its duration in seconds. Throws unless the hosts have the new files afterwards. */
-function runAndVerify(
-  hosts: ExampleLabHosts,
-  change: PlannedBenchRollout,
-  expected: HostFileTexts,
-  run: (deploy: () => Promise<unknown>) => Promise<number>,
-): Promise<{ readonly seconds: number; readonly texts: HostFileTexts }> {
-  return hosts.withChange(change, async (deploy) => {
-    const before = readWorkloadFiles(hosts.hostsFolder, change.workloads)
-    const seconds = await run(deploy)
-    const after = readWorkloadFiles(hosts.hostsFolder, change.workloads)
-    assertWorkloadFilesChanged(change.workloads, { before, after, expected })
-    return { seconds, texts: after }
-  })
-}
+] as const
 
 function describeError(error: unknown): string {
   return error instanceof Error ? error.message : String(error)

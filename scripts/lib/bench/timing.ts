@@ -1,4 +1,5 @@
 /** Times competing tasks in alternation, so that background load affects them all equally. */
+import { mapValues } from '../../../renderers/shared/collections.ts'
 
 export interface TimingStats {
   /** In milliseconds. */
@@ -9,7 +10,7 @@ export interface TimingStats {
 
 /** Runs the tasks round-robin, `runs` times each, after one warm-up round that is not counted. */
 export async function timeTasksRoundRobin<Name extends string>(
-  tasks: Readonly<Record<Name, () => Promise<void>>>,
+  tasks: Readonly<Record<Name, () => Promise<unknown>>>,
   runs: number,
 ): Promise<Readonly<Record<Name, TimingStats>>> {
   const names = Object.keys(tasks) as Name[]
@@ -21,10 +22,7 @@ export async function timeTasksRoundRobin<Name extends string>(
       if (run > 0) times.get(name)?.push(performance.now() - start)
     }
   }
-  return Object.fromEntries(names.map((name) => [name, summarizeTimings(times.get(name) ?? [])])) as Record<
-    Name,
-    TimingStats
-  >
+  return mapValues(Object.fromEntries(times), summarizeTimings) as Record<Name, TimingStats>
 }
 
 /** Expects at least one value. */

@@ -171,8 +171,7 @@ export async function createRehearsalEnvironment(options: RehearsalEnvironmentOp
     const shapingError = await runUntilError(netemLatencyAndLossCommands(layout))
     if (shapingError !== null) linkShapingErrors.set(name, shapingError)
     await machine(name).boot()
-    const route = bundles[name]?.way
-    await waitForSshBanner(name, route?.addresses ?? [], route?.port ?? 22, bootMs)
+    await waitForSshBanner(name, bundles[name]?.way, bootMs)
     if (realNodes !== undefined) await waitForMachineBoot(machine(name), bootMs)
   }
   const waitForGuestSshd = (guest: string) =>

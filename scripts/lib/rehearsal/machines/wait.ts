@@ -1,7 +1,8 @@
-/** Waits for machines to boot. Each function throws a FailureError (exit 4) after `ms` milliseconds. */
-import { connect } from 'node:net'
+/** Waits for machines to boot. Each wait throws a FailureError (exit 4) after `ms` milliseconds. */
+import { connect, type TcpNetConnectOpts } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { failed } from '../../failure.ts'
+import type { SshRoute } from '../../bundle/rendering.ts'
 import type { RehearsalMachine } from './machine.ts'
 
 /** Waits for systemd to finish booting, because sshd starts long before the Proxmox VE daemons. */
@@ -12,26 +13,26 @@ export async function waitForMachineBoot(machine: RehearsalMachine, ms: number):
   })
 }
 
-export async function waitForSshBanner(
-  name: string,
-  addresses: readonly string[],
-  port: number,
-  ms: number,
-): Promise<void> {
-  const tryAddress = (address: string) =>
-    new Promise<boolean>((resolve) => {
-      const socket = connect({ host: address, port, timeout: 1000 })
-      const end = (ok: boolean) => {
-        socket.destroy()
-        resolve(ok)
-      }
-      socket.once('data', () => end(true))
-      socket.once('error', () => end(false))
-      socket.once('timeout', () => end(false))
-    })
-  await pollRehearsalConditionOrThrow(`sshd on ${name}`, ms, async () =>
-    (await Promise.all(addresses.map(tryAddress))).includes(true),
-  )
+export async function waitForSshBanner(name: string, route: SshRoute | undefined, ms: number): Promise<void> {
+  const { addresses = [], port = 22 } = route ?? {}
+  await pollRehearsalConditionOrThrow(`sshd on ${name}`, ms, async () => {
+    const answers = await Promise.all(addresses.map((host) => probeTcpPort({ host, port, timeout: 1000 }, 'data')))
+    return answers.includes(true)
+  })
+}
+
+/** Connects once, and resolves to whether the connection got as far as `event`. */
+export function probeTcpPort(options: TcpNetConnectOpts, event: 'connect' | 'data'): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect(options)
+    const end = (ok: boolean) => {
+      socket.destroy()
+      resolve(ok)
+    }
+    socket.once(event, () => end(true))
+    socket.once('error', () => end(false))
+    socket.once('timeout', () => end(false))
+  })
 }
 
 export async function pollRehearsalConditionOrThrow(
