@@ -19,8 +19,8 @@ import {
   runInRehearsalSandbox,
   findRunningRehearsalPid,
   checkRehearsalPrerequisites,
+  raiseInotifyLimit,
 } from '../lib/rehearsal/machines/sandbox.ts'
-import { raiseInotifyLimit } from '../lib/rehearsal/machines/inotify.ts'
 import type { RehearsalReport } from '../lib/rehearsal/report.ts'
 import { buildRehearsalRequest } from '../lib/rehearsal/build-request.ts'
 import type { RehearsalRequest } from '../lib/rehearsal/request.ts'

@@ -11,7 +11,7 @@ import { describeUbuntuMismatch, findDebianReleaseMismatch } from '../../scripts
 import type { HostFacts } from '../../scripts/lib/hosts/state/facts.ts'
 import { findPackageUpgradeRisks, parsePendingAptUpdates } from '../../scripts/lib/procedures/upkeep/pending-updates.ts'
 import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
-import { omitWhatNeedsOtherSystems } from '../../scripts/lib/rehearsal/machines/omit-other-systems.ts'
+import { omitWhatNeedsOtherSystems } from '../../scripts/lib/rehearsal/adapt-rendering.ts'
 import { labValuesToSources } from '../settings/lab-files.ts'
 
 type Files = Readonly<Record<string, string>>

@@ -11,11 +11,10 @@ import {
   createRehearsalSandbox,
   runInRehearsalSandbox,
   checkRehearsalPrerequisites,
+  raiseInotifyLimit,
 } from '../../scripts/lib/rehearsal/machines/sandbox.ts'
-import { rehearsalImageAptPackages } from '../../scripts/lib/rehearsal/machines/image.ts'
-import { raiseInotifyLimit } from '../../scripts/lib/rehearsal/machines/inotify.ts'
-import { inspectPveNodeRootfsImage } from '../../scripts/lib/rehearsal/node-image/read-node-image.ts'
-import { buildLxcTemplateArchive } from '../../scripts/lib/rehearsal/node-image/container-template.ts'
+import { rehearsalImageAptPackages, buildLxcTemplateArchive } from '../../scripts/lib/rehearsal/machines/image.ts'
+import { inspectPveNodeRootfsImage } from '../../scripts/lib/rehearsal/node-image/image.ts'
 import { failSuite, launchDirectly, runSuite } from '../runner/run-suite.ts'
 import { ensureDebianArchive } from '../tools/debian-archive.ts'
 import { extraPackages } from './harness/extra-packages.ts'

@@ -4,7 +4,7 @@ import { chmod, mkdir, mkdtemp, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { DebianRelease } from '../../renderers/shared/model/lab.ts'
 import { canonicalJson, sha256 } from '../../scripts/lib/bundle/canonical.ts'
-import { resolveRehearsalImageAptSources } from '../../scripts/lib/rehearsal/machines/apt-sources.ts'
+import { resolveRehearsalImageAptSources } from '../../scripts/lib/rehearsal/machines/image.ts'
 import { runProcessOrThrow } from '../../scripts/lib/rehearsal/run-process.ts'
 
 const cacheFolder = '/var/cache/quorate/archives'

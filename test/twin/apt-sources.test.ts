@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { resolveRehearsalImageAptSources } from '../../scripts/lib/rehearsal/machines/apt-sources.ts'
+import { resolveRehearsalImageAptSources } from '../../scripts/lib/rehearsal/machines/image.ts'
 import { withTempFolder } from '../tools/folders.ts'
 
 const debian = 'PRETTY_NAME="Debian GNU/Linux 12 (bookworm)"\nVERSION_CODENAME=bookworm\nID=debian\n'

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { raiseInotifyLimit } from '../../scripts/lib/rehearsal/machines/inotify.ts'
+import { raiseInotifyLimit } from '../../scripts/lib/rehearsal/machines/sandbox.ts'
 import { withTempFolder } from '../tools/folders.ts'
 
 test('the default inotify limit is raised with a notice, and a high enough limit is left alone', () =>

@@ -8,9 +8,10 @@ import { formatTextWithPlaceholderNames } from '../../scripts/lib/bundle/text.ts
 import {
   manuallyInstalledServices,
   omitRenderedServices,
-} from '../../scripts/lib/rehearsal/machines/manual-services.ts'
+  hostsWithNetworkBonds,
+  simplifyInterfaces,
+} from '../../scripts/lib/rehearsal/adapt-rendering.ts'
 import { listWhatRehearsalDidNotTest } from '../../scripts/lib/rehearsal/limitations.ts'
-import { hostsWithNetworkBonds, simplifyInterfaces } from '../../scripts/lib/rehearsal/machines/simplify-interfaces.ts'
 import type { RehearsalRequest } from '../../scripts/lib/rehearsal/request.ts'
 import { withLabValue } from '../renderers/with-lab-value.ts'
 import { loadTestLab } from '../renderers/lab-folder.ts'

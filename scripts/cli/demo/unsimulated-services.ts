@@ -1,7 +1,6 @@
 /** Adapts a rendering so that it can be deployed to simulated hosts. */
 import type { HostConfigBundle, LabRendering } from '../../lib/bundle/rendering.ts'
-import { usesCeph } from '../../lib/rehearsal/machines/omit-ceph.ts'
-import { omitGuestProbesAndDeviceChecks } from '../../lib/rehearsal/omit-guest-checks.ts'
+import { usesCeph, omitGuestProbesAndDeviceChecks } from '../../lib/rehearsal/adapt-rendering.ts'
 import { mapValues } from '../../../renderers/shared/collections.ts'
 
 /** Daemons that have no test double. Their checks and health probes are skipped. */

@@ -4,7 +4,7 @@
  */
 import type { Probe } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
-import { substituteGuestSources } from '../rehearsal/substitute-guest-sources.ts'
+import { substituteGuestSources } from '../rehearsal/adapt-rendering.ts'
 import { mapHostBundles } from '../simulator/bundles.ts'
 
 const servicesWithoutTestDouble = ['k3s', 'prometheus']

@@ -6,18 +6,24 @@ import { openGitRepository } from '../bundle/revisions/git.ts'
 import { failed } from '../failure.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
 import { findRepoRoot } from '../roots.ts'
-import { omitGuestProbesAndDeviceChecks } from './omit-guest-checks.ts'
-import { manuallyInstalledServices, omitRenderedServices } from './machines/manual-services.ts'
-import { omitCeph, usesCeph } from './machines/omit-ceph.ts'
-import { omitQuorumDevice } from './machines/omit-quorum-device.ts'
+import type { Renderer } from '../../../renderers/renderer.ts'
+import {
+  omitGuestProbesAndDeviceChecks,
+  manuallyInstalledServices,
+  omitRenderedServices,
+  omitCeph,
+  usesCeph,
+  omitQuorumDevice,
+  hostsWithNetworkBonds,
+  simplifyInterfaces,
+  substituteGuestSources,
+  omitWhatNeedsOtherSystems,
+} from './adapt-rendering.ts'
 import { parseFaultOption } from './faults/fault.ts'
 import { ensureRootfsImageForEachHost } from './machines/image.ts'
-import { hostsWithNetworkBonds, simplifyInterfaces } from './machines/simplify-interfaces.ts'
-import { usePveNodeImageInRehearsal } from './node-image/apply-node-image.ts'
+import { usePveNodeImageInRehearsal } from './node-image/adapt-rehearsal.ts'
 import type { RehearsalRequest } from './request.ts'
-import { substituteGuestSources } from './substitute-guest-sources.ts'
 import { buildRehearsalNetworkTopology } from './machines/topology.ts'
-import { omitWhatNeedsOtherSystems } from './machines/omit-other-systems.ts'
 
 export interface RehearsalCommandAndImageCache {
   /** The command line that starts this quorate. */
@@ -46,20 +52,8 @@ export async function buildRehearsalRequest(
 ): Promise<RehearsalRequest> {
   const { labs, base } = revisions
   const omittedServices = manuallyInstalledServices([revisions.before, revisions.after])
-  const adaptForTwin = (rendering: LabRendering) =>
-    simplifyInterfaces(
-      omitRenderedServices(
-        omitQuorumDevice(
-          omitWhatNeedsOtherSystems(
-            substituteGuestSources(omitGuestProbesAndDeviceChecks(omitCeph(rendering, revisions.renderers))),
-          ),
-          revisions.renderers,
-        ),
-        // Without its client, no rehearsal host can contact a certificate authority.
-        [...omittedServices, 'acme'],
-      ),
-    )
-  const [before, after] = [adaptForTwin(revisions.before), adaptForTwin(revisions.after)]
+  const before = adaptForTwin(revisions.before, revisions.renderers, omittedServices)
+  const after = adaptForTwin(revisions.after, revisions.renderers, omittedServices)
   const topology = buildRehearsalNetworkTopology(labs)
   const wiredHosts = new Set([...topology.nodes, ...topology.guests].map(({ name }) => name))
   const unwiredHost = Object.keys(before.hosts).find((host) => !wiredHosts.has(host))
@@ -92,9 +86,9 @@ export async function buildRehearsalRequest(
     before: omitGuestBridges(machines.before),
     after: omitGuestBridges(machines.after),
     omittedServices,
-    ...(device === undefined ? {} : { omittedQuorumDevice: device.host }),
-    ...([revisions.before, revisions.after].some(usesCeph) ? { omitsCeph: true } : {}),
-    ...(Object.values(revisions.after.hosts).some(({ services }) => 'acme' in services) ? { omitsAcme: true } : {}),
+    ...(device !== undefined && { omittedQuorumDevice: device.host }),
+    ...([revisions.before, revisions.after].some(usesCeph) && { omitsCeph: true }),
+    ...(Object.values(revisions.after.hosts).some(({ services }) => 'acme' in services) && { omitsAcme: true }),
     bonded: hostsWithNetworkBonds(revisions.after),
     base: base.commit,
     commit: (await git?.head()) ?? null,
@@ -110,10 +104,20 @@ export async function buildRehearsalRequest(
   }
 }
 
+function adaptForTwin(real: LabRendering, renderers: readonly Renderer[], omitted: readonly string[]): LabRendering {
+  let rendering = omitCeph(real, renderers)
+  rendering = omitGuestProbesAndDeviceChecks(rendering)
+  rendering = substituteGuestSources(rendering)
+  rendering = omitWhatNeedsOtherSystems(rendering)
+  rendering = omitQuorumDevice(rendering, renderers)
+  // Without its client, no rehearsal host can contact a certificate authority.
+  rendering = omitRenderedServices(rendering, [...omitted, 'acme'])
+  return simplifyInterfaces(rendering)
+}
+
 /**
  * Rejects groups that need a voter outside the lab, such as a quorum device that another version of quorate rendered.
- * A rehearsal has no such voters,
- * so the group would never become healthy.
+ * A rehearsal has no such voters, so the group would never become healthy.
  */
 function rejectExternalVoters(revisions: readonly LabRendering[]): void {
   const groups = revisions.flatMap(({ hosts }) => Object.values(hosts).flatMap((bundle) => bundle.groups))

@@ -16,7 +16,7 @@ import { wallClock } from '../clock.ts'
 import { mergeOldAndNewSshRoutes } from '../ssh/routes.ts'
 import { createSshConnector } from '../ssh/connector.ts'
 import { createSoakShortener } from './shorten-soaks.ts'
-import { declareUbuntuGuestsAsDebian } from './machines/omit-other-systems.ts'
+import { declareUbuntuGuestsAsDebian } from './adapt-rendering.ts'
 
 /** The deployer's input. It is passed on standard input, so that no key appears in process arguments or on disk. */
 export interface DeployerInput {

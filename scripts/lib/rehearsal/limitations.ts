@@ -1,7 +1,7 @@
 /** Lists what a rehearsal only simulates and what it leaves out. Pure. */
 import type { Group, LinkQuality } from '../../../renderers/renderer.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
-import type { NodeImageSetup } from './node-image/node-files.ts'
+import type { NodeImageSetup } from './node-image/image.ts'
 import type { RehearsalRequest } from './request.ts'
 import { clientServicesWithoutTestClient, type RehearsalSamples } from './sampling/start-sampling.ts'
 import type { TwinTopology } from './machines/topology.ts'

@@ -7,7 +7,7 @@ import type { DeployEvent } from '../hosts/event.ts'
 import type { RehearsalFault } from './faults/fault.ts'
 import type { RehearsalRootfsImage } from './machines/image.ts'
 import type { TwinTopology } from './machines/topology.ts'
-import type { NodeImageSetup } from './node-image/node-files.ts'
+import type { NodeImageSetup } from './node-image/image.ts'
 
 export interface RehearsalRequest {
   readonly topology: TwinTopology

@@ -1,5 +1,7 @@
 /** Runs the programs that are used to build a rehearsal environment. */
-import { spawn } from 'node:child_process'
+import { createInterface, type Interface } from 'node:readline'
+import { spawn, type ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
 import { failed, type FailureError } from '../failure.ts'
 
 export interface ProcessResult {
@@ -45,4 +47,35 @@ function setupFailure(argv: readonly string[], reason: string, cause?: unknown):
   const what = `the rehearsal hosts cannot be built: ${argv.slice(0, 6).join(' ')}: ${reason}`
   const next = 'fix the reported error and run the command again; --debug shows more details'
   return failed('rehearsal-setup-failed', argv[0] ?? '', { what, now: 'no real host was touched', next, cause })
+}
+
+interface LineProcess {
+  readonly child: ChildProcess
+  /** The lines of its standard output. */
+  readonly lines: Interface
+  /** After the last line, resolves to the exit code, or to null after a signal. Rejects if the program cannot start. */
+  readonly ended: Promise<number | null>
+}
+
+/** Starts a program that reports its progress line by line. It shares the error output of this process. */
+export function startLineProcess(argv: readonly string[], input: string, { detached = false } = {}): LineProcess {
+  const [program = '', ...args] = argv
+  const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'], detached })
+  child.stdin.on('error', () => child.stdin.destroy())
+  child.stdin.end(input)
+  const lines = createInterface({ input: child.stdout })
+  const ended = Promise.all([once(child, 'close'), once(lines, 'close')]).then(() => child.exitCode)
+  return { child, lines, ended }
+}
+
+/** Collects the output of a program that runs until it is stopped. The returned function stops it with a signal. */
+export function recordUntilStopped(child: ChildProcess): (signal: NodeJS.Signals) => Promise<string> {
+  const output: Buffer[] = []
+  child.stdout?.on('data', (chunk: Buffer) => output.push(chunk))
+  const ended = once(child, 'close').catch(() => {})
+  return async (signal) => {
+    child.kill(signal)
+    await ended
+    return Buffer.concat(output).toString()
+  }
 }

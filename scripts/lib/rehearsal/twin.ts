@@ -7,9 +7,10 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import pLimit from 'p-limit'
 import type { HostConfigBundle } from '../bundle/rendering.ts'
-import { freshlyInstalledGuestFiles, freshlyInstalledNodeFiles, type MachineFile } from './machines/initial-files.ts'
+import { generateSshKeyPair, formatHostKeyLine } from '../simulator/ssh-server.ts'
+import { isProxmoxNodeBundle } from '../simulator/bundles.ts'
+import { freshlyInstalledGuestFiles, freshlyInstalledNodeFiles } from './machines/initial-files.ts'
 import { runProcessOrThrow, runProcess } from './run-process.ts'
-import { generateSshKeyPair } from '../simulator/ssh-server.ts'
 import type { RehearsalRootfsImage } from './machines/image.ts'
 import type { CachedBaseKeys, CachedBase } from './base-cache.ts'
 import { createRehearsalMachine, type RehearsalMachine } from './machines/machine.ts'
@@ -20,7 +21,6 @@ import {
   createGuestBridgeIpCommands,
   netemLatencyAndLossCommands,
   cutOrRestoreNodeLinkCommands,
-  type TwinLinkState,
   createNetnsCommands,
   nodeNetnsSetupIpCommands,
   nodeNetnsTeardownIpCommands,
@@ -29,11 +29,11 @@ import {
   detachTestClientIpCommands,
   simulatedWanNetnsName,
   simulatedWanSetupIpCommands,
+  type TwinLinkState,
 } from './machines/network-commands.ts'
 import { waitForMachineBoot, waitForSshBanner, pollRehearsalConditionOrThrow } from './machines/wait.ts'
 import { wrapContainer, findContainerInitPid } from './node-image/container.ts'
-import { prepareHypervisorSettings } from './node-image/prepare-nested-guests.ts'
-import { pveNodeImageOverlayFiles, type NodeImageSetup } from './node-image/node-files.ts'
+import { prepareHypervisorSettings, pveNodeImageOverlayFiles, type NodeImageSetup } from './node-image/image.ts'
 import type { TwinGuest, TwinGuestNic, TwinNode, TwinClient, TwinTopology } from './machines/topology.ts'
 
 export interface RehearsalEnvironmentOptions {
@@ -104,47 +104,42 @@ export async function createRehearsalEnvironment(options: RehearsalEnvironmentOp
   const hypervisor =
     realNodes === undefined ? null : await prepareHypervisorSettings(realNodes, join(folder, '.shared'))
   const nodeFiles = realNodes === undefined ? proxmoxTestDoubleFiles : pveNodeImageOverlayFiles(realNodes)
-  const prepareMachine = async (
-    name: string,
-    createFiles: (install: Parameters<typeof freshlyInstalledNodeFiles>[1]) => readonly MachineFile[],
-  ) => {
+  const prepareMachine = async (layout: TwinNode | TwinGuest) => {
+    const { name } = layout
     const bundle = bundles[name]
-    const { folder: system, packages } = hostImage(images, name)
+    const image = images[name]
+    if (image === undefined) throw new Error(`no image was built for ${name}`)
+    const { packages } = image
     const hostKey = generateSshKeyPair()
     const isMember = packages.includes('corosync')
-    const isProxmox = bundle?.platform === 'proxmox' && bundle.kind === 'node'
-    const files = createFiles({
+    const isProxmox = bundle !== undefined && isProxmoxNodeBundle(bundle)
+    const install = {
       hostKey,
       login: { user: bundle?.way.user ?? 'root', key: client.publicKey },
       ifupdown: packages.includes('ifupdown2'),
       chrony: packages.includes('chrony'),
       authkey: isMember && !isProxmox ? authkey : null,
-    })
+    }
+    const files =
+      'nics' in layout ? freshlyInstalledNodeFiles(layout, install) : freshlyInstalledGuestFiles(layout, install)
     const machine = await createRehearsalMachine({
       name,
-      image: system,
+      image: image.folder,
       folder: join(folder, name),
       cgroup: `${cgroup}/${name}`,
       files: cached === null ? [...files, ...(isProxmox ? nodeFiles : [])] : [],
       disk: cached === null ? null : join(cached.folder, `${name}.tar`),
-      ...(isProxmox && hypervisor !== null ? { hypervisor } : {}),
+      ...(isProxmox && hypervisor !== null && { hypervisor }),
     })
     machines.set(name, machine)
     if (cached !== null) return
     // Remove the example configuration from Debian's corosync package, which would start a one-node cluster. Proxmox
     // VE's package has no such file, and an administrator would remove it before creating a cluster.
     if (isMember) await rm(join(machine.root, 'etc/corosync/corosync.conf'), { force: true })
-    for (const address of bundle?.way.addresses ?? []) {
-      const port = bundle?.way.port ?? 22
-      knownHosts += `${port === 22 ? address : `[${address}]:${port}`} ${hostKey.publicKey}\n`
-    }
+    const { addresses = [], port = 22 } = bundle?.way ?? {}
+    for (const address of addresses) knownHosts += formatHostKeyLine(address, port, hostKey)
   }
-  await Promise.all([
-    ...topology.nodes.map((node) => prepareMachine(node.name, (install) => freshlyInstalledNodeFiles(node, install))),
-    ...topology.guests.map((guest) =>
-      prepareMachine(guest.name, (install) => freshlyInstalledGuestFiles(guest, install)),
-    ),
-  ])
+  await Promise.all([...topology.nodes, ...topology.guests].map(prepareMachine))
   for (const { network } of topology.testClients) await runIpBatch(createNetnsCommands(testClientNetnsName(network)))
   for (const { name } of topology.guests) await runIpBatch(createNetnsCommands(name))
 
@@ -222,14 +217,9 @@ export async function createRehearsalEnvironment(options: RehearsalEnvironmentOp
     for (const [testClient, at] of attachedClients) {
       if (at !== node) continue
       for (const next of [testClient.node, ...testClient.fallbackNodes]) {
+        if (next === node || poweringOff.has(next) || !machine(next).isOn) continue
         // A newly added node may not have the bridge yet.
-        if (
-          next === node ||
-          poweringOff.has(next) ||
-          !machine(next).isOn ||
-          !(await hasBridge(next, testClient.bridge))
-        )
-          continue
+        if (!(await hasBridge(next, testClient.bridge))) continue
         await detachClient(testClient)
         await attachClient(testClient, next)
         break
@@ -284,7 +274,7 @@ export async function createRehearsalEnvironment(options: RehearsalEnvironmentOp
     },
     async reinstall(node) {
       await runProcessOrThrow(['umount', '--recursive', '--lazy', join(folder, node)])
-      await prepareMachine(node, (install) => freshlyInstalledNodeFiles(nodeLayout(node), install))
+      await prepareMachine(nodeLayout(node))
     },
     setUplinks: (node, state) => runIpBatch(nodeUplinkUpDownIpCommands(nodeLayout(node), state)),
     setLinkState: ([one, other], from, to) =>
@@ -299,23 +289,17 @@ export async function createRehearsalEnvironment(options: RehearsalEnvironmentOp
   }
 }
 
-function hostImage(images: RehearsalEnvironmentOptions['images'], host: string): RehearsalRootfsImage {
-  const image = images[host]
-  if (image === undefined) throw new Error(`no image was built for ${host}`)
-  return image
-}
-
 /** Runs the lines in order. Consecutive lines for the same namespace share one `ip -batch` call. */
 async function runIpBatch(lines: readonly string[]): Promise<void> {
-  const calls: { readonly where: readonly string[]; readonly lines: string[] }[] = []
+  const calls: { readonly command: string; input: string }[] = []
   for (const line of lines) {
-    const [, namespace, rest] = /^((?:-6 )?-n \S+) (.*)$/.exec(line) ?? [null, null, line]
-    const namespaceArgs = namespace === null || namespace === undefined ? [] : namespace.split(' ')
+    const [, namespace, rest = line] = /^((?:-6 )?-n \S+) (.*)$/.exec(line) ?? []
+    const command = namespace === undefined ? 'ip' : `ip ${namespace}`
     const last = calls.at(-1)
-    if (last !== undefined && last.where.join(' ') === namespaceArgs.join(' ')) last.lines.push(rest ?? '')
-    else calls.push({ where: namespaceArgs, lines: [rest ?? ''] })
+    if (last?.command === command) last.input += `${rest}\n`
+    else calls.push({ command, input: `${rest}\n` })
   }
-  for (const call of calls) await runProcessOrThrow(['ip', ...call.where, '-batch', '-'], `${call.lines.join('\n')}\n`)
+  for (const { command, input } of calls) await runProcessOrThrow([...command.split(' '), '-batch', '-'], input)
 }
 
 /** Returns the error message of the first command that fails, or null if all succeed. */

@@ -1,7 +1,7 @@
 /** The Debian packages that labs need and that a Proxmox VE installation lacks. */
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import type { PveNodeRootfsImage } from '../../../scripts/lib/rehearsal/node-image/read-node-image.ts'
+import type { PveNodeRootfsImage } from '../../../scripts/lib/rehearsal/node-image/image.ts'
 import { runProcessOrThrow } from '../../../scripts/lib/rehearsal/run-process.ts'
 import { useOnlyArchiveScript } from '../../tools/debian-archive.ts'
 

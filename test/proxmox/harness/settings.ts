@@ -1,5 +1,5 @@
 /** The settings that run.ts passes to a test file inside its namespaces. */
-import type { PveNodeRootfsImage } from '../../../scripts/lib/rehearsal/node-image/read-node-image.ts'
+import type { PveNodeRootfsImage } from '../../../scripts/lib/rehearsal/node-image/image.ts'
 
 export interface TestBedSettings {
   readonly image: PveNodeRootfsImage

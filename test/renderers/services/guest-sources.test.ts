@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
-import { substituteGuestSources } from '../../../scripts/lib/rehearsal/substitute-guest-sources.ts'
+import { substituteGuestSources } from '../../../scripts/lib/rehearsal/adapt-rendering.ts'
 import { guestLabYaml, renderGuestLab } from '../../deployment/labs/guest-lab.ts'
 
 const image = 'local:import/debian.qcow2'

@@ -7,17 +7,16 @@ import { dirname, join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { listRehearsalTestDoubles } from '../../../scripts/lib/rehearsal/limitations.ts'
-import { nestedGuestNspawnArgs } from '../../../scripts/lib/rehearsal/machines/nested-guests.ts'
 import {
+  nestedGuestNspawnArgs,
   removePathsFromMachineRootfs,
   writeFilesIntoMachineRootfs,
-} from '../../../scripts/lib/rehearsal/machines/write-files.ts'
-import { inspectPveNodeRootfsImage } from '../../../scripts/lib/rehearsal/node-image/read-node-image.ts'
+} from '../../../scripts/lib/rehearsal/machines/machine.ts'
+import { inspectPveNodeRootfsImage, pveNodeImageOverlayFiles } from '../../../scripts/lib/rehearsal/node-image/image.ts'
 import {
   adaptGuestsForRealPveRehearsal,
   zfsDatasetsByStorage,
-} from '../../../scripts/lib/rehearsal/node-image/adapt-guests.ts'
-import { pveNodeImageOverlayFiles } from '../../../scripts/lib/rehearsal/node-image/node-files.ts'
+} from '../../../scripts/lib/rehearsal/node-image/adapt-rehearsal.ts'
 import type { RehearsalRequest } from '../../../scripts/lib/rehearsal/request.ts'
 import { renderGuestLab } from '../../deployment/labs/guest-lab.ts'
 import { repositoryRoot } from '../../conventions/source-tree.ts'

@@ -1,7 +1,7 @@
 /** A local apt archive with Debian's own libc6, systemd and a second kernel. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { resolveRehearsalImageAptSources } from '../../../scripts/lib/rehearsal/machines/apt-sources.ts'
+import { resolveRehearsalImageAptSources } from '../../../scripts/lib/rehearsal/machines/image.ts'
 import { archiveIndexScript } from '../../tools/debian-archive.ts'
 import { execute } from './execute.ts'
 

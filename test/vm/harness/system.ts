@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { canonicalJson, sha256 } from '../../../scripts/lib/bundle/canonical.ts'
-import { resolveRehearsalImageAptSources } from '../../../scripts/lib/rehearsal/machines/apt-sources.ts'
+import { resolveRehearsalImageAptSources } from '../../../scripts/lib/rehearsal/machines/image.ts'
 import { execute } from './execute.ts'
 
 const cache = '/var/cache/quorate/vm'

@@ -20,77 +20,70 @@ export interface FreshInstall {
   readonly authkey: Buffer | null
 }
 
+export function machineFile(path: string, content: string | Buffer, mode = 0o644): MachineFile {
+  return { path, mode, content }
+}
+
 /** The node has only its physical ports, with no VPN and no bridge for guests. */
 export function freshlyInstalledNodeFiles({ name, nics }: TwinNode, options: FreshInstall): readonly MachineFile[] {
-  const address = nics[0]?.addresses[0]?.ip ?? '127.0.1.1'
   const network = options.ifupdown
-    ? [{ path: '/etc/network/interfaces', mode: 0o644, content: renderInterfaces(nics) }]
-    : nics.map((nic) => networkdFile(nic.port, nic))
-  return [
-    ...commonFiles(name, address, options),
-    noBridgeNetfilter,
-    ...network,
-    ...(options.ifupdown ? [] : [enableNetworkd]),
-  ]
+    ? [machineFile('/etc/network/interfaces', renderInterfaces(nics))]
+    : [...nics.map(networkdFile), enableNetworkd]
+  return [...commonFiles(name, nics, options), noBridgeNetfilter, ...network]
 }
 
 /** The guest has the addresses and default route that its node would set up. */
 export function freshlyInstalledGuestFiles({ name, ports }: TwinGuest, options: FreshInstall): readonly MachineFile[] {
-  const address = ports[0]?.addresses[0]?.ip ?? '127.0.1.1'
-  return [...commonFiles(name, address, options), ...ports.map((port) => networkdFile(port.port, port)), enableNetworkd]
+  return [...commonFiles(name, ports, options), ...ports.map(networkdFile), enableNetworkd]
 }
 
 /** Debian does not load br_netfilter, and Proxmox VE turns it off. The kernel that the machines share may have it. */
-const noBridgeNetfilter: MachineFile = {
-  path: '/usr/lib/sysctl.d/10-twin.conf',
-  mode: 0o644,
-  content: '-net.bridge.bridge-nf-call-iptables = 0\n-net.bridge.bridge-nf-call-ip6tables = 0\n',
-}
+const noBridgeNetfilter = machineFile(
+  '/usr/lib/sysctl.d/10-twin.conf',
+  '-net.bridge.bridge-nf-call-iptables = 0\n-net.bridge.bridge-nf-call-ip6tables = 0\n',
+)
 
 /** Equivalent to enabling systemd-networkd. */
-const enableNetworkd: MachineFile = {
-  path: '/etc/systemd/system/multi-user.target.d/networkd.conf',
-  mode: 0o644,
-  content: '[Unit]\nWants=systemd-networkd.service\n',
-}
+const enableNetworkd = machineFile(
+  '/etc/systemd/system/multi-user.target.d/networkd.conf',
+  '[Unit]\nWants=systemd-networkd.service\n',
+)
 
-function commonFiles(
-  name: string,
-  address: string,
-  { hostKey, login, chrony, authkey }: FreshInstall,
-): readonly MachineFile[] {
-  const cluster = authkey === null ? [] : [{ path: '/etc/corosync/authkey', mode: 0o400, content: authkey }]
-  return [
-    { path: '/etc/hostname', mode: 0o644, content: `${name}\n` },
-    { path: '/etc/hosts', mode: 0o644, content: `127.0.0.1 localhost\n${address} ${name}\n` },
-    { path: '/etc/ssh/ssh_host_ed25519_key', mode: 0o600, content: hostKey.privateKey },
-    { path: '/etc/ssh/ssh_host_ed25519_key.pub', mode: 0o644, content: `${hostKey.publicKey}\n` },
-    ...(login.user === 'root' ? [authorizedKeysFile('/root', 0o600, login.key)] : sudoUserFiles(login)),
+type Nic = Omit<TwinGuestNic, 'peer' | 'bridge'>
+
+function commonFiles(name: string, nics: readonly Nic[], options: FreshInstall): readonly MachineFile[] {
+  const { hostKey, login, chrony, authkey } = options
+  const files = [
+    machineFile('/etc/hostname', `${name}\n`),
+    machineFile('/etc/hosts', `127.0.0.1 localhost\n${nics[0]?.addresses[0]?.ip ?? '127.0.1.1'} ${name}\n`),
+    machineFile('/etc/ssh/ssh_host_ed25519_key', hostKey.privateKey, 0o600),
+    machineFile('/etc/ssh/ssh_host_ed25519_key.pub', `${hostKey.publicKey}\n`),
+    ...loginFiles(login),
     // Limit the journal, because it is kept in memory and the machine only lives for minutes.
-    {
-      path: '/etc/systemd/journald.conf.d/twin.conf',
-      mode: 0o644,
-      content: '[Journal]\nStorage=volatile\nRuntimeMaxUse=16M\n',
-    },
-    ...privateSysctlFiles,
-    ...maskedGenerators,
-    ...(chrony ? chronyMonitorOnlyFiles : []),
-    ...cluster,
+    machineFile('/etc/systemd/journald.conf.d/twin.conf', '[Journal]\nStorage=volatile\nRuntimeMaxUse=16M\n'),
+    machineFile('/usr/local/lib/quorate-twin/variables.sh', privateSysctlScript),
+    machineFile('/etc/systemd/system/twin-variables.service', privateSysctlUnit),
+    machineFile('/etc/systemd/system/sysinit.target.d/twin.conf', '[Unit]\nWants=twin-variables.service\n'),
+    ...maskedGenerators.map((kind) => machineFile(`/etc/systemd/system-generators/systemd-${kind}-generator`, '')),
   ]
+  if (chrony) {
+    // All machines share the kernel's clock, so chronyd queries the time but does not set it (-x).
+    files.push(machineFile('/etc/default/chrony', 'DAEMON_OPTS="-F 1 -x"\n'))
+    files.push(machineFile('/etc/systemd/system/chrony.service.d/twin.conf', '[Unit]\nConditionCapability=\n'))
+  }
+  if (authkey !== null) files.push(machineFile('/etc/corosync/authkey', authkey, 0o400))
+  return files
 }
 
-function authorizedKeysFile(home: string, mode: number, key: string): MachineFile {
-  return { path: `${home}/.ssh/authorized_keys`, mode, content: `${key}\n` }
-}
-
-/** Creates a non-root user with the sudo rule that quorate requires. */
-function sudoUserFiles({ user, key }: FreshInstall['login']): readonly MachineFile[] {
+/** A user other than root is created with the sudo rule that quorate requires. */
+function loginFiles({ user, key }: FreshInstall['login']): readonly MachineFile[] {
+  if (user === 'root') return [machineFile('/root/.ssh/authorized_keys', `${key}\n`, 0o600)]
   const home = `/home/${user}`
   return [
     // The file must be world-readable, because root owns it here and sshd reads it as the user.
-    authorizedKeysFile(home, 0o644, key),
-    { path: '/etc/sysusers.d/administrator.conf', mode: 0o644, content: `u ${user} - "" ${home} /bin/sh\n` },
-    { path: '/etc/sudoers.d/quorate', mode: 0o440, content: `${user} ALL=(root) NOPASSWD: /bin/sh -s\n` },
+    machineFile(`${home}/.ssh/authorized_keys`, `${key}\n`),
+    machineFile('/etc/sysusers.d/administrator.conf', `u ${user} - "" ${home} /bin/sh\n`),
+    machineFile('/etc/sudoers.d/quorate', `${user} ALL=(root) NOPASSWD: /bin/sh -s\n`, 0o440),
   ]
 }
 
@@ -99,11 +92,7 @@ function sudoUserFiles({ user, key }: FreshInstall['login']): readonly MachineFi
  * private copies over them. /proc/sys/kernel/random stays as it is, including the boot ID that systemd-nspawn mounts
  * there.
  */
-const privateSysctlFiles: readonly MachineFile[] = [
-  {
-    path: '/usr/local/lib/quorate-twin/variables.sh',
-    mode: 0o644,
-    content: `mkdir -p /run/twin/kernel/random
+const privateSysctlScript = `mkdir -p /run/twin/kernel/random
 mount --rbind /proc/sys/kernel/random /run/twin/kernel/random
 for place in fs kernel vm; do
   cd "/proc/sys/$place"
@@ -111,12 +100,9 @@ for place in fs kernel vm; do
   find . -path ./random -prune -o -type f -perm -u+r -exec cp --parents --no-preserve=mode -t "/run/twin/$place" {} + 2>/dev/null
   mount --rbind "/run/twin/$place" "/proc/sys/$place"
 done
-`,
-  },
-  {
-    path: '/etc/systemd/system/twin-variables.service',
-    mode: 0o644,
-    content: `[Unit]
+`
+
+const privateSysctlUnit = `[Unit]
 DefaultDependencies=no
 Before=systemd-sysctl.service sysinit.target
 
@@ -124,73 +110,41 @@ Before=systemd-sysctl.service sysinit.target
 Type=oneshot
 RemainAfterExit=yes
 ExecStart=/bin/sh /usr/local/lib/quorate-twin/variables.sh
-`,
-  },
-  {
-    path: '/etc/systemd/system/sysinit.target.d/twin.conf',
-    mode: 0o644,
-    content: '[Unit]\nWants=twin-variables.service\n',
-  },
-]
+`
 
 /**
  * These generators do nothing in a container, but systemd runs them on every reload. An empty file masks a generator
  * (systemd.generator(7)).
  */
-const maskedGenerators: readonly MachineFile[] = 'debug getty gpt-auto hibernate-resume run system-update tpm2'
-  .split(' ')
-  .map((name) => ({ path: `/etc/systemd/system-generators/systemd-${name}-generator`, mode: 0o644, content: '' }))
-
-/** All machines share the kernel's clock, so chronyd queries the time but does not set it (-x). */
-const chronyMonitorOnlyFiles: readonly MachineFile[] = [
-  { path: '/etc/default/chrony', mode: 0o644, content: 'DAEMON_OPTS="-F 1 -x"\n' },
-  {
-    path: '/etc/systemd/system/chrony.service.d/twin.conf',
-    mode: 0o644,
-    content: '[Unit]\nConditionCapability=\n',
-  },
-]
+const maskedGenerators = ['debug', 'getty', 'gpt-auto', 'hibernate-resume', 'run', 'system-update', 'tpm2']
 
 /** Renders /etc/network/interfaces as the Proxmox VE or Debian installer writes it. */
 function renderInterfaces(nics: readonly TwinNodeNic[]): string {
   const stanzas = nics.map(({ port, bridge, addresses, gateways }) => {
     const name = bridge ?? port
-    const families = (['inet', 'inet6'] as const).flatMap((family) => {
-      const familyAddresses = addresses.filter((address) => (address.family === 6) === (family === 'inet6'))
-      const familyGateways = gateways.filter((gateway) => gateway.includes(':') === (family === 'inet6'))
-      if (familyAddresses.length === 0) return []
-      return [
-        `iface ${name} ${family} static`,
-        ...familyAddresses.map(({ ip, prefix }) => `\taddress ${ip}/${prefix}`),
-        ...familyGateways.map((ip) => `\tgateway ${ip}`),
-        ...(bridge === null || family === 'inet6'
-          ? []
-          : [`\tbridge-ports ${port}`, '\tbridge-stp off', '\tbridge-fd 0']),
-      ]
-    })
-    const manual = bridge === null ? [] : [`iface ${port} inet manual`, '']
-    return [...manual, `auto ${name}`, ...families, ''].join('\n')
+    const lines = bridge === null ? [] : [`iface ${port} inet manual`, '']
+    lines.push(`auto ${name}`)
+    for (const family of [4, 6]) {
+      const familyAddresses = addresses.filter((address) => address.family === family)
+      if (familyAddresses.length === 0) continue
+      lines.push(`iface ${name} ${family === 6 ? 'inet6' : 'inet'} static`)
+      for (const { ip, prefix } of familyAddresses) lines.push(`\taddress ${ip}/${prefix}`)
+      for (const ip of gateways) if (ip.includes(':') === (family === 6)) lines.push(`\tgateway ${ip}`)
+      if (bridge !== null && family === 4) lines.push(`\tbridge-ports ${port}`, '\tbridge-stp off', '\tbridge-fd 0')
+    }
+    return `${lines.join('\n')}\n`
   })
   return `auto lo\niface lo inet loopback\n\n${stanzas.join('\n')}`
 }
 
-function networkdFile(
-  port: string,
-  { addresses, gateways, mtu, routedFrom }: Pick<TwinGuestNic, 'addresses' | 'gateways' | 'mtu' | 'routedFrom'>,
-): MachineFile {
-  const lines = [
-    ...addresses.map(({ ip, prefix }) => `Address=${ip}/${prefix}`),
-    ...gateways.map((ip) => `Gateway=${ip}`),
-    // A short-lived machine needs no routes from router advertisements.
-    'IPv6AcceptRA=no',
-    ...(routedFrom === undefined || addresses.length === 0
-      ? []
-      : ['[Route]', `Destination=${routedFrom}`, 'Scope=link']),
-  ]
-  const link = mtu === null ? '' : `[Link]\nMTUBytes=${mtu}\n`
-  return {
-    path: `/etc/systemd/network/10-${port}.network`,
-    mode: 0o644,
-    content: `[Match]\nName=${port}\n${link}[Network]\n${lines.join('\n')}\n`,
-  }
+function networkdFile({ port, addresses, gateways, mtu, routedFrom }: Nic): MachineFile {
+  const lines = ['[Match]', `Name=${port}`]
+  if (mtu !== null) lines.push('[Link]', `MTUBytes=${mtu}`)
+  lines.push('[Network]')
+  for (const { ip, prefix } of addresses) lines.push(`Address=${ip}/${prefix}`)
+  for (const ip of gateways) lines.push(`Gateway=${ip}`)
+  // A short-lived machine needs no routes from router advertisements.
+  lines.push('IPv6AcceptRA=no')
+  if (routedFrom !== undefined && addresses.length > 0) lines.push('[Route]', `Destination=${routedFrom}`, 'Scope=link')
+  return machineFile(`/etc/systemd/network/10-${port}.network`, `${lines.join('\n')}\n`)
 }

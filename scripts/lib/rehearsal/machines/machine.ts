@@ -3,15 +3,13 @@
  * a read-only image.
  */
 import { spawn, type ChildProcess } from 'node:child_process'
-import { existsSync } from 'node:fs'
-import { mkdir, readdir, readFile, rmdir, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { existsSync, readdirSync } from 'node:fs'
+import { mkdir, readdir, readFile, rmdir, writeFile, chmod, realpath, rm } from 'node:fs/promises'
+import { join, dirname, basename } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { failed } from '../../failure.ts'
-import type { MachineFile } from './initial-files.ts'
 import { runProcessOrThrow, runProcess, type ProcessResult } from '../run-process.ts'
-import { nestedGuestNspawnArgs, prepareCgroupV2ForNspawn, type HypervisorSettings } from './nested-guests.ts'
-import { removePathsFromMachineRootfs, writeFilesIntoMachineRootfs } from './write-files.ts'
+import type { MachineFile } from './initial-files.ts'
 
 export interface RehearsalMachineOptions {
   readonly name: string
@@ -26,6 +24,16 @@ export interface RehearsalMachineOptions {
   readonly disk: string | null
   /** Absent if the machine runs no guests of its own. */
   readonly hypervisor?: HypervisorSettings
+}
+
+/** For a machine that runs its own containers and VMs. It gets no watchdog, disk, ZFS or KVM device. */
+export interface HypervisorSettings {
+  readonly diskMib: number
+  /** Paths to remove from the image before the first boot. */
+  readonly removed: readonly string[]
+  /** Bind mounts, which map a path inside the machine to a path outside. */
+  readonly writable: Readonly<Record<string, string>>
+  readonly readOnly: Readonly<Record<string, string>>
 }
 
 export interface RehearsalMachine {
@@ -51,14 +59,13 @@ export interface RehearsalMachine {
   ended(): Promise<void>
 }
 
-/**
- * The cgroup mount points. The first two are for hybrid systems (v2 plus the v1 "systemd" hierarchy), and the last is
- * for v2 only.
- */
-const hierarchies = ['/sys/fs/cgroup/unified', '/sys/fs/cgroup/systemd', '/sys/fs/cgroup']
-
 /** The size of a machine's writable layer. It takes memory only as it fills. */
 const diskMib = 512
+
+/**
+ * CAP_SYS_MODULE, CAP_SYS_TIME and CAP_SYS_RAWIO are omitted, because they would allow changes to the shared kernel.
+ */
+const capabilityOption = '--capability=CAP_NET_ADMIN,CAP_SYS_NICE,CAP_IPC_LOCK'
 
 /** overlayfs records deleted image files in extended attributes and device files, so these must be preserved. */
 const tarOptions = [
@@ -73,25 +80,19 @@ const tarOptions = [
 /** Mounts the machine's disk as an overlay on the image. The machine is not booted. */
 export async function createRehearsalMachine(options: RehearsalMachineOptions): Promise<RehearsalMachine> {
   const { name, image, folder, cgroup, files, disk, hypervisor } = options
-  const subfolder = (entry: string) => join(folder, entry)
+  const root = join(folder, 'root')
+  const upper = join(folder, 'upper')
+  const work = join(folder, 'work')
   // Each machine gets its own tmpfs, so that one disk can fill up without affecting the others.
   await mkdir(folder, { recursive: true })
-  await runProcessOrThrow([
-    'mount',
-    '-t',
-    'tmpfs',
-    '-o',
-    `size=${hypervisor?.diskMib ?? diskMib}m`,
-    `twin-${name}`,
-    folder,
-  ])
-  await Promise.all(['upper', 'work', 'root'].map((entry) => mkdir(subfolder(entry), { recursive: true })))
-  if (disk !== null)
-    await runProcessOrThrow(['tar', '--extract', ...tarOptions, '--file', disk, '--directory', subfolder('upper')])
-  const layers = `lowerdir=${image},upperdir=${subfolder('upper')},workdir=${subfolder('work')}`
-  await runProcessOrThrow(['mount', '-t', 'overlay', `twin-${name}`, '-o', layers, subfolder('root')])
-  await removePathsFromMachineRootfs(subfolder('root'), hypervisor?.removed ?? [])
-  await writeFilesIntoMachineRootfs(subfolder('root'), files)
+  const size = `size=${hypervisor?.diskMib ?? diskMib}m`
+  await runProcessOrThrow(['mount', '-t', 'tmpfs', '-o', size, `twin-${name}`, folder])
+  await Promise.all([upper, work, root].map((path) => mkdir(path, { recursive: true })))
+  if (disk !== null) await runProcessOrThrow(['tar', '--extract', ...tarOptions, '--file', disk, '--directory', upper])
+  const layers = `lowerdir=${image},upperdir=${upper},workdir=${work}`
+  await runProcessOrThrow(['mount', '-t', 'overlay', `twin-${name}`, '-o', layers, root])
+  await removePathsFromMachineRootfs(root, hypervisor?.removed ?? [])
+  await writeFilesIntoMachineRootfs(root, files)
   const cgroups = cgroupFolders(cgroup)
   let child: ChildProcess | null = null
   let init: number | null = null
@@ -106,16 +107,14 @@ export async function createRehearsalMachine(options: RehearsalMachineOptions): 
       ...(hypervisor === undefined ? [] : await prepareCgroupV2ForNspawn(cgroups[0] as string)),
       'systemd-nspawn',
       '--quiet',
-      `--directory=${subfolder('root')}`,
+      `--directory=${root}`,
       `--machine=${name}`,
       '--register=no',
       '--keep-unit',
       // By default, each boot replaces the machine's resolv.conf with that of the computer that runs the rehearsal.
       '--resolv-conf=off',
       `--network-namespace-path=/run/netns/${name}`,
-      ...(hypervisor === undefined
-        ? ['--capability=CAP_NET_ADMIN,CAP_SYS_NICE,CAP_IPC_LOCK']
-        : nestedGuestNspawnArgs(hypervisor)),
+      ...(hypervisor === undefined ? [capabilityOption] : nestedGuestNspawnArgs(hypervisor)),
       '--bind=/dev/net/tun',
       ...(existsSync('/dev/fuse') ? ['--bind=/dev/fuse'] : []),
       '--console=pipe',
@@ -163,7 +162,7 @@ export async function createRehearsalMachine(options: RehearsalMachineOptions): 
   const thaw = () => writeFile(join(mainCgroup, 'cgroup.freeze'), '0')
   return {
     name,
-    root: subfolder('root'),
+    root,
     get isOn() {
       return child !== null
     },
@@ -174,16 +173,7 @@ export async function createRehearsalMachine(options: RehearsalMachineOptions): 
     async copyDisk(file) {
       await freeze()
       try {
-        await runProcessOrThrow([
-          'tar',
-          '--create',
-          ...tarOptions,
-          '--file',
-          file,
-          '--directory',
-          subfolder('upper'),
-          '.',
-        ])
+        await runProcessOrThrow(['tar', '--create', ...tarOptions, '--file', file, '--directory', upper, '.'])
       } finally {
         await thaw()
       }
@@ -204,10 +194,10 @@ export async function createRehearsalMachine(options: RehearsalMachineOptions): 
 
 /** Returns the cgroup's folder in each hierarchy that systemd uses. The first one supports kill and freeze. */
 function cgroupFolders(name: string): readonly string[] {
-  const legacy = existsSync('/sys/fs/cgroup/unified/cgroup.procs')
-  return (legacy ? hierarchies.slice(0, 2) : hierarchies.slice(2))
-    .filter((root) => existsSync(root))
-    .map((root) => join(root, name))
+  // A hybrid system has v2 plus the v1 "systemd" hierarchy.
+  const isHybrid = existsSync('/sys/fs/cgroup/unified/cgroup.procs')
+  const roots = isHybrid ? ['/sys/fs/cgroup/unified', '/sys/fs/cgroup/systemd'] : ['/sys/fs/cgroup']
+  return roots.filter((root) => existsSync(root)).map((root) => join(root, name))
 }
 
 /** Removes a cgroup and its descendants, leaves first. Their processes must already have been killed. */
@@ -219,10 +209,7 @@ async function removeCgroupTree(folder: string): Promise<void> {
   const entries = await readdir(folder, { withFileTypes: true }).catch(() => [])
   for (const entry of entries) if (entry.isDirectory()) await removeCgroupTree(join(folder, entry.name))
   for (let attempt = 0; attempt < 50; attempt += 1) {
-    const error = await rmdir(folder).then(
-      () => null,
-      (rmdirError: NodeJS.ErrnoException) => rmdirError.code,
-    )
+    const error = await rmdir(folder).catch(({ code }: NodeJS.ErrnoException) => code)
     // EBUSY means that recently killed processes are still exiting.
     if (error !== 'EBUSY') return
     await sleep(50)
@@ -238,4 +225,78 @@ async function firstChildPid(pid: number): Promise<number | null> {
 async function isSystemd(pid: number): Promise<boolean> {
   const name = await readFile(`/proc/${pid}/comm`, 'utf8').catch(() => '')
   return name.trim() === 'systemd'
+}
+
+export function nestedGuestNspawnArgs({ writable, readOnly }: HypervisorSettings): readonly string[] {
+  // pct needs a loop device to mount a disk image from a directory storage.
+  const loops = readdirSync('/dev').filter((name) => /^loop(\d+|-control)$/.test(name))
+  return [
+    capabilityOption,
+    '--system-call-filter=@keyring bpf @memlock',
+    ...loops.map((name) => `--bind=/dev/${name}`),
+    ...Object.entries(writable).map(([inside, outside]) => `--bind=${outside}:${inside}`),
+    ...Object.entries(readOnly).map(([inside, outside]) => `--bind-ro=${outside}:${inside}`),
+  ]
+}
+
+/**
+ * Delegates the cgroup controllers to `cgroup` and returns a command prefix for systemd-nspawn. If this machine has
+ * both cgroup versions, the prefix hides v1, because Proxmox VE needs v2 at /sys/fs/cgroup.
+ */
+export async function prepareCgroupV2ForNspawn(cgroup: string): Promise<readonly string[]> {
+  const parent = dirname(cgroup)
+  const controllers = (await readFile(join(parent, 'cgroup.controllers'), 'utf8')).split(/\s+/)
+  for (const name of controllers.filter((controller) => ['cpu', 'cpuset', 'io', 'memory', 'pids'].includes(controller)))
+    await writeFile(join(parent, 'cgroup.subtree_control'), `+${name}`)
+  if (existsSync('/sys/fs/cgroup/cgroup.procs')) return []
+  const remount = 'umount -R /sys/fs/cgroup && mount -t cgroup2 cgroup2 /sys/fs/cgroup && exec "$@"'
+  return ['unshare', '--mount', '/bin/sh', '-c', remount, 'sh']
+}
+
+/**
+ * Overwrites existing files. Throws a FailureError (exit 4) if a parent directory resolves to a path outside `root`.
+ */
+export async function writeFilesIntoMachineRootfs(root: string, files: readonly MachineFile[]): Promise<void> {
+  for (const { path, content, mode } of files) {
+    const target = join(await ensureDirectoryInside(root, dirname(path)), basename(path))
+    await rm(target, { force: true })
+    await writeFile(target, content)
+    await chmod(target, mode)
+  }
+}
+
+/**
+ * A name that ends in * matches by prefix. Throws a FailureError (exit 4) if a parent directory resolves to a path
+ * outside `root`.
+ */
+export async function removePathsFromMachineRootfs(root: string, paths: readonly string[]): Promise<void> {
+  for (const path of paths) {
+    const directory = await ensureDirectoryInside(root, dirname(path))
+    const name = basename(path)
+    const matches = (entry: string) => (name.endsWith('*') ? entry.startsWith(name.slice(0, -1)) : entry === name)
+    for (const entry of (await readdir(directory)).filter(matches))
+      await rm(join(directory, entry), { recursive: true })
+  }
+}
+
+/**
+ * Creates the directory if it is missing, and returns its real path. Symbolic links are never followed out of the root,
+ * because a link in an image may point to a file on this machine.
+ */
+async function ensureDirectoryInside(root: string, path: string): Promise<string> {
+  const realRoot = await realpath(root)
+  let directory = realRoot
+  for (const name of path.split('/').filter((segment) => segment !== '')) {
+    await mkdir(join(directory, name)).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'EEXIST') throw error
+    })
+    directory = await realpath(join(directory, name)).catch(() => '')
+    if (!directory.startsWith(`${realRoot}/`))
+      throw failed('unsafe-path', 'rehearse', {
+        what: `${path} passes through a symbolic link that points outside the image`,
+        now: 'no real host was touched',
+        next: 'replace the link in the image with a directory or a relative link',
+      })
+  }
+  return directory
 }

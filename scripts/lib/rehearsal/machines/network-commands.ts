@@ -6,6 +6,8 @@ import type { TwinGuestNic, TwinNode, TwinClient, TwinTopology } from './topolog
  * no dots.
  */
 export const simulatedWanNetnsName = 'wan.'
+const inWan = `-n ${simulatedWanNetnsName}`
+
 export function testClientNetnsName(network: string): string {
   return `visit.${network}`
 }
@@ -14,68 +16,62 @@ export function testClientNetnsName(network: string): string {
  * Creates the simulated internet: one bridge per segment with the provider's gateways, and a routed link to the
  * deployer (the "runner"). Run the commands in the deployer's network namespace.
  */
-export function simulatedWanSetupIpCommands({
-  segments,
-  deployerUplink,
-  internetAddress,
-}: TwinTopology): readonly string[] {
+export function simulatedWanSetupIpCommands(topology: TwinTopology): readonly string[] {
+  const { addresses, gateways } = topology.deployerUplink
   return [
     'link set lo up',
-    `netns add ${simulatedWanNetnsName}`,
-    `-n ${simulatedWanNetnsName} link set lo up`,
-    `-n ${simulatedWanNetnsName} addr add ${internetAddress}/32 dev lo`,
+    ...createNetnsCommands(simulatedWanNetnsName),
+    `${inWan} addr add ${topology.internetAddress}/32 dev lo`,
     `link add up0 type veth peer name runner netns ${simulatedWanNetnsName}`,
-    ...deployerUplink.addresses.map((address) => `addr add ${address} dev up0${nodad(address)}`),
+    ...addresses.map((address) => addAddress(address, 'up0')),
     'link set up0 up',
-    ...deployerUplink.gateways.map(
-      (address) => `-n ${simulatedWanNetnsName} addr add ${address} dev runner${nodad(address)}`,
-    ),
-    `-n ${simulatedWanNetnsName} link set runner up`,
-    ...deployerUplink.gateways.map((address) => `route add default via ${stripPrefix(address)} dev up0`),
-    ...segments.flatMap(({ gateways }, index) => [
-      `-n ${simulatedWanNetnsName} link add s${index} type bridge`,
-      ...gateways.map((address) => `-n ${simulatedWanNetnsName} addr add ${address} dev s${index}${nodad(address)}`),
-      `-n ${simulatedWanNetnsName} link set s${index} up`,
+    ...gateways.map((address) => `${inWan} ${addAddress(address, 'runner')}`),
+    `${inWan} link set runner up`,
+    ...gateways.map((address) => `route add default via ${address.replace(/\/.*/, '')} dev up0`),
+    ...topology.segments.flatMap((segment, index) => [
+      `${inWan} link add s${index} type bridge`,
+      ...segment.gateways.map((address) => `${inWan} ${addAddress(address, `s${index}`)}`),
+      `${inWan} link set s${index} up`,
     ]),
   ]
 }
 
+function addAddress(address: string, device: string): string {
+  return `addr add ${address} dev ${device}${address.includes(':') ? ' nodad' : ''}`
+}
+
 /** Creates a node's network namespace and connects its ports. */
-export function nodeNetnsSetupIpCommands(node: TwinNode): readonly string[] {
-  return [
-    `netns add ${node.name}`,
-    `-n ${node.name} link set lo up`,
-    ...node.nics.flatMap((_, index) => connectPortCommands(node, index)),
-  ]
+export function nodeNetnsSetupIpCommands({ name, nics }: TwinNode): readonly string[] {
+  const ports = nics.flatMap(({ port, segment }, index) => [
+    `${inWan} link add ${wanPortName(name, index)} type veth peer name ${port} netns ${name}`,
+    `${inWan} link set ${wanPortName(name, index)} master s${segment}`,
+    `${inWan} link set ${wanPortName(name, index)} up`,
+  ])
+  return [...createNetnsCommands(name), ...ports]
 }
 
 /**
  * Returns the tc-netem(8) argument lists that apply the lab's latency and packet loss to both ends of a node's links.
  */
 export function netemLatencyAndLossCommands({ name, nics }: TwinNode): readonly (readonly string[])[] {
-  return nics.flatMap(({ port, linkQuality }, index) => {
-    if (linkQuality === null) return []
-    const { latencyMs, lossPercent } = linkQuality
-    const ends = [
-      { namespace: simulatedWanNetnsName, device: wanPortName(name, index) },
-      { namespace: name, device: port },
-    ]
-    const netem = ['root', 'netem', 'delay', `${latencyMs}ms`, 'loss', `${lossPercent}%`]
-    return ends.map(({ namespace, device }) => ['tc', '-n', namespace, 'qdisc', 'add', 'dev', device, ...netem])
-  })
+  const commands: string[][] = []
+  for (const [index, { port, linkQuality }] of nics.entries()) {
+    if (linkQuality === null) continue
+    const netem = ['root', 'netem', 'delay', `${linkQuality.latencyMs}ms`, 'loss', `${linkQuality.lossPercent}%`]
+    commands.push(['tc', '-n', simulatedWanNetnsName, 'qdisc', 'add', 'dev', wanPortName(name, index), ...netem])
+    commands.push(['tc', '-n', name, 'qdisc', 'add', 'dev', port, ...netem])
+  }
+  return commands
 }
 
 /** Deletes the links first, because the namespace may be destroyed only some time later. */
 export function nodeNetnsTeardownIpCommands({ name, nics }: TwinNode): readonly string[] {
-  return [
-    ...nics.map((_, index) => `-n ${simulatedWanNetnsName} link del ${wanPortName(name, index)}`),
-    `netns del ${name}`,
-  ]
+  return [...nics.map((_, index) => `${inWan} link del ${wanPortName(name, index)}`), `netns del ${name}`]
 }
 
 /** Takes all physical links of a node down or up, as if its cables were unplugged or plugged in. */
 export function nodeUplinkUpDownIpCommands({ name, nics }: TwinNode, state: 'down' | 'up'): readonly string[] {
-  return nics.map((_, index) => `-n ${simulatedWanNetnsName} link set ${wanPortName(name, index)} ${state}`)
+  return nics.map((_, index) => `${inWan} link set ${wanPortName(name, index)} ${state}`)
 }
 
 /**
@@ -94,35 +90,21 @@ export function cutOrRestoreNodeLinkCommands(
   from: TwinLinkState,
   to: TwinLinkState,
 ): readonly string[] {
-  const [verb, state] = to === 'up' ? (['del', from] as const) : (['add', to] as const)
-  const action = state === 'refused' ? 'prohibit' : 'blackhole'
-  const addresses = ({ nics }: TwinNode) => nics.flatMap((nic) => nic.addresses)
-  const directions = addresses(one).flatMap((a) =>
-    addresses(other).flatMap((b) => (a.family === b.family ? [[a, b] as const, [b, a] as const] : [])),
-  )
-  const shared = one.nics.flatMap(({ segment }, index) => {
+  const isRepair = to === 'up'
+  const action = (isRepair ? from : to) === 'refused' ? 'prohibit' : 'blackhole'
+  const commands: string[] = []
+  for (const a of one.nics.flatMap((nic) => nic.addresses)) {
+    const rule = `${a.family === 6 ? '-6 ' : ''}${inWan} rule ${isRepair ? 'del' : 'add'}`
+    for (const b of other.nics.flatMap((nic) => nic.addresses).filter(({ family }) => family === a.family))
+      commands.push(`${rule} from ${a.ip} to ${b.ip} ${action}`, `${rule} from ${b.ip} to ${a.ip} ${action}`)
+  }
+  for (const [index, { segment }] of one.nics.entries()) {
     const otherIndex = other.nics.findIndex((nic) => nic.segment === segment)
-    return otherIndex === -1 ? [] : [wanPortName(one.name, index), wanPortName(other.name, otherIndex)]
-  })
-  return [
-    ...directions.map(
-      ([a, b]) =>
-        `${a.family === 6 ? '-6 ' : ''}-n ${simulatedWanNetnsName} rule ${verb} from ${a.ip} to ${b.ip} ${action}`,
-    ),
-    ...shared.map(
-      (port) => `-n ${simulatedWanNetnsName} link set ${port} type bridge_slave isolated ${to === 'up' ? 'off' : 'on'}`,
-    ),
-  ]
-}
-
-function connectPortCommands({ name, nics }: TwinNode, index: number): readonly string[] {
-  const nic = nics[index]
-  if (nic === undefined) return []
-  return [
-    `-n ${simulatedWanNetnsName} link add ${wanPortName(name, index)} type veth peer name ${nic.port} netns ${name}`,
-    `-n ${simulatedWanNetnsName} link set ${wanPortName(name, index)} master s${nic.segment}`,
-    `-n ${simulatedWanNetnsName} link set ${wanPortName(name, index)} up`,
-  ]
+    if (otherIndex === -1) continue
+    for (const port of [wanPortName(one.name, index), wanPortName(other.name, otherIndex)])
+      commands.push(`${inWan} link set ${port} type bridge_slave isolated ${isRepair ? 'off' : 'on'}`)
+  }
+  return commands
 }
 
 /** The name of a link's WAN end. It is hashed to fit in 15 bytes for any node name. */
@@ -138,17 +120,18 @@ export function createNetnsCommands(name: string): readonly string[] {
 }
 
 /** Connects a guest's port to a bridge on its node. */
-export function attachGuestToBridgeIpCommands(name: string, node: string, port: TwinGuestNic): readonly string[] {
-  const mtu = port.mtu === null ? '' : ` mtu ${port.mtu}`
-  return [
-    `-n ${node} link add ${port.peer}${mtu} type veth peer name ${port.port}${mtu} netns ${name}`,
-    `-n ${node} link set ${port.peer} master ${port.bridge}`,
-    `-n ${node} link set ${port.peer} up`,
-    ...(port.routedFrom === undefined ? [] : port.addresses).map(
-      ({ ip }) =>
-        `-n ${node} route replace ${ip} dev ${port.bridge}${ip.includes(':') ? '' : ` src ${port.routedFrom}`}`,
-    ),
+export function attachGuestToBridgeIpCommands(name: string, node: string, nic: TwinGuestNic): readonly string[] {
+  const { port, peer, bridge, routedFrom } = nic
+  const mtu = nic.mtu === null ? '' : ` mtu ${nic.mtu}`
+  const commands = [
+    `-n ${node} link add ${peer}${mtu} type veth peer name ${port}${mtu} netns ${name}`,
+    `-n ${node} link set ${peer} master ${bridge}`,
+    `-n ${node} link set ${peer} up`,
   ]
+  if (routedFrom === undefined) return commands
+  for (const { ip } of nic.addresses)
+    commands.push(`-n ${node} route replace ${ip} dev ${bridge}${ip.includes(':') ? '' : ` src ${routedFrom}`}`)
+  return commands
 }
 
 /** Creates the bridge of a port that has `routedFrom`. */
@@ -157,10 +140,8 @@ export function createGuestBridgeIpCommands(node: string, { bridge }: TwinGuestN
 }
 
 /** Connects a test client to a bridge and configures its address. */
-export function attachTestClientIpCommands(
-  { network, node, bridge, address, gateways, mtu }: TwinClient,
-  index: number,
-): readonly string[] {
+export function attachTestClientIpCommands(client: TwinClient, index: number): readonly string[] {
+  const { network, node, bridge, address, gateways, mtu } = client
   const name = testClientNetnsName(network)
   const size = mtu === null ? '' : ` mtu ${mtu}`
   // Keep the MAC address when the client moves, because other hosts have it cached.
@@ -181,12 +162,4 @@ export function attachTestClientIpCommands(
  */
 export function detachTestClientIpCommands({ network }: TwinClient): readonly string[] {
   return [`-n ${testClientNetnsName(network)} link del eth0`]
-}
-
-function nodad(address: string): string {
-  return address.includes(':') ? ' nodad' : ''
-}
-
-function stripPrefix(address: string): string {
-  return address.replace(/\/.*/, '')
 }

@@ -2,7 +2,7 @@
  * Test doubles that make a Debian machine look like a newly installed, standalone Proxmox VE node, with /etc/pve,
  * pvecm, qm and pct.
  */
-import type { MachineFile } from './initial-files.ts'
+import { basename } from 'node:path'
 import clusterSetup from '../proxmox/cluster_setup.py'
 import corosyncConf from '../proxmox/corosync_conf.py'
 import group from '../proxmox/group.py'
@@ -17,16 +17,9 @@ import members from '../proxmox/members.py'
 import pmxcfs from '../proxmox/pmxcfs.py'
 import pvecm from '../proxmox/pvecm.py'
 import tree from '../proxmox/tree.py'
+import { machineFile, type MachineFile } from './initial-files.ts'
 
 const folder = '/usr/local/lib/quorate-twin'
-const pythonModules = {
-  'cluster_setup.py': clusterSetup,
-  'corosync_conf.py': corosyncConf,
-  'group.py': group,
-  'members.py': members,
-  'pmxcfs.py': pmxcfs,
-  'tree.py': tree,
-}
 
 const pveClusterUnit = `[Unit]
 Description=Stand-in for the Proxmox VE cluster file system
@@ -81,33 +74,26 @@ exit 255
 
 /** Added on top of a node's initial files. They include no corosync key. */
 export const proxmoxTestDoubleFiles: readonly MachineFile[] = [
-  ...Object.entries(pythonModules).map(([name, { text }]) => ({
-    path: `${folder}/${name}`,
-    mode: 0o644,
-    content: text,
-  })),
-  { path: '/usr/bin/pvecm', mode: 0o755, content: pvecm.text },
-  { path: `${folder}/api-get.sh`, mode: 0o644, content: apiGet.text },
-  { path: `${folder}/container-nic.sh`, mode: 0o644, content: containerNic.text },
-  { path: `${folder}/guest-hardware.sh`, mode: 0o644, content: guestHardware.text },
-  { path: `${folder}/guests.sh`, mode: 0o644, content: guests.text },
-  { path: `${folder}/new-guests.sh`, mode: 0o644, content: newGuests.text },
-  { path: `${folder}/replication.sh`, mode: 0o644, content: replication.text },
-  { path: '/usr/bin/pvesh', mode: 0o755, content: pveshScript },
-  { path: '/usr/sbin/qm', mode: 0o755, content: guestToolScript('qm') },
-  { path: '/usr/sbin/pct', mode: 0o755, content: guestToolScript('pct') },
-  { path: '/usr/bin/pveam', mode: 0o755, content: pveam.text },
-  { path: '/etc/systemd/system/pve-cluster.service', mode: 0o644, content: pveClusterUnit },
-  { path: '/etc/systemd/system/twin-first-start.service', mode: 0o644, content: firstStartUnit },
-  {
-    path: '/etc/systemd/system/multi-user.target.d/proxmox.conf',
-    mode: 0o644,
-    content: '[Unit]\nWants=pve-cluster.service twin-first-start.service\n',
-  },
+  ...[clusterSetup, corosyncConf, group, members, pmxcfs, tree].map(libraryFile),
+  machineFile('/usr/bin/pvecm', pvecm.text, 0o755),
+  ...[apiGet, containerNic, guestHardware, guests, newGuests, replication].map(libraryFile),
+  machineFile('/usr/bin/pvesh', pveshScript, 0o755),
+  machineFile('/usr/sbin/qm', guestToolScript('qm'), 0o755),
+  machineFile('/usr/sbin/pct', guestToolScript('pct'), 0o755),
+  machineFile('/usr/bin/pveam', pveam.text, 0o755),
+  machineFile('/etc/systemd/system/pve-cluster.service', pveClusterUnit),
+  machineFile('/etc/systemd/system/twin-first-start.service', firstStartUnit),
+  machineFile(
+    '/etc/systemd/system/multi-user.target.d/proxmox.conf',
+    '[Unit]\nWants=pve-cluster.service twin-first-start.service\n',
+  ),
   // Matches Proxmox's own corosync package.
-  {
-    path: '/usr/lib/systemd/system/corosync.service.d/proxmox.conf',
-    mode: 0o644,
-    content: '[Unit]\nConditionPathExists=/etc/corosync/corosync.conf\n',
-  },
+  machineFile(
+    '/usr/lib/systemd/system/corosync.service.d/proxmox.conf',
+    '[Unit]\nConditionPathExists=/etc/corosync/corosync.conf\n',
+  ),
 ]
+
+function libraryFile({ name, text }: { readonly name: string; readonly text: string }): MachineFile {
+  return machineFile(`${folder}/${basename(name)}`, text)
+}

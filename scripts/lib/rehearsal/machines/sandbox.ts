@@ -2,13 +2,12 @@
  * Isolates a rehearsal in network, mount and PID namespaces that end with the creating process, and records what must
  * be cleaned up afterwards.
  */
-import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
-import { failed, type FailureError } from '../../failure.ts'
+import { failed } from '../../failure.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
+import { startLineProcess } from '../run-process.ts'
 import { removeCgroupInAllHierarchies } from './machine.ts'
 
 /** Stored on disk while a rehearsal runs, so that the next rehearsal can clean up if this one is killed. */
@@ -60,10 +59,8 @@ export async function checkRehearsalPrerequisites(
   const missing = Object.values(requiredPrograms).filter((_, index) => found[index] !== true)
   if (missing.length === 0) return null
   const packages = unique(missing).join(' ')
-  return {
-    what: `a rehearsal needs programs that are not installed (packages: ${packages})`,
-    next: `apt-get install ${packages}`,
-  }
+  const what = `a rehearsal needs programs that are not installed (packages: ${packages})`
+  return { what, next: `apt-get install ${packages}` }
 }
 
 /** Cleans up after killed rehearsals, then creates a folder and picks a cgroup name. `lab` is the lab folder. */
@@ -72,16 +69,12 @@ export async function createRehearsalSandbox(lab: string): Promise<RehearsalSand
   const name = `${process.pid}-${randomBytes(4).toString('hex')}`
   const folder = join(sandboxesFolder, name)
   await mkdir(folder, { recursive: true, mode: 0o700 })
-  const cgroup = `quorate-twin-${name}`
-  const sandbox = { lab, folder, cgroup }
+  const sandbox = { lab, folder, cgroup: `quorate-twin-${name}` }
   await writeRecord(sandbox, 0)
   return sandbox
 }
 
-export async function removeRehearsalSandbox({
-  folder,
-  cgroup,
-}: Pick<RehearsalSandbox, 'folder' | 'cgroup'>): Promise<void> {
+export async function removeRehearsalSandbox({ folder, cgroup }: Omit<RehearsalSandbox, 'lab'>): Promise<void> {
   await removeCgroupInAllHierarchies(cgroup)
   await rm(folder, { recursive: true, force: true })
 }
@@ -122,49 +115,29 @@ export async function runInRehearsalSandbox(
   onLine: (line: string) => void,
   signal: AbortSignal,
 ): Promise<number | null> {
-  const child = spawn(
-    'setpriv',
-    // A shell runs as PID 1, because orphaned processes must be reaped.
-    [
-      '--pdeathsig',
-      'KILL',
-      'unshare',
-      '--mount',
-      '--net',
-      '--pid',
-      '--fork',
-      '--kill-child',
-      '--mount-proc',
-      '/bin/sh',
-      '-c',
-      'exec 3<&0; "$@" <&3 3<&- & wait $!',
-      'sh',
-      ...argv,
-    ],
-    { stdio: ['pipe', 'pipe', 'inherit'], detached: true },
-  )
+  const unshare = ['unshare', '--mount', '--net', '--pid', '--fork', '--kill-child', '--mount-proc']
+  // A shell runs as PID 1, because orphaned processes must be reaped.
+  const init = ['/bin/sh', '-c', 'exec 3<&0; "$@" <&3 3<&- & wait $!', 'sh']
+  const command = ['setpriv', '--pdeathsig', 'KILL', ...unshare, ...init, ...argv]
+  const { child, lines, ended } = startLineProcess(command, input, { detached: true })
   const kill = () => {
     if (child.pid !== undefined) process.kill(child.pid, 'SIGKILL')
   }
   signal.addEventListener('abort', kill, { once: true })
-  child.stdin.on('error', () => child.stdin.destroy())
-  child.stdin.end(input)
-  const lines = createInterface({ input: child.stdout })
   lines.on('line', (line) => {
     if (child.pid !== undefined) void recordInnerPid(sandbox, child.pid)
     onLine(line)
   })
-  const outputClosed = new Promise<void>((resolve) => lines.once('close', () => resolve()))
-  const exit = await new Promise<number | null>((resolve, reject) => {
-    child.once('error', (error) => reject(isolationFailure(error)))
-    child.once('close', (code) => resolve(code))
+  const exit = await ended.catch((error: Error) => {
+    const what = `the rehearsal hosts cannot be isolated from this machine: ${error.message}`
+    const next = 'apt-get install util-linux'
+    throw failed('sandbox-unavailable', 'setpriv', { what, now: 'nothing was built', next, cause: error })
   })
-  await outputClosed
   signal.removeEventListener('abort', kill)
   return exit
 }
-
 const recorded = new WeakSet<RehearsalSandbox>()
+
 async function recordInnerPid(sandbox: RehearsalSandbox, outer: number): Promise<void> {
   if (recorded.has(sandbox)) return
   recorded.add(sandbox)
@@ -172,22 +145,9 @@ async function recordInnerPid(sandbox: RehearsalSandbox, outer: number): Promise
   await writeRecord(sandbox, Number(children.trim().split(' ')[0] ?? 0))
 }
 
-function isolationFailure(error: Error): FailureError {
-  return failed('sandbox-unavailable', 'setpriv', {
-    what: `the rehearsal hosts cannot be isolated from this machine: ${error.message}`,
-    now: 'nothing was built',
-    next: 'apt-get install util-linux',
-    cause: error,
-  })
-}
-
 async function writeRecord({ folder, ...rest }: RehearsalSandbox, inside: number): Promise<void> {
-  const record: SandboxRecord = {
-    pid: process.pid,
-    started: (await processStartTime(process.pid)) ?? '',
-    ...rest,
-    inside,
-  }
+  const started = (await processStartTime(process.pid)) ?? ''
+  const record: SandboxRecord = { pid: process.pid, started, ...rest, inside }
   await writeFile(join(folder, recordFile), `${JSON.stringify(record)}\n`)
 }
 
@@ -207,4 +167,28 @@ async function readRecord(folder: string): Promise<SandboxRecord | null> {
 async function processStartTime(pid: number): Promise<string | null> {
   const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '')
   return stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? null
+}
+
+/** The limit on root's inotify instances, for all machines together (inotify(7)). */
+const limitFile = '/proc/sys/fs/inotify/max_user_instances'
+
+/**
+ * Each machine uses seven instances, so 18 machines exhaust the default limit of 128 and nothing starts in the next
+ * one. Several rehearsals may also run in parallel.
+ */
+const minInstances = 1024
+
+/**
+ * Raises the limit until the next boot if it is too low. Returns a message for the user, or null if the limit was high
+ * enough.
+ */
+export async function raiseInotifyLimit(file = limitFile): Promise<string | null> {
+  const limit = Number(await readFile(file, 'utf8').catch(() => 'NaN'))
+  if (!(limit < minInstances)) return null
+  try {
+    await writeFile(file, String(minInstances))
+    return `raised fs.inotify.max_user_instances from ${limit} to ${minInstances} until the next reboot, because parallel rehearsals need a higher limit`
+  } catch {
+    return `fs.inotify.max_user_instances is ${limit} and cannot be raised, so services may fail to start if more than ${Math.floor(limit / 7)} rehearsal hosts run at once`
+  }
 }

@@ -13,7 +13,7 @@ import {
   doSubnetsOverlap,
   subnetOfInterfaceAddress,
 } from '../../../../renderers/shared/network/subnet.ts'
-import { compareStringsByCodeUnit } from '../../../../renderers/shared/collections.ts'
+import { sortedEntries, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 import { failed } from '../../failure.ts'
 import { listInheritedGateways, nodeBridgeName } from '../../../../renderers/shared/network/attachments.ts'
 import { buildSshRoute, isPlaceholderAddress } from '../../bundle/ssh-route.ts'
@@ -24,10 +24,13 @@ export interface TwinTopology {
   readonly guests: readonly TwinGuest[]
   /** Guests that the real pct creates and connects. Absent without a node image. */
   readonly containers?: readonly { readonly name: string; readonly node: string; readonly vmid: number }[]
-  /** The segments that simulate the internet and the providers' networks. */
-  readonly segments: readonly RehearsalNetworkSegment[]
-  /** The network connection of the deployer. */
-  readonly deployerUplink: RehearsalDeployerUplink
+  /**
+   * The layer 2 segments that simulate the internet and the providers' networks. Their gateways are addresses in the WAN
+   * namespace, with prefix length.
+   */
+  readonly segments: readonly { readonly gateways: readonly string[] }[]
+  /** The network connection of the deployer. All addresses have a prefix length. */
+  readonly deployerUplink: { readonly addresses: readonly string[]; readonly gateways: readonly string[] }
   /** A simulated internet address, used to test outbound connectivity from guest networks. */
   readonly internetAddress: string
   /** Test clients that use the lab's services, one per guest network. */
@@ -81,17 +84,6 @@ export interface TwinGuestNic {
   readonly mtu: number | null
 }
 
-/** A layer 2 segment. Its gateways are addresses in the WAN namespace, with prefix length. */
-export interface RehearsalNetworkSegment {
-  readonly gateways: readonly string[]
-}
-
-export interface RehearsalDeployerUplink {
-  /** With prefix length. */
-  readonly addresses: readonly string[]
-  readonly gateways: readonly string[]
-}
-
 export interface TwinClient {
   readonly network: string
   readonly node: string
@@ -130,24 +122,37 @@ const reservedSubnets = ['198.18.0.0/15', '2001:2::/48'] as const
  * revision decides where a host is placed.
  */
 export function buildRehearsalNetworkTopology(labs: readonly Lab[]): TwinTopology {
-  const hosts = new Map(
-    labs.flatMap((lab) => Object.values(lab.hosts).map((host) => [host.name, { lab, host }] as const)),
-  )
-  const all = [...hosts.values()].toSorted((a, b) => compareStringsByCodeUnit(a.host.name, b.host.name))
-  const nodes = all.filter(({ host }) => host.kind === 'node')
-  const segments: { readonly network: string; readonly subnets: Set<string>; readonly gateways: Set<string> }[] = []
-  const nodeLayouts = nodes.map(({ host }) => ({
-    name: host.name,
-    nics: Object.values(host.addresses).flatMap((attachment) => connectNodePort(labs, host, attachment, segments)),
-  }))
+  const hosts: Record<string, { lab: Lab; host: Host }> = {}
+  for (const lab of labs) for (const host of Object.values(lab.hosts)) hosts[host.name] = { lab, host }
+  const nodes: TwinNode[] = []
+  const guests: TwinGuest[] = []
+  const segments: SegmentDraft[] = []
+  for (const [name, { lab, host }] of sortedEntries(hosts)) {
+    if (host.guest !== null) guests.push({ name, node: host.guest.node, ports: connectGuest(lab, host, host.guest) })
+    if (host.kind !== 'node') continue
+    const nics = Object.values(host.addresses).map((attachment) => connectNodePort(labs, host, attachment, segments))
+    nodes.push({ name, nics: nics.filter((nic) => nic !== null) })
+  }
+  rejectReservedSubnets(segments.flatMap(({ subnets }) => [...subnets]))
   return {
-    nodes: nodeLayouts,
-    guests: all.flatMap(({ lab, host }) => guestWiring(lab, host)),
+    nodes,
+    guests,
     segments: segments.map(({ gateways }) => ({ gateways: [...gateways] })),
-    ...externalAddresses(segments.flatMap(({ subnets }) => [...subnets])),
+    deployerUplink: { addresses: ['198.18.0.2/30', '2001:2::2/64'], gateways: ['198.18.0.1/30', '2001:2::1/64'] },
+    internetAddress: '198.18.255.1',
     testClients: placeTestClients(labs),
     attachments: attachmentPingTargets(labs.at(-1) as Lab),
   }
+}
+
+function rejectReservedSubnets(inUse: readonly string[]): void {
+  const conflict = inUse.find((subnet) => reservedSubnets.some((reserved) => doSubnetsOverlap(subnet, reserved)))
+  if (conflict === undefined) return
+  throw failed('rehearsal-unsupported', 'rehearse', {
+    what: `the lab uses ${conflict}, but rehearsals reserve ${reservedSubnets.join(' and ')}`,
+    now: 'no real host was touched, and nothing was built',
+    next: 'this lab cannot be rehearsed while it uses these addresses, which are reserved for benchmarking network devices (RFC 2544, RFC 5180) and are not routed on the internet',
+  })
 }
 
 interface SegmentDraft {
@@ -162,14 +167,12 @@ function connectNodePort(
   { name }: Host,
   { network, port }: Attachment,
   segments: SegmentDraft[],
-): readonly TwinNodeNic[] {
+): TwinNodeNic | null {
   // A port that has the same name as the bridge means that the bridge has no physical port.
-  if (port === null || labs.some((lab) => lab.networks[network]?.bridge === port)) return []
+  if (port === null || labs.some((lab) => lab.networks[network]?.bridge === port)) return null
   const attachments = labs.flatMap((lab) => lab.hosts[name]?.addresses[network] ?? [])
   const subnets = attachments.flatMap(({ addresses }) => addresses.map(subnetOfInterfaceAddress))
-  const found = segments.find(
-    (candidate) => candidate.network === network && subnets.some((subnet) => candidate.subnets.has(subnet)),
-  )
+  const found = segments.find((draft) => draft.network === network && subnets.some((own) => draft.subnets.has(own)))
   const segment = found ?? { network, subnets: new Set(), gateways: new Set() }
   if (found === undefined) segments.push(segment)
   for (const subnet of subnets) segment.subnets.add(subnet)
@@ -179,123 +182,82 @@ function connectNodePort(
   }
   const first = attachments[0]
   const settings = labs.flatMap((lab) => lab.networks[network] ?? []).at(-1)
-  return [
-    {
-      port,
-      network,
-      segment: segments.indexOf(segment),
-      bridge: settings === undefined ? null : nodeBridgeName(settings, port),
-      addresses: first?.addresses ?? [],
-      gateways: first?.gateways ?? [],
-      mtu: settings?.mtu ?? null,
-      linkQuality: attachments.at(-1)?.line ?? null,
-    },
-  ]
+  return {
+    port,
+    network,
+    segment: segments.indexOf(segment),
+    bridge: settings === undefined ? null : nodeBridgeName(settings, port),
+    addresses: first?.addresses ?? [],
+    gateways: first?.gateways ?? [],
+    mtu: settings?.mtu ?? null,
+    linkQuality: attachments.at(-1)?.line ?? null,
+  }
 }
 
-function guestWiring(lab: Lab, host: Host): readonly TwinGuest[] {
-  const { name, guest } = host
-  if (guest === null) return []
+function connectGuest(lab: Lab, host: Host, guest: NonNullable<Host['guest']>): readonly TwinGuestNic[] {
   const node = lab.hosts[guest.node]
   const attachments = Object.values(host.addresses).filter(
     ({ network }) => (lab.networks[network]?.bridge ?? null) !== null,
   )
   const placeholders = buildSshRoute(lab, host).addresses.filter(isPlaceholderAddress)
-  const ports = attachments.map((attachment, index): TwinGuestNic => {
+  return attachments.map((attachment, index): TwinGuestNic => {
     const { network: networkName, addresses, gateways } = attachment
     const network = lab.networks[networkName]!
     const nic = { port: `eth${index}`, peer: `veth${guest.vmid}i${index}`, mtu: network.mtu }
     const shared = addresses.length === 0 ? undefined : node?.addresses[networkName]
     const bridge = shared === undefined ? null : nodeBridgeName(network, shared.port)
     if (bridge !== null)
-      return {
-        ...nic,
-        bridge,
-        addresses,
-        gateways: gateways.length > 0 ? gateways : listInheritedGateways(lab, attachment),
-      }
+      return { ...nic, bridge, addresses, gateways: unlessEmpty(gateways) ?? listInheritedGateways(lab, attachment) }
     const nodeAddresses = (shared ?? node?.addresses[lab.management.network])?.addresses ?? []
     const routedFrom = nodeAddresses.find(({ family }) => family === 4)?.ip ?? ''
     const substitutes = index === 0 ? placeholders.map((ip) => ({ ip, prefix: 32, family: 4 as const })) : []
     const segment = `guests${Object.keys(lab.networks).indexOf(networkName)}`
     return { ...nic, bridge: segment, routedFrom, addresses: [...addresses, ...substitutes], gateways: [] }
   })
-  return [{ name, node: guest.node, ports }]
-}
-
-function externalAddresses(inUse: readonly string[]): Pick<TwinTopology, 'deployerUplink' | 'internetAddress'> {
-  const conflict = inUse.find((subnet) => reservedSubnets.some((reserved) => doSubnetsOverlap(subnet, reserved)))
-  if (conflict !== undefined)
-    throw failed('rehearsal-unsupported', 'rehearse', {
-      what: `the lab uses ${conflict}, but rehearsals reserve ${reservedSubnets.join(' and ')}`,
-      now: 'no real host was touched, and nothing was built',
-      next: 'this lab cannot be rehearsed while it uses these addresses, which are reserved for benchmarking network devices (RFC 2544, RFC 5180) and are not routed on the internet',
-    })
-  return {
-    deployerUplink: { addresses: ['198.18.0.2/30', '2001:2::2/64'], gateways: ['198.18.0.1/30', '2001:2::1/64'] },
-    internetAddress: '198.18.255.1',
-  }
 }
 
 /** Places each test client on the last node without guests if possible, so that its requests cross the VPN. */
 function placeTestClients(labs: readonly Lab[]): readonly TwinClient[] {
   const lab = labs.at(-1) as Lab
-  const inUse = new Set(
-    labs.flatMap((candidate) => [
-      ...Object.values(candidate.hosts).flatMap((host) =>
-        Object.values(host.addresses).flatMap(({ addresses }) => addresses.map(({ ip }) => ip)),
-      ),
-      ...Object.values(candidate.networks).flatMap(({ router, virtual = {} }) =>
-        [router, ...Object.values(virtual)].flat(),
-      ),
-    ]),
-  )
-  return Object.values(lab.networks).flatMap((network) => {
-    const subnet = network.subnets.find((candidate) => !candidate.includes(':'))
-    if (network.bridge === null || network.carrier === 'physical' || subnet === undefined) return []
-    const nodesWithGuests = Object.values(lab.hosts).flatMap(({ guest }) => guest?.node ?? [])
-    const nodes = Object.values(lab.hosts).filter(
-      ({ kind, addresses }) => kind === 'node' && addresses[network.name] !== undefined,
-    )
-    const node = nodes.findLast(({ name }) => !nodesWithGuests.includes(name)) ?? nodes.at(-1)
-    const address = nextFreeIpInSubnet(subnet, inUse)
-    if (node === undefined || address === null) return []
-    return [
-      {
-        network: network.name,
-        node: node.name,
-        fallbackNodes: nodes.filter((candidate) => candidate !== node).map(({ name }) => name),
-        bridge: network.bridge,
-        address: `${address}/${subnet.split('/')[1] ?? ''}`,
-        gateways: network.router.filter((ip) => !ip.includes(':')),
-        mtu: network.mtu,
-      },
-    ]
-  })
+  const hosts = Object.values(lab.hosts)
+  const inUse = new Set(labs.flatMap(listUsedAddresses))
+  const nodesWithGuests = new Set(hosts.map(({ guest }) => guest?.node))
+  const clients: TwinClient[] = []
+  for (const { name: network, subnets, bridge, carrier, router, mtu } of Object.values(lab.networks)) {
+    const subnet = subnets.find((candidate) => !candidate.includes(':'))
+    if (bridge === null || carrier === 'physical' || subnet === undefined) continue
+    const attached = hosts.filter(({ kind, addresses }) => kind === 'node' && addresses[network] !== undefined)
+    const nodes = attached.map(({ name }) => name)
+    const node = nodes.findLast((name) => !nodesWithGuests.has(name)) ?? nodes.at(-1)
+    const free = nextFreeIpInSubnet(subnet, inUse)
+    if (node === undefined || free === null) continue
+    const fallbackNodes = nodes.filter((name) => name !== node)
+    const address = `${free}/${subnet.split('/')[1] ?? ''}`
+    const gateways = router.filter((ip) => !ip.includes(':'))
+    clients.push({ network, node, fallbackNodes, bridge, address, gateways, mtu })
+  }
+  return clients
+}
+
+function listUsedAddresses({ hosts, networks }: Lab): readonly string[] {
+  const attachments = Object.values(hosts).flatMap((host) => Object.values(host.addresses))
+  const shared = Object.values(networks).flatMap(({ router, virtual = {} }) => [router, ...Object.values(virtual)])
+  return [...attachments.flatMap(({ addresses }) => addresses.map(({ ip }) => ip)), ...shared.flat()]
 }
 
 function attachmentPingTargets(lab: Lab): readonly NodeNetworkPingTarget[] {
   const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
-  return Object.values(lab.networks).flatMap((network) => {
-    const attached = nodes.flatMap((node) => {
-      const address = node.addresses[network.name]?.addresses[0]?.ip
-      return address === undefined ? [] : [{ node: node.name, address }]
-    })
-    const isPublic = network.name === lab.management.network
-    return attached.flatMap(({ node, address }, index) => {
-      const others = [...attached.slice(index + 1), ...attached.slice(0, index)]
-        .slice(0, pingingNeighbours)
-        .map((other) => other.node)
-      if (!isPublic && others.length === 0) return []
-      return [
-        {
-          id: networkAttachmentId(network.name, node),
-          network: network.name,
-          node,
-          address,
-          from: isPublic ? [] : others,
-        },
-      ]
-    })
-  })
+  const targets: NodeNetworkPingTarget[] = []
+  for (const { name: network } of Object.values(lab.networks)) {
+    const attached = nodes.filter(({ addresses }) => addresses[network]?.addresses[0] !== undefined)
+    const isPublic = network === lab.management.network
+    if (!isPublic && attached.length < 2) continue
+    for (const [index, { name: node, addresses }] of attached.entries()) {
+      const address = addresses[network]!.addresses[0]!.ip
+      const neighbours = [...attached.slice(index + 1), ...attached.slice(0, index)].slice(0, pingingNeighbours)
+      const from = isPublic ? [] : neighbours.map(({ name }) => name)
+      targets.push({ id: networkAttachmentId(network, node), network, node, address, from })
+    }
+  }
+  return targets
 }
