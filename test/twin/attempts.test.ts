@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
-import type { RehearsalFault } from '../../scripts/lib/rehearsal/faults/fault.ts'
+import type { RehearsalFault } from '../../scripts/lib/rehearsal/fault.ts'
 import { rehearseRolloutOncePerFault } from '../../scripts/lib/rehearsal/attempts.ts'
 import type { RehearsalContext } from '../../scripts/lib/rehearsal/rehearsal-context.ts'
 import { stubRehearsalContext } from './stub-context.ts'

@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import * as fc from 'fast-check'
-import { parsePingSamples } from '../../scripts/lib/rehearsal/sampling/ping.ts'
+import { parsePingSamples } from '../../scripts/lib/rehearsal/sampling/samplers.ts'
 import {
   findAvailabilityGaps,
   longestAvailabilityGapSeconds,

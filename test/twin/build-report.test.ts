@@ -1,11 +1,11 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
-import type { RehearsalFault } from '../../scripts/lib/rehearsal/faults/fault.ts'
+import type { RehearsalFault } from '../../scripts/lib/rehearsal/fault.ts'
 import { buildRehearsalReport, type RehearsalObservations } from '../../scripts/lib/rehearsal/build-report.ts'
 import type { RehearsalRequest } from '../../scripts/lib/rehearsal/request.ts'
-import type { RehearsalSamples } from '../../scripts/lib/rehearsal/sampling/start-sampling.ts'
-import type { StateAfterFault } from '../../scripts/lib/rehearsal/rollout-with-fault.ts'
+import type { RehearsalSamples } from '../../scripts/lib/rehearsal/sampling/host-sampler.ts'
+import type { StateAfterFault } from '../../scripts/lib/rehearsal/attempts.ts'
 
 const rendering = { lab: 'x', hosts: {} }
 const topology = { nodes: [], guests: [], testClients: [], segments: [] }

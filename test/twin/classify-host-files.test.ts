@@ -11,7 +11,7 @@ import {
   classifyHostFilesAsOldOrNew,
   type RenderedLabWithSecrets,
 } from '../../scripts/lib/rehearsal/machines/file-states.ts'
-import { generateRehearsalSecrets } from '../../scripts/lib/rehearsal/throwaway-secrets.ts'
+import { generateRehearsalSecrets } from '../../scripts/lib/rehearsal/rehearsal-context.ts'
 import { renderMeshLab } from '../deployment/labs/small-lab.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
 

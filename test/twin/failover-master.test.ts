@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Group } from '../../renderers/renderer.ts'
-import { findFailoverMasterNode } from '../../scripts/lib/rehearsal/faults/inject.ts'
+import { findFailoverMasterNode } from '../../scripts/lib/rehearsal/inject-fault.ts'
 import type { RehearsalMachine } from '../../scripts/lib/rehearsal/machines/machine.ts'
 
 const member = (host: string) => ({ id: `router@${host}`, host, votes: 1, needs: [], provides: [], up: [] })

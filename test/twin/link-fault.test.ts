@@ -4,7 +4,7 @@
 import { spawnSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { injectNetworkLinkFault } from '../../scripts/lib/rehearsal/faults/link-fault.ts'
+import { injectNetworkLinkFault } from '../../scripts/lib/rehearsal/inject-fault.ts'
 import {
   cutOrRestoreNodeLinkCommands,
   nodeNetnsSetupIpCommands,

@@ -6,7 +6,7 @@ import {
   freshlyInstalledGuestFiles,
   freshlyInstalledNodeFiles,
 } from '../../scripts/lib/rehearsal/machines/initial-files.ts'
-import { describeRehearsalFault, parseFaultOption } from '../../scripts/lib/rehearsal/faults/fault.ts'
+import { describeRehearsalFault, parseFaultOption } from '../../scripts/lib/rehearsal/fault.ts'
 import { parseSamplerOutput, planHostHealthSampling } from '../../scripts/lib/rehearsal/sampling/host-sampler.ts'
 import { rehearsalImageAptPackages } from '../../scripts/lib/rehearsal/machines/image.ts'
 import { buildRehearsalNetworkTopology } from '../../scripts/lib/rehearsal/machines/topology.ts'

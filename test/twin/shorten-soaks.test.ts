@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert'
 import type { Clock } from '../../scripts/lib/clock.ts'
 import type { DeployEvent, RolloutStepPhase } from '../../scripts/lib/hosts/event.ts'
 import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
-import { waitOutShortenedSoakPeriods } from '../../scripts/lib/rehearsal/rollout-with-fault.ts'
+import { waitOutShortenedSoakPeriods } from '../../scripts/lib/rehearsal/attempts.ts'
 import { createSoakShortener } from '../../scripts/lib/rehearsal/shorten-soaks.ts'
 
 /** A fake clock that advances on each call to sleep. */

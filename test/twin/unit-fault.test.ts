@@ -2,10 +2,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { HostAction } from '../../renderers/renderer.ts'
 import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
-import {
-  systemdFaultInjectionFiles,
-  findSystemdUnitToInjectFault,
-} from '../../scripts/lib/rehearsal/faults/unit-fault.ts'
+import { systemdFaultInjectionFiles, findSystemdUnitToInjectFault } from '../../scripts/lib/rehearsal/inject-fault.ts'
 
 const rollout = (acts: readonly HostAction[]) =>
   ({ waves: [[{ id: 1, writes: [{ host: 'a', changes: [], acts }] }]] }) as unknown as Rollout

@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { DeployEvent, RolloutStepPhase } from '../../scripts/lib/hosts/event.ts'
-import { createUnitMonitor } from '../../scripts/lib/rehearsal/sampling/unit-monitor.ts'
+import { createUnitMonitor } from '../../scripts/lib/rehearsal/shorten-soaks.ts'
 
 const step = (id: number, host: string, unit: string) => ({
   id,

@@ -1,7 +1,7 @@
 /** Registers the commands that inspect a lab or a change to it, and those that report to GitHub. */
 import { Argument, Option } from 'commander'
 import { buildGitHubAnnotations, createGitHubAnnotationPrinter } from '../../lib/review/github/workflow-commands.ts'
-import { rehearsalFaultNames } from '../../lib/rehearsal/faults/fault.ts'
+import { rehearsalFaultNames } from '../../lib/rehearsal/fault.ts'
 import { revertBranchStates } from '../../lib/review/github/revert-branch.ts'
 import { withLabOption, withLabAndSshOptions, type RegisterCliCommand, type CliCommandHandler } from './add-command.ts'
 

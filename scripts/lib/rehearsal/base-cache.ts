@@ -75,14 +75,9 @@ export async function loadCachedBase(path: string | null): Promise<CachedBase | 
 /** Removes a cached base and returns a failure that tells the user to run the rehearsal again. */
 export async function discardCachedBase(path: string, cause: unknown): Promise<FailureError> {
   await rm(path, { recursive: true, force: true })
-  const reason = cause instanceof Error ? cause.message : String(cause)
+  const what = `the cached base cannot be used: ${cause instanceof Error ? cause.message : String(cause)}`
   const next = 'run the rehearsal again, which redeploys the base revision'
-  return failed('kept-base-unusable', 'cached base', {
-    what: `the cached base cannot be used: ${reason}`,
-    now: 'the cached base was removed',
-    next,
-    cause,
-  })
+  return failed('kept-base-unusable', 'cached base', { what, now: 'the cached base was removed', next, cause })
 }
 
 /**

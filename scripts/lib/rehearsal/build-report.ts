@@ -2,8 +2,9 @@
 import type { Group } from '../../../renderers/renderer.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
-import type { PowerLossResult, InjectedFault } from './faults/inject.ts'
-import { describeRehearsalFault, describeFaultTiming, type RehearsalFault } from './faults/fault.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
+import type { PowerLossResult } from './inject-fault.ts'
+import { describeRehearsalFault, describeFaultTiming, isNetworkLinkFault, type RehearsalFault } from './fault.ts'
 import { listWhatRehearsalDidNotTest, listRehearsalTestDoubles } from './limitations.ts'
 import {
   clientServiceDependencyIds,
@@ -12,18 +13,19 @@ import {
   measureGroupAvailability,
   measureClientServiceAvailability,
   measureStepOutages,
-  rolloutStepTimeWindows,
+  minReportedOutageSeconds,
+  formatOutageSeconds,
   type MeasuredInjectedFaultImpact,
-  type MeasuredGroup,
   type RehearsalReport,
+  type StepWindow,
+  type FaultPeriod,
 } from './report.ts'
 import type { RehearsalRequest } from './request.ts'
-import type { StateAfterFault, RehearsalRolloutResult } from './rollout-with-fault.ts'
-import type { RolloutAttempt, AttemptResults } from './attempts.ts'
-import type { RehearsalSamples } from './sampling/start-sampling.ts'
-import type { AvailabilityTimeSeries } from './sampling/series.ts'
-import { findQuorumLossesDuringLinkFault } from './sampling/quorum-loss.ts'
+import type { RehearsalRolloutResult, RolloutAttempt, AttemptResults } from './attempts.ts'
+import type { RehearsalSamples } from './sampling/host-sampler.ts'
+import { findAvailabilityGaps, longestAvailabilityGapSeconds, type AvailabilityTimeSeries } from './sampling/series.ts'
 import type { TwinTopology } from './machines/topology.ts'
+import { explainFailedRun } from './rehearsal-context.ts'
 
 export interface RehearsalObservations extends AttemptResults {
   readonly powerLossTests: readonly PowerLossResult[]
@@ -43,44 +45,37 @@ const partitionFaults: readonly string[] = ['wan-cut', 'node-frozen']
 
 export function buildRehearsalReport(request: RehearsalRequest, observations: RehearsalObservations): RehearsalReport {
   const { attempts, stopReason, groups, seconds, isFirstDeployment, powerLossTests, linkShapingErrors } = observations
-  const sampled = {
-    ...observations.sampled,
-    series: observations.sampled.series.map((series) => trimUntilFirstSuccess(series, request.before)),
-  }
-  const [first, last] = [attempts[0], attempts.at(-1)]
+  const series = observations.sampled.series.map((target) => trimUntilFirstSuccess(target, request.before))
+  const sampled = { ...observations.sampled, series }
+  const first = attempts[0]
+  const last = attempts.at(-1)
   if (first === undefined || last === undefined) throw new Error('a rehearsal has at least one rollout')
-  const { startedAt, rollout, times } = first.result
+  const { startedAt } = first.result
   const { endedAt, outcome } = last.result
   const injected = attempts.flatMap(({ result }) => result.injectedFault ?? [])
   // Steps are not blamed for outages that an injected fault causes.
-  const windows = rollout === null || injected.length > 0 ? [] : rolloutStepTimeWindows(rollout, times)
-  const steps = measureStepOutages(
-    windows,
-    sampled.series,
-    clientServiceDependencyIds(groups, request.topology.testClients),
-    startedAt,
-  )
-  const grouped = measureGroupAvailability(groups, sampled.series, startedAt, endedAt)
-  const violations = [
-    ...attempts.flatMap((attempt, index) =>
-      attemptViolations(
-        attempt,
-        request.faults[index] ?? null,
-        findQuorumLossesDuringLinkFault(attempt, groups, sampled.series),
-      ),
-    ),
-    ...(stopReason === null ? [] : [stopReason]),
-    ...powerLossTests
-      .filter(({ recoverySeconds }) => recoverySeconds === null)
-      .map(({ host }) => `the lab did not fully recover after ${host} was killed and powered on again`),
-    ...steps.violations,
-    ...(injected.length > 0
-      ? []
-      : belowMinimumViolations(grouped.filter(({ id }) => !request.acceptOutage.includes(id)))),
-    ...(injected.some(({ fault }) => partitionFaults.includes(fault.name))
-      ? []
-      : findSplitBrains(sampled.agreementHistories, startedAt, endedAt)),
-  ]
+  const windows = injected.length > 0 ? [] : listStepWindows(first.result)
+  const dependencies = clientServiceDependencyIds(groups, request.topology.testClients)
+  const steps = measureStepOutages(windows, series, dependencies, startedAt)
+  const grouped = measureGroupAvailability(groups, series, startedAt, endedAt)
+
+  const violations: string[] = []
+  for (const [index, attempt] of attempts.entries()) {
+    const fault = request.faults[index] ?? null
+    for (const sentence of [...findQuorumLosses(attempt, groups, series), ...attemptViolations(attempt, fault)])
+      violations.push(fault === null ? sentence : `with ${describeRehearsalFault(fault)}: ${sentence}`)
+  }
+  if (stopReason !== null) violations.push(stopReason)
+  for (const { host } of powerLossTests.filter(({ recoverySeconds }) => recoverySeconds === null))
+    violations.push(`the lab did not fully recover after ${host} was killed and powered on again`)
+  violations.push(...steps.violations)
+  for (const { id, fewest, needs } of grouped) {
+    if (injected.length === 0 && fewest < needs && !request.acceptOutage.includes(id))
+      violations.push(`${id} dropped to ${fewest}, below its minimum of ${needs}`)
+  }
+  if (!injected.some(({ fault }) => partitionFaults.includes(fault.name)))
+    violations.push(...findSplitBrains(sampled.agreementHistories, startedAt, endedAt))
+
   const image = request.realNodes?.image
   return {
     format: 1,
@@ -91,10 +86,10 @@ export function buildRehearsalReport(request: RehearsalRequest, observations: Re
       nodes: request.topology.nodes.length,
       guests: request.topology.guests.length + (request.topology.containers?.length ?? 0),
     },
-    ...(image === undefined ? {} : { nodeImage: { path: image.folder, version: image.version } }),
+    ...(image !== undefined && { nodeImage: { path: image.folder, version: image.version } }),
     well: violations.length === 0,
     violations,
-    ...(observations.cpuStarvation === null ? {} : { busy: observations.cpuStarvation }),
+    ...(observations.cpuStarvation !== null && { busy: observations.cpuStarvation }),
     standIns: listRehearsalTestDoubles(request),
     notRehearsed: [
       ...listWhatRehearsalDidNotTest(request, groups, sampled, startedAt, isFirstDeployment, linkShapingErrors),
@@ -105,9 +100,7 @@ export function buildRehearsalReport(request: RehearsalRequest, observations: Re
     hosts: last.fileStates,
     steps: steps.steps,
     groups: grouped,
-    offers: measureClientServiceAvailability(sampled.series, startedAt, endedAt).filter(
-      ({ asked, lost }) => asked > lost,
-    ),
+    offers: measureClientServiceAvailability(series, startedAt, endedAt).filter(({ asked, lost }) => asked > lost),
     faults: measureFaults({ ...observations, sampled }, request.topology),
   }
 }
@@ -118,11 +111,9 @@ export function buildRehearsalReport(request: RehearsalRequest, observations: Re
  */
 function describeShortenedSoaks(steps: readonly number[]): readonly string[] {
   if (steps.length === 0) return []
-  const ids = unique(steps)
-    .toSorted((a, b) => a - b)
-    .join(', ')
+  const ids = unique(steps).toSorted((a, b) => a - b)
   return [
-    `the full waiting time after ${inflect(steps, 'step')} ${ids}: another host runs the same step with the full wait, so the rollout continued early while the units were monitored`,
+    `the full waiting time after ${inflect(steps, 'step')} ${ids.join(', ')}: another host runs the same step with the full wait, so the rollout continued early while the units were monitored`,
   ]
 }
 
@@ -130,111 +121,95 @@ function describeShortenedSoaks(steps: readonly number[]): readonly string[] {
  * If the base revision lacks the sampled target, drops the samples before the first success. A target cannot be down
  * before it exists.
  */
-function trimUntilFirstSuccess(
-  series: AvailabilityTimeSeries,
-  before: RehearsalRequest['before'],
-): AvailabilityTimeSeries {
+function trimUntilFirstSuccess(series: AvailabilityTimeSeries, before: LabRendering): AvailabilityTimeSeries {
   const members = Object.values(before.hosts).flatMap((bundle) => bundle.groups.flatMap((group) => group.members))
   const isOld = members.some(({ id, provides }) => id === series.id || provides.includes(series.id))
   const firstSuccess = series.samples.findIndex(({ isUp }) => isUp)
-  return series.kind === 'offer' || isOld || firstSuccess === -1
-    ? series
-    : { ...series, samples: series.samples.slice(firstSuccess) }
+  if (series.kind === 'offer' || isOld || firstSuccess === -1) return series
+  return { ...series, samples: series.samples.slice(firstSuccess) }
+}
+
+function listStepWindows({ rollout, times }: RehearsalRolloutResult): readonly StepWindow[] {
+  const started = (rollout?.waves.flat() ?? []).filter(({ id }) => times.has(id))
+  return started.map((step) => ({ step, ...times.get(step.id)! }))
+}
+
+/**
+ * Describes the voters that lost quorum while the link between two nodes was broken. A node with HA is reset after one
+ * minute without quorum. Voters that a rollout step interrupts are skipped, because they are expected to be down.
+ */
+function findQuorumLosses(
+  attempt: RolloutAttempt,
+  groups: readonly Group[],
+  all: readonly AvailabilityTimeSeries[],
+): string[] {
+  const { injectedFault: injected, rollout } = attempt.result
+  if (injected === null || !isNetworkLinkFault(injected.fault.name)) return []
+  const interrupted = new Set(rollout?.waves.flat().flatMap(({ interrupts }) => interrupts))
+  const losses: string[] = []
+  for (const { id } of groups.filter(({ kind }) => kind === 'quorum').flatMap(({ members }) => members)) {
+    const series = all.find((candidate) => candidate.kind === 'member' && candidate.id === id)
+    if (series === undefined || interrupted.has(id)) continue
+    const seconds = longestAvailabilityGapSeconds(findAvailabilityGaps(series, injected.at, attempt.checkedAt))
+    if (seconds >= minReportedOutageSeconds) losses.push(`${id} had no quorum for ${formatOutageSeconds(seconds)} s`)
+  }
+  return losses
 }
 
 /** Lists the ways in which a rollout did not end as expected. */
-function attemptViolations(
-  { result, healthProblem, fileStates }: RolloutAttempt,
-  fault: RehearsalFault | null,
-  quorumLosses: readonly string[],
-): readonly string[] {
-  const { outcome, recovery, injectedFault: injected, faultError, stateAfterFault } = result
-  const orNoResult = (failure: string | undefined) => failure ?? 'the deployment ended without a result'
-  const violations = [
-    ...quorumLosses,
-    ...(outcome?.exit === 0 || injected !== null ? [] : [`the rollout failed: ${orNoResult(outcome?.failure?.what)}`]),
-    ...(faultError === null ? [] : [faultError]),
-    ...(result.shortened?.problems ?? []),
-    ...(outcome?.exit === 3 ? rollbackViolations(injected, stateAfterFault) : []),
-    ...(fault?.name === 'config-refused' && faultError === null && outcome?.exit === 0
-      ? [`${injected?.unit} rejected its configuration, but the rollout continued`]
-      : []),
-    ...(fault === null || injected !== null
-      ? []
-      : ['the fault was not injected, because the rollout has no such step or phase']),
-    ...(injected !== null && recovery?.exit !== 0
-      ? [`the deployment after the fault failed: ${orNoResult(recovery?.failure?.what)}`]
-      : []),
-    ...(healthProblem === null ? [] : [`the lab is not healthy after the rollout: ${healthProblem}`]),
-    ...Object.entries(fileStates).flatMap(([host, state]) =>
-      state === 'new' || state === 'unchanged' || (state === 'old' && outcome?.exit !== 0)
-        ? []
-        : [`${host} is only partly deployed: ${state}`],
-    ),
-  ]
-  return fault === null
-    ? violations
-    : violations.map((sentence) => `with ${describeRehearsalFault(fault)}: ${sentence}`)
+function attemptViolations(attempt: RolloutAttempt, fault: RehearsalFault | null): readonly string[] {
+  const { result, healthProblem, fileStates } = attempt
+  const { outcome, recovery, injectedFault: injected, faultError } = result
+  const hasSucceeded = outcome?.exit === 0
+  const found: string[] = []
+  if (!hasSucceeded && injected === null) found.push(`the rollout failed: ${explainFailedRun(outcome)}`)
+  if (faultError !== null) found.push(faultError)
+  found.push(...(result.shortened?.problems ?? []))
+  if (outcome?.exit === 3) found.push(...rollbackViolations(result))
+  if (fault?.name === 'config-refused' && faultError === null && hasSucceeded)
+    found.push(`${injected?.unit} rejected its configuration, but the rollout continued`)
+  if (fault !== null && injected === null)
+    found.push('the fault was not injected, because the rollout has no such step or phase')
+  if (injected !== null && recovery?.exit !== 0)
+    found.push(`the deployment after the fault failed: ${explainFailedRun(recovery)}`)
+  if (healthProblem !== null) found.push(`the lab is not healthy after the rollout: ${healthProblem}`)
+  for (const [host, state] of Object.entries(fileStates)) {
+    const isExpected = state === 'new' || state === 'unchanged' || (state === 'old' && !hasSucceeded)
+    if (!isExpected) found.push(`${host} is only partly deployed: ${state}`)
+  }
+  return found
 }
 
 /** Checks a rollout that reported a complete rollback. */
-function rollbackViolations(
-  injected: InjectedFault | null,
-  stateAfterFault: StateAfterFault | null,
-): readonly string[] {
+function rollbackViolations({ injectedFault, stateAfterFault }: RehearsalRolloutResult): readonly string[] {
   if (stateAfterFault === null) return []
-  const hosts = Object.entries(stateAfterFault.fileStates).filter(
-    ([, state]) => state !== 'old' && state !== 'unchanged',
-  )
-  return [
-    ...hosts.map(([host, state]) => `${host} was not completely rolled back: ${state}`),
-    ...(stateAfterFault.unit?.before === 'active' && stateAfterFault.unit.after !== 'active'
-      ? [`everything was rolled back, but ${injected?.unit} is ${stateAfterFault.unit.after}`]
-      : []),
-  ]
-}
-
-function belowMinimumViolations(groups: readonly MeasuredGroup[]): readonly string[] {
-  const belowMinimum = groups.filter(({ fewest, needs }) => fewest < needs)
-  return belowMinimum.map(({ id, fewest, needs }) => `${id} dropped to ${fewest}, below its minimum of ${needs}`)
+  const { fileStates, unit } = stateAfterFault
+  const found: string[] = []
+  for (const [host, state] of Object.entries(fileStates))
+    if (state !== 'old' && state !== 'unchanged') found.push(`${host} was not completely rolled back: ${state}`)
+  if (unit?.before === 'active' && unit.after !== 'active')
+    found.push(`everything was rolled back, but ${injectedFault?.unit} is ${unit.after}`)
+  return found
 }
 
 function measureFaults(
-  { attempts, powerLossTests, sampled, groups }: RehearsalObservations,
+  observations: RehearsalObservations,
   { guests }: TwinTopology,
 ): readonly MeasuredInjectedFaultImpact[] {
-  const { series } = sampled
-  const affectedHosts = (host: string) => [host, ...guests.filter(({ node }) => node === host).map(({ name }) => name)]
-  const duringRollout = attempts.flatMap(({ result, checkedAt, healthProblem }) => {
-    const { injectedFault: injected, endedAt } = result
-    if (injected === null) return []
-    const { fault, host, at: from } = injected
-    const wholeAfterSeconds = healthProblem === null ? (checkedAt - endedAt) / 1000 : null
+  const periods: (FaultPeriod & { host: string })[] = []
+  for (const { result, checkedAt: to, healthProblem } of observations.attempts) {
+    if (result.injectedFault === null) continue
+    const { fault, host, at: from } = result.injectedFault
+    const wholeAfterSeconds = healthProblem === null ? (to - result.endedAt) / 1000 : null
     const rollout = fault.step === 0 ? null : describeRolloutEnd(result)
-    const measurement = {
-      name: fault.name,
-      host,
-      when: describeFaultTiming(fault),
-      rollout,
-      from,
-      to: checkedAt,
-      wholeAfterSeconds,
-    }
-    return [measureInjectedFaultImpact(measurement, groups, series, affectedHosts(host))]
+    periods.push({ name: fault.name, host, when: describeFaultTiming(fault), rollout, from, to, wholeAfterSeconds })
+  }
+  for (const { host, at: from, until: to, recoverySeconds: wholeAfterSeconds } of observations.powerLossTests)
+    periods.push({ name: 'node-killed', host, when: 'after the rollout', rollout: null, from, to, wholeAfterSeconds })
+  return periods.map((period) => {
+    const affected = [period.host, ...guests.filter(({ node }) => node === period.host).map(({ name }) => name)]
+    return measureInjectedFaultImpact(period, observations.groups, observations.sampled.series, affected)
   })
-  const after = powerLossTests.map(({ host, at: from, until: to, recoverySeconds }) => {
-    const measurement = {
-      name: 'node-killed',
-      host,
-      when: 'after the rollout',
-      rollout: null,
-      from,
-      to,
-      wholeAfterSeconds: recoverySeconds,
-    }
-    return measureInjectedFaultImpact(measurement, groups, series, affectedHosts(host))
-  })
-  return [...duringRollout, ...after]
 }
 
 /** Describes the outcome of a rollout that was hit by a fault. */

@@ -19,7 +19,7 @@ import {
   substituteGuestSources,
   omitWhatNeedsOtherSystems,
 } from './adapt-rendering.ts'
-import { parseFaultOption } from './faults/fault.ts'
+import { parseFaultOption } from './fault.ts'
 import { ensureRootfsImageForEachHost } from './machines/image.ts'
 import { usePveNodeImageInRehearsal } from './node-image/adapt-rehearsal.ts'
 import type { RehearsalRequest } from './request.ts'

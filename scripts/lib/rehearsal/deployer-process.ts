@@ -1,6 +1,4 @@
 /** Runs the production deployer against the rehearsal hosts in a separate process, so that a rehearsal can kill it. */
-import { spawn } from 'node:child_process'
-import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
@@ -17,26 +15,30 @@ import { mergeOldAndNewSshRoutes } from '../ssh/routes.ts'
 import { createSshConnector } from '../ssh/connector.ts'
 import { createSoakShortener } from './shorten-soaks.ts'
 import { declareUbuntuGuestsAsDebian } from './adapt-rendering.ts'
+import { startLineProcess } from './run-process.ts'
 
-/** The deployer's input. It is passed on standard input, so that no key appears in process arguments or on disk. */
-export interface DeployerInput {
-  readonly target: LabRendering
+export interface RehearsalDeployOptions {
   /** The previous rendering, which has the hosts' previous SSH routes. */
   readonly previous: LabRendering
-  readonly commit: string | null
-  readonly deployLast: readonly string[]
-  readonly acceptOutage: readonly string[]
   readonly acceptKey?: readonly string[]
   readonly adopt: boolean
   readonly without: readonly string[]
+  /** From this step on, the health watch after each step (the soak) runs in full. If absent, no soak is shortened. */
+  readonly fullSoaksFrom?: number
+}
+
+/** The deployer's input. It is passed on standard input, so that no key appears in process arguments or on disk. */
+export interface DeployerInput extends RehearsalDeployOptions {
+  readonly target: LabRendering
+  readonly commit: string | null
+  readonly deployLast: readonly string[]
+  readonly acceptOutage: readonly string[]
   readonly knownHosts: string
   readonly privateKey: string
   /** Secret values, keyed by "kind id". */
   readonly secrets: Readonly<Record<string, string>>
   /** Unique for every run. Contains only [a-z0-9]. */
   readonly token: string
-  /** From this step on, the health watch after each step (the soak) runs in full. If absent, no soak is shortened. */
-  readonly fullSoaksFrom?: number
 }
 
 export type DeployerMessage =
@@ -63,26 +65,16 @@ export function startDeployerProcess(
   request: DeployerInput,
   report: (event: DeployEvent) => void,
 ): RehearsalDeploySubprocess {
-  const [program = '', ...args] = argv
-  const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] })
-  child.stdin.on('error', () => child.stdin.destroy())
-  child.stdin.end(JSON.stringify(request))
-  let last: DeployOutcome | null = null
-  let shortened: readonly number[] = []
-  const lines = createInterface({ input: child.stdout })
+  const { child, lines, ended } = startLineProcess(argv, JSON.stringify(request))
+  let result: Extract<DeployerMessage, { kind: 'outcome' }> | undefined
   lines.on('line', (line) => {
     const message = JSON.parse(line) as DeployerMessage
     if (message.kind === 'event') report(message.event)
-    else [last, shortened] = [message.outcome, message.shortened]
-  })
-  const outputClosed = new Promise<void>((resolve) => lines.once('close', () => resolve()))
-  const exited = new Promise<void>((resolve, reject) => {
-    child.once('close', () => resolve())
-    child.once('error', reject)
+    else result = message
   })
   return {
-    outcome: Promise.all([outputClosed, exited]).then(() => last),
-    shortened: () => shortened,
+    outcome: ended.then(() => result?.outcome ?? null),
+    shortened: () => result?.shortened ?? [],
     kill: () => void child.kill('SIGKILL'),
     freeze: () => void child.kill('SIGSTOP'),
     thaw: () => void child.kill('SIGCONT'),

@@ -1,41 +1,32 @@
 /** Lists what a rehearsal only simulates and what it leaves out. Pure. */
-import type { Group, LinkQuality } from '../../../renderers/renderer.ts'
+import type { Group } from '../../../renderers/renderer.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
-import type { NodeImageSetup } from './node-image/image.ts'
+import { isProxmoxNodeBundle } from '../simulator/bundles.ts'
 import type { RehearsalRequest } from './request.ts'
-import { clientServicesWithoutTestClient, type RehearsalSamples } from './sampling/start-sampling.ts'
+import type { RehearsalSamples } from './sampling/host-sampler.ts'
 import type { TwinTopology } from './machines/topology.ts'
 
 /** Describes the components that are replaced by test doubles. */
 export function listRehearsalTestDoubles({ before, after, realNodes }: RehearsalRequest): readonly string[] {
   const hosts = Object.values({ ...before.hosts, ...after.hosts })
-  const proxmox = hosts
-    .filter(({ kind, platform }) => kind === 'node' && platform === 'proxmox')
-    .map(({ host }) => host)
-  const doubles = proxmox.length === 0 ? [] : [`the cluster file system (/etc/pve) and pvecm on ${proxmox.join(', ')}`]
-  return [
-    ...(realNodes === undefined ? doubles : simulatedOnImage(realNodes)),
-    ...(hosts.some(({ parts }) =>
-      parts.some(({ files }) => files.some(({ path }) => path.startsWith('/etc/sysctl.d/'))),
-    )
-      ? ['sysctl settings other than network settings: they are stored, but have no effect']
-      : []),
-    ...(hosts.some(({ parts }) => parts.some(({ needs }) => Object.hasOwn(needs.packages, 'chrony')))
-      ? ["the clocks: all hosts use this machine's clock, which is never adjusted"]
-      : []),
-    'all secrets: dummy values are used',
-  ]
-}
-
-function simulatedOnImage({ image, datasets, files }: NodeImageSetup): readonly string[] {
-  return [
-    'the watchdog: HA arms it, but it never resets a node',
-    ...(image.missing.length === 0 ? [] : [`${image.missing.join(', ')}: not in the node image`]),
-    ...(datasets.length === 0 ? [] : [`ZFS (${datasets.join(', ')})`]),
-    ...(Object.keys(files).length === 0
-      ? []
-      : ['container templates (built from Debian packages), and container storage other than ZFS']),
-  ]
+  const parts = hosts.flatMap((bundle) => bundle.parts)
+  const doubles: string[] = []
+  if (realNodes === undefined) {
+    const nodes = hosts.filter(isProxmoxNodeBundle).map(({ host }) => host)
+    if (nodes.length > 0) doubles.push(`the cluster file system (/etc/pve) and pvecm on ${nodes.join(', ')}`)
+  } else {
+    const { image, datasets, files } = realNodes
+    doubles.push('the watchdog: HA arms it, but it never resets a node')
+    if (image.missing.length > 0) doubles.push(`${image.missing.join(', ')}: not in the node image`)
+    if (datasets.length > 0) doubles.push(`ZFS (${datasets.join(', ')})`)
+    if (Object.keys(files).length > 0)
+      doubles.push('container templates (built from Debian packages), and container storage other than ZFS')
+  }
+  if (parts.some(({ files }) => files.some(({ path }) => path.startsWith('/etc/sysctl.d/'))))
+    doubles.push('sysctl settings other than network settings: they are stored, but have no effect')
+  if (parts.some(({ needs }) => Object.hasOwn(needs.packages, 'chrony')))
+    doubles.push("the clocks: all hosts use this machine's clock, which is never adjusted")
+  return [...doubles, 'all secrets: dummy values are used']
 }
 
 /**
@@ -50,77 +41,56 @@ export function listWhatRehearsalDidNotTest(
   isFirstDeployment: boolean,
   shapingErrors: ReadonlyMap<string, string>,
 ): readonly string[] {
-  const platforms = Object.values(request.after.hosts)
-  const unanswered = series.filter(
-    ({ kind, samples }) => kind === 'offer' && !samples.some(({ isUp, at }) => isUp && at >= startedAt),
-  )
-  return [
-    ...(request.realNodes === undefined && platforms.some(({ platform }) => platform === 'proxmox')
-      ? ['Proxmox VE itself: HA and its watchdog, the web interface, the firewall']
-      : []),
-    ...(request.uncreatedVms ?? []).map(
-      (vm) => `creating and changing the VM ${vm}: it runs beside its node instead of under qm`,
-    ),
-    ...platforms.flatMap(({ host, os }) =>
-      os === undefined
-        ? []
-        : `${os === 'ubuntu' ? 'Ubuntu on' : 'the system and services of'} ${host}: its rehearsal host runs Debian`,
-    ),
-    ...request.omittedServices.map(
-      (service) => `${service}: its program must be installed manually, so the rehearsal hosts do not have it`,
-    ),
-    ...(request.omittedQuorumDevice === undefined
-      ? []
-      : [`the quorum device ${request.omittedQuorumDevice}: the cluster runs without it, and two nodes use two_node`]),
-    ...(request.omitsCeph === true
-      ? ['Ceph: the rehearsal hosts do not run it, and use directories in place of rbd and cephfs storage']
-      : []),
-    ...(request.omitsAcme === true
-      ? ['ordering certificates: a rehearsal contacts no authority, so HAProxy serves self-signed placeholders']
-      : []),
-    ...bondsNotRehearsed(request),
-    ...(isFirstDeployment ? ['interruptions for users: nothing was running before this rollout'] : []),
-    ...clientServicesWithoutTestClient(groups, request.topology).map(
-      ({ title }) => `${title}: no rehearsal host can test it`,
-    ),
-    ...unanswered.map(({ id }) => `${id}: it never responded`),
-    ...linksNotRehearsed(request.topology, shapingErrors),
-  ]
-}
-
-function bondsNotRehearsed({ bonded = [] }: RehearsalRequest): readonly string[] {
-  return bonded.length === 0
-    ? []
-    : [`the bonds on ${bonded.join(', ')}: rehearsal hosts use a single NIC for each bond`]
+  const { topology, uncreatedVms = [], bonded = [], omittedQuorumDevice: device } = request
+  const hosts = Object.values(request.after.hosts)
+  const untested: string[] = []
+  if (request.realNodes === undefined && hosts.some(({ platform }) => platform === 'proxmox'))
+    untested.push('Proxmox VE itself: HA and its watchdog, the web interface, the firewall')
+  for (const vm of uncreatedVms)
+    untested.push(`creating and changing the VM ${vm}: it runs beside its node instead of under qm`)
+  for (const { host, os } of hosts) {
+    const system = os === 'ubuntu' ? 'Ubuntu on' : 'the system and services of'
+    if (os !== undefined) untested.push(`${system} ${host}: its rehearsal host runs Debian`)
+  }
+  for (const service of request.omittedServices)
+    untested.push(`${service}: its program must be installed manually, so the rehearsal hosts do not have it`)
+  if (device !== undefined)
+    untested.push(`the quorum device ${device}: the cluster runs without it, and two nodes use two_node`)
+  if (request.omitsCeph)
+    untested.push('Ceph: the rehearsal hosts do not run it, and use directories in place of rbd and cephfs storage')
+  if (request.omitsAcme)
+    untested.push(
+      'ordering certificates: a rehearsal contacts no authority, so HAProxy serves self-signed placeholders',
+    )
+  if (bonded.length > 0)
+    untested.push(`the bonds on ${bonded.join(', ')}: rehearsal hosts use a single NIC for each bond`)
+  if (isFirstDeployment) untested.push('interruptions for users: nothing was running before this rollout')
+  const clientNetworks = new Set(topology.testClients.map(({ network }) => network))
+  for (const { title, network } of groups.flatMap(({ offers = [] }) => offers))
+    if (!clientNetworks.has(network)) untested.push(`${title}: no rehearsal host can test it`)
+  for (const { id, samples } of series.filter(({ kind }) => kind === 'offer'))
+    if (!samples.some(({ isUp, at }) => isUp && at >= startedAt)) untested.push(`${id}: it never responded`)
+  return [...untested, ...linksNotRehearsed(topology, shapingErrors)]
 }
 
 /** Describes links whose latency and loss are not specified in the lab or could not be applied here. */
 function linksNotRehearsed({ nodes }: TwinTopology, shapingErrors: ReadonlyMap<string, string>): readonly string[] {
-  const unspecified = nodes
-    .filter(({ nics }) => nics.every(({ linkQuality }) => linkQuality === null))
-    .map(({ name }) => name)
-  const withoutShaping = nodes.filter(({ name }) => shapingErrors.has(name))
-  const figures = withoutShaping.map(
-    ({ name, nics }) =>
-      `${name} ${nics
-        .flatMap(({ linkQuality }) => linkQuality ?? [])
-        .map(formatLinkQuality)
-        .join(', ')}`,
-  )
-  return [
-    ...(unspecified.length === 0
-      ? []
-      : [
-          `latency and packet loss on the links of ${unspecified.join(', ')}: the lab does not specify them (add "line:" next to "port:")`,
-        ]),
-    ...(withoutShaping.length === 0
-      ? []
-      : [
-          `latency and packet loss on the links (${figures.join('; ')}; in each direction): this machine's kernel cannot simulate them (${unique(shapingErrors.values()).join('; ')})`,
-        ]),
-  ]
-}
-
-function formatLinkQuality({ latencyMs, lossPercent }: LinkQuality): string {
-  return `${latencyMs} ms and ${lossPercent} % loss`
+  const unspecified: string[] = []
+  const unshaped: string[] = []
+  for (const { name, nics } of nodes) {
+    const links = nics.flatMap(({ linkQuality }) => linkQuality ?? [])
+    const figures = links.map(({ latencyMs, lossPercent }) => `${latencyMs} ms and ${lossPercent} % loss`)
+    if (links.length === 0) unspecified.push(name)
+    if (shapingErrors.has(name)) unshaped.push(`${name} ${figures.join(', ')}`)
+  }
+  const untested: string[] = []
+  if (unspecified.length > 0) {
+    const reason = 'the lab does not specify them (add "line:" next to "port:")'
+    untested.push(`latency and packet loss on the links of ${unspecified.join(', ')}: ${reason}`)
+  }
+  if (unshaped.length > 0) {
+    const reason = `this machine's kernel cannot simulate them (${unique(shapingErrors.values()).join('; ')})`
+    untested.push(`latency and packet loss on the links (${unshaped.join('; ')}; in each direction): ${reason}`)
+  }
+  return untested
 }

@@ -8,14 +8,21 @@ import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { DeployEvent } from '../hosts/event.ts'
 import { failed, type FailureError } from '../failure.ts'
-import { inflect } from '../../../renderers/shared/words.ts'
+import { createFakeSecrets } from '../secrets/sources.ts'
+import { filterValues } from '../../../renderers/shared/collections.ts'
+import { pluralize } from '../../../renderers/shared/words.ts'
+import type { DeployOutcome } from '../engine/outcome.ts'
 import { runProcessOrThrow } from './run-process.ts'
-import { startDeployerProcess, type RehearsalDeploySubprocess } from './deployer-process.ts'
+import {
+  startDeployerProcess,
+  type RehearsalDeploySubprocess,
+  type RehearsalDeployOptions,
+} from './deployer-process.ts'
 import type { RehearsalRequest, RehearsalProgressListener } from './request.ts'
 import { loadCachedBase, saveCachedBase, baseCachePath, discardCachedBase } from './base-cache.ts'
-import { generateRehearsalSecrets, type RehearsalRevisionWithSecrets } from './throwaway-secrets.ts'
 import { createRehearsalEnvironment, type RehearsalEnvironment } from './twin.ts'
 import { waitForHealthyRehearsalGroups } from './sampling/group-health.ts'
+import type { RenderedLabWithSecrets } from './machines/file-states.ts'
 
 export interface RehearsalContext {
   readonly twin: RehearsalEnvironment
@@ -43,15 +50,8 @@ export interface RehearsalContext {
   cacheBase(): Promise<void>
 }
 
-export interface RehearsalDeployOptions {
-  /** The previous rendering, which has the hosts' previous SSH routes. */
-  readonly previous: LabRendering
-  readonly acceptKey?: readonly string[]
-  readonly adopt: boolean
-  readonly without: readonly string[]
-  /** From this step on, the health watch after each step (the soak) runs in full. If absent, no soak is shortened. */
-  readonly fullSoaksFrom?: number
-}
+/** A revision with the secret values that were generated for it. */
+export type RehearsalRevisionWithSecrets = RenderedLabWithSecrets & { readonly generated: ReadonlyMap<string, string> }
 
 /** The `fullSoaksFrom` value for runs without injected faults. It is higher than any step number. */
 export const stepThresholdToShortenAllSoaks = Number.MAX_SAFE_INTEGER
@@ -70,20 +70,13 @@ export async function createRehearsalContext(
   const cachePath = await baseCachePath(request)
   const cached = await loadCachedBase(cachePath)
   // A guest that changes to `os: other` needs SSH access until the base revision is deployed.
-  const managedBefore = Object.entries(before.hosts).filter(([host]) => after.hosts[host]?.os === 'other')
-  const bundles = { ...before.hosts, ...after.hosts, ...Object.fromEntries(managedBefore) }
+  const managedBefore = filterValues(before.hosts, (_, host) => after.hosts[host]?.os === 'other')
+  const bundles = { ...before.hosts, ...after.hosts, ...managedBefore }
   const failSetup = async (error: unknown): Promise<never> => {
     throw cached === null ? error : await discardCachedBase(cached.folder, error)
   }
-  const twin = await createRehearsalEnvironment({
-    topology,
-    bundles,
-    images,
-    folder: request.folder,
-    cgroup,
-    cached,
-    realNodes,
-  }).catch(failSetup)
+  const machines = { topology, bundles, images, folder: request.folder, cgroup, cached, realNodes }
+  const twin = await createRehearsalEnvironment(machines).catch(failSetup)
   const revisions = generateRehearsalSecrets(before, after, cached?.metadata.generatedSecrets)
   let runs = cached?.metadata.runs ?? 0
   return {
@@ -92,22 +85,21 @@ export async function createRehearsalContext(
     nodes: topology.nodes.map(({ name }) => name),
     guests,
     groups: listRenderedAvailabilityGroups(after).filter(({ external }) => external === undefined),
-    deploy: (revision, options, report) =>
-      startDeployerProcess(
-        [...request.quorate, 'rehearse-part', 'deployer', '--lab', request.lab],
-        {
-          ...options,
-          target: revision.rendering,
-          commit: revision === revisions.after ? request.commit : request.base,
-          deployLast: request.deployLast,
-          acceptOutage: request.acceptOutage,
-          knownHosts: twin.knownHosts,
-          privateKey: twin.privateKey,
-          secrets: Object.fromEntries(revision.generated),
-          token: `rehearsal${(runs += 1)}`,
-        },
-        report,
-      ),
+    deploy(revision, options, report) {
+      const input = {
+        ...options,
+        target: revision.rendering,
+        commit: revision === revisions.after ? request.commit : request.base,
+        deployLast: request.deployLast,
+        acceptOutage: request.acceptOutage,
+        knownHosts: twin.knownHosts,
+        privateKey: twin.privateKey,
+        secrets: Object.fromEntries(revision.generated),
+        token: `rehearsal${(runs += 1)}`,
+      }
+      const argv = [...request.quorate, 'rehearse-part', 'deployer', '--lab', request.lab]
+      return startDeployerProcess(argv, input, report)
+    },
     reportStage: (text) => onProgress({ kind: 'stage', text }),
     reportEvent: (event) => onProgress({ kind: 'event', event }),
     hasCachedBase: cached !== null,
@@ -115,98 +107,105 @@ export async function createRehearsalContext(
     async cacheBase() {
       if (cachePath === null) return
       const generatedSecrets = Object.fromEntries(revisions.before.generated)
-      await saveCachedBase(cachePath, async (folder) => ({
-        ...(await twin.copyDisks(folder)),
-        generatedSecrets,
-        runs,
-      }))
+      await saveCachedBase(cachePath, async (folder) => ({ ...(await twin.copyDisks(folder)), generatedSecrets, runs }))
     },
   }
+}
+
+/**
+ * Generates throwaway values, except for the secrets that hosts generate themselves. A secret has the same value in both
+ * revisions unless its ciphertext changed. `existing` has the values that are already on the machines, by "kind id".
+ */
+export function generateRehearsalSecrets(
+  before: LabRendering,
+  after: LabRendering,
+  existing: Readonly<Record<string, string>> = {},
+): RehearsalContext['revisions'] {
+  const withSecrets = (rendering: LabRendering, inherited: ReadonlyMap<string, string>) => {
+    const generated = new Map(inherited)
+    const secrets = createFakeSecrets(generated)
+    for (const [id, { kind, madeOn }] of Object.entries(rendering.secrets)) {
+      if (madeOn === undefined) secrets.value(id, kind, kind === 'rsa-key-pair' ? 'private' : 'whole')
+    }
+    return { rendering, secrets, generated }
+  }
+  const old = withSecrets(before, new Map(Object.entries(existing)))
+  const unchanged = [...old.generated].filter(([key]) => {
+    const id = key.slice(key.indexOf(' ') + 1)
+    return before.secrets[id]?.fingerprint === after.secrets[id]?.fingerprint
+  })
+  return { before: old, after: withSecrets(after, new Map(unchanged)) }
 }
 
 /**
  * Starts the guests on nodes that booted from a cached base, and waits until all groups are healthy, as after a power
  * failure.
  */
-export async function bootCachedRehearsalBaseline({ twin, revisions, reportStage }: RehearsalContext): Promise<void> {
-  reportStage('starting from the cached base of an earlier rehearsal')
-  await twin.startGuests()
-  const healthProblem = await waitForHealthyRehearsalGroups(
-    listRenderedAvailabilityGroups(revisions.before.rendering),
-    twin.machine,
-    rehearsalHealthTimeoutMs,
-  )
-  if (healthProblem !== null) throw baseFailure('is not healthy on the rehearsal hosts', healthProblem)
+export async function bootCachedRehearsalBaseline(context: RehearsalContext): Promise<void> {
+  context.reportStage('starting from the cached base of an earlier rehearsal')
+  await context.twin.startGuests()
+  await assertHealthyBase(context)
 }
 
 /**
  * Deploys the base revision to the running nodes and then to the guests, and caches the result. Throws a FailureError
  * if it does not become healthy.
  */
-export async function deployRehearsalBaseline({
-  twin,
-  revisions,
-  guests,
-  deploy,
-  reportStage,
-  reportEvent,
-  cacheBase: saveBase,
-}: RehearsalContext): Promise<void> {
-  const { before } = revisions
+export async function deployRehearsalBaseline(context: RehearsalContext): Promise<void> {
+  const { twin, guests, deploy, reportStage, reportEvent } = context
+  const { before } = context.revisions
   const options = { previous: before.rendering, adopt: true, fullSoaksFrom: stepThresholdToShortenAllSoaks }
   const deployOrThrow = async (without: readonly string[]) => {
     const outcome = await deploy(before, { ...options, without }, reportEvent).outcome
-    if (outcome?.exit === 0) return
-    throw baseFailure(
-      'cannot be deployed to the rehearsal hosts',
-      outcome?.failure?.what ?? 'the deployment ended without a result',
-    )
+    if (outcome?.exit !== 0) throw baseFailure('cannot be deployed to the rehearsal hosts', explainFailedRun(outcome))
   }
   reportStage('deploying the base revision to freshly installed nodes')
   // Guests can start only after their nodes have bridges for them.
   const deferredGuests = guests.filter((guest) => before.rendering.hosts[guest] !== undefined)
   await deployOrThrow(deferredGuests)
   if (guests.length > 0) {
-    reportStage(`starting ${guests.length} ${inflect(guests, 'guest')}`)
+    reportStage(`starting ${pluralize(guests.length, 'guest')}`)
     await twin.startGuests()
     if (deferredGuests.length > 0) await deployOrThrow([])
   }
-  const assertHealthy = async () => {
-    const healthProblem = await waitForHealthyRehearsalGroups(
-      listRenderedAvailabilityGroups(before.rendering),
-      twin.machine,
-      rehearsalHealthTimeoutMs,
-    )
-    if (healthProblem !== null) throw baseFailure('is not healthy on the rehearsal hosts', healthProblem)
-  }
-  await assertHealthy()
-  await saveBase().catch((error: unknown) =>
-    reportStage(`continuing without caching the base: ${error instanceof Error ? error.message : String(error)}`),
-  )
-  // Check the health again, because the machines were frozen while their disks were copied.
-  await assertHealthy()
-}
-
-function baseFailure(what: string, reason: string): FailureError {
-  const next = 'rehearse the base revision itself (pass an earlier commit to --base) and fix the errors that it shows'
-  return failed('rehearsal-base-failed', 'rehearse', {
-    what: `the base revision ${what}: ${reason}`,
-    now: 'no real host was touched',
-    next,
+  await assertHealthyBase(context)
+  await context.cacheBase().catch((error: unknown) => {
+    reportStage(`continuing without caching the base: ${error instanceof Error ? error.message : String(error)}`)
   })
+  // Check the health again, because the machines were frozen while their disks were copied.
+  await assertHealthyBase(context)
 }
 
-/** Creates the private mounts that `createRehearsalEnvironment` needs. `folder` will hold the machines' files. */
+async function assertHealthyBase(context: RehearsalContext): Promise<void> {
+  const problem = await waitForHealthyBase(context)
+  if (problem !== null) throw baseFailure('is not healthy on the rehearsal hosts', problem)
+}
+
+/** Returns null once the groups of the base revision are healthy, or their failures after the timeout. */
+export function waitForHealthyBase({ twin, revisions }: RehearsalContext): Promise<string | null> {
+  const groups = listRenderedAvailabilityGroups(revisions.before.rendering)
+  return waitForHealthyRehearsalGroups(groups, twin.machine, rehearsalHealthTimeoutMs)
+}
+
+export function explainFailedRun(outcome: DeployOutcome | null): string {
+  return outcome?.failure?.what ?? 'the deployment ended without a result'
+}
+
+function baseFailure(problem: string, reason: string): FailureError {
+  const what = `the base revision ${problem}: ${reason}`
+  const next = 'rehearse the base revision itself (pass an earlier commit to --base) and fix the errors that it shows'
+  return failed('rehearsal-base-failed', 'rehearse', { what, now: 'no real host was touched', next })
+}
+
+/**
+ * Creates the private mounts that `createRehearsalEnvironment` needs. Their contents are invisible outside the mount
+ * namespace and disappear with it. `folder` will hold the machines' files.
+ */
 export async function mountRehearsalTmpfsFolders(folder: string): Promise<void> {
-  await mountPrivateTmpfs('/run/netns')
   // systemd-nspawn propagates mounts through a folder named after the machine. Machines use the lab's host names, so
   // parallel rehearsals would collide there.
-  await mountPrivateTmpfs('/run/systemd/nspawn')
-  await mountPrivateTmpfs(folder)
-}
-
-/** The contents are invisible outside the mount namespace and disappear with it. */
-async function mountPrivateTmpfs(path: string): Promise<void> {
-  await mkdir(path, { recursive: true })
-  await runProcessOrThrow(['mount', '-t', 'tmpfs', 'twin', path])
+  for (const path of ['/run/netns', '/run/systemd/nspawn', folder]) {
+    await mkdir(path, { recursive: true })
+    await runProcessOrThrow(['mount', '-t', 'tmpfs', 'twin', path])
+  }
 }

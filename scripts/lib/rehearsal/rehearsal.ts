@@ -4,13 +4,13 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { FailureError, reworded } from '../failure.ts'
-import { testPowerLossNodeByNode } from './faults/inject.ts'
+import { testPowerLossNodeByNode } from './inject-fault.ts'
 import { buildRehearsalReport } from './build-report.ts'
 import type { RehearsalReport } from './report.ts'
 import type { RehearsalRequest, RehearsalProgressListener } from './request.ts'
-import { rehearseRolloutOncePerFault } from './attempts.ts'
+import { rehearseRolloutOncePerFault, type RolloutAttempt } from './attempts.ts'
 import { addCpuOverloadCaveatToFindings, startCpuLoadMonitor } from './sampling/cpu-load.ts'
-import { startRehearsalAvailabilitySampler } from './sampling/start-sampling.ts'
+import { startRehearsalAvailabilitySampler } from './sampling/samplers.ts'
 import { deployRehearsalBaseline, createRehearsalContext, bootCachedRehearsalBaseline } from './rehearsal-context.ts'
 
 /** How long monitoring runs before the rollout starts. */
@@ -41,45 +41,31 @@ export async function runRehearsal(
     const base = isFirstDeployment ? 0 : secondsSince(baseStart)
 
     const clientCommand = [...request.quorate, 'rehearse-part', 'visitor']
-    const sampling = startRehearsalAvailabilitySampler({
-      twin,
-      topology,
-      groups: isFirstDeployment ? [] : groups,
-      clientCommand,
-    })
+    const sampledGroups = isFirstDeployment ? [] : groups
+    const sampling = startRehearsalAvailabilitySampler({ twin, topology, groups: sampledGroups, clientCommand })
     await sleep(warmUpMs)
     reportStage(isFirstDeployment ? 'rolling out to freshly installed nodes' : 'rolling out the change')
     const rolloutStart = performance.now()
     const all = await rehearseRolloutOncePerFault(context, request.faults, isFirstDeployment, sampling.resume)
     const rollout = secondsSince(rolloutStart)
-    const succeeded =
-      !isFirstDeployment &&
-      all.attempts.every(
-        ({ result: { outcome, injectedFault: injected }, healthProblem }) =>
-          outcome?.exit === 0 && injected === null && healthProblem === null,
-      )
+    const succeeded = !isFirstDeployment && all.attempts.every(isUndisturbedSuccess)
     const powerLossTests = succeeded ? await testPowerLossNodeByNode(context, sampling.resume, request.eachNode) : []
     reportStage('evaluating the measurements')
     const cpuStarvation = await load.describeStarvation(twin, nodesToCheckForLoad(request))
     const sampled = await sampling.stop()
     const seconds = { boot, base, rollout, total: secondsSince(started) }
-    const { linkShapingErrors } = twin
-    return buildRehearsalReport(request, {
-      ...all,
-      powerLossTests,
-      sampled,
-      groups,
-      linkShapingErrors,
-      cpuStarvation,
-      isFirstDeployment,
-      seconds,
-    })
+    const observed = { ...all, powerLossTests, sampled, groups, cpuStarvation, isFirstDeployment, seconds }
+    return buildRehearsalReport(request, { ...observed, linkShapingErrors: twin.linkShapingErrors })
   } catch (error) {
     throw withLoadExplanation(error, await load.describeStarvation(twin, nodesToCheckForLoad(request)))
   } finally {
     load.stop()
     if (!request.keep) await twin.close()
   }
+}
+
+function isUndisturbedSuccess({ result, healthProblem }: RolloutAttempt): boolean {
+  return result.outcome?.exit === 0 && result.injectedFault === null && healthProblem === null
 }
 
 /**

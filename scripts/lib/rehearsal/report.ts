@@ -3,9 +3,9 @@
  * contract.
  */
 import type { ExitCode, Failure } from '../failure.ts'
-import type { Rollout, Step } from '../rollout/rollout.ts'
-import { networkAttachmentId, type Group } from '../../../renderers/renderer.ts'
-import { sumBy, unique } from '../../../renderers/shared/collections.ts'
+import type { Step } from '../rollout/rollout.ts'
+import { networkAttachmentId, type Group, type GroupMember } from '../../../renderers/renderer.ts'
+import { sumBy, groupByKey } from '../../../renderers/shared/collections.ts'
 import type { AgreementHistory } from './sampling/host-sampler.ts'
 import {
   findAvailabilityGaps,
@@ -135,41 +135,33 @@ export function measureStepOutages(
     // blocking the test client.
     if (target.kind === 'offer' && !target.samples.some(({ isUp: ok }) => ok)) continue
     const ids = target.kind === 'offer' ? (dependencies.get(target.id) ?? []) : [target.id]
-    for (const { gap, during } of outagesDuringSteps(windows, target))
-      violations.push(...outageViolations(target, ids, gap, during))
+    violations.push(...findUndeclaredOutages(target, ids, windows))
   }
   return { steps, violations }
 }
 
-function outagesDuringSteps(windows: readonly StepWindow[], target: AvailabilityTimeSeries) {
+/** `ids` are the interruptions that explain an outage of the target. */
+function findUndeclaredOutages(
+  target: AvailabilityTimeSeries,
+  ids: readonly string[],
+  windows: readonly StepWindow[],
+): string[] {
+  if (windows.length === 0) return []
   const first = Math.min(...windows.map(({ from }) => from))
   const last = Math.max(...windows.map(({ to }) => to))
-  if (windows.length === 0) return []
-  return findAvailabilityGaps(target, first - target.intervalMs, last).map((gap) => ({
-    gap,
-    during: windows.filter(({ from, to }) => gap.from <= to && gap.to >= from).map(({ step }) => step),
-  }))
-}
-
-function outageViolations(
-  { id, intervalMs }: AvailabilityTimeSeries,
-  ids: readonly string[],
-  gap: AvailabilityGap,
-  activeSteps: readonly Step[],
-): readonly string[] {
-  if (gap.seconds < minReportedOutageSeconds) return []
-  const declared = activeSteps.filter(({ interrupts }) => ids.some((candidate) => interrupts.includes(candidate)))
-  const names =
-    activeSteps.map((step) => `step ${step.id} (${step.part})`).join(' and ') || 'the pause between two steps'
-  if (declared.length === 0)
-    return [
-      `${id} was down for ${formatOutageSeconds(gap.seconds)} s during ${names}, but no interruption was declared`,
-    ]
-  const allowedSeconds = sumBy(declared, ({ maxSeconds }) => maxSeconds)
-  if (gap.seconds <= allowedSeconds + intervalMs / 1000) return []
-  return [
-    `${id} was down for ${formatOutageSeconds(gap.seconds)} s during ${names}, longer than the declared maximum of ${allowedSeconds} s`,
-  ]
+  const found: string[] = []
+  for (const gap of findAvailabilityGaps(target, first - target.intervalMs, last)) {
+    if (gap.seconds < minReportedOutageSeconds) continue
+    const steps = windows.filter(({ from, to }) => gap.from <= to && gap.to >= from).map(({ step }) => step)
+    const declared = steps.filter(({ interrupts }) => ids.some((id) => interrupts.includes(id)))
+    const allowedSeconds = sumBy(declared, ({ maxSeconds }) => maxSeconds)
+    const names = steps.map((step) => `step ${step.id} (${step.part})`).join(' and ') || 'the pause between two steps'
+    const outage = `${target.id} was down for ${formatOutageSeconds(gap.seconds)} s during ${names}`
+    if (declared.length === 0) found.push(`${outage}, but no interruption was declared`)
+    else if (gap.seconds > allowedSeconds + target.intervalMs / 1000)
+      found.push(`${outage}, longer than the declared maximum of ${allowedSeconds} s`)
+  }
+  return found
 }
 
 /**
@@ -180,15 +172,15 @@ export function clientServiceDependencyIds(
   groups: readonly Pick<Group, 'members' | 'offers'>[],
   clients: readonly { readonly network: string; readonly node: string }[],
 ): ReadonlyMap<string, readonly string[]> {
-  const all = groups.flatMap(({ members, offers = [] }) =>
-    offers.map(({ title, network }) => {
-      const attachments = clients
-        .filter((client) => client.network === network)
-        .map(({ node }) => networkAttachmentId(network, node))
-      return [title, [...members.map(({ id }) => id), ...attachments]] as const
-    }),
-  )
-  return new Map(all)
+  const dependencies = new Map<string, readonly string[]>()
+  for (const { members, offers = [] } of groups) {
+    for (const { title, network } of offers) {
+      const own = clients.filter((client) => client.network === network)
+      const attachments = own.map(({ node }) => networkAttachmentId(network, node))
+      dependencies.set(title, [...members.map(({ id }) => id), ...attachments])
+    }
+  }
+  return dependencies
 }
 
 /**
@@ -201,30 +193,25 @@ export function measureGroupAvailability(
   to: number,
   { missingSamplePolicy, minSeconds }: OutageCounting = countEveryGap,
 ): readonly MeasuredGroup[] {
-  return groups.flatMap((group) => {
-    const weight = (member: { readonly votes: number }) => (group.kind === 'quorum' ? member.votes : 1)
-    const sampledMembers = group.members.flatMap((member) => {
-      const own = series.find(({ id, kind }) => kind === 'member' && id === member.id)
-      return own === undefined || own.samples.length === 0
-        ? []
-        : [
-            {
-              weight: weight(member),
-              gaps: findAvailabilityGaps(own, from, to, missingSamplePolicy(member.host)).filter(
-                ({ seconds }) => seconds >= minSeconds,
-              ),
-            },
-          ]
-    })
-    if (sampledMembers.length === 0) return []
-    const all = sumBy(group.members, (member) => weight(member))
-    const times = sampledMembers.flatMap(({ gaps }) => gaps.map((gap) => (gap.from + gap.to) / 2))
+  const measured: MeasuredGroup[] = []
+  for (const { id, kind, minimum, members } of groups) {
+    const weigh = ({ votes }: GroupMember) => (kind === 'quorum' ? votes : 1)
+    const sampled: { weight: number; gaps: readonly AvailabilityGap[] }[] = []
+    for (const member of members) {
+      const own = series.find((candidate) => candidate.kind === 'member' && candidate.id === member.id)
+      if (own === undefined || own.samples.length === 0) continue
+      const gaps = findAvailabilityGaps(own, from, to, missingSamplePolicy(member.host))
+      sampled.push({ weight: weigh(member), gaps: gaps.filter(({ seconds }) => seconds >= minSeconds) })
+    }
+    if (sampled.length === 0) continue
+    const times = sampled.flatMap(({ gaps }) => gaps.map((gap) => (gap.from + gap.to) / 2))
     const availableAt = (time: number) =>
-      sumBy(sampledMembers, ({ gaps, weight: own }) => (gaps.some((gap) => gap.from < time && gap.to > time) ? 0 : own))
-    const totalWeight = sumBy(sampledMembers, ({ weight: own }) => own)
-    const fewest = Math.min(totalWeight, ...times.map(availableAt))
-    return [{ id: group.id, kind: group.kind, all, needs: group.minimum, fewest }]
-  })
+      sumBy(sampled, ({ gaps, weight }) => (gaps.some((gap) => gap.from < time && gap.to > time) ? 0 : weight))
+    const total = sumBy(sampled, ({ weight }) => weight)
+    const fewest = Math.min(total, ...times.map(availableAt))
+    measured.push({ id, kind, all: sumBy(members, weigh), needs: minimum, fewest })
+  }
+  return measured
 }
 
 /**
@@ -257,19 +244,18 @@ export function measureClientServiceAvailability(
  */
 export function findSplitBrains(histories: readonly AgreementHistory[], from: number, to: number): readonly string[] {
   const exclusive = histories.filter(({ across }) => across === 'one')
-  const titles = unique(exclusive.map(({ title }) => title))
-  return titles.flatMap((title) => {
-    const periods = exclusive
-      .filter((history) => history.title === title)
-      .flatMap((history) => ownershipPeriods(history, from, to))
-    return periods.flatMap((one, index) =>
-      periods.slice(index + 1).flatMap((other) => {
-        const overlap = Math.min(one.to, other.to) - Math.max(one.from, other.from)
-        if (one.host === other.host || overlap < 100) return []
-        return [`${title}: claimed by both ${one.host} and ${other.host} for ${formatOutageSeconds(overlap / 1000)} s`]
-      }),
-    )
-  })
+  const found: string[] = []
+  for (const [title, claims] of groupByKey(exclusive, (history) => history.title)) {
+    const periods = claims.flatMap((history) => ownershipPeriods(history, from, to))
+    for (const [index, one] of periods.entries()) {
+      for (const other of periods.slice(index + 1)) {
+        const seconds = (Math.min(one.to, other.to) - Math.max(one.from, other.from)) / 1000
+        if (one.host === other.host || seconds < 0.1) continue
+        found.push(`${title}: claimed by both ${one.host} and ${other.host} for ${formatOutageSeconds(seconds)} s`)
+      }
+    }
+  }
+  return found
 }
 
 /** A host with no sample for this long is treated as having been off, because a response takes at most 2 s. */
@@ -287,18 +273,13 @@ function ownershipPeriods({ host, readings }: AgreementHistory, from: number, to
   return found
 }
 
-export function rolloutStepTimeWindows(
-  rollout: Rollout,
-  times: ReadonlyMap<number, { readonly from: number; readonly to: number }>,
-): readonly StepWindow[] {
-  return rollout.waves.flat().flatMap((step) => {
-    const time = times.get(step.id)
-    return time === undefined ? [] : [{ step, ...time }]
-  })
-}
-
 export function formatOutageSeconds(seconds: number): string {
   return seconds >= 10 ? seconds.toFixed(0) : seconds.toFixed(1)
+}
+
+export type FaultPeriod = Omit<MeasuredInjectedFaultImpact, 'away' | 'fewest'> & {
+  readonly from: number
+  readonly to: number
 }
 
 /**
@@ -306,35 +287,23 @@ export function formatOutageSeconds(seconds: number): string {
  * are the hosts that the fault took down, which produce no samples while they are down.
  */
 export function measureInjectedFaultImpact(
-  {
-    from,
-    to,
-    ...fault
-  }: Omit<MeasuredInjectedFaultImpact, 'away' | 'fewest'> & { readonly from: number; readonly to: number },
+  { from, to, ...fault }: FaultPeriod,
   groups: readonly Group[],
   series: readonly AvailabilityTimeSeries[],
   affectedHosts: readonly string[],
 ): MeasuredInjectedFaultImpact {
   // Missing samples from other hosts only indicate CPU load, which can last for seconds while several machines boot.
-  const missingSamplePolicy = (host: string) => (affectedHosts.includes(host) ? 'down' : 'unknown')
+  const missingSamplePolicy = (host?: string) =>
+    host === undefined || affectedHosts.includes(host) ? 'down' : 'unknown'
   const hosts = new Map(groups.flatMap(({ members }) => members.map(({ id, host }) => [id, host] as const)))
-  const away = series.flatMap((target) => {
-    const host = hosts.get(target.id)
-    const gaps = findAvailabilityGaps(
-      target,
-      from - target.intervalMs,
-      to,
-      host === undefined ? 'down' : missingSamplePolicy(host),
-    )
+  const away: MeasuredInjectedFaultImpact['away'][number][] = []
+  for (const target of series.filter(({ samples }) => samples.some(({ isUp }) => isUp))) {
+    const gaps = findAvailabilityGaps(target, from - target.intervalMs, to, missingSamplePolicy(hosts.get(target.id)))
     const seconds = longestAvailabilityGapSeconds(gaps)
-    if (seconds < 0.2 || !target.samples.some(({ isUp: ok }) => ok)) return []
-    return [{ id: target.id, seconds, open: gaps.some(({ open }) => open) }]
-  })
+    if (seconds >= 0.2) away.push({ id: target.id, seconds, open: gaps.some(({ open }) => open) })
+  }
   // Ignore brief gaps caused by load, because the result is compared with a prediction.
   const counting = { missingSamplePolicy, minSeconds: minReportedOutageSeconds }
-  const fewest = measureGroupAvailability(groups, series, from, to, counting).map(({ id: group, fewest: number }) => ({
-    group,
-    fewest: number,
-  }))
-  return { ...fault, away, fewest }
+  const measured = measureGroupAvailability(groups, series, from, to, counting)
+  return { ...fault, away, fewest: measured.map(({ id, fewest }) => ({ group: id, fewest })) }
 }

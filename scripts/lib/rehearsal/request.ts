@@ -4,7 +4,7 @@
  */
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { DeployEvent } from '../hosts/event.ts'
-import type { RehearsalFault } from './faults/fault.ts'
+import type { RehearsalFault } from './fault.ts'
 import type { RehearsalRootfsImage } from './machines/image.ts'
 import type { TwinTopology } from './machines/topology.ts'
 import type { NodeImageSetup } from './node-image/image.ts'

@@ -28,22 +28,16 @@ export function startCpuLoadMonitor(): CpuLoadMonitor {
   return {
     async describeStarvation(twin, nodes) {
       const running = nodes.filter((node) => twin.machine(node).isOn)
-      const stalls = await Promise.all(
-        running.map(async (node) => {
-          const argv = ['journalctl', '--unit=corosync', '--output=cat', '--no-pager', '--grep=not scheduled']
-          const { stdout } = await twin.machine(node).exec(argv)
-          return [node, longestCorosyncStall(stdout)] as const
-        }),
-      )
-      const [node, stall] = stalls.toSorted(([, a], [, b]) => (b?.ms ?? 0) - (a?.ms ?? 0))[0] ?? ['', null]
+      const argv = ['journalctl', '--unit=corosync', '--output=cat', '--no-pager', '--grep=not scheduled']
+      const journals = await Promise.all(running.map((node) => twin.machine(node).exec(argv)))
+      const stalls = journals.map(({ stdout }, index) => [running[index], longestCorosyncStall(stdout)] as const)
+      const [worst, stall] = stalls.toSorted(([, a], [, b]) => (b?.ms ?? 0) - (a?.ms ?? 0))[0] ?? ['', null]
       if (stall !== null) {
         const [waited, allowed] = [stall.ms, stall.threshold].map((ms) => (ms / 1000).toFixed(1))
-        return `corosync on ${node} got no CPU time for ${waited} s, and its token timeout allows ${allowed} s`
+        return `corosync on ${worst} got no CPU time for ${waited} s, and its token timeout allows ${allowed} s`
       }
-      const maxDelaySeconds = delay.max / 1e9
-      return maxDelaySeconds < minReportedOutageSeconds
-        ? null
-        : `programs waited up to ${maxDelaySeconds.toFixed(1)} s for CPU time`
+      const seconds = delay.max / 1e9
+      return seconds < minReportedOutageSeconds ? null : `programs waited up to ${seconds.toFixed(1)} s for CPU time`
     },
     stop: () => void delay.disable(),
   }
@@ -51,10 +45,8 @@ export function startCpuLoadMonitor(): CpuLoadMonitor {
 
 /** Parses corosync's journal. Returns null if corosync was always scheduled in time. */
 export function longestCorosyncStall(journal: string): { readonly ms: number; readonly threshold: number } | null {
-  const all = [...journal.matchAll(notScheduledPattern)].map(([, ms, threshold]) => ({
-    ms: Number(ms),
-    threshold: Number(threshold),
-  }))
+  const matches = [...journal.matchAll(notScheduledPattern)]
+  const all = matches.map(([, ms, threshold]) => ({ ms: Number(ms), threshold: Number(threshold) }))
   return all.toSorted((a, b) => b.ms - a.ms)[0] ?? null
 }
 

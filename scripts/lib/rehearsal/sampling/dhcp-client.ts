@@ -19,6 +19,8 @@ export interface DhcpClient {
   close(): void
 }
 
+type DhcpOption = readonly [code: number, value: Buffer]
+
 const messageTypes = { discover: 1, offer: 2, request: 3, acknowledge: 5 } as const
 
 /**
@@ -38,7 +40,7 @@ export async function createDhcpClient(mac: string): Promise<DhcpClient> {
     const message = parseMessage(packet)
     if (message !== null) pending.get(message.transaction)?.(message)
   })
-  const exchange = (kind: number, options: readonly (readonly [number, Buffer])[], wanted: number, ms: number) =>
+  const exchange = (kind: number, options: readonly DhcpOption[], wanted: number, ms: number) =>
     new Promise<DhcpMessage | null>((resolve) => {
       transaction += 1
       const id = transaction
@@ -69,31 +71,22 @@ export async function createDhcpClient(mac: string): Promise<DhcpClient> {
   }
 }
 
-interface DhcpMessage {
+interface DhcpMessage extends DhcpLease {
   readonly transaction: number
   readonly kind: number
-  readonly address: string
-  readonly server: string
 }
 
 const magicCookie = Buffer.from([99, 130, 83, 99])
 
-function buildPacket(
-  transaction: number,
-  mac: string,
-  kind: number,
-  options: readonly (readonly [number, Buffer])[],
-): Buffer {
+function buildPacket(transaction: number, mac: string, kind: number, options: readonly DhcpOption[]): Buffer {
   const head = Buffer.alloc(236)
   head.set([1, 1, 6, 0])
   head.writeUInt32BE(transaction, 4)
   // Set the broadcast flag, because this client has no address to receive unicast replies.
   head.writeUInt16BE(0x8000, 10)
   head.set(Buffer.from(mac.replaceAll(':', ''), 'hex'), 28)
-  const encodedOptions = [[53, Buffer.from([kind])] as const, ...options].flatMap(([code, value]) => [
-    Buffer.from([code, value.length]),
-    value,
-  ])
+  const all: DhcpOption[] = [[53, Buffer.from([kind])], ...options]
+  const encodedOptions = all.flatMap(([code, value]) => [Buffer.from([code, value.length]), value])
   return Buffer.concat([head, magicCookie, ...encodedOptions, Buffer.from([255])])
 }
 

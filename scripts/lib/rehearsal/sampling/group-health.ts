@@ -8,33 +8,7 @@ import { unique } from '../../../../renderers/shared/collections.ts'
 
 type ProbedMachine = Pick<RehearsalMachine, 'name' | 'isOn' | 'exec'>
 
-/** Returns the unhealthy groups, each with all its failures. */
-async function findUnhealthyGroups(
-  groups: readonly Group[],
-  machine: (host: string) => ProbedMachine,
-): Promise<readonly { readonly group: Group; readonly failures: readonly string[] }[]> {
-  const hosts = unique(groups.flatMap(({ members }) => members.map(({ host }) => host)))
-  const results = new Map(
-    await Promise.all(hosts.map(async (host) => [host, await runProbes(groups, machine(host))] as const)),
-  )
-  return groups.flatMap((group) => {
-    const members = group.members.flatMap(({ host, up }) =>
-      up.flatMap(
-        (probe) => describeProbeFailure(probe, results.get(host)?.get(probe.run.join('\n')) ?? machineOffResult) ?? [],
-      ),
-    )
-    const disagreements = group.agree.flatMap((agreement) => {
-      const key = agreement.run.join('\n')
-      const values = group.members.map(({ host }) => ({
-        host,
-        value: extractValueMembersMustAgreeOn(agreement, results.get(host)?.get(key) ?? machineOffResult),
-      }))
-      return describeDisagreement(agreement, values) ?? []
-    })
-    const failures = [...members, ...disagreements]
-    return failures.length === 0 ? [] : [{ group, failures }]
-  })
-}
+const machineOffResult: CommandResult = { exit: 255, stdout: '', stderr: 'the rehearsal host is powered off' }
 
 /**
  * Waits until all groups are healthy at the same time and returns null. After `ms`, returns the failures from the last
@@ -60,17 +34,35 @@ export async function waitForHealthyRehearsalGroups(
   }
 }
 
-const machineOffResult: CommandResult = { exit: 255, stdout: '', stderr: 'the rehearsal host is powered off' }
-
-async function runProbes(
+/** Returns the unhealthy groups, each with all its failures. */
+async function findUnhealthyGroups(
   groups: readonly Group[],
-  machine: ProbedMachine,
-): Promise<ReadonlyMap<string, CommandResult>> {
-  const commands = groups.flatMap((group) => {
-    const localMembers = group.members.filter(({ host }) => host === machine.name)
-    return localMembers.flatMap(({ up }) => [...up.map(({ run }) => run), ...group.agree.map(({ run }) => run)])
+  machine: (host: string) => ProbedMachine,
+): Promise<readonly { readonly group: Group; readonly failures: readonly string[] }[]> {
+  const hosts = unique(groups.flatMap(({ members }) => members.map(({ host }) => host)))
+  const probing = hosts.map(async (host) => [host, await runProbes(groups, machine(host))] as const)
+  const results = new Map(await Promise.all(probing))
+  const resultOf = (host: string, run: readonly string[]) => results.get(host)?.get(run.join('\n')) ?? machineOffResult
+  const checked = groups.map((group) => {
+    const failures: (string | null)[] = []
+    for (const { host, up } of group.members)
+      for (const probe of up) failures.push(describeProbeFailure(probe, resultOf(host, probe.run)))
+    for (const agreement of group.agree) {
+      const readValue = (host: string) => extractValueMembersMustAgreeOn(agreement, resultOf(host, agreement.run))
+      const values = group.members.map(({ host }) => ({ host, value: readValue(host) }))
+      failures.push(describeDisagreement(agreement, values))
+    }
+    return { group, failures: failures.filter((failure) => failure !== null) }
   })
-  const runs = new Map(commands.map((run) => [run.join('\n'), run]))
+  return checked.filter(({ failures }) => failures.length > 0)
+}
+
+async function runProbes(groups: readonly Group[], machine: ProbedMachine): Promise<Map<string, CommandResult>> {
+  const runs = new Map<string, readonly string[]>()
+  for (const { members, agree } of groups) {
+    for (const { up } of members.filter(({ host }) => host === machine.name))
+      for (const { run } of [...up, ...agree]) runs.set(run.join('\n'), run)
+  }
   const results = [...runs].map(async ([key, run]) => {
     if (!machine.isOn) return [key, machineOffResult] as const
     const { exit, stdout, stderr } = await machine.exec(['timeout', '10', ...run])

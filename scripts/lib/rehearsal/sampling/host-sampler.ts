@@ -4,11 +4,12 @@
  */
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import type { AgreementCheck, Group, GroupMember, Probe } from '../../../../renderers/renderer.ts'
+import { once } from 'node:events'
+import type { AgreementCheck, Group, Probe } from '../../../../renderers/renderer.ts'
 import { extractValueMembersMustAgreeOn } from '../../hosts/groups/group-health.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
 import type { RehearsalMachine } from '../machines/machine.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import script from './host-sampler.sh'
 import type { AvailabilitySample, AvailabilityTimeSeries } from './series.ts'
 
@@ -30,13 +31,13 @@ export interface AgreementHistory {
   readonly readings: readonly { readonly at: number; readonly value: string }[]
 }
 
-export interface HostHealthSamples {
+export interface RehearsalSamples {
   readonly series: readonly AvailabilityTimeSeries[]
   readonly agreementHistories: readonly AgreementHistory[]
 }
 
 export interface HostHealthSampler {
-  stop(): Promise<HostHealthSamples>
+  stop(): Promise<RehearsalSamples>
 }
 
 /** The exit code of timeout(1) if the command timed out. */
@@ -50,25 +51,16 @@ const cycleMs = 700
  * are skipped.
  */
 export function planHostHealthSampling(groups: readonly Group[]): readonly SamplingPlan[] {
-  const members = groups.flatMap((group) => group.members.map((member) => ({ group, member })))
-  const hosts = unique(members.map(({ member }) => member.host)).filter((host) => host !== '')
-  return hosts.flatMap((host) => {
-    const hostMembers = members.filter(({ member }) => member.host === host && member.up.length > 0)
-    if (hostMembers.length === 0) return []
-    return [
-      {
-        host,
-        members: hostMembers.map(({ member }) => ({ id: member.id, probes: localProbes(member) })),
-        agreements: hostMembers.flatMap(({ group }) =>
-          group.agree.map((agreement) => ({ group: group.id, agreement })),
-        ),
-      },
-    ]
-  })
-}
-
-function localProbes({ up }: GroupMember): readonly Probe[] {
-  return up.filter(({ peers }) => peers === undefined)
+  const all = groups.flatMap((group) => group.members.map((member) => ({ ...member, group })))
+  const plans: SamplingPlan[] = []
+  for (const [host, onHost] of groupByKey(all, (member) => member.host)) {
+    const probed = onHost.filter(({ up }) => up.length > 0)
+    if (host === '' || probed.length === 0) continue
+    const members = probed.map(({ id, up }) => ({ id, probes: up.filter(({ peers }) => peers === undefined) }))
+    const agreements = probed.flatMap(({ group }) => group.agree.map((agreement) => ({ group: group.id, agreement })))
+    plans.push({ host, members, agreements })
+  }
+  return plans
 }
 
 /** Samples until it is stopped or the machine goes down. */
@@ -76,18 +68,13 @@ export function startHostHealthSampler(machine: RehearsalMachine, plan: Sampling
   const calls = batchCalls(plan)
   const [program = '', ...args]: readonly string[] = [...machine.nsenterPrefix(), '/bin/sh', '-c', script.text]
   const offset = Date.now() - uptimeMs()
-  const child = spawn(program, args, {
-    stdio: ['pipe', 'pipe', 'ignore'],
-    env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' },
-  })
+  const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }
+  const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'ignore'], env })
   const output: Buffer[] = []
   child.stdout.on('data', (chunk: Buffer) => output.push(chunk))
   child.stdin.on('error', () => child.stdin.destroy())
-  child.stdin.end(`${calls.map(({ run }) => run.join('\u001f')).join('\n')}\n`)
-  const exited = new Promise<void>((resolve) => {
-    child.once('exit', () => resolve())
-    child.once('error', () => resolve())
-  })
+  child.stdin.end(`${calls.map(({ run }) => commandKey(run)).join('\n')}\n`)
+  const exited = once(child, 'exit').catch(() => {})
   // During shutdown, a machine briefly suspends all its processes. nsenter then suspends itself too, and would block
   // the shutdown forever without SIGCONT.
   const resumeTimer = setInterval(() => child.kill('SIGCONT'), 1000).unref()
@@ -112,31 +99,21 @@ interface SamplerCall {
 }
 
 function batchCalls({ members, agreements }: SamplingPlan): readonly SamplerCall[] {
-  const all = [
-    ...members.flatMap(({ probes }) => probes.map(({ run }) => run)),
-    ...agreements.map(({ agreement }) => agreement.run),
-  ]
-  const runs = [...new Map(all.map((run) => [commandKey(run), run])).values()]
-  const units = runs.filter((run) => run.length === 3 && commandKey(run.slice(0, 2)) === isActiveKey)
+  const checks = [...members.flatMap(({ probes }) => probes), ...agreements.map(({ agreement }) => agreement)]
+  const runs = [...new Map(checks.map(({ run }) => [commandKey(run), run])).values()]
+  const units = runs.filter((run) => run.length === 3 && run[0] === 'systemctl' && run[1] === 'is-active')
   const others = runs.filter((run) => !units.includes(run)).map((run) => ({ run, commandKeys: [commandKey(run)] }))
   if (units.length === 0) return others
-  const run = [...isActiveKey.split(separator), ...units.flatMap(([, , unit]) => unit ?? [])]
-  return [{ run, commandKeys: units.map(commandKey) }, ...others]
+  const batch = ['systemctl', 'is-active', ...units.flatMap((run) => run.slice(2))]
+  return [{ run: batch, commandKeys: units.map(commandKey) }, ...others]
 }
 
-const separator = '\u001f'
-const isActiveKey = `systemctl${separator}is-active`
-
 function commandKey(run: readonly string[]): string {
-  return run.join(separator)
+  return run.join('\u001f')
 }
 
 /** Splits a call's output into the result that each command would have had on its own. */
-function splitResults(
-  { commandKeys }: SamplerCall,
-  exit: number,
-  lines: readonly string[],
-): readonly (readonly [string, CommandResult])[] {
+function splitResults({ commandKeys }: SamplerCall, exit: number, lines: readonly string[]): [string, CommandResult][] {
   if (commandKeys.length === 1 || exit === timeoutExitCode)
     return commandKeys.map((key) => [key, { exit, stdout: lines.join('\n'), stderr: '' }])
   // Per systemctl(1), there is one line per unit, and the exit code for an inactive unit is 3.
@@ -150,11 +127,14 @@ function splitResults(
  * Converts the sampler's output to series. `offset` is the time at which the machine's uptime was 0, in milliseconds
  * since the epoch.
  */
-export function parseSamplerOutput(text: string, plan: SamplingPlan, offset: number): HostHealthSamples {
+export function parseSamplerOutput(text: string, plan: SamplingPlan, offset: number): RehearsalSamples {
   const calls = batchCalls(plan)
   const latest = new Map<string, CommandResult>()
-  const samples = new Map<string, AvailabilitySample[]>()
-  const readings = plan.agreements.map((): { at: number; value: string }[] => [])
+  const samples = new Map<string, AvailabilitySample[]>(plan.members.map(({ id }) => [id, []]))
+  const agreementHistories = plan.agreements.map(({ group, agreement: { title, across } }) => {
+    const readings: { at: number; value: string }[] = []
+    return { group, title, across, host: plan.host, readings }
+  })
   // Skip the last block, because it may be truncated.
   for (const block of text.split('\u001e').slice(1, -1)) {
     const [head = '', ...rest] = block.split('\n')
@@ -164,9 +144,9 @@ export function parseSamplerOutput(text: string, plan: SamplingPlan, offset: num
     if (call === undefined) continue
     for (const [key, result] of splitResults(call, Number(exit), rest)) {
       latest.set(key, result)
-      for (const [agreementIndex, { agreement }] of plan.agreements.entries())
+      for (const [position, { agreement }] of plan.agreements.entries())
         if (commandKey(agreement.run) === key)
-          readings[agreementIndex]?.push({ at, value: extractValueMembersMustAgreeOn(agreement, result) })
+          agreementHistories[position]?.readings.push({ at, value: extractValueMembersMustAgreeOn(agreement, result) })
     }
     if (Number(index) !== calls.length - 1) continue
     for (const { id, probes } of plan.members) {
@@ -176,20 +156,12 @@ export function parseSamplerOutput(text: string, plan: SamplingPlan, offset: num
         const result = latest.get(commandKey(probe.run))
         return result !== undefined && describeProbeFailure(probe, result) === null
       })
-      const memberSamples = samples.get(id) ?? []
-      memberSamples.push({ at, isUp: ok })
-      samples.set(id, memberSamples)
+      samples.get(id)?.push({ at, isUp: ok })
     }
   }
   return {
     series: plan.members.map(({ id }) => ({ id, kind: 'member', intervalMs: cycleMs, samples: samples.get(id) ?? [] })),
-    agreementHistories: plan.agreements.map(({ group, agreement: { title, across } }, index) => ({
-      group,
-      title,
-      across,
-      host: plan.host,
-      readings: readings[index] ?? [],
-    })),
+    agreementHistories,
   }
 }
 

@@ -4,10 +4,11 @@
  */
 import { spawn } from 'node:child_process'
 import { Resolver } from 'node:dns/promises'
-import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClientFacingService } from '../../../../renderers/renderer.ts'
+import { recordUntilStopped } from '../run-process.ts'
+import { probeTcpPort } from '../machines/wait.ts'
 import { createDhcpClient, type DhcpLease } from './dhcp-client.ts'
 import type { AvailabilitySample, AvailabilityTimeSeries } from './series.ts'
 
@@ -21,14 +22,12 @@ export interface RehearsalTestClientProcess {
 /** The MAC address for DHCP requests. Nothing else in the rehearsal uses it. */
 const mac = '02:71:75:6f:72:01'
 
-interface CheckResult {
+interface CheckResult extends AvailabilitySample {
   readonly index: number
-  readonly at: number
-  readonly isUp: boolean
 }
 
 /** The interval between checks and the timeout of each check, by kind of service. */
-const timing: Readonly<Record<RequestedOffer['kind'], { readonly intervalMs: number; readonly timeoutMs: number }>> = {
+const timing = {
   names: { intervalMs: 100, timeoutMs: 1000 },
   leases: { intervalMs: 500, timeoutMs: 2000 },
   port: { intervalMs: 200, timeoutMs: 1000 },
@@ -44,19 +43,12 @@ export function spawnRehearsalTestClient(
   offers: readonly RequestedOffer[],
 ): RehearsalTestClientProcess {
   const child = spawn('ip', ['netns', 'exec', namespace, ...argv], { stdio: ['pipe', 'pipe', 'inherit'] })
-  const output: Buffer[] = []
-  child.stdout.on('data', (chunk: Buffer) => output.push(chunk))
+  const stop = recordUntilStopped(child)
   child.stdin.on('error', () => child.stdin.destroy())
   child.stdin.end(JSON.stringify(offers))
-  const exited = new Promise<void>((resolve) => {
-    child.once('close', () => resolve())
-    child.once('error', () => resolve())
-  })
   return {
     async stop() {
-      child.kill('SIGKILL')
-      await exited
-      const lines = Buffer.concat(output).toString().split('\n').slice(0, -1)
+      const lines = (await stop('SIGKILL')).split('\n').slice(0, -1)
       const results = lines.map((line) => JSON.parse(line) as CheckResult)
       return offers.map((offer, index) => ({
         id: offer.title,
@@ -96,7 +88,8 @@ export async function runTestClientRequestLoop(
 
 async function createCheck(offer: RequestedOffer): Promise<() => Promise<boolean>> {
   const { timeoutMs } = timing[offer.kind]
-  if (offer.kind === 'port') return () => isPortOpen(offer.address, offer.port, timeoutMs)
+  if (offer.kind === 'port')
+    return () => probeTcpPort({ host: offer.address, port: offer.port, timeout: timeoutMs }, 'connect')
   if (offer.kind === 'names') {
     // Try each server twice, as a guest's resolver does (resolv.conf(5), attempts). c-ares shortens its timeout to 250
     // ms only if responses are fast.
@@ -104,11 +97,7 @@ async function createCheck(offer: RequestedOffer): Promise<() => Promise<boolean
     resolver.setServers(offer.addresses.map((address) => (address.includes(':') ? `[${address}]` : address)))
     const isIpv6 = offer.addresses[0]?.includes(':') === true
     const check = isIpv6 ? () => resolver.resolve6(offer.name) : () => resolver.resolve4(offer.name)
-    return () =>
-      check().then(
-        (found) => found.length > 0,
-        () => false,
-      )
+    return async () => (await check().catch(() => [])).length > 0
   }
   const client = await createDhcpClient(mac)
   let lease: Promise<DhcpLease | null> | null = null
@@ -120,17 +109,4 @@ async function createCheck(offer: RequestedOffer): Promise<() => Promise<boolean
     lease = null
     return false
   }
-}
-
-function isPortOpen(host: string, port: number, timeout: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ host, port, timeout })
-    const end = (ok: boolean) => {
-      socket.destroy()
-      resolve(ok)
-    }
-    socket.once('connect', () => end(true))
-    socket.once('error', () => end(false))
-    socket.once('timeout', () => end(false))
-  })
 }

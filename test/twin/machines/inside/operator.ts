@@ -12,7 +12,7 @@ import {
   deployRehearsalBaseline,
   stepThresholdToShortenAllSoaks,
 } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
-import { startRehearsalAvailabilitySampler } from '../../../../scripts/lib/rehearsal/sampling/start-sampling.ts'
+import { startRehearsalAvailabilitySampler } from '../../../../scripts/lib/rehearsal/sampling/samplers.ts'
 import { buildRehearsalNetworkTopology } from '../../../../scripts/lib/rehearsal/machines/topology.ts'
 import { withFailingProbe } from '../../../deployment/labs/small-lab.ts'
 import { fakeProxmoxPrograms } from '../../../deployment/labs/fake-cluster.ts'

@@ -5,7 +5,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { startPingSampler } from '../../../../scripts/lib/rehearsal/sampling/ping.ts'
+import { startPingSampler } from '../../../../scripts/lib/rehearsal/sampling/samplers.ts'
 import { generateDeviceKeys } from '../../../renderers/wireguard-peers/device-keys.ts'
 import type { LabEdit } from '../../edited-lab.ts'
 import { local, startOperatedTwin } from './operator.ts'

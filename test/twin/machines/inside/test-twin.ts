@@ -7,8 +7,11 @@ import type { Lab } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
 import { createFakeSecrets } from '../../../../scripts/lib/secrets/sources.ts'
 import type { RehearsalRootfsImage } from '../../../../scripts/lib/rehearsal/machines/image.ts'
-import type { RehearsalRevisionWithSecrets } from '../../../../scripts/lib/rehearsal/throwaway-secrets.ts'
-import { createRehearsalContext, type RehearsalContext } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
+import {
+  createRehearsalContext,
+  type RehearsalRevisionWithSecrets,
+  type RehearsalContext,
+} from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
 import { buildRehearsalNetworkTopology } from '../../../../scripts/lib/rehearsal/machines/topology.ts'
 import { repositoryRoot } from '../../../conventions/source-tree.ts'
 import { renderEdited, type LabEdit } from '../../edited-lab.ts'

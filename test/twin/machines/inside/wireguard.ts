@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
-import { pingIntervalMs, startPingSampler } from '../../../../scripts/lib/rehearsal/sampling/ping.ts'
+import { pingIntervalMs, startPingSampler } from '../../../../scripts/lib/rehearsal/sampling/samplers.ts'
 import {
   findAvailabilityGaps,
   longestAvailabilityGapSeconds,
