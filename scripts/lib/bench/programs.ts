@@ -1,18 +1,12 @@
 /** Runs the programs that a benchmark needs, including quorate itself and Git. */
-import { spawn, type ChildProcess } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { copyFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { quoratePackageRoot } from '../roots.ts'
 import type { LabSourceFile } from '../definition/read-sources.ts'
 import { writeWithFolders } from '../simulator/host-folder.ts'
-
-interface RunOptions {
-  readonly cwd?: string
-  readonly stdin?: string
-  /** Added to the environment of this process. */
-  readonly env?: Readonly<Record<string, string>>
-}
+import { runProcess, type ProcessOptions } from '../rehearsal/run-process.ts'
 
 /** These programs must not outlive a benchmark that is interrupted. */
 const running = new Set<ChildProcess>()
@@ -21,32 +15,15 @@ export function stopExternalPrograms(): void {
   for (const child of running) child.kill()
 }
 
-/**
- * Waits for the program to exit and returns its standard output. If it fails, throws an error with the end of its
- * output.
- */
+/** Returns the program's standard output. If the program fails, throws an error with the end of its output. */
 export async function runBenchProgram(
   program: string,
   args: readonly string[],
-  { cwd, stdin = '', env = {} }: RunOptions = {},
+  { stdin, ...options }: ProcessOptions & { readonly stdin?: string } = {},
 ): Promise<string> {
-  const child = spawn(program, args, {
-    stdio: ['pipe', 'pipe', 'pipe'],
-    env: { ...process.env, ...env },
-    ...(cwd === undefined ? {} : { cwd }),
-  })
-  const output = { out: '', err: '' }
-  child.stdout.on('data', (chunk: Buffer) => (output.out += chunk.toString()))
-  child.stderr.on('data', (chunk: Buffer) => (output.err += chunk.toString()))
-  child.stdin.on('error', () => {})
-  child.stdin.end(stdin)
-  running.add(child)
-  const exit = await new Promise<number | null>((resolve, reject) => {
-    child.once('error', reject)
-    child.once('close', resolve)
-  }).finally(() => running.delete(child))
-  if (exit === 0) return output.out
-  throw new Error(`${program} exited with ${exit}: ${(output.err || output.out).trim().slice(-600)}`)
+  const { exit, stdout, stderr } = await runProcess([program, ...args], stdin, { ...options, running })
+  if (exit === 0) return stdout
+  throw new Error(`${program} exited with ${exit}: ${(stderr || stdout).trim().slice(-600)}`)
 }
 
 const launcher = join(quoratePackageRoot, 'scripts', 'launcher.js')

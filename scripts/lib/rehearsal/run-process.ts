@@ -1,4 +1,4 @@
-/** Runs the programs that are used to build a rehearsal environment. */
+/** Runs the programs that a rehearsal or a benchmark needs. */
 import { createInterface, type Interface } from 'node:readline'
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -10,25 +10,34 @@ export interface ProcessResult {
   readonly stderr: string
 }
 
+export interface ProcessOptions {
+  readonly cwd?: string
+  /** Added to the environment of this process. */
+  readonly env?: Readonly<Record<string, string>>
+  /** Contains the process while it runs. */
+  readonly running?: Set<ChildProcess>
+}
+
 /**
  * Runs a program without a shell and waits for it to exit. `input` is its standard input. Rejects if the program does
  * not exist.
  */
-export function runProcess(argv: readonly string[], input = ''): Promise<ProcessResult> {
+export async function runProcess(
+  argv: readonly string[],
+  input = '',
+  { cwd, env, running }: ProcessOptions = {},
+): Promise<ProcessResult> {
   const [program = '', ...args] = argv
-  return new Promise((resolve, reject) => {
-    const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'pipe'] })
-    const output: Buffer[] = []
-    const errors: Buffer[] = []
-    child.stdout.on('data', (chunk: Buffer) => output.push(chunk))
-    child.stderr.on('data', (chunk: Buffer) => errors.push(chunk))
-    child.stdin.on('error', () => child.stdin.destroy())
-    child.once('error', reject)
-    child.once('close', (exit) =>
-      resolve({ exit, stdout: Buffer.concat(output).toString(), stderr: Buffer.concat(errors).toString() }),
-    )
-    child.stdin.end(input)
-  })
+  const child = spawn(program, args, { cwd, env: { ...process.env, ...env } })
+  const output: Buffer[] = []
+  const errors: Buffer[] = []
+  child.stdout.on('data', (chunk: Buffer) => output.push(chunk))
+  child.stderr.on('data', (chunk: Buffer) => errors.push(chunk))
+  child.stdin.on('error', () => child.stdin.destroy())
+  child.stdin.end(input)
+  running?.add(child)
+  await once(child, 'close').finally(() => running?.delete(child))
+  return { exit: child.exitCode, stdout: Buffer.concat(output).toString(), stderr: Buffer.concat(errors).toString() }
 }
 
 /**
