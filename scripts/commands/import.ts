@@ -10,13 +10,15 @@ import { filterKnownHostsByEndpoints } from '../lib/ssh/known-hosts.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { parseImportHostArguments } from '../lib/inventory/host-arguments.ts'
 import { readCephForImport } from '../lib/inventory/import-ceph.ts'
-import { scanHostsForImport } from '../lib/inventory/scan-hosts.ts'
+import { scanHostsForImport, loadImportReaders } from '../lib/inventory/scan-hosts.ts'
 import { buildLabFromScannedHosts } from '../lib/inventory/inventory.ts'
-import { encryptImportedSecrets } from '../lib/inventory/secrets/encrypt-secrets.ts'
-import { resolveLabFolderAndSchemaPaths } from '../lib/inventory/lab-location.ts'
-import { requireEmptyLabFolder, writeNewLabFolder } from '../lib/inventory/write-lab-folder.ts'
-import { loadImportReaders } from '../lib/inventory/readers.ts'
-import { excludeFilesWithUnencryptedSecrets } from '../lib/inventory/secrets/exclude-secret-files.ts'
+import { encryptImportedSecrets, excludeFilesWithUnencryptedSecrets } from '../lib/inventory/encrypt-secrets.ts'
+import {
+  resolveLabFolderAndSchemaPaths,
+  requireEmptyLabFolder,
+  writeNewLabFolder,
+  readEarlierSettings,
+} from '../lib/inventory/lab-folder.ts'
 import {
   buildImportJsonOutput,
   isImportedLabDeployable,
@@ -24,7 +26,6 @@ import {
 } from '../lib/review/text/import-text.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
-import { readEarlierSettings } from '../lib/inventory/earlier-settings.ts'
 import { locateLab } from '../cli/lab-folder.ts'
 
 export interface ImportCommandOptions {

@@ -4,8 +4,12 @@ import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import { readNodeBackupSettings } from '../lib/definition/resolve/node-backup-settings.ts'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import { asFailure, failed, type FailureError, type ExitCode } from '../lib/failure.ts'
-import { nodesDueForBackup, saveNodeBackup, listNodeBackups } from '../lib/inventory/node-backups/backup-folder.ts'
-import { downloadNodeBackup } from '../lib/inventory/node-backups/download-backup.ts'
+import {
+  nodesDueForBackup,
+  saveNodeBackup,
+  listNodeBackups,
+  downloadNodeBackup,
+} from '../lib/inventory/node-backups/node-backups.ts'
 import { findNodeBackupSopsRule, createAgeEncrypter } from '../lib/secrets/encrypt-backups.ts'
 import { sshConnectorAndClock, createLabConnector } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'

@@ -4,9 +4,9 @@ import * as assert from 'uvu/assert'
 import type { SecretPlaceholder } from '../../renderers/renderer.ts'
 import { fillSecretAndSerialPlaceholders } from '../../scripts/lib/bundle/fill-placeholders.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { collectFilesToImportVerbatim } from '../../scripts/lib/inventory/as-found-files.ts'
-import { secretSourceFromImportedSecrets } from '../../scripts/lib/inventory/secrets/secret-values.ts'
+import { secretSourceFromImportedSecrets } from '../../scripts/lib/inventory/compare-files.ts'
 import { sampleFile, sampleHost, sampleLab, samplePart, toyRenderer } from '../bundle/sample.ts'
+import { collectAsFoundFiles } from '../../scripts/lib/inventory/as-found-files.ts'
 
 const placeholder = (secret: string): SecretPlaceholder => ({ secret, kind: 'text', half: 'whole' })
 const renderer = toyRenderer(() => [
@@ -32,7 +32,8 @@ function found(text: string, one: string, other: string) {
   const compared = { ...at, service: 'toy', same: 'other', notes: [], changes: null } as const
   return {
     secrets,
-    asFound: collectFilesToImportVerbatim(rendering, hosts, [compared], secrets, secrets, () => true).texts,
+    asFound: collectAsFoundFiles(rendering, { hosts, compared: [compared], secrets, seenSecrets: secrets, remarks: [] })
+      .texts,
   }
 }
 

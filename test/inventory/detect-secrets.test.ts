@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { mayContainSecret, sensitiveFileReason } from '../../scripts/lib/inventory/secrets/detect-secrets.ts'
+import { mayContainSecret, sensitiveFileReason } from '../../scripts/lib/inventory/detect-secrets.ts'
 
 const secret = [
   'auth_pass hunter2',

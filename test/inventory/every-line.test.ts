@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
-import { keepEarlierSettings } from '../../scripts/lib/inventory/earlier-settings.ts'
+import { keepEarlierSettings } from '../../scripts/lib/inventory/lab-folder.ts'
 import { guestConfigPath, importNodeWithGuests } from './guest-configs.ts'
 
 const config =

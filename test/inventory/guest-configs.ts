@@ -1,6 +1,6 @@
 /** Guest configurations as qm and pct write them, and a node to import them from. */
 import * as fc from 'fast-check'
-import type { ScannedHost } from '../../scripts/lib/inventory/scan-host.ts'
+import type { ScannedHost } from '../../scripts/lib/inventory/scan-hosts.ts'
 import { importFromFiles, rootOwnedFile, type FilesByHost } from './import-from-files.ts'
 
 export const nodeInterfaces = `auto lo

@@ -8,11 +8,9 @@ import { fillSecretAndSerialPlaceholders } from '../../scripts/lib/bundle/fill-p
 import { isEquivalentConfig } from '../../scripts/lib/bundle/equivalent-config.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { cachedFakeSecrets } from '../quick-secrets.ts'
-import { secretSourceFromImportedSecrets } from '../../scripts/lib/inventory/secrets/secret-values.ts'
+import { secretSourceFromImportedSecrets } from '../../scripts/lib/inventory/compare-files.ts'
 import { buildLabFromScannedHosts, type LabImportResult } from '../../scripts/lib/inventory/inventory.ts'
-import { matchesPathGlob } from '../../scripts/lib/inventory/path-glob.ts'
-import { loadImportReaders } from '../../scripts/lib/inventory/readers.ts'
-import type { ScannedHost } from '../../scripts/lib/inventory/scan-host.ts'
+import { loadImportReaders, matchesAnyGlob, type ScannedHost } from '../../scripts/lib/inventory/scan-hosts.ts'
 
 /** Files by host and path. */
 export type FilesByHost = Record<string, Record<string, RunningHostFile>>
@@ -71,7 +69,7 @@ export function importFromFiles(
   overrides: Readonly<Record<string, Partial<ScannedHost>>> = {},
 ): LabImportResult {
   const hosts = Object.entries(files).map(([name, all]): ScannedHost => {
-    const matching = Object.entries(all).filter(([path]) => patterns.some((pattern) => matchesPathGlob(pattern, path)))
+    const matching = Object.entries(all).filter(([path]) => matchesAnyGlob(patterns, path))
     const readFiles = Object.fromEntries(matching)
     const kernel = { standing: standing[name] ?? [], ...overrides[name] }
     return { name, platform, files: readFiles, debian: '12.9', missing, enabled: [], unreadableFiles: [], ...kernel }

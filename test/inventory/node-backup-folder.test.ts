@@ -9,7 +9,7 @@ import {
   nodesDueForBackup,
   saveNodeBackup,
   listNodeBackups,
-} from '../../scripts/lib/inventory/node-backups/backup-folder.ts'
+} from '../../scripts/lib/inventory/node-backups/node-backups.ts'
 import { withTempFolder } from '../tools/folders.ts'
 import { assertFailure } from '../tools/assert-refused.ts'
 

@@ -14,7 +14,7 @@ import {
   mergeEntriesIntoCoManagedFile,
 } from '../../scripts/lib/hosts/state/shared-entries.ts'
 import { planPull } from '../../scripts/lib/inventory/pull/plan-pull.ts'
-import type { ScannedHost } from '../../scripts/lib/inventory/scan-host.ts'
+import type { ScannedHost } from '../../scripts/lib/inventory/scan-hosts.ts'
 import { rootOwnedFile } from './import-from-files.ts'
 
 /** The other services only cost time. */

@@ -1,61 +1,71 @@
-/**
- * Imports verbatim the host files that the generated lab would otherwise change, so that the first deployment changes
- * none of them.
- */
-import type { ImportedSecret, RunningHostFile, RunningHost, FileContent } from '../../../renderers/renderer.ts'
+/** Decides which host files are kept as found, so that the first deployment changes none, and which stay unmanaged. */
+import type {
+  ImportedSecret,
+  RunningHostFile,
+  RunningHost,
+  FileContent,
+  ImportReader,
+  ImportRemark,
+  SecretPlaceholder,
+} from '../../../renderers/renderer.ts'
 import {
   canKeepImportedFileVerbatim,
   importedPermissionsFileName,
   formatImportedPermissionsFile,
   type FileModeAndOwner,
 } from '../bundle/as-found.ts'
-import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
-import type { ManagedFileMetadata, ServicePartManifest, LabRendering } from '../bundle/rendering.ts'
+import { fillSecretAndSerialPlaceholders } from '../bundle/fill-placeholders.ts'
+import type { ManagedFileMetadata, LabRendering } from '../bundle/rendering.ts'
 import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
-import type { ImportFileComparison } from './compare-files.ts'
-import { secretSourceFromImportedSecrets, tryResolveSecretPlaceholder } from './secrets/secret-values.ts'
-import { sensitiveFileReason } from './secrets/detect-secrets.ts'
+import { filterValues } from '../../../renderers/shared/collections.ts'
+import {
+  secretSourceFromImportedSecrets,
+  listRenderedFiles,
+  resolvePlaceholder,
+  type ImportFileComparison,
+  type RenderedFile,
+} from './compare-files.ts'
+import { sensitiveFileReason } from './detect-secrets.ts'
+import { matchesAnyGlob, type ScannedHost } from './scan-hosts.ts'
 
-/** A file that cannot be stored in the repository and so stays only on its host. */
-export interface UnimportableFile {
-  readonly host: string
-  readonly path: string
-  readonly why: string
+interface FoundOnHosts {
+  readonly hosts: readonly RunningHost[]
+  readonly compared: readonly ImportFileComparison[]
+  /** The secrets that the lab needs. */
+  readonly secrets: readonly ImportedSecret[]
+  readonly seenSecrets: readonly ImportedSecret[]
+  readonly remarks: readonly ImportRemark[]
 }
 
-export interface VerbatimImportedFiles {
-  /**
-   * The contents of the lab's as-found/ folder, by host and path. An empty text leaves the file unmanaged, whether or
-   * not the host has it.
-   */
+interface AsFoundFiles {
+  /** The lab's as-found/ folder, by host and path. An empty text leaves the file unmanaged, even if it is absent. */
   readonly texts: Readonly<Record<string, string>>
-  readonly unimportable: readonly UnimportableFile[]
+  /** The files that cannot be stored in the repository, and so stay only on their hosts. */
+  readonly unimportable: readonly UnmanagedHostFile[]
+}
+
+export interface UnmanagedHostFile {
+  readonly host: string
+  readonly path: string
+  /** Why the file cannot be imported; null if it merely was not requested. */
+  readonly why: string | null
 }
 
 /**
  * Returns the files' texts, with a placeholder for each of the lab's secrets. If a path is imported verbatim from one
- * host, it is imported from all, because the files may have to match. `seenSecrets` has every secret value that was seen.
- * `isUnderstood` tells whether a file was parsed completely, and so has no unknown secret.
+ * host, it is imported from all, because the files may have to match.
  */
-export function collectFilesToImportVerbatim(
-  rendering: LabRendering,
-  hosts: readonly RunningHost[],
-  files: readonly ImportFileComparison[],
-  secrets: readonly ImportedSecret[],
-  seenSecrets: readonly ImportedSecret[],
-  isUnderstood: (place: { readonly host: string; readonly path: string }) => boolean,
-): VerbatimImportedFiles {
-  const values = secretSourceFromImportedSecrets(secrets)
-  const rendered = listRenderedFiles(rendering, hosts)
-  const unsuitable = [...rendered.filter(lacksPrerequisites), ...rendered.filter((entry) => !canKeepPermissions(entry))]
-  const changedPaths = new Set(
-    [...files.filter(wouldChange), ...unsuitable.map(({ file }) => file)].map(({ path }) => path),
-  )
+export function collectAsFoundFiles(rendering: LabRendering, input: FoundOnHosts): AsFoundFiles {
+  const rendered = input.hosts.flatMap((host) => listRenderedFiles(rendering, host))
+  const changedPaths = new Set<string>()
+  for (const { same, path } of input.compared) if (same === 'other' || same === 'absent') changedPaths.add(path)
+  for (const each of rendered)
+    if (lacksPrerequisites(each) || !canKeepPermissions(each)) changedPaths.add(each.file.path)
   const texts: Record<string, string> = {}
   const accesses: Record<string, FileModeAndOwner> = {}
-  const unimportable: UnimportableFile[] = []
+  const unimportable: UnmanagedHostFile[] = []
   const shared = new Set<string>()
-  for (const { host, part, file } of rendered) {
+  for (const { host, part, file, content } of rendered) {
     const { path } = file
     const name = `${host.name}${path}`
     const found = host.files[path]
@@ -65,8 +75,9 @@ export function collectFilesToImportVerbatim(
     if (file.store === 'pmxcfs') shared.add(path)
     texts[name] = ''
     if (found === undefined || !canKeepImportedFileVerbatim(part, file)) continue
-    const isPlain = isUnderstood({ host: host.name, path })
-    const result = replaceSecrets(found, rendering.contents[file.content] ?? [], values, seenSecrets, isPlain)
+    // A file without remarks was parsed completely, and so has no unknown secret.
+    const isPlain = !input.remarks.some(({ at }) => at.host === host.name && at.path === path)
+    const result = replaceSecrets(input, found, content, isPlain)
     if ('why' in result) unimportable.push({ host: host.name, path, why: result.why })
     else texts[name] = result.text
     if ('text' in result && hasOtherPermissions(found, file)) accesses[name] = { mode: found.mode, owner: found.owner }
@@ -75,90 +86,96 @@ export function collectFilesToImportVerbatim(
   return { texts, unimportable }
 }
 
-/** Whether a deployment would write the file. */
-function wouldChange({ same }: ImportFileComparison): boolean {
-  return same === 'other' || same === 'absent'
-}
-
-function hasOtherPermissions({ mode, owner }: RunningHostFile, file: ManagedFileMetadata): boolean {
-  return file.store === 'disk' && (mode !== file.mode || owner !== file.owner)
+/** Whether a package or directory that the file needs is missing on the host. */
+function lacksPrerequisites({ host: { missing = [] }, part: { needs } }: RenderedFile): boolean {
+  return [...Object.values(needs.packages), ...needs.directories].some((path) => missing.includes(path))
 }
 
 /** A file with equivalent content keeps its mode and owner, if a lab can express them. */
 function canKeepPermissions({ host, part, file }: RenderedFile): boolean {
   const found = host.files[file.path]
   if (found === undefined || !hasOtherPermissions(found, file)) return true
+  if (!canKeepImportedFileVerbatim(part, file) || !hasValidPermissions(found)) return false
   // The execute bit must match, because a script without it has no effect.
   const isExecutable = (mode: string) => (Number.parseInt(mode, 8) & 0o100) !== 0
-  return (
-    canKeepImportedFileVerbatim(part, file) &&
-    hasValidPermissions(found) &&
-    isExecutable(found.mode) === isExecutable(file.mode)
-  )
+  return isExecutable(found.mode) === isExecutable(file.mode)
+}
+
+function hasOtherPermissions({ mode, owner }: RunningHostFile, file: ManagedFileMetadata): boolean {
+  return file.store === 'disk' && (mode !== file.mode || owner !== file.owner)
 }
 
 function hasValidPermissions({ mode, owner }: RunningHostFile): boolean {
   return /^0[0-7]{3}$/.test(mode) && /^[a-z_][a-z0-9._-]{0,31}:[a-z_][a-z0-9._-]{0,31}$/.test(owner)
 }
 
-/** Whether a package or directory that the file needs is missing on the host. */
-function lacksPrerequisites({ host: { missing = [] }, part: { needs } }: RenderedFile): boolean {
-  return [...Object.values(needs.packages), ...needs.directories].some((path) => missing.includes(path))
-}
+/** A text with placeholders instead of secrets, or the reason why the file cannot be stored in a repository. */
+type SafeText = { readonly text: string } | { readonly why: string }
 
-interface RenderedFile {
-  readonly host: RunningHost
-  readonly part: ServicePartManifest
-  readonly file: ManagedFileMetadata
-}
-
-function listRenderedFiles(rendering: LabRendering, hosts: readonly RunningHost[]): readonly RenderedFile[] {
-  return hosts.flatMap((host) =>
-    (rendering.hosts[host.name]?.parts ?? []).flatMap((part) => part.files.map((file) => ({ host, part, file }))),
-  )
-}
-
-/**
- * Returns the text with placeholders instead of secrets, or the reason why the file cannot be stored in a repository.
- */
-function replaceSecrets(
-  found: RunningHostFile,
-  wanted: FileContent,
-  values: SecretValueProvider,
-  seenSecrets: readonly ImportedSecret[],
-  isPlain: boolean,
-): { readonly text: string } | { readonly why: string } {
+function replaceSecrets(input: FoundOnHosts, found: RunningHostFile, wanted: FileContent, isPlain: boolean): SafeText {
   const { text, mode, owner } = found
   if (text === '') return { why: 'it is empty' }
   if (!hasValidPermissions(found)) return { why: `a lab does not support files with mode ${mode} and owner ${owner}` }
-  const known = wanted
-    .flatMap((placeholder) => {
-      const value =
-        typeof placeholder !== 'string' && 'secret' in placeholder
-          ? tryResolveSecretPlaceholder(placeholder, values)
-          : null
-      return value === null ? [] : [{ hole: placeholder, value: value.trim() }]
-    })
-    // Longest first, because one value may be a prefix of another.
-    .toSorted((a, b) => b.value.length - a.value.length)
-  // Search only literal text and not earlier placeholders, because a value such as "password" may occur in a secret's
-  // name.
-  const pieces = known.reduce<FileContent>(
-    (rest, { hole, value }) =>
-      rest.flatMap((piece) =>
-        typeof piece === 'string'
-          ? piece.split(value).flatMap((part, index) => (index === 0 ? [part] : [hole, part]))
-          : [piece],
-      ),
-    [text],
-  )
+  const values = secretSourceFromImportedSecrets(input.secrets)
+  const known: { hole: SecretPlaceholder; value: string }[] = []
+  for (const hole of wanted) {
+    if (typeof hole === 'string' || !('secret' in hole)) continue
+    const value = resolvePlaceholder(hole, values)
+    if (value !== null) known.push({ hole, value: value.trim() })
+  }
+  let pieces: FileContent = [text]
+  // Longest first, because one value may be a prefix of another.
+  for (const { hole, value } of known.toSorted((a, b) => b.value.length - a.value.length)) {
+    const split = (literal: string): FileContent => literal.split(value).flatMap((part) => [hole, part])
+    // Earlier placeholders are not searched, because a value such as "password" may occur in a secret's name.
+    pieces = pieces.flatMap((piece) => (typeof piece === 'string' ? split(piece).slice(1) : [piece]))
+  }
   // Replace each placeholder with a digit, because secret detection ignores numbers.
   const withoutSecrets = pieces.map((piece) => (typeof piece === 'string' ? piece : '0')).join('')
-  if (seenSecrets.some(({ value }) => withoutSecrets.includes(value.trim())))
+  if (input.seenSecrets.some(({ value }) => withoutSecrets.includes(value.trim())))
     return { why: 'it contains a secret from another file' }
   const why = sensitiveFileReason({ text: withoutSecrets, mode }, isPlain || withoutSecrets !== text)
   if (why !== null) return { why }
   return fillSecretAndSerialPlaceholders(pieces, values, {}) === text
     ? { text: formatTextWithPlaceholderNames(pieces) }
     : { why: 'its key is formatted differently from how quorate would write it' }
+}
+
+/** Returns the host with only the files that `reader` requests, that no service writes, and that contain no secrets. */
+export function keepRemainingFiles(host: RunningHost, reader: ImportReader, rendering: LabRendering): RunningHost {
+  const managed = managedPaths(host, rendering)
+  const files = filterValues(host.files, (file, path) => {
+    if (managed.has(path) || !matchesAnyGlob(reader.paths, path)) return false
+    return sensitiveFileReason(file, matchesAnyGlob(reader.plain ?? [], path)) === null
+  })
+  return { ...host, files }
+}
+
+/**
+ * Lists the files that stay only on the host, sorted by path. `represented` has files whose content the lab expresses
+ * in another form. `plain` has patterns of files whose format has no secrets.
+ */
+export function listUnmanagedFiles(
+  host: ScannedHost,
+  rendering: LabRendering,
+  represented: ReadonlySet<string>,
+  plain: readonly string[],
+): readonly UnmanagedHostFile[] {
+  const managed = managedPaths(host, rendering)
+  const files = Object.entries(host.files)
+    .filter(([path]) => !managed.has(path) && !represented.has(path))
+    .map(([path, file]) => ({ path, why: sensitiveFileReason(file, matchesAnyGlob(plain, path)) }))
+  return [...files, ...host.unreadableFiles]
+    .map(({ path, why }) => ({ host: host.name, path, why }))
+    .toSorted((a, b) => (a.path < b.path ? -1 : 1))
+}
+
+/** The units of the boot guard (boot-guard.sh), which every deployment installs. */
+const guardUnits = ['/etc/systemd/system/quorate-guard.service', '/etc/systemd/system/quorate-guard-early.service']
+
+/** Includes the automatic copies of rendered files, and quorate's own files. */
+function managedPaths(host: RunningHost, rendering: LabRendering): ReadonlySet<string> {
+  const paths = new Set(guardUnits)
+  for (const { file } of listRenderedFiles(rendering, host)) paths.add(file.path).add(file.copy?.path ?? file.path)
+  return paths
 }

@@ -16,13 +16,9 @@ export function parseImportHostArguments(args: readonly string[], user: string, 
   const hosts = args.map(parseHostArgument)
   const duplicate = hosts.find(({ name }, index) => hosts.findIndex((other) => other.name === name) !== index)
   if (duplicate !== undefined) throw argumentError(`"${duplicate.name}" is listed twice`)
-  const publicHosts = hosts.filter(({ address }) => !needsJumpHost(address)).map(({ name }) => name)
-  return Object.fromEntries(
-    hosts.map(({ name, address }) => {
-      const via = needsJumpHost(address) ? publicHosts : []
-      return [name, { addresses: [address], port, user, via }]
-    }),
-  )
+  const jumps = hosts.filter(({ address }) => !needsJumpHost(address)).map(({ name }) => name)
+  const toRoute = (address: string) => ({ addresses: [address], port, user, via: needsJumpHost(address) ? jumps : [] })
+  return Object.fromEntries(hosts.map(({ name, address }) => [name, toRoute(address)]))
 }
 
 function parseHostArgument(arg: string): { readonly name: string; readonly address: string } {

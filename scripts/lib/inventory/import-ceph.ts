@@ -6,10 +6,8 @@ import { readCephCluster, type CephReading } from '../proxmox/ceph/read-cluster.
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { SshHostConnector } from '../ssh/remote.ts'
 import { inspectHost } from '../hosts/state/inspect.ts'
-import type { ScannedHost } from './scan-host.ts'
 import { withHosts } from '../hosts/hosts.ts'
-
-export const cephConfigPaths = ['/etc/pve/ceph.conf', '/etc/ceph/ceph.conf'] as const
+import { cephConfigPaths, type ScannedHost } from './scan-hosts.ts'
 
 /** Contacts only the hosts that have a ceph.conf, and changes nothing on them. */
 export async function readCephForImport(
@@ -29,19 +27,16 @@ export async function readCephForImport(
 /** Pure. The service is null if the nodes are only clients. */
 export function importCephService(reading: CephReading, hosts: readonly ScannedHost[], lab: Lab): ImportedService {
   if (reading.kind === 'none') return { service: null }
-  const [at = { host: '', path: cephConfigPaths[0], line: 0 }] = hosts.flatMap((host) => {
-    const path = findCephConfig(host)
-    return path === undefined ? [] : [{ host: host.name, path, line: 0 }]
-  })
+  const first = hosts.find((host) => findCephConfig(host) !== undefined)
+  const at = { host: first?.name ?? '', path: (first && findCephConfig(first)) ?? cephConfigPaths[0], line: 0 }
   const skip = (why: string): ImportedService => ({
     service: null,
     remarks: [{ at, message: `services/ceph.yaml was not written, so plans do not know Ceph: ${why}` }],
   })
   if (reading.kind === 'no-answer')
     return skip(`${reading.why}; repair Ceph and import again, or write the file by hand`)
-  const addresses = Object.values(lab.hosts).flatMap((host) =>
-    Object.values(host.addresses).flatMap(({ network, addresses: all }) => all.map(({ ip }) => ({ ip, network }))),
-  )
+  const attachments = Object.values(lab.hosts).flatMap((host) => Object.values(host.addresses))
+  const addresses = attachments.flatMap((each) => each.addresses.map(({ ip }) => ({ ip, network: each.network })))
   const service = deriveCephService(reading.report, addresses)
   if (service.network === null) return skip('its public network is not among the imported networks')
   if (service.monitors.length === 0) return skip('no imported node has a monitor')

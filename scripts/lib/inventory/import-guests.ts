@@ -1,14 +1,30 @@
 /** Converts the guests found on the nodes into hosts of the lab. */
-import type { Attachment, Guest, Host, Lab, ImportRemark, Network, RunningHost } from '../../../renderers/renderer.ts'
+import type {
+  Attachment,
+  Guest,
+  Host,
+  Lab,
+  ImportRemark,
+  Network,
+  RunningHost,
+  ImportFact,
+} from '../../../renderers/renderer.ts'
 import { isIpInSubnet, subnetOfInterfaceAddress, parseCidrAddress } from '../../../renderers/shared/network/subnet.ts'
-import type { ImportFactOfKind } from './filter-facts.ts'
-import { findNetworkOfNic, type ImportedGuestNic } from './networks/guest-networks.ts'
+import { omitUndefined, filterValues } from '../../../renderers/shared/collections.ts'
+import { findNetworkOfNic, type ImportedGuestNic } from './networks/import-networks.ts'
 import { withAddresses } from './prune-lab.ts'
-import { mayContainSecret } from './secrets/detect-secrets.ts'
+import { mayContainSecret } from './detect-secrets.ts'
+import { listIps } from './networks/node-attachments.ts'
 
-type GuestFact = ImportFactOfKind<'guest'>
+export type GuestFact = Extract<ImportFact, { kind: 'guest' }>
 
-export interface GuestImportOptions {
+interface GuestImportOptions {
+  readonly nodes: readonly { readonly name: string }[]
+  readonly networks: Lab['networks']
+  /** Every guest and every address is either imported or reported here. */
+  readonly remarks: ImportRemark[]
+  /** All hosts that the import logged in to. */
+  readonly scanned?: readonly RunningHost[]
   /** Set if containers get `existing` too. */
   readonly areExisting: boolean
   readonly takenNames?: readonly string[]
@@ -18,74 +34,57 @@ export interface GuestImportOptions {
 
 const builtInGroups = ['all', 'guests', 'nodes']
 
-/**
- * Every guest and every address is either imported or reported in `remarks`. `nodes` are the lab's nodes, and `scanned`
- * all hosts that the import logged in to.
- */
-export function importGuests(
-  facts: readonly GuestFact[],
-  nodes: readonly string[],
-  scanned: readonly RunningHost[],
-  networks: Lab['networks'],
-  remarks: ImportRemark[],
-  { areExisting, takenNames = [], reservedTags = [] }: GuestImportOptions,
-): readonly Host[] {
-  const guests = new Map<string, Host>()
-  const reserved = new Set([
-    ...builtInGroups,
-    ...reservedTags,
-    ...nodes,
-    ...facts.flatMap(({ name, vmid }) => [name, `${name}-${vmid}`, `guest-${vmid}`]),
-  ])
-  const isImportable = (tag: string) => /^\w[\w+.-]*$/.test(tag) && !reserved.has(tag)
+/** Returns the guests in the order of their VMIDs. */
+export function importGuests(facts: readonly GuestFact[], options: GuestImportOptions): readonly Host[] {
+  const { remarks, takenNames = [], reservedTags = [] } = options
+  const nodes = options.nodes.map(({ name }) => name)
+  const listNames = ({ name, vmid }: GuestFact) => [name, `${name}-${vmid}`, `guest-${vmid}`]
+  const reserved = new Set([...builtInGroups, ...nodes, ...reservedTags, ...facts.flatMap(listNames)])
+  const taken = new Set([...builtInGroups, ...nodes, ...takenNames])
+  const guests: Host[] = []
   for (const fact of facts.toSorted((a, b) => a.vmid - b.vmid)) {
-    const { at, type, vmid, node, memoryMiB, whyNoCreate, pendingKeys, tags = [] } = fact
-    const remark = (message: string) => remarks.push({ at, message })
-    const isFree = (each: string) => !guests.has(each) && ![...builtInGroups, ...nodes, ...takenNames].includes(each)
+    const { at, type, vmid, node, isTemplate = false } = fact
     // The name is used as a file name.
-    const names = [fact.name, `${fact.name}-${vmid}`, `guest-${vmid}`, `guest-${vmid}-${type}`].filter(isHostName)
-    const name = names.find((each) => fact.isTemplate === true || isFree(each))
-    const guest = `the guest "${name ?? fact.name}" (${vmid})`
-    const guestSkipReason = skipReason(fact, nodes)
-    if (guestSkipReason !== null || name === undefined) {
-      remark(`${guest} was not imported, because ${guestSkipReason ?? 'its name is taken; rename it in Proxmox VE'}`)
-      continue
+    const names = [...listNames(fact), `guest-${vmid}-${type}`].filter(isHostName)
+    const name = names.find((each) => isTemplate || !taken.has(each))
+    const skip = (why: string) =>
+      remarks.push({ at, message: `the guest "${name ?? fact.name}" (${vmid}) was not imported, because ${why}` })
+    if (isTemplate) skip('it is a template')
+    else if (!nodes.includes(node)) skip(`it is on "${node}", which is not among the imported hosts`)
+    else if (name === undefined) skip('its name is taken; rename it in Proxmox VE')
+    else {
+      taken.add(name)
+      guests.push(importGuest(fact, name, reserved, options))
     }
-    const inside = scanned.find((host) => host.name === name)
-    const { addresses, skipped } = guestAttachments(fact, inside, networks)
-    for (const [nic, reason] of skipped) remark(`${nic} of ${guest} was not imported, because ${reason}`)
-    if (whyNoCreate !== undefined) remark(`${guest} was imported without "create", because ${whyNoCreate}`)
-    const { create, unmanaged } = withoutSecretOptions(fact)
-    const left = [...unmanaged, ...tags.flatMap((tag) => (isImportable(tag) ? [] : [`the tag "${tag}"`]))]
-    const whyRenamed = isHostName(fact.name) ? `"${fact.name}" is taken` : 'its own is not a valid host name'
-    if (name !== fact.name)
-      remark(`${guest} has its VMID in its name, because ${whyRenamed}; it is not renamed in Proxmox VE`)
-    if (left.length > 0) remark(`these stay on ${guest}, and are not in the lab: ${left.join(', ')}`)
-    if (pendingKeys !== undefined)
-      remark(
-        `${guest} has pending changes of ${pendingKeys.join(', ')}, which apply at its next start; the lab has the new values`,
-      )
-    const os = inside === undefined ? fact.os : detectOs(inside)
-    const source = areExisting ? { existing: true as const } : {}
-    const keys = {
-      type,
-      vmid,
-      node,
-      ...(os === undefined ? {} : { os }),
-      ...(create === undefined ? {} : { create: { ...source, ...create } }),
-    }
-    const memory = memoryMiB === undefined ? {} : { memoryMiB }
-    const host = {
-      name,
-      kind: 'guest',
-      title: name,
-      platform: 'debian',
-      id: null,
-      tags: tags.filter(isImportable).toSorted(),
-    } as const
-    guests.set(name, withAddresses({ ...host, ...memory, addresses, guest: keys }, addresses))
   }
-  return [...guests.values()]
+  return guests
+}
+
+function isHostName(name: string): boolean {
+  return /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(name)
+}
+
+function importGuest(fact: GuestFact, name: string, reserved: ReadonlySet<string>, options: GuestImportOptions): Host {
+  const { at, type, vmid, node, memoryMiB, whyNoCreate, pendingKeys, tags: foundTags = [] } = fact
+  const remark = (message: string) => options.remarks.push({ at, message })
+  const label = `the guest "${name}" (${vmid})`
+  const inside = options.scanned?.find((host) => host.name === name)
+  const { addresses, skipped } = importNics(fact, inside, options.networks)
+  for (const [nic, reason] of skipped) remark(`${nic} of ${label} was not imported, because ${reason}`)
+  if (whyNoCreate !== undefined) remark(`${label} was imported without "create", because ${whyNoCreate}`)
+  const { create: settings, unmanaged = [] } = withoutSecretOptions(fact)
+  const tags = foundTags.filter((tag) => /^\w[\w+.-]*$/.test(tag) && !reserved.has(tag)).toSorted()
+  const left = [...unmanaged, ...foundTags.filter((tag) => !tags.includes(tag)).map((tag) => `the tag "${tag}"`)]
+  const why = isHostName(fact.name) ? `"${fact.name}" is taken` : 'its own is not a valid host name'
+  if (name !== fact.name) remark(`${label} has its VMID in its name, because ${why}; it is not renamed in Proxmox VE`)
+  if (left.length > 0) remark(`these stay on ${label}, and are not in the lab: ${left.join(', ')}`)
+  const pending = pendingKeys?.join(', ')
+  if (pending !== undefined)
+    remark(`${label} has pending changes of ${pending}, which apply at its next start; the lab has the new values`)
+  const create = settings && options.areExisting ? { existing: true as const, ...settings } : settings
+  const guest = omitUndefined({ type, vmid, node, os: inside === undefined ? fact.os : detectOs(inside), create })
+  const host: Host = { name, kind: 'guest', title: name, platform: 'debian', id: null, tags, addresses, guest }
+  return withAddresses({ ...host, ...(memoryMiB !== undefined && { memoryMiB }) }, addresses)
 }
 
 /** For a guest that the import logged in to. Other derivatives of Debian count as Debian. */
@@ -94,81 +93,54 @@ function detectOs({ distribution, debian }: RunningHost): Guest['os'] {
   return debian === '' ? 'other' : undefined
 }
 
-function withoutSecretOptions({ create, unmanaged = [] }: GuestFact) {
-  const { options = {}, ...rest } = create ?? {}
+function withoutSecretOptions(fact: GuestFact): Pick<GuestFact, 'create' | 'unmanaged'> {
+  const { options = {}, ...rest } = fact.create ?? {}
   const secretKeys = Object.keys(options).filter((key) => mayContainSecret(`${key}: ${options[key]}`))
-  if (secretKeys.length === 0) return { create, unmanaged }
-  const safe = Object.entries(options).filter(([key]) => !secretKeys.includes(key))
-  return {
-    create: safe.length === 0 ? rest : { ...rest, options: Object.fromEntries(safe) },
-    unmanaged: [...unmanaged, ...secretKeys.map((key) => `${key} (it may contain a secret)`)],
-  }
+  if (secretKeys.length === 0) return fact
+  const safe = filterValues(options, (_, key) => !secretKeys.includes(key))
+  const unmanaged = [...(fact.unmanaged ?? []), ...secretKeys.map((key) => `${key} (it may contain a secret)`)]
+  return { create: Object.keys(safe).length === 0 ? rest : { ...rest, options: safe }, unmanaged }
 }
 
-function isHostName(name: string): boolean {
-  return /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(name)
-}
-
-function skipReason({ node, isTemplate }: GuestFact, nodes: readonly string[]): string | null {
-  if (isTemplate === true) return 'it is a template'
-  return nodes.includes(node) ? null : `it is on "${node}", which is not among the imported hosts`
-}
-
-interface GuestAttachments {
+interface ImportedNics {
   readonly addresses: Host['addresses']
   readonly skipped: readonly (readonly [nic: string, why: string])[]
 }
 
 /** Imports the guest's first NIC in each network, which is the one that a deployment manages. */
-function guestAttachments(
-  { feet: nics }: GuestFact,
-  inside: RunningHost | undefined,
-  networks: Lab['networks'],
-): GuestAttachments {
+function importNics(fact: GuestFact, inside: RunningHost | undefined, networks: Lab['networks']): ImportedNics {
   const addresses: Record<string, Attachment> = {}
   const skipped: [string, string][] = []
-  const seen = new Set<Network>()
-  for (const nic of nics) {
-    const { bridge, tag, addresses: written, gateways, byDhcp } = nic
+  const seen = new Set<Network | undefined>()
+  for (const nic of fact.feet) {
+    const { bridge, tag, addresses: written } = nic
     const network = findNetworkOfNic(networks, nic)
-    const parsed = written.flatMap(parseCidrAddress)
     const place = `${bridge === '' ? '' : ` on ${bridge}`}${tag === undefined ? '' : ` in VLAN ${tag}`}`
     const label = written.length === 0 ? `the NIC${place}` : `the address ${written.join(', ')}${place}`
-    if (network === undefined)
-      skipped.push([label, bridge === '' ? 'it is not on a bridge' : 'networks.yaml has no such network'])
-    else if (seen.has(network)) skipped.push([label, `the guest already has a NIC in "${network.name}"`])
-    else if (parsed.length === 0 && byDhcp !== true) skipped.push([label, 'it has no address'])
-    else {
-      const own = byDhcp === true ? [...currentIpv4Address(inside, network), ...parsed] : parsed
-      addresses[network.name] = {
-        network: network.name,
-        addresses: own,
-        gateways: gateways.filter((gateway) => byDhcp !== true || gateway.includes(':')),
-        port: null,
-        line: null,
-        ...(byDhcp === true && { byDhcp }),
-        ...listOwnNicSettings(nic, own, network),
-      }
-    }
-    if (network !== undefined) seen.add(network)
+    const skip = (why: string) => skipped.push([label, why])
+    if (network === undefined) skip(bridge === '' ? 'it is not on a bridge' : 'networks.yaml has no such network')
+    else if (seen.has(network)) skip(`the guest already has a NIC in "${network.name}"`)
+    else if (listIps(nic).length === 0 && nic.byDhcp !== true) skip('it has no address')
+    else addresses[network.name] = importNic(nic, inside, network)
+    seen.add(network)
   }
   return { addresses, skipped }
 }
 
-function listOwnNicSettings(
-  { bridge, tag, mac, options: all = {} }: ImportedGuestNic,
-  addresses: Attachment['addresses'],
-  network: Network,
-): Pick<Attachment, 'bridge' | 'vlan' | 'mac' | 'options' | 'inherit'> {
+function importNic(nic: ImportedGuestNic, inside: RunningHost | undefined, network: Network): Attachment {
+  const { bridge, tag, mac, byDhcp, options: all = {} } = nic
   const { subnets, mtu } = network
+  const written = nic.addresses.flatMap(parseCidrAddress)
+  const addresses = byDhcp === true ? [...currentIpv4Address(inside, network), ...written] : written
+  const gateways = nic.gateways.filter((gateway) => byDhcp !== true || gateway.includes(':'))
   const inherits = subnets.length === 0 || addresses.every((each) => subnets.includes(subnetOfInterfaceAddress(each)))
-  const options = Object.entries(all).filter(([name, value]) => !inherits || name !== 'mtu' || value !== mtu)
+  const options = filterValues(all, (value, name) => !inherits || name !== 'mtu' || value !== mtu)
   const isElsewhere = bridge !== network.bridge || tag !== network.vlan?.toString()
   return {
+    ...omitUndefined({ network: network.name, addresses, gateways, port: null, line: null, byDhcp, mac }),
     ...(!inherits && { inherit: false }),
     ...(isElsewhere && { bridge, ...(tag !== undefined && { vlan: Number(tag) }) }),
-    ...(mac !== undefined && { mac }),
-    ...(options.length > 0 && { options: Object.fromEntries(options) }),
+    ...(Object.keys(options).length > 0 && { options }),
   }
 }
 

@@ -1,7 +1,6 @@
 /** Builds a lab from the configuration of running hosts, and reports how closely its rendering matches them. Pure. */
 import type {
   ImportConflict,
-  ImportFact,
   Finding,
   ImportedSecret,
   Json,
@@ -10,6 +9,8 @@ import type {
   ImportedService,
   ImportRemark,
   Renderer,
+  HostFileLocation,
+  RunningHost,
 } from '../../../renderers/renderer.ts'
 import { parseImportedFilePermissions } from '../bundle/as-found.ts'
 import { emptyLabDesiredState, renderLab } from '../bundle/render.ts'
@@ -18,19 +19,22 @@ import { parseAndValidateLab, type LabDefinitionWithProblems } from '../definiti
 import { getSchemaValidator } from '../definition/schema/schema-validator.ts'
 import type { LabSourceFile } from '../definition/read-sources.ts'
 import type { CephReading } from '../proxmox/ceph/read-cluster.ts'
-import { collectFilesToImportVerbatim } from './as-found-files.ts'
+import {
+  listUnmanagedFiles,
+  collectAsFoundFiles,
+  keepRemainingFiles,
+  type UnmanagedHostFile,
+} from './as-found-files.ts'
 import { importCephService } from './import-ceph.ts'
-import { findHostFileLineForImportError } from './locate-error-source.ts'
-import { compareRenderedWithHostFiles, type ImportFileComparison } from './compare-files.ts'
-import { pruneImportedLabUntilValid, type ImportedLabDraft } from './prune-until-valid.ts'
+import { compareFiles, type ImportFileComparison } from './compare-files.ts'
 import { removeSettingsThatChangeGuests } from './reconcile-guests.ts'
-import { listUnmanagedFiles, keepUnmanagedImportableFiles, type UnmanagedHostFile } from './unmanaged-files.ts'
 import { mergeFactsIntoLab } from './merge-host-facts.ts'
-import type { ServiceImportReader } from './readers.ts'
-import type { ScannedHost } from './scan-host.ts'
-import { mayContainSecret } from './secrets/detect-secrets.ts'
+import { matchesAnyGlob, type ServiceImportReader, type ScannedHost } from './scan-hosts.ts'
+import { mayContainSecret } from './detect-secrets.ts'
 import { serializeLab } from './serialize-lab.ts'
-import { keepEarlierSettings } from './earlier-settings.ts'
+import { keepEarlierSettings, type LabFolderAndSchemaPaths } from './lab-folder.ts'
+import type { GuestFact } from './import-guests.ts'
+import { pruneUntilValid } from './prune-lab.ts'
 
 export interface LabImportResult {
   /** The lab's files. */
@@ -39,10 +43,7 @@ export interface LabImportResult {
   readonly definition: LabDefinitionWithProblems
   /** Empty if the definition has an error. */
   readonly rendering: LabRendering
-  /**
-   * A comparison with the host's version for each file that the lab renders, including files that are instead kept
-   * verbatim.
-   */
+  /** Each file that the lab renders, compared with the host's version. Includes those that are kept verbatim. */
   readonly files: readonly ImportFileComparison[]
   /** Other files that were found and stay unmanaged. Like `files`, empty if the definition has an error. */
   readonly unmanagedFiles: readonly UnmanagedHostFile[]
@@ -54,15 +55,18 @@ export interface LabImportResult {
   readonly seenSecrets: readonly ImportedSecret[]
 }
 
-/** Where the lab will be written. */
-export interface LabFolderAndSchemaPaths {
-  /** The lab's folder relative to the repository root, with forward slashes. */
-  readonly labPath: string
-  /** The path of lab.schema.json relative to the lab's folder. */
-  readonly schema: string
-  /** The text of the lab.yaml that `init` has written for these hosts. */
-  readonly earlierSettings?: string | undefined
+interface ImportContext {
+  readonly hosts: readonly ScannedHost[]
+  readonly renderers: readonly Renderer[]
+  readonly readers: readonly ServiceImportReader[]
+  readonly location: LabFolderAndSchemaPaths
+  readonly guests: readonly GuestFact[]
+  /** Collects what was read, but is left out of the lab. */
+  readonly remarks: ImportRemark[]
 }
+
+type ReadService = ImportedService & { readonly name: string }
+type LoadedDraft = Pick<LabImportResult, 'sources' | 'definition' | 'rendering'>
 
 /** `routes` are the SSH routes by which the hosts were reached. */
 export function buildLabFromScannedHosts(
@@ -74,79 +78,45 @@ export function buildLabFromScannedHosts(
   ceph: CephReading = { kind: 'none' },
 ): LabImportResult {
   const facts = readers.flatMap(({ reader }) => reader.facts?.(hosts) ?? [])
+  const guests = facts.filter((fact) => fact.kind === 'guest')
+  const context: ImportContext = { hosts, renderers, readers, location, guests, remarks: [] }
   const merged = mergeFactsIntoLab(hosts, facts, routes)
-  const isLast = ({ reader }: ServiceImportReader) => reader.takesRest === true
-  const validatorFor = (serviceName: string) => (service: Json) =>
-    getSchemaValidator(renderers)(serviceName, '', service).length === 0
-  const remarks: ImportRemark[] = []
-  const prune = (lab: Lab, all: readonly ServiceReadResult[]) =>
-    pruneImportedLabUntilValid(
-      { lab, services: serviceDefinitions(all) },
-      (draft) => loadDraft(draft, renderers, location).definition.errors,
-      (service, error, what) => remarks.push(removalRemark(service, error, what, hosts, readers, facts)),
-    )
-  const first = readers
-    .filter((entry) => !isLast(entry))
-    .map(({ serviceName, reader }) => ({
-      serviceName,
-      read: reader.service(hosts, merged.lab, validatorFor(serviceName), mayContainSecret),
-    }))
-    .concat({ serviceName: 'ceph', read: importCephService(ceph, hosts, merged.lab) })
-  const known = prune(addGuestBackups(merged.lab, first), first)
-  const { rendering } = loadDraft(known, renderers, location)
-  const rest = readers.filter(isLast).map(({ serviceName, reader }) => {
-    const left = hosts.map((host) => keepUnmanagedImportableFiles(host, reader, rendering))
-    return { serviceName, read: reader.service(left, known.lab, validatorFor(serviceName), mayContainSecret) }
-  })
-  const read = [...first, ...rest].map((entry) => entry.read)
-  const files = Object.fromEntries(read.flatMap((entry) => Object.entries(entry.files ?? {})))
-  const complete = prune({ ...known.lab, files }, [
-    ...Object.entries(known.services).map(([serviceName, service]) => ({ serviceName, read: { service } })),
-    ...rest,
-  ])
-  const seenSecrets = read.flatMap(({ secrets = [] }) => secrets)
-  const compare = (lab: Lab) => {
-    const trial = loadDraft({ ...complete, lab }, renderers, location)
-    return trial.definition.lab === null ? null : compareRenderedWithHostFiles(trial.rendering, hosts, [])
+  const { lab: complete, read } = importServices(context, merged.lab, ceph)
+  const compare = (trial: Lab) => {
+    const { definition, rendering } = loadDraft(context, trial)
+    return definition.lab === null ? null : hosts.flatMap((host) => compareFiles(rendering, host, []))
   }
-  const kept = { ...complete, lab: removeSettingsThatChangeGuests(complete.lab, compare, remarks) }
-  remarks.push(...listGuestsWithoutAddress(kept.lab, facts))
-  const loaded = loadDraft(kept, renderers, location)
-  const secrets = Object.keys(loaded.rendering.secrets).flatMap(
-    (id) => seenSecrets.find((secret) => secret.id === id) ?? [],
-  )
-  const compared = compareRenderedWithHostFiles(loaded.rendering, hosts, secrets)
-  const allRemarks = [...merged.remarks, ...read.flatMap((entry) => entry.remarks ?? []), ...remarks]
-  const isUnderstood = ({ host, path }: Pick<ImportFileComparison, 'host' | 'path'>) =>
-    !allRemarks.some(({ at }) => at.host === host && at.path === path)
-  const found = collectFilesToImportVerbatim(loaded.rendering, hosts, compared, secrets, seenSecrets, isUnderstood)
-  const shared = new Set(Object.keys(found.texts).map((name) => name.slice(name.indexOf('/'))))
-  const isFound = ({ host, path }: Pick<ImportFileComparison, 'host' | 'path'>) =>
-    Object.hasOwn(found.texts, `${host}${path}`) || (path.startsWith('/etc/pve/') && shared.has(path))
-  const asFound = Object.keys(found.texts).length === 0 ? {} : { asFound: found.texts }
-  const draft = loadDraft({ ...kept, lab: { ...kept.lab, ...asFound } }, renderers, location)
+  const lab = removeSettingsThatChangeGuests(complete, compare, context.remarks)
+  reportGuestsWithoutAddress(context, lab)
+  const remarks = [merged, ...read, context].flatMap((each) => each.remarks ?? [])
+
+  const { rendering } = loadDraft(context, lab)
+  const seenSecrets = read.flatMap(({ secrets = [] }) => secrets)
+  const secrets = Object.keys(rendering.secrets).flatMap((id) => seenSecrets.find((secret) => secret.id === id) ?? [])
+  const compared = hosts.flatMap((host) => compareFiles(rendering, host, secrets))
+  const { texts, unimportable } = collectAsFoundFiles(rendering, { hosts, compared, secrets, seenSecrets, remarks })
+  const shared = new Set(Object.keys(texts).map((name) => name.slice(name.indexOf('/'))))
+  const isFound = ({ host, path }: HostFileLocation | ImportFileComparison) =>
+    Object.hasOwn(texts, `${host}${path}`) || (path.startsWith('/etc/pve/') && shared.has(path))
+  const draft = loadDraft(context, { ...lab, asFound: texts })
+  const permissions = parseImportedFilePermissions(texts)
   const plain = readers.flatMap(({ reader }) => reader.plain ?? [])
-  const accesses = parseImportedFilePermissions(found.texts)
+  // The lab represents the guests' configuration files by its guest files.
+  const represented = new Set(guests.map(({ at }) => at.path))
+  const unmanaged = hosts.flatMap((host) => listUnmanagedFiles(host, rendering, represented, plain))
   return {
     ...draft,
     files: compared.map((file) => {
-      const notes = accesses.has(`${file.host}${file.path}`) ? [] : file.notes
+      const notes = permissions.has(`${file.host}${file.path}`) ? [] : file.notes
       const isKeptVerbatim = isFound(file) && (['meaning', 'other'].includes(file.same) || file.notes.length > 0)
       return { ...file, notes, same: isKeptVerbatim ? 'found' : file.same }
     }),
-    unmanagedFiles:
-      draft.definition.lab === null
-        ? []
-        : [
-            ...hosts.flatMap((host) => listUnmanagedFiles(host, loaded.rendering, guestConfigPaths(facts), plain)),
-            ...found.unimportable,
-          ],
-    remarks: allRemarks.map((remark) =>
+    unmanagedFiles: draft.definition.lab === null ? [] : [...unmanaged, ...unimportable],
+    remarks: remarks.map((remark) =>
       isFound(remark.at) ? { ...remark, message: `${remark.message}; the file is kept as found` } : remark,
     ),
     disagreements: [
-      ...merged.disagreements,
-      ...read.flatMap(({ disagreements = [] }) => disagreements),
+      ...[merged, ...read].flatMap(({ disagreements = [] }) => disagreements),
       ...secrets.flatMap((secret) => secretConflicts(secret, seenSecrets)),
     ],
     secrets,
@@ -154,71 +124,87 @@ export function buildLabFromScannedHosts(
   }
 }
 
-interface ServiceReadResult {
-  readonly serviceName: string
-  readonly read: ImportedService
+/** The readers that take the remaining files run last, once it is known which files the other services write. */
+function importServices(context: ImportContext, base: Lab, ceph: CephReading): { lab: Lab; read: ReadService[] } {
+  const { hosts, readers, renderers } = context
+  const run = ({ serviceName: name, reader }: ServiceImportReader, visible: readonly RunningHost[], lab: Lab) => {
+    const isValid = (service: Json) => getSchemaValidator(renderers)(name, '', service).length === 0
+    return { ...reader.service(visible, lab, isValid, mayContainSecret), name }
+  }
+  const first = readers.filter(({ reader }) => reader.takesRest !== true).map((each) => run(each, hosts, base))
+  first.push({ ...importCephService(ceph, hosts, base), name: 'ceph' })
+  const known = addServices(context, addGuestBackups(base, first), first)
+  const { rendering } = loadDraft(context, known)
+  const rest: ReadService[] = []
+  for (const each of readers.filter(({ reader }) => reader.takesRest === true)) {
+    const left = hosts.map((host) => keepRemainingFiles(host, each.reader, rendering))
+    rest.push(run(each, left, { ...known, services: {} }))
+  }
+  const read = [...first, ...rest]
+  const files = Object.fromEntries(read.flatMap((each) => Object.entries(each.files ?? {})))
+  return { lab: addServices(context, { ...known, files }, rest), read }
 }
 
-function addGuestBackups(lab: Lab, all: readonly ServiceReadResult[]): Lab {
-  const hosts = all
-    .flatMap(({ read }) => Object.entries(read.guestBackups ?? {}))
-    .map(([name, backup]) => {
-      const host = lab.hosts[name]!
-      return [name, { ...host, guest: host.guest && { ...host.guest, backup } }] as const
-    })
-  return { ...lab, hosts: { ...lab.hosts, ...Object.fromEntries(hosts) } }
+function addGuestBackups(lab: Lab, read: readonly ReadService[]): Lab {
+  const hosts = { ...lab.hosts }
+  for (const [name, backup] of read.flatMap(({ guestBackups = {} }) => Object.entries(guestBackups))) {
+    const host = lab.hosts[name]!
+    hosts[name] = { ...host, guest: host.guest && { ...host.guest, backup } }
+  }
+  return { ...lab, hosts }
 }
 
-function serviceDefinitions(all: readonly ServiceReadResult[]): ImportedLabDraft['services'] {
-  return Object.fromEntries(
-    all.flatMap(({ serviceName, read }) => (read.service === null ? [] : [[serviceName, read.service]])),
-  )
+/** Whatever then fails validation is removed, with a remark that points at its source on a host. */
+function addServices(context: ImportContext, lab: Lab, read: readonly ReadService[]): Lab {
+  const services = { ...lab.services }
+  for (const { name, service } of read) if (service !== null) services[name] = service
+  const validate = (draft: Lab) => loadDraft(context, draft).definition.errors
+  return pruneUntilValid({ ...lab, services }, validate, ({ service, description }, error) => {
+    const message = `${description} was not imported: ${error.message}`
+    context.remarks.push({ at: locateErrorSource(context, error, service), message })
+  })
 }
 
 /** Serializes the draft to YAML, then loads and renders it as if it had been read from disk. */
-function loadDraft(
-  { lab, services }: ImportedLabDraft,
-  renderers: readonly Renderer[],
-  { labPath, schema, earlierSettings }: LabFolderAndSchemaPaths,
-) {
-  const sources = keepEarlierSettings(serializeLab({ ...lab, services }, schema), earlierSettings)
-  const parsed = parseAndValidateLab(sources, labPath, renderers)
+function loadDraft({ renderers, location }: ImportContext, lab: Lab): LoadedDraft {
+  const sources = keepEarlierSettings(serializeLab(lab, location.schema), location.earlierSettings)
+  const parsed = parseAndValidateLab(sources, location.labPath, renderers)
   if (parsed.lab === null) return { sources, definition: parsed, rendering: emptyLabDesiredState(lab.name) }
   const { rendering, findings } = renderLab(parsed.lab, renderers, {})
   const definition = parsed.withFindings(findings)
   return { sources, definition, rendering: definition.lab === null ? emptyLabDesiredState(lab.name) : rendering }
 }
 
-/** A remark on an item that failed validation, pointing at the line on the host that it came from. */
-function removalRemark(
-  service: string | null,
-  { message, at }: Finding,
-  what: string,
-  hosts: readonly ScannedHost[],
-  readers: readonly ServiceImportReader[],
-  facts: readonly ImportFact[],
-): ImportRemark {
-  const guest = facts.find((fact) => fact.kind === 'guest' && at.file === `guests/${fact.name}.yaml`)
-  const paths = readers
-    .filter(({ serviceName }) => service === null || serviceName === service)
-    .flatMap(({ reader }) => reader.paths)
-  return {
-    at: (service === null ? guest?.at : undefined) ?? findHostFileLineForImportError(message, hosts, { paths }),
-    message: `${what} was not imported: ${message}`,
-  }
+/**
+ * Searches the host files that a service was imported from. Returns the first line that contains a quoted word, an IP
+ * address or the refused number from `message`, or else the first file.
+ */
+function locateErrorSource(context: ImportContext, { message, at }: Finding, service?: string): HostFileLocation {
+  const { hosts, guests } = context
+  const guest = guests.find(({ name }) => at.file === `guests/${name}.yaml`)
+  if (service === undefined && guest !== undefined) return guest.at
+  const readers = context.readers.filter(({ serviceName }) => service === undefined || serviceName === service)
+  const patterns = readers.flatMap(({ reader }) => reader.paths)
+  const files = hosts.flatMap((host) =>
+    Object.entries(host.files)
+      .filter(([path]) => matchesAnyGlob(patterns, path))
+      .map(([path, { text }]) => ({ host: host.name, path, lines: text.split('\n') })),
+  )
+  const matches = [...message.matchAll(/"([^"\s]{2,})"|(\d+(?:\.\d+){3}|^\d{3,})/g)]
+  for (const word of matches.flatMap(([, quoted, ip]) => (quoted ?? ip ?? '').split('-')))
+    for (const { host, path, lines } of files) {
+      const line = word.length < 2 ? -1 : lines.findIndex((one) => !/^\s*#/.test(one) && one.includes(word))
+      if (line >= 0) return { host, path, line: line + 1 }
+    }
+  return { host: files[0]?.host ?? hosts[0]?.name ?? '', path: files[0]?.path ?? '/etc', line: 0 }
 }
 
-function listGuestsWithoutAddress({ hosts }: Lab, facts: readonly ImportFact[]): readonly ImportRemark[] {
-  return Object.values(hosts).flatMap(({ name, guest, addresses }) => {
-    if (guest === null || Object.keys(addresses).length > 0) return []
+function reportGuestsWithoutAddress({ guests, remarks }: ImportContext, lab: Lab): void {
+  for (const { name, guest, addresses } of Object.values(lab.hosts)) {
+    if (guest === null || Object.keys(addresses).length > 0) continue
     const message = `the guest "${name}" (${guest.vmid}) has no address in the lab, so it has "os: other" and gets no services; its NICs stay as they are. To manage one, give it a valid address in Proxmox VE, and run "quorate pull"`
-    return facts.flatMap((fact) => (fact.kind === 'guest' && fact.vmid === guest.vmid ? { at: fact.at, message } : []))
-  })
-}
-
-/** The guests' configuration files on the nodes. The lab represents them by its guest files. */
-function guestConfigPaths(facts: readonly ImportFact[]): ReadonlySet<string> {
-  return new Set(facts.filter(({ kind }) => kind === 'guest').map(({ at }) => at.path))
+    for (const { vmid, at } of guests) if (vmid === guest.vmid) remarks.push({ at, message })
+  }
 }
 
 /** Reports a secret that has different values on different hosts. */

@@ -1,12 +1,12 @@
 /** Removes from the imported guests each setting with which the first deployment would change the guest. */
-import type { Host, ImportRemark, Lab } from '../../../renderers/renderer.ts'
+import type { Host, ImportRemark, Lab, Attachment } from '../../../renderers/renderer.ts'
 import { locateGuestNic } from '../../../renderers/shared/network/attachments.ts'
 import { isGuestConfigPath, parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
 import { formatGuestKey } from '../../../renderers/shared/guests/keys.ts'
 import { formatNicId, nicKind } from '../../../renderers/shared/guests/nics.ts'
+import { mapValues } from '../../../renderers/shared/collections.ts'
 import type { ImportFileComparison } from './compare-files.ts'
-import { listCreateSettings, removeCreateSetting, type CreateSettingPath } from './guest-create-settings.ts'
-import { removeCreateSettingFromGuest } from './prune-lab.ts'
+import { listCreateSettings, removeCreateSetting, removeCreate, type CreateSettingPath } from './prune-lab.ts'
 
 /** Renders a lab and compares it with the hosts. Null if the lab has an error. */
 type LabComparer = (lab: Lab) => readonly ImportFileComparison[] | null
@@ -14,20 +14,17 @@ type LabComparer = (lab: Lab) => readonly ImportFileComparison[] | null
 export function removeSettingsThatChangeGuests(found: Lab, compare: LabComparer, remarks: ImportRemark[]): Lab {
   const differing = findDifferingGuests(found, compare(found) ?? [])
   if (differing.size === 0) return found
-  const hosts = Object.values(found.hosts).map((host) => {
-    return [host.name, withoutInheritedNicSettings(found, host, differing.get(host.name)?.changes ?? [])] as const
-  })
-  return removeCreateSettings({ ...found, hosts: Object.fromEntries(hosts) }, compare, remarks)
+  const hosts = mapValues(found.hosts, (host) => stopNicsInheriting(found, host, differing.get(host.name)))
+  return removeCreateSettings({ ...found, hosts }, compare, remarks)
 }
 
 /** A NIC that differs has another MTU than its network, or lacks the network's gateway. */
-function withoutInheritedNicSettings({ networks }: Lab, host: Host, changes: readonly string[]): Host {
-  const addresses = Object.values(host.addresses).map((attachment) => {
-    const key = `+${formatGuestKey(nicKind, formatNicId(locateGuestNic({ networks }, attachment)))}:`
-    const differs = changes.some((line) => line.startsWith(key))
-    return [attachment.network, differs ? { ...attachment, inherit: false as const } : attachment] as const
+function stopNicsInheriting(lab: Lab, host: Host, file: ImportFileComparison | undefined): Host {
+  const addresses = mapValues(host.addresses, (nic): Attachment => {
+    const key = `+${formatGuestKey(nicKind, formatNicId(locateGuestNic(lab, nic)))}:`
+    return file?.changes?.some((line) => line.startsWith(key)) === true ? { ...nic, inherit: false } : nic
   })
-  return { ...host, addresses: Object.fromEntries(addresses) }
+  return { ...host, addresses }
 }
 
 /**
@@ -57,30 +54,25 @@ function removeCreateSettings(found: Lab, compare: LabComparer, remarks: ImportR
       (irreconcilable.get(name) ?? file).changes?.join(' ').replaceAll(formatGuestKey(nicKind, ''), 'NIC on ') ?? ''
     const keys = omitted.get(name)?.map((path) => path.join('.')) ?? []
     const what = irreconcilable.has(name) ? '"create"' : keys.join(', ')
-    if (irreconcilable.has(name)) lab = removeCreateSettingFromGuest(lab, name)
+    if (irreconcilable.has(name)) lab = removeCreate(lab, name)
     const message = `${guest} was imported without ${what}, because a deployment would otherwise change the guest (${changes})`
     remarks.push({ at: { host: file.host, path: file.path, line: 0 }, message })
   }
   return lab
 }
 
-function findDifferingGuests(
-  lab: Lab,
-  files: readonly ImportFileComparison[],
-): ReadonlyMap<string, ImportFileComparison> {
+function findDifferingGuests(lab: Lab, files: readonly ImportFileComparison[]): Map<string, ImportFileComparison> {
   const differing = files.filter(({ path, same }) => isGuestConfigPath(path) && same === 'other')
-  return new Map(
-    Object.values(lab.hosts).flatMap(({ name, guest }) => {
-      const file = differing.find(({ path }) => parseGuestConfigPath(path)?.vmid === guest?.vmid)
-      return file === undefined || guest?.create === undefined ? [] : [[name, file] as const]
-    }),
-  )
+  const byGuest = new Map<string, ImportFileComparison>()
+  for (const { name, guest } of Object.values(lab.hosts)) {
+    const file = differing.find(({ path }) => parseGuestConfigPath(path)?.vmid === guest?.vmid)
+    if (file !== undefined && guest?.create !== undefined) byGuest.set(name, file)
+  }
+  return byGuest
 }
 
 function withoutSettings(lab: Lab, settings: ReadonlyMap<string, readonly CreateSettingPath[]>): Lab {
-  const hosts = Object.values(lab.hosts).map((host): readonly [string, Host] => {
-    // From the end, so that removing a list item does not shift those that are yet to be removed.
-    return [host.name, (settings.get(host.name) ?? []).reduceRight(removeCreateSetting, host)]
-  })
-  return { ...lab, hosts: Object.fromEntries(hosts) }
+  // From the end, so that removing a list item does not shift those that are yet to be removed.
+  const hosts = mapValues(lab.hosts, (host) => (settings.get(host.name) ?? []).reduceRight(removeCreateSetting, host))
+  return { ...lab, hosts }
 }

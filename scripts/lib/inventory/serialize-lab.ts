@@ -7,7 +7,7 @@ import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
 import { serializeGuestCreateOptions } from '../definition/resolve/resolve-creation.ts'
 import type { LabSourceFile } from '../definition/read-sources.ts'
 import { formatYamlWithSchemaHeader } from '../definition/yaml/format-yaml.ts'
-import { mapValues } from '../../../renderers/shared/collections.ts'
+import { mapValues, omitUndefined, unlessEmpty } from '../../../renderers/shared/collections.ts'
 
 type HostDefaults = Pick<Host, 'platform' | 'debian'>
 
@@ -16,18 +16,20 @@ type HostDefaults = Pick<Host, 'platform' | 'debian'>
  * to the lab's folder.
  */
 export function serializeLab(lab: Lab, schema: string): readonly LabSourceFile[] {
-  const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
-  const defaults: HostDefaults = { platform: nodes[0]?.platform ?? 'debian', ...debianRelease(nodes[0]) }
+  const hosts = Object.values(lab.hosts)
+  const first = hosts.find(({ kind }) => kind === 'node')
+  const defaults: HostDefaults = omitUndefined({ platform: first?.platform ?? 'debian', debian: first?.debian })
+  const { name, domain } = lab
+  const { user, port, network } = lab.management
+  const general = { name, ...(domain !== null && { domain }), ...defaults, management: { user, port, network } }
   const yaml = (path: string, def: string, value: Json): LabSourceFile => {
     const up = path.includes('/') ? '../' : ''
     return { path, text: formatYamlWithSchemaHeader(value, `${up}${schema}`, def) }
   }
   const files = [
-    yaml(labFile, 'lab', serializeGeneralSettings(lab, defaults)),
+    yaml(labFile, 'lab', { ...general, format: currentLabFormatVersion }),
     yaml(networksFile, 'networks', mapValues(lab.networks, serializeNetwork)),
-    ...Object.values(lab.hosts).map((host) =>
-      yaml(hostDefinitionFile(host), host.kind, serializeHost(lab, host, defaults)),
-    ),
+    ...hosts.map((host) => yaml(hostDefinitionFile(host), host.kind, serializeHost(lab, host, defaults))),
     ...Object.entries(lab.services).map(([service, value]) => yaml(`services/${service}.yaml`, service, value)),
     ...Object.entries(lab.files).map(([path, text]) => ({ path: `files/${path}`, text })),
     ...Object.entries(lab.asFound ?? {}).map(([path, text]) => ({ path: `${asFoundFolder}${path}`, text })),
@@ -35,88 +37,49 @@ export function serializeLab(lab: Lab, schema: string): readonly LabSourceFile[]
   return files.toSorted((a, b) => (a.path < b.path ? -1 : 1))
 }
 
-function serializeGeneralSettings({ name, domain, management }: Lab, defaults: HostDefaults): Json {
-  const { user, port, network } = management
-  const domainEntry = domain === null ? {} : { domain }
-  return { name, ...domainEntry, ...defaults, management: { user, port, network }, format: currentLabFormatVersion }
-}
-
 function serializeNetwork(network: Network): Json {
-  const { name, carrier, subnets, bridge, vlan, gateway, mtu, router, virtual } = network
-  return {
+  const { name, carrier, subnets, bridge, vlan, gateway, mtu, router, virtual = {} } = network
+  return omitUndefined({
     carrier,
-    ...(subnets.length === 0 ? {} : { subnets }),
-    ...(carrier === 'physical' || network.interface === null || network.interface === name
-      ? {}
-      : { interface: network.interface }),
-    ...(bridge === null ? {} : { bridge }),
-    ...(vlan === undefined ? {} : { vlan }),
-    ...(gateway === undefined ? {} : { gateway: scalarOrList(gateway) }),
-    ...(mtu === null ? {} : { mtu }),
-    ...(router.length === 0 ? {} : { router: scalarOrList(router) }),
-    ...(Object.keys(virtual ?? {}).length === 0 ? {} : { virtual: mapValues(virtual ?? {}, scalarOrList) }),
-  }
+    subnets: unlessEmpty(subnets),
+    interface: carrier === 'physical' || network.interface === name ? undefined : (network.interface ?? undefined),
+    bridge: bridge ?? undefined,
+    vlan,
+    gateway: gateway && scalarOrList(gateway),
+    mtu: mtu ?? undefined,
+    router: unlessEmpty(scalarOrList(router)),
+    virtual: Object.keys(virtual).length === 0 ? undefined : mapValues(virtual, scalarOrList),
+  })
 }
 
 export function serializeHost(lab: Lab, host: Host, defaults: HostDefaults): Json {
-  const { id, guest, platform, kind, addresses } = host
-  const attachments = mapValues(addresses, (attachment) =>
-    serializeAttachment(lab.networks[attachment.network], attachment),
-  )
-  if (guest !== null) {
-    const { type, vmid, node, os, create, backup } = guest
-    const memory = host.memoryMiB === undefined ? {} : { memory: formatMebibytes(host.memoryMiB) }
-    const createEntry = create === undefined ? {} : { create: serializeGuestCreateOptions(create) }
-    return {
-      type,
-      vmid,
-      node,
-      ...(os === undefined ? {} : { os }),
-      ...(host.tags.length > 0 && { tags: host.tags }),
-      ...memory,
-      addresses: attachments,
-      ...(backup && { backup }),
-      ...createEntry,
-    }
+  const addresses = mapValues(host.addresses, (each) => serializeAttachment(lab.networks[each.network], each))
+  if (host.guest === null) {
+    const platform = host.kind === 'node' && host.platform !== defaults.platform ? host.platform : undefined
+    const debian = host.debian === defaults.debian ? undefined : host.debian
+    return omitUndefined({ id: host.id, platform, debian, reachedAt: host.reachedAt, addresses })
   }
-  const overrides = {
-    ...(kind === 'node' && platform !== defaults.platform ? { platform } : {}),
-    ...(host.debian === defaults.debian ? {} : debianRelease(host)),
-  }
-  const outside = host.reachedAt === undefined ? {} : { reachedAt: host.reachedAt }
-  return { id, ...overrides, ...outside, addresses: attachments }
-}
-
-function debianRelease(host: Host | undefined): Pick<Host, 'debian'> {
-  return host?.debian === undefined ? {} : { debian: host.debian }
+  const { type, vmid, node, os, backup } = host.guest
+  const memory = host.memoryMiB === undefined ? undefined : formatMebibytes(host.memoryMiB)
+  const create = host.guest.create && serializeGuestCreateOptions(host.guest.create)
+  return omitUndefined({ type, vmid, node, os, tags: unlessEmpty(host.tags), memory, addresses, backup, create })
 }
 
 /** Omits the prefix length if the network's subnet implies it. */
-function serializeAttachment(
-  network: Network | undefined,
-  { addresses, gateways, port, byDhcp, inherit, mac, bridge, vlan, options }: Attachment,
-): Json {
+function serializeAttachment(network: Network | undefined, attachment: Attachment): Json {
+  const { addresses, gateways, port, byDhcp: dhcp, inherit, mac, bridge, vlan, options } = attachment
   const texts = addresses.map(({ ip, prefix }) =>
     network?.subnets.includes(subnetOfInterfaceAddress({ ip, prefix })) === true ? ip : `${ip}/${prefix}`,
   )
-  const address = scalarOrList(texts)
   if (port === null && gateways.length === 0 && (inherit ?? mac ?? bridge ?? vlan ?? options) === undefined) {
-    if (byDhcp === undefined) return address
+    if (dhcp === undefined) return scalarOrList(texts)
     if (texts.length === 0) return 'dhcp'
   }
-  return {
-    ...(port === null ? {} : { port }),
-    ...(texts.length === 0 ? {} : { address }),
-    ...(gateways.length === 0 ? {} : { gateway: scalarOrList(gateways) }),
-    ...(byDhcp === undefined ? {} : { dhcp: byDhcp }),
-    ...(inherit === undefined ? {} : { inherit }),
-    ...(mac === undefined ? {} : { mac }),
-    ...(bridge === undefined ? {} : { bridge }),
-    ...(vlan === undefined ? {} : { vlan }),
-    ...(options === undefined ? {} : { options }),
-  }
+  const address = unlessEmpty(scalarOrList(texts))
+  const gateway = gateways.length === 0 ? undefined : scalarOrList(gateways)
+  return omitUndefined({ port: port ?? undefined, address, gateway, dhcp, inherit, mac, bridge, vlan, options })
 }
 
-function scalarOrList(texts: readonly string[]): Json {
+function scalarOrList(texts: readonly string[]): string | readonly string[] {
   return texts.length === 1 ? (texts[0] ?? '') : texts
 }

@@ -1,121 +1,105 @@
 /** Groups physical attachments into networks by subnet, because NIC names differ from server to server. */
-import {
-  doIpRangesOverlap,
-  subnetToIpRange,
-  subnetOfInterfaceAddress,
-  parseCidrAddress,
-} from '../../../../renderers/shared/network/subnet.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
-import type { PhysicalNetworkAttachment } from './attachment.ts'
-import { hasOnlyRoutedAddresses } from './mesh-attachments.ts'
+import { parseCidrAddress, subnetsOverlap } from '../../../../renderers/shared/network/subnet.ts'
+import { unique, groupByKey } from '../../../../renderers/shared/collections.ts'
+import { isLoopbackOrDummyName, hasHostPrefix } from '../../../../renderers/shared/network/node-links.ts'
+import { subnetsOf, listIps, type NodeAttachment, type NodeAttachments } from './node-attachments.ts'
+
+const hasGateway = ({ gateways }: NodeAttachment): boolean => gateways.length > 0
+const wasReached = ({ isReached }: NodeAttachment): boolean => isReached === true
 
 /** `taken` has the names already used by VPN networks. */
-export function assignNetworkNames(
-  attachments: readonly PhysicalNetworkAttachment[],
-  taken: ReadonlySet<string>,
-): readonly PhysicalNetworkAttachment[] {
-  const names = new Set(taken)
+export function assignNetworkNames(physical: NodeAttachments, taken: readonly string[]): NodeAttachments {
+  const attachments = dropRedundantMeshAttachments(physical)
+  // Merging the groups of each host's main attachment gives one management network for all hosts.
+  const perHost = [...groupByKey(attachments, ({ host }) => host).values()]
+  const main = new Set(perHost.map((own) => own.find(wasReached) ?? own.find(hasGateway) ?? own[0]))
+  const merged = mergeGroups(groupBySubnet(attachments), (each) => main.has(each))
   // Also merge the groups that have a gateway, because rented servers are in separate subnets that all lead to the
   // internet.
-  const networks = mergeGroups(
-    mergeGroups(groupBySubnet(attachments), managementPredicate(attachments)),
-    ({ gateways }) => gateways.length > 0,
-  )
+  const groups = mergeGroups(merged, hasGateway)
   // A host that uses DHCP has no gateway in its files, so fall back to the network through which a host was reached.
-  const uplink =
-    networks.find((group) => group.some(({ gateways }) => gateways.length > 0)) ??
-    networks.find((group) => group.some(({ isReached }) => isReached === true))
-  const ordered = uplink === undefined ? networks : [uplink, ...networks.filter((group) => group !== uplink)]
+  const uplink = groups.find((group) => group.some(hasGateway)) ?? groups.find((group) => group.some(wasReached))
+  const ordered = uplink === undefined ? groups : unique([uplink, ...groups])
+  const uplinkName = taken.includes('public') ? 'uplink' : 'public'
+  const names = [...taken]
   return ordered.flatMap((group) => {
-    const wanted =
-      group === uplink
-        ? names.has('public')
-          ? 'uplink'
-          : 'public'
-        : sanitizeNetworkName(group[0]?.network.replace(/^lo$/, 'mesh') ?? '')
+    const wanted = group === uplink ? uplinkName : sanitizeNetworkName(group[0]?.network.replace(/^lo$/, 'mesh') ?? '')
     const network = uniqueName(wanted, names)
-    names.add(network)
+    names.push(network)
     return group.map((attachment) => ({ ...attachment, network }))
   })
 }
 
-type AttachmentGroup = readonly PhysicalNetworkAttachment[]
+/**
+ * Drops what does not form a network: links that repeat an address of their node, anycast addresses on lo, and lo
+ * itself if only one node has an address there.
+ */
+function dropRedundantMeshAttachments(all: NodeAttachments): NodeAttachments {
+  const unicast = all.flatMap((attachment) => {
+    if (attachment.port !== 'lo') return [attachment]
+    const others = all.filter(({ host }) => host !== attachment.host).flatMap(({ addresses }) => addresses)
+    const addresses = attachment.addresses.filter((address) => !others.includes(address))
+    return addresses.length === 0 ? [] : [{ ...attachment, addresses }]
+  })
+  const hasLoopbackMesh = unicast.filter(({ port }) => port === 'lo').length > 1
+  const kept = unicast.filter((each) => each.port !== 'lo' || hasLoopbackMesh || wasReached(each))
+  return kept.filter((attachment) => {
+    const { host, addresses, bridge } = attachment
+    if (bridge !== null || hasGateway(attachment)) return true
+    const owners = kept.filter((other) => other.host === host && addresses.every((ip) => other.addresses.includes(ip)))
+    return (owners.find(({ port }) => isLoopbackOrDummyName(port ?? '')) ?? owners[0]) === attachment
+  })
+}
 
-function groupBySubnet(attachments: readonly PhysicalNetworkAttachment[]): readonly AttachmentGroup[] {
-  const networks: PhysicalNetworkAttachment[][] = []
-  for (const attachment of attachments) {
-    const match = networks.find(
-      (group) =>
-        areDisjoint(group, [attachment]) &&
-        group.some((other) => sharesSubnet(other, attachment) || isSameRoutedMesh(other, attachment)),
-    )
-    if (match === undefined) networks.push([attachment])
-    else match.push(attachment)
+function groupBySubnet(attachments: NodeAttachments): NodeAttachments[] {
+  const groups: NodeAttachment[][] = []
+  for (const one of attachments) {
+    const match = groups.find((group) => areDisjoint(group, [one]) && group.some((other) => areLinked(one, other)))
+    if (match === undefined) groups.push([one])
+    else match.push(one)
   }
-  return networks
+  return groups
+}
+
+/** Whether both are in one subnet, or in one routed mesh without a switch. */
+function areLinked(one: NodeAttachment, other: NodeAttachment): boolean {
+  if (subnetsOf([one]).some((a) => subnetsOf([other]).some((b) => subnetsOverlap(a, b)))) return true
+  const isRouted = (each: NodeAttachment) =>
+    each.bridge === null && !hasGateway(each) && each.addresses.flatMap(parseCidrAddress).every(hasHostPrefix)
+  return one.port === other.port && isRouted(one) && isRouted(other)
 }
 
 /** Merges the groups that contain a selected attachment, unless a host would then be in the network twice. */
-function mergeGroups(
-  networks: readonly AttachmentGroup[],
-  isSelected: (attachment: PhysicalNetworkAttachment) => boolean,
-): readonly AttachmentGroup[] {
-  const [first, ...others] = networks.filter((group) => group.some(isSelected))
-  if (first === undefined) return networks
-  let merged: AttachmentGroup = first
-  const mergedGroups = new Set<AttachmentGroup>()
-  for (const other of others) {
-    if (!areDisjoint(merged, other)) continue
-    merged = [...merged, ...other]
-    mergedGroups.add(other)
+function mergeGroups(groups: NodeAttachments[], isSelected: (each: NodeAttachment) => boolean): NodeAttachments[] {
+  const result: NodeAttachment[][] = []
+  for (const group of groups) {
+    const first = group.some(isSelected) ? result.find((earlier) => earlier.some(isSelected)) : undefined
+    if (first !== undefined && areDisjoint(first, group)) first.push(...group)
+    else result.push([...group])
   }
-  return networks.filter((group) => !mergedGroups.has(group)).map((group) => (group === first ? merged : group))
+  return result
 }
 
-/**
- * Selects for each host the attachment through which it was reached, or else the one with a gateway. Merging these
- * gives one management network for all hosts.
- */
-function managementPredicate(
-  attachments: readonly PhysicalNetworkAttachment[],
-): (attachment: PhysicalNetworkAttachment) => boolean {
-  const chosen = new Set(
-    unique(attachments.map(({ host }) => host)).map((host) => {
-      const group = attachments.filter((attachment) => attachment.host === host)
-      return (
-        group.find(({ isReached }) => isReached === true) ??
-        group.find(({ gateways }) => gateways.length > 0) ??
-        group[0]
-      )
-    }),
-  )
-  return (attachment) => chosen.has(attachment)
-}
-
-/**
- * Whether two groups share no host and no address. Addresses matter because host-local bridges look the same on every
- * host.
- */
-function areDisjoint(one: AttachmentGroup, other: AttachmentGroup): boolean {
+/** Addresses matter as well as hosts, because host-local bridges look the same on every host. */
+function areDisjoint(one: NodeAttachments, other: NodeAttachments): boolean {
   const hosts = new Set(one.map(({ host }) => host))
-  const ips = new Set(one.flatMap(attachmentIps))
-  return other.every(
-    (attachment) => !hosts.has(attachment.host) && attachmentIps(attachment).every((ip) => !ips.has(ip)),
-  )
+  const ips = new Set(one.flatMap(listIps))
+  return other.every((each) => !hosts.has(each.host) && listIps(each).every((ip) => !ips.has(ip)))
 }
 
-function attachmentIps({ addresses }: PhysicalNetworkAttachment): readonly string[] {
-  return addresses.flatMap(parseCidrAddress).map(({ ip }) => ip)
-}
-
-function isSameRoutedMesh(one: PhysicalNetworkAttachment, other: PhysicalNetworkAttachment): boolean {
-  return one.port === other.port && [one, other].every(hasOnlyRoutedAddresses)
-}
-
-function sharesSubnet(one: PhysicalNetworkAttachment, other: PhysicalNetworkAttachment): boolean {
-  const ranges = ({ addresses }: PhysicalNetworkAttachment) =>
-    addresses.flatMap(parseCidrAddress).map((address) => subnetToIpRange(subnetOfInterfaceAddress(address)))
-  return ranges(one).some((a) => ranges(other).some((b) => doIpRangesOverlap(a, b)))
+/**
+ * Prefers the physical network with the most hosts. Ties go to the network through which most hosts were reached, and
+ * then to the one with a default gateway.
+ */
+export function chooseManagementNetwork(attachments: NodeAttachments): string {
+  const weights = [...groupByKey(attachments, ({ network }) => network)].map(([name, members]) => ({
+    name,
+    hosts: unique(members.map(({ host }) => host)).length,
+    reached: members.filter(wasReached).length,
+    gateways: members.filter(hasGateway).length,
+  }))
+  const [best] = weights.toSorted((a, b) => b.hosts - a.hosts || b.reached - a.reached || b.gateways - a.gateways)
+  return best?.name ?? ''
 }
 
 export function sanitizeNetworkName(text: string): string {
@@ -123,8 +107,8 @@ export function sanitizeNetworkName(text: string): string {
   return (/^[a-z]/.test(name) ? name : `net-${name}`).slice(0, 28)
 }
 
-export function uniqueName(wanted: string, taken: ReadonlySet<string>): string {
+export function uniqueName(wanted: string, taken: readonly string[]): string {
   let name = wanted
-  for (let number = 2; taken.has(name); number++) name = `${wanted}-${number}`
+  for (let number = 2; taken.includes(name); number++) name = `${wanted}-${number}`
   return name
 }

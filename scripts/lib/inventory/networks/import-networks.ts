@@ -1,112 +1,130 @@
-/** Builds the lab's networks from the attachments of all nodes. */
-import { reconcileObservedValues, type ImportConflict, type Lab, type Network } from '../../../../renderers/renderer.ts'
+/** Builds the lab's networks from the interfaces of the nodes and the NICs of the guests. */
 import {
-  doIpRangesOverlap,
-  subnetToIpRange,
-  subnetOfInterfaceAddress,
-  parseCidrAddress,
-} from '../../../../renderers/shared/network/subnet.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
-import type { ImportedNetworkAttachment } from './attachment.ts'
+  reconcileObservedValues,
+  type Lab,
+  type GuestImportFact,
+  type RunningHost,
+  type Network,
+} from '../../../../renderers/renderer.ts'
+import { unique, sortedEntries } from '../../../../renderers/shared/collections.ts'
+import { subnetsOverlap } from '../../../../renderers/shared/network/subnet.ts'
+import {
+  importNodeAttachments,
+  subnetsOf,
+  type NodeAttachments,
+  type FactsContext,
+  type NodeAttachment,
+} from './node-attachments.ts'
+import { assignNetworkNames, chooseManagementNetwork, uniqueName, sanitizeNetworkName } from './assign-network-names.ts'
 
-/** Returns the networks sorted by name. `guestBridges` are the bridges to which guests are connected. */
-export function importNetworks(
-  attachments: readonly ImportedNetworkAttachment[],
-  guestBridges: ReadonlySet<string>,
-  disagreements: ImportConflict[],
-): Lab['networks'] {
-  const names = unique(attachments.map(({ network }) => network)).toSorted()
-  const bridges = new Set<string | null>()
-  const networks = names.map((name): Network => {
-    const entries = attachments.filter(({ network }) => network === name)
-    const network = buildNetwork(name, entries, guestBridges, disagreements)
-    const isTaken = network.bridge !== null && bridges.has(network.bridge)
-    bridges.add(network.bridge)
-    return isTaken ? { ...network, bridge: null } : network
-  })
-  return Object.fromEntries(
-    networks.map((network) => [network.name, dropOverlappingSubnets(network, networks, attachments)]),
-  )
+type Networks = Lab['networks']
+export type ImportedGuestNic = GuestImportFact['feet'][number]
+
+export interface ImportedNetworks {
+  /** Sorted by name. */
+  readonly networks: Networks
+  readonly management: string
+  readonly attachments: NodeAttachments
 }
 
-function buildNetwork(
-  name: string,
-  attachments: readonly ImportedNetworkAttachment[],
-  guestBridges: ReadonlySet<string>,
-  disagreements: ImportConflict[],
-): Network {
-  const commonValue = <K extends 'carrier' | 'interface' | 'mtu'>(key: K, what: string) =>
-    reconcileObservedValues<ImportedNetworkAttachment[K]>(
-      `${what} of the network "${name}"`,
-      attachments.map((attachment) => ({ at: attachment.at, value: attachment[key] })),
-      disagreements,
-    )
-  return {
-    name,
-    title: name,
-    carrier: commonValue('carrier', 'the carrier') ?? 'physical',
-    subnets: commonSubnets(attachments),
-    interface: commonValue('interface', 'the interface') ?? null,
-    bridge: chooseBridge(attachments, guestBridges),
-    mtu: commonValue('mtu', 'the MTU') ?? null,
-    router: [],
+export function importNetworks(context: FactsContext, nodes: readonly RunningHost[]): ImportedNetworks {
+  const found = nodes.flatMap((node) => importNodeAttachments(context, node))
+  const inVpns = found.filter(({ port }) => port === null)
+  const onPorts = found.filter(({ port }) => port !== null)
+  const vpnNames = inVpns.map(({ network }) => network)
+  const named = assignNetworkNames(onPorts, vpnNames)
+  const management = chooseManagementNetwork(named)
+  // A bridge without a port can serve only guests in the lab, so one that has a gateway or is in the management network
+  // is imported as a port instead.
+  const keepsBridge = ({ port, bridge, network, gateways }: NodeAttachment) =>
+    port !== bridge || (gateways.length === 0 && network !== management)
+  const attachments = [...named.map((each) => (keepsBridge(each) ? each : { ...each, bridge: null })), ...inVpns]
+  const networks = addGuestNetworks(context, buildNodeNetworks(context, attachments), attachments)
+  return { networks, management, attachments }
+}
+
+function buildNodeNetworks({ facts, disagreements }: FactsContext, attachments: NodeAttachments): Networks {
+  const guests = facts.filter((fact) => fact.kind === 'guest')
+  const guestBridges = new Set<string | null>(guests.flatMap(({ feet }) => feet.map(({ bridge }) => bridge)))
+  const networks: Network[] = []
+  for (const name of unique(attachments.map(({ network }) => network)).toSorted()) {
+    const members = attachments.filter(({ network }) => network === name)
+    const commonValue = <K extends 'carrier' | 'interface' | 'mtu'>(key: K, what: string) => {
+      const values = members.map((each) => ({ at: each.at, value: each[key] }))
+      return reconcileObservedValues<NodeAttachment[K]>(`${what} of the network "${name}"`, values, disagreements)
+    }
+    // If the hosts use different bridges or some use none, pick the bridge that guests use. A host that differs then
+    // names its own bridge in its file.
+    const bridges = unique(members.map((each) => each.bridge))
+    const bridge = (bridges.length === 1 ? bridges[0] : bridges.find((each) => guestBridges.has(each))) ?? null
+    networks.push({
+      name,
+      title: name,
+      carrier: commonValue('carrier', 'the carrier') ?? 'physical',
+      subnets: commonSubnets(members, subnetsOf(attachments.filter(({ network }) => network !== name))),
+      interface: commonValue('interface', 'the interface') ?? null,
+      bridge: networks.some((earlier) => earlier.bridge === bridge) ? null : bridge,
+      mtu: commonValue('mtu', 'the MTU') ?? null,
+      router: [],
+    })
   }
-}
-
-/**
- * If the hosts use different bridges or some use none, picks the bridge that guests use. A host that differs then names
- * its own bridge in its file.
- */
-function chooseBridge(
-  attachments: readonly ImportedNetworkAttachment[],
-  guestBridges: ReadonlySet<string>,
-): string | null {
-  const bridges = unique(attachments.map(({ bridge }) => bridge))
-  if (bridges.length === 1) return bridges[0] ?? null
-  return bridges.find((bridge) => bridge !== null && guestBridges.has(bridge)) ?? null
+  return Object.fromEntries(networks.map((network) => [network.name, network]))
 }
 
 /** Empty if the hosts are in separate subnets, as rented servers are, or disagree on the prefix length. */
-function commonSubnets(attachments: readonly ImportedNetworkAttachment[]): readonly string[] {
-  const perHost = attachments.map(({ addresses }) =>
-    unique(addresses.flatMap(parseCidrAddress).map(subnetOfInterfaceAddress)),
-  )
-  const all = unique(perHost.flat()).toSorted()
-  if (
-    all.some(
-      (subnet) => isDegenerateSubnet(subnet) || all.some((other) => other !== subnet && subnetsOverlap(other, subnet)),
-    )
-  )
-    return []
-  const [first = []] = perHost
-  const isShared = perHost.every((entries) => entries.some((subnet) => first.includes(subnet)))
-  return isShared ? all : []
+function commonSubnets(members: NodeAttachments, taken: readonly string[]): readonly string[] {
+  const first = subnetsOf(members.slice(0, 1))
+  const isShared = members.every((each) => subnetsOf([each]).some((subnet) => first.includes(subnet)))
+  return isShared ? usableSubnets(subnetsOf(members), taken) : []
 }
 
-/** Whether the subnet is a single address, or so large that it stands for the internet. */
-export function isDegenerateSubnet(subnet: string): boolean {
-  const bits = Number(subnet.split('/')[1])
-  return bits < 8 || bits === (subnet.includes(':') ? 128 : 32)
+/** Returns all of a network's subnets, or none. Without subnets, each address states its own prefix length. */
+function usableSubnets(own: readonly string[], taken: readonly string[]): readonly string[] {
+  for (const subnet of own) {
+    const bits = Number(subnet.split('/')[1])
+    // The subnet is so large that it stands for the internet, or is a single address.
+    if (bits < 8 || bits === (subnet.includes(':') ? 128 : 32)) return []
+    if ([...taken, ...own.filter((other) => other !== subnet)].some((other) => subnetsOverlap(other, subnet))) return []
+  }
+  return own
 }
 
-export function subnetsOverlap(one: string, other: string): boolean {
-  return doIpRangesOverlap(subnetToIpRange(one), subnetToIpRange(other))
+/** Adds the networks that only guests' NICs reveal: VLANs, and bridges on which no node has an address. */
+function addGuestNetworks({ facts }: FactsContext, nodeNetworks: Networks, attachments: NodeAttachments): Networks {
+  const nics = facts.flatMap((fact) => (fact.kind === 'guest' && fact.isTemplate !== true ? fact.feet : []))
+  const links = facts.filter((fact) => fact.kind === 'link')
+  const networks = { ...nodeNetworks }
+  const nodeSubnets = subnetsOf(attachments)
+  const lacksNetwork = (nic: ImportedGuestNic) => findNetworkOfNic(networks, nic) === undefined
+  for (const nic of nics) {
+    const { bridge, tag } = nic
+    if (bridge === '' || !lacksNetwork(nic)) continue
+    const vlan = tag === undefined ? {} : { vlan: Number(tag) }
+    const port = `${bridge}.${tag}`
+    const ports = [port, ...links.filter(({ vlanPort }) => vlanPort === port).map((link) => link.interface)]
+    const ofNodes = Object.values(networks).find((each) => usesOnlyPorts(each, attachments, ports))
+    if (tag !== undefined && ofNodes !== undefined) {
+      networks[ofNodes.name] = { ...ofNodes, bridge, ...vlan }
+      continue
+    }
+    const name = uniqueName(sanitizeNetworkName(tag === undefined ? bridge : `vlan${tag}`), Object.keys(networks))
+    const own = subnetsOf(nics.filter((other) => other.bridge === bridge && other.tag === tag && lacksNetwork(other)))
+    const subnets = usableSubnets(own, [...nodeSubnets, ...Object.values(networks).flatMap((each) => each.subnets)])
+    const plain = { carrier: 'physical', interface: null, mtu: null, router: [] }
+    networks[name] = { name, title: name, ...plain, subnets, bridge, ...vlan }
+  }
+  return Object.fromEntries(sortedEntries(networks))
 }
 
-/** Clears the network's subnets if one overlaps another network. Each address then states its own prefix length. */
-function dropOverlappingSubnets(
-  network: Network,
-  all: readonly Network[],
-  attachments: readonly ImportedNetworkAttachment[],
-): Network {
-  const isTaken = (subnet: string) =>
-    all.some((other) => other !== network && other.subnets.some((one) => subnetsOverlap(one, subnet))) ||
-    attachments.some(
-      (attachment) =>
-        attachment.network !== network.name &&
-        attachment.addresses
-          .flatMap(parseCidrAddress)
-          .some((one) => subnetsOverlap(subnetOfInterfaceAddress(one), subnet)),
-    )
-  return network.subnets.some(isTaken) ? { ...network, subnets: [] } : network
+/** Whether all nodes in the network use one of these VLAN interfaces of a bridge, such as "vmbr0.20". */
+function usesOnlyPorts({ name, bridge }: Network, attachments: NodeAttachments, ports: readonly string[]): boolean {
+  return bridge === null && attachments.every(({ network, port }) => network !== name || ports.includes(port ?? ''))
+}
+
+/** The subnet comes first, because a guest can reach it through another bridge than the nodes do. */
+export function findNetworkOfNic(networks: Networks, nic: ImportedGuestNic): Network | undefined {
+  const bridged = Object.values(networks).filter(({ bridge }) => bridge !== null)
+  const own = nic.bridge === '' ? [] : subnetsOf([nic])
+  const bySubnet = bridged.find(({ subnets }) => own.length > 0 && own.every((subnet) => subnets.includes(subnet)))
+  return bySubnet ?? bridged.find(({ bridge, vlan }) => bridge === nic.bridge && vlan?.toString() === nic.tag)
 }

@@ -9,14 +9,14 @@ import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.t
 import { indexCoManagedFiles } from '../../hosts/state/setting-drift.ts'
 import type { CoManagedFileManifest } from '../../hosts/state/shared-entries.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
-import { filterImportFactsByKind, type ImportFactOfKind } from '../filter-facts.ts'
-import type { ScannedHost } from '../scan-host.ts'
+import type { ScannedHost } from '../scan-hosts.ts'
+import type { GuestFact } from '../import-guests.ts'
 
 export const userCfgPath = '/etc/pve/user.cfg'
 export const storageCfgPath = '/etc/pve/storage.cfg'
 
 export interface ClusterGuest {
-  readonly fact: ImportFactOfKind<'guest'>
+  readonly fact: GuestFact
   readonly config: ParsedGuestConfig
   /** With "*" for its node. */
   readonly path: string
@@ -47,7 +47,8 @@ export function takeClusterSnapshot(
     ...listVmidsInState(facts, [...unfinishedStates, 'started']),
     ...statuses.flatMap(({ vmid, recordedState }) => (recordedState === 'making' ? [vmid] : [])),
   ]
-  const guests = filterImportFactsByKind(reader.facts?.(nodes) ?? [], 'guest').map((fact) => {
+  const guestFacts = (reader.facts?.(nodes) ?? []).filter((fact) => fact.kind === 'guest')
+  const guests = guestFacts.map((fact) => {
     const config = parseGuestConfig(read(fact.at.host, fact.at.path))
     const lock = config.values.get('lock')
     const reasons = [

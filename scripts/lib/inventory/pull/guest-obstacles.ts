@@ -21,7 +21,7 @@ import { listAttachedDisks, listLabDiskKeys } from '../../bundle/guests/guest-di
 import { listInheritedLayers, type GuestDefaults } from '../../definition/guest-defaults/defaults.ts'
 import { valueAtPath } from '../../definition/value-at-path.ts'
 import type { SettingDifference } from '../../hosts/state/setting-drift.ts'
-import { mayOptionContainSecret } from '../secrets/detect-secrets.ts'
+import { mayOptionContainSecret } from '../detect-secrets.ts'
 import type { GuestFile } from './guest-file.ts'
 import { findHardwareKey, hasItems } from './guest-values.ts'
 import { changeByHandAdvice, type KeyPath, type PullObstacle, type PullSubject } from './lab-edit.ts'

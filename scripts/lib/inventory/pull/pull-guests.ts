@@ -6,7 +6,7 @@ import { asMap } from '../../../../renderers/shared/collections.ts'
 import { guestDefaultsFile, readGuestDefaults, type GuestDefaults } from '../../definition/guest-defaults/defaults.ts'
 import { parseYaml } from '../../definition/yaml/parse-yaml.ts'
 import { indexCoManagedFiles } from '../../hosts/state/setting-drift.ts'
-import { importGuests } from '../import-guests.ts'
+import { importGuests, type GuestFact } from '../import-guests.ts'
 import { serializeHost } from '../serialize-lab.ts'
 import type { ClusterGuest } from './cluster-snapshot.ts'
 import { listGuestEdits } from './guest-edits.ts'
@@ -65,19 +65,16 @@ function listReservedTags({ lab, sources }: WorkingTree, { byTag }: GuestDefault
 }
 
 function readGuest(
-  { state, reservedTags }: GuestContext,
-  fact: ClusterGuest['fact'],
-  takenNames: readonly string[],
-  remarks: ImportRemark[],
+  context: GuestContext,
+  fact: GuestFact,
+  takenNames: readonly string[] = [],
+  remarks: ImportRemark[] = [],
 ): Host | undefined {
-  const { lab } = state.tree
-  const nodes = listNodes(lab).map(({ name }) => name)
-  const reserved = [...reservedTags, ...state.cluster.guests.map((each) => each.fact.name)]
-  return importGuests([fact], nodes, [], lab.networks, remarks, {
-    areExisting: true,
-    takenNames,
-    reservedTags: reserved,
-  })[0]
+  const { tree, cluster } = context.state
+  const { networks } = tree.lab
+  const nodes = listNodes(tree.lab)
+  const reservedTags = [...context.reservedTags, ...cluster.guests.map((each) => each.fact.name)]
+  return importGuests([fact], { nodes, networks, remarks, areExisting: true, takenNames, reservedTags })[0]
 }
 
 /** An import takes the first disk of a VM from the boot order, but the lab's one stays the first if that order changes. */

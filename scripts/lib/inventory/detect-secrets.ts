@@ -1,5 +1,5 @@
 /** Detects text that must not be stored in a repository unencrypted. */
-import type { RunningHostFile } from '../../../../renderers/renderer.ts'
+import type { RunningHostFile } from '../../../renderers/renderer.ts'
 
 const keywords =
   'pass(?:word|wd|phrase|code)?|pwd|psk|secret|token|bearer|authorization|credentials?|r[ow]community|client-key|(?:api|access|auth|private|preshared|wireless|wep)[_-]?key'
@@ -31,10 +31,7 @@ const uncommentedPatterns: readonly RegExp[] = [
   /\bauth[ \t]+[^\s:]+:\S/,
 ]
 
-/**
- * The number (from 1) of the first line that may contain a secret; null if there is none. Errs on the side of false
- * positives.
- */
+/** Returns a line number (from 1), or null. Errs on the side of false positives. */
 export function findFirstLineWithSecret(text: string): number | null {
   const uncommented = text.replaceAll(/^[ \t]*[#;!](?!!).*/gm, '')
   const lines = [
@@ -70,13 +67,9 @@ export function mayOptionContainSecret(key: string, value: string | number | boo
  * Why a file must not be imported; null if it is safe. A file that is not world-readable counts as sensitive even if no
  * pattern matches, unless `isPlain` says that its format cannot contain secrets.
  */
-export function sensitiveFileReason(
-  { text, mode }: Pick<RunningHostFile, 'text' | 'mode'>,
-  isPlain: boolean,
-): string | null {
+export function sensitiveFileReason({ text, mode }: Omit<RunningHostFile, 'owner'>, isPlain: boolean): string | null {
   const line = findFirstLineWithSecret(text)
   if (line !== null) return `line ${line} may contain a secret`
-  return !isPlain && (Number.parseInt(mode, 8) & 0o004) === 0
-    ? 'it is not world-readable, so it may contain a secret'
-    : null
+  const isPrivate = (Number.parseInt(mode, 8) & 0o004) === 0
+  return !isPlain && isPrivate ? 'it is not world-readable, so it may contain a secret' : null
 }
