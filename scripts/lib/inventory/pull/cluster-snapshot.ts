@@ -1,19 +1,28 @@
-/** What a pull knows about the cluster. Pure. */
-import type { ImportReader } from '../../../../renderers/renderer.ts'
+/** What a pull knows about the cluster, and which of its settings have changed since the deployment. Pure. */
+import type { ImportReader, EntryOwnership } from '../../../../renderers/renderer.ts'
 import { parseGuestConfig, type ParsedGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { wildcardNodeInGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { normalizePendingGuestConfig } from '../../../../renderers/shared/guests/view.ts'
 import { restoreTestTagPrefix } from '../../procedures/restore-test/test-guest.ts'
 import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
-import { indexCoManagedFiles } from '../../hosts/state/setting-drift.ts'
+import { indexCoManagedFiles, listSettingDifferences, type SettingDifference } from '../../hosts/state/setting-drift.ts'
 import type { CoManagedFileManifest } from '../../hosts/state/shared-entries.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import type { ScannedHost } from '../scan-hosts.ts'
 import type { GuestFact } from '../import-guests.ts'
+import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
+import { isSameFieldValue } from '../../bundle/entries/merge.ts'
+import { selectSharedConfigFileFormat } from '../../bundle/entries/pve-formats.ts'
 
 export const userCfgPath = '/etc/pve/user.cfg'
 export const storageCfgPath = '/etc/pve/storage.cfg'
+
+export interface ClusterScan {
+  readonly reader: ImportReader
+  readonly nodes: readonly ScannedHost[]
+  readonly facts: LabFacts
+}
 
 export interface ClusterGuest {
   readonly fact: GuestFact
@@ -36,17 +45,11 @@ export interface ClusterSnapshot {
   readonly untouched: ReadonlySet<string>
 }
 
-export function takeClusterSnapshot(
-  reader: ImportReader,
-  nodes: readonly ScannedHost[],
-  facts: LabFacts,
-): ClusterSnapshot {
+export function takeClusterSnapshot({ reader, nodes, facts }: ClusterScan): ClusterSnapshot {
   const read = (host: string, path: string) => nodes.find(({ name }) => name === host)?.files[path]?.text ?? ''
   const statuses = [...facts.values()].flatMap(({ guests = [] }) => guests)
-  const unfinished = [
-    ...listVmidsInState(facts, [...unfinishedStates, 'started']),
-    ...statuses.flatMap(({ vmid, recordedState }) => (recordedState === 'making' ? [vmid] : [])),
-  ]
+  const unfinished = new Set(listVmidsInState(facts, [...unfinishedStates, 'started']))
+  for (const { vmid, recordedState } of statuses) if (recordedState === 'making') unfinished.add(vmid)
   const guestFacts = (reader.facts?.(nodes) ?? []).filter((fact) => fact.kind === 'guest')
   const guests = guestFacts.map((fact) => {
     const config = parseGuestConfig(read(fact.at.host, fact.at.path))
@@ -54,7 +57,7 @@ export function takeClusterSnapshot(
     const reasons = [
       lock !== undefined && `it is locked (${lock})`,
       fact.tags?.some((tag) => tag.startsWith(restoreTestTagPrefix)) === true && 'it belongs to a restore test',
-      unfinished.includes(fact.vmid) && 'its creation or restore is not finished',
+      unfinished.has(fact.vmid) && 'its creation or restore is not finished',
     ]
     return {
       fact,
@@ -65,25 +68,57 @@ export function takeClusterSnapshot(
       wasManaged: statuses.some(({ vmid, recordedName }) => vmid === fact.vmid && recordedName !== null),
     }
   })
-  const shared = [userCfgPath, storageCfgPath].flatMap((path) => {
+  const texts = new Map<string, string>()
+  for (const { path, fact } of guests) texts.set(path, normalizePendingGuestConfig(read(fact.at.host, fact.at.path)))
+  for (const path of [userCfgPath, storageCfgPath]) {
     const [text, ...others] = new Set(nodes.map(({ name }) => read(name, path)))
     const isUnread = nodes.some(({ unreadableFiles }) => unreadableFiles.some((each) => each.path === path))
-    return text === undefined || others.length > 0 || isUnread
-      ? []
-      : [[path, Buffer.from(text).toString('latin1')] as const]
-  })
+    if (text !== undefined && others.length === 0 && !isUnread) texts.set(path, Buffer.from(text).toString('latin1'))
+  }
   // Of a cluster-wide file, the version that was deployed last counts.
   const byAge = [...facts.values()].toSorted((a, b) => ((a.deployed?.at ?? '') < (b.deployed?.at ?? '') ? -1 : 1))
-  const untouched = [...facts.values()]
-    .flatMap(({ managed }) => managed)
-    .filter(({ intact, hasOtherEdits }) => intact === 'yes' && hasOtherEdits !== true)
-  return {
-    guests,
-    untouched: new Set(untouched.map(({ path }) => wildcardNodeInGuestConfigPath(path))),
-    deployed: indexCoManagedFiles(byAge.flatMap(({ manifest }) => manifest ?? [])),
-    texts: new Map([
-      ...shared,
-      ...guests.map(({ path, fact: { at } }) => [path, normalizePendingGuestConfig(read(at.host, at.path))] as const),
-    ]),
+  const deployed = indexCoManagedFiles(byAge.flatMap(({ manifest }) => manifest ?? []))
+  const untouched = new Set<string>()
+  for (const { path, intact, hasOtherEdits } of byAge.flatMap(({ managed }) => managed))
+    if (intact === 'yes' && hasOtherEdits !== true) untouched.add(wildcardNodeInGuestConfigPath(path))
+  return { guests, untouched, deployed, texts }
+}
+
+export interface FileVersions {
+  readonly deployed: CoManagedFileManifest | undefined
+  readonly working: CoManagedFileManifest | undefined
+  /** What the cluster has. For a guest, this is its view. */
+  readonly text: string
+}
+
+/**
+ * Lists the settings that differ between the cluster and the deployed lab, and that the working tree has not changed.
+ * `wanted` is undefined for one that the lab does not name.
+ */
+export function listChangedSettings(own: EntryOwnership, versions: FileVersions): readonly SettingDifference[] {
+  const { deployed, text } = versions
+  const format = selectSharedConfigFileFormat(own)
+  const changes = new Map<string, SettingDifference>()
+  const add = (change: SettingDifference) => changes.set(`${change.entry} ${change.field}`, change)
+  for (const [entry, live] of parseSharedConfigFileEntries(format, text)) {
+    const old = deployed?.entries?.[entry]
+    if (own.by !== 'keys' && old === undefined) {
+      add({ entry, field: null, wanted: undefined, actual: '' })
+      continue
+    }
+    for (const [field, actual] of format.fields(live)) {
+      const wanted = format.fields(old ?? '').get(field)
+      if (!isSameFieldValue(format.layout(field), actual, actual, wanted)) add({ entry, field, wanted, actual })
+    }
   }
+  if (deployed !== undefined) for (const change of listSettingDifferences(deployed, text)) add(change)
+  return [...changes.values()].filter((each) => !hasUndeployedEdit(own, versions, each))
+}
+
+export function hasUndeployedEdit(own: EntryOwnership, versions: FileVersions, change: SettingDifference): boolean {
+  const before = versions.deployed?.entries?.[change.entry]
+  const now = versions.working?.entries?.[change.entry]
+  if (change.field === null || before === undefined || now === undefined) return before !== now
+  const format = selectSharedConfigFileFormat(own)
+  return format.fields(before).get(change.field) !== format.fields(now).get(change.field)
 }

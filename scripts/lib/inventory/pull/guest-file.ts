@@ -6,7 +6,7 @@ import { findCreateKeyKind, listGuestItems } from '../../../../renderers/shared/
 import { nicKind } from '../../../../renderers/shared/guests/nics.ts'
 import { locateGuestNic } from '../../../../renderers/shared/network/attachments.ts'
 import { applyGuestDefaults, toLongForm, type GuestDefaults } from '../../definition/guest-defaults/defaults.ts'
-import { asMap, isRecord } from '../../../../renderers/shared/collections.ts'
+import { asMap, isRecord, mapValues } from '../../../../renderers/shared/collections.ts'
 import { resolveGuestCreateOptions } from '../../definition/resolve/resolve-creation.ts'
 import { valueAtPath } from '../../definition/value-at-path.ts'
 import { serializeHost } from '../serialize-lab.ts'
@@ -51,7 +51,8 @@ export function fitNicsToNetworks({ networks }: Lab, found: Host, view: string, 
   const hasRoute = nics.some(({ gateways, byDhcp }) => gateways.length > 0 || byDhcp === true)
   const omitInheritedSettings = (nic: Attachment): Attachment => {
     const { gateway = [], router, mtu } = networks[nic.network]!
-    const [networkGateways, earlier] = [[...gateway, ...router], old?.addresses[nic.network]]
+    const networkGateways = [...gateway, ...router]
+    const earlier = old?.addresses[nic.network]
     const hasMtu = mtu === null || nic.options?.['mtu'] !== undefined || view.includes(`mtu=${mtu}`)
     if (nic.inherit === false || !hasMtu || (!hasRoute && networkGateways.length > 0)) return { ...nic, inherit: false }
     const isInherited =
@@ -70,8 +71,7 @@ export function fitNicsToNetworks({ networks }: Lab, found: Host, view: string, 
     const reserved = byDhcp && earlier?.byDhcp ? earlier.addresses.filter(({ family }) => family === 4) : []
     return { ...nic, addresses: [...reserved, ...nic.addresses] }
   }
-  const fitted = nics.map((nic) => [nic.network, keepLabAddresses(omitInheritedSettings(nic))] as const)
-  return { ...found, addresses: Object.fromEntries(fitted) }
+  return { ...found, addresses: mapValues(found.addresses, (nic) => keepLabAddresses(omitInheritedSettings(nic))) }
 }
 
 /** Undefined removes the key. */
@@ -117,16 +117,12 @@ function toShortForm(nic: unknown): unknown {
 
 /** Turns off the defaults that would change a guest that exists. It keeps `backup`. */
 export function omitDefaults(defaults: GuestDefaults, file: unknown): unknown {
-  const listInherited = (merged: unknown, own: unknown, path: KeyPath): readonly KeyPath[] =>
-    own === undefined
-      ? [path]
-      : Object.entries(asMap(merged)).flatMap(([key, inner]) =>
-          listInherited(
-            inner,
-            valueAtPath(path[0] === 'addresses' && path.length === 2 ? toLongForm(own) : own, [key]),
-            [...path, key],
-          ),
-        )
+  const listInherited = (merged: unknown, own: unknown, path: KeyPath): readonly KeyPath[] => {
+    if (own === undefined) return [path]
+    const long = path[0] === 'addresses' && path.length === 2 ? toLongForm(own) : own
+    const entries = Object.entries(asMap(merged))
+    return entries.flatMap(([key, inner]) => listInherited(inner, valueAtPath(long, [key]), [...path, key]))
+  }
   return listInherited(applyGuestDefaults('', file, defaults).value, file, [])
     .filter((path) => !['backup', 'after', 'timeoutFactor', 'create,restart'].includes(path.join()))
     .reduce((value, path) => setGuestValue(defaults, value, [path, undefined]), file)

@@ -8,11 +8,17 @@ import {
   firstDiskKind,
   formatDiskKey,
   tpmKind,
+  storageKind,
 } from '../../../../renderers/shared/guests/disks.ts'
 import { readOptionValue } from '../../../../renderers/shared/guests/import-settings.ts'
-import { describeGuestKey, parseGuestKey, type GuestKey } from '../../../../renderers/shared/guests/keys.ts'
-import type { GuestLines } from '../../../../renderers/shared/guests/kind.ts'
-import { nicKind } from '../../../../renderers/shared/guests/nics.ts'
+import {
+  describeGuestKey,
+  parseGuestKey,
+  formatGuestKey,
+  type GuestKey,
+} from '../../../../renderers/shared/guests/keys.ts'
+import type { GuestLines, GuestKeyKind } from '../../../../renderers/shared/guests/kind.ts'
+import { nicKind, macKind } from '../../../../renderers/shared/guests/nics.ts'
 import { findOptionKeyRefusal, isValidOptionValue } from '../../../../renderers/shared/guests/option-checks.ts'
 import { optionKind } from '../../../../renderers/shared/guests/options.ts'
 import { replicationKind, tagsKind } from '../../../../renderers/shared/guests/settings.ts'
@@ -23,7 +29,6 @@ import { valueAtPath } from '../../definition/value-at-path.ts'
 import type { SettingDifference } from '../../hosts/state/setting-drift.ts'
 import { mayOptionContainSecret } from '../detect-secrets.ts'
 import type { GuestFile } from './guest-file.ts'
-import { findHardwareKey, hasItems } from './guest-values.ts'
 import { changeByHandAdvice, type KeyPath, type PullObstacle, type PullSubject } from './lab-edit.ts'
 
 export interface PulledGuest {
@@ -46,7 +51,7 @@ type Obstacle = Pick<PullObstacle, 'reason' | 'next' | 'isQuiet'>
 
 /** Returns null unless the lab's keys must stay as they are. `check` can still refuse a value that has no obstacle. */
 export function findGuestObstacle(guest: PulledGuest, change: SettingDifference): Obstacle | null {
-  const { working, imported, changes, lostTags } = guest
+  const { working, imported, lostTags } = guest
   const { entry, wanted, actual } = change
   const line = parseGuestKey(entry)
   const { kind } = line
@@ -63,25 +68,10 @@ export function findGuestObstacle(guest: PulledGuest, change: SettingDifference)
   const foundFirstDisk = valueAtPath(imported.content, ['create', 'bootDisk']) ?? bootDiskSlot({})
   if (firstDisk !== foundFirstDisk && [firstDiskKind, diskKind].includes(hardware.kind)) {
     const next = 'attach it again, or write its new slot as create.bootDisk, and pull again'
-    return {
-      reason: `the first disk is not in ${firstDisk}`,
-      next,
-      isQuiet: line !== hardware || (guest.isQuiet && wanted === undefined),
-    }
+    const isQuiet = line !== hardware || (guest.isQuiet && wanted === undefined)
+    return { reason: `the first disk is not in ${firstDisk}`, next, isQuiet }
   }
-  if (actual === undefined) {
-    // These have no slot in the lab, so one that was edited looks like one that was removed and one that is new.
-    const isSuccessor = ({ entry: key, actual: value }: SettingDifference) =>
-      value !== undefined &&
-      parseGuestKey(key).kind === hardware.kind &&
-      !imported.lines.has(key) &&
-      !working.lines.has(key)
-    const isGone = (hardware.kind.type === 'list' || hardware.kind === nicKind) && !imported.lines.has(hardware.key)
-    const successor = isGone ? changes.find(isSuccessor) : undefined
-    if (successor === undefined) return null
-    const reason = `${describeGuestKey(hardware.key)} may have become ${describeGuestKey(successor.entry)}, which the lab cannot express`
-    return { reason, next: `${changeByHandAdvice}, or remove the old one from guests/${guest.host.name}.yaml` }
-  }
+  if (actual === undefined) return findRemovalObstacle(guest, hardware)
   if (kind === optionKind || line.owner !== undefined) return findOptionObstacle(guest, line, change)
   // An import reads every value of the other kinds.
   if (imported.lines.has(entry) || !(hasItems(kind) || kind.holdsData === true)) return null
@@ -93,11 +83,22 @@ export function findGuestObstacle(guest: PulledGuest, change: SettingDifference)
   return { reason, ...isQuiet }
 }
 
-function findOptionObstacle(
-  { host }: PulledGuest,
-  { name, owner }: GuestKey,
-  { wanted, actual = '' }: SettingDifference,
-): Obstacle | null {
+/** NICs and devices have no slot in the lab, so one that was edited looks like a removed one and a new one. */
+function findRemovalObstacle(guest: PulledGuest, { kind, key }: GuestKey): Obstacle | null {
+  const { host, working, imported } = guest
+  if ((kind.type !== 'list' && kind !== nicKind) || imported.lines.has(key)) return null
+  for (const { entry, actual } of guest.changes) {
+    const isKnown = imported.lines.has(entry) || working.lines.has(entry)
+    if (actual === undefined || isKnown || parseGuestKey(entry).kind !== kind) continue
+    const reason = `${describeGuestKey(key)} may have become ${describeGuestKey(entry)}, which the lab cannot express`
+    return { reason, next: `${changeByHandAdvice}, or remove the old one from guests/${host.name}.yaml` }
+  }
+  return null
+}
+
+function findOptionObstacle({ host }: PulledGuest, line: GuestKey, change: SettingDifference): Obstacle | null {
+  const { name, owner } = line
+  const { wanted, actual = '' } = change
   const value = readOptionValue(name, actual)
   const refusal =
     owner === undefined ? findOptionKeyRefusal(host.guest!.type, name, value) : findSubOptionRefusal(owner.kind, name)
@@ -112,11 +113,9 @@ function findOptionObstacle(
   return isValidOptionValue(name, value) ? null : { reason: 'it has a character that the lab does not allow' }
 }
 
-function findDiskObstacle(
-  { host, node, view, working }: PulledGuest,
-  { key, kind }: GuestKey,
-  { wanted, actual = '' }: SettingDifference,
-): Obstacle | null {
+function findDiskObstacle(guest: PulledGuest, { key, kind }: GuestKey, change: SettingDifference): Obstacle | null {
+  const { host, node, view, working } = guest
+  const { wanted, actual = '' } = change
   const { type, vmid } = host.guest!
   const [place] = listLabDiskKeys(new Map([[key, actual]]), type === 'vm' ? 'qm' : 'pct').keys()
   const disk = listAttachedDisks(view).find((each) => each.place === place)
@@ -128,10 +127,8 @@ function findDiskObstacle(
   const gibibytes = disk.sizeBytes / 2 ** 30
   if (!(gibibytes % 1 > 0)) return { reason: 'it is not a volume with a size in GiB' }
   const command = `${type === 'vm' ? 'qm disk resize' : 'pct resize'} ${vmid} ${disk.slot} ${Math.ceil(gibibytes)}G`
-  return {
-    reason: `it has ${Number((gibibytes * 1024).toFixed(3))}MiB, and the lab takes only whole GiB`,
-    next: `round it up and pull again; on ${node}, run: ${command}`,
-  }
+  const reason = `it has ${Number((gibibytes * 1024).toFixed(3))}MiB, and the lab takes only whole GiB`
+  return { reason, next: `round it up and pull again; on ${node}, run: ${command}` }
 }
 
 /** Names the key that a change is for. The keys of all NICs, of a list and of the start order are valid only together. */
@@ -157,4 +154,15 @@ function findLabKey({ working, imported }: PulledGuest, line: GuestKey): KeyPath
   if (place?.optionsPath !== undefined)
     return line.owner === undefined ? ['create', 'storage'] : [...place.optionsPath, line.name]
   return kind.type === 'map' && kind !== nicKind ? place?.path : own
+}
+
+/** Whether each line of the kind has a place of its own in the guest's file. */
+export function hasItems({ type }: GuestKeyKind): boolean {
+  return type === 'map' || type === 'list'
+}
+
+/** The disk, NIC or device that a sub-option, a storage or a MAC address belongs to. Otherwise the key itself. */
+export function findHardwareKey(line: GuestKey): GuestKey {
+  if (line.kind === storageKind) return parseGuestKey(formatDiskKey(line.name))
+  return line.kind === macKind ? parseGuestKey(formatGuestKey(nicKind, line.name)) : (line.owner ?? line)
 }

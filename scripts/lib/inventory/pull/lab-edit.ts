@@ -1,6 +1,6 @@
 /** Edits of the lab's files, as values. Pure. */
 import { findKeySpelling } from '../../../../renderers/shared/formats/normalize-path.ts'
-import { asMap, unique } from '../../../../renderers/shared/collections.ts'
+import { asMap, unique, filterValues, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 import { valueAtPath } from '../../definition/value-at-path.ts'
 
 export type KeyPath = readonly string[]
@@ -20,7 +20,7 @@ export interface LabEdit extends PullSubject {
   readonly file: string
   readonly update: (value: unknown) => unknown
   /** Set if an account gains a right, in words. */
-  readonly grant?: string
+  readonly grant?: string | undefined
 }
 
 /** A change for which there is no edit. */
@@ -28,28 +28,20 @@ export interface PullObstacle extends PullSubject {
   readonly reason: string
 }
 
+export type PullChange = LabEdit | PullObstacle
+
 export const changeByHandAdvice = 'change it in Proxmox VE and pull again'
 
 /** Undefined removes the key, and also the maps that this leaves empty, unless `mayBeEmpty` accepts their path. */
-export function setValue(
-  root: unknown,
-  path: KeyPath,
-  value: unknown,
-  mayBeEmpty: (path: KeyPath) => boolean,
-): unknown {
-  const [key, parentPath] = [path.at(-1), path.slice(0, -1)]
+export function setValue(root: unknown, path: KeyPath, value: unknown, mayBeEmpty: (at: KeyPath) => boolean): unknown {
+  const key = path.at(-1)
   if (key === undefined) return value
   if (valueAtPath(root, path) === value) return root
-  const parent = asMap(valueAtPath(root, parentPath))
-  const entries = Object.entries({ ...parent, [findKeySpelling(parent, key)]: value }).filter(
-    ([, each]) => each !== undefined,
-  )
-  return setValue(
-    root,
-    parentPath,
-    entries.length > 0 || mayBeEmpty(parentPath) ? Object.fromEntries(entries) : undefined,
-    mayBeEmpty,
-  )
+  const parentPath = path.slice(0, -1)
+  const old = asMap(valueAtPath(root, parentPath))
+  const parent = filterValues({ ...old, [findKeySpelling(old, key)]: value }, (each) => each !== undefined)
+  const isKept = Object.keys(parent).length > 0 || mayBeEmpty(parentPath)
+  return setValue(root, parentPath, isKept ? parent : undefined, mayBeEmpty)
 }
 
 /** A file may have a single item in place of a list. */
@@ -59,6 +51,5 @@ export function asList(value: unknown): readonly unknown[] {
 
 /** Keeps the order of the items that stay. Returns undefined for an empty list. */
 export function updateList(old: unknown, items: readonly unknown[]): readonly unknown[] | undefined {
-  const list = unique([...asList(old).filter((item) => items.includes(item)), ...items])
-  return list.length === 0 ? undefined : list
+  return unlessEmpty(unique([...asList(old).filter((item) => items.includes(item)), ...items]))
 }

@@ -5,63 +5,124 @@ import { importGuestSettings } from '../../../../renderers/shared/guests/import-
 import { asMap } from '../../../../renderers/shared/collections.ts'
 import { guestDefaultsFile, readGuestDefaults, type GuestDefaults } from '../../definition/guest-defaults/defaults.ts'
 import { parseYaml } from '../../definition/yaml/parse-yaml.ts'
-import { indexCoManagedFiles } from '../../hosts/state/setting-drift.ts'
 import { importGuests, type GuestFact } from '../import-guests.ts'
 import { serializeHost } from '../serialize-lab.ts'
 import type { ClusterGuest } from './cluster-snapshot.ts'
 import { listGuestEdits } from './guest-edits.ts'
 import { fitNicsToNetworks, omitDefaults } from './guest-file.ts'
-import type { LabEdit, PullObstacle } from './lab-edit.ts'
-import type { PullState } from './pull-state.ts'
-import type { WorkingTree } from './working-tree.ts'
+import type { LabEdit, PullChange } from './lab-edit.ts'
+import { indexWorkingFiles, applyChanges, type PullState, type WorkingTree } from './working-tree.ts'
 
 interface GuestContext {
   readonly state: PullState
   readonly defaults: GuestDefaults
   readonly reservedTags: ReadonlySet<string>
-  readonly working: ReturnType<typeof indexCoManagedFiles>
+  readonly working: ReturnType<typeof indexWorkingFiles>
 }
 
 export function pullGuests(state: PullState): void {
-  const { sources, lab, rendering } = state.tree
-  const defaults = readGuestDefaults(
-    parseYaml(sources.find(({ path }) => path === guestDefaultsFile)?.text ?? '{}').value,
-    () => [],
-  )
-  const context = {
-    state,
-    defaults,
-    reservedTags: listReservedTags(state.tree, defaults),
-    working: indexCoManagedFiles(Object.values(rendering.hosts)),
-  }
-  const hosts = new Map(Object.values(lab.hosts).map((host) => [host.guest?.vmid, host]))
-  const edits: (LabEdit | PullObstacle)[] = []
-  for (const guest of state.cluster.guests.filter(
-    ({ fact }) => state.selectedVmids?.includes(fact.vmid) ?? fact.isTemplate !== true,
-  )) {
-    const host = hosts.get(guest.fact.vmid)
-    const { name = guest.fact.name } = host ?? {}
-    if (guest.whyTemporary !== null)
-      state.notes.push(`${name} (${guest.fact.vmid}) is skipped, because ${guest.whyTemporary}`)
+  const { tree, selectedVmids } = state
+  const defaultsText = tree.sources.find(({ path }) => path === guestDefaultsFile)?.text ?? '{}'
+  const defaults = readGuestDefaults(parseYaml(defaultsText).value, () => [])
+  const context = { state, defaults, reservedTags: listReservedTags(tree, defaults), working: indexWorkingFiles(tree) }
+  const hosts = new Map(Object.values(tree.lab.hosts).map((host) => [host.guest?.vmid, host]))
+  const changes: PullChange[] = []
+  for (const guest of state.cluster.guests) {
+    const { name, vmid, type, isTemplate } = guest.fact
+    const isSelected = selectedVmids?.includes(vmid) ?? isTemplate !== true
+    if (!isSelected) continue
+    const host = hosts.get(vmid)
+    const skip = (why: string) => state.notes.push(`${host?.name ?? name} (${vmid}) is skipped, because ${why}`)
+    if (guest.whyTemporary !== null) skip(guest.whyTemporary)
+    else if (host === undefined && guest.wasManaged && selectedVmids === null)
+      skip(`its VMID was removed from the lab; to add it, run "quorate pull ${vmid}"`)
     else if (host === undefined) addGuest(context, guest)
-    else if (host.guest?.type === guest.fact.type)
-      edits.push(...listNodeEdits(state, guest, host), ...listSettingEdits(context, guest, host))
+    else if (host.guest?.type === type)
+      changes.push(...listNodeEdits(state, guest, host), ...listSettingEdits(context, guest, host))
   }
-  state.apply(edits)
+  applyChanges(state, changes)
 }
 
 /** A valid lab selects no tag that no host has, except in its defaults and in lab/files/. */
 function listReservedTags({ lab, sources }: WorkingTree, { byTag }: GuestDefaults): ReadonlySet<string> {
-  const texts = [
-    JSON.stringify(lab.services),
-    ...sources.flatMap(({ path, text }) => (path.endsWith('.njk') ? [text] : [])),
-  ]
+  const templates = sources.filter(({ path }) => path.endsWith('.njk'))
+  const texts = [JSON.stringify(lab.services), ...templates.map(({ text }) => text)]
   const words = new Set(texts.flatMap((text) => [/[\w-]+/g, /[\w+.-]+/g].flatMap((word) => text.match(word) ?? [])))
   return new Set([
     ...Object.values(lab.hosts).flatMap(({ name, tags }) => [name, ...tags.filter((tag) => words.has(tag))]),
     ...byTag.keys(),
     ...Object.keys(lab.files).map((path) => path.split('/')[0] ?? ''),
   ])
+}
+
+function addGuest(context: GuestContext, { fact, path }: ClusterGuest): void {
+  const { state, defaults, reservedTags } = context
+  const { lab, sources } = state.tree
+  const remarks: ImportRemark[] = []
+  const fileNames = sources.flatMap((source) => /^guests\/(.*)\.yaml$/.exec(source.path)?.[1] ?? [])
+  const takenNames = [...fileNames, ...reservedTags, ...Object.values(lab.hosts).flatMap(({ tags }) => tags)]
+  const found = readGuest(context, fact, takenNames, remarks)
+  for (const { message } of remarks) state.notes.push(message)
+  if (found === undefined) return
+  const host = fitNicsToNetworks(lab, found, state.cluster.texts.get(path) ?? '')
+  const edit = { subject: `the guest ${host.name} (${fact.vmid})`, file: `guests/${host.name}.yaml` }
+  applyChanges(state, [{ ...edit, update: () => omitDefaults(defaults, serializeHost(lab, host, host)) }])
+  // A guest that was created by hand rarely accepts the deployer's key.
+  if ((state.tree.rendering.hosts[host.name]?.parts ?? []).length === 0) return
+  applyChanges(state, [{ ...edit, update: (file) => ({ ...asMap(file), os: 'other' }) }])
+  const note = `${host.name} has "os: other", so that it gets no files from the services for all guests; remove that once quorate can log in`
+  state.notes.push(note)
+}
+
+function listNodeEdits(state: PullState, { fact, path, isUnderHa }: ClusterGuest, { name, guest }: Host): LabEdit[] {
+  const { node, vmid } = fact
+  const wanted = guest?.node ?? ''
+  const deployed = state.cluster.deployed.get(path)?.path.split('/')[4] ?? wanted
+  if (node === wanted || node === deployed) return []
+  const home = state.facts.get(wanted)
+  const isHomeDrained = home === undefined || home.isUpkeepOpen === true || home.maintenance?.node === home.host
+  const isMoving = [...state.facts.values()].some(({ relocations }) => relocations?.some((each) => each.vmid === vmid))
+  const update = (file: unknown) => ({ ...asMap(file), node })
+  if (deployed !== wanted) state.conflicts.push(`${name}: node is ${node}, the lab says ${wanted}`)
+  else if (state.selectedVmids === null && (isUnderHa || isMoving || isHomeDrained))
+    state.notes.push(`${name} may be on ${node} only for now; to make that its node, run "quorate pull ${name}"`)
+  else return [{ subject: `the node of ${name}`, file: `guests/${name}.yaml`, update }]
+  return []
+}
+
+function listSettingEdits(context: GuestContext, guest: ClusterGuest, host: Host): readonly PullChange[] {
+  const { state, defaults, reservedTags, working } = context
+  const { tree, cluster, notes } = state
+  const { tags = [], pendingKeys, feet, node } = guest.fact
+  const { name } = host
+  const plan = tree.rendering.guests?.[name]
+  const deployed = cluster.deployed.get(guest.path)
+  const found = readGuest(context, keepFirstDisk(guest, host))
+  if (plan === undefined || deployed === undefined || found?.guest?.create === undefined) return []
+  // An import or an earlier pull has reported what the lab lacks of such a guest.
+  const isQuiet = state.selectedVmids === null && cluster.untouched.has(guest.path)
+  // Proxmox VE may have written a tag of the lab in lower case.
+  const asStored = (tag: string) => (tags.includes(tag) ? tag : tag.toLowerCase())
+  const kept = host.tags.filter((tag) => tags.includes(asStored(tag)))
+  const added = tags.filter((tag) => !kept.map(asStored).includes(tag))
+  for (const tag of added.filter((each) => !isQuiet && !found.tags.includes(each)))
+    notes.push(`the tag "${tag}" stays on ${name} only, because the lab would select hosts by it`)
+  if (!isQuiet && feet.length > Object.keys(found.addresses).length)
+    notes.push(`a NIC of ${name} is not pulled, because it has no address or no network of its own in networks.yaml`)
+  const pending = pendingKeys?.join(', ')
+  if (pending !== undefined)
+    notes.push(`${name} has pending changes of ${pending}, which apply at its next start; the lab gets the new values`)
+  const imported = { ...found, tags: [...kept, ...added.filter((tag) => found.tags.includes(tag))] }
+  const versions = { deployed, working: working.get(guest.path), text: cluster.texts.get(guest.path) ?? '' }
+  return listGuestEdits(tree.lab, reservedTags, { ...versions, host, plan, node, defaults, isQuiet, imported })
+}
+
+/** An import takes the first disk of a VM from the boot order, but the lab's one stays the first if that order changes. */
+function keepFirstDisk({ fact, config }: ClusterGuest, { guest }: Host): GuestFact {
+  if (fact.type !== 'vm') return fact
+  const values = new Map(config.values).set('boot', `order=${bootDiskSlot(guest?.create ?? {})}`)
+  const { create } = importGuestSettings(fact.type, fact.vmid, { ...config, values })
+  return { ...fact, create: { ...create, options: fact.create?.options ?? {} } }
 }
 
 function readGuest(
@@ -75,102 +136,4 @@ function readGuest(
   const nodes = listNodes(tree.lab)
   const reservedTags = [...context.reservedTags, ...cluster.guests.map((each) => each.fact.name)]
   return importGuests([fact], { nodes, networks, remarks, areExisting: true, takenNames, reservedTags })[0]
-}
-
-/** An import takes the first disk of a VM from the boot order, but the lab's one stays the first if that order changes. */
-function keepFirstDisk({ fact, config }: ClusterGuest, { guest }: Host): ClusterGuest['fact'] {
-  if (fact.type !== 'vm') return fact
-  const values = new Map(config.values).set('boot', `order=${bootDiskSlot(guest?.create ?? {})}`)
-  const { create } = importGuestSettings(fact.type, fact.vmid, { ...config, values })
-  return { ...fact, create: { ...create, options: fact.create?.options ?? {} } }
-}
-
-function listSettingEdits(context: GuestContext, guest: ClusterGuest, host: Host): readonly (LabEdit | PullObstacle)[] {
-  const { state, defaults, reservedTags, working } = context
-  const {
-    fact: { tags = [], pendingKeys, feet },
-    path,
-  } = guest
-  const [plan, deployed] = [state.tree.rendering.guests?.[host.name], state.cluster.deployed.get(path)]
-  const found = readGuest(context, keepFirstDisk(guest, host), [], [])
-  if (plan === undefined || deployed === undefined || found?.guest?.create === undefined) return []
-  // An import or an earlier pull has reported what the lab lacks of such a guest.
-  const isQuiet = state.selectedVmids === null && state.cluster.untouched.has(path)
-  // Proxmox VE may have written a tag of the lab in lower case.
-  const asStored = (tag: string) => (tags.includes(tag) ? tag : tag.toLowerCase())
-  const kept = host.tags.filter((tag) => tags.includes(asStored(tag)))
-  const added = tags.filter((tag) => !kept.map(asStored).includes(tag))
-  for (const tag of added.filter((each) => !isQuiet && !found.tags.includes(each)))
-    state.notes.push(`the tag "${tag}" stays on ${host.name} only, because the lab would select hosts by it`)
-  if (!isQuiet && feet.length > Object.keys(found.addresses).length)
-    state.notes.push(
-      `a NIC of ${host.name} is not pulled, because it has no address or no network of its own in networks.yaml`,
-    )
-  if (pendingKeys !== undefined)
-    state.notes.push(
-      `${host.name} has pending changes of ${pendingKeys.join(', ')}, which apply at its next start; the lab gets the new values`,
-    )
-  const versions = {
-    host,
-    plan,
-    node: guest.fact.node,
-    isQuiet,
-    imported: { ...found, tags: [...kept, ...added.filter((tag) => found.tags.includes(tag))] },
-    deployed,
-    working: working.get(path),
-    text: state.cluster.texts.get(path) ?? '',
-  }
-  return listGuestEdits(state.tree.lab, defaults, reservedTags, versions)
-}
-
-function listNodeEdits(
-  state: PullState,
-  { fact: { node, vmid }, path, isUnderHa }: ClusterGuest,
-  { name, guest }: Host,
-): readonly LabEdit[] {
-  const wanted = guest?.node ?? ''
-  const deployed = state.cluster.deployed.get(path)?.path.split('/')[4] ?? wanted
-  if (node === wanted || node === deployed) return []
-  const home = state.facts.get(wanted)
-  const isHomeDrained = home === undefined || home.isUpkeepOpen === true || home.maintenance?.node === home.host
-  const isMoving = [...state.facts.values()].some(({ relocations }) => relocations?.some((each) => each.vmid === vmid))
-  if (deployed !== wanted) state.conflicts.push(`${name}: node is ${node}, the lab says ${wanted}`)
-  else if (state.selectedVmids === null && (isUnderHa || isMoving || isHomeDrained))
-    state.notes.push(`${name} may be on ${node} only for now; to make that its node, run "quorate pull ${name}"`)
-  else
-    return [
-      { subject: `the node of ${name}`, file: `guests/${name}.yaml`, update: (file) => ({ ...asMap(file), node }) },
-    ]
-  return []
-}
-
-function addGuest(context: GuestContext, guest: ClusterGuest): void {
-  const { state, defaults } = context
-  const { lab, sources } = state.tree
-  const { vmid } = guest.fact
-  if (guest.wasManaged && state.selectedVmids === null) {
-    state.notes.push(
-      `${guest.fact.name} (${vmid}) is skipped, because its VMID was removed from the lab; to add it, run "quorate pull ${vmid}"`,
-    )
-    return
-  }
-  const remarks: ImportRemark[] = []
-  const fileNames = sources.flatMap(({ path }) => /^guests\/(.*)\.yaml$/.exec(path)?.[1] ?? [])
-  const found = readGuest(
-    context,
-    guest.fact,
-    [...fileNames, ...context.reservedTags, ...Object.values(lab.hosts).flatMap(({ tags }) => tags)],
-    remarks,
-  )
-  state.notes.push(...remarks.map(({ message }) => message))
-  if (found === undefined) return
-  const host = fitNicsToNetworks(lab, found, state.cluster.texts.get(guest.path) ?? '')
-  const edit = { subject: `the guest ${host.name} (${vmid})`, file: `guests/${host.name}.yaml` }
-  state.apply([{ ...edit, update: () => omitDefaults(defaults, serializeHost(lab, host, host)) }])
-  // A guest that was created by hand rarely accepts the deployer's key.
-  if ((state.tree.rendering.hosts[host.name]?.parts ?? []).length === 0) return
-  state.apply([{ ...edit, update: (file) => ({ ...asMap(file), os: 'other' }) }])
-  state.notes.push(
-    `${host.name} has "os: other", so that it gets no files from the services for all guests; remove that once quorate can log in`,
-  )
 }

@@ -13,7 +13,9 @@ import {
   indexCoManagedFiles,
   listSettingDifferences,
 } from '../../hosts/state/setting-drift.ts'
-import type { LabEdit } from './lab-edit.ts'
+import type { CoManagedFileManifest } from '../../hosts/state/shared-entries.ts'
+import type { LabEdit, PullChange } from './lab-edit.ts'
+import type { ClusterScan, ClusterSnapshot } from './cluster-snapshot.ts'
 
 export interface WorkingTree {
   readonly sources: readonly LabSourceFile[]
@@ -21,94 +23,101 @@ export interface WorkingTree {
   readonly rendering: LabRendering
 }
 
-export interface EditingContext {
+export interface PullInput extends ClusterScan {
+  readonly tree: WorkingTree
   readonly renderers: readonly Renderer[]
   /** The path of lab.schema.json, relative to the lab's folder. */
   readonly schema: string
-  /** The cluster's files that can be pulled, by the paths of `indexCoManagedFiles`. */
-  readonly texts: ReadonlyMap<string, string>
+  /** The names or VMIDs of the guests to limit the pull to. */
+  readonly guests: readonly string[]
 }
 
-export interface EditedTree {
-  readonly tree: WorkingTree
-  readonly applied: readonly LabEdit[]
-  /** With the reason for each. */
-  readonly refused: ReadonlyMap<LabEdit, string>
+/** What a pull has collected so far. */
+export interface PullState extends PullInput {
+  tree: WorkingTree
+  readonly cluster: ClusterSnapshot
+  /** The VMIDs that the pull is limited to, or null. */
+  readonly selectedVmids: readonly number[] | null
+  readonly permissions: string[]
+  readonly conflicts: string[]
+  readonly notes: string[]
 }
 
-export function applyEdits(context: EditingContext, start: WorkingTree, edits: readonly LabEdit[]): EditedTree {
-  const combined = tryEdits(context, start, edits)
-  if (typeof combined !== 'string') return combined
-  let tree = start
-  const applied: LabEdit[] = []
-  const refused = new Map(edits.map((edit) => [edit, combined]))
+/** Makes those of the edits that the lab can take, and notes the others. */
+export function applyChanges(state: PullState, changes: readonly PullChange[]): void {
+  const edits = changes.filter((each) => 'update' in each)
+  const refusals = applyEdits(state, edits)
+  for (const change of changes) {
+    const { subject, next, isQuiet } = change
+    const reason = 'reason' in change ? change.reason : refusals.get(change)
+    if (reason !== undefined && isQuiet !== true)
+      state.notes.push(`${subject} is not pulled: ${reason}${next === undefined ? '' : `; ${next}`}`)
+  }
+}
+
+/** Tries the edits together, and then one by one. Returns the reason for each that is refused. */
+function applyEdits(state: PullState, edits: readonly LabEdit[]): ReadonlyMap<LabEdit, string> {
+  const combined = tryEdits(state, edits)
+  if (combined === null) return new Map()
+  const refusals = new Map(edits.map((edit) => [edit, combined]))
   // An edit may need one that comes after it.
-  for (let count = edits.length > 1 ? Infinity : 0; refused.size < count;) {
-    count = refused.size
-    for (const edit of refused.keys()) {
-      const result = tryEdits(context, tree, [edit])
-      if (typeof result === 'string') {
-        refused.set(edit, result)
-        continue
-      }
-      tree = result.tree
-      applied.push(...result.applied)
-      refused.delete(edit)
+  for (let count = edits.length > 1 ? Infinity : 0; refusals.size < count;) {
+    count = refusals.size
+    for (const edit of refusals.keys()) {
+      const reason = tryEdits(state, [edit])
+      if (reason === null) refusals.delete(edit)
+      else refusals.set(edit, reason)
     }
   }
-  return { tree, applied, refused }
+  return refusals
 }
 
-/** Returns the reason if they cannot all be made. */
-function tryEdits(context: EditingContext, start: WorkingTree, edits: readonly LabEdit[]): EditedTree | string {
-  const files = new Map(start.sources.map((source) => [source.path, source]))
+/** Makes all of the edits, or makes none and returns the reason. */
+function tryEdits(state: PullState, edits: readonly LabEdit[]): string | null {
+  const files = new Map(state.tree.sources.map((source) => [source.path, source]))
+  const schema = `../${state.schema}`
   const applied: LabEdit[] = []
   for (const edit of edits) {
     const old = files.get(edit.file)?.text
     const before = old === undefined ? undefined : structuredClone(parseYaml(old).value)
     const value = edit.update(before)
     if (isDeepStrictEqual(before, value)) continue
-    const text =
-      old === undefined
-        ? formatYamlWithSchemaHeader(
-            value,
-            `../${context.schema}`,
-            edit.file.startsWith('guests/') ? 'guest' : 'proxmox',
-          )
-        : patchYaml(old, value)
+    const kind = edit.file.startsWith('guests/') ? 'guest' : 'proxmox'
+    const text = old === undefined ? formatYamlWithSchemaHeader(value, schema, kind) : patchYaml(old, value)
     if (text === null) return `${edit.file} cannot be edited there, for example because of a YAML anchor`
     files.set(edit.file, { path: edit.file, text })
     applied.push(edit)
   }
-  if (applied.length === 0) return { tree: start, applied, refused: new Map() }
+  if (applied.length === 0) return null
   const sources = [...files.values()].toSorted((a, b) => (a.path < b.path ? -1 : 1))
-  const { lab, errors, secrets } = parseAndValidateLab(sources, '', context.renderers)
+  const { lab, errors, secrets } = parseAndValidateLab(sources, '', state.renderers)
   if (lab === null) return errors[0]?.message ?? ''
-  const { rendering, findings } = renderLab(lab, context.renderers, secrets.fingerprints)
+  const { rendering, findings } = renderLab(lab, state.renderers, secrets.fingerprints)
   const tree = { sources, lab, rendering }
-  return (
-    findings.find(({ severity }) => severity === 'error')?.message ??
-    findSideEffect(context, start, tree) ?? { tree, applied, refused: new Map() }
-  )
+  const reason = findings.find(({ severity }) => severity === 'error')?.message ?? findSideEffect(state, tree)
+  if (reason !== null) return reason
+  state.tree = tree
+  for (const { grant } of applied) if (grant !== undefined) state.permissions.push(grant)
+  return null
 }
 
-function findSideEffect({ texts }: EditingContext, before: WorkingTree, after: WorkingTree): string | undefined {
-  const listDifferences = ({ rendering }: WorkingTree) =>
-    [...indexCoManagedFiles(Object.values(rendering.hosts))].flatMap(([path, file]) =>
-      (texts.has(path) ? listSettingDifferences(file, texts.get(path)!) : []).map((each) =>
-        describeSettingDifference(after.rendering, path, each),
-      ),
-    )
+function findSideEffect({ cluster: { texts }, tree: before }: PullState, after: WorkingTree): string | null {
+  const listDifferences = (tree: WorkingTree) =>
+    [...indexWorkingFiles(tree)].flatMap(([path, file]) => {
+      const differences = texts.has(path) ? listSettingDifferences(file, texts.get(path)!) : []
+      return differences.map((each) => describeSettingDifference(after.rendering, path, each))
+    })
   const known = new Set(listDifferences(before))
   const added = listDifferences(after).find((text) => !known.has(text))
   if (added !== undefined) return `a deployment would then change the cluster (${added})`
-  const moved = Object.entries(before.rendering.guests ?? {}).find(
-    ([name, { storage }]) =>
-      after.lab.hosts[name]?.guest?.create?.storage === undefined &&
-      after.rendering.guests?.[name]?.storage !== storage,
-  )
-  return (
-    moved &&
-    `the default storage of ${moved[0]} would change; first write  storage: ${moved[1].storage}  under its "create"`
-  )
+  for (const [name, { storage }] of Object.entries(before.rendering.guests ?? {})) {
+    const usesDefault = after.lab.hosts[name]?.guest?.create?.storage === undefined
+    if (usesDefault && after.rendering.guests?.[name]?.storage !== storage)
+      return `the default storage of ${name} would change; first write  storage: ${storage}  under its "create"`
+  }
+  return null
+}
+
+export function indexWorkingFiles({ rendering }: WorkingTree): ReadonlyMap<string, CoManagedFileManifest> {
+  return indexCoManagedFiles(Object.values(rendering.hosts))
 }
