@@ -5,7 +5,7 @@
 import { renderers } from '../../renderers/index.ts'
 import type { Id } from '../../renderers/shared/model/lab.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
-import { addEmptyBundlesForRemovedNodes } from '../../scripts/lib/hosts/state/deployed-rendering.ts'
+import { addEmptyBundlesForRemovedNodes } from '../../scripts/lib/hosts/state/removals.ts'
 import { listJumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import type { LabValues } from './lab-files.ts'

@@ -6,10 +6,7 @@ import type { Json, PerHost } from '../../renderers/renderer.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import { listSshRouteEndpoints } from '../../scripts/lib/bundle/ssh-route.ts'
 import type { HostConfigBundle, ServicePartManifest, LabRendering } from '../../scripts/lib/bundle/rendering.ts'
-import {
-  listHostsWithManagedFiles,
-  addEmptyBundlesForRemovedNodes,
-} from '../../scripts/lib/hosts/state/deployed-rendering.ts'
+import { listHostsWithManagedFiles, addEmptyBundlesForRemovedNodes } from '../../scripts/lib/hosts/state/removals.ts'
 import { releaseHostsFromManagement, type UnmanageHostsOutcome } from '../../scripts/lib/procedures/release.ts'
 import { parseKnownHosts } from '../../scripts/lib/ssh/known-hosts.ts'
 import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'

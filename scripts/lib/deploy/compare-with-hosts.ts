@@ -21,7 +21,8 @@ import {
   type PendingFileChangeAssessment,
 } from '../hosts/state/assess.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
-import { rebuildDeployedStateFromManifests, refreshServicePartRemovalRules } from '../hosts/state/deployed-rendering.ts'
+import { rebuildDeployedStateFromManifests } from '../hosts/state/deployed-rendering.ts'
+import { refreshServicePartRemovalRules } from '../hosts/state/removals.ts'
 import { fileSerialNumbersByPath } from '../hosts/state/survey.ts'
 import { findCompletedManualServiceChanges } from '../engine/plan-or-refuse.ts'
 import type { DeploymentRun } from '../engine/run.ts'

@@ -20,7 +20,7 @@ import {
   markKeptFileSecretsUpToDate,
   findUnmanagedRunningServiceParts,
 } from '../hosts/state/assumed-state.ts'
-import { readLiveGuestSettings } from '../hosts/state/setting-drift.ts'
+import { readLiveGuestSettings } from '../hosts/state/guest-options.ts'
 import { fileSerialNumbersByPath } from '../hosts/state/survey.ts'
 import { observeHosts, planSafeRolloutOrThrow, type RolloutPlannerInput } from '../engine/plan-or-refuse.ts'
 import type { Hosts } from '../hosts/hosts.ts'

@@ -2,7 +2,7 @@
 import type { LabRendering } from '../bundle/rendering.ts'
 import { loadHostsFromEarlierRevisions } from '../bundle/revisions/previous-hosts.ts'
 import type { DeployRequest } from '../engine/request.ts'
-import { listHostsWithManagedFiles, addEmptyBundlesForRemovedNodes } from '../hosts/state/deployed-rendering.ts'
+import { listHostsWithManagedFiles, addEmptyBundlesForRemovedNodes } from '../hosts/state/removals.ts'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { listRenderedFileChanges } from '../bundle/compare.ts'
 import { lastDeployedCommitGitRef } from '../bundle/revisions/git.ts'

@@ -219,7 +219,6 @@ async function areBatchGroupsHealthy(
 }
 
 /** Reports the optional actions that failed in a confirmed step. */
-/** Reports the optional actions that failed in a confirmed step. */
 function warnOfFailedActions(run: LockedDeploymentRun, failures: readonly HostActionFailure[] = []): void {
   const warnings = failures.map(({ host, problem, usedToWork }) =>
     usedToWork

@@ -75,22 +75,27 @@ export function groupOutageRefusal(model: PlannerModel, draft: DraftStep, count:
   const change = { group, service, part, host }
   const dangling = model.danglingAddresses.get(group)
   if (dangling !== undefined) return { ...change, ...explainDanglingAddresses(group, dangling) }
-  const { waysOut = [], members = [] } = model.before.groups.get(group) ?? {}
   const unit = kind === 'quorum' ? 'vote' : 'member'
   const verb = draft.kind === 'removed' ? 'removing' : 'changing'
   const hosts = lockstep === null ? host : `${writtenHosts(draft).join(', ')} together (${lockstep.why})`
   const why = `${verb} ${part} on ${hosts} reduces ${group} from ${before} to ${during} of ${count.total} ${unit}s (needs ${needs})`
+  return { ...change, why, waysOut: listWaysOut(model, draft, count.margin, unit) }
+}
+
+function listWaysOut(model: PlannerModel, draft: DraftStep, margin: GroupFailureMargin, unit: string): string[] {
+  const { group, kind } = margin
+  const { waysOut = [], members = [] } = model.before.groups.get(group) ?? {}
   // Adding a member does not help if all members must change together (lockstep), because the new one would be
   // interrupted too.
-  if (lockstep === null) {
-    const addMember = `give ${group} one more ${unit} that does not depend on ${host}`
-    return { ...change, why, waysOut: [...waysOut, addMember, acceptOutageHint(group)] }
+  if (draft.lockstep === null) {
+    const addMember = `give ${group} one more ${unit} that does not depend on ${firstHost(draft)}`
+    return [...waysOut, addMember, acceptOutageHint(group)]
   }
   const accept = `${acceptOutageHint(group)}  (up to ${draft.maxSeconds} s)`
   const addNetwork = `avoid the outage by first deploying a second network for ${group}, if the service supports one ("quorate check" shows how)`
   // Only the network under the members changes, such as their VPN.
   const isCarried = members.every(({ id }) => !draft.ownMembers.includes(id))
-  return { ...change, why, waysOut: isCarried && kind === 'quorum' ? [addNetwork, accept] : [accept] }
+  return isCarried && kind === 'quorum' ? [addNetwork, accept] : [accept]
 }
 
 /** For a step that removes a group's last member while files of the lab still refer to the group's addresses. */

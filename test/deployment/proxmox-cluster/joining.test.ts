@@ -5,7 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Group, GroupMember, Probe } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../../scripts/lib/bundle/rendering.ts'
-import { addEmptyBundlesForRemovedNodes } from '../../../scripts/lib/hosts/state/deployed-rendering.ts'
+import { addEmptyBundlesForRemovedNodes } from '../../../scripts/lib/hosts/state/removals.ts'
 import {
   buildGroupHealthCheckSpec,
   type RolloutProgressLookup,

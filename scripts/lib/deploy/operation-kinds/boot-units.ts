@@ -1,7 +1,7 @@
 /** Makes the lab's units start at boot. A repair restarts nothing, and remains if the run is rolled back. */
 import { canUnitBlockAccess } from '../../../../renderers/shared/boot/essential-units.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
-import { repairUnitsOnHost } from '../../hosts/client/packages.ts'
+import { repairUnitsOnHost } from '../../hosts/client/units.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployOperation, OperationKind, DeployContext } from '../../engine/operation-kind.ts'
 import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'

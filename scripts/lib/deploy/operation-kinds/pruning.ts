@@ -1,6 +1,6 @@
 /** Pauses the pruning of backup jobs that move to another place, and resumes it once that place has been listed. */
 import { refused } from '../../failure.ts'
-import { replaceJobsFile, writeFormerJobs } from '../../hosts/client/proxmox-cluster.ts'
+import { replaceJobsFile, writeFormerJobs } from '../../hosts/client/proxmox-config.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import { listPruningJobs, type PruningJob } from '../../proxmox/cluster/config/backup-loss.ts'
 import { adviseOnPveConfigProblems, readPveConfigFiles } from '../../proxmox/cluster/config/config-files.ts'

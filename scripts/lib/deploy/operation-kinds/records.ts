@@ -8,8 +8,8 @@ import {
   listUpdatesOfInspectedGuests,
   planStoppedGuestRecords,
   writeGuestRecords,
-  updateHostManifests,
-} from '../../engine/host-records.ts'
+} from '../../engine/guest-records.ts'
+import { updateHostManifests } from '../../engine/host-records.ts'
 import { writeRecoveryRecords } from '../../hosts/client/recovery.ts'
 import { collectRecoveries } from '../../hosts/open-work/list.ts'
 import { defineBookkeeping } from './define.ts'

@@ -23,9 +23,9 @@ import {
   indexCoManagedFiles,
   compareDriftWithLab,
   listSettingDifferences,
-  describeSettingDifference,
   type SettingDifference,
 } from '../../hosts/state/setting-drift.ts'
+import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { inflect, formatNamesWithHasOrHave, pluralize } from '../../../../renderers/shared/words.ts'
 import { attachDiskKind } from '../operation-kinds/guest-disks.ts'

@@ -10,6 +10,7 @@ import type { DeploymentRun } from '../run.ts'
 import type { FailedDeploymentRecord } from '../../hosts/open-work/records.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { nullForFailure } from '../../failure.ts'
+import { formatHostPath } from '../../hosts/host-path.ts'
 
 /**
  * Stores the failed steps, and adds their files to the outcome. Stores nothing outside a repository, if the run started
@@ -25,7 +26,7 @@ export async function recordFailedSteps(run: DeploymentRun, outcome: DeployOutco
   })
   const steps = changes
     .filter(({ length }) => length > 0)
-    .map((each) => Object.fromEntries(each.map((change) => [nameFile(change), change.after])))
+    .map((each) => Object.fromEntries(each.map((change) => [formatHostPath(change), change.after])))
   const json = `${canonicalJson({ commit, fence: session.fence, steps })}\n`
   // A host whose state is unknown may not answer, and the run would only wait for it again.
   const hosts = unique(changes.flat().map(({ host }) => host)).filter(
@@ -46,7 +47,7 @@ export const nameFile = ({ host, path }: FileChange): string => `${host}:${path}
 export function findRepeatedChanges({ steps }: FailedDeploymentRecord, changes: readonly FileChange[]): FileChange[][] {
   return steps.flatMap((files) => {
     const repeated = Object.entries(files).map(([name, hash]) =>
-      changes.find((change) => nameFile(change) === name && change.after === hash),
+      changes.find((change) => formatHostPath(change) === name && change.after === hash),
     )
     return repeated.every((change) => change !== undefined) ? [repeated] : []
   })

@@ -37,7 +37,7 @@ import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { unique, mapValues } from '../../../../renderers/shared/collections.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import type { RolloutStepContext } from '../step/context.ts'
-import { nameFile } from './failed-files.ts'
+import { formatHostPath } from '../../hosts/host-path.ts'
 
 /** Returns exit code 3 if everything is as before, or 4 if changes remain that an administrator must check. */
 export async function rollBackConfirmedSteps(
@@ -271,7 +271,7 @@ function mayBePartlyRolledBack(step: Step, { rollout }: RolloutState, ends: Step
 }
 
 function listChangedFiles(steps: readonly Step[], isWanted: (change: FileChange) => boolean = () => true): string[] {
-  return steps.flatMap(({ writes }) => writes).flatMap(({ changes }) => changes.filter(isWanted).map(nameFile))
+  return steps.flatMap(({ writes }) => writes).flatMap(({ changes }) => changes.filter(isWanted).map(formatHostPath))
 }
 
 /**

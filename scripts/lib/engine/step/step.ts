@@ -20,7 +20,7 @@ import { describeGuestChangeNeedingRestart } from '../../hosts/state/guest-optio
 import { diagnoseProbeFailures, recordGroupHealth, type ProbeFailureDiagnosis } from '../../hosts/groups/diagnosis.ts'
 import { restartFailedGuestUnits } from './changed-guests.ts'
 import { isConcurrentWriteError, detectOverwrittenConfigEntries } from './files/concurrent-writes.ts'
-import { confirmStepOnHost } from './files/stage-step.ts'
+import { confirmStepOnHost } from './confirm.ts'
 import { secondsReservedForStepConfirm, adviseOnSlowStep } from './deadline.ts'
 import { withHaDisarmWindow, type HaDisarmWindow } from './proxmox-ha/disarm.ts'
 import {

@@ -1,7 +1,6 @@
-/** Runs apt on a host, in a systemd unit that outlives the connection, and enables or disables the packages' units. */
+/** Runs apt on a host, in a systemd unit that outlives the connection, and disables new units until they are deployed. */
 import { createMalformedHostReplyError } from '../call-errors.ts'
 import { callHostScriptVerb, scriptUploadLine } from '../protocol/call.ts'
-import type { VerbReply } from '../protocol/verbs.ts'
 import type { Session } from '../session.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 
@@ -72,23 +71,4 @@ export async function updateUnitsDisabledUntilDeployed(
 /** Switches apt to Proxmox's "enterprise" or "no-subscription" repositories. */
 export async function setProxmoxRepository(session: Session, host: string, repository: string): Promise<void> {
   await callHostScriptVerb(session, host, 'repository', { args: [repository], timeoutMs: 60_000 })
-}
-
-export interface UnitRepair {
-  /**
-   * "add-wants" links the unit from multi-user.target. "start" leaves a running unit alone. "check" only reports a
-   * unit that is not running.
-   */
-  readonly command: 'enable' | 'add-wants' | 'start' | 'check'
-  readonly unit: string
-}
-
-/** A command that fails is reported in the reply, and the others still run. */
-export function repairUnitsOnHost(
-  session: Session,
-  host: string,
-  repairs: readonly UnitRepair[],
-): Promise<VerbReply<'enable'>> {
-  const input = [...new Map(repairs.map(({ command, unit }) => [`${command} ${unit}`, [command, unit]])).values()]
-  return callHostScriptVerb(session, host, 'enable', { input, timeoutMs: 30_000 + 32_000 * input.length })
 }

@@ -212,3 +212,7 @@ function sourceField(file: StagedFile): string {
   if (file.op === 'keep') return file.recordedBefore ?? '-'
   return file.op === 'put' && typeof file.source === 'string' ? file.source : '-'
 }
+
+export function stagedText(file: StagedFile): string {
+  return file.op === 'put' && typeof file.source !== 'string' ? file.source.toString('latin1') : ''
+}

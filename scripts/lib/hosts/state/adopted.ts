@@ -8,6 +8,7 @@ import type { HostEffect, PerHost, Id } from '../../../../renderers/renderer.ts'
 import { refused } from '../../failure.ts'
 import type { Rollout, Step } from '../../rollout/rollout.ts'
 import { runBatchedHostCommands } from '../probe.ts'
+import { formatHostPath, type PathOnHost } from '../host-path.ts'
 import { isCoManagedFile, currentCoManagedFileOnHost } from './shared-entries.ts'
 import {
   wouldOverwriteUnmanagedFile,
@@ -20,7 +21,7 @@ import type { LabFacts, InspectedPathState } from './facts.ts'
 import { findBundleFileByPath, filesOfBundle } from './bundle-lookup.ts'
 import { inspectFilesOnHost } from './inspect.ts'
 import { buildDesiredFile, type DesiredFile } from './desired-file.ts'
-import { hostsSharingPmxcfs, formatHostPath, type PathOnHost } from './pmxcfs-sharing.ts'
+import { hostsSharingPmxcfs } from './pmxcfs-sharing.ts'
 
 export interface AdoptedExistingFile extends PathOnHost {
   /** bytes: identical to the rendered file. meaning: different text with the same meaning. */
@@ -45,7 +46,7 @@ export function findExistingFilesToAdopt(
 
 interface Candidate extends PathOnHost {
   readonly wanted: DesiredFile
-  readonly content: Buffer
+  readonly bytes: Buffer
   readonly onDisk: Extract<InspectedPathState, { readonly kind: 'file' }>
 }
 
@@ -62,17 +63,7 @@ export async function keepEquivalentHandWrittenFiles(
   secrets: SecretValueProvider | null,
   serials: Readonly<Record<Id, number>>,
 ): Promise<PendingFileChangeAssessment> {
-  const candidates: Candidate[] = []
-  for (const { host, path } of assessment.changes) {
-    const file = findBundleFileByPath(target.hosts[host], path)
-    const onDisk = facts.get(host)?.paths[path]
-    if (file === null || isCoManagedFile(file) || onDisk?.kind !== 'file') continue
-    // If quorate wrote the file itself, a difference means that the lab changed.
-    if (!isHandWritten(facts, file, host) || !hasValuesForAllFileSecrets(file, secrets)) continue
-    const live = currentCoManagedFileOnHost(facts, host, file)
-    const wanted = buildDesiredFile(target, file, secrets ?? emptySecretSource, serials, live)
-    if (typeof wanted.source !== 'string') candidates.push({ host, path, wanted, content: wanted.source, onDisk })
-  }
+  const candidates = listCandidates(facts, target, assessment.changes, secrets, serials)
   const equivalent = await filterEquivalent(session, candidates)
   if (equivalent.length === 0) return assessment
   const upToDateFiles = { ...assessment.upToDateFiles }
@@ -87,6 +78,28 @@ export async function keepEquivalentHandWrittenFiles(
   const changes = assessment.changes.filter((change) => !kept.has(formatHostPath(change)))
   const foreign = assessment.foreign.filter((name) => !kept.has(name))
   return { ...assessment, changes, foreign, upToDateFiles, exposed }
+}
+
+/** The hand-written files among `changes` whose rendered bytes are known, so that the two can be compared. */
+function listCandidates(
+  facts: LabFacts,
+  target: LabRendering,
+  changes: readonly PathOnHost[],
+  secrets: SecretValueProvider | null,
+  serials: Readonly<Record<Id, number>>,
+): readonly Candidate[] {
+  const candidates: Candidate[] = []
+  for (const { host, path } of changes) {
+    const file = findBundleFileByPath(target.hosts[host], path)
+    const onDisk = facts.get(host)?.paths[path]
+    if (file === null || isCoManagedFile(file) || onDisk?.kind !== 'file') continue
+    // If quorate wrote the file itself, a difference means that the lab changed.
+    if (!isHandWritten(facts, file, host) || !hasValuesForAllFileSecrets(file, secrets)) continue
+    const live = currentCoManagedFileOnHost(facts, host, file)
+    const wanted = buildDesiredFile(target, file, secrets ?? emptySecretSource, serials, live)
+    if (typeof wanted.source !== 'string') candidates.push({ host, path, wanted, bytes: wanted.source, onDisk })
+  }
+  return candidates
 }
 
 /** Includes files that were adopted by a run that ended before it wrote the manifest. */
@@ -105,10 +118,10 @@ async function filterEquivalent(session: Session, candidates: readonly Candidate
     return [host, (await inspectFilesOnHost(host, session, [], paths)).texts] as const
   })
   const texts = new Map(await Promise.all(queries))
-  return candidates.filter(({ host, path, wanted, content, onDisk }) => {
+  return candidates.filter(({ host, path, wanted, bytes, onDisk }) => {
     if (wanted.hash === onDisk.content) return true
     const text = texts.get(host)?.[path]
-    return text !== undefined && isEquivalentConfig(wanted.file.syntax, content.toString('latin1'), text)
+    return text !== undefined && isEquivalentConfig(wanted.file.syntax, bytes.toString('latin1'), text)
   })
 }
 

@@ -8,6 +8,7 @@ import type {
   LabRendering,
   HostConfigBundle,
 } from '../../bundle/rendering.ts'
+import { formatHostPath, type PathOnHost } from '../host-path.ts'
 import {
   findConflictingUnmanagedEntries,
   isCoManagedFile,
@@ -15,7 +16,7 @@ import {
   isFileCreatedByOtherProgram,
 } from './shared-entries.ts'
 import { findBundleFileByPath } from './bundle-lookup.ts'
-import { hostsSharingPmxcfs, pmxcfsInstanceId, formatHostPath, type PathOnHost } from './pmxcfs-sharing.ts'
+import { hostsSharingPmxcfs, pmxcfsInstanceId } from './pmxcfs-sharing.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
 import { buildDesiredFile, type DesiredFile } from './desired-file.ts'
 

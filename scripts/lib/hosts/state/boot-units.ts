@@ -3,7 +3,7 @@ import type { HostAction } from '../../../../renderers/renderer.ts'
 import { listSystemctlCalls } from '../../../../renderers/shared/boot/systemctl-calls.ts'
 import type { HostConfigBundle, ServicePartManifest } from '../../bundle/rendering.ts'
 import { isHostSelectedByOnlyOption, type HostSelection } from '../host-selection.ts'
-import type { UnitRepair } from '../client/packages.ts'
+import type { UnitRepair } from '../client/units.ts'
 import type { HostFacts, UnitGraph } from './facts.ts'
 
 /**

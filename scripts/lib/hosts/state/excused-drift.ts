@@ -46,14 +46,16 @@ export async function recheckDriftInCoManagedFiles(session: Session, facts: Host
     if (file !== null) edited.set(item, file)
   }
   const unread = [...edited]
-    .flatMap(([{ path }, file]) => [path, ...listDeployedCopies(file), ...listVolumeRecordPaths(path)])
+    .flatMap(([{ path }, file]) => [path, findDeployedCopy(file), ...listVolumeRecordPaths(path)])
+    .filter((path) => path !== undefined)
     .filter((path) => facts.texts[path] === undefined)
   let { texts } = facts
   if (unread.length > 0) texts = { ...texts, ...(await inspectFilesOnHost(host, session, [], unread)).texts }
   const managed = current.map((item): ManagedFileStatus => {
     const file = edited.get(item)
     if (file === undefined) return item
-    const [copy] = listDeployedCopies(file).map((path) => texts[path])
+    const copyPath = findDeployedCopy(file)
+    const copy = copyPath === undefined ? undefined : texts[copyPath]
     const deployed = copy || formatManagedConfigEntries(file)
     const versions = deployedAndDesiredEntryTexts(file, {})
     const isIntact = haveSameConfigFileEntries(file.own, texts[item.path] ?? '', deployed, versions.keys(), versions)
@@ -62,8 +64,8 @@ export async function recheckDriftInCoManagedFiles(session: Session, facts: Host
   return { ...facts, texts, managed }
 }
 
-function listDeployedCopies({ own }: CoManagedFileManifest): readonly string[] {
-  return 'deployedCopy' in own && own.deployedCopy !== undefined ? [own.deployedCopy] : []
+function findDeployedCopy({ own }: CoManagedFileManifest): string | undefined {
+  return 'deployedCopy' in own ? own.deployedCopy : undefined
 }
 
 /** Keeps the HA state "ignored", which quorate gives the guests that it stops, from counting as drift. */

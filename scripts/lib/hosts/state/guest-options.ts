@@ -1,12 +1,24 @@
 /**
- * Guest options that are set with qm(1) and pct(1): how long setting them takes, and which ones wait for the next
- * start.
+ * Guest options that are set with qm(1) and pct(1): how long setting them takes, which ones wait for the next start,
+ * and their live values.
  */
 import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { isDiskKey, parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
 import { listReplicaNodes } from '../../../../renderers/shared/guests/settings.ts'
 import type { GuestChangeAwaitingRestart } from '../client/generation.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
+import { removeManagedNicAliases } from '../../../../renderers/shared/guests/view.ts'
+import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
+import { haveSameManagedFields } from '../../bundle/entries/merge.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { selectSharedConfigFileFormat } from '../../bundle/entries/pve-formats.ts'
+import { findFileInHostBundle, type FileChange } from '../../bundle/compare.ts'
+import type { LabFacts } from './facts.ts'
+import {
+  currentCoManagedFileOnHost,
+  deployedAndDesiredEntryTexts,
+  isFileCreatedByOtherProgram,
+} from './shared-entries.ts'
 
 /** A file as a step writes it, with the names of the entries that the step sets or removes. */
 interface WrittenFile {
@@ -36,4 +48,31 @@ export function estimateGuestReconfigureSeconds(files: readonly WrittenFile[]): 
 export function describeGuestChangeNeedingRestart({ tool, vmid, keys }: GuestChangeAwaitingRestart): string {
   const kind = tool === 'pct' ? 'container' : 'VM'
   return `${kind} ${vmid} is running, so changes to ${keys.replaceAll(' ', ', ')} take effect at its next start: ${tool} reboot ${vmid}`
+}
+
+/**
+ * Tells the planner what settings the changing guests really have, as "key: value" lines by path. A value that means
+ * the same as the lab's is spelled as in the lab.
+ */
+export function readLiveGuestSettings(
+  facts: LabFacts,
+  { hosts }: Pick<LabRendering, 'hosts'>,
+  changes: readonly FileChange[],
+): Readonly<Record<string, readonly string[]>> {
+  const configs: Record<string, readonly string[]> = {}
+  for (const { host, path } of changes) {
+    const file = isGuestConfigPath(path) ? findFileInHostBundle(hosts[host], path)?.file : undefined
+    if (file?.own === undefined || !isFileCreatedByOtherProgram(file)) continue
+    const live = currentCoManagedFileOnHost(facts, host, file)
+    if (live.text === '') continue
+    const format = selectSharedConfigFileFormat(file.own)
+    const versions = deployedAndDesiredEntryTexts(file, live)
+    const entries = parseSharedConfigFileEntries(format, removeManagedNicAliases(live.text, new Set(versions.keys())))
+    configs[path] = [...entries].map(([key, line]) => {
+      const wanted = file.entries?.[key]
+      const isSame = wanted !== undefined && haveSameManagedFields(format, line, wanted, versions.get(key) ?? [])
+      return (isSame ? wanted : line).replace(/\n$/, '')
+    })
+  }
+  return configs
 }

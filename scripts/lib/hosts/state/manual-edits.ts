@@ -12,6 +12,7 @@ import type { Session } from '../session.ts'
 import { readLiveAndDeployedFiles } from '../client/inspection.ts'
 import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { VerbReply } from '../protocol/verbs.ts'
+import type { PathOnHost } from '../host-path.ts'
 import {
   mergeEntriesIntoCoManagedFile,
   isCoManagedFile,
@@ -22,7 +23,6 @@ import {
 import type { FileDrift } from './assess.ts'
 import { findBundleFileByPath } from './bundle-lookup.ts'
 import type { LabFacts } from './facts.ts'
-import type { PathOnHost } from './pmxcfs-sharing.ts'
 
 export interface ManualFileEditDiff {
   readonly host: string

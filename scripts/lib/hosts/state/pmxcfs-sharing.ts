@@ -1,6 +1,7 @@
 /** Determines which hosts share /etc/pve. The members of a cluster share one, and a standalone node has its own. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import { groupByKey } from '../../../../renderers/shared/collections.ts'
+import type { PathOnHost } from '../host-path.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
 
 /** Returns the same ID for all hosts that share /etc/pve. */
@@ -13,15 +14,6 @@ export function hostsSharingPmxcfs(facts: LabFacts, host: string): readonly Host
   const own = facts.get(host)
   if (own === undefined) return []
   return [...facts.values()].filter((other) => pmxcfsInstanceId(other) === pmxcfsInstanceId(own))
-}
-
-export interface PathOnHost {
-  readonly host: string
-  readonly path: string
-}
-
-export function formatHostPath({ host, path }: PathOnHost): string {
-  return `${host}:${path}`
 }
 
 /** Keeps the first occurrence of each file. A path under /etc/pve is the same file on all nodes that share it. */

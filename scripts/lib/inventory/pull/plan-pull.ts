@@ -3,12 +3,8 @@ import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.
 import { isConfigOfGuest, wildcardNodeInGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { describeDiskDrift } from '../../proxmox/guests/disk-problems.ts'
 import { findDriftedFiles } from '../../hosts/state/assess.ts'
-import {
-  describeSettingDifference,
-  areEditsKept,
-  listDriftedSettings,
-  listSettingDifferences,
-} from '../../hosts/state/setting-drift.ts'
+import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
+import { areEditsKept, listDriftedSettings, listSettingDifferences } from '../../hosts/state/setting-drift.ts'
 import { dedupeFilesSharedByPmxcfs } from '../../hosts/state/pmxcfs-sharing.ts'
 import { usageError } from '../../failure.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'

@@ -8,11 +8,8 @@ import type { LabSourceFile } from '../../definition/read-sources.ts'
 import { formatYamlWithSchemaHeader } from '../../definition/yaml/format-yaml.ts'
 import { parseYaml } from '../../definition/yaml/parse-yaml.ts'
 import { patchYaml } from '../../definition/yaml/patch-yaml.ts'
-import {
-  describeSettingDifference,
-  indexCoManagedFiles,
-  listSettingDifferences,
-} from '../../hosts/state/setting-drift.ts'
+import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
+import { indexCoManagedFiles, listSettingDifferences } from '../../hosts/state/setting-drift.ts'
 import type { CoManagedFileManifest } from '../../hosts/state/shared-entries.ts'
 import type { LabEdit, PullChange } from './lab-edit.ts'
 import type { ClusterScan, ClusterSnapshot } from './cluster-snapshot.ts'

@@ -41,12 +41,8 @@ import { withHosts } from '../../hosts/hosts.ts'
 import { unique, groupByKey, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 import { findLargerDisks } from '../../bundle/guests/guest-disks.ts'
 import { describeDiskDrift, type DiskDrift } from '../../proxmox/guests/disk-problems.ts'
-import {
-  describeSettingDifference,
-  compareDriftWithLab,
-  indexCoManagedFiles,
-  type SettingDifference,
-} from '../../hosts/state/setting-drift.ts'
+import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
+import { compareDriftWithLab, indexCoManagedFiles, type SettingDifference } from '../../hosts/state/setting-drift.ts'
 import { listPausedJobs, type PausedJob } from '../../proxmox/cluster/config/backup-coverage.ts'
 import { dedupeFilesSharedByPmxcfs } from '../../hosts/state/pmxcfs-sharing.ts'
 import type { RebuildReadiness, SecretsReader } from './rebuild-readiness.ts'

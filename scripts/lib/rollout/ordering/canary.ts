@@ -13,6 +13,7 @@ import type { BatchMembership } from './batches.ts'
  * waits for the first, so that a change that works nowhere reaches only one host.
  */
 export function canaryOrderingLocks(model: PlannerModel, accessChanges: AccessChangesByStep): LockLookup {
+  // The choice of canary depends on the key order: the keys are in step order, and the first for each lock is chosen.
   const accessSteps = [...accessChanges.keys()]
   const locks = new Map(accessSteps.map((draft) => [draft, new Map<string, string>()]))
   for (const lockName of [({ part }: DraftStep) => `canary of ${part}`, canaryLockName.bind(null, model)])
@@ -43,6 +44,7 @@ export function explainCanarySteps(
     reasons.set(canary, `the ${canary.part} change goes to ${writtenHosts(canary).join(', ')} first; ${outlook}`)
   for (const { canary } of batchByStep.values())
     explain(canary, 'once it is confirmed there, guests that get the same change follow in batches')
+  // As in canaryOrderingLocks, the key order decides which step is the canary.
   const byLock = groupByKey(accessChanges.keys(), (draft) => canaryLockName(model, draft))
   for (const [canary, ...waiting] of byLock.values()) {
     if (waiting.length === 0) continue

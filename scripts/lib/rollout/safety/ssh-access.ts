@@ -54,6 +54,7 @@ function oldAndNewRoutes(model: PlannerModel, host: string) {
 }
 
 function describeAccessChange(model: PlannerModel, host: string, isFinal: boolean): SshAccessChange {
+  // There are two routes or none, and hostsWithAccessRisk drops the hosts without routes.
   const [before, after] = oldAndNewRoutes(model, host) as [SshRoute, SshRoute]
   const change = compareSshRoutes(host, before, after)
   return isFinal ? change : { ...change, opens: [] }

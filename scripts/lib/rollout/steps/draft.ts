@@ -24,10 +24,10 @@ import {
   removalLeavesAllFilesOnHost,
   requireServicePartManifest,
   splitFileChangesByHost,
-  matchEffectsToUndoneSteps,
   type PartChange,
   type EffectOverrides,
 } from './host-changes.ts'
+import { matchEffectsToUndoneSteps } from './undo-effects.ts'
 
 export interface DraftStep {
   readonly service: string

@@ -55,6 +55,7 @@ export function finalizeDraftRolloutSteps(
     margin.during < margin.needs && !isGroupOutageAccepted(acceptOutage, margin.group, margin.external)
   const done = new Set<DraftStep>()
   const steps = waves.map((wave) => {
+    const firstId = done.size + 1
     const state = computeGroupStateMidRollout(model, all, done)
     const inWave = new Set(wave)
     const finalized = wave.map((draft, index): Step => {
@@ -70,7 +71,7 @@ export function finalizeDraftRolloutSteps(
       const isRunning = gate.length > 0 && !draft.ownMembers.some((id) => missing.includes(id))
       const reloaded = isRunning ? reloadChecks.get(draft) : undefined
       return {
-        id: done.size + index + 1,
+        id: firstId + index,
         service: draft.service,
         part: draft.part,
         layer: draft.layer,

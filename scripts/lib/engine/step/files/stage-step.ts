@@ -1,15 +1,10 @@
-/** Uploads and validates a step's files on its hosts, and in the end discards or confirms them. */
+/** Uploads, validates and discards a step's staged files on its hosts. */
 import { FailureError } from '../../../failure.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
 import { HostRefusedCallError } from '../../../hosts/call-errors.ts'
 import type { PreparedRolloutStep } from '../job.ts'
 import { uploadAndStageHostFiles } from '../../../hosts/client/stage.ts'
-import {
-  discardStagedGeneration,
-  confirmDeployedGeneration,
-  type HostFileGenerationRef,
-} from '../../../hosts/client/generation.ts'
-import type { RolloutStepContext } from '../context.ts'
+import { discardStagedGeneration, type HostFileGenerationRef } from '../../../hosts/client/generation.ts'
 import { unique } from '../../../../../renderers/shared/collections.ts'
 import type { Session } from '../../../hosts/session.ts'
 import { validateStagedFiles, type ValidationResult } from './validate.ts'
@@ -49,16 +44,4 @@ async function discardOnHost(session: Session, { host, generation }: HostFileGen
       session.reconnect(host)
     }
   }
-}
-
-/**
- * Also reports where overwritten unmanaged files were saved. Throws a FailureError if the host does not acknowledge the
- * confirmation.
- */
-export async function confirmStepOnHost(
-  { session, report }: RolloutStepContext,
-  { host, generation }: HostFileGenerationRef,
-): Promise<void> {
-  for (const { path, savedAt } of await confirmDeployedGeneration(session, { host, generation }))
-    report({ kind: 'kept', host, path, backupPath: savedAt })
 }

@@ -11,7 +11,7 @@ import {
 } from '../rollout-state.ts'
 import type { MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
 import type { StepChangesOnHost } from '../../../rollout/rollout.ts'
-import type { FileStagingRequest, StagedFile, FileOrigin } from '../../../hosts/client/stage.ts'
+import { stagedText, type FileStagingRequest, type StagedFile, type FileOrigin } from '../../../hosts/client/stage.ts'
 import {
   isCoManagedFile,
   currentCoManagedFileOnHost,
@@ -41,11 +41,9 @@ import type { FailureError } from '../../../failure.ts'
 import { buildActionNotes, addBootUnitActions, addFirstStartUnitActions } from '../host-actions.ts'
 import { selectSharedConfigFileFormat } from '../../../bundle/entries/pve-formats.ts'
 import { unique, mapValues } from '../../../../../renderers/shared/collections.ts'
-import { listRemovedAccountIds } from '../../../bundle/entries/accounts.ts'
-import { pveLoginFiles } from '../../../proxmox/cluster/config/login-files.ts'
-import { pveConfigFileNameFromPath } from '../../../proxmox/cluster/config/config-files.ts'
 import { notStartedError, type CoManagedFileWrite } from '../step-result.ts'
 import { layers } from '../../../../../renderers/shared/model/part.ts'
+import { stageUserLoginFiles, listPreviousLoginTexts } from './user-logins.ts'
 
 export async function buildStagingRequest(
   session: Session,
@@ -281,45 +279,13 @@ function existedAtPlanning({ facts }: RolloutState, host: string, path: string):
   return facts.get(host)?.managed.some((entry) => entry.path === path && entry.intact !== 'missing') === true
 }
 
-/**
- * Removes the password and second factors of a removed Proxmox VE user, so that a later user with the same name does not
- * inherit them. The files are part of the step, so the host's rollback restores them.
- * The host is contacted only if the step removes a user, or rolls a removal back.
- */
-export async function stageUserLoginFiles(
-  session: Session,
-  { rollbackSources, sharedWrites = [] }: RolloutState,
-  host: string,
-  files: readonly StagedFile[],
-): Promise<readonly StagedFile[]> {
-  const userCfg = files.find(({ path }) => pveConfigFileNameFromPath(path) === 'user.cfg')
-  if (userCfg === undefined) return []
-  const undoneWrite = sharedWrites.find((write) => write.host === host && write.path === userCfg.path)
-  const { before = '', text = '' } =
-    rollbackSources === null ? { before: userCfg.before, text: stagedText(userCfg) } : { ...undoneWrite }
-  const users = listRemovedAccountIds(before, text).filter((id) => !id.includes('!'))
-  if (users.length === 0) return []
-  const paths = pveLoginFiles.map(({ path }) => path)
-  const fresh = await inspectFilesOnHost(host, session, paths, paths)
-  return pveLoginFiles.flatMap(({ path, replaceUsers }): readonly StagedFile[] => {
-    const current = fresh.texts[path] ?? ''
-    const next = replaceUsers(current, users, undoneWrite?.logins?.[path] ?? '')
-    if (next === current) return []
-    const source = Buffer.from(next, 'latin1')
-    const expectedHash = fresh.paths[path]?.kind === 'file' ? sha256Hex(Buffer.from(current, 'latin1')) : 'absent'
-    const file = { path, mode: '0600', owner: userCfg.owner, store: 'pmxcfs', expectedHash, isCoManaged: true } as const
-    return [{ ...file, before: current, op: 'put', hash: sha256Hex(source), renderHash: '-', source, serial: null }]
-  })
-}
-
 /** The files in /etc/pve that the step writes on this host and that other programs also write. */
 export function listSharedFileWrites(
   state: RolloutState,
   { host, changes }: StepChangesOnHost,
   { files }: FileStagingRequest,
 ): readonly CoManagedFileWrite[] {
-  const loginFiles = files.filter((file) => pveLoginFiles.some(({ path }) => path === file.path))
-  const logins = Object.fromEntries(loginFiles.map(({ path, before = '' }) => [path, before]))
+  const logins = listPreviousLoginTexts(files)
   const writes: CoManagedFileWrite[] = []
   for (const change of changes) {
     const file = manifestOfChangedFile(state, change)
@@ -333,8 +299,4 @@ export function listSharedFileWrites(
     writes.push({ host, path: file.path, ownership: file.own, names, entryVersions, before, text, logins })
   }
   return writes
-}
-
-function stagedText(file: StagedFile): string {
-  return file.op === 'put' && typeof file.source !== 'string' ? file.source.toString('latin1') : ''
 }

@@ -2,7 +2,7 @@
 import { parsePveSectionsById } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { truncateOutput } from '../../../hosts/truncate-output.ts'
 import type { Session } from '../../../hosts/session.ts'
-import { runPveConfigParsersOnNode } from '../../../hosts/client/proxmox-cluster.ts'
+import { runPveConfigParsersOnNode } from '../../../hosts/client/proxmox-config.ts'
 import {
   pveConfigFileNames,
   type PveConfigFiles,

@@ -8,7 +8,7 @@ import {
 } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { pausePruning, resumePruning } from '../../../../../renderers/shared/formats/paused-pruning.ts'
 import type { StepChangesOnHost } from '../../../rollout/rollout.ts'
-import { replaceJobsFile } from '../../../hosts/client/proxmox-cluster.ts'
+import { replaceJobsFile } from '../../../hosts/client/proxmox-config.ts'
 import type { Session } from '../../../hosts/session.ts'
 import { listBackupsOnStorage } from '../../backups.ts'
 import { createQueryRunner } from '../../../hosts/command-runner.ts'

@@ -1,0 +1,65 @@
+/** Adapts the effects of a rollback to what the steps that it undoes really did. */
+import { noEffect, type HostEffect } from '../../../../renderers/renderer.ts'
+import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
+import type { Step, StepChangesOnHost } from '../rollout.ts'
+import { removalLeavesAllFilesOnHost, type PartChange } from './host-changes.ts'
+
+/** Adapts the effects of a rollback to what the part's confirmed steps, `undone`, really did. */
+export function matchEffectsToUndoneSteps(hostChange: PartChange, undone: readonly Step[]): PartChange {
+  const isOnHost = ({ host }: StepChangesOnHost) => host === hostChange.host
+  const step = undone.find(({ writes }) => writes.some(isOnHost))
+  const write = step?.writes.find(isOnHost)
+  if (step === undefined || write === undefined) return hostChange
+  if (write.acts.length === 0 && removalLeavesAllFilesOnHost(write.changes)) return { ...hostChange, effects: [] }
+  if (isCustomPart(step.part)) return repeatCustomActions(hostChange, step, write)
+  const [, guest] = step.part.split('.guest.')
+  if (guest === undefined) return hostChange
+  const effects = hostChange.effects.map((effect) => renameGuest(effect, guest))
+  // The previous commit does not mention the settings that the step began to manage, so it cannot know their effects.
+  const restart = effects.some(({ restarts }) => restarts !== undefined) ? [] : repeatRestart(step, write)
+  const readdress = effects.some(({ readdresses }) => readdresses !== undefined) ? [] : reverseAddressChanges(step)
+  return { ...hostChange, effects: [...effects, ...restart, ...readdress] }
+}
+
+/**
+ * The previous commit may lack the actions that loaded the files, such as a reload or update-grub. They run again,
+ * unless that commit has its own way to restore the same thing.
+ */
+function repeatCustomActions(hostChange: PartChange, step: Step, write: StepChangesOnHost): PartChange {
+  const planned = hostChange.effects.flatMap((effect) => effect.acts)
+  const removedUnits = hostChange.changes.flatMap(({ kind, path }) =>
+    kind === 'removed' ? (/^\/etc\/systemd\/system\/([^/]+)$/.exec(path)?.[1] ?? []) : [],
+  )
+  // A command would keep a removed unit from being stopped while it still has its file.
+  const omitsCommands = removedUnits.length > 0 || planned.some((act) => 'run' in act || hostChange.kind === 'removed')
+  const handledUnits = [...removedUnits, ...planned.flatMap((act) => ('unit' in act ? [act.unit] : []))]
+  const acts = write.acts.filter((act) =>
+    'run' in act ? !omitsCommands : ['reload', 'restart'].includes(act.do) && !handledUnits.includes(act.unit),
+  )
+  // The actions of a removal would not load the files that come back.
+  if (acts.length === 0 || hostChange.kind === 'new') return hostChange
+  const interrupts = step.interrupts.filter((id) => id.endsWith(`@${hostChange.host}`))
+  return { ...hostChange, effects: [...hostChange.effects, { acts, maxSeconds: step.maxSeconds, interrupts }] }
+}
+
+/** A guest that the run has renamed keeps its new name, while the previous commit has the old one. */
+function renameGuest({ restarts, readdresses, ...effect }: HostEffect, guest: string): HostEffect {
+  return {
+    ...effect,
+    ...(restarts === undefined ? {} : { restarts: { ...restarts, guest } }),
+    ...(readdresses === undefined ? {} : { readdresses: { ...readdresses, guest } }),
+  }
+}
+
+function repeatRestart({ restarts = [], maxSeconds }: Step, { acts }: StepChangesOnHost): readonly HostEffect[] {
+  const command = acts.flatMap((act) => ('run' in act ? act.run : [])).join(' ')
+  const brings = 'its settings'
+  return restarts.map((guest) => ({ ...noEffect, acts, maxSeconds, restarts: { guest, brings, command } }))
+}
+
+function reverseAddressChanges({ readdresses = [] }: Step): readonly HostEffect[] {
+  return readdresses.map(({ guest, gains, loses }) => ({
+    ...noEffect,
+    readdresses: { guest, gains: loses, loses: gains },
+  }))
+}
