@@ -1,8 +1,8 @@
 /** Evaluates the result of a probe's command and describes a failure. */
 import type { Probe } from '../../../renderers/renderer.ts'
+import { timeoutAdvice } from '../ssh/reachable-host-error.ts'
 import { truncateOutput } from './truncate-output.ts'
 import { matchRegexWithTimeout } from './regex-timeout.ts'
-import { timeoutAdvice } from '../ssh/too-slow.ts'
 
 export interface CommandResult {
   readonly exit: number

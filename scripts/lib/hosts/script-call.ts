@@ -3,10 +3,9 @@
  * none of them appears in process arguments.
  */
 import { failed } from '../failure.ts'
-import { truncateOutput } from './truncate-output.ts'
 import { setScriptTimeoutFactor, hostScriptSectionsForCommand } from '../host-script/host-script.ts'
-import type { RemoteHostConnection } from '../ssh/remote.ts'
-import { rootShellCommand } from '../ssh/root-shell.ts'
+import { rootShellCommand, type RemoteHostConnection } from '../ssh/remote.ts'
+import { truncateOutput } from './truncate-output.ts'
 
 /** The tab-separated fields of one input or response line. */
 export type TabSeparatedFields = readonly string[]

@@ -1,14 +1,17 @@
 /** SSH connection errors, each with a hint on how to fix it. */
+import type { Duplex } from 'node:stream'
 import type { SshRoute } from '../bundle/rendering.ts'
 import { describeSshAddress, isPlaceholderAddress } from '../bundle/ssh-route.ts'
-import { HostRespondedButUnusableError } from './reachable-host-error.ts'
 import { failed, FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
+import { HostRespondedButUnusableError } from './reachable-host-error.ts'
 import { formatKnownHostsEndpoint, sshKeyFingerprint } from './known-hosts.ts'
-import { sshRetryLaterHint } from './refusal-banner.ts'
 
 /** The endpoint has no pinned key or presented a different one, so the server's identity is unverified. */
 export class UntrustedSshHostKeyError extends HostRespondedButUnusableError {}
+
+const unknownState = 'the current state of the host is unknown'
+export const nothingSentMessage = 'nothing was sent to this host'
 
 /** The connection to one of a host's addresses failed. */
 class UnreachableError extends FailureError {
@@ -17,14 +20,10 @@ class UnreachableError extends FailureError {
   readonly #why: string
 
   constructor(code: FailureCode, host: string, address: string, reason: string, cause?: unknown) {
-    const failure = {
-      code,
-      what: `${host} (${describeSshAddress(address)}) cannot be reached: ${reason}`,
-      where: `${host} (${describeSshAddress(address)})`,
-      now: 'the current state of the host is unknown',
-      next: `check that ${host} is up and its sshd is responding`,
-    }
-    super(failure, 4, cause === undefined ? undefined : { cause })
+    const where = `${host} (${describeSshAddress(address)})`
+    const what = `${where} cannot be reached: ${reason}`
+    const next = `check that ${host} is up and its sshd is responding`
+    super({ code, what, where, now: unknownState, next }, 4, cause === undefined ? undefined : { cause })
     this.#host = host
     this.#address = address
     this.#why = reason
@@ -41,30 +40,24 @@ export class SshdTemporaryRejectionError extends UnreachableError {}
 export function createSshLoginError(host: string, address: string, user: string, error: unknown): FailureError {
   const { level } = error as { level?: string }
   const text = errorMessageOrCode(error)
-  if (level === 'client-authentication' || level === 'agent' || text.includes('authentication methods failed')) {
-    return failed('ssh-login-refused', host, {
-      what:
-        level === 'agent'
-          ? `the ssh-agent did not sign the login to ${host} (${describeSshAddress(address)}): ${text}`
-          : `${host} (${describeSshAddress(address)}) refuses the key for ${user}`,
-      now: 'nothing was changed on this host',
-      next: `${level === 'agent' ? 'unlock the agent and confirm its request' : `add the public key to ~${user}/.ssh/authorized_keys on ${host}`}, or specify another key with --identity`,
-      cause: error,
-      host,
-      errorClass: HostRespondedButUnusableError,
-    })
+  const server = `${host} (${describeSshAddress(address)})`
+  const now = 'nothing was changed on this host'
+  const details = { now, cause: error, host, errorClass: HostRespondedButUnusableError }
+  if (level === 'agent') {
+    const what = `the ssh-agent did not sign the login to ${server}: ${text}`
+    const next = 'unlock the agent and confirm its request, or specify another key with --identity'
+    return failed('ssh-login-refused', host, { ...details, what, next })
   }
-  if (text.includes('Too many authentication failures')) {
-    return failed('ssh-too-many-keys', host, {
-      what: `${host} (${describeSshAddress(address)}) rejected the first keys offered for ${user} and allows no more attempts (MaxAuthTries in its sshd_config)`,
-      now: 'nothing was changed on this host',
-      next: 'specify the right key with --identity FILE or with IdentityFile in ~/.ssh/config, or remove other keys from the ssh-agent: ssh-add -d FILE',
-      cause: error,
-      host,
-      errorClass: HostRespondedButUnusableError,
-    })
+  if (level === 'client-authentication' || text.includes('authentication methods failed')) {
+    const next = `add the public key to ~${user}/.ssh/authorized_keys on ${host}, or specify another key with --identity`
+    return failed('ssh-login-refused', host, { ...details, what: `${server} refuses the key for ${user}`, next })
   }
-  return sshEndpointUnreachableError(host, address, text, error)
+  if (!text.includes('Too many authentication failures')) return sshEndpointUnreachableError(host, address, text, error)
+  return failed('ssh-too-many-keys', host, {
+    ...details,
+    what: `${server} rejected the first keys offered for ${user} and allows no more attempts (MaxAuthTries in its sshd_config)`,
+    next: 'specify the right key with --identity FILE or with IdentityFile in ~/.ssh/config, or remove other keys from the ssh-agent: ssh-add -d FILE',
+  })
 }
 
 const hostKeyCodes = {
@@ -79,7 +72,7 @@ export function createUntrustedHostKeyError(
   address: string,
   port: number,
   key: Buffer | null,
-  keyStatus: 'known' | 'changed' | 'unknown' | 'revoked' = 'unknown',
+  keyStatus: keyof typeof hostKeyCodes = 'unknown',
 ): UntrustedSshHostKeyError {
   const endpoint = isPlaceholderAddress(address) ? describeSshAddress(address) : formatKnownHostsEndpoint(address, port)
   const presented = key === null ? '' : ` (it presents ${sshKeyFingerprint(key)})`
@@ -90,28 +83,16 @@ export function createUntrustedHostKeyError(
     revoked: `the host key of ${host} (${endpoint}) is revoked${presented}`,
   }[keyStatus]
   const replace = keyStatus === 'changed' ? `; if you know why ${host} has new keys, add --replace ${host}` : ''
-  return new UntrustedSshHostKeyError(
-    {
-      code: hostKeyCodes[keyStatus],
-      what,
-      // If no key is pinned, the error names only the endpoint, so the caller tries the next address. If the key is
-      // wrong, the error names the host, which stops further attempts.
-      where: key === null ? endpoint : host,
-      now: 'nothing was sent to this host',
-      next: `compare the fingerprint with "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the host's console, then pin it: quorate trust ${host}=SHA256:…${replace}`,
-    },
-    4,
-    key === null ? undefined : { host },
-  )
+  const next = `compare the fingerprint with "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the host's console, then pin it: quorate trust ${host}=SHA256:…${replace}`
+  const code = hostKeyCodes[keyStatus]
+  const details = { what, now: nothingSentMessage, next, errorClass: UntrustedSshHostKeyError }
+  // If no key is pinned, the error names only the endpoint, so the caller tries the next address. If the key is
+  // wrong, the error names the host, which stops further attempts.
+  return key === null ? failed(code, endpoint, details) : failed(code, host, { ...details, host })
 }
 
-export function sshEndpointUnreachableError(
-  host: string,
-  address: string,
-  reason: string,
-  cause?: unknown,
-): FailureError {
-  return new UnreachableError('host-unreachable', host, address, reason, cause)
+export function sshEndpointUnreachableError(host: string, address: string, why: string, cause?: unknown): FailureError {
+  return new UnreachableError('host-unreachable', host, address, why, cause)
 }
 
 export function createSshdRejectionError(host: string, address: string, reason: string): SshdTemporaryRejectionError {
@@ -136,18 +117,14 @@ export function hostUnreachableError(
   if (code !== undefined)
     return failed(code, where, {
       what,
-      now: 'nothing was sent to this host',
+      now: nothingSentMessage,
       next: pinHostKeysHint,
       errorClass: UntrustedSshHostKeyError,
     })
   const isThrottled = causes.some(({ failure }) => failure.code === 'ssh-throttled')
-  return failed(isThrottled ? 'ssh-throttled' : 'host-unreachable', where, {
-    what,
-    now: 'the current state of the host is unknown',
-    next: isThrottled
-      ? sshRetryLaterHint
-      : `check that ${host} is up and its sshd is responding; if it is permanently lost, deploy and upkeep can skip it with --without ${host} (after a node, also list its guests)`,
-  })
+  if (isThrottled) return failed('ssh-throttled', where, { what, now: unknownState, next: sshRetryLaterHint })
+  const next = `check that ${host} is up and its sshd is responding; if it is permanently lost, deploy and upkeep can skip it with --without ${host} (after a node, also list its guests)`
+  return failed('host-unreachable', where, { what, now: unknownState, next })
 }
 
 /** The hint shown for an error that concerns several SSH host keys. */
@@ -155,7 +132,31 @@ export const pinHostKeysHint =
   'run "quorate trust", compare the fingerprints with those on the hosts’ consoles, and pin them'
 
 export function errorMessageOrCode(error: unknown): string {
-  return error instanceof Error && error.message !== ''
-    ? error.message
-    : String((error as { code?: string }).code ?? error)
+  if (error instanceof Error && error.message !== '') return error.message
+  return String((error as { code?: string }).code ?? error)
+}
+
+export const sshRetryLaterHint = 'wait a minute and run again'
+
+/**
+ * Observed with OpenSSH 9.2 and 10.0. Version 10.0 sends the same text whether MaxStartups was exceeded or the client
+ * is blocked.
+ */
+const refusalBanners = ['Not allowed at this time', 'Exceeded MaxStartups']
+
+const refusalReason = `its sshd is temporarily refusing connections from this machine, because several ended without a login (PerSourcePenalties in sshd_config) or too many are waiting to log in (MaxStartups); ${sshRetryLaterHint}`
+
+/**
+ * Detects the line that sshd sends before the protocol starts when it rejects a client. The SSH library discards it.
+ * Call this in the same event loop turn in which the library starts reading the socket. The returned function gives the
+ * reason for the rejection, or null if sshd sent none.
+ */
+export function listenForSshdRefusal(sock: Duplex): () => string | null {
+  let received = ''
+  const onData = (chunk: Buffer) => {
+    received += chunk.toString('latin1', 0, 100)
+    if (received.includes('SSH-') || received.length >= 100) sock.off('data', onData)
+  }
+  sock.on('data', onData)
+  return () => (refusalBanners.some((text) => received.startsWith(text)) ? refusalReason : null)
 }

@@ -3,15 +3,19 @@ import type { Duplex } from 'node:stream'
 import pLimit from 'p-limit'
 import type { Client, ClientChannel } from 'ssh2'
 import type { SshEndpoint } from '../bundle/ssh-route.ts'
-import { FailureError } from '../failure.ts'
+import { FailureError, failed } from '../failure.ts'
 import { whileWaiting } from '../waits.ts'
 import { createRemoteShellPool } from './shell-pool.ts'
 import { sshEndpointUnreachableError, errorMessageOrCode } from './connect-errors.ts'
-import type { RemoteCommandResult, ShellScriptFragment, RemoteHostConnection } from './remote.ts'
-import { loginShellOutputError, outputMarkerFragment, splitGreeting } from './shell-greeting.ts'
-import { callbackToPromise } from './callback-promise.ts'
+import {
+  rootShellCommand,
+  type RemoteCommandResult,
+  type ShellScriptFragment,
+  type RemoteHostConnection,
+} from './remote.ts'
+import { callbackToPromise } from './ssh-library.ts'
 import type { SftpUploader } from './uploads.ts'
-import { HostTooSlowError } from './too-slow.ts'
+import { HostTooSlowError, HostRespondedButUnusableError } from './reachable-host-error.ts'
 
 export interface SshConnection extends RemoteHostConnection {
   forward(address: string, port: number): Promise<Duplex>
@@ -27,6 +31,15 @@ const maxGreetingBytes = 64 * 1024
 
 const maxOutputBytes = 32 * 1024 * 1024
 
+/**
+ * Separates a command's output from the text that a login shell's startup files print. That text cannot be removed from
+ * SFTP, which sshd also starts through the shell unless it uses internal-sftp.
+ */
+const marker = '<quorate-output>'
+
+/** The first thing that each new shell runs. */
+export const outputMarkerFragment: ShellScriptFragment = { name: 'output-marker', text: `printf %s '${marker}'\n` }
+
 /** `openUploads` opens a second connection for file uploads. `factor` multiplies every time limit. */
 export function remoteHostFromSshClient(
   host: string,
@@ -36,15 +49,13 @@ export function remoteHostFromSshClient(
   openUploads: () => Promise<SftpUploader>,
   factor: number,
 ): Omit<SshConnection, 'keys'> {
-  const { address } = endpoint
+  const { address, user } = endpoint
   const limit = pLimit(maxConcurrentExecs)
   let uploads: Promise<SftpUploader> | null = null
   let greeting = ''
   const explainUploadFailure = (error: unknown) => {
     const isProtocolError = error instanceof FailureError && /Packet length|SFTP/i.test(error.failure.what)
-    return Promise.reject(
-      greeting !== '' && isProtocolError ? loginShellOutputError(host, endpoint.user, greeting) : error,
-    )
+    return Promise.reject(greeting !== '' && isProtocolError ? loginShellOutputError(host, user, greeting) : error)
   }
   const getUploader = () => (uploads ??= openUploads().catch(explainUploadFailure))
   const openChannel = (command: string) => callbackToPromise<ClientChannel>((done) => ssh.exec(command, done))
@@ -58,12 +69,11 @@ export function remoteHostFromSshClient(
     context: string,
     ms: number,
     start: () => Promise<T>,
-    timeoutError = noResponseError,
+    onTimeout = noResponseError,
   ): Promise<T> => {
     try {
-      return await whileWaiting('ssh', `${host} to respond`, () =>
-        withTimeout(Promise.race([start(), lost]), ms * factor, () => timeoutError(ms * factor)),
-      )
+      const wait = () => withTimeout(Promise.race([start(), lost]), ms * factor, onTimeout)
+      return await whileWaiting('ssh', `${host} to respond`, wait)
     } catch (error) {
       if (error instanceof FailureError) throw error
       throw sshEndpointUnreachableError(host, address, `${context}: ${errorMessageOrCode(error)}`, error)
@@ -75,9 +85,10 @@ export function remoteHostFromSshClient(
     const result = await (parts === undefined
       ? runOnChannel(await openChannel(command), prefix + stdin)
       : runInShell(command, stdin, [outputMarkerFragment, ...parts]))
-    const split = splitGreeting(result.stdout)
-    greeting ||= split.greeting
-    return { ...result, stdout: split.output }
+    const at = result.stdout.indexOf(marker)
+    if (at < 0) return result
+    greeting ||= result.stdout.slice(0, at)
+    return { ...result, stdout: result.stdout.slice(at + marker.length) }
   }
   return {
     endpoint,
@@ -98,16 +109,21 @@ export function remoteHostFromSshClient(
     onClose: (listener) => closeListeners.push(listener),
     close: () => {
       ssh.destroy()
-      uploads?.then(
-        (opened) => opened.close(),
-        () => {},
-      )
+      uploads?.then((opened) => opened.close()).catch(() => {})
       for (const listener of closeListeners) listener()
     },
   }
 }
 
-function noResponseError(ms: number): Error {
+export function withTimeout<T>(promise: Promise<T>, ms: number, onTimeout = noResponseError): Promise<T> {
+  let timer: NodeJS.Timeout | undefined
+  const deadline = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => reject(onTimeout(ms)), ms)
+  })
+  return Promise.race([promise, deadline]).finally(() => clearTimeout(timer))
+}
+
+export function noResponseError(ms: number): Error {
   return new Error(`no response within ${ms / 1000} s`)
 }
 
@@ -153,10 +169,19 @@ function runOnChannel(channel: ClientChannel, stdin: string): Promise<RemoteComm
   })
 }
 
-export function withTimeout<T>(promise: Promise<T>, ms: number, timeoutError: () => Error): Promise<T> {
-  let timer: NodeJS.Timeout | undefined
-  const deadline = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(timeoutError()), ms)
+/** Starts SFTP without uploading anything. The command comes first, because a new connection has seen no greeting. */
+export async function probeSftp(connection: RemoteHostConnection): Promise<void> {
+  await connection.exec(rootShellCommand(connection.endpoint), ':\n', 60_000, [])
+  await connection.put([], 60_000)
+}
+
+export function loginShellOutputError(host: string, user: string, greeting: string): HostRespondedButUnusableError {
+  const excerpt = JSON.stringify((greeting.trim() || greeting).slice(0, 60)).replaceAll(/\p{C}/gu, '?')
+  return failed('ssh-shell-output', host, {
+    what: `the login shell of ${user} on ${host} prints text in non-interactive sessions (${excerpt}), which breaks file uploads over SFTP`,
+    now: 'nothing was uploaded to this host',
+    next: `on ${host}, make the shell's startup files (such as ~${user}/.bashrc) print only in interactive sessions; "ssh ${user}@${host} true" must produce no output`,
+    host,
+    errorClass: HostRespondedButUnusableError,
   })
-  return Promise.race([promise, deadline]).finally(() => clearTimeout(timer))
 }

@@ -1,27 +1,27 @@
 /** Fetches SSH host keys like ssh-keyscan(1). */
 import { listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-route.ts'
 import { FailureError } from '../failure.ts'
-import { loadSsh2 } from './load-ssh2.ts'
+import { loadSsh2 } from './ssh-library.ts'
 import type { OrderedSshRoute } from './routes.ts'
 import type { SshConnectOptions } from './remote.ts'
-import { createSshRunOptions, withHostSocketDialer } from './connector.ts'
 import {
+  createSshRunOptions,
   withHostTimeoutFactor,
   loginTimeoutMs,
   connectSshWithRetry,
   openSocketWithTimeout,
-  type SocketDialer,
-  type SshRunOptions,
+  type EndpointTarget,
 } from './login.ts'
+import { withHostSocketDialer } from './connector.ts'
 import {
   hostUnreachableError,
   describeSshConnectionFailure,
   errorMessageOrCode,
   sshEndpointUnreachableError,
   createSshdRejectionError,
+  listenForSshdRefusal,
 } from './connect-errors.ts'
 import { formatKnownHostsEndpoint } from './known-hosts.ts'
-import { listenForSshdRefusal } from './refusal-banner.ts'
 
 /** The host keys presented at one endpoint. */
 export interface SshKeyScanResult {
@@ -32,36 +32,30 @@ export interface SshKeyScanResult {
   readonly why: string | null
 }
 
+export type HostKeyScanner = (host: string, route: OrderedSshRoute) => Promise<readonly SshKeyScanResult[]>
+
 /**
  * The scanner fetches the keys from each of a host's endpoints and logs in only to the jump node. It throws a
  * FailureError if no endpoint responds. It opens as few connections as possible, because since OpenSSH 9.8 a server
  * temporarily blocks clients that often disconnect without a login (sshd_config(5), PerSourcePenalties).
  */
-export function createSshHostKeyScanner(
-  baseOptions: SshConnectOptions,
-): (host: string, route: OrderedSshRoute) => Promise<readonly SshKeyScanResult[]> {
-  const options = createSshRunOptions(baseOptions)
-  return (host, route) =>
-    withHostSocketDialer(host, route, options, async (dial, disconnect) => {
-      const answers = await Promise.all(
-        listSshRouteEndpoints(route).map((endpoint) =>
-          scanEndpoint(host, endpoint, dial, withHostTimeoutFactor(options, host, route)),
-        ),
-      )
-      const results = answers.map(({ endpoint, keys, why }) => ({ endpoint, keys, why }))
-      if (results.some(({ why }) => why === null)) {
+export function createSshHostKeyScanner(baseOptions: SshConnectOptions): HostKeyScanner {
+  const runOptions = createSshRunOptions(baseOptions)
+  return (host, route) => {
+    const target = { host, route, options: runOptions }
+    return withHostSocketDialer(target, async (dial, disconnect) => {
+      const options = withHostTimeoutFactor(target)
+      const scans = listSshRouteEndpoints(route).map((endpoint) => scanEndpoint({ host, endpoint, dial, options }))
+      const answers = await Promise.all(scans)
+      if (answers.some(({ why }) => why === null)) {
         disconnect()
-        return results
+        return answers.map(({ endpoint, keys, why }) => ({ endpoint, keys, why }))
       }
-      throw hostUnreachableError(
-        host,
-        route,
-        results
-          .map(({ endpoint, why }) => `${formatKnownHostsEndpoint(endpoint.address, endpoint.port)}: ${why}`)
-          .join('; '),
-        answers.flatMap(({ error }) => error ?? []),
-      )
+      const tried = answers.map(({ endpoint: at, why }) => `${formatKnownHostsEndpoint(at.address, at.port)}: ${why}`)
+      const causes = answers.flatMap(({ error }) => error ?? [])
+      throw hostUnreachableError(host, route, tried.join('; '), causes)
     })
+  }
 }
 
 /** The key types of ssh-keyscan(1). A server has one key per type. */
@@ -71,17 +65,11 @@ const algorithmsByKeyType = [
   ['rsa-sha2-512', 'rsa-sha2-256'],
 ]
 
-async function scanEndpoint(
-  host: string,
-  endpoint: SshEndpoint,
-  dial: SocketDialer,
-  options: SshRunOptions,
-): Promise<SshKeyScanResult & { readonly error?: FailureError }> {
+async function scanEndpoint(target: EndpointTarget): Promise<SshKeyScanResult & { readonly error?: FailureError }> {
+  const { host, endpoint } = target
   try {
-    const scan = (algorithms: readonly string[]) => scanKey(host, endpoint, dial, algorithms, options)
-    const keys = await Promise.all(
-      algorithmsByKeyType.map((algorithms) => connectSshWithRetry(endpoint, options, () => scan(algorithms))),
-    )
+    const scan = (algorithms: readonly string[]) => connectSshWithRetry(target, () => scanKey(target, algorithms))
+    const keys = await Promise.all(algorithmsByKeyType.map(scan))
     return { endpoint, keys: keys.filter((key) => key !== null), why: null }
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
@@ -90,15 +78,10 @@ async function scanEndpoint(
 }
 
 /** Disconnects as soon as the server presents its key. Returns null if the server has no key for these algorithms. */
-async function scanKey(
-  host: string,
-  endpoint: SshEndpoint,
-  dial: SocketDialer,
-  algorithms: readonly string[],
-  options: SshConnectOptions,
-): Promise<Buffer | null> {
+async function scanKey(target: EndpointTarget, algorithms: readonly string[]): Promise<Buffer | null> {
+  const { host, endpoint, options } = target
   const ms = loginTimeoutMs(options)
-  const sock = await openSocketWithTimeout(host, endpoint, dial, ms)
+  const sock = await openSocketWithTimeout(target, ms)
   const ssh = new (loadSsh2().Client)()
   let presentedKey: Buffer | null = null
   const end = new Promise<string>((resolve) => {

@@ -1,12 +1,11 @@
 /** Pinned host keys, in the format of OpenSSH's known_hosts (sshd(8), "SSH_KNOWN_HOSTS FILE FORMAT"). */
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto'
 import { unique } from '../../../renderers/shared/collections.ts'
+import { usageError } from '../failure.ts'
+import type { SshEndpoint } from '../bundle/ssh-route.ts'
 
 export interface KnownHosts {
-  /**
-   * Returns the keys pinned for an endpoint, with the key types to request and a function that verifies a presented
-   * key.
-   */
+  /** Returns the keys pinned for an endpoint, the key types to request, and a check for a presented key. */
   keysFor(address: string, port: number): PinnedSshHostKeys
 }
 
@@ -33,10 +32,7 @@ export function parseKnownHosts(text: string): KnownHosts {
 }
 
 /** Returns the unmodified lines that pin a key for any of the endpoints. */
-export function filterKnownHostsByEndpoints(
-  text: string,
-  endpoints: readonly { readonly address: string; readonly port: number }[],
-): string {
+export function filterKnownHostsByEndpoints(text: string, endpoints: readonly Omit<SshEndpoint, 'user'>[]): string {
   const lines = text.split(/\r?\n/).filter((line) => {
     const known = parseKnownHosts(line)
     return endpoints.some(({ address, port }) => known.keysFor(address, port).types.length > 0)
@@ -60,9 +56,8 @@ export function formatKnownHostsEndpoint(address: string, port: number): string 
 }
 
 function findPinnedKeys(lines: readonly KnownHostsLine[], address: string, port: number): PinnedSshHostKeys {
-  const matching = lines.filter((line) =>
-    matchesKnownHostsPatterns(line.patterns, formatKnownHostsEndpoint(address, port)),
-  )
+  const name = formatKnownHostsEndpoint(address, port)
+  const matching = lines.filter((line) => matchesKnownHostsPatterns(line.patterns, name))
   // @cert-authority lines are ignored, because the SSH library does not support certificates.
   const trusted = matching.filter((line) => line.marker === null)
   const revoked = lines.filter((line) => line.marker === '@revoked')
@@ -101,18 +96,10 @@ function isKey(type: string, base64: string): boolean {
 
 /** `name` is an endpoint as formatted by `formatKnownHostsEndpoint`. */
 export function matchesKnownHostsPatterns(patterns: readonly string[], name: string): boolean {
-  const isMatch = (pattern: string) => matchesPattern(pattern, name)
+  const isMatch = (pattern: string) =>
+    pattern.startsWith('|1|') ? matchesHashed(pattern, name) : compileWildcard(pattern).test(name)
   if (patterns.some((pattern) => pattern.startsWith('!') && isMatch(pattern.slice(1)))) return false
   return patterns.some((pattern) => !pattern.startsWith('!') && isMatch(pattern))
-}
-
-function matchesPattern(pattern: string, name: string): boolean {
-  if (pattern.startsWith('|1|')) return matchesHashed(pattern, name)
-  const source = pattern
-    .replace(/[\\^$.|+()[\]{}]/g, '\\$&')
-    .replaceAll('*', '.*')
-    .replaceAll('?', '.')
-  return new RegExp(`^${source}$`, 'i').test(name)
 }
 
 /** A hashed pattern has the form |1|salt|HMAC-SHA1(salt, name). */
@@ -122,4 +109,25 @@ function matchesHashed(pattern: string, name: string): boolean {
   const expected = Buffer.from(hash, 'base64')
   const actual = createHmac('sha1', Buffer.from(salt, 'base64')).update(name).digest()
   return expected.length === actual.length && timingSafeEqual(expected, actual)
+}
+
+/** A pattern of known_hosts or of ssh_config(5). */
+export function compileWildcard(pattern: string): RegExp {
+  const escaped = pattern.replace(/[\\^$.|+()[\]{}]/g, '\\$&')
+  return new RegExp(`^${escaped.replaceAll('*', '.*').replaceAll('?', '.')}$`, 'i')
+}
+
+/** Also matches within the full output of `ssh-keygen -lf`, such as "256 SHA256:… root@pve1 (ED25519)". */
+const sha256Pattern = /(?<![\w/+])SHA256:[A-Za-z0-9+/]{43}(?![\w/+])/
+const md5Pattern = /(?:[0-9a-f]{2}:){15}[0-9a-f]{2}/i
+
+/** Extracts the fingerprint from a text. Throws a FailureError (exit 2) if there is none. */
+export function parseSshKeyFingerprint(text: string, where: string): string {
+  const found = sha256Pattern.exec(text)?.[0]
+  if (found !== undefined) return found
+  const isMd5 = md5Pattern.test(text)
+  const what = isMd5 ? 'this is an MD5 fingerprint, which can be forged' : 'this is not a fingerprint'
+  const keygen = `ssh-keygen ${isMd5 ? '-E sha256 ' : ''}-lf /etc/ssh/ssh_host_ed25519_key.pub`
+  const next = `run "${keygen}" on the host's console and copy the fingerprint ("SHA256:" followed by 43 characters)`
+  throw usageError('usage', where, { what, next })
 }

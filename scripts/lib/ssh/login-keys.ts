@@ -1,10 +1,29 @@
-/** Chooses the keys to offer to a host, in the order that ssh uses (ssh_config(5), IdentityFile and IdentitiesOnly). */
+/** Chooses the keys to offer to a host, and explains a failed login by the keys that quorate could not offer. */
 import type { AnyAuthMethod, ParsedKey } from 'ssh2'
 import { unique } from '../../../renderers/shared/collections.ts'
-import type { SshSettings } from './config-settings.ts'
-import { loadSsh2 } from './load-ssh2.ts'
-import { findUnsupportedKeyKind, listAgentKeys, privateKeyHasPassphrase, readPublicKey } from './private-key.ts'
-import { readTextIfPossible } from './user-config.ts'
+import { failed, usageError, type FailureError, type Failure } from '../failure.ts'
+import { readTextIfPossible, type SshSettings } from './user-config.ts'
+import type { SshConnectOptions } from './remote.ts'
+import { loadSsh2 } from './ssh-library.ts'
+import {
+  findUnsupportedKeyKind,
+  listAgentKeys,
+  privateKeyHasPassphrase,
+  readPublicKey,
+  listAgentKeyLines,
+} from './private-key.ts'
+import { HostRespondedButUnusableError } from './reachable-host-error.ts'
+import { nothingSentMessage } from './connect-errors.ts'
+
+export interface SshHostAccess {
+  /**
+   * Null without a user configuration. The settings hold for all the host's old and new addresses, so that the test
+   * login after an address change takes the same path as the deployment.
+   */
+  hostSettings(host: string): Promise<SshSettings | null>
+  loginKeys(host: string): Promise<SshLoginKeys>
+  jumpHostKeys(settings: SshSettings): Promise<SshLoginKeys>
+}
 
 export interface SshLoginKey {
   /** In base64, as in authorized_keys. Null if the key is malformed. */
@@ -18,6 +37,45 @@ export interface SshLoginKeys {
   /** The key files and agents that were considered, to explain a failed login. */
   readonly files: readonly string[]
   readonly agents: readonly string[]
+}
+
+/** Looks up each host's settings and login keys, when the host is first contacted. */
+export function createHostAccess({ routes, identity, userConfig, jumpAgent }: SshConnectOptions): SshHostAccess {
+  const selectKeys = createLoginKeySelector('agent' in identity ? identity.agent : (jumpAgent ?? ''))
+  const explicit = 'privateKey' in identity ? [[keyFromText(identity.privateKey)]] : []
+  const hostSettings = memoize(async (host) => {
+    const route = routes[host]
+    if (userConfig == null || route === undefined) return null
+    const addresses = new Set([...route.addresses, ...(route.endpoints ?? []).map(({ address }) => address)])
+    const names = [host, ...addresses].map((name) => ({ name, user: route.user, port: route.port }))
+    return await userConfig.forHost(names, route.via.length === 0)
+  })
+  const loginKeys = memoize<SshLoginKeys>(async (host) => {
+    if ('privateKey' in identity)
+      return { attempts: explicit, files: identity.file === undefined ? [] : [`${identity.file}-cert.pub`], agents: [] }
+    // A guest usually accepts the key that is configured for its nodes.
+    const settings = await Promise.all([host, ...(routes[host]?.via ?? [])].map(hostSettings))
+    return await selectKeys(settings.filter((each) => each !== null))
+  })
+  const jumpHostKeys = async (settings: SshSettings) => {
+    const keys = await selectKeys([settings])
+    return { ...keys, attempts: [...keys.attempts, ...explicit] }
+  }
+  return { hostSettings, loginKeys, jumpHostKeys }
+}
+
+/** Throws a FailureError (exit 2) if the user has no key for any host. */
+export async function refuseRunWithoutLoginKey(options: SshConnectOptions): Promise<void> {
+  const { identity, routes } = options
+  if ('privateKey' in identity || identity.agent !== '') return
+  const { loginKeys } = createHostAccess(options)
+  let first: SshLoginKeys | undefined
+  for (const host of Object.keys(routes)) {
+    const keys = await loginKeys(host)
+    if (keys.attempts.length > 0) return
+    if (routes[host]?.via.length === 0) first ??= keys
+  }
+  throw await missingLoginKeyError(first ?? { attempts: [], files: [], agents: [] })
 }
 
 export function keyFromText(privateKey: string): SshLoginKey {
@@ -43,27 +101,24 @@ interface KeyFile {
 }
 
 /**
+ * Orders the keys as ssh does (ssh_config(5), IdentityFile and IdentitiesOnly).
  * Each file and agent is read once per run. `settings` are the host's, followed by those of its nodes. `defaultAgent`
  * is SSH_AUTH_SOCK. Its keys are always tried in the end, so a configuration that names a wrong key locks nobody out.
  */
-export function createLoginKeySelector(): (
-  settings: readonly SshSettings[],
-  defaultAgent: string,
-) => Promise<SshLoginKeys> {
+function createLoginKeySelector(defaultAgent: string): (settings: readonly SshSettings[]) => Promise<SshLoginKeys> {
   const readKeyFile = memoize(loadKeyFile)
   const readAgent = memoize(loadAgentKeys)
-  const select = async ({ identityFiles, identitiesOnly, agent }: SshSettings, defaultAgent: string) => {
+  const select = async ({ identityFiles, identitiesOnly, agent }: SshSettings) => {
     const files = await Promise.all(identityFiles.map(readKeyFile))
     const inAgent = await readAgent(agent ?? defaultAgent)
     const agentKeysOfFiles = files.flatMap(({ publicKey }) => inAgent.filter((key) => key.publicKey() === publicKey))
-    return uniqueKeys([
-      ...agentKeysOfFiles,
-      ...(identitiesOnly ? [] : inAgent),
-      ...files.flatMap(({ key }) => key ?? []),
-    ])
+    const fileKeys = files.flatMap(({ key }) => key ?? [])
+    const keys = [...agentKeysOfFiles, ...(identitiesOnly ? [] : inAgent), ...fileKeys]
+    const publicKeys = keys.map(publicKeyOf)
+    return keys.filter((key, index) => publicKeys.indexOf(key.publicKey()) === index)
   }
-  return async (settings, defaultAgent) => {
-    const configured = await Promise.all(settings.map((each) => select(each, defaultAgent)))
+  return async (settings) => {
+    const configured = await Promise.all(settings.map(select))
     const attempts: (readonly SshLoginKey[])[] = []
     for (const keys of [...configured, await readAgent(defaultAgent)]) {
       const offeredKeys = new Set(attempts.flatMap((earlier) => earlier.slice(0, defaultMaxAuthTries)).map(publicKeyOf))
@@ -83,11 +138,6 @@ export function createLoginKeySelector(): (
 const defaultMaxAuthTries = 6
 
 const publicKeyOf = (key: SshLoginKey) => key.publicKey()
-
-function uniqueKeys(keys: readonly SshLoginKey[]): readonly SshLoginKey[] {
-  const publicKeys = keys.map(publicKeyOf)
-  return keys.filter((key, index) => publicKeys.indexOf(key.publicKey()) === index)
-}
 
 /** A file may also be a public or an encrypted key, which selects that key in the agent. */
 async function loadKeyFile(file: string): Promise<KeyFile> {
@@ -117,4 +167,56 @@ export function memoize<T>(load: (name: string) => Promise<T>): (name: string) =
     results.set(name, result)
     return result
   }
+}
+
+type SkippedKey = Pick<Failure, 'code' | 'what' | 'next'>
+
+/** Without `host`, this is a usage error (exit 2), because no host has a key. */
+export async function missingLoginKeyError(keys: SshLoginKeys, host?: string): Promise<FailureError> {
+  const skipped = await findSkippedKeys(keys)
+  const agents = keys.agents.map((socket) => `the ssh-agent at ${socket} has no keys or is not running`)
+  const reasons = skipped.length > 0 ? skipped.map((key) => key.what) : agents
+  const code = skipped[0]?.code ?? 'ssh-key-missing'
+  const what = [`there is no SSH key to log in ${host === undefined ? '' : `to ${host} `}with`, ...reasons].join('; ')
+  const next =
+    skipped[0]?.next ??
+    'specify a private key with --identity FILE or with IdentityFile in ~/.ssh/config, or add it to an ssh-agent'
+  if (host === undefined) return usageError(code, '--identity', { what, next })
+  return failed(code, host, { what, now: nothingSentMessage, next, host, errorClass: HostRespondedButUnusableError })
+}
+
+export async function explainRefusedLogin(refusal: FailureError, keys: SshLoginKeys): Promise<FailureError> {
+  const skipped = await findSkippedKeys(keys)
+  if (skipped.length === 0) return refusal
+  const { failure, host = failure.where } = refusal
+  const what = [failure.what, ...skipped.map((key) => key.what)].join('; ')
+  const unlock = skipped.find(({ code }) => code === 'ssh-key-encrypted')
+  const next = unlock === undefined ? failure.next : `${unlock.next}, or ${failure.next}`
+  return new HostRespondedButUnusableError({ ...failure, what, next }, 4, { cause: refusal, host })
+}
+
+const readAgentLines = memoize(listAgentKeyLines)
+
+async function findSkippedKeys({ attempts, files, agents }: SshLoginKeys): Promise<readonly SkippedKey[]> {
+  const offered = new Set(attempts.flat().map((key) => key.publicKey()))
+  const inFiles = files.map(async (file): Promise<readonly SkippedKey[]> => {
+    const text = await readTextIfPossible(file)
+    const kind = findUnsupportedKeyKind(text)
+    if (kind !== null) return [unsupportedKey(file, kind)]
+    if (text === '' || !privateKeyHasPassphrase(text)) return []
+    if (offered.has(readPublicKey(text) ?? readPublicKey(await readTextIfPossible(`${file}.pub`)))) return []
+    const what = `${file} has a passphrase, and quorate does not prompt for passphrases`
+    return [{ code: 'ssh-key-encrypted', what, next: `add the key to an ssh-agent (ssh-add ${file})` }]
+  })
+  const inAgents = agents.map(async (socket) => {
+    const kinds = new Set((await readAgentLines(socket)).flatMap((line) => findUnsupportedKeyKind(line) ?? []))
+    return [...kinds].map((kind) => unsupportedKey('a key in the ssh-agent', kind))
+  })
+  return (await Promise.all([...inFiles, ...inAgents])).flat()
+}
+
+export function unsupportedKey(subject: string, kind: string): SkippedKey {
+  const what = `${subject} is ${kind}, and this kind of key is not supported`
+  const next = 'authorize an ordinary key (ssh-keygen -t ed25519) on the hosts, and specify it with --identity FILE'
+  return { code: 'ssh-key-unsupported', what, next }
 }

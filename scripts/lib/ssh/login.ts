@@ -3,13 +3,13 @@ import { connect as connectSocket, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConnectConfig } from 'ssh2'
+import pLimit, { type LimitFunction } from 'p-limit'
 import { FailureError } from '../failure.ts'
-import { listSshRouteEndpoints, describeSshAddress, type SshEndpoint } from '../bundle/ssh-route.ts'
+import { describeSshAddress, type SshEndpoint } from '../bundle/ssh-route.ts'
 import { whileWaiting } from '../waits.ts'
-import { loadSsh2 } from './load-ssh2.ts'
-import type { OrderedSshRoute } from './routes.ts'
+import { loadSsh2 } from './ssh-library.ts'
+import { listOrderedEndpoints, type OrderedSshRoute } from './routes.ts'
 import type { SshConnectOptions } from './remote.ts'
-import type { SshLoginThrottle } from './login-throttle.ts'
 import {
   SshdTemporaryRejectionError,
   UntrustedSshHostKeyError,
@@ -20,21 +20,93 @@ import {
   createSshdRejectionError,
   sshEndpointUnreachableError,
   errorMessageOrCode,
+  listenForSshdRefusal,
 } from './connect-errors.ts'
 import { formatKnownHostsEndpoint } from './known-hosts.ts'
-import { listenForSshdRefusal } from './refusal-banner.ts'
-import { withTimeout, remoteHostFromSshClient, type SshConnection } from './connection.ts'
-import type { SshHostAccess } from './host-access.ts'
-import { explainRefusedLogin, missingLoginKeyError } from './login-key-errors.ts'
-import { toAuthMethod, type SshLoginKey } from './login-keys.ts'
+import { withTimeout, remoteHostFromSshClient, noResponseError, type SshConnection } from './connection.ts'
+import {
+  createHostAccess,
+  explainRefusedLogin,
+  missingLoginKeyError,
+  toAuthMethod,
+  type SshHostAccess,
+  type SshLoginKey,
+} from './login-keys.ts'
 import type { LoggedInSshClient } from './uploads.ts'
-import { timeoutAdvice } from './too-slow.ts'
+import { timeoutAdvice, HostRespondedButUnusableError } from './reachable-host-error.ts'
 
 /** The options of one run, with the state that its connections share. */
 export interface SshRunOptions extends SshConnectOptions, SshHostAccess {
-  readonly throttle: SshLoginThrottle
+  /** By endpoint. */
+  readonly loginQueues: Map<string, EndpointQueue>
   /** How each host with a ProxyJump was first reached. */
   readonly connectionModes: Map<string, 'jump' | 'direct'>
+}
+
+export interface SshTarget {
+  readonly host: string
+  readonly route: OrderedSshRoute
+  readonly options: SshRunOptions
+}
+
+/** One endpoint of a host, and how to open a socket to it. */
+export interface EndpointTarget extends Omit<SshTarget, 'route'> {
+  readonly endpoint: SshEndpoint
+  readonly dial: SocketDialer
+}
+
+export type SocketDialer = (address: string, port: number) => Promise<Duplex>
+
+export function createSshRunOptions(options: SshConnectOptions): SshRunOptions {
+  return { ...options, ...createHostAccess(options), loginQueues: new Map(), connectionModes: new Map() }
+}
+
+export function withHostTimeoutFactor({ host, route, options }: SshTarget): SshRunOptions {
+  return { ...options, timeoutFactor: route.timeoutFactor ?? options.routes[host]?.timeoutFactor ?? 1 }
+}
+
+export function loginTimeoutMs({ connectMs = 15_000, timeoutFactor = 1 }: SshConnectOptions): number {
+  return connectMs * timeoutFactor
+}
+
+export async function connectToAnyEndpoint(target: SshTarget, dial: SocketDialer): Promise<SshConnection> {
+  const { host, route } = target
+  const tried: string[] = []
+  const causes: FailureError[] = []
+  const endpoints = listOrderedEndpoints(route)
+  const isOnePort = new Set(endpoints.map(({ port }) => port)).size === 1
+  for (const endpoint of endpoints) {
+    const { address, port } = endpoint
+    try {
+      return await openConnection({ host, endpoint, dial, options: withHostTimeoutFactor(target) })
+    } catch (error) {
+      // Trying another address does not help if the host key is wrong or the login key is refused.
+      if (!(error instanceof FailureError) || error.host === host) throw error
+      if (error instanceof UntrustedSshHostKeyError && endpoints.length === 1) throw error
+      causes.push(error)
+      const label = `${describeSshAddress(address)}${isOnePort ? '' : ` port ${port}`}`
+      tried.push(`${label}: ${describeSshConnectionFailure(error, host, address)}`)
+    }
+  }
+  throw hostUnreachableError(host, route, tried.length > 0 ? tried.join('; ') : 'it has no management address', causes)
+}
+
+const keyRefusalCodes: readonly string[] = ['ssh-login-refused', 'ssh-too-many-keys']
+
+/** Each set of keys gets its own connection, because sshd limits the keys per connection (MaxAuthTries). */
+export async function openConnection(target: EndpointTarget): Promise<SshConnection> {
+  const { host, options } = target
+  const keys = await options.loginKeys(host)
+  let refusal: FailureError | null = null
+  for (const offered of keys.attempts) {
+    try {
+      return await connectSshWithRetry(target, () => openOnce(target, offered))
+    } catch (error) {
+      if (!(error instanceof FailureError) || !keyRefusalCodes.includes(error.failure.code)) throw error
+      refusal ??= error
+    }
+  }
+  throw refusal === null ? await missingLoginKeyError(keys, host) : await explainRefusedLogin(refusal, keys)
 }
 
 /**
@@ -48,91 +120,64 @@ const retryDelaysMs: readonly number[] = [300, 700, 1500, 2500, 5000, 10_000, 10
 /** The jitter keeps connections from all retrying at the same moment. */
 const sleepWithJitter = (ms: number) => sleep(ms * (0.75 + Math.random() / 2))
 
-export function withHostTimeoutFactor(options: SshRunOptions, host: string, route: OrderedSshRoute): SshRunOptions {
-  return { ...options, timeoutFactor: route.timeoutFactor ?? options.routes[host]?.timeoutFactor ?? 1 }
+/**
+ * From the tenth pending login, sshd drops connections at random (sshd_config(5), MaxStartups 10:30:100), and each
+ * guest needs its own connection to its node. Two slots are left for other clients.
+ */
+const maxPendingLogins = 8
+
+interface EndpointQueue {
+  readonly limit: LimitFunction
+  /** The number of consecutive attempts that got no response. */
+  consecutiveFailures: number
+  lastError?: unknown
 }
-
-export function loginTimeoutMs({ connectMs = 15_000, timeoutFactor = 1 }: SshConnectOptions): number {
-  return connectMs * timeoutFactor
-}
-
-export async function connectToAnyEndpoint(
-  host: string,
-  route: OrderedSshRoute,
-  dial: SocketDialer,
-  options: SshRunOptions,
-): Promise<SshConnection> {
-  const tried: string[] = []
-  const causes: FailureError[] = []
-  const endpoints = route.endpoints ?? listSshRouteEndpoints(route)
-  const isOnePort = new Set(endpoints.map(({ port }) => port)).size === 1
-  for (const endpoint of endpoints) {
-    const { address, port } = endpoint
-    try {
-      return await openConnection(host, endpoint, dial, withHostTimeoutFactor(options, host, route))
-    } catch (error) {
-      // Trying another address does not help if the host key is wrong or the login key is refused.
-      if (!(error instanceof FailureError) || error.host === host) throw error
-      if (error instanceof UntrustedSshHostKeyError && endpoints.length === 1) throw error
-      causes.push(error)
-      const label = `${describeSshAddress(address)}${isOnePort ? '' : ` port ${port}`}`
-      tried.push(`${label}: ${describeSshConnectionFailure(error, host, address)}`)
-    }
-  }
-  throw hostUnreachableError(host, route, tried.length > 0 ? tried.join('; ') : 'it has no management address', causes)
-}
-
-export type SocketDialer = (address: string, port: number) => Promise<Duplex>
-
-/** Each set of keys gets its own connection, because sshd limits the keys per connection (MaxAuthTries). */
-export async function openConnection(
-  host: string,
-  endpoint: SshEndpoint,
-  dial: SocketDialer,
-  options: SshRunOptions,
-): Promise<SshConnection> {
-  const keys = await options.loginKeys(host)
-  let refusal: FailureError | null = null
-  for (const offered of keys.attempts) {
-    try {
-      return await connectSshWithRetry(endpoint, options, () => openOnce(host, endpoint, dial, options, offered))
-    } catch (error) {
-      if (!(error instanceof FailureError) || !keyRefusalCodes.includes(error.failure.code)) throw error
-      refusal ??= error
-    }
-  }
-  throw refusal === null ? await missingLoginKeyError(keys, host) : await explainRefusedLogin(refusal, keys)
-}
-
-const keyRefusalCodes: readonly string[] = ['ssh-login-refused', 'ssh-too-many-keys']
 
 /** Connects when the throttle allows it, and retries if sshd rejects the connection. */
-export async function connectSshWithRetry<T>(
-  { address, port }: SshEndpoint,
-  { throttle, pause = sleepWithJitter }: SshRunOptions,
-  connect: () => Promise<T>,
-) {
-  const endpoint = formatKnownHostsEndpoint(address, port)
+export async function connectSshWithRetry<T>(target: EndpointTarget, connect: () => Promise<T>): Promise<T> {
+  const { loginQueues, pause = sleepWithJitter } = target.options
+  const endpoint = formatKnownHostsEndpoint(target.endpoint.address, target.endpoint.port)
+  const queue = loginQueues.get(endpoint) ?? { limit: pLimit(maxPendingLogins), consecutiveFailures: 0 }
+  loginQueues.set(endpoint, queue)
   const wait = <R>(work: () => Promise<R>) => whileWaiting('ssh', `an SSH connection to ${endpoint}`, work)
   for (const ms of retryDelaysMs) {
     try {
-      return await wait(() => throttle(endpoint, connect))
+      return await wait(() => throttle(queue, connect))
     } catch (error) {
       if (!(error instanceof SshdTemporaryRejectionError)) throw error
       await wait(() => pause(ms))
     }
   }
-  return await wait(() => throttle(endpoint, connect))
+  return await wait(() => throttle(queue, connect))
 }
 
-async function openOnce(
-  host: string,
-  endpoint: SshEndpoint,
-  dial: SocketDialer,
-  options: SshRunOptions,
-  keys: readonly SshLoginKey[],
-): Promise<SshConnection> {
-  const { client } = await logIn(host, endpoint, dial, options, keys, async (config) => {
+/**
+ * Calls `connect` as soon as the endpoint has a free slot. If `maxPendingLogins` attempts get no response while a caller
+ * is queued, the caller gets the same error without trying.
+ */
+function throttle<T>(queue: EndpointQueue, connect: () => Promise<T>): Promise<T> {
+  const failuresBefore = queue.consecutiveFailures
+  return queue.limit(async () => {
+    // Another attempt would take just as long and fail in the same way.
+    if (queue.consecutiveFailures - failuresBefore >= maxPendingLogins) throw queue.lastError
+    try {
+      const result = await connect()
+      queue.consecutiveFailures = 0
+      return result
+    } catch (error) {
+      const didRespond = error instanceof HostRespondedButUnusableError || error instanceof SshdTemporaryRejectionError
+      if (error instanceof FailureError && !didRespond) {
+        queue.consecutiveFailures += 1
+        queue.lastError = error
+      }
+      throw error
+    }
+  })
+}
+
+async function openOnce(target: EndpointTarget, keys: readonly SshLoginKey[]): Promise<SshConnection> {
+  const { host, endpoint, options } = target
+  const { client } = await logIn(target, keys, async (config) => {
     const ssh = new (loadSsh2().Client)()
     const lost = new Promise<never>((_, reject) => {
       ssh.on('error', (error: Error) => reject(error))
@@ -146,9 +191,7 @@ async function openOnce(
   // The SFTP library is loaded on first use, because most connections upload no files.
   const uploads = async () => {
     const { openSftpUploader } = await import('./uploads.ts')
-    return await connectSshWithRetry(endpoint, options, () =>
-      openSftpUploader(host, (connect) => logIn(host, endpoint, dial, options, keys, connect)),
-    )
+    return await connectSshWithRetry(target, () => openSftpUploader(host, (connect) => logIn(target, keys, connect)))
   }
   return {
     ...remoteHostFromSshClient(host, endpoint, client.ssh, client.lost, uploads, options.timeoutFactor ?? 1),
@@ -158,18 +201,16 @@ async function openOnce(
 
 /** `connect` connects a client and waits for the login. Throws a FailureError that explains why the login failed. */
 async function logIn<T>(
-  host: string,
-  endpoint: SshEndpoint,
-  dial: SocketDialer,
-  options: SshConnectOptions,
+  target: EndpointTarget,
   keys: readonly SshLoginKey[],
   connect: (config: ConnectConfig) => Promise<T>,
 ): Promise<LoggedInSshClient<T>> {
-  const { address, port, user } = endpoint
+  const { host, options } = target
+  const { address, port, user } = target.endpoint
   const ms = loginTimeoutMs(options)
   const pinned = options.knownHosts.keysFor(address, port)
   if (pinned.types.length === 0) throw createUntrustedHostKeyError(host, address, port, null)
-  const sock = await openSocketWithTimeout(host, endpoint, dial, ms)
+  const sock = await openSocketWithTimeout(target, ms)
   // With Nagle's algorithm, each response would wait 40 ms for the acknowledgement of the previous one.
   if (sock instanceof Socket) sock.setNoDelay(true)
   // Load the library before the login, so that a load error is not mistaken for an unreachable host.
@@ -194,12 +235,8 @@ async function logIn<T>(
   try {
     const connecting = connect(config)
     refusalReason = listenForSshdRefusal(sock)
-    const client = await withTimeout(
-      connecting,
-      ms,
-      () => new Error(`the login is too slow: no response within ${ms / 1000} s (${timeoutAdvice})`),
-    )
-    return { client, disconnect: () => void sock.destroy() }
+    const tooSlow = () => new Error(`the login is too slow: no response within ${ms / 1000} s (${timeoutAdvice})`)
+    return { client: await withTimeout(connecting, ms, tooSlow), disconnect: () => void sock.destroy() }
   } catch (error) {
     sock.destroy()
     if (presentedKey !== null && pinned.checkKey(presentedKey) !== 'known')
@@ -210,19 +247,12 @@ async function logIn<T>(
   }
 }
 
-export function openSocketWithTimeout(
-  host: string,
-  { address, port }: SshEndpoint,
-  dial: SocketDialer,
-  ms: number,
-): Promise<Duplex> {
-  return withTimeout(dial(address, port), ms, () => new Error(`no response within ${ms / 1000} s`)).catch(
-    (error: unknown) => {
-      throw error instanceof FailureError
-        ? error
-        : sshEndpointUnreachableError(host, address, errorMessageOrCode(error), error)
-    },
-  )
+export function openSocketWithTimeout({ host, endpoint, dial }: EndpointTarget, ms: number): Promise<Duplex> {
+  const { address, port } = endpoint
+  return withTimeout(dial(address, port), ms).catch((error: unknown) => {
+    const why = errorMessageOrCode(error)
+    throw error instanceof FailureError ? error : sshEndpointUnreachableError(host, address, why, error)
+  })
 }
 
 export function dialTcp(address: string, port: number, ms = 15_000): Promise<Duplex> {
@@ -233,7 +263,7 @@ export function dialTcp(address: string, port: number, ms = 15_000): Promise<Dup
       socket.removeAllListeners('error')
       resolve(socket)
     })
-    socket.once('timeout', () => socket.destroy(new Error(`no response within ${ms / 1000} s`)))
+    socket.once('timeout', () => socket.destroy(noResponseError(ms)))
     socket.once('error', reject)
   })
 }

@@ -1,16 +1,12 @@
 /** Inspects the user's SSH login keys. */
 import { execFile } from 'node:child_process'
 import type { KnownPublicKeys, ParsedKey } from 'ssh2'
-import { loadSsh2 } from './load-ssh2.ts'
-import { callbackToPromise } from './callback-promise.ts'
+import { loadSsh2, callbackToPromise } from './ssh-library.ts'
 
 /** The SSH library leaves out certificates and hardware keys. */
 export async function listAgentKeys(socket: string): Promise<readonly ParsedKey[]> {
   const agent = loadSsh2().createAgent(socket)
-  const keys = await callbackToPromise<KnownPublicKeys>((done) =>
-    agent.getIdentities((error, found) => done(error ?? null, found)),
-  )
-  return keys as ParsedKey[]
+  return (await callbackToPromise<KnownPublicKeys>((done) => agent.getIdentities(done))) as ParsedKey[]
 }
 
 /** The lines of "ssh-add -L", which include every kind of key. Empty if that fails. */
@@ -44,8 +40,7 @@ const unencryptedKeyPrefix = '-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNzaC1rZ
 
 export function privateKeyHasPassphrase(privateKey: string): boolean {
   if (privateKey.startsWith(unencryptedKeyPrefix)) return false
+  if (privateKey.startsWith('-----BEGIN ENCRYPTED')) return true
   const parsed = loadSsh2().parseKey(privateKey)
-  return (
-    privateKey.startsWith('-----BEGIN ENCRYPTED') || (parsed instanceof Error && parsed.message.startsWith('Encrypted'))
-  )
+  return parsed instanceof Error && parsed.message.startsWith('Encrypted')
 }

@@ -16,9 +16,8 @@ export interface RemoteHostConnection {
   readonly endpoint: SshEndpoint
   /**
    * Runs a command with standard input. Never waits longer than `ms` times the host's timeout factor, and rejects if
-   * the connection is lost. If script
-   * fragments are given in `parts`, the command must start a shell, which reads the fragments before `stdin`. That
-   * shell is reused for later calls and gets each fragment only once.
+   * the connection is lost. If script fragments are given in `parts`, the command must start a shell, which reads the
+   * fragments before `stdin`. That shell is reused for later calls and gets each fragment only once.
    */
   exec(command: string, stdin: string, ms: number, parts?: readonly ShellScriptFragment[]): Promise<RemoteCommandResult>
   /** Creates new files with mode 0600. Their folder must exist. */
@@ -73,3 +72,16 @@ export interface SshConnectOptions {
   /** Waits about `ms` before a retry after sshd has rejected a connection. */
   readonly pause?: (ms: number) => Promise<unknown>
 }
+
+/**
+ * The command that starts a root shell which reads its script from stdin. Users other than root need a sudo rule for
+ * exactly `/bin/sh -s`. Without one the shell runs unprivileged, and the host script reports that. A simulated host
+ * needs no sudo, because its root is a folder that the user owns.
+ */
+export function rootShellCommand({ user }: { readonly user: string }): string {
+  return user === 'root' ? 'sh -s' : `sh -c '${sudoScript}'`
+}
+
+/** The user's login shell parses this first. csh allows neither a line break nor "!" between single quotes. */
+const sudoScript =
+  'if [ -z "$QUORATE_ROOT" ] && sudo -n -l /bin/sh -s >/dev/null 2>&1; then exec sudo -n /bin/sh -s; else exec sh -s; fi'

@@ -3,7 +3,7 @@ import type { PerHost } from '../../../renderers/renderer.ts'
 import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
 import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-route.ts'
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
-import { unique } from '../../../renderers/shared/collections.ts'
+import { unique, mapValues } from '../../../renderers/shared/collections.ts'
 
 /** An SSH route with an explicit order in which to try its endpoints. */
 export interface OrderedSshRoute extends SshRoute {
@@ -13,15 +13,16 @@ export interface OrderedSshRoute extends SshRoute {
   readonly timeoutFactor?: number
 }
 
+export function listOrderedEndpoints(route: OrderedSshRoute): readonly SshEndpoint[] {
+  return route.endpoints ?? listSshRouteEndpoints(route)
+}
+
 /**
  * Merges the target's routes with the previous ones. Endpoints in both are tried first, then the old ones, which work
  * until the host is changed, then the new ones.
  */
 export function mergeOldAndNewSshRoutes(target: LabRendering, previous: PerHost<SshRoute>): PerHost<OrderedSshRoute> {
-  const routes = Object.values(target.hosts).map(
-    ({ host, way }) => [host, addTimeoutFactor(target, host, mergeRoute(way, previous[host]))] as const,
-  )
-  return Object.fromEntries(routes)
+  return mapValues(target.hosts, ({ host, way }) => addTimeoutFactor(target, host, mergeRoute(way, previous[host])))
 }
 
 export function addTimeoutFactor(target: LabRendering, host: string, route: OrderedSshRoute): OrderedSshRoute {
@@ -31,7 +32,8 @@ export function addTimeoutFactor(target: LabRendering, host: string, route: Orde
 
 function mergeRoute(route: SshRoute, previous: SshRoute | undefined): OrderedSshRoute {
   if (previous === undefined || route.noLogin === true) return route
-  const [next, old] = [listSshRouteEndpoints(route), listSshRouteEndpoints(previous)]
+  const next = listSshRouteEndpoints(route)
+  const old = listSshRouteEndpoints(previous)
   const endpoints = [
     ...intersectOrSubtractSshEndpoints(next, 'intersect', old),
     ...intersectOrSubtractSshEndpoints(old, 'subtract', next),
@@ -39,9 +41,6 @@ function mergeRoute(route: SshRoute, previous: SshRoute | undefined): OrderedSsh
   ]
   // A host that is now a node is reached directly, even if it was a guest before.
   const via = route.via.length === 0 ? [] : unique([...route.via, ...previous.via])
-  const previousIndirect =
-    previous.indirect === undefined || via.length === 0
-      ? {}
-      : { indirect: { ...previous.indirect, addresses: previous.addresses } }
-  return { ...previousIndirect, ...route, via, endpoints }
+  if (previous.indirect === undefined || via.length === 0) return { ...route, via, endpoints }
+  return { indirect: { ...previous.indirect, addresses: previous.addresses }, ...route, via, endpoints }
 }

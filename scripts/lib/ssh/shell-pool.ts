@@ -13,11 +13,10 @@ export interface SshExecChannel extends Duplex {
 /** Runs `text` in a shell that `command` has started, after sending the `parts` that this shell has not read yet. */
 type RunInShell = (command: string, text: string, parts: readonly ShellScriptFragment[]) => Promise<RemoteCommandResult>
 
+type ChannelOpener = (command: string) => Promise<SshExecChannel>
+
 /** `maxOutputBytes` limits the response to one call. */
-export function createRemoteShellPool(
-  open: (command: string) => Promise<SshExecChannel>,
-  maxOutputBytes: number,
-): RunInShell {
+export function createRemoteShellPool(open: ChannelOpener, maxOutputBytes: number): RunInShell {
   const idleShells = new Map<string, Shell[]>()
   return async (command, text, parts) => {
     const idle = idleShells.get(command) ?? []
@@ -47,30 +46,27 @@ const exitCodeDelimiter = 0
 function wrapShell(channel: SshExecChannel, maxOutputBytes: number): Shell {
   const sentParts = new Set<string>()
   let output: Buffer[] = []
-  let errors: Buffer[] = []
+  const errors: Buffer[] = []
   let size = 0
   let isClosed = false
   let exit: number | null = null
   let pendingCall: { resolve(result: Omit<RemoteCommandResult, 'stderr'>): void; reject(error: Error): void } | null =
     null
   const bufferedOutput = () => Buffer.concat(output)
-  const collect = (into: () => Buffer[]) => (chunk: Buffer) => {
+  const collect = (into: Buffer[], chunk: Buffer) => {
     size += chunk.length
-    if (size <= maxOutputBytes) into().push(chunk)
+    if (size <= maxOutputBytes) into.push(chunk)
     else pendingCall?.reject(new Error(`it printed more than ${maxOutputBytes} bytes`))
   }
   channel.on('data', (chunk: Buffer) => {
-    collect(() => output)(chunk)
+    collect(output, chunk)
     if (chunk.at(-1) !== exitCodeDelimiter) return
     const whole = bufferedOutput()
     const end = whole.indexOf(exitCodeDelimiter)
     if (end < whole.length - 1)
       pendingCall?.resolve({ exit: Number(whole.subarray(end + 1, -1)), stdout: whole.subarray(0, end).toString() })
   })
-  channel.stderr.on(
-    'data',
-    collect(() => errors),
-  )
+  channel.stderr.on('data', (chunk: Buffer) => collect(errors, chunk))
   channel.on('exit', (code: number | null) => (exit = code))
   channel.on('error', (error: Error) => pendingCall?.reject(error))
   channel.on('close', () => {
@@ -89,11 +85,7 @@ function wrapShell(channel: SshExecChannel, maxOutputBytes: number): Shell {
         // The call runs in a subshell, so that its variables and `exit` do not affect the reused shell.
         channel.write(`${definitions}(\n${text}) </dev/null\nprintf '\\0%s\\0' "$?"\n`)
       }),
-    takeStderr() {
-      const all = Buffer.concat(errors).toString()
-      errors = []
-      return all
-    },
+    takeStderr: () => Buffer.concat(errors.splice(0)).toString(),
     isClosed: () => isClosed,
   }
 }

@@ -3,10 +3,10 @@
  * that it opens.
  */
 import pLimit from 'p-limit'
-import type { ConnectConfig, SFTPWrapper } from 'ssh2'
+import type { ConnectConfig } from 'ssh2'
 import SftpClient from 'ssh2-sftp-client'
 import type { SftpFileUpload } from './remote.ts'
-import { callbackToPromise } from './callback-promise.ts'
+import { callbackToPromise } from './ssh-library.ts'
 
 export interface SftpUploader {
   /** Creates new files. Rejects if the connection is lost. */
@@ -32,16 +32,12 @@ export async function openSftpUploader(host: string, logIn: SshLoginFunction): P
   const library = new SftpClient(host, { error: onLost, end: onLost, close: onLost })
   const { client: sftp, disconnect } = await logIn((config) => library.connect(config))
   const write = pLimit(maxConcurrentWrites)
+  const upload = ({ path, content }: SftpFileUpload) =>
+    callbackToPromise((done) => sftp.writeFile(path, content, { flag: 'wx', mode: 0o600 }, done))
   return {
     put: async (files) => {
-      await Promise.race([lost, Promise.all(files.map((file) => write(() => upload(sftp, file))))])
+      await Promise.race([lost, Promise.all(files.map((file) => write(() => upload(file))))])
     },
     close: disconnect,
   }
-}
-
-function upload(sftp: SFTPWrapper, file: SftpFileUpload): Promise<void> {
-  return callbackToPromise((done) =>
-    sftp.writeFile(file.path, file.content, { flag: 'wx', mode: 0o600 }, (error) => done(error ?? undefined)),
-  )
 }

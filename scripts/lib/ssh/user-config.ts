@@ -2,12 +2,11 @@
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
-import { homedir } from 'node:os'
+import { homedir, hostname, userInfo } from 'node:os'
 import { join } from 'node:path'
 import pLimit from 'p-limit'
 import { unique } from '../../../renderers/shared/collections.ts'
-import { createSshConfigGrouper } from './config-groups.ts'
-import { defaultSshSettings, mergeSshSettings, parseSshSettings, type SshSettings } from './config-settings.ts'
+import { compileWildcard } from './known-hosts.ts'
 
 /** A name to look up, with the user and port that would be given on ssh's command line. */
 export interface SshDestination {
@@ -29,12 +28,32 @@ export interface UserSshConfig {
   warn(text: string): void
 }
 
+export interface SshSettings {
+  /** The address, port, user and host key settings apply only to jump hosts. */
+  readonly address: string
+  readonly port: number
+  readonly user: string
+  readonly hostKeyAlias: string | null
+  readonly knownHostsFiles: readonly string[]
+  readonly identityFiles: readonly string[]
+  readonly certificateFiles: readonly string[]
+  readonly identitiesOnly: boolean
+  /** The socket from IdentityAgent: null if that is not set, and empty if it is "none". */
+  readonly agent: string | null
+  /** The jump hosts in order, each as [user@]host[:port] or as an ssh:// URL. */
+  readonly jumps: readonly string[]
+  readonly hasProxyCommand: boolean
+}
+
 /** Matches only wildcard patterns. The final dot keeps CanonicalizeHostname from trying search domains. */
 const unmatchedName = 'quorate.invalid.'
 
 const usedKeywords = /^\s*(?:Identit|CertificateFile|Proxy|Include)/im
 
 const maxConcurrentLookups = 4
+
+/** What ssh uses without a configuration file. */
+const defaultKeyNames = ['id_rsa', 'id_ecdsa', 'id_ecdsa_sk', 'id_ed25519', 'id_ed25519_sk']
 
 /**
  * `QUORATE_SSH_CONFIG` names another file. If it is "none", the result is null, and nothing in ~/.ssh is read. A file
@@ -73,7 +92,8 @@ export function openUserSshConfig(
     const texts = await Promise.all(unique([file, ...general.files]).map(readTextIfPossible))
     return { general: general.output, groupOf: createSshConfigGrouper(texts.join('\n')) }
   }
-  const defaults = defaultSshSettings(home)
+  const identityFiles = defaultKeyNames.map((name) => join(home, '.ssh', name))
+  const defaults = { ...parseSshSettings({ name: '', output: '' }, { home, env: {} }), identityFiles }
   let patterns: ReturnType<typeof readPatterns> | undefined
   return {
     file,
@@ -95,18 +115,18 @@ export function openUserSshConfig(
   }
 }
 
-interface SshConfigDump {
+interface NamedDump {
   readonly name: string
   readonly output: string
+}
+
+interface SshConfigDump extends NamedDump {
   /** The files that ssh read, including those named by Include. */
   readonly files: readonly string[]
 }
 
-function dumpSshConfig(
-  file: string,
-  { name, user, port }: SshDestination,
-  env: NodeJS.ProcessEnv,
-): Promise<SshConfigDump> {
+function dumpSshConfig(file: string, destination: SshDestination, env: NodeJS.ProcessEnv): Promise<SshConfigDump> {
+  const { name, user, port } = destination
   const login = [...(user === undefined ? [] : ['-l', user]), ...(port === undefined ? [] : ['-p', String(port)])]
   const args = ['-G', '-T', '-v', '-F', file, ...login, '--', name]
   return new Promise((resolve, reject) => {
@@ -125,4 +145,109 @@ function dumpSshConfig(
 /** Empty if the file is missing or unreadable. */
 export function readTextIfPossible(file: string): Promise<string> {
   return readFile(file, 'utf8').catch(() => '')
+}
+
+/** Settings with which the result can differ for two names that match the same patterns. */
+const nameDependentSettings =
+  /^\s*(?:(?:HostName|IdentityAgent|Match)\b.*%[hnkC]|CanonicalizeHostname[\s=]+(?:yes|true|always))/im
+
+/**
+ * Gives the same key to names that match the same patterns, so that thousands of hosts need only a few "ssh -G". With
+ * `isExact`, each name gets its own key if the patterns alone do not determine its settings.
+ */
+export function createSshConfigGrouper(text: string): (name: string, isExact: boolean) => string {
+  const lines = [...text.toLowerCase().matchAll(/^\s*(?:host|match)[\s=](.*)$/gm)]
+  const patterns = new Set(lines.flatMap(([, list = '']) => list.split(/[\s,="'!]+/)))
+  const wildcards = [...patterns].filter((pattern) => /[*?]/.test(pattern)).map(compileWildcard)
+  const dependsOnName = nameDependentSettings.test(text)
+  return (name, isExact) =>
+    patterns.has(name.toLowerCase()) || (isExact && dependsOnName)
+      ? `name ${name}`
+      : `patterns ${wildcards.map((wildcard) => Number(wildcard.test(name))).join('')}`
+}
+
+interface LocalAccount {
+  readonly home: string
+  readonly env: NodeJS.ProcessEnv
+}
+
+let accountHome: string | undefined
+
+/** Parses the output of "ssh -G". Observed with OpenSSH 9.2, which leaves "~" and tokens in some paths unexpanded. */
+export function parseSshSettings({ name, output }: NamedDump, { home, env }: LocalAccount): SshSettings {
+  const all = (keyword: string) => valuesOf(output, keyword).filter((value) => value !== 'none')
+  const first = (keyword: string) => all(keyword)[0]
+  const [address = name, port = '22', user = ''] = ['hostname', 'port', 'user'].map(first)
+  const hostKeyAlias = first('hostkeyalias') ?? null
+  const tokens: Readonly<Record<string, () => string | number>> = {
+    '%': () => '%',
+    d: () => home,
+    h: () => address,
+    i: () => userInfo().uid,
+    k: () => hostKeyAlias ?? name,
+    L: () => hostname().split('.')[0] ?? '',
+    l: hostname,
+    n: () => name,
+    p: () => port,
+    r: () => user,
+    u: () => userInfo().username,
+  }
+  const expand = (text: string) =>
+    text.replace(/^~(?=\/)|%(.)|\$\{(\w+)\}/g, (matched, token?: string, variable?: string) => {
+      if (variable !== undefined) return env[variable] ?? matched
+      return token === undefined ? home : String(tokens[token]?.() ?? matched)
+    })
+  // ssh expands "~" from the password database, whereas the rest of quorate follows HOME.
+  const redirectToHome = (path: string) =>
+    path.replace(`${(accountHome ??= userInfo().homedir)}/.ssh/`, () => `${home}/.ssh/`)
+  const agentSocket = (value: string | undefined) => {
+    if (value === undefined || value === 'SSH_AUTH_SOCK') return null
+    if (value === 'none') return ''
+    return /^\$\w+$/.test(value) ? (env[value.slice(1)] ?? '') : redirectToHome(expand(value))
+  }
+  const knownHosts = [...all('userknownhostsfile'), ...all('globalknownhostsfile')]
+  return {
+    address,
+    port: Number(port),
+    user,
+    hostKeyAlias,
+    knownHostsFiles: knownHosts.flatMap((list) => list.split(/ (?=[/~])/)).map((path) => redirectToHome(expand(path))),
+    identityFiles: all('identityfile').map(expand),
+    certificateFiles: all('certificatefile').map(expand),
+    identitiesOnly: first('identitiesonly') === 'yes',
+    agent: agentSocket(valuesOf(output, 'identityagent')[0]),
+    jumps: first('proxyjump')?.split(',').map(expand) ?? [],
+    hasProxyCommand: first('proxycommand') !== undefined,
+  }
+}
+
+/**
+ * Combines the settings for a host's name and addresses. Each setting comes from the first of them that has a value of
+ * its own, which is one that differs from `general`, the output for a name that only "Host *" matches.
+ */
+export function mergeSshSettings(dumps: readonly NamedDump[], general: string, account: LocalAccount): SshSettings {
+  const [fallback = { name: '', output: general }] = dumps
+  const findOwnSettings = (...keywords: readonly string[]) => {
+    const values = (output: string) => JSON.stringify(keywords.map((keyword) => valuesOf(output, keyword)))
+    return dumps.filter(({ output }) => values(output) !== values(general))
+  }
+  const pick = (...keywords: readonly string[]) =>
+    parseSshSettings(findOwnSettings(...keywords)[0] ?? fallback, account)
+  const { jumps, hasProxyCommand } = pick('proxyjump', 'proxycommand')
+  // Keys add up, as they do in ssh. A path with %h differs between the name and the addresses.
+  const ownKeys = findOwnSettings('identityfile')
+  const keys = (ownKeys.length > 0 ? ownKeys : dumps).flatMap((dump) => parseSshSettings(dump, account).identityFiles)
+  const { certificateFiles } = pick('certificatefile')
+  const { identitiesOnly } = pick('identitiesonly')
+  const identityFiles = unique(keys)
+  return { ...pick('identityagent'), identityFiles, certificateFiles, identitiesOnly, jumps, hasProxyCommand }
+}
+
+/** `output` starts and ends with a newline. */
+function valuesOf(output: string, keyword: string): readonly string[] {
+  const start = `\n${keyword} `
+  const values: string[] = []
+  for (let at = output.indexOf(start); at >= 0; at = output.indexOf(start, at + 1))
+    values.push(output.slice(at + start.length, output.indexOf('\n', at + 1)))
+  return values
 }

@@ -5,7 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { SshRoute } from '../../../scripts/lib/bundle/rendering.ts'
 import script from '../../../scripts/lib/ssh/guest-tunnel.sh'
-import { createGuestDialer } from '../../../scripts/lib/ssh/guest-tunnel.ts'
+import { createGuestDialer } from '../../../scripts/lib/ssh/guest-access.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import type { SshConnection } from '../../../scripts/lib/ssh/connection.ts'
 
@@ -24,7 +24,7 @@ async function dial(indirect: NonNullable<SshRoute['indirect']>, reply: string, 
   } as unknown as SshConnection
   const route = { addresses: [address], port: 22, user: 'root', via: ['pve1'], indirect }
   try {
-    const dialer = await createGuestDialer('camera', route, 'pve1', connection)
+    const dialer = await createGuestDialer('camera', route, { name: 'pve1', connection })
     await dialer(address, 22)
     return { calls }
   } catch (error) {

@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseKnownHosts } from '../../../scripts/lib/ssh/known-hosts.ts'
-import { removeKeysFromKnownHosts, addKeysToKnownHosts } from '../../../scripts/lib/ssh/trust/edit-known-hosts.ts'
+import { removeKeysFromKnownHosts, addKeysToKnownHosts } from '../../../scripts/lib/ssh/trust/known-hosts-file.ts'
 import { fakePublicKeyBlob } from '../public-key.ts'
 
 const [oldKey, newKey, other] = [fakePublicKeyBlob('old'), fakePublicKeyBlob('new'), fakePublicKeyBlob('other')]

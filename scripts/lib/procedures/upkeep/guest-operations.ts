@@ -9,7 +9,7 @@ import {
   queryNewestGuestTask,
   type PveClusterGuestSummary,
 } from '../../proxmox/guests.ts'
-import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
+import { ifOnlyTooSlow } from '../../ssh/reachable-host-error.ts'
 import { nullForFailure } from '../../failure.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
 import { adviseToRunAgain, upkeepError, waitOrAbort } from './health-gates.ts'

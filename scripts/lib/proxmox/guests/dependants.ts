@@ -16,7 +16,7 @@ import {
   type PveClusterGuestSummary,
 } from '../guests.ts'
 import { listNodeStorages } from '../storages.ts'
-import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
+import { ifOnlyTooSlow } from '../../ssh/reachable-host-error.ts'
 import { Cluster } from '../cluster.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
 import { runOrFail, queryOrFail, type HostCommandRunner } from '../../hosts/command-runner.ts'

@@ -13,10 +13,10 @@ import {
   parseKnownHosts,
   sshKeyFingerprint,
   sshKeyType,
+  parseSshKeyFingerprint,
   type KnownHosts,
 } from '../../ssh/known-hosts.ts'
-import type { SshHostConnector } from '../../ssh/remote.ts'
-import { rootShellCommand } from '../../ssh/root-shell.ts'
+import { rootShellCommand, type SshHostConnector } from '../../ssh/remote.ts'
 import { openUserSshConfig, type UserSshConfig } from '../../ssh/user-config.ts'
 import {
   createKeyScannerFromCliOptions,
@@ -24,10 +24,9 @@ import {
   parseKnownHostsFile,
 } from '../../ssh/trust/access.ts'
 import { usageError } from '../../failure.ts'
-import { queryWithoutLab } from '../../ssh/too-slow.ts'
+import { queryWithoutLab } from '../../ssh/reachable-host-error.ts'
 import { formatUntrustedValueForMessage } from '../../definition/display-value.ts'
 import { parseIpAddress } from '../../../../renderers/shared/network/subnet.ts'
-import { parseSshKeyFingerprint } from '../../ssh/trust/fingerprints.ts'
 import { parseServerReport, type ServerFacts } from './parse-report.ts'
 import script from './report-facts.sh'
 import { serverError } from './server-failures.ts'

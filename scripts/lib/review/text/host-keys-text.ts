@@ -10,8 +10,8 @@ import {
   type HostKeyPinStatus,
 } from '../../ssh/trust/host-keys.ts'
 import { sshKeyFingerprint, sshKeyType } from '../../ssh/known-hosts.ts'
-import type { HostKeyPin } from '../../ssh/trust/edit-known-hosts.ts'
-import type { HostKeyPinChange } from '../../ssh/trust/confirmed-pins.ts'
+import type { HostKeyPin } from '../../ssh/trust/known-hosts-file.ts'
+import type { HostKeyPinChange } from '../../ssh/trust/pin-host-keys.ts'
 import { alignPairs } from '../lists.ts'
 import type { PerHost } from '../../../../renderers/shared/model/lab.ts'
 import { filterValues } from '../../../../renderers/shared/collections.ts'

@@ -7,10 +7,9 @@ import { usageError } from '../../failure.ts'
 import { parseKnownHosts, type KnownHosts } from '../known-hosts.ts'
 import type { SshHostConnector, SshConnectOptions } from '../remote.ts'
 import { findUnsupportedKeyKind, privateKeyHasPassphrase } from '../private-key.ts'
-import { refuseRunWithoutLoginKey } from '../host-access.ts'
-import { describeUnsupportedKey, supportedKeyAdvice } from '../login-key-errors.ts'
+import { refuseRunWithoutLoginKey, unsupportedKey } from '../login-keys.ts'
 import { openUserSshConfig } from '../user-config.ts'
-import { createSshHostKeyScanner } from '../key-scan.ts'
+import { createSshHostKeyScanner, type HostKeyScanner } from '../key-scan.ts'
 import { createSshConnector } from '../connector.ts'
 
 export interface SshAccessOptions {
@@ -42,13 +41,12 @@ export async function createKeyScannerFromCliOptions(
   known: KnownHosts,
   options: SshAccessOptions,
   agent: string | undefined,
-): Promise<ReturnType<typeof createSshHostKeyScanner>> {
-  const access = { routes, knownHosts: known, ...(await loadUserAccess(options, agent)) }
-  return createSshHostKeyScanner(access)
+): Promise<HostKeyScanner> {
+  return createSshHostKeyScanner({ routes, knownHosts: known, ...(await loadUserAccess(options, agent)) })
 }
 
 async function loadUserAccess(options: SshAccessOptions, agent: string | undefined) {
-  return { identity: await loadIdentity(options, agent), jumpAgent: agent, userConfig: openUserSshConfig() }
+  return { identity: await loadIdentity(options.identity, agent), jumpAgent: agent, userConfig: openUserSshConfig() }
 }
 
 export function knownHostsPath({ knownHosts, lab }: Pick<SshAccessOptions, 'knownHosts' | 'lab'>): string {
@@ -57,15 +55,13 @@ export function knownHostsPath({ knownHosts, lab }: Pick<SshAccessOptions, 'know
 
 async function readKnownHosts(options: SshAccessOptions): Promise<KnownHosts> {
   const file = knownHostsPath(options)
-  const text = await readFile(file, 'utf8').catch((error: unknown) => {
-    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT'
-    throw usageError(isMissing ? 'known-hosts-missing' : 'known-hosts-unreadable', file, {
-      what: isMissing
-        ? `no SSH host keys are pinned yet, because ${file} does not exist`
-        : `the pinned host keys cannot be read: ${errorMessage(error)}`,
-      next: 'run "quorate trust" to see the keys of all hosts and pin those that you have verified',
-      cause: error,
-    })
+  const text = await readFile(file, 'utf8').catch((cause: NodeJS.ErrnoException) => {
+    const isMissing = cause.code === 'ENOENT'
+    const what = isMissing
+      ? `no SSH host keys are pinned yet, because ${file} does not exist`
+      : `the pinned host keys cannot be read: ${cause.message}`
+    const next = 'run "quorate trust" to see the keys of all hosts and pin those that you have verified'
+    throw usageError(isMissing ? 'known-hosts-missing' : 'known-hosts-unreadable', file, { what, next, cause })
   })
   return parseKnownHostsFile(text, file)
 }
@@ -74,49 +70,28 @@ async function readKnownHosts(options: SshAccessOptions): Promise<KnownHosts> {
 export function parseKnownHostsFile(text: string, file: string): KnownHosts {
   try {
     return parseKnownHosts(text)
-  } catch (error) {
-    throw usageError('known-hosts-malformed', file, {
-      what: errorMessage(error),
-      next: 'fix or remove that line',
-      cause: error,
-    })
+  } catch (cause) {
+    const what = (cause as Error).message
+    throw usageError('known-hosts-malformed', file, { what, next: 'fix or remove that line', cause })
   }
 }
 
-async function loadIdentity(
-  { identity }: SshAccessOptions,
-  agent: string | undefined,
-): Promise<SshConnectOptions['identity']> {
-  if (identity === undefined) return { agent: agent ?? '' }
-  const privateKey = await readFile(identity, 'utf8').catch((error: unknown) => {
-    throw usageError('ssh-key-unreadable', identity, {
-      what: `the key cannot be read: ${errorMessage(error)}`,
-      next: 'specify a readable file',
-      cause: error,
-    })
+async function loadIdentity(file: string | undefined, agent = ''): Promise<SshConnectOptions['identity']> {
+  if (file === undefined) return { agent }
+  const privateKey = await readFile(file, 'utf8').catch((cause: Error) => {
+    const what = `the key cannot be read: ${cause.message}`
+    throw usageError('ssh-key-unreadable', file, { what, next: 'specify a readable file', cause })
   })
   const kind = findUnsupportedKeyKind(privateKey)
-  if (kind !== null)
-    throw usageError('ssh-key-unsupported', identity, {
-      what: describeUnsupportedKey('this file', kind),
-      next: supportedKeyAdvice,
-    })
+  if (kind !== null) throw usageError('ssh-key-unsupported', file, unsupportedKey('this file', kind))
   if (!/^-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(privateKey)) {
-    throw usageError('ssh-key-invalid', identity, {
-      what: 'this file is not a private key',
-      next: 'specify the private key, not the file that ends in .pub',
-    })
+    const next = 'specify the private key, not the file that ends in .pub'
+    throw usageError('ssh-key-invalid', file, { what: 'this file is not a private key', next })
   }
   if (privateKeyHasPassphrase(privateKey)) {
-    const next = `add the key to an ssh-agent (ssh-add ${identity}) and omit --identity, or specify a key without a passphrase`
-    throw usageError('ssh-key-encrypted', identity, {
-      what: 'the key has a passphrase, and quorate does not prompt for passphrases',
-      next,
-    })
+    const what = 'the key has a passphrase, and quorate does not prompt for passphrases'
+    const next = `add the key to an ssh-agent (ssh-add ${file}) and omit --identity, or specify a key without a passphrase`
+    throw usageError('ssh-key-encrypted', file, { what, next })
   }
-  return { privateKey, file: identity }
-}
-
-function errorMessage(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
+  return { privateKey, file }
 }

@@ -2,11 +2,11 @@
 import pLimit from 'p-limit'
 import { listSshRouteEndpoints, quorumDeviceSshRoute } from '../../bundle/ssh-route.ts'
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import type { HostConfigBundle, LabRendering, SshRoute } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { formatKnownHostsEndpoint, type KnownHosts } from '../known-hosts.ts'
-import type { SshKeyScanResult } from '../key-scan.ts'
-import type { HostKeyPin } from './edit-known-hosts.ts'
+import type { SshKeyScanResult, HostKeyScanner } from '../key-scan.ts'
+import { asFailure } from '../../failure.ts'
+import type { HostKeyPin } from './known-hosts-file.ts'
 
 export interface HostKeyComparison {
   readonly host: string
@@ -49,22 +49,18 @@ export function listHostsToPin(rendering: LabRendering): PerHost<HostToPin> {
 export async function scanHostKeys(
   hosts: PerHost<HostToPin>,
   names: readonly string[],
-  scan: (host: string, route: SshRoute) => Promise<readonly SshKeyScanResult[]>,
+  scan: HostKeyScanner,
 ): Promise<ReadonlyMap<string, readonly SshKeyScanResult[]>> {
   const limit = pLimit(maxConcurrentScans)
-  const scanHost = async (host: string, route: SshRoute) =>
-    await scan(host, route).catch((error: unknown) => {
-      if (!(error instanceof FailureError)) throw error
-      return listSshRouteEndpoints(route).map((endpoint): SshKeyScanResult => ({
-        endpoint,
-        keys: [],
-        why: error.failure.what,
-      }))
-    })
-  const bundles = names.flatMap((name) => hosts[name] ?? [])
-  return new Map(
-    await Promise.all(bundles.map(({ host, way }) => limit(async () => [host, await scanHost(host, way)] as const))),
-  )
+  const scanHost = async ({ host, way }: HostToPin): Promise<[string, readonly SshKeyScanResult[]]> => {
+    try {
+      return [host, await scan(host, way)]
+    } catch (error) {
+      const why = asFailure(error).failure.what
+      return [host, listSshRouteEndpoints(way).map((endpoint) => ({ endpoint, keys: [], why }))]
+    }
+  }
+  return new Map(await Promise.all(names.flatMap((name) => hosts[name] ?? []).map((host) => limit(scanHost, host))))
 }
 
 export function compareScannedWithPinnedKeys(
@@ -72,22 +68,15 @@ export function compareScannedWithPinnedKeys(
   scans: readonly SshKeyScanResult[],
   known: KnownHosts,
 ): HostKeyComparison {
-  const compared = scans.map(({ endpoint: { address, port }, keys, why }) => {
-    const { keys: pinned, checkKey } = known.keysFor(address, port)
-    const isRevoked = (key: Buffer) => checkKey(key) === 'revoked'
-    const endpoint = {
-      name: formatKnownHostsEndpoint(address, port),
-      presented: keys,
-      why,
-      pinned: pinned.filter((key) => !isRevoked(key)),
-    }
-    return { endpoint, revoked: keys.filter(isRevoked) }
-  })
-  return {
-    host,
-    endpoints: compared.map(({ endpoint }) => endpoint),
-    revoked: compared.flatMap(({ revoked }) => revoked),
+  const endpoints: SshEndpointHostKeys[] = []
+  const revoked: Buffer[] = []
+  for (const { endpoint, keys: presented, why } of scans) {
+    const { keys, checkKey } = known.keysFor(endpoint.address, endpoint.port)
+    const pinned = keys.filter((key) => checkKey(key) !== 'revoked')
+    endpoints.push({ name: formatKnownHostsEndpoint(endpoint.address, endpoint.port), presented, why, pinned })
+    revoked.push(...presented.filter((key) => checkKey(key) === 'revoked'))
   }
+  return { host, endpoints, revoked }
 }
 
 /** The distinct keys that the host presents on any endpoint. */

@@ -2,16 +2,10 @@
 import { readFile } from 'node:fs/promises'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { usageError } from '../../failure.ts'
-import type { KnownHosts } from '../known-hosts.ts'
+import { parseSshKeyFingerprint, type KnownHosts } from '../known-hosts.ts'
 import { refuseOtherGuestNames, refuseUnknownHostNames, hostsToInspect } from '../../bundle/select-hosts.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { parseKnownHostsFile } from './access.ts'
-import {
-  parseFingerprintArgs,
-  parseFingerprintFile,
-  parseSshKeyFingerprint,
-  type ConfirmedFingerprints,
-} from './fingerprints.ts'
 
 export interface TrustCommandArguments {
   /** Each is HOST or HOST=FINGERPRINT. Empty means all hosts that are deployed to. */
@@ -26,12 +20,17 @@ export interface TrustCommandArguments {
   readonly replace: readonly string[]
 }
 
+/** The fingerprints of each host, in the order given. */
+export type ConfirmedFingerprints = ReadonlyMap<string, readonly string[]>
+
+export type UserKnownHosts = { readonly known: KnownHosts; readonly file: string }
+
 export interface HostKeyTrustRequest {
   readonly hosts: readonly string[]
   /** The hosts in `hosts` that need no pin: the quorum device, unless the user named it. */
   readonly optional: readonly string[]
   readonly confirmed: ConfirmedFingerprints
-  readonly from: { readonly known: KnownHosts; readonly file: string } | null
+  readonly from: UserKnownHosts | null
   readonly replace: readonly string[]
 }
 
@@ -73,11 +72,38 @@ function singleHostFingerprint(fingerprint: string, args: readonly string[]): Co
 }
 
 async function readTextFile(file: string): Promise<string> {
-  return await readFile(file, 'latin1').catch((error: unknown) => {
-    const reason = error instanceof Error ? error.message : String(error)
-    throw usageError('file-unreadable', file, {
-      what: `the file cannot be read: ${reason}`,
-      next: 'specify a readable file',
-    })
+  return await readFile(file, 'latin1').catch((error: Error) => {
+    const what = `the file cannot be read: ${error.message}`
+    throw usageError('file-unreadable', file, { what, next: 'specify a readable file' })
   })
+}
+
+/** Each argument is HOST or HOST=FINGERPRINT. Returns all named hosts and their fingerprints. */
+export function parseFingerprintArgs(args: readonly string[]): Pick<HostKeyTrustRequest, 'hosts' | 'confirmed'> {
+  const hosts = new Set<string>()
+  const confirmed = new Map<string, string[]>()
+  for (const arg of args) {
+    const [, host = '', text] = /^([^=]*)(?:=(.*))?$/s.exec(arg) ?? []
+    hosts.add(host)
+    if (text !== undefined) addFingerprint(confirmed, host, parseSshKeyFingerprint(text, arg))
+  }
+  return { hosts: [...hosts], confirmed }
+}
+
+/**
+ * Each line has a host name followed by a fingerprint or the full ssh-keygen output. Empty lines and lines that start
+ * with "#" are skipped.
+ */
+export function parseFingerprintFile(text: string, file: string): ConfirmedFingerprints {
+  const confirmed = new Map<string, string[]>()
+  for (const [index, untrimmed] of text.split(/\r?\n/).entries()) {
+    const line = untrimmed.trim()
+    if (line === '' || line.startsWith('#')) continue
+    addFingerprint(confirmed, line.split(/[\s=]/)[0] ?? '', parseSshKeyFingerprint(line, `${file}:${index + 1}`))
+  }
+  return confirmed
+}
+
+function addFingerprint(confirmed: Map<string, string[]>, host: string, fingerprint: string): void {
+  confirmed.set(host, unique([...(confirmed.get(host) ?? []), fingerprint]))
 }

@@ -1,3 +1,4 @@
+/** Loads the ssh2 library, and adapts its callbacks. */
 import { createRequire } from 'node:module'
 import type { Client, createAgent, utils } from 'ssh2'
 
@@ -6,6 +7,8 @@ interface Ssh2 {
   readonly createAgent: typeof createAgent
   readonly parseKey: typeof utils.parseKey
 }
+
+let loaded: Ssh2 | null = null
 
 /**
  * Loads ssh2 lazily, once the first socket is open, so that loading overlaps with the equally slow start of the host's
@@ -19,4 +22,11 @@ export function loadSsh2(): Ssh2 {
   })
 }
 
-let loaded: Ssh2 | null = null
+/** Turns a call with an error-first callback into a promise. */
+export function callbackToPromise<T = void>(
+  start: (done: (error?: Error | null, value?: T) => void) => unknown,
+): Promise<T> {
+  return new Promise((resolve, reject) => {
+    start((error, value) => (error ? reject(error) : resolve(value as T)))
+  })
+}

@@ -1,0 +1,135 @@
+/** Asks a node how to reach a guest: through which socket, at which address, and with which host keys. */
+import { isIPv4 } from 'node:net'
+import { isPlaceholderAddress, type SshEndpoint } from '../bundle/ssh-route.ts'
+import type { SshRoute } from '../bundle/rendering.ts'
+import { refused, failed, FailureError } from '../failure.ts'
+import { sshEndpointUnreachableError, nothingSentMessage } from './connect-errors.ts'
+import type { SocketDialer } from './login.ts'
+import { rootShellCommand } from './remote.ts'
+import type { SshConnection } from './connection.ts'
+import tunnelScript from './guest-tunnel.sh'
+import { listOrderedEndpoints, type OrderedSshRoute } from './routes.ts'
+import script from './guest-host-keys.sh'
+import { parseKnownHosts, type KnownHosts } from './known-hosts.ts'
+
+export interface JumpNode {
+  readonly name: string
+  readonly connection: SshConnection
+}
+
+/** qm gets 40 s, because it needs more than 20 s on a busy node. */
+const locateTimeoutMs = 55_000
+
+const locateFunctions = { namespace: 'locate_container', agent: 'locate_dhcp_vm', link: 'locate_vm' } as const
+
+/**
+ * Also reaches guests that their node cannot simply connect to; see `SshRoute.indirect`. Throws a FailureError for the
+ * node if another node has the guest, so that the caller tries the next one.
+ */
+export async function createGuestDialer(host: string, { indirect }: SshRoute, jump: JumpNode): Promise<SocketDialer> {
+  const { name: node, connection } = jump
+  const forward: SocketDialer = (address, port) => connection.forward(address, port)
+  if (indirect === undefined) return forward
+  const { through, vmid, addresses } = indirect
+  const run = (call: string) => [rootShellCommand(connection.endpoint), `${tunnelScript.text}\n${call}\n`] as const
+  const locate = `${locateFunctions[through]} ${vmid}`
+  const { stdout } = await connection.exec(...run(locate), locateTimeoutMs)
+  const [place = '', owner = ''] = stdout.split(/\s+/)
+  if (place === 'elsewhere')
+    throw refused('guest-unreachable', node, {
+      what: `${host} is on ${owner}, and can only be reached through that node`,
+      next: `check that ${owner} is reachable`,
+      host: node,
+    })
+  if (place !== 'local') return forward
+  if (through === 'agent') {
+    const reported = [...stdout.matchAll(/^address (\S+)$/gm)].map(([, ip = '']) => ip).filter((ip) => isIPv4(ip))
+    return (address, port) =>
+      isPlaceholderAddress(address) ? forwardToAny(host, vmid, reported, port, forward) : forward(address, port)
+  }
+  return (address, port) => {
+    if (addresses !== undefined && !addresses.includes(address)) return forward(address, port)
+    const ip = address.replaceAll(/[^\da-f:.]/gi, '')
+    if (through === 'link') return connection.openSshStream(...run(`connect_on_link ${vmid} '${ip}' ${port}`))
+    const target = isPlaceholderAddress(address) ? '127.0.0.1' : ip
+    // With plain TCP, socat 1.8 rejects even 127.0.0.1 until the container has another IPv4 address.
+    const socatAddress = isIPv4(target) ? `TCP4:${target}` : `TCP6:[${target}]`
+    return connection.openSshStream(...run(`connect_in_container ${vmid} '${socatAddress}' ${port}`))
+  }
+}
+
+async function forwardToAny(
+  host: string,
+  vmid: number,
+  addresses: readonly string[],
+  port: number,
+  forward: SocketDialer,
+): ReturnType<SocketDialer> {
+  const [first, ...others] = addresses
+  if (first === undefined) {
+    const why = `its node does not know its address; start qemu-guest-agent in VM ${vmid}, or enter a reserved address in guests/${host}.yaml`
+    throw sshEndpointUnreachableError(host, 'its DHCP address', why, null)
+  }
+  const socket = forward(first, port)
+  return await (others.length === 0 ? socket : socket.catch(() => forwardToAny(host, vmid, others, port, forward)))
+}
+
+/**
+ * Returns the route to the guest's current addresses. If a VM's new address takes effect only after a restart, the old
+ * one is used. If the guest has none of the route's addresses, for example after an interrupted run, its actual
+ * addresses are tried last. Any node can report them, for a guest that quorate created.
+ */
+export async function resolveCurrentGuestRoute(route: OrderedSshRoute, node: SshConnection): Promise<OrderedSshRoute> {
+  if (route.guest === undefined) return route
+  const request = `${script.text}\nprint_addresses ${route.guest.vmid}\n`
+  const { stdout } = await node.exec(rootShellCommand(node.endpoint), request, 30_000)
+  const reported = [...stdout.matchAll(/^address (\S+) (\S+)$/gm)]
+  const current = new Map(reported.map(([, configured = '', now = '']) => [configured, now]))
+  const addresses = [...current.values()].toSorted()
+  const toCurrent = (entry: SshEndpoint) => ({ ...entry, address: current.get(entry.address) ?? entry.address })
+  const known = listOrderedEndpoints(route).map(toCurrent)
+  const hasKnownAddress = known.some(({ address }) => addresses.includes(address))
+  const others = hasKnownAddress ? [] : known.flatMap((entry) => addresses.map((address) => ({ ...entry, address })))
+  const distinct = new Map([...known, ...others].map((entry) => [JSON.stringify(entry), entry]))
+  return { ...route, endpoints: [...distinct.values()] }
+}
+
+/** The guest does not exist yet. A deployment will create it. */
+export class GuestNotCreatedError extends FailureError {}
+
+type GuestRef = NonNullable<SshRoute['guest']>
+
+export type GuestHostKeysReply =
+  | { readonly kind: 'keys'; readonly knownHosts: KnownHosts }
+  /** The guest is on another node. */
+  | { readonly kind: 'elsewhere'; readonly node: string }
+
+/** pct and qm get 60 s, because they need more than 20 s on a busy node. */
+const queryTimeoutMs = 75_000
+
+/**
+ * Reads the host keys of a guest that quorate created, so that the user does not need to pin them. Throws a FailureError
+ * if no node has the guest, or if its node cannot read the keys.
+ */
+export async function queryGuestHostKeys(host: string, guest: GuestRef, jump: JumpNode): Promise<GuestHostKeysReply> {
+  const { tool, vmid } = guest
+  const { name: node, connection } = jump
+  const request = `${script.text}\nprint_host_keys ${tool} ${vmid}\n`
+  const { stdout } = await connection.exec(rootShellCommand(connection.endpoint), request, queryTimeoutMs)
+  const lines = stdout.split('\n').map((line) => line.split(' '))
+  const [[kind = '', ...details] = []] = lines
+  if (kind === 'elsewhere') return { kind, node: details[0] ?? '' }
+  if (kind === 'absent') {
+    const what = `${host} does not exist yet`
+    const next = 'run "quorate deploy --apply" to create it'
+    throw refused('guest-not-created', host, { what, next, host, errorClass: GuestNotCreatedError })
+  }
+  const keys = lines.flatMap(([word, type, key]) => (word === 'key' ? [`* ${type} ${key}`] : []))
+  if (keys.length > 0) return { kind: 'keys', knownHosts: parseKnownHosts(keys.join('\n')) }
+  throw failed('host-key-unavailable', host, {
+    what: `${node} cannot read the SSH host key of ${host}: ${details.join(' ').trim() || 'no reason given'}`,
+    now: nothingSentMessage,
+    next: `check that ${host} is running; on ${node}: ${tool} status ${vmid}`,
+    host,
+  })
+}
