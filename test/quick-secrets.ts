@@ -3,7 +3,7 @@ import { generateKeyPairSync } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { SecretValueProvider } from '../scripts/lib/bundle/fill-placeholders.ts'
-import { createFakeSecrets } from '../scripts/lib/secrets/sources.ts'
+import { createFakeSecrets } from '../scripts/lib/secrets/fake-secrets.ts'
 import { quoratePackageRoot } from '../scripts/lib/roots.ts'
 
 const folder = join(quoratePackageRoot, 'node_modules/.cache/quorate/test-keys')

@@ -1,6 +1,6 @@
 /** Says what the suggested commands need in this lab: its folder, or a root shell. */
 import { FailureError, reworded, type ExitCode } from '../lib/failure.ts'
-import { formatLabOption } from '../lib/secrets/first-recipient.ts'
+import { formatLabOption } from '../lib/secrets/add-lab-option.ts'
 import { sshConnectorAndClock, type HostConnectorAndClock } from './host-transport.ts'
 import type { TerminalOutput } from './terminal.ts'
 

@@ -1,20 +1,19 @@
 /** Sets up the user's age key, for `secrets keygen` and before a lab's first secret is written. */
 import { existsSync } from 'node:fs'
 import { dirname, relative } from 'node:path'
-import { createTerminalPrompter, type PromptInputStream } from './prompts.ts'
-import type { TerminalOutput } from './terminal.ts'
-import { findAgeIdentities } from '../lib/secrets/identities.ts'
+import { findAgeIdentities, findAgeIdentitySources } from '../lib/secrets/identities.ts'
 import { failed } from '../lib/failure.ts'
-import { findAgeIdentitySources } from '../lib/secrets/age-identities.ts'
 import {
   addFirstRecipient,
-  formatLabOption,
   hasNoRecipients,
   requireSopsRecipients,
   type SecretsFileLocation,
-} from '../lib/secrets/first-recipient.ts'
+} from '../lib/secrets/creation-rule.ts'
+import { formatLabOption } from '../lib/secrets/add-lab-option.ts'
 import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-secrets.ts'
-import { findAgePublicKey, generateAgeIdentityFile } from '../lib/secrets/own-identity.ts'
+import { findAgePublicKey, generateAgeIdentityFile } from '../lib/secrets/age-keys.ts'
+import { createTerminalPrompter, type PromptInputStream } from './prompts.ts'
+import type { TerminalOutput } from './terminal.ts'
 
 interface KeygenResult {
   readonly publicKey: string

@@ -1,8 +1,7 @@
 /** `quorate secrets edit`: opens the decrypted secrets in an editor through `sops`, then checks the result. */
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
-import { createSopsFailureError } from '../lib/secrets/set-secret.ts'
-import { runSops, sopsExitHelp } from '../lib/secrets/sops-program.ts'
+import { createSopsFailureError, runSops, sopsExitHelp } from '../lib/secrets/sops-program.ts'
 import { formatLabProblemsForTerminal } from '../lib/definition/problem.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { inspectLabSecrets } from '../lib/secrets/lab-secrets.ts'

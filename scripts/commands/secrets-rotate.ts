@@ -1,8 +1,7 @@
 /** `quorate secrets rotate`: generates a new data key, encrypted for exactly the recipients in .sops.yaml. */
 import { copyFile, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, relative, resolve } from 'node:path'
-import { createSopsFailureError } from '../lib/secrets/set-secret.ts'
-import { runSops } from '../lib/secrets/sops-program.ts'
+import { createSopsFailureError, runSops } from '../lib/secrets/sops-program.ts'
 import { failed, type ExitCode } from '../lib/failure.ts'
 import { formatBackupKeyCaution } from '../lib/secrets/audit.ts'
 import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-secrets.ts'

@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertWorkloadFilesChanged, renderWorkloadFiles } from '../../scripts/lib/bench/workloads.ts'
-import { createFakeSecrets } from '../../scripts/lib/secrets/sources.ts'
+import { createFakeSecrets } from '../../scripts/lib/secrets/fake-secrets.ts'
 
 const files = [
   { path: '/etc/whole', mode: '0644', text: ['new\n'] },

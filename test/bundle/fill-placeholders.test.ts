@@ -5,7 +5,7 @@ import {
   fillSecretAndSerialPlaceholders,
   type SecretValueProvider,
 } from '../../scripts/lib/bundle/fill-placeholders.ts'
-import { generateFakeCertificate } from '../../scripts/lib/secrets/fake-certificate.ts'
+import { generateFakeCertificate } from '../../scripts/lib/secrets/fake-secrets.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 
 const body = 'MIIBCgKCAQEA'.repeat(5)

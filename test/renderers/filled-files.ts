@@ -1,8 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { generateFakeCertificate } from '../../scripts/lib/secrets/fake-certificate.ts'
-import { createFakeSecrets } from '../../scripts/lib/secrets/sources.ts'
+import { generateFakeCertificate, createFakeSecrets } from '../../scripts/lib/secrets/fake-secrets.ts'
 import {
   fillSecretAndSerialPlaceholders,
   type SecretValueProvider,

@@ -3,10 +3,10 @@ import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { decryptSopsFile } from '../../scripts/lib/secrets/decrypt-file.ts'
+import { decryptSopsFile } from '../../scripts/lib/secrets/sops-cipher.ts'
 import { parseSopsFile } from '../../scripts/lib/secrets/sops-file.ts'
-import { encryptSopsValue, writeSopsText, type SopsScalar, type SopsOptions, type SopsEntries } from './sops-writer.ts'
 import { propertyRuns } from '../tools/cases.ts'
+import { encryptSopsValue, writeSopsText, type SopsScalar, type SopsOptions, type SopsEntries } from './sops-writer.ts'
 
 const key = randomBytes(32)
 const some: SopsEntries = [

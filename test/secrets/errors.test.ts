@@ -5,12 +5,12 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { decryptSopsFile } from '../../scripts/lib/secrets/decrypt-file.ts'
+import { decryptSopsFile } from '../../scripts/lib/secrets/sops-cipher.ts'
 import * as refusals from '../../scripts/lib/secrets/errors.ts'
 import { parseSopsFile } from '../../scripts/lib/secrets/sops-file.ts'
 import { formatCliError } from '../../scripts/quorate.ts'
-import { encryptSopsValue, writeSopsText } from './sops-writer.ts'
 import { assertGolden } from '../tools/golden.ts'
+import { encryptSopsValue, writeSopsText } from './sops-writer.ts'
 
 const key = Buffer.alloc(32, 7)
 const text = writeSopsText(

@@ -1,8 +1,7 @@
 /** Values that SOPS itself encrypted, from the files that its own tests read (getsops/sops, MPL-2.0: functional-tests/res, example.yaml). */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { parseSopsCiphertext, decryptSopsValue } from '../../scripts/lib/secrets/ciphertext.ts'
-import { decryptSopsFile } from '../../scripts/lib/secrets/decrypt-file.ts'
+import { parseSopsCiphertext, decryptSopsValue, decryptSopsFile } from '../../scripts/lib/secrets/sops-cipher.ts'
 import { parseSopsFile } from '../../scripts/lib/secrets/sops-file.ts'
 
 /**

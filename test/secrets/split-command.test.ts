@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { splitCommandLine } from '../../scripts/lib/secrets/split-command.ts'
+import { splitCommandLine } from '../../scripts/lib/secrets/identities.ts'
 
 const cases: readonly (readonly [command: string, words: readonly string[] | null])[] = [
   ['', []],

@@ -1,15 +1,12 @@
-/**
- * Decrypts a SOPS file with the user's age identities. Falls back to the `sops` program if the file needs more than
- * age.
- */
-import { execFile } from 'node:child_process'
+/** Decrypts a SOPS file with the user's age identities, or with the `sops` program if it needs more than age. */
+import { execFile, type ExecFileException } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import type { Id } from '../../../renderers/shared/model/lab.ts'
-import { failed } from '../failure.ts'
+import { failed, type FailureError } from '../failure.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
-import { decryptSopsDataKey } from './data-key.ts'
-import { decryptSopsFile } from './decrypt-file.ts'
+import { decryptSopsDataKey } from './age-keys.ts'
+import { decryptSopsFile } from './sops-cipher.ts'
 import { installSopsHelp, notAnAgeRecipientError, missingAgeIdentityError } from './errors.ts'
 import { parseSopsFile, type AgeRecipient, type SopsFile } from './sops-file.ts'
 import { findAgeIdentities, type AvailableAgeIdentities } from './identities.ts'
@@ -38,11 +35,8 @@ export async function decryptSecretsFile(path: string): Promise<ReadonlyMap<Id, 
  * If no identity fits, `key` is null and `unmatchedKeys` lists the public keys of the identities tried. The key command is
  * tried last, because it may prompt the user.
  */
-export async function findDataKey(
-  recipients: readonly AgeRecipient[],
-  { identities, queryKeyCommand }: AvailableAgeIdentities,
-  path: string,
-) {
+export async function findDataKey(recipients: readonly AgeRecipient[], found: AvailableAgeIdentities, path: string) {
+  const { identities, queryKeyCommand } = found
   const first = await decryptSopsDataKey(recipients, identities, path)
   if ('key' in first) return { key: first.key, unmatchedKeys: [] }
   const unmatchedKeys = [...first.unmatchedKeys]
@@ -66,16 +60,12 @@ async function decryptWithSops(path: string, reason: string): Promise<ReadonlyMa
     const { stdout } = await promisify(execFile)('sops', args, options)
     return flattenValues(JSON.parse(stdout), [])
   } catch (error) {
-    throw sopsDecryptError(path, reason, error as Error & { code?: unknown; stderr?: unknown })
+    throw sopsDecryptError(path, reason, error as ExecFileException)
   }
 }
 
 /** The cause is deliberately not attached, because a JSON.parse error would quote the decrypted text. */
-function sopsDecryptError(
-  where: string,
-  reason: string,
-  { code, stderr }: Error & { code?: unknown; stderr?: unknown },
-) {
+function sopsDecryptError(where: string, reason: string, { code, stderr }: ExecFileException): FailureError {
   const isSopsMissing = code === 'ENOENT'
   const excerpt = typeof stderr === 'string' ? stderr.trim().split('\n').slice(0, 3).join(' ') : ''
   const what = isSopsMissing

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { secretsFileName } from '../definition/secrets-file.ts'
 import { failed, type FailureError } from '../failure.ts'
 import { findSopsCreationRule, type SopsCreationRule } from './creation-rule.ts'
-import type { AgeIdentity } from './data-key.ts'
+import type { AgeIdentity } from './age-keys.ts'
 
 /** The file name, within the lab, by which a rule in .sops.yaml can match node backups. */
 const backupRulePath = 'keep.age'
@@ -14,9 +14,8 @@ const backupRulePath = 'keep.age'
 /** Returns the rule that .sops.yaml has for node backups, or else the rule for the lab's secrets. */
 export async function findNodeBackupSopsRule(lab: string, repoRoot: string): Promise<SopsCreationRule | null> {
   const backupRule = await findSopsCreationRule(join(lab, backupRulePath), repoRoot)
-  return backupRule !== null && backupRule.problem === null
-    ? backupRule
-    : await findSopsCreationRule(join(lab, secretsFileName), repoRoot)
+  if (backupRule?.problem === null) return backupRule
+  return await findSopsCreationRule(join(lab, secretsFileName), repoRoot)
 }
 
 /** Throws a FailureError if the rule has no valid age recipient, or requires several key groups to decrypt together. */

@@ -3,6 +3,7 @@
  * that has seen either.
  */
 import { failed, FailureError } from '../failure.ts'
+import { inflect } from '../../../renderers/shared/words.ts'
 
 const now = 'no host was changed'
 
@@ -13,25 +14,15 @@ export const installSopsHelp =
 /** The file was modified without SOPS. Nothing in it can be trusted, not even for a dry run. */
 export class TamperedSecretsError extends FailureError {}
 
-/**
- * The help for a tampered file, which SOPS itself can no longer decrypt. `at` is the file, with or without a line
- * number.
- */
+/** For a tampered file, which SOPS itself can no longer decrypt. `at` is the file, with or without a line number. */
 export function formatRestoreSecretsHelp(at: string): string {
-  return `check who changed the file (git log -p -- ${stripLineNumber(at)}) and restore the last version that decrypts; edit it only with sops`
+  const file = at.replace(/:\d+$/, '')
+  return `check who changed the file (git log -p -- ${file}) and restore the last version that decrypts; edit it only with sops`
 }
 
 function tamperedError(at: string, what: string): TamperedSecretsError {
-  return failed('secrets-tampered', at, {
-    what,
-    now,
-    next: formatRestoreSecretsHelp(at),
-    errorClass: TamperedSecretsError,
-  })
-}
-
-function stripLineNumber(at: string): string {
-  return at.replace(/:\d+$/, '')
+  const next = formatRestoreSecretsHelp(at)
+  return failed('secrets-tampered', at, { what, now, next, errorClass: TamperedSecretsError })
 }
 
 export function invalidSopsFileError(at: string, reason: string): FailureError {
@@ -60,10 +51,7 @@ export function notAnAgeRecipientError(
   publicKeys: readonly string[],
   recipients: readonly string[],
 ): FailureError {
-  const identitiesText =
-    publicKeys.length === 1
-      ? `identity for ${formatRecipients(publicKeys)}`
-      : `identities for ${formatRecipients(publicKeys)}`
+  const identitiesText = `${inflect(publicKeys, 'identity', 'identities')} for ${formatRecipients(publicKeys)}`
   const what = `the age ${identitiesText} cannot decrypt the secrets, which are encrypted for ${formatRecipients(recipients)}`
   const next =
     'use the identity of one of these recipients, or ask its owner to add your public key to .sops.yaml and run "quorate secrets rotate"'

@@ -1,5 +1,5 @@
 /** Inspects a lab's secrets without a key, and collects their problems. */
-import { join, relative, sep } from 'node:path'
+import { join } from 'node:path'
 import { renderLab } from '../bundle/render.ts'
 import { parseAndValidateLab } from '../definition/definition.ts'
 import type { Problem } from '../definition/problem.ts'
@@ -10,7 +10,7 @@ import { failed } from '../failure.ts'
 import { findRepoRoot } from '../roots.ts'
 import { addLabOptionToHelp } from './add-lab-option.ts'
 import { auditSecrets, type DeclaredSecrets, type SecretsAuditInput } from './audit.ts'
-import { findSopsCreationRule } from './creation-rule.ts'
+import { findSopsCreationRule, relativePosix } from './creation-rule.ts'
 
 export interface LabSecretsReport extends SecretsAuditInput {
   readonly lab: string
@@ -29,15 +29,12 @@ export interface LabSecretsReport extends SecretsAuditInput {
  */
 export async function inspectLabSecrets(labFolder: string): Promise<LabSecretsReport> {
   const repoRoot = findRepoRoot(labFolder)
-  const labPath = relative(repoRoot, labFolder).split(sep).join('/')
+  const labPath = relativePosix(repoRoot, labFolder)
   const sources = readLabSourceFiles(labFolder)
   const renderers = await loadServiceRenderers(repoRoot)
   // The secrets file is left out, so that an error in it does not hide which secrets the lab needs.
-  const withoutSecrets = parseAndValidateLab(
-    sources.filter(({ path }) => path !== secretsFileName),
-    labPath,
-    renderers,
-  )
+  const otherSources = sources.filter(({ path }) => path !== secretsFileName)
+  const withoutSecrets = parseAndValidateLab(otherSources, labPath, renderers)
   if (withoutSecrets.lab === null)
     throw failed('lab-invalid', labFolder, {
       what: 'the lab has errors, so quorate cannot tell which secrets it needs',

@@ -40,7 +40,8 @@ export function findSecretLeak(
   const leaks = outputs.flatMap(({ name, text }) =>
     matcher.find(text).map(({ id, at }) => ({ id, place: `${name}:${lineNumber(text, at)} ("${id}")` })),
   )
-  const [ids, locations] = [sortedUnique(leaks.map(({ id }) => id)), unique(leaks.map(({ place }) => place))]
+  const ids = unique(leaks.map(({ id }) => id))
+  const locations = unique(leaks.map(({ place }) => place))
   const [first, ...others] = ids
   if (first === undefined) return null
   const more = locations.length > maxListedLocations ? `, and ${locations.length - maxListedLocations} more` : ''
@@ -50,10 +51,6 @@ export function findSecretLeak(
     now: 'the hosts are in the state shown above; anyone with access to this output can read the secret',
     next: `delete this output, set ${isSingle ? `a new value (quorate secrets set ${first})` : 'new values'}, deploy, and report this as a bug in quorate`,
   })
-}
-
-function sortedUnique(ids: readonly string[]): readonly string[] {
-  return unique(ids).toSorted()
 }
 
 function lineNumber(text: string, at: number): number {

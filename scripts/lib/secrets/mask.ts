@@ -1,6 +1,7 @@
 /** Finds secret values in a text, in all their encodings, and masks them before the text is shown. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
-import { listEncodedFormsOfSecret, minMaskableSecretLength, type EncodedFormOfSecret } from './secret-encodings.ts'
+import { sanitizeForDisplay } from '../definition/display-value.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 export interface SecretValueToMask {
   readonly id: Id
@@ -24,6 +25,7 @@ interface SearchTerm extends EncodedFormOfSecret {
 }
 
 interface Match {
+  readonly at: number
   readonly term: SearchTerm
   readonly length: number
 }
@@ -40,7 +42,8 @@ export function createSecretMasker(secrets: readonly SecretValueToMask[]): Secre
   const matches = (text: string) => (byStart.size === 0 ? [] : findMatches(text, byStart))
   return {
     mask(text) {
-      let [output, last] = ['', 0]
+      let output = ''
+      let last = 0
       for (const { at, term, length } of matches(text)) {
         const { start, end } = term.isBase64 ? widenBase64Match(text, at, at + length) : { start: at, end: at + length }
         output += `${text.slice(last, Math.max(start, last))}***`
@@ -61,16 +64,13 @@ export function maskSecrets(text: string, values: readonly string[]): string {
 }
 
 /** Returns non-overlapping matches from left to right. */
-function findMatches(
-  text: string,
-  byStart: ReadonlyMap<string, readonly SearchTerm[]>,
-): (Match & { readonly at: number })[] {
-  const matches: (Match & { readonly at: number })[] = []
+function findMatches(text: string, byStart: ReadonlyMap<string, readonly SearchTerm[]>): Match[] {
+  const matches: Match[] = []
   for (let at = 0; at <= text.length - minMaskableSecretLength; at += 1) {
     const terms = byStart.get(text.slice(at, at + minMaskableSecretLength))
     const match = terms === undefined ? null : longestMatch(text, at, terms)
     if (match === null) continue
-    matches.push({ ...match, at })
+    matches.push(match)
     at += match.length - 1
   }
   return matches
@@ -81,7 +81,7 @@ function longestMatch(text: string, at: number, terms: readonly SearchTerm[]): M
   for (const term of terms) {
     const length = commonPrefixLength(text, at, term.text)
     const isLongEnough = length === term.text.length || length >= minMaskedPrefixLength
-    if (isLongEnough && length > (best?.length ?? 0)) best = { term, length }
+    if (isLongEnough && length > (best?.length ?? 0)) best = { at, term, length }
   }
   return best
 }
@@ -98,4 +98,62 @@ function widenBase64Match(text: string, from: number, to: number): { start: numb
   let end = isBase64Char(to) ? to + 1 : to
   while (text[end] === '=' && end < to + 3) end += 1
   return { start: isBase64Char(from - 1) ? from - 1 : from, end }
+}
+
+/** A way in which a secret can appear in a text: verbatim, line by line, as displayed, JSON, URL or base64. */
+export interface EncodedFormOfSecret {
+  readonly text: string
+  /** In base64, the neighbouring characters may contain some bits of the secret. */
+  readonly isBase64: boolean
+}
+
+/** Shorter strings occur everywhere by chance, so masking them would reveal more than it hides. */
+export const minMaskableSecretLength = 4
+
+/**
+ * Returns the distinct encodings of at least `minMaskableSecretLength` characters. Each line of a multi-line value,
+ * such as a key, is also encoded separately. Base64 is included for byte offsets 0, 1 and 2, because its characters
+ * depend on the alignment.
+ */
+export function listEncodedFormsOfSecret(value: string): readonly EncodedFormOfSecret[] {
+  const trimmed = value.split(/\r?\n/).map((line) => line.trim())
+  const lines = trimmed.filter(isDistinctive)
+  const plain = lines.flatMap((line) => [line, sanitizeForDisplay(line), jsonEncoding(line), ...urlEncodings(line)])
+  const encoded = [value, value.trim(), ...lines].filter(isDistinctive).flatMap(base64Encodings)
+  const plainForms = unique(plain.filter(isDistinctive)).map((text) => ({ text, isBase64: false }))
+  return [...plainForms, ...unique(encoded).map((text) => ({ text, isBase64: true }))]
+}
+
+/** Excludes PEM header and footer lines, which are the same for all keys. */
+function isDistinctive(part: string): boolean {
+  return part.length >= minMaskableSecretLength && !/^-----[^\n]*$/.test(part)
+}
+
+function jsonEncoding(part: string): string {
+  return JSON.stringify(part).slice(1, -1)
+}
+
+/** Path and form encoding, each with upper-case and lower-case hex digits. */
+function urlEncodings(part: string): string[] {
+  // Converting to a Buffer and back replaces lone surrogates, which cannot be URL-encoded.
+  const encoded = encodeURIComponent(Buffer.from(part).toString())
+  const formEncoded = new URLSearchParams([['', part]]).toString().slice(1)
+  const withLowerHex = (text: string) => text.replaceAll(/%[0-9A-F]{2}/g, (code) => code.toLowerCase())
+  return [encoded, withLowerHex(encoded), formEncoded, withLowerHex(formEncoded)]
+}
+
+/**
+ * Covers the standard and URL-safe alphabets, and omits the characters that depend on neighbouring bytes. Results under
+ * six characters are dropped, because they occur by chance.
+ */
+function base64Encodings(part: string): string[] {
+  const bytes = Buffer.from(part)
+  const wholeBase64 = bytes.toString('base64').replaceAll('=', '')
+  const shifted = [0, 1, 2].map((shift) => {
+    const text = Buffer.concat([Buffer.alloc(shift), bytes]).toString('base64')
+    return text.slice(Math.ceil((shift * 8) / 6), Math.floor(((shift + bytes.length) * 8) / 6))
+  })
+  return [wholeBase64, ...shifted]
+    .filter((text) => text.length >= 6)
+    .flatMap((text) => [text, text.replaceAll('+', '-').replaceAll('/', '_')])
 }

@@ -1,20 +1,25 @@
-/** Sets one secret in the lab's secrets.yaml, and creates the file if needed. */
-import { writeFile } from 'node:fs/promises'
-import { dirname } from 'node:path'
+/**
+ * Sets one secret in the lab's secrets.yaml, and creates the file if needed. If age keys are enough, this also works
+ * without the `sops` program, which Debian does not package.
+ */
+import { writeFile, realpath, rename, rm, stat } from 'node:fs/promises'
+import { dirname, basename, join } from 'node:path'
+import { randomUUID } from 'node:crypto'
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { formatDidYouMeanHelp } from '../../../renderers/shared/did-you-mean.ts'
 import { fillSecretAndSerialPlaceholders } from '../bundle/fill-placeholders.ts'
 import { readSecretsMetadata } from '../definition/secrets-file.ts'
 import { parseYaml } from '../definition/yaml/parse-yaml.ts'
 import { failed, type FailureError } from '../failure.ts'
-import type { DeclaredSecrets } from './audit.ts'
-import { requireSopsRecipients } from './first-recipient.ts'
+import { requireSecretFormat, type DeclaredSecrets } from './audit.ts'
+import { requireSopsRecipients } from './creation-rule.ts'
 import type { LabSecretsReport } from './lab-secrets.ts'
 import { parseSopsFile } from './sops-file.ts'
 import { createSecretSource } from './sources.ts'
-import { requireSecretFormat } from './secret-format.ts'
-import { setSecretWithoutSops } from './set-without-sops.ts'
-import { isSopsInstalled, runSops, sopsExitHelp } from './sops-program.ts'
+import { isSopsInstalled, runSops, sopsExitHelp, createSopsFailureError } from './sops-program.ts'
+import { createSopsText, updateSopsText } from './sops-cipher.ts'
+import { decryptSecretsFile, findDataKey } from './decrypt.ts'
+import { findAgeIdentities } from './identities.ts'
 
 /** Throws a FailureError (exit 2) if the lab does not use this secret, or if a host generates it. */
 export function requireDeclaredSecret(id: Id, declared: DeclaredSecrets): void {
@@ -39,61 +44,49 @@ export async function setSecretInSopsFile(lab: LabSecretsReport, id: Id, value: 
   // The secret may be undeclared, because an import also stores the secrets of files that it keeps verbatim instead of
   // converting them.
   const kind = lab.declared[id]?.kind
+  const half = kind === 'rsa-key-pair' ? 'private' : 'whole'
   const stored = createSecretSource(() => value)
   // Rejects values that a deployment would reject.
   requireSecretFormat(id, value, lab.declared)
-  if (kind !== undefined)
-    fillSecretAndSerialPlaceholders(
-      [{ secret: id, kind, half: kind === 'rsa-key-pair' ? 'private' : 'whole' }],
-      stored,
-      {},
-    )
+  if (kind !== undefined) fillSecretAndSerialPlaceholders([{ secret: id, kind, half }], stored, {})
   const secret = [value, ...stored.usedValues()]
-  if (lab.text === null) requireSopsRecipients(lab)
-  if (!isSopsInstalled() && (await setSecretWithoutSops(lab, id, value))) return
   if (lab.text === null) await createSecretsFile(lab, id, value, secret)
   else await updateSecretsFile(lab, id, value, secret)
 }
 
-async function updateSecretsFile(
-  { file, text }: LabSecretsReport,
-  id: Id,
-  value: string,
-  secret: readonly string[],
-): Promise<void> {
-  const { values, unsupportedReason, shouldEncrypt } = parseSopsFile(text!, file)
+async function updateSecretsFile(lab: LabSecretsReport, id: Id, value: string, secret: string[]): Promise<void> {
+  const { file, text } = lab
+  const { values, recipients, unsupportedReason, shouldEncrypt } = parseSopsFile(text!, file)
   const path = values.find((entry) => entry.id === id)?.path ?? id.split('.')
+  if (!isSopsInstalled() && unsupportedReason === null) {
+    const { key } = await findDataKey(recipients, await findAgeIdentities(), file)
+    // Fails with the reason why no identity fits.
+    if (key === null) await decryptSecretsFile(file)
+    const updated = key === null ? null : updateSopsText(text!, file, key, { path, value })
+    if (updated !== null) return await replaceFile(await realpath(file), updated)
+  }
   if (unsupportedReason !== null || !shouldEncrypt(path)) throw plaintextError(id, file, unsupportedReason)
   const index = path.map((key) => `[${JSON.stringify(key)}]`).join('')
   const input = JSON.stringify(value)
   const { code, words } = await runSops(['set', '--value-stdin', file, index], { folder: dirname(file), input, secret })
-  if (code !== 0)
-    throw createSopsFailureError(
-      'set the secret',
-      file,
-      words,
-      sopsExitHelp(code, file, 'check the version: "sops set --value-stdin" requires sops 3.11 or newer'),
-    )
+  const help = 'check the version: "sops set --value-stdin" requires sops 3.11 or newer'
+  if (code !== 0) throw createSopsFailureError('set the secret', file, words, sopsExitHelp(code, file, help))
 }
 
-async function createSecretsFile(
-  { file }: LabSecretsReport,
-  id: Id,
-  value: string,
-  secret: readonly string[],
-): Promise<void> {
+async function createSecretsFile(lab: LabSecretsReport, id: Id, value: string, secret: string[]): Promise<void> {
+  const { file, rule } = lab
+  requireSopsRecipients(lab)
+  if (!isSopsInstalled() && rule?.otherKeys.length === 0 && rule.groupThreshold === undefined) {
+    const text = await createSopsText(rule.recipients, { path: id.split('.'), value })
+    if (text !== null) return await writeFile(file, text, { flag: 'wx' })
+  }
   const nested = id.split('.').reduceRight<unknown>((inner, key) => ({ [key]: inner }), value)
   const args = ['encrypt', '--filename-override', file, '--input-type', 'yaml', '--output-type', 'yaml']
   // JSON is valid YAML.
   const input = JSON.stringify(nested)
   const { code, printed, words } = await runSops(args, { folder: dirname(file), input, secret })
-  if (code !== 0)
-    throw createSopsFailureError(
-      'encrypt the secret',
-      file,
-      words,
-      'check the keys in .sops.yaml, and that sops is version 3.11 or newer',
-    )
+  const help = 'check the keys in .sops.yaml, and that sops is version 3.11 or newer'
+  if (code !== 0) throw createSopsFailureError('encrypt the secret', file, words, help)
   if (!Object.hasOwn(readSecretsMetadata(parseYaml(printed).value).fingerprints, id))
     throw plaintextError(id, file, null)
   await writeFile(file, printed, { flag: 'wx' })
@@ -110,13 +103,13 @@ function plaintextError(id: Id, where: string, unsupportedReason: string | null)
   return failed('secret-unencrypted', where, { what, now: 'nothing was changed', next })
 }
 
-/** `action` is a phrase such as "set the secret". `errorExcerpt` is the output of sops, with secrets masked. */
-export function createSopsFailureError(
-  action: string,
-  where: string,
-  errorExcerpt: string,
-  next: string,
-): FailureError {
-  const what = `sops failed to ${action}: ${errorExcerpt || 'it gave no reason'}`
-  return failed('sops-failed', where, { what, now: 'the file was not changed', next })
+/** Renames a temporary file, so that a full disk cannot truncate the secrets. */
+async function replaceFile(file: string, text: string): Promise<void> {
+  const temporary = join(dirname(file), `.${basename(file)}.${randomUUID()}`)
+  try {
+    await writeFile(temporary, text, { mode: (await stat(file)).mode })
+    await rename(temporary, file)
+  } finally {
+    await rm(temporary, { force: true })
+  }
 }

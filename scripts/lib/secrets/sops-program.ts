@@ -6,8 +6,7 @@ import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { failed, type FailureError } from '../failure.ts'
-import { formatRestoreSecretsHelp } from './errors.ts'
-import { installSopsHelp } from './errors.ts'
+import { formatRestoreSecretsHelp, installSopsHelp } from './errors.ts'
 import { maskSecrets } from './mask.ts'
 
 export interface SopsRunOptions {
@@ -36,9 +35,11 @@ export function sopsExitHelp(code: number | null, file: string, other: string): 
 export async function runSops(args: readonly string[], { folder, input, secret = [] }: SopsRunOptions) {
   // An editor started by sops draws on stderr, which is the same terminal, because quorate's stdout is reserved for the
   // command's result.
-  const stdio = input === undefined ? (['inherit', 2, 'inherit'] as const) : (['pipe', 'pipe', 'pipe'] as const)
-  const child = spawn('sops', args, { cwd: folder, stdio: [...stdio] })
-  const [stdoutBuffer, stderrBuffer] = [collectStream(child.stdout), collectStream(child.stderr)]
+  const child = spawn('sops', args, { cwd: folder, stdio: input === undefined ? ['inherit', 2, 'inherit'] : 'pipe' })
+  let printed = ''
+  let errors = ''
+  child.stdout?.setEncoding('utf8').on('data', (text: string) => (printed += text))
+  child.stderr?.setEncoding('utf8').on('data', (text: string) => (errors += text))
   // sops may exit before it has read all input. Its exit code gives the reason.
   child.stdin?.on('error', () => {})
   child.stdin?.end(input)
@@ -46,14 +47,7 @@ export async function runSops(args: readonly string[], { folder, input, secret =
     child.on('error', (error: NodeJS.ErrnoException) => reject(sopsStartError(error)))
     child.on('close', resolve)
   })
-  const excerpt = maskSecrets(stderrBuffer.text().trim().split('\n').slice(0, 3).join(' '), secret)
-  return { code, printed: stdoutBuffer.text(), words: excerpt }
-}
-
-function collectStream(stream: NodeJS.ReadableStream | null): { text(): string } {
-  const chunks: Buffer[] = []
-  stream?.on('data', (chunk: Buffer) => chunks.push(chunk))
-  return { text: () => Buffer.concat(chunks).toString('utf8') }
+  return { code, printed, words: maskSecrets(errors.trim().split('\n').slice(0, 3).join(' '), secret) }
 }
 
 function sopsStartError({ code }: NodeJS.ErrnoException): FailureError {
@@ -61,4 +55,10 @@ function sopsStartError({ code }: NodeJS.ErrnoException): FailureError {
   const what = missing ? 'the program "sops" is not installed' : `the program "sops" cannot be started: ${code}`
   const next = missing ? `${installSopsHelp}, and run this again` : 'check that sops is executable by your user'
   return failed('sops-unavailable', 'sops', { what, now: 'nothing was changed', next })
+}
+
+/** `action` is a phrase such as "set the secret". `excerpt` is the output of sops, with secrets masked. */
+export function createSopsFailureError(action: string, where: string, excerpt: string, next: string): FailureError {
+  const what = `sops failed to ${action}: ${excerpt || 'it gave no reason'}`
+  return failed('sops-failed', where, { what, now: 'the file was not changed', next })
 }

@@ -1,8 +1,7 @@
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { maskSecrets, createSecretMasker } from '../../../scripts/lib/secrets/mask.ts'
-import { listEncodedFormsOfSecret } from '../../../scripts/lib/secrets/secret-encodings.ts'
+import { maskSecrets, createSecretMasker, listEncodedFormsOfSecret } from '../../../scripts/lib/secrets/mask.ts'
 import { sanitizeForDisplay } from '../../../scripts/lib/definition/display-value.ts'
 
 test('every occurrence of a secret is masked', () => {

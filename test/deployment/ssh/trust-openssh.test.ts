@@ -14,7 +14,7 @@ import {
 import { runDeployment } from '../../../scripts/lib/deploy/deploy.ts'
 import { sshKeyFingerprint, parseKnownHosts, sshKeyType } from '../../../scripts/lib/ssh/known-hosts.ts'
 import { defaultDeployOptions } from '../../../scripts/lib/engine/request.ts'
-import { createFakeSecrets } from '../../../scripts/lib/secrets/sources.ts'
+import { createFakeSecrets } from '../../../scripts/lib/secrets/fake-secrets.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { runTrustHostKeysCommand, type TrustHostKeysCommandOptions } from '../../../scripts/commands/trust.ts'
 import { assertContract } from '../../contracts/contract.ts'

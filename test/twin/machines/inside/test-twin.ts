@@ -5,7 +5,7 @@
 import { join } from 'node:path'
 import type { Lab } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
-import { createFakeSecrets } from '../../../../scripts/lib/secrets/sources.ts'
+import { createFakeSecrets } from '../../../../scripts/lib/secrets/fake-secrets.ts'
 import type { RehearsalRootfsImage } from '../../../../scripts/lib/rehearsal/machines/image.ts'
 import {
   createRehearsalContext,
