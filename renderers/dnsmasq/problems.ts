@@ -23,6 +23,7 @@ import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { groupByKey } from '../shared/collections.ts'
 import { splitIpRange } from './settings.ts'
 import type { DnsmasqService } from './schema.ts'
+import { isReservedDnsmasqOption } from './parse-conf.ts'
 
 /**
  * Finds errors that "dnsmasq --test" misses, such as ranges and reservations that are outside the network or conflict
@@ -70,11 +71,6 @@ function checkOptions(report: Reporter, { additions = true, options = [] }: Dnsm
       report.at(index).error('port-of-dnsmasq', message, 'remove the line')
     }
   }
-}
-
-/** With "additions: false", quorate generates no extras, so only the port is reserved. Clients always query port 53. */
-export function isReservedDnsmasqOption(line: string, additions: boolean): boolean {
-  return additions ? /^(?:port|interface|domain)(?:=|$)/.test(line) : /^port=(?!53$)/.test(line)
 }
 
 function checkServer(report: Reporter, lab: Lab, { network, servers }: DnsmasqService, name: string): void {

@@ -9,13 +9,20 @@ import {
   type ImportReader,
   type ImportedService,
   type RunningHost,
-  type HostFileLocation,
 } from '../renderer.ts'
 import { nodeInterfaceNameForNetwork } from '../shared/network/attachments.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
 import { unique, omitUndefined, unlessEmpty, compareStringsByCodeUnit } from '../shared/collections.ts'
 import type { ImportRemark, ObservedValue } from '../shared/model/import-reader.ts'
-import { isReservedDnsmasqOption } from './problems.ts'
+import {
+  isReservedDnsmasqOption,
+  readOptions,
+  optionValues,
+  isInMainFile,
+  formatOption,
+  nonCommentLines,
+  type DnsmasqOption,
+} from './parse-conf.ts'
 import { dnsmasqConfPath } from './settings.ts'
 
 export const dnsmasqImportReader: ImportReader = {
@@ -23,13 +30,6 @@ export const dnsmasqImportReader: ImportReader = {
   needs: ['/usr/bin/dig'],
   facts: readFacts,
   service: readService,
-}
-
-export interface DnsmasqOption {
-  /** The option name without leading hyphens, for example "dhcp-range". */
-  readonly key: string
-  readonly value: string
-  readonly at: HostFileLocation
 }
 
 interface RunningServer {
@@ -304,38 +304,4 @@ function buildKeys(context: DnsmasqImport, conf: SharedConf, ranges: readonly Ra
     servers,
     reservations: reservations.length === 0 ? undefined : Object.fromEntries(reservations),
   })
-}
-
-/** Returns a host's options in order, from dnsmasq.conf and from the files in /etc/dnsmasq.d that Debian also reads. */
-export function readOptions({ name: host, files }: RunningHost): readonly DnsmasqOption[] {
-  const included = Object.keys(files).filter((path) => /^\/etc\/dnsmasq\.d\/(?!.*\.dpkg-(?:dist|old|new)$)/.test(path))
-  return [dnsmasqConfPath, ...included.toSorted()].flatMap((path) =>
-    nonCommentLines(files[path]?.text).map(({ text, line }) => {
-      const [key = '', ...value] = text.split('=')
-      return { key: key.trim(), value: value.join('=').trim(), at: { host, path, line } }
-    }),
-  )
-}
-
-/**
- * Returns the non-empty lines of a configuration, hosts or reservations file, without comments and with their line
- * numbers.
- */
-export function nonCommentLines(text = ''): readonly { readonly text: string; readonly line: number }[] {
-  return text
-    .split('\n')
-    .map((line, index) => ({ text: line.replace(/(?:^|\s)#.*$/, '').trim(), line: index + 1 }))
-    .filter((line) => line.text !== '')
-}
-
-function formatOption({ key, value }: DnsmasqOption): string {
-  return value === '' ? key : `${key}=${value}`
-}
-
-function optionValues(options: readonly DnsmasqOption[], key: string): readonly string[] {
-  return options.filter((option) => option.key === key).map(({ value }) => value)
-}
-
-function isInMainFile({ at }: DnsmasqOption): boolean {
-  return at.path === dnsmasqConfPath
 }

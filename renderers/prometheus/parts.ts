@@ -1,7 +1,4 @@
-/**
- * The files of a host's Prometheus server, Alertmanager and node exporter. Every YAML value is written as a quoted JSON
- * string, which YAML parses the same way, so that no value can break out of its quotes.
- */
+/** The parts for a host's Prometheus server, Alertmanager and node exporter. */
 import {
   serviceLabPath,
   hostLabPath,
@@ -9,7 +6,6 @@ import {
   type LabPath,
   type Part,
   type FileContent,
-  type SecretPlaceholder,
   type Probe,
   type ManagedFile,
   type HostEffect,
@@ -27,15 +23,12 @@ import {
   startAndReloadActions,
 } from '../shared/units/systemd.ts'
 import { template } from '../shared/templates/template.ts'
-import { mapValues } from '../shared/collections.ts'
-import { implicitTlsMailPort } from '../shared/health/alert-targets.ts'
 import { tcpListenProbe } from '../shared/network/probes.ts'
 import {
   prometheusPorts,
   type PrometheusSettings,
   type PrometheusServerSettings,
   type AlertmanagerSettings,
-  type AlertReceiver,
   type MonitoredFact,
 } from './settings.ts'
 import {
@@ -48,17 +41,13 @@ import {
   factsScriptPath,
   factsConfigPath,
 } from './paths.ts'
-import prometheusYml from './prometheus.yml.njk'
-import { builtinPrometheusAlerts } from './alerts.ts'
-import rules from './rules.njk'
-import ruleTests from './rule-tests.njk'
 import { renderLabTargetsFiles } from './lab-targets.ts'
-import alertmanagerYml from './alertmanager.yml.njk'
 import script from './facts.sh'
 import asked from './asked.njk'
 import factsService from './facts.service.njk'
 import factsTimer from './facts.timer.njk'
 import argumentsFile from './arguments.njk'
+import { renderServerConfig, renderRules, renderRuleTests, renderReceiver } from './config.ts'
 
 export type PrometheusDaemon = 'server' | 'alertmanager'
 type HostContext = PrometheusSettings & { readonly host: string; readonly from: readonly LabPath[] }
@@ -108,51 +97,6 @@ function serverPart(context: HostContext, server: PrometheusServerSettings): Par
   })
 }
 
-function renderServerConfig({ lab, interval, alertmanagers, jobs }: PrometheusServerSettings): FileContent {
-  return template(prometheusYml, {
-    lab: quote(lab),
-    interval,
-    rulesFile: quote(alertRulesPath),
-    alertmanagers: alertmanagers.map(quote),
-    jobs: jobs.map(({ name, scheme, path, targets }) => ({
-      ...mapValues({ name, scheme, path }, quote),
-      isSpecial: scheme !== 'http' || path !== '/metrics',
-      targets: targets.map((target) => mapValues(target, quote)),
-    })),
-  })
-}
-
-function renderRules(server: PrometheusServerSettings): FileContent {
-  const own = Object.entries(server.rules).map(([name, rule]) => ({ name, ...rule }))
-  const alerts = [...builtinPrometheusAlerts(server), ...own].map((alert) => {
-    const { name, expr, severity = 'warning', summary } = alert
-    return mapValues({ name, expr, for: alert.for ?? null, severity, summary }, quote)
-  })
-  return template(rules, { group: quote(server.lab), alerts })
-}
-
-function renderRuleTests(server: PrometheusServerSettings): FileContent {
-  const tests = builtinPrometheusAlerts(server).flatMap(({ name, for: duration, severity, ...cases }) => {
-    // A test is evaluated 10 minutes after the alert's "for" duration has passed.
-    const minutes = Number.parseInt(duration, 10) * (duration.endsWith('h') ? 60 : 1)
-    const test = (outcome: 'fires' | 'holds', series: Readonly<Record<string, string>>) => ({
-      name: quote(`${name} ${outcome}`),
-      alert: quote(name),
-      at: `${minutes + 10}m`,
-      fires: outcome === 'fires',
-      // Repeats or increments the value for longer than any alert's "for" duration.
-      series: Object.entries(series).map(([key, value]) => ({ name: quote(key), values: quote(`${value}x100`) })),
-    })
-    const { labels, summary } = cases.firingCase
-    const expected = { labels: mapValues({ ...labels, severity }, quote), summary: quote(summary) }
-    return [
-      { ...test('fires', cases.firingCase.series), ...expected },
-      { ...test('holds', cases.quietSeries), labels: {}, summary: '' },
-    ]
-  })
-  return template(ruleTests, { rulesFile: quote(alertRulesPath), tests })
-}
-
 function alertmanagerPart(context: HostContext, { peers, receiver }: AlertmanagerSettings): Part {
   const { host, address, from } = context
   const unit = prometheusUnits.alertmanager
@@ -180,23 +124,6 @@ function alertmanagerPart(context: HostContext, { peers, receiver }: Alertmanage
     check: [configCheck(`amtool accepts ${config}`, ['amtool', 'check-config', config])],
     probe: prometheusReadyProbes('alertmanager', host, address),
   })
-}
-
-function renderReceiver(receiver: AlertReceiver): FileContent {
-  const placeholder = (secret: string): SecretPlaceholder => ({ secret, kind: 'text', half: 'whole' })
-  if (receiver.kind === 'webhook') {
-    const token = receiver.token === null ? null : placeholder(receiver.token)
-    return template(alertmanagerYml, { webhook: { url: quote(receiver.url), token }, email: null })
-  }
-  const { to, from, server, login } = receiver
-  const email = {
-    to: to.map(quote),
-    from: quote(from),
-    server: quote(server),
-    isImplicitTls: server.endsWith(`:${implicitTlsMailPort}`),
-    login: login === null ? null : { user: quote(login.user), password: placeholder(login.password) },
-  }
-  return template(alertmanagerYml, { webhook: null, email })
 }
 
 function exporterPart(context: HostContext, facts: readonly MonitoredFact[]): Part {
@@ -293,8 +220,4 @@ export function prometheusReadyProbes(daemon: PrometheusDaemon, host: string, ad
 
 export function prometheusMemberId(daemon: PrometheusDaemon | 'node-exporter', host: string): string {
   return `prometheus.${daemon}@${host}`
-}
-
-function quote(text: string | null): string | null {
-  return text === null ? null : JSON.stringify(text)
 }

@@ -13,8 +13,7 @@ import type {
 } from '../../renderer.ts'
 import { findRealmMaintainingGroup } from '../users/realms.ts'
 import type { ProxmoxService } from '../schema.ts'
-import { proxmoxService, type PveDatacenterOptions } from '../definition.ts'
-import { parsePvePropertyString } from '../../shared/formats/parse-property-string.ts'
+import { proxmoxService } from '../definition.ts'
 import type { HostFileLocation } from '../../shared/model/import-reader.ts'
 import { hasCreateOptions } from '../guests/guest-spec.ts'
 import { importGuestsFromPveConfigs } from './read-guests.ts'
@@ -29,6 +28,8 @@ import {
   type ImportableEntry,
   type PveConfigFile,
 } from './importable-entry.ts'
+import { readRepository } from './read-repository.ts'
+import { importPveDatacenterOptions } from './read-datacenter.ts'
 
 export const proxmoxImportReader: ImportReader = {
   paths: [
@@ -137,79 +138,3 @@ const sharedFileNames = [
   'ha/groups.cfg',
   'ha/rules.cfg',
 ]
-
-export function importPveDatacenterOptions({ path, text }: PveConfigFile, lab: Lab): readonly ImportableEntry[] {
-  return text.split('\n').flatMap((raw, index): readonly ImportableEntry[] => {
-    const [, key = '', value = ''] = /^([a-z_]+):\s*(.*\S)\s*$/.exec(raw) ?? []
-    if (key === '') return []
-    const addToService: ImportableEntry['addToService'] = (service) => {
-      const option = parseOption(key, value, lab)
-      return option === null ? null : { ...service, datacenter: { ...service.datacenter, ...option } }
-    }
-    return [{ path, line: index + 1, description: `the datacenter option "${key}"`, option: raw, addToService }]
-  })
-}
-
-/** Does not validate the value. A bad value is rejected later, by the schema or because it renders differently. */
-function parseOption(key: string, value: string, lab: Lab): PveDatacenterOptions | null {
-  if (['console', 'keyboard', 'language'].includes(key)) return { [key]: value }
-  if (key === 'email_from') return { emailFrom: value }
-  if (key === 'mac_prefix') return { macPrefix: value }
-  const options = parsePvePropertyString(value)
-  const shutdown = options.get('shutdown_policy') as PveDatacenterOptions['shutdown']
-  if (key === 'ha') return shutdown === undefined ? null : { shutdown }
-  if (key !== 'migration') return null
-  const isInsecure = options.has('insecure') || options.get('type') === 'insecure'
-  const subnet = options.get('network')
-  const network = Object.values(lab.networks).find(({ subnets }) => subnets[0] === subnet)
-  if (network === undefined) return null
-  return { migration: { network: network.name, ...(isInsecure ? { encrypted: false } : {}) } }
-}
-
-type Repository = NonNullable<ProxmoxService['repository']>
-
-/** Detects from the apt sources which Proxmox repository the nodes use. */
-function readRepository(nodes: readonly RunningHost[], remarks: ImportRemark[]): Repository | null {
-  const sources = nodes.map(findProxmoxAptSources)
-  const common = proxmoxAptRepoUsedByAllNodes(sources)
-  if (common !== null) return common
-  for (const { host, path, repository } of sources.flat()) {
-    const message = `this ${repository} repository is left unmanaged; the lab has no "repository", because the nodes' package sources differ`
-    remarks.push({ at: { host, path, line: 0 }, message })
-  }
-  return null
-}
-
-export interface ProxmoxAptSource {
-  readonly repository: Repository
-  /** For example "pve" or "ceph-squid". */
-  readonly product: string
-  readonly host: string
-  readonly path: string
-}
-
-/** Returns only the enabled entries. */
-export function findProxmoxAptSources({ name: host, files }: RunningHost): readonly ProxmoxAptSource[] {
-  const sources: ProxmoxAptSource[] = []
-  for (const [path, { text }] of Object.entries(files)) {
-    if (!path.startsWith('/etc/apt/sources.list')) continue
-    const isList = path.endsWith('.list')
-    for (const entry of text.replaceAll(/#.*\n?/g, isList ? '\n' : '').split(isList ? '\n' : /\n\s*\n/)) {
-      const product = /\/(pve|ceph-[a-z]+)\/?(?:\s|$)/.exec(entry)?.[1]
-      const repository = /\s(?:pve-)?(enterprise|no-subscription)(?:\s|$)/.exec(entry)?.[1] as Repository | undefined
-      const isOff = /^Enabled:\s*(?:no|false|off|disable|0)\b/im.test(entry)
-      if (product && repository && !isOff) sources.push({ repository, product, host, path })
-    }
-  }
-  return sources
-}
-
-/**
- * Returns the Proxmox VE repository that every node uses. Null if a node has none, or if both the enterprise and the
- * no-subscription repository are in use.
- */
-export function proxmoxAptRepoUsedByAllNodes(nodes: readonly (readonly ProxmoxAptSource[])[]): Repository | null {
-  const kinds = new Set(nodes.flat().map(({ repository }) => repository))
-  const isOnAll = nodes.every((found) => found.some(({ product }) => product === 'pve'))
-  return isOnAll && kinds.size === 1 ? [...kinds][0]! : null
-}

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import * as assert from 'uvu/assert'
-import { proxmoxAptRepoUsedByAllNodes, findProxmoxAptSources } from '../../../renderers/proxmox/read/read.ts'
+import { proxmoxAptRepoUsedByAllNodes, findProxmoxAptSources } from '../../../renderers/proxmox/read/read-repository.ts'
 import type { RunningHost } from '../../../renderers/renderer.ts'
 import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
 import { inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
