@@ -15,6 +15,7 @@ import { errorsForUnknownHostsInList, unknownNetworkError, listHostAndTagNames }
 import { inflect, pluralize } from '../shared/words.ts'
 import { listPhysicalPorts } from '../shared/network/node-links.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
+import { listCorosyncLinks } from '../shared/network/corosync-links.ts'
 import {
   resolveCephClient,
   minimumCephMonitors,
@@ -161,15 +162,4 @@ function checkSharedLink(report: Reporter, lab: Lab, network: string | undefined
       : `use "${active}" only as a fallback, with a lower priority than "${otherLink}", or move that link to a NIC that Ceph does not use`
   const message = `${what}, so Ceph's recovery traffic can delay corosync until nodes lose quorum`
   report.warning('ceph-shares-corosync-link', message, help)
-}
-
-type ClusterLink = { readonly network: string; readonly number?: number; readonly priority?: number }
-
-function listCorosyncLinks(lab: Lab): readonly Required<ClusterLink>[] {
-  const { links = [] } = serviceDefinition<{ readonly links: readonly (string | ClusterLink)[] }>(lab, 'corosync') ?? {}
-  return links.map((link, number) => ({
-    number,
-    priority: 1,
-    ...(typeof link === 'string' ? { network: link } : link),
-  }))
 }

@@ -5,6 +5,7 @@ import {
   listAlertTargets,
   detectChatWebhook,
   hasSecretInUrl,
+  hasLoginInUrl,
   type AlertTarget,
   type HttpTarget,
   type MailTarget,
@@ -52,7 +53,7 @@ function checkUrl(report: Reporter, name: string, { url, secrets }: HttpTarget, 
     if (!isSecret) report.keyError('notify-url', `"${name}" has no URL`, `add "url", or ${useSecret}`)
   } else if (isSecret) {
     report.keyError('notify-url', `"${name}" has both url and secretUrl`, 'remove one of them')
-  } else if (/^https?:\/\/[^/?#]*@/.test(url)) {
+  } else if (hasLoginInUrl(url)) {
     const message = 'the URL contains a username or password, which anyone who can read the lab would see'
     report.keyError('secret-in-url', message, `remove "url", ${useSecret}`)
   } else if (!URL.canParse(url)) {

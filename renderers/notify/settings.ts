@@ -17,6 +17,7 @@ import { listAlertTargets, type AlertTarget } from '../shared/health/alert-targe
 import { unique, filterValues, mapValues, groupByKey } from '../shared/collections.ts'
 import { formatHostAndPort, findAddressPair } from '../shared/service-members.ts'
 import type { Traffic } from '../shared/model/flow.ts'
+import { listCorosyncNetworks } from '../shared/network/corosync-links.ts'
 
 /** The agent reads these settings as they are, from settings.json. */
 export type NotifySettings = Pick<BackupAndReplicationTargets, 'ceph'> & {
@@ -62,8 +63,6 @@ type WatchedListener = {
   readonly port: number
   readonly socket: string
 }
-
-type CorosyncLinks = { readonly links: readonly (string | { readonly network: string })[] }
 
 export const exchangePort = 5490
 
@@ -146,9 +145,4 @@ export function listExchangeNetworks(lab: Lab): readonly string[] {
   const links = listCorosyncNetworks(lab)
   const isComplete = listNodes(lab).every((node) => links.some((network) => Object.hasOwn(node.addresses, network)))
   return unique([...links, ...(isComplete ? [] : [lab.management.network])])
-}
-
-export function listCorosyncNetworks(lab: Lab): readonly string[] {
-  const links = serviceDefinition<CorosyncLinks>(lab, 'corosync')?.links ?? []
-  return links.map((link) => (typeof link === 'string' ? link : link.network))
 }

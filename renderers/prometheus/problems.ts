@@ -12,7 +12,7 @@ import {
 } from '../renderer.ts'
 import { isIpAddress } from '../shared/network/subnet.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
-import { listMessageTargets, hasSecretInUrl } from '../shared/health/alert-targets.ts'
+import { listMessageTargets, hasSecretInUrl, hasLoginInUrl } from '../shared/health/alert-targets.ts'
 import { firstHostAddressInNetwork } from '../shared/network/attachments.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { setDifference } from '../shared/model/lab-effect.ts'
@@ -217,7 +217,7 @@ function checkReceiver(report: Reporter, lab: Lab, service: PrometheusService): 
 
 /** Points at the YAML key, because the value contains credentials and would be printed in logs and on GitHub. */
 function checkWebhookUrl(report: Reporter, url: string): void {
-  if (/^https?:\/\/[^/?#]*@/.test(url)) {
+  if (hasLoginInUrl(url)) {
     const message = 'the URL contains a username or password, which anyone who can read the lab would see'
     report.keyError('secret-in-url', message, 'remove the credentials, and set  token: true  to use a secret')
   } else if (hasSecretInUrl(url)) {

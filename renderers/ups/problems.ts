@@ -16,6 +16,7 @@ import { firstHostAddressInNetwork } from '../shared/network/attachments.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
 import { sumBy } from '../shared/collections.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
+import { listCorosyncNetworks } from '../shared/network/corosync-links.ts'
 import {
   listUpsClients,
   upsDefinition,
@@ -124,7 +125,6 @@ function checkOptions(report: Reporter, { options = {} }: UpsService): void {
 }
 
 interface CorosyncVotes {
-  readonly links: readonly (string | { readonly network: string })[]
   readonly votes?: Readonly<Record<string, number>>
   readonly twoNode?: boolean
   readonly device?: { readonly algorithm?: string; readonly votes?: number }
@@ -133,10 +133,9 @@ interface CorosyncVotes {
 /** Proxmox VE 8 cannot disarm HA (pve-ha-manager 5.1.3 added that), so the watchdog resets a node without quorum. */
 function checkQuorum(report: Reporter, lab: Lab): void {
   const corosync = serviceDefinition<CorosyncVotes>(lab, 'corosync')
-  const networks = corosync?.links.map((link) => (typeof link === 'string' ? link : link.network))
-  const cluster = listNodes(lab).filter(
-    (node) => networks?.some((network) => Object.hasOwn(node.addresses, network)) ?? runsProxmox(node),
-  )
+  const networks = listCorosyncNetworks(lab)
+  const hasLink = (node: Host) => networks.some((network) => Object.hasOwn(node.addresses, network))
+  const cluster = listNodes(lab).filter(corosync === null ? runsProxmox : hasLink)
   const poweredNodes = listFedNames(lab)
   const others = cluster.filter(({ name }) => !poweredNodes.includes(name))
   if (others.length === cluster.length || hasQuorum(others, cluster, corosync)) return

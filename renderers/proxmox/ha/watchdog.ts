@@ -4,8 +4,7 @@ import { listPhysicalPorts } from '../../shared/network/node-links.ts'
 import { proxmoxNodes } from '../definition.ts'
 import { defineProbe } from '../../shared/model/defaults.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
-
-type ClusterLinks = { readonly links: readonly (string | { readonly network: string })[] }
+import { listCorosyncNetworks } from '../../shared/network/corosync-links.ts'
 
 /**
  * Warns if the failure of one NIC or cable would make HA reset a node, or start a guest twice. watchdog-mux stops
@@ -25,8 +24,7 @@ export function checkWatchdog(report: Reporter, lab: Lab, rule: string): void {
 }
 
 function hasIndependentLinks(lab: Lab): boolean {
-  const links = serviceDefinition<ClusterLinks>(lab, 'corosync')?.links ?? []
-  const networks = links.map((link) => (typeof link === 'string' ? link : link.network))
+  const networks = listCorosyncNetworks(lab)
   return proxmoxNodes(lab).every((node) => {
     const paths = networks.map((network) => listPhysicalPorts(lab, node, network).join(' '))
     return new Set(paths.filter((ports) => ports !== '')).size > 1

@@ -139,6 +139,11 @@ export function detectChatWebhook(url: string): 'discord' | 'slack' | null {
   return /\/api\/(?:v\d+\/)?webhooks\/\d+\/[\w-]+\/?(?:\?|$)/.test(url) ? 'discord' : null
 }
 
+/** Whether a username or password precedes the host. */
+export function hasLoginInUrl(url: string): boolean {
+  return /^https?:\/\/[^/?#]*@/.test(url)
+}
+
 /** Whether the path or query has a credential parameter, a UUID or a long random word. */
 export function hasSecretInUrl(url: string): boolean {
   const path = url.replace(/^https?:\/\/[^/?]*/, '')

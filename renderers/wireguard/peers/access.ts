@@ -10,6 +10,7 @@ import {
 } from '../../renderer.ts'
 import { isIpAddressOrCidr, isPrivateAddress } from '../../shared/network/subnet.ts'
 import { parsePortOrRange } from '../../shared/network/ports.ts'
+import { listCorosyncNetworks } from '../../shared/network/corosync-links.ts'
 import { createAddressSet, subtractAddresses, type AddressSet } from './address-set.ts'
 import {
   listEndpointAddresses,
@@ -53,8 +54,6 @@ export interface RemoteAccess {
   readonly dns: PeerGrant
 }
 
-type CorosyncLinks = { readonly links: readonly (string | { readonly network: string })[] }
-
 /** Returns null if the lab has no peers. The lab must have no errors. */
 export function resolveRemoteAccess(lab: Lab): RemoteAccess | null {
   const definitions = listPeerDefinitions(lab)
@@ -95,8 +94,7 @@ export function findExcludedAddresses(lab: Lab, tunnel: PeerTunnel): AddressSet 
 
 /** The VPNs that carry corosync and no guests. A peer's download must not delay corosync's packets. */
 export function listCorosyncVpns(lab: Lab): readonly string[] {
-  const corosync = serviceDefinition<CorosyncLinks>(lab, 'corosync')
-  const links = corosync?.links.map((link) => (typeof link === 'string' ? link : link.network)) ?? []
+  const links = listCorosyncNetworks(lab)
   return Object.values(lab.networks)
     .filter(({ name, carrier, bridge }) => links.includes(name) && carrier !== 'physical' && bridge === null)
     .map(({ name }) => name)
