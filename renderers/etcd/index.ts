@@ -103,7 +103,7 @@ function parts(host: string, settings: EtcdSettings): readonly Part[] {
   return [
     definePart({
       id: 'etcd',
-      // Like the virtual routers, etcd runs on top of the VPNs (layer 4). It fails if its network fails, and its
+      // Like the virtual routers, etcd runs on top of the VPNs (`layers.vpn`). It fails if its network fails, and its
       // clients may fail with it.
       layer: layers.infrastructure,
       files: [

@@ -92,7 +92,7 @@ function k3sAvailabilityGroups(byHost: PerHost<K3sSettings>): readonly Group[] {
   const agents = Object.values(byHost)
     .filter(({ role }) => role === 'agent')
     .map((settings) => groupMember(settings, agentProbes))
-    .map(({ needs, up, ...member }) => ({ ...member, needs: [...needs, anyServer], up }))
+    .map((member) => ({ ...member, needs: [...member.needs, anyServer] }))
   return agents.length === 0 ? [serverGroup] : [serverGroup, definePool('k3s.agent', 5, agents)]
 }
 

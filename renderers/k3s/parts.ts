@@ -41,8 +41,8 @@ export function k3sParts(host: string, settings: K3sSettings): readonly Part[] {
   const needs = k3sPrerequisites(settings)
   const main = definePart({
     id: `k3s.${role}`,
-    // Like other services between guests, k3s fails if its VPN (layer 4) fails, and it expects DNS and the routers to
-    // be up. Servers must accept an agent token before the agents use it, so they come one layer earlier.
+    // Like other services between guests, k3s fails if its VPN (`layers.vpn`) fails, and it expects DNS and the routers
+    // to be up. Servers must accept an agent token before the agents use it, so they come one layer earlier.
     layer: acceptsAgentToken ? layers.nameServices : layers.infrastructure,
     files,
     onRemove: { ...onChange, acts: stopAndDisableUnitActions(unit) },

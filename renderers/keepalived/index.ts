@@ -16,7 +16,7 @@ import {
   type Flow,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { stopAndDisableUnitActions, systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/systemd.ts'
+import { stopAndDisableUnitActions, renderSystemdDropIn, daemonReloadEffect } from '../shared/units/systemd.ts'
 import { unique, sortedEntries, groupByKey } from '../shared/collections.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
@@ -142,7 +142,7 @@ function keepalivedUnitFiles(settings: KeepalivedSettings, from: readonly LabPat
   const waiting = instances.filter(({ preempt, peers }) => !preempt && peers.length > 0 && withoutWaitScript !== true)
   const service = [...waitForPeers(waiting), ...reloadOnNewAddress(unique(instances.map(({ source }) => source)))]
   const dropInSpec = { unit, after: ['networking.service'], interfaces, startPost: null, stopPost: null, service }
-  const dropIn = renderSystemdDropIn(dropInSpec, from, { ...noEffect, acts: [systemdDaemonReloadAction] })
+  const dropIn = renderSystemdDropIn(dropInSpec, from, daemonReloadEffect)
   if (waiting.length === 0) return [dropIn]
   return [dropIn, { ...dropIn, path: waitScriptPath, text: [waitScript.text], onChange: noEffect }]
 }

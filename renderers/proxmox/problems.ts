@@ -8,7 +8,7 @@ import { checkServiceGuestOptions } from './guests/guest-settings.ts'
 import { checkAntiAffinity, checkHaDefinition, checkGuestsCanFailOver } from './ha/ha-problems.ts'
 import { checkAclPaths } from './acl-path-problems.ts'
 import { proxmoxNodes, proxmoxService, proxmoxNodeNames } from './definition.ts'
-import { checkRealms, checkOwnLdapServers, checkRealmLogins } from './users/realms.ts'
+import { checkRealmKeysAndSync, checkOwnLdapServers, checkRealmLogins } from './users/realms.ts'
 import { checkBackupRetention, checkBackups, checkSelfBackups } from './backup-jobs.ts'
 import { checkStorages } from './storage-problems.ts'
 import { checkAccessControl } from './users/access-problems.ts'
@@ -35,7 +35,7 @@ export function validateProxmoxService(lab: Lab): readonly Finding[] {
     checkStorages(report.at('storage'), service, lab)
     checkRealmLogins(report.at('realms'), service)
     checkAccessControl(report, service, lab)
-    checkRealms(report, service)
+    checkRealmKeysAndSync(report, service)
     checkAclPaths(report.at('access'), service, lab)
     checkHaDefinition(report.at('ha'), service, lab)
     checkAntiAffinity(report.at('antiAffinity'), service, lab)

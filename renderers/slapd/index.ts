@@ -18,7 +18,11 @@ import {
   type RolloutTransition,
 } from '../renderer.ts'
 import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
-import { firstHostAddressInNetwork, nodeInterfaceNameForNetwork } from '../shared/network/attachments.ts'
+import {
+  firstHostAddressInNetwork,
+  nodeInterfaceNameForNetwork,
+  listIpsInNetwork,
+} from '../shared/network/attachments.ts'
 import { selectHostsInOrder, defineMember, definePool } from '../shared/service-members.ts'
 import { collectFindings } from '../shared/model/findings.ts'
 import { sortedEntries } from '../shared/collections.ts'
@@ -98,7 +102,7 @@ function slapdSettingsByHost(lab: Lab): PerHost<SlapdSettings> {
   const source = servers.length > 1 ? firstHostAddressInNetwork(main, network) : null
   const byHost: Record<string, SlapdSettings> = {}
   for (const host of servers) {
-    const addresses = host.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
+    const addresses = listIpsInNetwork(host, network)
     const own = { kind: host.kind, interface: nodeInterfaceNameForNetwork(lab, host, network), addresses }
     byHost[host.name] = { network, base, readers, main: main.name, source, ...own }
   }

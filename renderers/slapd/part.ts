@@ -64,7 +64,7 @@ export function renderSlapdServicePart(host: string, settings: SlapdSettings): P
   }
   return definePart({
     id: 'slapd',
-    // slapd is in layer 3, like other services that guests provide, because it depends on the VPN in layer 4.
+    // slapd is infrastructure, like other services that guests provide, because it depends on the VPN (`layers.vpn`).
     layer: layers.infrastructure,
     files: renderFiles(host, settings, restart),
     // Removing the service stops slapd but keeps its database.

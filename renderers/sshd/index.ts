@@ -12,7 +12,7 @@ import {
   type Renderer,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { systemdUnitActiveProbe, renderSystemdDropIn, systemdDaemonReloadAction } from '../shared/units/systemd.ts'
+import { systemdUnitActiveProbe, renderSystemdDropIn, daemonReloadEffect } from '../shared/units/systemd.ts'
 import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import authorizedKeys from './authorized_keys.njk'
@@ -124,5 +124,5 @@ function lateAddressDropIn(listen: readonly string[], from: readonly LabPath[]):
   ].join(' ')
   const service = ['RestartPreventExitStatus=']
   const dropIn = { unit, after: ['networking.service'], interfaces: [], startPost, stopPost: null, service }
-  return renderSystemdDropIn(dropIn, from, { ...noEffect, acts: [systemdDaemonReloadAction] })
+  return renderSystemdDropIn(dropIn, from, daemonReloadEffect)
 }

@@ -1,14 +1,13 @@
 /** Renders everything under /etc/tinc/<network>, and the unit's drop-in. */
 import {
   template,
-  noEffect,
   type ManagedFile,
   type Placeholder,
   type LabPath,
   type FileSyntax,
   type FileContent,
 } from '../renderer.ts'
-import { systemdDaemonReloadAction, renderSystemdDropIn } from '../shared/units/systemd.ts'
+import { renderSystemdDropIn, daemonReloadEffect } from '../shared/units/systemd.ts'
 import { defineFile } from '../shared/model/defaults.ts'
 import { sortedEntries } from '../shared/collections.ts'
 import { tincReloadActions, tincRestartActions, tincSystemdUnitName } from './effects.ts'
@@ -32,12 +31,19 @@ export function renderTincFiles(host: string, vpn: TincVpn, from: readonly LabPa
     file('rsa_key.priv', '0600', template(keyFile, { key: keyPlaceholder(vpn, vpn.self, 'private') })),
     renderDropIn(vpn, from),
   ]
-  // Built directly for speed, because in a full mesh these are by far the most numerous files in a lab.
+  // Built without object spreads for speed, because in a full mesh these are by far the most numerous files in a lab.
   for (const peer of [vpn.self, ...vpn.peers]) {
-    const path = `${directory}/hosts/${peer.name}`
-    // A daemon reads its own hosts file only when it starts.
-    const onChange = peer === vpn.self ? restart : reload
-    files.push(defineFile({ path, text: hostFileText(vpn, peer), from, onChange, syntax: confSyntax }))
+    files.push({
+      path: `${directory}/hosts/${peer.name}`,
+      mode: '0644',
+      owner: 'root:root',
+      store: 'disk',
+      text: hostFileText(vpn, peer),
+      from,
+      // A daemon reads its own hosts file only when it starts.
+      onChange: peer === vpn.self ? restart : reload,
+      syntax: confSyntax,
+    })
   }
   return files.toSorted((a, b) => (a.path < b.path ? -1 : 1))
 }
@@ -98,7 +104,7 @@ function renderDropIn(vpn: TincVpn, from: readonly LabPath[]): ManagedFile {
   // stalls for 0.3 s can miss the stop.
   const stopPost = vpn.detours === true ? `/bin/sh -c '${waitForPeerTimeoutCommand(vpn)}; sleep 0.5'` : '/bin/sleep 0.5'
   const dropIn = { unit: tincSystemdUnitName(vpn), after: ['networking.service'], interfaces: [], stopPost, startPost }
-  return renderSystemdDropIn(dropIn, from, { ...noEffect, acts: [systemdDaemonReloadAction] })
+  return renderSystemdDropIn(dropIn, from, daemonReloadEffect)
 }
 
 /**

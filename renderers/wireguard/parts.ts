@@ -22,6 +22,7 @@ import {
   systemdUnitActiveProbe,
   stopAndDisableUnitActions,
   systemdDaemonReloadAction,
+  daemonReloadEffect,
 } from '../shared/units/systemd.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
@@ -79,10 +80,10 @@ function tunnelFiles(vpn: WireguardVpn): readonly ManagedFile[] {
   const peers = vpn.peers.map((peer) => peerSection(vpn, peer, port, hostPrefixes(peer)))
   const detours = vpn.detours ? vpn.peers : []
   const dropInPath = `/etc/systemd/system/${wgQuickUnit(vpn)}.d/quorate.conf`
-  // The drop-in only takes effect at the next start, reload or stop.
-  const daemonReload = { ...noEffect, acts: [systemdDaemonReloadAction] }
+  const dropInText = template(dropIn, { script, down: removeTunnelCommand(vpn) })
   return [
-    { ...file(dropInPath, template(dropIn, { script, down: removeTunnelCommand(vpn) })), onChange: daemonReload },
+    // The drop-in only takes effect at the next start, reload or stop.
+    { ...file(dropInPath, dropInText), onChange: daemonReloadEffect },
     file(`/etc/wireguard/${name}.conf`, template(conf, { port, addresses, mtu, script, peers })),
     ...detours.map((peer) => file(`${folder}/${detourInterfaceName(name, peer.id)}.conf`, detourConf(vpn, peer))),
     file(`${folder}/key`, [keyPlaceholder(vpn, self, 'private'), '\n']),

@@ -8,7 +8,6 @@ import {
   setDifference,
   hostLabPath,
   serviceLabPath,
-  noEffect,
   type PartActivation,
   type Group,
   type PerHost,
@@ -26,6 +25,7 @@ import {
   systemdUnitActiveProbe,
   stopAndDisableUnitActions,
   systemdDaemonReloadAction,
+  daemonReloadEffect,
 } from '../shared/units/systemd.ts'
 import flushed from '../shared/network/flushed.njk'
 import { template } from '../shared/templates/template.ts'
@@ -104,10 +104,7 @@ function renderFiles(host: string, settings: ZerotierSettings, fingerprint: stri
     // A reload disconnects only visitors who have lost access.
     file(rulesPath, template(visitors, values), reloadNftUnit(unit)),
     file(`/etc/systemd/system/${unit}.d/quorate.conf`, dropIn),
-    file(nftablesDropInPath, template(flushed, { rules: rulesPath }), {
-      ...noEffect,
-      acts: [systemdDaemonReloadAction],
-    }),
+    file(nftablesDropInPath, template(flushed, { rules: rulesPath }), daemonReloadEffect),
     { ...file(`${homeDirectory}/local.conf`, [localConf(avoided)]), owner },
     { ...file(`${homeDirectory}/networks.d/${id}.local.conf`, [networkConf]), owner },
   ]

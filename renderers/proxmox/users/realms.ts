@@ -4,6 +4,7 @@ import type { PveRealmDefinition } from '../definition.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { selectServiceHosts, serviceDefinition, setDifference, type Lab } from '../../renderer.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
+import { listIpsInNetwork } from '../../shared/network/attachments.ts'
 
 export function renderRealmSection(name: string, realm: PveRealmDefinition): PveConfigSection {
   const { openid, servers = [], mode = 'ldaps', verify = true } = realm
@@ -21,7 +22,7 @@ export function renderRealmSection(name: string, realm: PveRealmDefinition): Pve
       mode,
       port: realm.port,
       server2: servers[1],
-      verify: verify,
+      verify,
     })
   }
   const section = createPveSection('openid', name, {
@@ -98,7 +99,7 @@ export function checkRealmLogins(report: Reporter, { realms = {} }: ProxmoxServi
 const requiredLdapKeys = ['servers', 'baseDn', 'userAttribute'] as const
 const openidKeys = ['openid', 'comment', 'default']
 
-export function checkRealms(report: Reporter, service: ProxmoxService): void {
+export function checkRealmKeysAndSync(report: Reporter, service: ProxmoxService): void {
   for (const [name, realm] of Object.entries(service.realms ?? {})) checkKeys(report.at('realms', name), name, realm)
   checkJobIds(report.at('realms'), service)
   checkMembers(report.at('groups'), service)
@@ -162,9 +163,9 @@ function checkProviderGroups(report: Reporter, { access = [], groups = {}, realm
 export function checkOwnLdapServers(report: Reporter, { realms = {} }: ProxmoxService, lab: Lab): void {
   const slapd = serviceDefinition<{ readonly hosts: readonly string[]; readonly network: string }>(lab, 'slapd')
   if (slapd === null) return
-  const ownServers = selectServiceHosts(lab, slapd.hosts).flatMap(({ name, addresses }) => {
-    const ips = addresses[slapd.network]?.addresses.map(({ ip }) => ip) ?? []
-    return [name, `${name}.${lab.domain}`, ...ips]
+  const ownServers = selectServiceHosts(lab, slapd.hosts).flatMap((host) => {
+    const ips = listIpsInNetwork(host, slapd.network)
+    return [host.name, `${host.name}.${lab.domain}`, ...ips]
   })
   for (const [name, { servers = [], mode = 'ldaps', port = 636 }] of Object.entries(realms)) {
     const server = servers.find((each) => ownServers.includes(each))

@@ -13,7 +13,7 @@ export interface TincConfigVariable {
   readonly line: number
 }
 
-/** Accepts "Name = value", "Name=value" and "Name value". Skips comments and PEM keys. */
+/** Accepts "Name = value", "Name=value" and "Name value" (tinc.conf(5)). Skips comments and PEM keys. */
 export function parseTincVariables(text: string): readonly TincConfigVariable[] {
   let isInPemBlock = false
   return text.split(/\r?\n/).flatMap((line, index) => {

@@ -82,6 +82,7 @@ export const layers = {
   allowing: 0,
   /** Such as monitoring and ingress. */
   applications: 1,
+  /** Also ups, which follows the shutdown program, and k3s servers that must accept a token before agents use it. */
   nameServices: 2,
   /** Routers, and the replicated services that others depend on. */
   infrastructure: 3,
