@@ -6,7 +6,7 @@
 import * as assert from 'uvu/assert'
 import { renderHealthCheckAndRescueUnits } from '../../renderers/proxmox/health-and-rescue.ts'
 import type { HostCommandRunner } from '../../scripts/lib/hosts/command-runner.ts'
-import type { RestoreContext } from '../../scripts/lib/procedures/restore/survey-guests.ts'
+import type { RestoreContext } from '../../scripts/lib/procedures/restore/request.ts'
 import { planRenamingReplicas } from '../../scripts/lib/procedures/restore/restore-backup.ts'
 import { quoteShellWord } from '../../scripts/lib/quote-shell-word.ts'
 import { sequentialSuite } from '../proxmox/harness/sequential-suite.ts'

@@ -134,32 +134,16 @@ function addNodeSteps(run: Run, own: HostDeployOutcome, steps: readonly Step[], 
   const { progress } = run
   const vmid = run.target.hosts[host]?.way.guest?.vmid
   if (vmid === undefined || progress.facts.get(host)?.isUncreated === true) return own
-  const reboots: string[] = []
+  const nodeSteps = steps.filter((step) => step.restarts?.includes(host) === true || changesGuestConfig(step, vmid))
+  const reboots = describeReboots(run, nodeSteps, host)
   const heldBack: string[] = []
-  let pendingChanges: HostFacts['pendingGuestChanges']
-  for (const { id } of steps.filter(
-    (step) => step.restarts?.includes(host) === true || changesGuestConfig(step, vmid),
-  )) {
+  for (const { id } of nodeSteps) {
     const result = progress.stepResults.get(id)
-    if (result === undefined || result.kind === 'not-started') {
-      if (run.apply) heldBack.push(`its change is held back, because step ${id} was not started`)
-      continue
-    }
-    const isUndone = result.kind === 'undone' || progress.rollbackResults.has(id)
-    if (result.rebooted?.includes(host) === true)
-      reboots.push(`rebooted by step ${id}${isUndone ? ', and by its rollback' : ''}`)
-    if (!isUndone) pendingChanges = result.pendingGuestChanges ?? []
+    if (run.apply && (result === undefined || result.kind === 'not-started'))
+      heldBack.push(`its change is held back, because step ${id} was not started`)
   }
-  if (progress.restartedDependants?.has(host) === true)
-    reboots.push('shut down and started again for the restart of its storage server')
-
-  if (reboots.length === 0)
-    pendingChanges ??= [...progress.facts.values()].flatMap((fact) => fact.pendingGuestChanges ?? [])
-  const pending = pendingChanges?.find((change) => change.vmid === vmid)
-  if (pending !== undefined) {
-    const keys = pending.keys.replaceAll(' ', ', ')
-    heldBack.push(`the change to ${keys} is held back until "${pending.tool} reboot ${vmid}" on its node`)
-  }
+  const awaited = describeAwaitedReboot(run, nodeSteps, vmid, reboots.length > 0)
+  if (awaited !== null) heldBack.push(awaited)
   const postponed = progress.postponedRelocations?.get(host)
   if (postponed !== undefined) heldBack.push(postponed)
   return {
@@ -168,4 +152,32 @@ function addNodeSteps(run: Run, own: HostDeployOutcome, steps: readonly Step[], 
     ...(reboots.length > 0 && { rebooted: true }),
     ...(heldBack.length > 0 && { heldBack: true }),
   }
+}
+
+function describeReboots({ progress }: Run, steps: readonly Step[], host: string): readonly string[] {
+  const reboots: string[] = []
+  for (const { id } of steps) {
+    const result = progress.stepResults.get(id)
+    if (result === undefined || result.kind === 'not-started' || result.rebooted?.includes(host) !== true) continue
+    const isUndone = result.kind === 'undone' || progress.rollbackResults.has(id)
+    reboots.push(`rebooted by step ${id}${isUndone ? ', and by its rollback' : ''}`)
+  }
+  if (progress.restartedDependants?.has(host) === true)
+    reboots.push('shut down and started again for the restart of its storage server')
+  return reboots
+}
+
+/** The last step that stays confirmed says what is pending. Without one, the inspection before the run does. */
+function describeAwaitedReboot(run: Run, steps: readonly Step[], vmid: number, wasRebooted: boolean): string | null {
+  const { facts, stepResults, rollbackResults } = run.progress
+  let changes: HostFacts['pendingGuestChanges']
+  for (const { id } of steps) {
+    const result = stepResults.get(id)
+    if (result?.kind === 'confirmed' && !rollbackResults.has(id)) changes = result.pendingGuestChanges ?? []
+  }
+  if (!wasRebooted) changes ??= [...facts.values()].flatMap((fact) => fact.pendingGuestChanges ?? [])
+  const pending = changes?.find((change) => change.vmid === vmid)
+  if (pending === undefined) return null
+  const keys = pending.keys.replaceAll(' ', ', ')
+  return `the change to ${keys} is held back until "${pending.tool} reboot ${vmid}" on its node`
 }

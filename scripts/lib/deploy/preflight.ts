@@ -126,6 +126,7 @@ const preflightChecks: { [Stage in keyof PreflightContexts]: readonly PreflightC
     ({ run, state }) => refuseOutageOfMovedGuests(run, state),
     ({ run, state }) => refuseUnsafePassthrough(run, state),
     ({ run, state }) => refuseNodeAddressChange(run, state),
+    // Replaces `state` with one that has the join plan and the read-back checks, which the rollout needs.
     async (context) => ({ ...context, state: await refuseClusterDamage(context.run, context.state) }),
     ({ run, state }) => refuseStepsThatCephCannotSpare(run, state),
     ({ run, state }) => refuseFirewallBlockingLabTraffic(run, state),

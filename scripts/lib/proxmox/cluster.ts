@@ -6,13 +6,8 @@ import type { HostCommands } from '../hosts/hosts.ts'
 import { waitUntilClear } from '../hosts/wait-until-clear.ts'
 import { kindOf, type LocatedGuest } from './guest-kinds.ts'
 import { isPaused, type GuestPower } from './guest-power.ts'
-import {
-  findClusterGuestByVmid,
-  listClusterGuests,
-  doesHaKeepStopped,
-  formatHaResourceId,
-  type PveClusterGuestSummary,
-} from './guests.ts'
+import { findClusterGuestByVmid, listClusterGuests, type PveClusterGuestSummary } from './guests.ts'
+import { doesHaKeepStopped, formatHaResourceId } from './ha-states.ts'
 
 /** An operating system ignores the power button while it wakes up. */
 const wakeUpMs = 5000

@@ -1,9 +1,9 @@
-/** Queries the guests of a cluster, their tasks and their guest agents, and interprets their HA state. */
+/** Queries the guests of a cluster, their tasks and their guest agents. */
 import { createMalformedHostReplyError } from '../hosts/call-errors.ts'
 import type { CommandResult } from '../hosts/probe-failure.ts'
 import { parsePveObject, queryPveList, type PveQueryRunner } from './pvesh.ts'
 import { parseGuestPower, queryGuestPower, type GuestPower } from './guest-power.ts'
-import { kindOf, type GuestOfKind } from './guest-kinds.ts'
+import { parseHaState } from './ha-states.ts'
 
 export interface PveClusterGuestSummary extends GuestPower {
   readonly vmid: number
@@ -106,46 +106,4 @@ export async function runInGuest(
   if (result.exit !== 0) return result
   const { text } = parsePveObject(node, result.stdout)
   return { exit: Number(text('exitcode') || 124), stdout: text('out-data'), stderr: text('err-data') }
-}
-
-/**
- * pve-ha-manager 5.2.0 (Manager.pm) has the states started, stopped, request_start, request_start_balance,
- * request_stop, migrate, relocate, freeze, fence, recovery and error. The cluster's list has the requested state instead
- * until HA has seen the guest, which adds enabled, disabled and ignored. A state that is not listed here counts as one
- * in which HA is busy with the guest.
- */
-interface HaGuest {
-  readonly ha: string
-}
-
-/** Returns an empty text if HA does not manage the guest. */
-export function parseHaState(state: string): string {
-  return state === 'ignored' ? '' : state === 'enabled' ? 'started' : state
-}
-
-/** Whether HA, if it manages the guest at all, lets it run where it is. */
-export function doesHaLetRun({ ha }: HaGuest): boolean {
-  return ha === '' || ha === 'started'
-}
-
-export function doesHaKeepStopped({ ha }: HaGuest): boolean {
-  return ha === 'stopped' || ha === 'disabled'
-}
-
-export function isMovedByHa({ ha }: HaGuest): boolean {
-  return ha === 'migrate' || ha === 'relocate'
-}
-
-/** HA leaves a guest in its error state alone until an administrator has disabled it. */
-export function describeHaError({ ha, node }: HaGuest & { readonly node: string }): string | null {
-  return ha === 'error' ? `HA has put it into the error state on ${node}` : null
-}
-
-export function formatHaResourceId(guest: GuestOfKind & { readonly vmid: number }): string {
-  return `${kindOf(guest).haPrefix}:${guest.vmid}`
-}
-
-/** Returns 120 for "vm:120". */
-export function parseHaResourceVmid(id: string): number {
-  return Number(id.split(':')[1])
 }

@@ -8,13 +8,8 @@ import { ifOnlyTooSlow } from '../ssh/reachable-host-error.ts'
 import type { HostCommands } from '../hosts/hosts.ts'
 import { waitUntilClear } from '../hosts/wait-until-clear.ts'
 import { isStopped } from './guest-power.ts'
-import {
-  findClusterGuestByVmid,
-  queryNewestGuestTask,
-  describeHaError,
-  isMovedByHa,
-  type PveClusterGuestSummary,
-} from './guests.ts'
+import { findClusterGuestByVmid, queryNewestGuestTask, type PveClusterGuestSummary } from './guests.ts'
+import { describeHaError, isMovedByHa } from './ha-states.ts'
 import { listReplicationJobs } from './jobs.ts'
 import { queryPveBwlimitArgs } from './limits.ts'
 

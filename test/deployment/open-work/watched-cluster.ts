@@ -15,7 +15,7 @@ import { refuseOpenWork, type ChangingCommand } from '../../../scripts/lib/hosts
 import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { runRestoreTest } from '../../../scripts/lib/procedures/restore-test/restore-test.ts'
 import { planGuestRestore } from '../../../scripts/lib/procedures/restore/restore-guests.ts'
-import type { RestoreContext } from '../../../scripts/lib/procedures/restore/survey-guests.ts'
+import type { RestoreContext } from '../../../scripts/lib/procedures/restore/request.ts'
 import { updateWithoutStoppedGuests } from '../../../scripts/lib/procedures/upkeep/rolling-update.ts'
 import { formatLabStatus } from '../../../scripts/lib/review/text/lab-state-text.ts'
 import { createGuest } from '../labs/memory-cluster.ts'

@@ -26,7 +26,8 @@ import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { findDeployedPveConfigConflicts, planPveConfigChanges, type PlannedConfigChange } from './config-changes.ts'
-import { checkBackupKeys, checkBackups, isLossAccepted, warnAboutUnmountedFolders } from './backups.ts'
+import { checkBackupKeys } from './backup-keys.ts'
+import { checkBackups, isLossAccepted, warnAboutUnmountedFolders } from './backups.ts'
 
 interface ConfigCheckResult {
   readonly objections: readonly PveConfigProblem[]

@@ -54,7 +54,10 @@ function targetFileText(target: LabRendering, host: string, path: string): strin
   return text?.filter((piece) => typeof piece === 'string').join('') ?? null
 }
 
-/** Returns null if the key remains authorized, or if it is unknown what authorizes it. */
+/**
+ * Returns the file that the key is removed from. Returns null if the key remains authorized, or if it is unknown what
+ * authorizes it.
+ */
 async function findFileLosingKey(
   session: Session,
   host: string,

@@ -1,5 +1,6 @@
 /** Decides what happens to each running guest of the node. Changes nothing. */
-import { listClusterGuests, formatHaResourceId } from '../../proxmox/guests.ts'
+import { listClusterGuests } from '../../proxmox/guests.ts'
+import { formatHaResourceId } from '../../proxmox/ha-states.ts'
 import { cacheQueries } from '../../proxmox/pvesh.ts'
 import { querySpareMemoryBytes, rankNodesBySpareMemory } from '../../proxmox/spare-memory.ts'
 import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'

@@ -1,7 +1,8 @@
 /** Plans the operations that undo what a maintenance has recorded, however far its start got. */
 import type { Checks } from '../../hosts/operations/checks.ts'
 import { isStopped } from '../../proxmox/guest-power.ts'
-import { listClusterGuests, doesHaKeepStopped } from '../../proxmox/guests.ts'
+import { listClusterGuests } from '../../proxmox/guests.ts'
+import { doesHaKeepStopped } from '../../proxmox/ha-states.ts'
 import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import { requireCephDaemonsUp, waitForCephDaemons } from '../upkeep/ceph-waits.ts'
 import { listMigrationDependants, planDependantStart } from '../upkeep/drain-dependants.ts'
@@ -25,7 +26,6 @@ import {
   NodeOperations,
   type MaintenancePlan,
   type MaintenanceRequest,
-  type OperationWords,
 } from './plan.ts'
 import { refuseDisarmedHa, refuseOwnInterruption, refuseReturnToOlderVersion } from './refusals.ts'
 
@@ -38,9 +38,8 @@ interface Ending extends MaintenanceRequest {
 export async function planMaintenanceEnd(request: MaintenanceRequest, checks: Checks): Promise<MaintenancePlan> {
   const { node, facts } = request
   const [record] = listMaintenanceCopies(facts, node)
+  if (record === undefined) return { operations: [], readRecord: () => undefined, listDown: () => [] }
   const operations = new NodeOperations(node)
-  const plan = { operations: operations.list, readRecord: () => record, listDown: () => [] }
-  if (record === undefined) return plan
   // The node has no copy if it was reinstalled, or if another node was down when the maintenance ended.
   if (facts.get(node)?.maintenance === record)
     planReturn({ ...request, record, operations }, await checkReturn(request, record, checks))
@@ -49,7 +48,7 @@ export async function planMaintenanceEnd(request: MaintenanceRequest, checks: Ch
     for (const host of [...listOtherNodes(request), node])
       if ((facts.get(host)?.maintenance?.node ?? node) === node) await runMaintenanceAction(request, host, 'forget')
   })
-  return plan
+  return { operations: operations.list, readRecord: () => record, listDown: () => [] }
 }
 
 /** Waits for the node, and returns the cluster's guests. */
@@ -93,16 +92,10 @@ function planReturn(ending: Ending, guests: GuestList): void {
   if (hostRunsProxmox(ending, node)) planGuests(ending, guests)
   else if (dependants.length > 0) operations.list.push(planDependantStart(node, dependants))
   if (cephDaemons.length === 0) return
-  const daemons = "for Ceph's daemons"
-  const words: OperationWords =
-    nooutOsds.length === 0
-      ? ['wait', 'waited', daemons]
-      : [
-          `wait ${daemons}, and then remove`,
-          `waited ${daemons}, and then removed`,
-          `noout from ${nooutOsds.join(', ')}`,
-        ]
-  operations.add('unset-noout', words, 'healthCheck', async () => {
+  const osds = nooutOsds.join(', ')
+  const title = `wait for Ceph's daemons${nooutOsds.length === 0 ? '' : `, and then remove noout from ${osds}`}`
+  const done = `waited for Ceph's daemons${nooutOsds.length === 0 ? '' : `, and then removed noout from ${osds}`}`
+  operations.add('unset-noout', { title, done }, 'healthCheck', async () => {
     await requireCephDaemonsUp(ending, node, cephDaemons)
     await changeMaintenanceNoout(ending, 'unset', nooutOsds)
   })

@@ -84,15 +84,9 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
   const survey = { ...request, earlier, placement, staying, guestsOnNode, dependants, reading, units }
   const start: Start = { ...survey, record: buildRecord(survey), operations: new NodeOperations(node) }
   const migrating = running.filter(({ vmid }) => targets.has(vmid) && !managed.includes(vmid))
-  const plan = {
-    operations: start.operations.list,
-    destinations: Object.fromEntries(migrating.map(({ vmid }) => [nameGuest(request, vmid), targets.get(vmid)!])),
-    readRecord: () => start.record,
-    listDown: () => start.record.down,
-  }
   if (earlier?.state === 'active' && running.length + dependants.length + units.length === 0) {
     planRecordUpdate(start, earlier)
-    return plan
+    return buildPlan(start, migrating)
   }
 
   await checks.attempt(() => {
@@ -107,7 +101,17 @@ export async function planMaintenanceStart(request: MaintenanceRequest, checks: 
   // A plan without the guests would claim that none is affected.
   if (placed === undefined) return { operations: [], readRecord: () => earlier, listDown: () => earlier?.down ?? [] }
   planOperations(start)
-  return plan
+  return buildPlan(start, migrating)
+}
+
+function buildPlan(start: Start, migrating: GuestList): MaintenancePlan {
+  const { targets } = start.placement
+  return {
+    operations: start.operations.list,
+    destinations: Object.fromEntries(migrating.map(({ vmid }) => [nameGuest(start, vmid), targets.get(vmid)!])),
+    readRecord: () => start.record,
+    listDown: () => start.record.down,
+  }
 }
 
 function buildRecord(survey: NodeSurvey): MaintenanceRecord {
@@ -164,7 +168,7 @@ function planOperations(start: Start): void {
   if (hostRunsProxmox(start, node)) planGuests(start, dependantsRecord)
   else {
     const shutdown = planDependantShutdown(node, () => [], dependantsRecord)
-    operations.list.push(describeOperation(start, shutdown))
+    operations.list.push(describeDependantShutdown(start, shutdown))
   }
   const handover = ['hand', 'handed', `over its virtual IPs by stopping ${units.join(', ')}`] as const
   if (units.length > 0) operations.add('hand-over-router', handover, 'healthCheck', () => handOverRouter(start, units))
@@ -185,44 +189,47 @@ function planGuests(start: Start, dependantsRecord: DependantsRecord): void {
     .filter((vmid) => !placement.managed.includes(vmid))
     // HA has released the guest by then.
     .map((vmid) => ({ ...placement.running.find((guest) => guest.vmid === vmid)!, ha: '' }))
-  const drain = planDrain(node, { ...dependantsRecord, migrating, staying })
-  for (const operation of [...planHaMaintenance(node, placement), ...drain])
-    operations.list.push(describeOperation(start, operation))
+  const { migrations, stopDependants, shutDown } = planDrain(node, { ...dependantsRecord, migrating, staying })
+  operations.list.push(...planHaMaintenance(node, placement, formatEvacuationTitle(start)))
+  for (const [vmid, migration] of migrations) operations.list.push(describeMigration(start, vmid, migration))
+  operations.list.push(describeDependantShutdown(start, stopDependants), describeShutdown(start, shutDown))
   planReturnToHa(start)
 }
 
-/** Adds to an operation of the drain which guests it is expected to affect. */
-function describeOperation(start: Start, operation: GuestOperation): GuestOperation {
+function formatEvacuationTitle(start: Start): string {
   const { running, targets, managed } = start.placement
-  const joinNames = (guests: GuestList) => nameGuests(start, toVmids(guests)).join(', ')
-  const routine = { ...operation, isRoutine: true, duration: typicalTime('bookkeeping') }
-  switch (operation.kind) {
-    case 'enter-ha-maintenance': {
-      const guests = running.filter(({ vmid }) => targets.has(vmid) && managed.includes(vmid))
-      const restarts = guests.some(({ type }) => type === 'lxc') ? '; containers restart' : ''
-      const effect = guests.length === 0 ? '' : `, which migrates ${joinNames(guests)}${restarts}`
-      return { ...operation, title: `put it into HA's maintenance mode${effect}` }
-    }
-    case 'drain-guest': {
-      const guest = running.find(({ vmid }) => String(vmid) === operation.subject)!
-      const title = `migrate to ${targets.get(guest.vmid)}${guest.type === 'lxc' ? ', with a restart' : ''}`
-      return addDependantsToMigration(start, guest, { ...operation, subject: nameGuest(start, guest.vmid), title })
-    }
-    case 'stop-dependants': {
-      const names = unique([...start.record.dependants, ...start.dependants].map(({ name }) => name))
-      const title = `shut down ${names.join(', ')}, which would lose a storage`
-      return names.length === 0 ? routine : { ...operation, title, interrupts: names }
-    }
-    case 'shut-down-guests': {
-      const names = nameGuests(start, start.staying)
-      const paused = running.filter((guest) => isPaused(guest) && start.staying.has(guest.vmid))
-      const wakeUp = paused.length === 0 ? '' : `; quorate resumes ${joinNames(paused)} first`
-      const title = `shut down ${names.join(', ')}, which cannot migrate without a replica or shared storage, and room on another node${wakeUp}`
-      return names.length === 0 ? routine : { ...operation, title, interrupts: names }
-    }
-    default:
-      return operation
-  }
+  const guests = running.filter(({ vmid }) => targets.has(vmid) && managed.includes(vmid))
+  const names = nameGuests(start, toVmids(guests))
+  const restarts = guests.some(({ type }) => type === 'lxc') ? '; containers restart' : ''
+  const effect = guests.length === 0 ? '' : `, which migrates ${names.join(', ')}${restarts}`
+  return `put it into HA's maintenance mode${effect}`
+}
+
+function describeMigration(start: Start, vmid: number, operation: GuestOperation): GuestOperation {
+  const { running, targets } = start.placement
+  const guest = running.find((each) => each.vmid === vmid)!
+  const title = `migrate to ${targets.get(vmid)}${guest.type === 'lxc' ? ', with a restart' : ''}`
+  return addDependantsToMigration(start, guest, { ...operation, subject: nameGuest(start, vmid), title })
+}
+
+function describeDependantShutdown(start: Start, operation: GuestOperation): GuestOperation {
+  const names = unique([...start.record.dependants, ...start.dependants].map(({ name }) => name))
+  if (names.length === 0) return markAsRoutine(operation)
+  return { ...operation, title: `shut down ${names.join(', ')}, which would lose a storage`, interrupts: names }
+}
+
+function describeShutdown(start: Start, operation: GuestOperation): GuestOperation {
+  const names = nameGuests(start, start.staying)
+  if (names.length === 0) return markAsRoutine(operation)
+  const paused = start.placement.running.filter((guest) => isPaused(guest) && start.staying.has(guest.vmid))
+  const wakeUp = paused.length === 0 ? '' : `; quorate resumes ${nameGuests(start, toVmids(paused)).join(', ')} first`
+  const title = `shut down ${names.join(', ')}, which cannot migrate without a replica or shared storage, and room on another node${wakeUp}`
+  return { ...operation, title, interrupts: names }
+}
+
+/** For an operation that is not expected to affect any guest. */
+function markAsRoutine(operation: GuestOperation): GuestOperation {
+  return { ...operation, isRoutine: true, duration: typicalTime('bookkeeping') }
 }
 
 /** A storage server that quorate has migrated in HA's place must not stay without failover for days. */

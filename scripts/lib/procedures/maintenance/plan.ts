@@ -31,8 +31,10 @@ export interface MaintenancePlan {
   listDown(): readonly string[]
 }
 
-/** The title of an operation. Only the verb changes once it is done. */
-export type OperationWords = readonly [verb: string, pastVerb: string, rest: string]
+type OperationTitles = Pick<GuestOperation, 'title' | 'done'>
+
+/** The list is the short form for a title in which only the verb changes once the operation is done. */
+type OperationWords = OperationTitles | readonly [verb: string, pastVerb: string, rest: string]
 
 /** Collects the operations of a plan, in order. */
 export class NodeOperations {
@@ -45,10 +47,15 @@ export class NodeOperations {
 
   /** For an operation that does not concern single guests. */
   add(kind: string, words: OperationWords, time: keyof typeof typicalSeconds, run: () => Promise<void>): void {
-    const [verb, pastVerb, rest] = words
-    const titles = { title: `${verb} ${rest}`, done: `${pastVerb} ${rest}` }
+    const titles = formatTitles(words)
     this.list.push({ kind, subject: this.#node, ...titles, when: 'before-rollout', duration: typicalTime(time), run })
   }
+}
+
+function formatTitles(words: OperationWords): OperationTitles {
+  if ('title' in words) return words
+  const [verb, pastVerb, rest] = words
+  return { title: `${verb} ${rest}`, done: `${pastVerb} ${rest}` }
 }
 
 const actionTitles = {

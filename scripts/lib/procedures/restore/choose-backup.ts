@@ -14,7 +14,7 @@ import {
   type StoredBackup,
 } from '../../proxmox/backups.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import type { RestoreContext } from './survey-guests.ts'
+import type { RestoreContext } from './request.ts'
 
 export interface ChosenBackup extends StoredBackup {
   readonly config: readonly GuestConfigSetting[]

@@ -8,7 +8,8 @@ import {
   variableTime,
   type DurationEstimate,
 } from '../../rollout/typical-times.ts'
-import { needsRestore, type RestoreContext, type GuestSurvey } from './survey-guests.ts'
+import { needsRestore, type GuestSurvey } from './survey-guests.ts'
+import type { RestoreContext } from './request.ts'
 import { restoreGuests, type GuestRestoreOutcome } from './restore-guests.ts'
 
 export interface RecoveryTools {

@@ -18,7 +18,7 @@ import { indexCoManagedFiles } from '../../hosts/state/setting-drift.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { ChosenBackup } from './choose-backup.ts'
-import type { RestoreContext } from './survey-guests.ts'
+import type { RestoreContext } from './request.ts'
 import { removePartialRestore, type RestoreSpace, type LeftoverVolume } from './restore-volumes.ts'
 
 export type RestoreOperation = Omit<Operation<RestoreContext>, 'subject' | 'hosts' | 'when'>

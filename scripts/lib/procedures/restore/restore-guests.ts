@@ -10,7 +10,8 @@ import type { RecoveryRecord } from '../../hosts/client/recovery.ts'
 import { readBackupConfig } from '../../proxmox/backups.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
-import { needsRestore, type GuestWhereabouts, type RestoreContext } from './survey-guests.ts'
+import { needsRestore, type GuestWhereabouts } from './survey-guests.ts'
+import type { RestoreContext } from './request.ts'
 import {
   checkRestoreStorages,
   isPartialConfig,

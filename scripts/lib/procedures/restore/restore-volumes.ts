@@ -18,7 +18,7 @@ import { listNodeStorages, listStorageVolumes } from '../../proxmox/storages.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 import { runOrFail } from '../../hosts/command-runner.ts'
 import type { ChosenBackup } from './choose-backup.ts'
-import type { RestoreContext } from './survey-guests.ts'
+import type { RestoreContext } from './request.ts'
 
 export interface RestoreSpace extends StorageNeed {
   readonly freeBytes: number

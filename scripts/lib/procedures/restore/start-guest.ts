@@ -23,7 +23,7 @@ import { queryNodeDevices } from '../../proxmox/guests/passthrough/node-devices.
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
 import type { RestoreOperation, GuestRestore } from './restore-backup.ts'
-import type { RestoreContext } from './survey-guests.ts'
+import type { RestoreContext } from './request.ts'
 import { listSurvivingSharedDisks } from './restore-volumes.ts'
 
 const bootSeconds = 300

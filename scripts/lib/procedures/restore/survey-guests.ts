@@ -1,40 +1,14 @@
-/** What a restore starts from: its options, the guests that the nodes have, and how far the others have got. */
+/** Finds the guests that the nodes have, and how far the restore of the others has got. */
 import { runsProxmox } from '../../../../renderers/renderer.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
-import { collectRecoveries, unfinishedStates, type OpenWork } from '../../hosts/open-work/list.ts'
+import { collectRecoveries, unfinishedStates } from '../../hosts/open-work/list.ts'
 import { inspectHostsConcurrently } from '../../hosts/state/survey.ts'
 import { refuseUnreachableHosts } from '../../hosts/state/readiness.ts'
-import type { LabRendering } from '../../bundle/rendering.ts'
-import type { GuestNameHistory } from '../../bundle/guests/guest-renames.ts'
-import type { StopConditions } from '../../hosts/stop.ts'
-import type { Hosts } from '../../hosts/hosts.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import type { RecoveryRecord } from '../../hosts/client/recovery.ts'
-
-export interface RestoreChoices {
-  /** Use the newest backup before this time, in milliseconds. */
-  readonly beforeMs?: number
-  /** Use the backup with this volume ID. */
-  readonly backup?: string
-  /** Put all volumes on this storage. */
-  readonly storage?: string
-  /** The guests to restore although volumes with their VMID exist. */
-  readonly beside: readonly string[]
-  /** The guests to start although they lack something. */
-  readonly acceptIncomplete: readonly string[]
-}
-
-export interface RestoreContext extends Hosts, RestoreChoices, Required<GuestNameHistory>, StopConditions {
-  readonly target: LabRendering
-  readonly apply: boolean
-  /** The nodes that have answered. */
-  readonly nodes: readonly string[]
-  readonly command: 'restore' | 'rebuild'
-  readonly openWork: readonly OpenWork[]
-  readonly reportProgress: (host: string, detail: string) => void
-}
+import type { RestoreContext } from './request.ts'
 
 export interface GuestWhereabouts {
   readonly guest: OrderedGuest

@@ -172,7 +172,10 @@ export interface BackupRating extends Pick<LiveGuest, 'overdueOn' | 'mayHaveOthe
 /** Allows for a weekly job that the lab does not manage. */
 const defaultMaxAgeHours = 180
 
-/** Serves every line of `status`. `own` is the result of `findGuestBackups`. `now` is in milliseconds. */
+/**
+ * Judges a guest's backups once, for every line of `status` that mentions them. `own` is the result of
+ * `findGuestBackups`. `now` is in milliseconds.
+ */
 export function rateBackups(
   { backup: job }: Pick<OrderedGuest, 'backup'>,
   own: readonly StoredBackup[],

@@ -10,7 +10,8 @@ import {
   readStoppedDependants,
   type Dependant,
 } from '../../proxmox/guests/dependants.ts'
-import { listGuestsOnNode, doesHaKeepStopped, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { listGuestsOnNode, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { doesHaKeepStopped } from '../../proxmox/ha-states.ts'
 import { addLiveStorageUsers } from '../../proxmox/storage-users.ts'
 import { isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
 import { migrateGuest } from '../../proxmox/migrate-guest.ts'

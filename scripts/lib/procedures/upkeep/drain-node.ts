@@ -5,16 +5,14 @@ import { estimateMigration } from '../../hosts/operations/durations.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { hasHaMigrationLimit } from '../../proxmox/limits.ts'
 import { isStopped, isStuck, adviseOnHaltedVm } from '../../proxmox/guest-power.ts'
+import { listClusterGuests, listGuestsOnNode, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import {
-  listClusterGuests,
-  listGuestsOnNode,
   describeHaError,
   doesHaKeepStopped,
   doesHaLetRun,
   formatHaResourceId,
   parseHaResourceVmid,
-  type PveClusterGuestSummary,
-} from '../../proxmox/guests.ts'
+} from '../../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import { lockedByReplication, migrationTimeoutSeconds, watchMigrationTasks } from '../../proxmox/migrate-guest.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
@@ -114,9 +112,13 @@ export function mergeDrainedGuests(
  * Must run before the packages are updated, because a node with HA guests is fenced if its VPN or corosync does not
  * come back.
  */
-export function planHaMaintenance(node: string, drained: DrainedGuests): readonly GuestOperation[] {
+export function planHaMaintenance(
+  node: string,
+  drained: DrainedGuests,
+  evacuationTitle?: string,
+): readonly GuestOperation[] {
   if (!needsHaMaintenance(drained)) return []
-  const evacuation = evacuateHaGuests(node, drained.managed)
+  const evacuation = evacuateHaGuests(node, drained.managed, evacuationTitle)
   return drained.unmovable?.length ? [releaseFromHa(node, drained.unmovable), evacuation] : [evacuation]
 }
 
@@ -142,7 +144,7 @@ function isManagedByHa(guest: PveClusterGuestSummary): boolean {
   return guest.ha !== '' && !doesHaKeepStopped(guest)
 }
 
-function evacuateHaGuests(node: string, vmids: readonly number[]): GuestOperation {
+function evacuateHaGuests(node: string, vmids: readonly number[], title?: string): GuestOperation {
   const problem = `HA has not migrated all guests off ${node} (run "ha-manager set ID --state stopped" for a guest that cannot run on another node)`
   // HA does not move a guest that has left it, or that it ignores because an earlier run has stopped it.
   const isStillOnNode = (guest: PveClusterGuestSummary) =>
@@ -156,7 +158,7 @@ function evacuateHaGuests(node: string, vmids: readonly number[]): GuestOperatio
   return {
     kind: 'enter-ha-maintenance',
     subject: node,
-    title: 'let HA migrate its guests to other nodes',
+    title: title ?? 'let HA migrate its guests to other nodes',
     done: 'let HA migrate its guests to other nodes',
     when: 'before-rollout',
     duration: addDurations([typicalTime('haRequest'), transferTime('migration', ...vmids.map(String))]),
@@ -190,7 +192,8 @@ export async function drainNode(
   refuseStuckVms(running)
   const migrating = listMigrationCandidates(request, running, unmovable)
   const drain = { migrating, staying: new Set(toVmids(running)), stopped, recorded: dependants, save: saveDependants }
-  await runGuestOperations(request, planDrain(node, drain))
+  const { migrations, stopDependants, shutDown } = planDrain(node, drain)
+  await runGuestOperations(request, [...migrations.values(), stopDependants, shutDown])
   await waitForNoGuest(request, node, `guests are still running on ${node}`, 60, isStillRunningHere)
 }
 
@@ -220,13 +223,21 @@ export interface Drain extends DependantsRecord {
   readonly stopped?: readonly number[]
 }
 
-export function planDrain(node: string, drain: Drain): readonly GuestOperation[] {
+/** The operations must run in this order. */
+interface DrainPlan {
+  /** By VMID. */
+  readonly migrations: ReadonlyMap<number, GuestOperation>
+  readonly stopDependants: GuestOperation
+  readonly shutDown: GuestOperation
+}
+
+export function planDrain(node: string, drain: Drain): DrainPlan {
   const { migrating, staying, stopped = [] } = drain
-  return [
-    ...migrating.map((guest) => migrateAway(guest, staying)),
-    planDependantShutdown(node, () => [...staying, ...stopped], drain),
-    shutDownGuests(node, staying),
-  ]
+  return {
+    migrations: new Map(migrating.map((guest) => [guest.vmid, migrateAway(guest, staying)])),
+    stopDependants: planDependantShutdown(node, () => [...staying, ...stopped], drain),
+    shutDown: shutDownGuests(node, staying),
+  }
 }
 
 function migrateAway(guest: PveClusterGuestSummary, staying: Set<number>): GuestOperation {

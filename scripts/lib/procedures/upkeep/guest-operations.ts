@@ -3,12 +3,8 @@ import type { Operation } from '../../hosts/operations/operation.ts'
 import { createOperationRunner } from '../../hosts/operations/runner.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { isStuck, isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
-import {
-  doesHaLetRun,
-  listClusterGuests,
-  queryNewestGuestTask,
-  type PveClusterGuestSummary,
-} from '../../proxmox/guests.ts'
+import { doesHaLetRun } from '../../proxmox/ha-states.ts'
+import { listClusterGuests, queryNewestGuestTask, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { ifOnlyTooSlow } from '../../ssh/reachable-host-error.ts'
 import { nullForFailure } from '../../failure.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'

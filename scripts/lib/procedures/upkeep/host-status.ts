@@ -121,6 +121,7 @@ export async function queryStatusWithUnitObstacles(request: RollingUpdateRequest
   return { ...status, obstacles: [...status.obstacles, ...(await request.findUnitObstacles(host))] }
 }
 
+/** A host is not rebooted while a unit of the lab would not start again. */
 export function createUnitObstacleCheck(
   session: Session,
   target: LabRendering,

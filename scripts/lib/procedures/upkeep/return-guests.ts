@@ -4,15 +4,8 @@ import { addDurations, typicalTime, variableTime } from '../../rollout/typical-t
 import { estimateMigration } from '../../hosts/operations/durations.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { isStopped, isStuck } from '../../proxmox/guest-power.ts'
-import {
-  findClusterGuestByVmid,
-  listClusterGuests,
-  describeHaError,
-  doesHaKeepStopped,
-  formatHaResourceId,
-  parseHaResourceVmid,
-  type PveClusterGuestSummary,
-} from '../../proxmox/guests.ts'
+import { findClusterGuestByVmid, listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { describeHaError, doesHaKeepStopped, formatHaResourceId, parseHaResourceVmid } from '../../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import { migrationTimeoutSeconds } from '../../proxmox/migrate-guest.ts'
 import { groupByKey } from '../../../../renderers/shared/collections.ts'

@@ -203,7 +203,7 @@ async function clearHostForReboot(update: HostUpdate, { progress, boot }: Update
   update.turn = { ...update.turn, isCleared: true }
   const save = (turn: UnfinishedUpdate) => saveProgress(request, host, { ...progress, turn })
   const saveDependants: DependantsRecord['save'] = (dependants) => save((update.turn = { ...update.turn, dependants }))
-  for (let attempt = 1; ; attempt += 1) {
+  for (let attempt = 1; attempt <= maxDrainAttempts; attempt += 1) {
     if (hostRunsProxmox(request, host)) {
       const found = await listGuestsToDrain(request, host)
       const known = [...update.turn.guests, ...update.turn.managed]
@@ -219,16 +219,13 @@ async function clearHostForReboot(update: HostUpdate, { progress, boot }: Update
     await setNooutOnNode(request, host, await waitUntilCephCanSpareNode(request, host, { isRepair: true }))
     await save({ ...update.turn, boot, kernel })
     const running = (await listGuestsHarmedByReboot(update)).join(', ')
-    if (running !== '' && attempt < maxDrainAttempts) {
-      request.reportProgress(host, `started meanwhile: ${running}`)
-      // The cluster's list needs ten seconds to show them.
-      await request.clock.sleep(15_000)
-      continue
-    }
+    if (running === '') return
     const what = `${host} was not rebooted, because guests keep starting: ${running}`
     const next = 'find out what starts them, stop that, and run "quorate upkeep --apply" again'
-    if (running !== '') throw upkeepError('guests-still-running', what, next)
-    return
+    if (attempt === maxDrainAttempts) throw upkeepError('guests-still-running', what, next)
+    request.reportProgress(host, `started meanwhile: ${running}`)
+    // The cluster's list needs ten seconds to show them.
+    await request.clock.sleep(15_000)
   }
 }
 

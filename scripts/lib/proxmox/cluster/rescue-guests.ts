@@ -75,14 +75,10 @@ export async function planDeadNodeGuestRescue(
   lab: GuestNameHistory & { readonly target: LabRendering },
 ): Promise<DeadNodeGuestRescuePlan> {
   const peer = onlineNodes[0] ?? ''
-  const read = async (files: readonly string[]) => {
-    const paths = files.map((file) => `/etc/pve/${file}`)
-    const { texts } = await inspectFilesOnHost(peer, session, [], paths)
-    return paths.map((path) => texts[path] ?? '')
-  }
-  const sharedFiles = ['.vmlist', `replaced/${node}/guests`, 'storage.cfg', 'replication.cfg', 'ha/resources.cfg']
-  const [vmlist = '', notes = '', storages = '', jobs = '', resources = ''] = await read(sharedFiles)
-  const all = parseVmlist(vmlist)
+  const notesFile = `replaced/${node}/guests`
+  const sharedFiles = ['.vmlist', notesFile, 'storage.cfg', 'replication.cfg', 'ha/resources.cfg']
+  const textOf = await readPveFiles(session, peer, sharedFiles)
+  const all = parseVmlist(textOf('.vmlist'))
   // Once the new server has joined, the guests under the node's name belong to the new server.
   const onDeadNode = all.filter((guest) => guest.node === node && state !== 'joined')
   const stranded = onDeadNode.map(({ id, kind }) => ({ id, kind, from: `nodes/${node}/${kind}/${id}.conf` }))
@@ -91,10 +87,17 @@ export async function planDeadNodeGuestRescue(
     if (kind === undefined || all.some((guest) => guest.id === id) || !path.startsWith(`${node}/`)) continue
     stranded.push({ id, kind: kind as GuestOnDeadNode['kind'], from: `replaced/${path}` })
   }
+  const notes = textOf(notesFile)
   const recorded = notes === '' ? [] : parseNotes(notes, all, await listRunningVmids(session, peer))
-  const configs = await read(stranded.map(({ from }) => from))
-  const found = stranded.map(({ from, ...listed }, index) => {
-    const guest = classifyDeadNodeGuestRecovery(listed, configs[index]!, { storages, jobs, resources }, onlineNodes)
+  const clusterFiles = {
+    storages: textOf('storage.cfg'),
+    jobs: textOf('replication.cfg'),
+    resources: textOf('ha/resources.cfg'),
+  }
+  const configFiles = stranded.map(({ from }) => from)
+  const configOf = await readPveFiles(session, peer, configFiles)
+  const found = stranded.map(({ from, ...listed }) => {
+    const guest = classifyDeadNodeGuestRecovery(listed, configOf(from), clusterFiles, onlineNodes)
     return { ...guest, from, to: targetConfigPath(guest, node, from) }
   })
   const others = recorded.filter(({ id }) => !found.some((guest) => guest.id === id))
@@ -106,6 +109,17 @@ export async function planDeadNodeGuestRescue(
   }
   const { newest, queryErrors } = await findNewestGuestBackups(session, onlineNodes, lost, lab)
   return { guests: guests.map((guest) => ({ ...guest, backup: newest.get(guest.id) ?? null })), queryErrors }
+}
+
+/** Returns a lookup of the texts by path, relative to /etc/pve. A missing file is empty. */
+async function readPveFiles(
+  session: Session,
+  node: string,
+  files: readonly string[],
+): Promise<(file: string) => string> {
+  const paths = files.map((file) => `/etc/pve/${file}`)
+  const { texts } = await inspectFilesOnHost(node, session, [], paths)
+  return (file) => texts[`/etc/pve/${file}`] ?? ''
 }
 
 /**

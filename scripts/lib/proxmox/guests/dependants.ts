@@ -10,11 +10,9 @@ import {
   findClusterGuestByVmid,
   listClusterGuests,
   queryNewestGuestTask,
-  describeHaError,
-  doesHaKeepStopped,
-  doesHaLetRun,
   type PveClusterGuestSummary,
 } from '../guests.ts'
+import { describeHaError, doesHaKeepStopped, doesHaLetRun } from '../ha-states.ts'
 import { listNodeStorages } from '../storages.ts'
 import { ifOnlyTooSlow } from '../../ssh/reachable-host-error.ts'
 import { Cluster } from '../cluster.ts'

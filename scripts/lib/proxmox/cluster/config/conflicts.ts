@@ -1,5 +1,8 @@
 /** Finds the entries of the merged files that Proxmox VE would reject or ignore, before any file is written. */
-import { parsePveSectionsById } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
+import {
+  parsePveSectionsById,
+  type PveConfigFileSection,
+} from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { truncateOutput } from '../../../hosts/truncate-output.ts'
 import type { Session } from '../../../hosts/session.ts'
 import { runPveConfigParsersOnNode } from '../../../hosts/client/proxmox-config.ts'
@@ -28,24 +31,54 @@ export function findPveConfigConflicts(config: PveConfigFiles, managed: ManagedE
 function findRuleConflicts(config: PveConfigFiles, managed: readonly string[] = []): PveConfigProblem[] {
   const rules = [...parsePveSectionsById(config['ha/rules.cfg']).values()].filter(({ isSet }) => !isSet('disable'))
   const others = rules.filter(({ id }) => !managed.includes(id))
-  const nodeAffinity: PveConfigProblem[] = []
-  const antiAffinity: PveConfigProblem[] = []
+  const overlaps: RuleOverlap[] = []
   for (const rule of rules.filter(({ id }) => managed.includes(id))) {
-    for (const { id, type, get, list } of others) {
-      const common = rule.list('resources').filter((resource) => list('resources').includes(resource))
-      if (common.length === 0) continue
-      const resources = common.join(', ')
-      const effect = `Proxmox VE would ignore both that rule and the lab's "${rule.id}"`
-      const fix = `remove ${resources} from "${id}" (Datacenter, HA, Affinity Rules)`
-      if (rule.type === 'node-affinity' && type === 'node-affinity')
-        nodeAffinity.push({ what: `${resources} is already in the HA rule "${id}", and ${effect}`, fix })
-      const hasPriorities = new Set(list('nodes').map((node) => Number(node.split(':')[1] ?? 0))).size > 1
-      const reason = hasPriorities ? 'has different node priorities for' : 'keeps together'
-      if (rule.get('affinity') === 'negative' && (get('affinity') === 'positive' ? common.length > 1 : hasPriorities))
-        antiAffinity.push({ what: `the HA rule "${id}" ${reason} ${resources}, so ${effect}`, fix })
+    for (const other of others) {
+      const common = rule.list('resources').filter((resource) => other.list('resources').includes(resource))
+      if (common.length > 0) overlaps.push({ rule, other, common })
     }
   }
-  return [...nodeAffinity, ...antiAffinity]
+  return [...findNodeAffinityConflicts(overlaps), ...findAntiAffinityConflicts(overlaps)]
+}
+
+/** A rule of the lab, an unmanaged rule, and the resources that are in both. */
+interface RuleOverlap {
+  readonly rule: PveConfigFileSection
+  readonly other: PveConfigFileSection
+  readonly common: readonly string[]
+}
+
+function findNodeAffinityConflicts(overlaps: readonly RuleOverlap[]): PveConfigProblem[] {
+  const problems: PveConfigProblem[] = []
+  for (const overlap of overlaps) {
+    const { rule, other, common } = overlap
+    if (rule.type !== 'node-affinity' || other.type !== 'node-affinity') continue
+    const { effect, fix } = describeOverlap(overlap)
+    problems.push({ what: `${common.join(', ')} is already in the HA rule "${other.id}", and ${effect}`, fix })
+  }
+  return problems
+}
+
+function findAntiAffinityConflicts(overlaps: readonly RuleOverlap[]): PveConfigProblem[] {
+  const problems: PveConfigProblem[] = []
+  for (const overlap of overlaps) {
+    const { rule, other, common } = overlap
+    if (rule.get('affinity') !== 'negative') continue
+    const hasPriorities = new Set(other.list('nodes').map((node) => Number(node.split(':')[1] ?? 0))).size > 1
+    const isConflict = other.get('affinity') === 'positive' ? common.length > 1 : hasPriorities
+    if (!isConflict) continue
+    const reason = hasPriorities ? 'has different node priorities for' : 'keeps together'
+    const { effect, fix } = describeOverlap(overlap)
+    problems.push({ what: `the HA rule "${other.id}" ${reason} ${common.join(', ')}, so ${effect}`, fix })
+  }
+  return problems
+}
+
+function describeOverlap({ rule, other, common }: RuleOverlap): { readonly effect: string; readonly fix: string } {
+  return {
+    effect: `Proxmox VE would ignore both that rule and the lab's "${rule.id}"`,
+    fix: `remove ${common.join(', ')} from "${other.id}" (Datacenter, HA, Affinity Rules)`,
+  }
 }
 
 /** Source: pve-access-control 9.1.1, AccessControl.pm parse_user_config. */
