@@ -136,6 +136,7 @@ export async function runInRehearsalSandbox(
   signal.removeEventListener('abort', kill)
   return exit
 }
+
 const recorded = new WeakSet<RehearsalSandbox>()
 
 async function recordInnerPid(sandbox: RehearsalSandbox, outer: number): Promise<void> {
@@ -170,11 +171,11 @@ async function processStartTime(pid: number): Promise<string | null> {
 }
 
 /** The limit on root's inotify instances, for all machines together (inotify(7)). */
-const limitFile = '/proc/sys/fs/inotify/max_user_instances'
+const inotifyLimitFile = '/proc/sys/fs/inotify/max_user_instances'
 
 /**
- * Each machine uses seven instances, so 18 machines exhaust the default limit of 128 and nothing starts in the next
- * one. Several rehearsals may also run in parallel.
+ * systemd uses seven instances in each machine, so 18 machines exhaust the default limit of 128 and nothing starts in
+ * the next one. Several rehearsals may also run in parallel.
  */
 const minInstances = 1024
 
@@ -182,7 +183,7 @@ const minInstances = 1024
  * Raises the limit until the next boot if it is too low. Returns a message for the user, or null if the limit was high
  * enough.
  */
-export async function raiseInotifyLimit(file = limitFile): Promise<string | null> {
+export async function raiseInotifyLimit(file = inotifyLimitFile): Promise<string | null> {
   const limit = Number(await readFile(file, 'utf8').catch(() => 'NaN'))
   if (!(limit < minInstances)) return null
   try {
