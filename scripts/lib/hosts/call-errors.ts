@@ -1,5 +1,6 @@
 /** The errors for a host that has answered a call, but has refused it or sent a reply that cannot be decoded. */
-import { HostRespondedButUnusableError, timeoutAdvice, raiseTimeoutFactor } from '../ssh/reachable-host-error.ts'
+import { HostRespondedButUnusableError } from '../ssh/remote.ts'
+import { timeoutAdvice, raiseTimeoutFactor } from '../ssh/too-slow.ts'
 import { failed, type Failure } from '../failure.ts'
 
 /** The host answered and refused the call. After any other FailureError from a call, it is unknown what the host did. */

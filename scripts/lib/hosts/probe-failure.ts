@@ -1,6 +1,6 @@
 /** Evaluates the result of a probe's command and describes a failure. */
 import type { Probe } from '../../../renderers/renderer.ts'
-import { timeoutAdvice } from '../ssh/reachable-host-error.ts'
+import { timeoutAdvice } from '../ssh/too-slow.ts'
 import { truncateOutput } from './truncate-output.ts'
 import { matchRegexWithTimeout } from './regex-timeout.ts'
 

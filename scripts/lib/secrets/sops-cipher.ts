@@ -1,6 +1,6 @@
 /**
- * Decrypts and encrypts the values of a SOPS file with its data key, and verifies that none was changed, moved, added or
- * removed. SOPS uses AES-256-GCM, with a value's context as additional authenticated data.
+ * Decrypts and encrypts the values of a SOPS file with its data key, and verifies that none was changed, moved, added
+ * or removed. SOPS uses AES-256-GCM, with a value's context as additional authenticated data.
  */
 import { createHash, timingSafeEqual, createDecipheriv, createCipheriv, randomBytes } from 'node:crypto'
 import { isUtf8 } from 'node:buffer'

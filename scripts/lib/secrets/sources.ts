@@ -8,6 +8,7 @@ import { secretsFileName } from '../definition/secrets-file.ts'
 import { isX25519Key } from '../bundle/text.ts'
 import { failed, type FailureError } from '../failure.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
 import {
   requireSecretFormat,
   formatGenerateSecretsHelp,
@@ -27,7 +28,10 @@ export interface DecryptedSopsSecrets extends SecretValueProvider {
  * key is needed. Throws a FailureError if the file cannot be decrypted or was tampered with (exit 4), or if declared
  * secrets are not set (exit 1, listing all of them).
  */
-export async function loadSopsSecrets(labFolder: string, declared: DeclaredSecrets): Promise<DecryptedSopsSecrets> {
+export async function loadSopsSecrets(
+  labFolder: string,
+  declared: LabRendering['secrets'],
+): Promise<DecryptedSopsSecrets> {
   const ids = Object.keys(declared).filter((id) => declared[id]?.madeOn === undefined)
   const file = join(labFolder, secretsFileName)
   const values = ids.length > 0 && existsSync(file) ? await decryptSecretsFile(file) : new Map<Id, string>()

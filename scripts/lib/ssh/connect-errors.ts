@@ -4,7 +4,7 @@ import type { SshRoute } from '../bundle/rendering.ts'
 import { describeSshAddress, isPlaceholderAddress } from '../bundle/ssh-route.ts'
 import { failed, FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
-import { HostRespondedButUnusableError } from './reachable-host-error.ts'
+import { HostRespondedButUnusableError } from './remote.ts'
 import { formatKnownHostsEndpoint, sshKeyFingerprint } from './known-hosts.ts'
 
 /** The endpoint has no pinned key or presented a different one, so the server's identity is unverified. */

@@ -9,13 +9,14 @@ import { createRemoteShellPool } from './shell-pool.ts'
 import { sshEndpointUnreachableError, errorMessageOrCode } from './connect-errors.ts'
 import {
   rootShellCommand,
+  HostRespondedButUnusableError,
   type RemoteCommandResult,
   type ShellScriptFragment,
   type RemoteHostConnection,
 } from './remote.ts'
 import { callbackToPromise } from './ssh-library.ts'
 import type { SftpUploader } from './uploads.ts'
-import { HostTooSlowError, HostRespondedButUnusableError } from './reachable-host-error.ts'
+import { HostTooSlowError } from './too-slow.ts'
 
 export interface SshConnection extends RemoteHostConnection {
   forward(address: string, port: number): Promise<Duplex>

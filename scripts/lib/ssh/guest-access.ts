@@ -108,7 +108,7 @@ export type GuestHostKeysReply =
 const queryTimeoutMs = 75_000
 
 /**
- * Reads the host keys of a guest that quorate created, so that the user does not need to pin them. Throws a FailureError
+ * Reads the host keys of a guest that quorate created, so that the user need not pin them. Throws a FailureError
  * if no node has the guest, or if its node cannot read the keys.
  */
 export async function queryGuestHostKeys(host: string, guest: GuestRef, jump: JumpNode): Promise<GuestHostKeysReply> {

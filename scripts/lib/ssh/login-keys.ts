@@ -3,7 +3,7 @@ import type { AnyAuthMethod, ParsedKey } from 'ssh2'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { failed, usageError, type FailureError, type Failure } from '../failure.ts'
 import { readTextIfPossible, type SshSettings } from './user-config.ts'
-import type { SshConnectOptions } from './remote.ts'
+import { HostRespondedButUnusableError, type SshConnectOptions } from './remote.ts'
 import { loadSsh2 } from './ssh-library.ts'
 import {
   findUnsupportedKeyKind,
@@ -12,7 +12,6 @@ import {
   readPublicKey,
   listAgentKeyLines,
 } from './private-key.ts'
-import { HostRespondedButUnusableError } from './reachable-host-error.ts'
 import { nothingSentMessage } from './connect-errors.ts'
 
 export interface SshHostAccess {

@@ -9,7 +9,7 @@ import { describeSshAddress, type SshEndpoint } from '../bundle/ssh-route.ts'
 import { whileWaiting } from '../waits.ts'
 import { loadSsh2 } from './ssh-library.ts'
 import { listOrderedEndpoints, type OrderedSshRoute } from './routes.ts'
-import type { SshConnectOptions } from './remote.ts'
+import { HostRespondedButUnusableError, type SshConnectOptions } from './remote.ts'
 import {
   SshdTemporaryRejectionError,
   UntrustedSshHostKeyError,
@@ -33,7 +33,7 @@ import {
   type SshLoginKey,
 } from './login-keys.ts'
 import type { LoggedInSshClient } from './uploads.ts'
-import { timeoutAdvice, HostRespondedButUnusableError } from './reachable-host-error.ts'
+import { timeoutAdvice } from './too-slow.ts'
 
 /** The options of one run, with the state that its connections share. */
 export interface SshRunOptions extends SshConnectOptions, SshHostAccess {
@@ -152,8 +152,8 @@ export async function connectSshWithRetry<T>(target: EndpointTarget, connect: ()
 }
 
 /**
- * Calls `connect` as soon as the endpoint has a free slot. If `maxPendingLogins` attempts get no response while a caller
- * is queued, the caller gets the same error without trying.
+ * Calls `connect` as soon as the endpoint has a free slot. If `maxPendingLogins` attempts get no response while a
+ * caller is queued, the caller gets the same error without trying.
  */
 function throttle<T>(queue: EndpointQueue, connect: () => Promise<T>): Promise<T> {
   const failuresBefore = queue.consecutiveFailures

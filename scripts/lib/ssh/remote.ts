@@ -1,6 +1,7 @@
 /** The interface to a connected host. */
 import type { Duplex } from 'node:stream'
 import type { SshEndpoint } from '../bundle/ssh-route.ts'
+import { FailureError } from '../failure.ts'
 import type { OrderedSshRoute } from './routes.ts'
 import type { KnownHosts } from './known-hosts.ts'
 import type { UserSshConfig } from './user-config.ts'
@@ -85,3 +86,6 @@ export function rootShellCommand({ user }: { readonly user: string }): string {
 /** The user's login shell parses this first. csh allows neither a line break nor "!" between single quotes. */
 const sudoScript =
   'if [ -z "$QUORATE_ROOT" ] && sudo -n -l /bin/sh -s >/dev/null 2>&1; then exec sudo -n /bin/sh -s; else exec sh -s; fi'
+
+/** The host did respond, so it must not be treated as down. The error's `next` field says how to regain access. */
+export class HostRespondedButUnusableError extends FailureError {}

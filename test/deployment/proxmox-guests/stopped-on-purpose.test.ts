@@ -8,7 +8,7 @@ import { findStoppedGuests } from '../../../scripts/lib/proxmox/guests/stopped-g
 import { refuseLockstepWithoutStoppedGuests } from '../../../scripts/lib/engine/stopped-guests.ts'
 import { refuseIfPreflightCheckFails } from '../../../scripts/lib/deploy/preflight.ts'
 import type { DeploymentRunProgress } from '../../../scripts/lib/engine/run.ts'
-import { HostRespondedButUnusableError } from '../../../scripts/lib/ssh/reachable-host-error.ts'
+import { HostRespondedButUnusableError } from '../../../scripts/lib/ssh/remote.ts'
 import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { summarizeGuestFiles } from '../../../scripts/lib/hosts/state/guest-files.ts'
 import { inspectLabHosts, type HostInspectionResults } from '../../../scripts/lib/hosts/state/survey.ts'

@@ -9,7 +9,7 @@ import { queryFileStatus } from '../../../scripts/lib/hosts/client/inspection.ts
 import { createHostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
 import { recoverFromKilledDeployment } from '../../../scripts/lib/engine/after-failure/killed-run.ts'
 import { remoteHostFromSshClient } from '../../../scripts/lib/ssh/connection.ts'
-import { HostTooSlowError, queryWithoutLab } from '../../../scripts/lib/ssh/reachable-host-error.ts'
+import { HostTooSlowError, queryWithoutLab } from '../../../scripts/lib/ssh/too-slow.ts'
 import { inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
 import { rollBackStepOnHost } from '../../../scripts/lib/engine/step/roll-back-step.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'

@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { HostRespondedButUnusableError } from '../../../scripts/lib/ssh/reachable-host-error.ts'
+import { HostRespondedButUnusableError } from '../../../scripts/lib/ssh/remote.ts'
 import { createMalformedHostReplyError, createHostRefusedCallError } from '../../../scripts/lib/hosts/call-errors.ts'
 import { refuseHostsNotReadyToDeploy, refuseUnreachableHosts } from '../../../scripts/lib/hosts/state/readiness.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'

@@ -10,7 +10,7 @@ import { rescueGuestsFromDeadNode, type DeadNodeGuestRescuePlan } from '../../pr
 import { waitForStableQuorum } from '../../proxmox/cluster/quorum.ts'
 import type { LockedContext } from '../../engine/operation-kind.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
-import { ifOnlyTooSlow } from '../../ssh/reachable-host-error.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 
 const quorumTimeoutMs = 120_000
 

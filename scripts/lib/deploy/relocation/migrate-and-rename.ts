@@ -16,7 +16,7 @@ import { rebuildDeployedStateFromManifests } from '../../hosts/state/deployed-re
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { withDependantsStopped } from '../../engine/storage-dependants.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { ifOnlyTooSlow } from '../../ssh/reachable-host-error.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { createGroupHealthCheck } from '../../engine/step/soak.ts'
 import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
 import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'

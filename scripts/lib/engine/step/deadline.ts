@@ -6,7 +6,7 @@ import { disarmAnyHaVersionAdvice } from '../../proxmox/disarm-advice.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { Session } from '../../hosts/session.ts'
-import { replaceTimeoutAdvice, timeoutAdvice } from '../../ssh/reachable-host-error.ts'
+import { replaceTimeoutAdvice, timeoutAdvice } from '../../ssh/too-slow.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
 import type { PreparedRolloutStep } from './job.ts'
 

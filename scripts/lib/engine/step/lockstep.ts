@@ -14,7 +14,7 @@ import {
   stopUnitsBeforeLockstepRollback,
 } from '../../hosts/client/generation.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { timeoutAdvice } from '../../ssh/reachable-host-error.ts'
+import { timeoutAdvice } from '../../ssh/too-slow.ts'
 import { HostRefusedCallError } from '../../hosts/call-errors.ts'
 import { whileWaiting } from '../../waits.ts'
 import type { PerHost } from '../../../../renderers/shared/model/lab.ts'

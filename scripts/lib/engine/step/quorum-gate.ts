@@ -16,7 +16,7 @@ import {
 } from '../../hosts/groups/group-health.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { pollUntil } from '../../hosts/poll-until.ts'
-import { ifOnlyTooSlow } from '../../ssh/reachable-host-error.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import type { PreparedRolloutStep } from './job.ts'
 import type { RolloutStepContext } from './context.ts'
 import { notStartedError } from './step-result.ts'

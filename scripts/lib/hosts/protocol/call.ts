@@ -4,7 +4,7 @@ import { timeoutFactor, type TimeoutFactors } from '../../bundle/timeout-factors
 import { setScriptTimeoutFactor, fullHostShellScript } from '../../host-script/host-script.ts'
 import { createHostRefusedCallError, type HostRefusedCallError } from '../call-errors.ts'
 import { whileWaiting } from '../../waits.ts'
-import { retryIfTooSlow } from '../../ssh/reachable-host-error.ts'
+import { retryIfTooSlow } from '../../ssh/too-slow.ts'
 import { mapValues } from '../../../../renderers/shared/collections.ts'
 import { decodeHostScriptReply, type ReplyRecordLayout } from './records.ts'
 import {

@@ -2,7 +2,7 @@
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { refused, type FailureError, type Failure } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { HostRespondedButUnusableError } from '../../ssh/reachable-host-error.ts'
+import { HostRespondedButUnusableError } from '../../ssh/remote.ts'
 import { HostRefusedCallError } from '../call-errors.ts'
 import { canLockWithout } from '../lease/majority.ts'
 import { UntrustedSshHostKeyError, pinHostKeysHint } from '../../ssh/connect-errors.ts'

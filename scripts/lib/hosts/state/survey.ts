@@ -2,7 +2,7 @@
 import pLimit from 'p-limit'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { reasonOf } from '../../failure.ts'
-import { HostRespondedButUnusableError } from '../../ssh/reachable-host-error.ts'
+import { HostRespondedButUnusableError } from '../../ssh/remote.ts'
 import type { Session } from '../session.ts'
 import { unique, omitUndefined } from '../../../../renderers/shared/collections.ts'
 import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints } from '../../bundle/ssh-route.ts'

@@ -1,6 +1,6 @@
 /** Describes what a killed run or a failed rollback has left on the hosts, and what an administrator can do. */
 import type { StuckRollback } from '../client/generation.ts'
-import { ifOnlyTooSlow } from '../../ssh/reachable-host-error.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import type { HostConfigGeneration, HostFacts } from './facts.ts'
 
 /** For the commands that do not finish a killed run. */

@@ -16,7 +16,7 @@ import type { HostCommands } from '../../hosts/hosts.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
 import type { HostCommandRunner } from '../../hosts/command-runner.ts'
 import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
-import { ifOnlyTooSlow } from '../../ssh/reachable-host-error.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { whileWaiting } from '../../waits.ts'
 import {
   restoreTestTagPrefix,

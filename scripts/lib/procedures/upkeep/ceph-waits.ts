@@ -15,7 +15,7 @@ import {
 import { listCephMemberNodes, type CephDaemon, type CephReport } from '../../proxmox/ceph/report.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { pollUntil } from '../../hosts/poll-until.ts'
-import { ifOnlyTooSlow } from '../../ssh/reachable-host-error.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { findDeclaredCephCluster, listCephCandidates } from '../../proxmox/ceph/lab-file.ts'
 import type { Session } from '../../hosts/session.ts'

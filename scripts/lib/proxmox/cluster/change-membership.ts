@@ -17,7 +17,7 @@ import {
   restartCorosyncAndPveCluster,
 } from '../../hosts/client/proxmox-cluster.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { ifOnlyTooSlow } from '../../ssh/reachable-host-error.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import type { Clock } from '../../clock.ts'
 import type { Session } from '../../hosts/session.ts'

@@ -23,7 +23,7 @@ import { withHosts, type Hosts } from '../../hosts/hosts.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { pollUntil } from '../../hosts/poll-until.ts'
-import { ifOnlyTooSlow } from '../../ssh/reachable-host-error.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 
 export interface QuorumDeviceSetup {
   readonly device: QuorumDevice

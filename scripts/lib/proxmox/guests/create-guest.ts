@@ -11,7 +11,7 @@ import {
   type GuestCreationRecord,
 } from '../../hosts/client/proxmox-guests.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { ifOnlyTooSlow } from '../../ssh/reachable-host-error.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { doublingPauses } from '../../hosts/poll-until.ts'
 import { waitForHostJob, type HostJobContext } from '../../hosts/wait-for-job.ts'
 import { waitForLogin } from '../../hosts/wait-for-login.ts'

@@ -14,7 +14,7 @@ import {
 } from '../guests.ts'
 import { describeHaError, doesHaKeepStopped, doesHaLetRun } from '../ha-states.ts'
 import { listNodeStorages } from '../storages.ts'
-import { ifOnlyTooSlow } from '../../ssh/reachable-host-error.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { Cluster } from '../cluster.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
 import { runOrFail, queryOrFail, type HostCommandRunner } from '../../hosts/command-runner.ts'

@@ -24,7 +24,7 @@ import {
   parseKnownHostsFile,
 } from '../../ssh/trust/access.ts'
 import { usageError } from '../../failure.ts'
-import { queryWithoutLab } from '../../ssh/reachable-host-error.ts'
+import { queryWithoutLab } from '../../ssh/too-slow.ts'
 import { formatUntrustedValueForMessage } from '../../definition/display-value.ts'
 import { parseIpAddress } from '../../../../renderers/shared/network/subnet.ts'
 import { parseServerReport, type ServerFacts } from './parse-report.ts'

@@ -17,7 +17,7 @@ import { notStartedError, type RolloutStepResult, type HaRearmResult } from '../
 import type { RolloutStepContext } from '../context.ts'
 import { cancelHaRearm, requestHaDisarm, scheduleHaRearm } from '../../../hosts/client/proxmox-ha.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
-import { ifOnlyTooSlow, raiseTimeoutFactor } from '../../../ssh/reachable-host-error.ts'
+import { ifOnlyTooSlow, raiseTimeoutFactor } from '../../../ssh/too-slow.ts'
 import { disarmAnyHaVersionAdvice, disarmHaAdvice, stopHaServicesAdvice } from '../../../proxmox/disarm-advice.ts'
 import { pollUntil } from '../../../hosts/poll-until.ts'
 import { unique } from '../../../../../renderers/shared/collections.ts'

@@ -1,8 +1,6 @@
-/** Errors and advice for a host that is reachable, but cannot be used or exceeds a time limit. */
+/** Errors and advice for a host that is reachable but exceeds a time limit. */
 import { FailureError, reworded } from '../failure.ts'
-
-/** The host did respond, so it must not be treated as down. The error's `next` field says how to regain access. */
-export class HostRespondedButUnusableError extends FailureError {}
+import { HostRespondedButUnusableError } from './remote.ts'
 
 /** Part of the description of a timeout, because many callers pass on only the description. */
 export const timeoutAdvice = 'for more time, raise timeoutFactor in lab.yaml'
