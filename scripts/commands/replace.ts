@@ -76,12 +76,18 @@ export async function runReplaceNodeCommand(
       return dryRunExit
     }
   }
-  if (options.apply) await prepareNodeReplacement(request, replacement)
-  const exit = options.apply ? await deployLab(deployOptions, stderr, transport) : null
-  const estimate = options.apply ? undefined : addDurations(estimates)
-  const document = buildNodeReplacementJsonOutput(target.lab, replacement, exit, estimate)
-  printResult(terminal, options.json && sortKeysDeep(document), () => formatNodeReplacementReport(document))
-  return exit ?? 0
+  const print = (exit: ExitCode | null, estimate?: DurationEstimate) => {
+    const document = buildNodeReplacementJsonOutput(target.lab, replacement, exit, estimate)
+    printResult(terminal, options.json && sortKeysDeep(document), () => formatNodeReplacementReport(document))
+  }
+  if (!options.apply) {
+    print(null, addDurations(estimates))
+    return 0
+  }
+  await prepareNodeReplacement(request, replacement)
+  const deployExit = await deployLab(deployOptions, stderr, transport)
+  print(deployExit)
+  return deployExit
 }
 
 /** Options that deploy to the whole lab, except for hosts that are down. */

@@ -124,8 +124,9 @@ function describePorts(before: Lab, after: Lab, renderers: readonly Renderer[]):
   const isNode = (name: string) => Object.hasOwn(after.hosts, name) && after.hosts[name]?.kind === 'node'
   const describe = ({ from, to, at }: TrafficRule, isOpened: boolean) => {
     const sources = from.filter(isInBothLabs)
+    const targets = to.filter(isInBothLabs)
     return at.flatMap((port) => {
-      const hosts = port.includes(' via ') ? to : to.filter(isInBothLabs)
+      const hosts = port.includes(' via ') ? to : targets
       if (sources.length === 0 || hosts.length === 0) return []
       if (isOpened && port === allOtherPortsLabel)
         return hosts.map((host) => firewallRemoved(host, `${host} no longer filters any traffic.`))

@@ -82,7 +82,6 @@ export function unmetRequirementFindings(evaluated: readonly EvaluatedLabRequire
  * Collects the services' recommendations for the lab. If a recommendation needs a second network but a requirement
  * restricts the service to one, the help text says to remove that requirement. Pure.
  */
-/** If advice needs a second network but a requirement restricts the service to one, the help says to remove that. */
 export function collectFaultToleranceAdvice(
   lab: Lab,
   requirements: readonly LabAvailabilityRequirement[],

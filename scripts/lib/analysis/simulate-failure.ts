@@ -51,23 +51,26 @@ export function simulateFailure(model: FailureModel, { hosts, kind }: FailureSce
   }
   const { nodes, resets, down } = simulateFencing(model, failover, failedHosts, resolve)
   const downHosts = [...failedHosts, ...resets]
-  let restarts = predictGuestFailovers(lab, failover, new Set(downHosts), { nodes, down })
-  const preventStart = (guests: ReadonlySet<string>) => {
-    restarts = restarts.map((restart) => (guests.has(restart.guest) ? { ...restart, runs: 'no' } : restart))
-  }
-  const downAfterStarting = (...started: GuestFailover['runs'][]) => {
+  const downAfterStarting = (restarts: readonly GuestFailover[], ...started: GuestFailover['runs'][]) => {
     const moved = new Map<string, string>()
     for (const { guest, to, runs } of restarts) if (to !== null && started.includes(runs)) moved.set(guest, to)
     return moved.size === 0 ? down : resolve(downHosts, moved)
   }
-  preventStart(new Set(stalled.withoutStorage(down)))
+  const failovers = predictGuestFailovers(lab, failover, new Set(downHosts), { nodes, down })
+  const predicted = preventStart(failovers, new Set(stalled.withoutStorage(down)))
   const dependants = findLostStorages(downHosts, down)
   // A guest cannot start on another node unless the server of its storage comes back too.
-  if (dependants.length > 0)
-    preventStart(new Set(findLostStorages(downHosts, downAfterStarting('yes', 'unknown')).map(({ guest }) => guest)))
-  const later = downAfterStarting('yes')
-  const atBest = restarts.some(({ runs }) => runs === 'unknown') ? downAfterStarting('yes', 'unknown') : later
-  return { down, later, atBest, resets, restarts, dependants }
+  const stillLost =
+    dependants.length === 0 ? [] : findLostStorages(downHosts, downAfterStarting(predicted, 'yes', 'unknown'))
+  const restarted = preventStart(predicted, new Set(stillLost.map(({ guest }) => guest)))
+  const later = downAfterStarting(restarted, 'yes')
+  const isUncertain = restarted.some(({ runs }) => runs === 'unknown')
+  const atBest = isUncertain ? downAfterStarting(restarted, 'yes', 'unknown') : later
+  return { down, later, atBest, resets, restarts: restarted, dependants }
+}
+
+function preventStart(restarts: readonly GuestFailover[], guests: ReadonlySet<string>): GuestFailover[] {
+  return restarts.map((restart) => (guests.has(restart.guest) ? { ...restart, runs: 'no' } : restart))
 }
 
 /**

@@ -95,9 +95,12 @@ function contentText(rendering: LabRendering, content: string | null): string | 
 /** `byHunks` caches earlier results, because host-specific files usually change in the same way. */
 function diffLines(before: string | null, after: string | null, byHunks: Map<string, LineDiff>): LineDiff {
   const hunks = unifiedDiff(before, after, 3)
-  const wide = { ...countChangedLines(before, after, hunks), hunks }
-  if (hunks === null) return { ...wide, hunksWithoutContext: null }
-  return getOrCompute(byHunks, hunks, () => ({ ...wide, hunksWithoutContext: unifiedDiff(before, after, 0) }))
+  if (hunks === null) return { ...countChangedLines(before, after, hunks), hunks, hunksWithoutContext: null }
+  return getOrCompute(byHunks, hunks, () => ({
+    ...countChangedLines(before, after, hunks),
+    hunks,
+    hunksWithoutContext: unifiedDiff(before, after, 0),
+  }))
 }
 
 function countChangedLines(before: string | null, after: string | null, hunks: string | null): LineCounts {

@@ -65,25 +65,27 @@ export function migrateLabFilesToCurrentFormat(
   const lab = sources.find(({ path }) => path === labFile)
   const from = lab === undefined ? to : declaredFormat(parseSource(lab)?.toJS())
   const pending = all.slice(from - 1)
-  const changed: LabSourceFile[] = []
+  const changes = pending.map(({ description }) => description)
+  const parsed: { source: LabSourceFile; document: Document; def: string }[] = []
   const invalidFiles: string[] = []
   for (const source of sources) {
     const kind = classifyLabFile(source.path)
     if (pending.length === 0 || kind.kind !== 'definition') continue
     const document = parseSource(source)
-    if (document === null) {
-      invalidFiles.push(source.path)
-      continue
-    }
+    if (document === null) invalidFiles.push(source.path)
+    else parsed.push({ source, document, def: kind.def })
+  }
+  if (invalidFiles.length > 0) return { from, to, changes, sources: [], invalidFiles }
+  const changed: LabSourceFile[] = []
+  for (const { source, document, def } of parsed) {
     const style = { lineWidth: 0, flowCollectionPadding: true }
     const before = document.toString(style)
-    for (const migration of pending) migration.change(document, kind.def)
+    for (const migration of pending) migration.change(document, def)
     if (source.path === labFile) document.set('format', to)
     const text = document.toString(style)
     if (text !== before) changed.push({ ...source, text })
   }
-  const changes = pending.map(({ description }) => description)
-  return { from, to, changes, sources: invalidFiles.length > 0 ? [] : changed, invalidFiles }
+  return { from, to, changes, sources: changed, invalidFiles }
 }
 
 function parseSource({ text, readError }: LabSourceFile): Document | null {

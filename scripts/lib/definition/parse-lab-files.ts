@@ -22,7 +22,7 @@ import {
   type GuestDefaults,
 } from './guest-defaults/defaults.ts'
 import { reportTypingMistakes, reviewTypedText, type TypedTextContext } from './yaml/review-typed-text.ts'
-import { spanAt, type TextSpan } from './problem.ts'
+import { spanAt, type TextSpan } from './source-position.ts'
 
 export interface ParsedLabFiles {
   readonly definitions: readonly DefinitionFile[]

@@ -34,21 +34,27 @@ const ciphertextPattern =
  */
 export function readSecretsMetadata(value: unknown): SecretsFileMetadata {
   const { sops = null, ...entries } = asMap(value)
-  const found = new Map<Id, RegExpExecArray>()
+  const found = new Map<Id, Ciphertext>()
   const findings = collectFindings({ file: secretsFileName, path: [] }, (report) => {
     if (isRecord(value ?? {})) collectCiphertexts(report, entries, found)
     else reportNotAMap(report, 'the file')
   })
   const ciphertexts = toSortedMap(found)
   return {
-    fingerprints: mapValues(ciphertexts, ([whole]) => createHash('sha256').update(whole).digest('hex')),
-    sizes: mapValues(ciphertexts, ([, data = '']) => Buffer.from(data, 'base64').length),
+    fingerprints: mapValues(ciphertexts, ({ fingerprint }) => fingerprint),
+    sizes: mapValues(ciphertexts, ({ size }) => size),
     wrappedKeys: JSON.stringify(sops).match(/(?<="enc":")[^"]+/g) ?? [],
     findings,
   }
 }
-/** Adds each secret's match of `ciphertextPattern` to `found`. */
-function collectCiphertexts(report: Reporter, value: unknown, found: Map<Id, RegExpExecArray>): void {
+
+interface Ciphertext {
+  readonly fingerprint: string
+  readonly size: number
+}
+
+/** Adds each valid secret to `found`. */
+function collectCiphertexts(report: Reporter, value: unknown, found: Map<Id, Ciphertext>): void {
   // SOPS does not encrypt empty values. They count as not set yet.
   if (value === null || value === '') return
   if (isRecord(value)) {
@@ -68,8 +74,12 @@ function collectCiphertexts(report: Reporter, value: unknown, found: Map<Id, Reg
   } else if (found.has(id)) {
     const message = `the secret "${id}" is defined twice, once with a dotted key`
     report.keyError('secret-twice', message, 'remove one of the two')
-  } else found.set(id, ciphertext)
+  } else {
+    const fingerprint = createHash('sha256').update(value).digest('hex')
+    found.set(id, { fingerprint, size: Buffer.from(ciphertext[1] ?? '', 'base64').length })
+  }
 }
+
 function reportNotAMap(report: Reporter, what: string): void {
   const help = 'write each secret as NAME: VALUE; names can be nested'
   report.error('secrets-not-named', `${what} is not a map of names and values`, help)

@@ -202,6 +202,17 @@ export function quorumsLosingVotes({ groups }: Step): readonly GroupFailureMargi
   return groups.filter(({ kind, before, during }) => kind === 'quorum' && during < before)
 }
 
+export type GroupCount = Pick<GroupFailureMargin, 'before' | 'during' | 'needs' | 'external'>
+
+/** For example "ceph monitors 3 → 2 of 3, needs 2". Omits other groups, and those that lose no member. */
+export function formatExternalGroupCounts(groups: readonly GroupCount[]): readonly string[] {
+  return groups.flatMap(({ external, before, during, needs }) =>
+    external === undefined || during === before
+      ? []
+      : [`${sanitizeForDisplay(external.title)} ${before} → ${during} of ${external.total}, needs ${needs}`],
+  )
+}
+
 export function isClusterQuorum({ kind, external }: GroupFailureMargin): boolean {
   return kind === 'quorum' && external === undefined
 }

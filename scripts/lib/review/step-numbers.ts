@@ -1,7 +1,5 @@
-/** Formats the numbers of steps: their IDs, their durations, and what they leave of groups such as Ceph's. */
+/** Formats lists of step numbers as ranges. */
 import { unique } from '../../../renderers/shared/collections.ts'
-import { sanitizeForDisplay } from '../definition/display-value.ts'
-import type { GroupFailureMargin } from '../rollout/rollout.ts'
 import { joinWithAnd } from '../../../renderers/shared/words.ts'
 
 /** For example "4", "4–15" or "2, 5". */
@@ -29,20 +27,4 @@ function consecutiveRanges(sorted: readonly number[]): readonly (readonly [numbe
     else ranges.push([id, id])
   }
   return ranges
-}
-
-/** For example "14 s" or "3 min". */
-export function formatRoundedSeconds(seconds: number): string {
-  return seconds < 120 ? `${Math.round(seconds)} s` : `${Math.round(seconds / 60)} min`
-}
-
-export type GroupCount = Pick<GroupFailureMargin, 'before' | 'during' | 'needs' | 'external'>
-
-/** For example "ceph monitors 3 → 2 of 3, needs 2". Omits other groups, and those that lose no member. */
-export function formatExternalGroupCounts(groups: readonly GroupCount[]): readonly string[] {
-  return groups.flatMap(({ external, before, during, needs }) =>
-    external === undefined || during === before
-      ? []
-      : [`${sanitizeForDisplay(external.title)} ${before} → ${during} of ${external.total}, needs ${needs}`],
-  )
 }

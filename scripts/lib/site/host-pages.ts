@@ -13,8 +13,7 @@ import { htmlLinkToHostFile, pageLink, pageLinks } from './links.ts'
 import { liveHostStatusHtmlSection } from './live-state.ts'
 import { html, type Markup, type HtmlValue } from './markup.ts'
 import { guestsOfNode, hostsGroupedByNode } from './host-order.ts'
-import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable, type HtmlRow } from './table.ts'
-import { addressList } from './network-pages.ts'
+import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable, addressList, type HtmlRow } from './table.ts'
 
 /** Lists all hosts in one table. */
 export function hostListHtmlPage({ lab, rendering }: DocsSiteInputData): SitePage {

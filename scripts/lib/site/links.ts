@@ -1,5 +1,6 @@
 /** Links between the pages. The schema already restricts names, but they are escaped anyway. */
 import type { Lab } from '../../../renderers/renderer.ts'
+import type { ServiceConfigValue } from '../analysis/address-plan.ts'
 import { html, type Markup, type HtmlValue } from './markup.ts'
 
 /** The kinds of objects that each get their own page. */
@@ -41,4 +42,9 @@ export function htmlLinkForGroupOrMemberId(lab: Lab, id: string): Markup {
 /** A host that is being removed from the lab has no page, so it is only named. */
 export function hostLinks({ hosts }: Lab, names: readonly string[]): Markup {
   return joinHtmlWithCommas(names.map((name) => (Object.hasOwn(hosts, name) ? pageLink('host', name) : name)))
+}
+
+/** For example "dnsmasq: reservations vdi1 address". */
+export function settingLabel({ service, path }: ServiceConfigValue): Markup {
+  return html`${pageLink('service', service)}: ${path.join(' ')}`
 }

@@ -1,18 +1,17 @@
 /** The pages about networks: their hosts and open ports, and the addresses and IDs that are used or free. */
-import type { Lab, Network, Flow, Traffic, Host } from '../../../renderers/renderer.ts'
+import type { Lab, Network, Flow, Traffic } from '../../../renderers/renderer.ts'
 import {
   hostsInNetwork,
   listSubnetAddressUsage,
   listServiceConfigValues,
   type IpAddressUsageBlock,
-  type ServiceConfigValue,
 } from '../analysis/address-plan.ts'
 import { listAllowedNetworkFlows } from '../analysis/reachability.ts'
 import type { DocsSiteInputData, SitePage } from './site-data.ts'
-import { pageLink, docsSiteDetailPageUrl, pageLinks } from './links.ts'
+import { pageLink, docsSiteDetailPageUrl, pageLinks, settingLabel } from './links.ts'
 import { html, type Markup, type HtmlValue } from './markup.ts'
 import { networkDiagramSvg } from './network-diagram.ts'
-import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable } from './table.ts'
+import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable, addressList } from './table.ts'
 
 /** Shows the network diagram and a table of all networks. */
 export function networkListHtmlPage({ lab }: DocsSiteInputData): SitePage {
@@ -62,11 +61,6 @@ export function networkDetailHtmlPage({ lab }: DocsSiteInputData, network: Netwo
 
 function carrierLink({ services }: Lab, { carrier }: Network): HtmlValue {
   return Object.hasOwn(services, carrier) ? pageLink('service', carrier) : carrier
-}
-
-export function addressList(addresses: Host['addresses'][string]['addresses']): HtmlValue {
-  if (addresses.length === 0) return 'DHCP'
-  return htmlPlainList(addresses.map(({ ip, prefix }) => monospaceSpan(`${ip}/${prefix}`)))
 }
 
 /** Longer lists are shown as a count. */
@@ -152,9 +146,4 @@ function rangeUsage(use: IpAddressUsageBlock['use']): Markup {
   if (use.kind === 'host') return pageLink('host', use.host)
   if (use.kind === 'moving') return html`${use.name} (virtual IP)`
   return use.kind === 'gateway' ? html`gateway` : settingLabel(use.definedBy)
-}
-
-/** For example "dnsmasq: reservations vdi1 address". */
-export function settingLabel({ service, path }: ServiceConfigValue): Markup {
-  return html`${pageLink('service', service)}: ${path.join(' ')}`
 }

@@ -1,8 +1,6 @@
 /** The pages about a rollout: its plan or the reasons for refusing it, and the results of its rehearsal. */
-import { formatExternalGroupCounts, formatStepNumberRanges, formatStepNumbersAsProse } from '../review/step-numbers.ts'
-import type { Lab, LabEffect } from '../../../renderers/renderer.ts'
-import { describeLabChangeEffect, formatLabChangeHeadline } from '../review/headline.ts'
 import {
+  formatExternalGroupCounts,
   formatHostList,
   nonBreakingSpace,
   buildRolloutTableRows,
@@ -10,6 +8,9 @@ import {
   isClusterQuorum,
   type RolloutTableRow,
 } from '../review/rollout-rows.ts'
+import { formatStepNumberRanges, formatStepNumbersAsProse } from '../review/step-numbers.ts'
+import type { Lab, LabEffect } from '../../../renderers/renderer.ts'
+import { describeLabChangeEffect, formatLabChangeHeadline } from '../review/headline.ts'
 import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { RolloutPlan, RolloutPlanRefusal } from '../rollout/rollout.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'

@@ -5,8 +5,7 @@ import type { DocsSiteInputData, SitePage } from './site-data.ts'
 import type { ServiceOverview } from './service-pages.ts'
 import { html } from './markup.ts'
 import { htmlTable, type HtmlRow } from './table.ts'
-import { pageLink, htmlLinkToHostFile } from './links.ts'
-import { settingLabel } from './network-pages.ts'
+import { pageLink, htmlLinkToHostFile, settingLabel } from './links.ts'
 
 export function docsSiteSearchPage({ lab }: DocsSiteInputData, services: readonly ServiceOverview[]): SitePage {
   const rows = listEntries(lab, services)

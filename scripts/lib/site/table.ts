@@ -1,4 +1,5 @@
 /** HTML tables and lists. On a phone, each row of a table becomes a block of labelled lines. */
+import type { Host } from '../../../renderers/renderer.ts'
 import { html, type Markup, type HtmlValue } from './markup.ts'
 
 export type HtmlRow = readonly HtmlValue[]
@@ -59,4 +60,9 @@ export function htmlPlainList(items: readonly HtmlValue[]): Markup {
 /** For technical values such as addresses. */
 export function monospaceSpan(text: string): Markup {
   return html`<span class="mono">${text}</span>`
+}
+
+export function addressList(addresses: Host['addresses'][string]['addresses']): HtmlValue {
+  if (addresses.length === 0) return 'DHCP'
+  return htmlPlainList(addresses.map(({ ip, prefix }) => monospaceSpan(`${ip}/${prefix}`)))
 }

@@ -38,8 +38,10 @@ import { resolveGuestCreateOptions, type RawGuestCreateSection } from './resolve
 /** A host's file after schema validation. A node has an id, and a guest has a type, vmid and node. */
 interface RawHostDefinition extends Partial<Omit<RawNode & RawGuest, 'addresses'>> {
   readonly create?: RawGuestCreateSection
-  readonly addresses: Readonly<Record<string, string | readonly string[] | RawAttachment>>
+  readonly addresses: Readonly<Record<string, WrittenAttachment>>
 }
+
+type WrittenAttachment = string | readonly string[] | RawAttachment
 
 type RawAttachment = Omit<RawNodeAttachment, 'address'> & RawGuestAttachment
 
@@ -190,7 +192,12 @@ function parseMinutes(text: string): number {
   return Number.parseInt(text, 10) * (text.endsWith('h') ? 60 : 1)
 }
 
-function resolveAttachment(report: Reporter, context: HostInProgress, network: Network, written: unknown): Attachment {
+function resolveAttachment(
+  report: Reporter,
+  context: HostInProgress,
+  network: Network,
+  written: WrittenAttachment,
+): Attachment {
   const raw = toLongForm(written) as RawAttachment
   const owner = { host: context.name, network: network.name }
   const texts = locateTexts(isRecord(written) ? report.at('address') : report, raw.address)

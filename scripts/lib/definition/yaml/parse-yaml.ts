@@ -1,7 +1,7 @@
 /** Parses a YAML file, and rejects one that is too deeply nested or too large. */
 import { Composer, Parser, type CST, type Document } from 'yaml'
 import { sanitizeForDisplay } from '../display-value.ts'
-import { spanAt, type TextSpan } from '../problem.ts'
+import { spanAt, type TextSpan } from '../source-position.ts'
 import {
   findYamlAliasErrors,
   findDuplicateYamlKeys,

@@ -1,7 +1,7 @@
 /** The errors that make a file invalid as YAML, and the typos that usually cause them. */
 import { isMap, isScalar, isSeq, visit, type CST, type Document, type Node, type YAMLError } from 'yaml'
 import { formatUntrustedValueForMessage as show, sanitizeForDisplay } from '../display-value.ts'
-import { spanAt, type TextSpan } from '../problem.ts'
+import { spanAt, type TextSpan } from '../source-position.ts'
 import { formatCodePoint } from '../../../../renderers/shared/formats/name-character.ts'
 import { yamlNodeSpan, isYamlMergeKey, listMergeSources, type AliasTargets } from './yaml-nodes.ts'
 

@@ -12,7 +12,7 @@ import {
   type Pair,
   type YAMLMap,
 } from 'yaml'
-import { spanAt, type TextSpan } from '../problem.ts'
+import { spanAt, type TextSpan } from '../source-position.ts'
 import { normalizePathKey } from '../../../../renderers/shared/formats/normalize-path.ts'
 import { getOrCompute } from '../../../../renderers/shared/collections.ts'
 import type { YamlPath } from './format-yaml.ts'

@@ -10,13 +10,14 @@ import {
   formatHostList,
   buildRolloutTableRows,
   quorumsLosingVotes,
+  formatExternalGroupCounts,
   type ChangedLineCountLookup,
   type RolloutTableRow,
 } from '../rollout-rows.ts'
 import { formatDurationLines } from '../text/duration-text.ts'
 import { formatRolloutNotes, formatManualTasksAfterRollout, formatRolloutSizeSummary } from '../text/rollout-text.ts'
 import { buildRolloutStepTable } from '../text/steps-text.ts'
-import { formatExternalGroupCounts, formatStepNumberRanges } from '../step-numbers.ts'
+import { formatStepNumberRanges } from '../step-numbers.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { joinWithinLimit, truncatedBulletList, maxTruncationNoteChars, truncationNote } from './size-limits.ts'
 import { formatTrustedTextAsMarkdown, truncatedSpan, markdownTable, collapsedSection } from './markdown.ts'

@@ -3,7 +3,6 @@ import { pluralize, joinWithAnd } from '../../../../renderers/shared/words.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import type { DurationEstimate, VariableWork } from '../../rollout/typical-times.ts'
 import { isSafeText } from '../headline.ts'
-import { formatRoundedSeconds } from '../step-numbers.ts'
 
 const maxNames = 3
 
@@ -49,4 +48,9 @@ export function formatDurationLines(estimate: DurationEstimate | undefined): rea
 
 function nameOrCount(names: readonly string[], noun: string): string {
   return names.length <= maxNames && names.every(isSafeText) ? names.join(', ') : pluralize(names.length, noun)
+}
+
+/** For example "14 s" or "3 min". */
+export function formatRoundedSeconds(seconds: number): string {
+  return seconds < 120 ? `${Math.round(seconds)} s` : `${Math.round(seconds / 60)} min`
 }

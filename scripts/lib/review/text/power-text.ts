@@ -4,8 +4,8 @@ import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { PowerCycledGuest, PowerSurvey } from '../../procedures/power/node-program.ts'
 import type { NodePowerResult } from '../../procedures/power/follow-nodes.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
-import { formatRoundedSeconds } from '../step-numbers.ts'
 import { alignPairs } from '../lists.ts'
+import { formatRoundedSeconds } from './duration-text.ts'
 
 export function formatShutdownPlan(survey: PowerSurvey): string {
   const { lab, plans } = survey

@@ -1,7 +1,6 @@
 /** Lays out the steps of a rollout for a terminal: as a table if that fits without wrapping, and otherwise as a list. */
-import { formatExternalGroupCounts, formatStepNumberRanges, formatRoundedSeconds } from '../step-numbers.ts'
-import type { GroupFailureMargin, Rollout, Step } from '../../rollout/rollout.ts'
 import {
+  formatExternalGroupCounts,
   formatHostList,
   nonBreakingSpace,
   condenseRolloutTableRows,
@@ -11,6 +10,8 @@ import {
   type RolloutTableRow,
   type ChangedLineCountLookup,
 } from '../rollout-rows.ts'
+import { formatStepNumberRanges } from '../step-numbers.ts'
+import type { GroupFailureMargin, Rollout, Step } from '../../rollout/rollout.ts'
 import { visibleWidth, wrapLine } from '../../wrap-lines.ts'
 import { pluralize, inflect } from '../../../../renderers/shared/words.ts'
 import { unique, groupByKey } from '../../../../renderers/shared/collections.ts'
@@ -18,6 +19,7 @@ import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { limitList } from '../lists.ts'
 import { addRebootToStepSeconds } from '../../rollout/duration.ts'
 import type { Id } from '../../../../renderers/renderer.ts'
+import { formatRoundedSeconds } from './duration-text.ts'
 import type { Paint, TextStyle } from './paint.ts'
 import { formatTextTable, type TextTableRow } from './text-table.ts'
 

@@ -1,5 +1,5 @@
 /** Formats the hosts' pending updates, or the result of applying them, for a terminal. */
-import { formatExternalGroupCounts } from '../step-numbers.ts'
+import { formatExternalGroupCounts } from '../rollout-rows.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { PackageUpdate } from '../../procedures/upkeep/pending-updates.ts'
 import type { HostUpdatePlan } from '../../procedures/upkeep/plan-updates.ts'
