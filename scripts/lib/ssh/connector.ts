@@ -3,7 +3,8 @@ import { failed, FailureError } from '../failure.ts'
 import type { SshEndpoint } from '../bundle/ssh-route.ts'
 import type { SshConnectOptions, SshHostConnector } from './remote.ts'
 import { hostUnreachableError, nothingSentMessage } from './connect-errors.ts'
-import { queryGuestHostKeys, createGuestDialer, resolveCurrentGuestRoute, type JumpNode } from './guest-access.ts'
+import { queryGuestHostKeys } from './guest-host-keys.ts'
+import { createGuestDialer, resolveCurrentGuestRoute, type JumpNode } from './guest-access.ts'
 import { withProxyJump } from './proxy-jump.ts'
 import {
   connectToAnyEndpoint,

@@ -1,16 +1,15 @@
-/** Asks a node how to reach a guest: through which socket, at which address, and with which host keys. */
+/** Asks a node how to reach a guest: through which socket, and at which address. */
 import { isIPv4 } from 'node:net'
 import { isPlaceholderAddress, type SshEndpoint } from '../bundle/ssh-route.ts'
 import type { SshRoute } from '../bundle/rendering.ts'
-import { refused, failed, FailureError } from '../failure.ts'
-import { sshEndpointUnreachableError, nothingSentMessage } from './connect-errors.ts'
+import { refused } from '../failure.ts'
+import { sshEndpointUnreachableError } from './connect-errors.ts'
 import type { SocketDialer } from './login.ts'
 import { rootShellCommand } from './remote.ts'
 import type { SshConnection } from './connection.ts'
 import tunnelScript from './guest-tunnel.sh'
 import { listOrderedEndpoints, type OrderedSshRoute } from './routes.ts'
 import script from './guest-host-keys.sh'
-import { parseKnownHosts, type KnownHosts } from './known-hosts.ts'
 
 export interface JumpNode {
   readonly name: string
@@ -92,44 +91,4 @@ export async function resolveCurrentGuestRoute(route: OrderedSshRoute, node: Ssh
   const others = hasKnownAddress ? [] : known.flatMap((entry) => addresses.map((address) => ({ ...entry, address })))
   const distinct = new Map([...known, ...others].map((entry) => [JSON.stringify(entry), entry]))
   return { ...route, endpoints: [...distinct.values()] }
-}
-
-/** The guest does not exist yet. A deployment will create it. */
-export class GuestNotCreatedError extends FailureError {}
-
-type GuestRef = NonNullable<SshRoute['guest']>
-
-export type GuestHostKeysReply =
-  | { readonly kind: 'keys'; readonly knownHosts: KnownHosts }
-  /** The guest is on another node. */
-  | { readonly kind: 'elsewhere'; readonly node: string }
-
-/** pct and qm get 60 s, because they need more than 20 s on a busy node. */
-const queryTimeoutMs = 75_000
-
-/**
- * Reads the host keys of a guest that quorate created, so that the user need not pin them. Throws a FailureError
- * if no node has the guest, or if its node cannot read the keys.
- */
-export async function queryGuestHostKeys(host: string, guest: GuestRef, jump: JumpNode): Promise<GuestHostKeysReply> {
-  const { tool, vmid } = guest
-  const { name: node, connection } = jump
-  const request = `${script.text}\nprint_host_keys ${tool} ${vmid}\n`
-  const { stdout } = await connection.exec(rootShellCommand(connection.endpoint), request, queryTimeoutMs)
-  const lines = stdout.split('\n').map((line) => line.split(' '))
-  const [[kind = '', ...details] = []] = lines
-  if (kind === 'elsewhere') return { kind, node: details[0] ?? '' }
-  if (kind === 'absent') {
-    const what = `${host} does not exist yet`
-    const next = 'run "quorate deploy --apply" to create it'
-    throw refused('guest-not-created', host, { what, next, host, errorClass: GuestNotCreatedError })
-  }
-  const keys = lines.flatMap(([word, type, key]) => (word === 'key' ? [`* ${type} ${key}`] : []))
-  if (keys.length > 0) return { kind: 'keys', knownHosts: parseKnownHosts(keys.join('\n')) }
-  throw failed('host-key-unavailable', host, {
-    what: `${node} cannot read the SSH host key of ${host}: ${details.join(' ').trim() || 'no reason given'}`,
-    now: nothingSentMessage,
-    next: `check that ${host} is running; on ${node}: ${tool} status ${vmid}`,
-    host,
-  })
 }
