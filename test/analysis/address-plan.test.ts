@@ -9,7 +9,7 @@ import { parseValidLab } from '../definition/valid-lab.ts'
 
 const lab = parseValidLab(readLabSourceFiles(join(quoratePackageRoot, 'docs/examples/demo')))
 
-function listUsage(name: string, change: Partial<Network> = {}, of: Lab = lab as Lab): readonly string[] {
+function listUsage(name: string, change: Partial<Network> = {}, of: Lab = lab): readonly string[] {
   const network = { ...of.networks[name]!, ...change }
   return listSubnetAddressUsage(of, network, network.subnets[0]!).map(
     ({ first, last, count, use }) => `${first === last ? first : `${first}-${last} (${count})`} ${formatUsage(use)}`,

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import {
   nextFreeIpInSubnet,
   isIpInSubnet,
-  doSubnetsOverlap,
+  subnetsOverlap,
   parseIpAddress,
   subnetOfInterfaceAddress,
   unassignableIpReason,
@@ -88,8 +88,8 @@ test('two subnets overlap if and only if the wider one contains the narrower one
       const prefix = Math.min(a.prefix, b.prefix)
       const expected =
         a.version === b.version && masked(a.value, a.version, prefix) === masked(b.value, b.version, prefix)
-      assert.is(doSubnetsOverlap(canonical(a), canonical(b)), expected)
-      assert.is(doSubnetsOverlap(canonical(b), canonical(a)), expected)
+      assert.is(subnetsOverlap(canonical(a), canonical(b)), expected)
+      assert.is(subnetsOverlap(canonical(b), canonical(a)), expected)
     }),
     // Random subnets seldom overlap or touch.
     {

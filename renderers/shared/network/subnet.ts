@@ -71,9 +71,6 @@ export function subnetsOverlap(a: string, b: string): boolean {
   return isWithin(a.split('/')[0]!, b) || isWithin(b.split('/')[0]!, a)
 }
 
-/** Whether two subnets, or an address and a subnet, have an address in common. */
-export const doSubnetsOverlap = subnetsOverlap
-
 /** Ranges that are not routed on the internet: RFC 1918, RFC 6598 (carrier-grade NAT), link-local and RFC 4193. */
 const privateSubnets = [
   '10.0.0.0/8',

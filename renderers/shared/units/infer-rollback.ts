@@ -3,9 +3,10 @@
  */
 import { findNextBootChanges } from '../boot/next-boot-changes.ts'
 import type { PartActivation, RollbackScope, ChangedFile } from '../model/rollback.ts'
+import { layers } from '../model/part.ts'
 
 /** Services in a layer below this one are not expected to change kernel state. */
-const routerLayer = 3
+const routerLayer = layers.infrastructure
 const kernelConfiguration = /sysctl|nft|network|wireguard|wg-quick|^\/etc\/systemd\/system\//
 /** Commands that a rollback can fully undo, because its state snapshots cover everything they change. */
 const coveredCommand = /^(?:\/(?:usr\/)?s?bin\/)?(?:systemctl daemon-reload$|(?:ifreload|ip|nft|sysctl|wg) )/

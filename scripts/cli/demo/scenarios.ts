@@ -59,7 +59,11 @@ export async function runExampleDemo(context: DemoContext): Promise<DemoOutcomes
   const hosts = Object.keys(rendering.hosts).length
   context.print(`   no problems in ${definition.files} files; ${files} files rendered for ${hosts} hosts\n`)
   const cluster = await startDemoCluster(rendering, renderers, join(context.folder, 'hosts'), 'configured')
-  return await deployExampleLab({ ...context, renderers, cluster }, rendering).finally(() => cluster.close())
+  try {
+    return await deployExampleLab({ ...context, renderers, cluster }, rendering)
+  } finally {
+    await cluster.close()
+  }
 }
 
 async function deployExampleLab(run: DemoRun, base: LabRendering): Promise<DemoOutcomes> {

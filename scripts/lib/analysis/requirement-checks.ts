@@ -46,7 +46,7 @@ export const builtinRequirementChecks = {
   survives: checkSurvivesNodeFailure,
   replicated: checkReplicated,
   tagged: checkTagged,
-  manual: ({ by, on }: { by: string; on: string }, _: RequirementContext) => met(`checked by ${by} on ${on}`),
+  manual: ({ by, on }: { by: string; on: string }, _context: RequirementContext) => met(`checked by ${by} on ${on}`),
 }
 
 function met(found: string): RequirementVerdict {

@@ -1,7 +1,7 @@
 /** The user's answers to `quorate init`, which describe a new lab, and what follows from them. */
 import { newestDebianRelease, type DebianRelease } from '../../../renderers/shared/model/lab.ts'
 import {
-  doSubnetsOverlap,
+  subnetsOverlap,
   parseIpAddress,
   subnetOfInterfaceAddress,
   isPrivateAddress,
@@ -100,7 +100,7 @@ export function listNodeSubnets(nodes: readonly InitWizardNode[]): readonly stri
 export function findFreeSubnet(nodes: readonly InitWizardNode[], others: readonly string[] = []): string {
   const taken = [...others, ...listNodeSubnets(nodes)]
   const subnets = Array.from({ length: 256 }, (_, number) => `10.${number}.0.0/24`)
-  return subnets.find((subnet) => !taken.some((other) => doSubnetsOverlap(subnet, other))) ?? subnets[0]!
+  return subnets.find((subnet) => !taken.some((other) => subnetsOverlap(subnet, other))) ?? subnets[0]!
 }
 
 /** The subnet that all nodes are in, preferably IPv4; null if there is none. A /32 or /128 address is in no subnet. */

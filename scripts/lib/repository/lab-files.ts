@@ -4,7 +4,7 @@
  */
 import { networksFile, labFile, type Platform, type Renderer } from '../../../renderers/renderer.ts'
 import {
-  doSubnetsOverlap,
+  subnetsOverlap,
   isIpInSubnet,
   nextFreeIpInSubnet,
   parseIpAddress,
@@ -69,7 +69,7 @@ function baseFiles(answers: InitWizardAnswers): Files<object> {
   const bridge = installed === undefined ? installerBridges.get(platform) : installed.bridge
   const { mtu = 1500, sshUser: user = 'root', sshPort: port = 22 } = installed ?? {}
   const subnets = listNodeSubnets(nodes).filter(
-    (subnet, index, all) => !all.slice(0, index).some((earlier) => doSubnetsOverlap(subnet, earlier)),
+    (subnet, index, all) => !all.slice(0, index).some((earlier) => subnetsOverlap(subnet, earlier)),
   )
   const gateways = shape === 'lan' ? chooseLanGateways(nodes, subnets) : []
   const network = {

@@ -2,7 +2,6 @@
 import { isBackupKeySecret } from '../../../renderers/shared/model/backups.ts'
 import type { Id, LabPath } from '../../../renderers/shared/model/lab.ts'
 import {
-  warningFinding,
   errorFinding,
   keyErrorFinding,
   collectFindings,
@@ -85,14 +84,14 @@ function checkUnusedSecrets(report: Reporter, { fingerprints, sizes }: Metadata,
     if (Object.hasOwn(declared, id) || isBackupKeySecret(id, sizes[id])) continue
     const message = `nothing in the lab uses the secret "${id}"`
     const help = 'remove it with "quorate secrets edit", or correct its name'
-    report.add([{ ...warningFinding('secret-unused', locate(id), message, help), onKey: true }])
+    report.about(locate(id)).keyWarning('secret-unused', message, help)
   }
   for (const id of Object.keys(fingerprints)) {
     const host = declared[id]?.madeOn
     if (host === undefined) continue
     const message = `the secret "${id}" is not used, because ${host} generates this key itself`
     const help = 'remove it with "quorate secrets edit" once the key generated on the host is deployed'
-    report.add([{ ...warningFinding('secret-made-on-host', locate(id), message, help), onKey: true }])
+    report.about(locate(id)).keyWarning('secret-made-on-host', message, help)
   }
 }
 const writeRuleHelp =

@@ -74,7 +74,7 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
     'pvesh get /nodes/*/*/*/status': none,
   },
   'host-script/state-differences.sh': { 'proxmox-firewall /': none },
-  'node-image/read-node-image.ts': { 'pvecm sshd': none, 'pct pveam': none, 'pveam pvesh': none, 'pvesh qm *': none },
+  'node-image/image.ts': { 'pvecm sshd': none, 'pct pveam': none, 'pveam pvesh': none, 'pvesh qm *': none },
   'protocol/verbs.ts': { 'pct qm': none, 'pve-firewall': none },
   'state/inspect.ts': { 'pve-firewall': none },
   'upkeep/kernel-trial-boot.sh': { 'proxmox-boot-tool': none },

@@ -8,10 +8,11 @@ import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { refused } from '../../failure.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
-import { abbreviateFileList, findRepeatedChanges, nameFile } from '../../engine/after-failure/failed-files.ts'
+import { abbreviateFileList, findRepeatedChanges } from '../../engine/after-failure/failed-files.ts'
 import { findLastFailedDeployment } from '../../hosts/open-work/list.ts'
 import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { listChangesOfStep } from '../step-writes.ts'
+import { formatHostPath } from '../../hosts/host-path.ts'
 
 /** The lab at the commit that failed, and at the commit to deploy. */
 interface Revisions {
@@ -26,7 +27,7 @@ export async function refuseRepeatedFailure(run: DeploymentRun, state: RolloutSt
   if (hold === undefined || commit === null || record === null || record.commit === commit) return
   const planned = state.rollout.waves.flat()
   const candidates = findRepeatedChanges(record, planned.flatMap(listChangesOfStep)).map((changes) => ({
-    names: changes.map(nameFile),
+    names: changes.map(formatHostPath),
     steps: planned.filter((step) => listChangesOfStep(step).some((change) => changes.includes(change))),
   }))
   const failed = candidates.length === 0 ? null : ((await run.renderCommit?.(record.commit)) ?? null)

@@ -1,3 +1,4 @@
+/** Refuses a rollout that differs from the reviewed one. */
 import { listRenderedFileChanges } from '../../bundle/compare.ts'
 import { refused } from '../../failure.ts'
 import type { Rollout } from '../../rollout/rollout.ts'

@@ -40,9 +40,6 @@ export async function recordFailedSteps(run: DeploymentRun, outcome: DeployOutco
   return { ...outcome, failedFiles, failure: { ...failure, next: `${failure.next}; ${hint}` } }
 }
 
-/** The name of a file in a record. */
-export const nameFile = ({ host, path }: FileChange): string => `${host}:${path}`
-
 /** For each failed step that `changes` would repeat in full, the changes that repeat it. */
 export function findRepeatedChanges({ steps }: FailedDeploymentRecord, changes: readonly FileChange[]): FileChange[][] {
   return steps.flatMap((files) => {

@@ -10,7 +10,7 @@ import {
 import {
   nextFreeIpInSubnet,
   isIpInSubnet,
-  doSubnetsOverlap,
+  subnetsOverlap,
   subnetOfInterfaceAddress,
 } from '../../../../renderers/shared/network/subnet.ts'
 import { sortedEntries, unlessEmpty } from '../../../../renderers/shared/collections.ts'
@@ -146,7 +146,7 @@ export function buildRehearsalNetworkTopology(labs: readonly Lab[]): TwinTopolog
 }
 
 function rejectReservedSubnets(inUse: readonly string[]): void {
-  const conflict = inUse.find((subnet) => reservedSubnets.some((reserved) => doSubnetsOverlap(subnet, reserved)))
+  const conflict = inUse.find((subnet) => reservedSubnets.some((reserved) => subnetsOverlap(subnet, reserved)))
   if (conflict === undefined) return
   throw failed('rehearsal-unsupported', 'rehearse', {
     what: `the lab uses ${conflict}, but rehearsals reserve ${reservedSubnets.join(' and ')}`,
