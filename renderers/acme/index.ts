@@ -13,9 +13,9 @@ import {
 } from '../renderer.ts'
 import { acmeAccountKey, acmeStateFolder } from '../shared/certificates.ts'
 import {
-  stopAndDisableUnitActions,
-  systemdUnitActiveProbe,
-  systemdDaemonReloadAction,
+  stopAndDisableActions,
+  unitActiveProbe,
+  daemonReloadAction,
   enableAndRestartActions,
 } from '../shared/units/systemd.ts'
 import { definePart, defineFile } from '../shared/model/defaults.ts'
@@ -87,10 +87,10 @@ function clientPart({ roots, minute }: AcmeSettings, hooks: readonly DnsHook[]):
       unitFile(serviceUnit, template(renewalService, { client: clientPath }), []),
       unitFile(timerUnit, template(renewalTimer, { minute: String(minute).padStart(2, '0') }), startTimer),
     ],
-    onRemove: { ...noEffect, acts: stopAndDisableUnitActions(timerUnit) },
+    onRemove: { ...noEffect, acts: stopAndDisableActions(timerUnit) },
     afterwards: 'issued certificates and their keys remain in /var/lib/quorate/acme, and are no longer renewed',
     needs: { packages: { ...clientPackages, ...hookPackages }, directories: [] },
-    probe: [systemdUnitActiveProbe(timerUnit, 10)],
+    probe: [unitActiveProbe(timerUnit, 10)],
   })
 }
 
@@ -126,6 +126,6 @@ function plainFile(path: string, text: FileContent, mode = '0644'): ManagedFile 
 }
 
 function unitFile(unit: string, text: FileContent, acts: readonly HostAction[]): ManagedFile {
-  const onChange = { ...noEffect, acts: [systemdDaemonReloadAction, ...acts] }
+  const onChange = { ...noEffect, acts: [daemonReloadAction, ...acts] }
   return { ...plainFile(`/etc/systemd/system/${unit}`, text), onChange }
 }

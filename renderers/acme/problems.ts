@@ -1,7 +1,7 @@
 /** Finds certificates that the authority would refuse, or that nothing would order. */
 import { serviceDefinition, serviceLabPath, setDifference, type Finding, type Id, type Lab } from '../renderer.ts'
 import { acmeCertificateUses, coveringWildcard, validateCaFile, type CertificateUse } from '../shared/certificates.ts'
-import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import { isIpAddress } from '../shared/network/subnet.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { groupByKey, omitUndefined } from '../shared/collections.ts'
@@ -66,7 +66,7 @@ function checkChallenge(report: Reporter, service: AcmeService, name: string): v
   const { names, dns } = service.certificates[name]!
   const providers = Object.keys(service.dns ?? {})
   if (dns !== undefined && !providers.includes(dns)) {
-    const help = formatDidYouMeanHelp(dns, providers, 'DNS provider')
+    const help = formatDidYouMean(dns, providers, 'DNS provider')
     report.at('dns').error('unknown-dns-provider', `there is no DNS provider "${dns}" under "dns"`, help)
   }
   const wildcard = names.findIndex((candidate) => candidate.startsWith('*.'))
@@ -180,7 +180,7 @@ function checkAddress(report: Reporter, address: string): void {
 
 function checkScript(report: Reporter, { files }: Lab, file: string): void {
   if (!Object.hasOwn(files, file)) {
-    const help = formatDidYouMeanHelp(file, Object.keys(files), 'file in lab/files/')
+    const help = formatDidYouMean(file, Object.keys(files), 'file in lab/files/')
     report.error('source-missing', `there is no file lab/files/${file}`, help)
   } else if (!/^#! ?\/[^\r\n]+\n/.test(files[file] ?? '')) {
     const help = 'start it with a line such as "#!/bin/sh", and save it with Unix line endings'

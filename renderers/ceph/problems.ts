@@ -10,8 +10,8 @@ import {
   type Host,
 } from '../renderer.ts'
 import type { CephSettings } from '../shared/model/ceph-settings.ts'
-import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
-import { errorsForUnknownHostsInList, unknownNetworkError, listHostAndTagNames } from '../shared/unknown-name.ts'
+import { formatDidYouMean } from '../shared/did-you-mean.ts'
+import { unknownHostErrors, unknownNetworkError, listHostAndTagNames } from '../shared/unknown-name.ts'
 import { inflect, pluralize } from '../shared/words.ts'
 import { listPhysicalPorts } from '../shared/network/node-links.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
@@ -57,7 +57,7 @@ function checkNames(report: Reporter, lab: Lab, service: CephService): void {
   }
   for (const key of cephDaemonKeys) {
     const entries = service[key] ?? []
-    report.add(errorsForUnknownHostsInList(lab, entries, report.at(key).location))
+    report.add(unknownHostErrors(lab, entries, report.at(key).location))
     for (const [index, entry] of entries.entries()) {
       const guest = selectHosts(lab, [entry]).find(({ kind }) => kind === 'guest')
       if (guest === undefined) continue
@@ -91,7 +91,7 @@ function checkClients(report: Reporter, lab: Lab, { network, clients = [] }: Cep
     if (sources === null) {
       const names = [...Object.keys(lab.networks), ...listHostAndTagNames(lab)]
       const message = `"${entry}" is not a host, a tag, a network, an IP address or a subnet`
-      report.at(index).error('unknown-client', message, formatDidYouMeanHelp(entry, names, 'host'))
+      report.at(index).error('unknown-client', message, formatDidYouMean(entry, names, 'host'))
       continue
     }
     const unknown = sources.findIndex(({ from }) => from.length === 0)

@@ -9,7 +9,7 @@ import {
   type ManagedFile,
   type FileSyntax,
 } from '../renderer.ts'
-import { systemdUnitActiveProbe, renderSystemdDropIn, stopAndDisableUnitActions } from '../shared/units/systemd.ts'
+import { unitActiveProbe, renderSystemdDropIn, stopAndDisableActions } from '../shared/units/systemd.ts'
 import { layers } from '../shared/model/part.ts'
 import { defineProbe, definePart } from '../shared/model/defaults.ts'
 import { template } from '../shared/templates/template.ts'
@@ -129,9 +129,9 @@ function unitPart({ node, platform, interfaces }: CorosyncSettings): Part {
     // The drop-in stays on Proxmox VE nodes, because their cluster keeps running after corosync is removed from the
     // lab.
     files: [platform === 'proxmox' ? { ...dropIn, stays: true } : dropIn],
-    onRemove: { acts: stopAndDisableUnitActions(unit), interrupts: [`corosync@${node}`], maxSeconds: 30 },
+    onRemove: { acts: stopAndDisableActions(unit), interrupts: [`corosync@${node}`], maxSeconds: 30 },
     needs: { packages: { corosync: '/usr/sbin/corosync' }, directories: [] },
-    probe: [systemdUnitActiveProbe(unit, 30)],
+    probe: [unitActiveProbe(unit, 30)],
   })
 }
 
@@ -171,13 +171,13 @@ function qdevicePart({ platform, cluster }: CorosyncSettings, device: QdeviceSet
     // The files stay on Proxmox VE nodes, because their cluster keeps running after corosync is removed from the lab,
     // and still needs the device's vote.
     files: platform === 'proxmox' ? files.map((file) => ({ ...file, stays: 'unless-taken-out' })) : files,
-    onRemove: { acts: stopAndDisableUnitActions(qdeviceUnit), interrupts, maxSeconds: 30 },
+    onRemove: { acts: stopAndDisableActions(qdeviceUnit), interrupts, maxSeconds: 30 },
     needs: {
       packages: { 'corosync-qdevice': '/usr/sbin/corosync-qdevice' },
       directories: [],
       ...(device.tls !== 'off' && { byHand: { [qdeviceCertDbPath]: setupInstructions } }),
     },
-    probe: [systemdUnitActiveProbe(qdeviceUnit, 30)],
+    probe: [unitActiveProbe(qdeviceUnit, 30)],
   })
 }
 

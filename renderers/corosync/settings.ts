@@ -1,6 +1,6 @@
 /** Resolves services/corosync.yaml to the cluster's nodes, links, timers and quorum device. */
 import { serviceDefinition, listNodes, type Host, type Lab, type PerHost } from '../renderer.ts'
-import { nodeInterfaceNameForNetwork, listIpsInNetwork } from '../shared/network/attachments.ts'
+import { nodeInterfaceName, listIpsInNetwork } from '../shared/network/attachments.ts'
 import { unique, sumBy, omitUndefined } from '../shared/collections.ts'
 import type { Attachment } from '../shared/model/lab.ts'
 import type { CorosyncService } from './schema.ts'
@@ -87,7 +87,7 @@ export function corosyncSettingsByHost(lab: Lab): PerHost<CorosyncSettings> {
   const cluster = buildCluster(lab, service, nodes)
   const all: Record<string, CorosyncSettings> = {}
   for (const node of nodes) {
-    const interfaces = unique(links.flatMap((link) => nodeInterfaceNameForNetwork(lab, node, link) ?? [])).toSorted()
+    const interfaces = unique(links.flatMap((link) => nodeInterfaceName(lab, node, link) ?? [])).toSorted()
     const standing = Object.fromEntries(links.map((network) => [network, listIpsInNetwork(node, network)]))
     all[node.name] = { node: node.name, platform: node.platform, cluster, links, interfaces, standing }
   }

@@ -16,7 +16,7 @@ import {
 } from '../renderer.ts'
 import { definePart, defineFile } from '../shared/model/defaults.ts'
 import { compareEntries, listChangedKeys } from '../shared/model/compare-entries.ts'
-import { unique, compareStringsByCodeUnit, groupByKey } from '../shared/collections.ts'
+import { unique, compareStrings, groupByKey } from '../shared/collections.ts'
 import { definePool } from '../shared/service-members.ts'
 import { findUnknownInterruptions, validateCustomService, findUndeployedSources } from './problems.ts'
 import { masqueradingRulesForNewLab } from './new-lab-masquerading.ts'
@@ -105,7 +105,7 @@ function itemGroups(all: PerHost<CustomFilesSettings>): readonly Group[] {
   const instances = Object.entries(all)
     .flatMap(([host, { items }]) => Object.entries(items).map(([name, item]) => ({ host, name, item })))
     .filter(({ item }) => item.minimum !== null)
-    .toSorted((a, b) => compareStringsByCodeUnit(a.name, b.name))
+    .toSorted((a, b) => compareStrings(a.name, b.name))
   return [...groupByKey(instances, ({ name }) => name)].map(([name, ofItem]) => {
     const members = ofItem.map(({ host, item }) => {
       const needs = item.needs.map((id) => [`${id}@${host}`])

@@ -12,8 +12,8 @@ import {
   type LabPath,
   type Group,
 } from '../renderer.ts'
-import { closestNameByEditDistance, formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
-import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
+import { findClosestName, formatDidYouMean } from '../shared/did-you-mean.ts'
+import { unknownHostErrors } from '../shared/unknown-name.ts'
 import { TemplateError } from '../shared/templates/template.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { unique } from '../shared/collections.ts'
@@ -44,7 +44,7 @@ function checkItem(report: Reporter, lab: Lab, name: string, item: CustomItem): 
   const hosts = selectServiceHosts(lab, item.hosts)
   const paths = item.files.map(destinationPath)
   const file = (index: number) => report.at('files', index)
-  report.add(errorsForUnknownHostsInList(lab, item.hosts, report.at('hosts').location))
+  report.add(unknownHostErrors(lab, item.hosts, report.at('hosts').location))
   for (const [index, entry] of item.files.entries()) checkFile(file(index), lab, hosts, name, entry)
   for (const [index, path] of paths.entries()) checkReadByDebian(file(index), hosts, path)
   for (const [index, path] of paths.entries()) checkReadByUbuntu(file(index), hosts, path)
@@ -88,7 +88,7 @@ function checkFile(report: Reporter, lab: Lab, hosts: readonly Host[], item: str
 
 function reportMissingSource(report: Reporter, lab: Lab, host: Host, path: string): void {
   const suggestedPath = `${host.kind}s${path}`
-  const similar = closestNameByEditDistance(suggestedPath, Object.keys(lab.files))
+  const similar = findClosestName(suggestedPath, Object.keys(lab.files))
   const help = `create lab/files/${suggestedPath}${similar === null ? '' : `, or rename lab/files/${similar} if you meant that file`}`
   report.error('source-missing', `lab/files/ has no source file for ${path} on ${host.name}`, help)
 }
@@ -199,7 +199,7 @@ export function findUnknownInterruptions(lab: Lab, groups: readonly Group[]): re
       for (const [index, entry] of interrupts.entries()) {
         if (known.includes(entry)) continue
         const message = `the hosts of "${name}" have no service, group or network "${entry}", so this entry protects nothing`
-        const help = formatDidYouMeanHelp(entry, known, 'service, group or network')
+        const help = formatDidYouMean(entry, known, 'service, group or network')
         report.at(name, 'interrupts', index).warning('unknown-interruption', message, help)
       }
     }

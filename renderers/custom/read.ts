@@ -9,7 +9,7 @@ import type {
   RunningHostFile,
   RunningHost,
 } from '../renderer.ts'
-import { unique, compareStringsByCodeUnit, groupByKey } from '../shared/collections.ts'
+import { unique, compareStrings, groupByKey } from '../shared/collections.ts'
 import { hasNftInputHook } from './nftables-analysis.ts'
 import { layersByName } from './settings.ts'
 
@@ -82,7 +82,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
     }
   const files: Record<string, string> = {}
   const items: Record<string, Json> = {}
-  const sorted = importable.toSorted((a, b) => compareStringsByCodeUnit(a.path, b.path))
+  const sorted = importable.toSorted((a, b) => compareStrings(a.path, b.path))
   for (const [path, samePath] of groupByKey(sorted, (file) => file.path)) {
     const isShared = isOnAllNodes(samePath, lab) && unique(samePath.map(({ text }) => text)).length === 1
     // An entry of services/custom.yaml has a single mode and owner, so each combination gets its own entry.

@@ -23,8 +23,8 @@ import {
 import { interfaceAddressProbe } from '../shared/network/probes.ts'
 import { template } from '../shared/templates/template.ts'
 import {
-  systemdUnitActiveProbe,
-  stopAndDisableUnitActions,
+  unitActiveProbe,
+  stopAndDisableActions,
   renderSystemdDropIn,
   enableAndRestartActions,
   startAndReloadActions,
@@ -78,7 +78,7 @@ function renderPart(host: string, settings: DnsmasqSettings): Part {
     id: 'dnsmasq',
     layer: layers.nameServices,
     files: [...renderFiles(host, settings, from), ...startRetryDropIn(settings, from)],
-    onRemove: { acts: stopAndDisableUnitActions(unit), interrupts: [memberId(host)], maxSeconds: 5 },
+    onRemove: { acts: stopAndDisableActions(unit), interrupts: [memberId(host)], maxSeconds: 5 },
     needs: { packages: { dnsmasq: '/usr/sbin/dnsmasq', 'bind9-dnsutils': '/usr/bin/dig' }, directories: [] },
     check: [
       defineProbe({
@@ -91,7 +91,7 @@ function renderPart(host: string, settings: DnsmasqSettings): Part {
       ...bindModeChecks(settings),
     ],
     probe: [
-      systemdUnitActiveProbe(unit, 10),
+      unitActiveProbe(unit, 10),
       ...settings.addresses.map((ip) => interfaceAddressProbe(ip, settings.interface, 10)),
       ...dnsProbes(host, settings),
     ],
@@ -175,7 +175,7 @@ function bindModeChecks(settings: DnsmasqSettings): readonly Probe[] {
 
 function groups(byHost: PerHost<DnsmasqSettings>): readonly Group[] {
   const members = Object.entries(byHost).map(([host, settings]) => {
-    const up = [systemdUnitActiveProbe(unit, 10), ...dnsProbes(host, settings)]
+    const up = [unitActiveProbe(unit, 10), ...dnsProbes(host, settings)]
     return defineMember(memberId(host), host, settings.network, up)
   })
   if (members.length === 0) return []

@@ -1,8 +1,4 @@
-import {
-  nodeInterfaceNameForNetwork,
-  firstHostAddressInNetwork,
-  listIpsInNetwork,
-} from '../shared/network/attachments.ts'
+import { nodeInterfaceName, firstIpInNetwork, listIpsInNetwork } from '../shared/network/attachments.ts'
 import {
   hostLabPath,
   labFile,
@@ -83,7 +79,7 @@ function checkServer(report: Reporter, lab: Lab, { network, servers }: DnsmasqSe
   }
   // The deployment looks for the host's address on the configured interface.
   const configured = servers[name]?.interface
-  const actual = nodeInterfaceNameForNetwork(lab, host, network)
+  const actual = nodeInterfaceName(lab, host, network)
   if (configured === undefined || actual === null || configured === actual) return
   const message = `the address of ${name} in "${network}" is on ${actual}, not on ${configured}`
   report.at('interface').warning('server-on-another-interface', message, `set "interface" to ${actual}, or remove it`)
@@ -199,7 +195,7 @@ function checkDhcpGuests(report: Reporter, lab: Lab, { network, servers, reserva
   if (Object.values(servers).every(({ ranges = [] }) => ranges.length === 0)) return
   for (const host of Object.values(lab.hosts)) {
     const { byDhcp, mac } = host.addresses[network] ?? {}
-    const ip = firstHostAddressInNetwork(host, network)
+    const ip = firstIpInNetwork(host, network)
     const isReserved = mac !== undefined || Object.hasOwn(reservations, host.name)
     if (host.kind === 'node' || byDhcp === undefined || ip === null || isReserved) continue
     const message = `dnsmasq cannot reserve ${ip} for ${host.name}, because the guest has no fixed MAC address`

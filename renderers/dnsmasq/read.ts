@@ -10,9 +10,9 @@ import {
   type ImportedService,
   type RunningHost,
 } from '../renderer.ts'
-import { nodeInterfaceNameForNetwork } from '../shared/network/attachments.ts'
+import { nodeInterfaceName } from '../shared/network/attachments.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
-import { unique, omitUndefined, unlessEmpty, compareStringsByCodeUnit } from '../shared/collections.ts'
+import { unique, omitUndefined, unlessEmpty, compareStrings } from '../shared/collections.ts'
 import type { ImportRemark, ObservedValue } from '../shared/model/import-reader.ts'
 import {
   isReservedDnsmasqOption,
@@ -109,7 +109,7 @@ function findServedNetwork({ labHost, options }: RunningServer, lab: Lab): strin
   const names = optionValues(options, 'interface')
   const attachment =
     attachments.find(({ addresses }) => addresses.some(({ ip }) => listenAddresses.includes(ip))) ??
-    attachments.find(({ network }) => names.includes(nodeInterfaceNameForNetwork(lab, labHost, network) ?? '')) ??
+    attachments.find(({ network }) => names.includes(nodeInterfaceName(lab, labHost, network) ?? '')) ??
     attachments[0]
   return found?.name ?? attachment?.network ?? ''
 }
@@ -292,11 +292,11 @@ function buildKeys(context: DnsmasqImport, conf: SharedConf, ranges: readonly Ra
   const servers: Record<string, Json> = {}
   for (const [index, { host, labHost, options }] of context.servers.entries()) {
     const names = optionValues(options, 'interface').filter((name) => name !== 'lo')
-    const usesDefault = names.includes(nodeInterfaceNameForNetwork(context.lab, labHost, context.network) ?? 'eth0')
+    const usesDefault = names.includes(nodeInterfaceName(context.lab, labHost, context.network) ?? 'eth0')
     const ownInterface = usesDefault ? undefined : names[0]
     servers[host.name] = omitUndefined({ ranges: unlessEmpty(ranges[index]), interface: ownInterface })
   }
-  const reservations = conf.reservations.toSorted(([a], [b]) => compareStringsByCodeUnit(a, b))
+  const reservations = conf.reservations.toSorted(([a], [b]) => compareStrings(a, b))
   return omitUndefined({
     options: unlessEmpty(conf.options),
     upstream: unlessEmpty(conf.upstream),

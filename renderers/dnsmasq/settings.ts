@@ -1,8 +1,8 @@
 /** Derives the ranges, names and reservations of each dnsmasq server from the lab. */
 import {
   isOnUnmanagedBridge,
-  nodeInterfaceNameForNetwork,
-  firstHostAddressInNetwork,
+  nodeInterfaceName,
+  firstIpInNetwork,
   listIpsInNetwork,
 } from '../shared/network/attachments.ts'
 import { hasWireguardPeers, peerInterfaceName } from '../shared/network/vpn.ts'
@@ -72,7 +72,7 @@ function serverSettings(lab: Lab, service: DnsmasqService, host: Host): DnsmasqS
   return {
     kind: host.kind,
     network: service.network,
-    interface: server.interface ?? nodeInterfaceNameForNetwork(lab, host, service.network) ?? 'eth0',
+    interface: server.interface ?? nodeInterfaceName(lab, host, service.network) ?? 'eth0',
     ...lateInterfaceSetting(host, network),
     ...(host.kind === 'node' && hasWireguardPeers(lab) ? { peerInterface: peerInterfaceName } : {}),
     addresses: listIpsInNetwork(host, service.network),
@@ -135,7 +135,7 @@ function sortedReservations(lab: Lab, service: DnsmasqService): DnsmasqSettings[
   const guests: Record<string, { mac: string; address: string }> = {}
   for (const host of Object.values(lab.hosts)) {
     const { byDhcp, mac } = host.addresses[service.network] ?? {}
-    const address = firstHostAddressInNetwork(host, service.network)
+    const address = firstIpInNetwork(host, service.network)
     if (byDhcp !== undefined && mac !== undefined && address !== null) guests[host.name] = { mac, address }
   }
   const all = sortedEntries({ ...guests, ...service.reservations })

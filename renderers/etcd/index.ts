@@ -1,5 +1,5 @@
 /** Renderer for etcd. The members start as one cluster, and each keeps its own copy of the data. */
-import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
+import { createReportOnlyReader } from '../shared/report-only-reader.ts'
 import {
   hostLabPath,
   noEffect,
@@ -20,10 +20,10 @@ import {
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import {
-  systemdUnitActiveProbe,
-  systemdDaemonReloadAction,
+  unitActiveProbe,
+  daemonReloadAction,
   renderSystemdDropIn,
-  stopAndDisableUnitActions,
+  stopAndDisableActions,
   enableAndRestartActions,
   daemonReloadEffect,
 } from '../shared/units/systemd.ts'
@@ -63,7 +63,7 @@ export const etcd: Renderer<EtcdSettings> = {
   flows: etcdNetworkFlows,
   transition: etcdRolloutStrategy,
   rollback: ({ before }) => ({ irreversible: before === null ? ['the data directory of a new etcd member'] : [] }),
-  reader: createReportOnlyImportReader('/etc/default/etcd'),
+  reader: createReportOnlyReader('/etc/default/etcd'),
 }
 
 const unit = 'etcd.service'
@@ -86,7 +86,7 @@ function parts(host: string, settings: EtcdSettings): readonly Part[] {
   }
   const restart: HostEffect = {
     // Restart instead of start, because Debian's default instance may already be running.
-    acts: [systemdDaemonReloadAction, ...enableAndRestartActions(unit)],
+    acts: [daemonReloadAction, ...enableAndRestartActions(unit)],
     interrupts: [memberId(host)],
     maxSeconds: 10 + Math.ceil((2 * cluster.election) / 1000),
   }
@@ -111,13 +111,13 @@ function parts(host: string, settings: EtcdSettings): readonly Part[] {
         defineFile({ path: firstStartFile, text: template(firstStart, values), from, onChange: noEffect }),
         renderSystemdDropIn(dropIn, from, daemonReloadEffect),
       ],
-      onRemove: { acts: stopAndDisableUnitActions(unit), interrupts: [memberId(host)], maxSeconds: 10 },
+      onRemove: { acts: stopAndDisableActions(unit), interrupts: [memberId(host)], maxSeconds: 10 },
       needs: {
         packages: { 'etcd-server': '/usr/bin/etcd', 'etcd-client': '/usr/bin/etcdctl' },
         directories: ['/var/lib/etcd'],
       },
       // etcd has no configuration checker. It exits on an invalid setting, which the probes detect.
-      probe: [systemdUnitActiveProbe(unit, 10), peerPortProbe(self)],
+      probe: [unitActiveProbe(unit, 10), peerPortProbe(self)],
     }),
   ]
 }

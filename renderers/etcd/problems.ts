@@ -8,8 +8,8 @@ import {
   type Host,
   type Lab,
 } from '../renderer.ts'
-import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
-import { firstHostAddressInNetwork } from '../shared/network/attachments.ts'
+import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
+import { firstIpInNetwork } from '../shared/network/attachments.ts'
 import { describePortConflict } from '../shared/network/ports.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { commonAddressFamily, checkSeparateNodes } from '../shared/service-members.ts'
@@ -25,7 +25,7 @@ export function validateEtcdService(lab: Lab): readonly Finding[] {
   if (service === null) return []
   const hosts = selectServiceHosts(lab, service.hosts)
   return collectFindings(serviceLabPath('etcd'), (report) => {
-    report.add(errorsForUnknownHostsInList(lab, service.hosts, report.at('hosts').location))
+    report.add(unknownHostErrors(lab, service.hosts, report.at('hosts').location))
     checkAddresses(report.at('network'), lab, hosts, service.network)
     checkMembers(report.at('hosts'), hosts)
     checkTimers(report.at(service.election === undefined ? 'heartbeat' : 'election'), service)
@@ -37,7 +37,7 @@ function checkAddresses(report: Reporter, lab: Lab, hosts: readonly Host[], netw
   if (lab.networks[network] === undefined) return report.add([unknownNetworkError(lab, network, report.location)])
   const family = commonAddressFamily(hosts, network)
   for (const host of hosts) {
-    if (firstHostAddressInNetwork(host, network, family) !== null) continue
+    if (firstIpInNetwork(host, network, family) !== null) continue
     const message = `${host.name} is an etcd member but has no IPv${family} address in "${network}"`
     const help = `give ${host.name} an IPv${family} address, because all members must use the same IP version`
     report.about(hostLabPath(host, 'addresses')).keyError('member-without-address', message, help)

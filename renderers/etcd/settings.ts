@@ -1,5 +1,5 @@
 /** The members of the etcd cluster: their settings, their URLs, and the probe of their list. */
-import { nodeInterfaceNameForNetwork, firstHostAddressInNetwork } from '../shared/network/attachments.ts'
+import { nodeInterfaceName, firstIpInNetwork } from '../shared/network/attachments.ts'
 import { selectServiceHosts, serviceDefinition, type Lab, type PerHost, type Probe } from '../renderer.ts'
 import { defineProbe } from '../shared/model/defaults.ts'
 import { commonAddressFamily } from '../shared/service-members.ts'
@@ -38,16 +38,16 @@ export function etcdSettingsByHost(lab: Lab): PerHost<EtcdSettings> {
   const { network } = service
   const hosts = selectServiceHosts(lab, service.hosts)
   const family = commonAddressFamily(hosts, network)
-  const attached = hosts.filter((host) => firstHostAddressInNetwork(host, network, family) !== null)
+  const attached = hosts.filter((host) => firstIpInNetwork(host, network, family) !== null)
   const members = attached.map((host) => {
-    const ip = firstHostAddressInNetwork(host, network, family)!
+    const ip = firstIpInNetwork(host, network, family)!
     return { name: host.name, address: family === 6 ? `[${ip}]` : ip }
   })
   const cluster = { name: service.cluster, ...etcdTimers(service), members }
   const byHost: Record<string, EtcdSettings> = {}
   for (const host of attached) {
     const { name, kind } = host
-    byHost[name] = { name, kind, network, interface: nodeInterfaceNameForNetwork(lab, host, network), cluster }
+    byHost[name] = { name, kind, network, interface: nodeInterfaceName(lab, host, network), cluster }
   }
   return byHost
 }

@@ -16,7 +16,7 @@ import {
 } from '../renderer.ts'
 import flushed from '../shared/network/flushed.njk'
 import { template } from '../shared/templates/template.ts'
-import { systemdUnitActiveProbe, stopAndDisableUnitActions } from '../shared/units/systemd.ts'
+import { unitActiveProbe, stopAndDisableActions } from '../shared/units/systemd.ts'
 import { unique } from '../shared/collections.ts'
 import { layers } from '../shared/model/part.ts'
 import { defineProbe, defineFile, definePart } from '../shared/model/defaults.ts'
@@ -108,11 +108,11 @@ function filterParts(host: string, { kind, accepts, docker, neededFlows = {} }: 
       file(`/etc/systemd/system/${unit}`, template(unitFile, { openPath })),
       file('/etc/systemd/system/nftables.service.d/quorate-firewall.conf', template(flushed, { rules: openPath })),
     ],
-    onRemove: { ...noEffect, acts: stopAndDisableUnitActions(unit) },
+    onRemove: { ...noEffect, acts: stopAndDisableActions(unit) },
     afterwards: 'this host accepts every connection again',
     needs,
     check,
-    probe: [systemdUnitActiveProbe(unit, 10), loadedTableProbe(`lets in ${fingerprint}`)],
+    probe: [unitActiveProbe(unit, 10), loadedTableProbe(`lets in ${fingerprint}`)],
   })
   const interrupts = unique(Object.values(neededFlows)).map((service) => filteredFlowId(service, host))
   const files = [file(shutPath, template(shut, { accepts, fingerprint, openPath }), { ...reloadRules, interrupts })]

@@ -10,9 +10,9 @@ import {
   type Finding,
   type Lab,
 } from '../renderer.ts'
-import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import { findContainingSubnet } from '../shared/network/subnet.ts'
-import { errorsForUnknownHostsInList, listHostAndGroupNames } from '../shared/unknown-name.ts'
+import { unknownHostErrors, listHostAndGroupNames } from '../shared/unknown-name.ts'
 import { chooseGuestAccess, hasUnknownAddress } from '../shared/network/attachments.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { checkPortRanges } from '../shared/network/ports.ts'
@@ -25,7 +25,7 @@ export function validateFirewallService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<FirewallService>(lab, 'firewall')
   if (service === null) return []
   return collectFindings(serviceLabPath('firewall'), (report) => {
-    report.add(errorsForUnknownHostsInList(lab, service.hosts ?? [], report.at('hosts').location))
+    report.add(unknownHostErrors(lab, service.hosts ?? [], report.at('hosts').location))
     checkSources(report.at('management'), lab, service.management)
     checkSshLockout(report.at('management'), lab, service)
     checkLinkLocalAccess(report.at('management'), lab, service)
@@ -48,7 +48,7 @@ function checkSources(report: Reporter, lab: Lab, entries: readonly string[] = [
     } else if (resolveFlowSource(lab, entry) === null) {
       const knownNames = [anySourceLabel, ...Object.keys(lab.networks), ...listHostAndGroupNames(lab)]
       const message = `"${entry}" is not a network, host, group, address or subnet`
-      report.at(index).error('unknown-source', message, formatDidYouMeanHelp(entry, knownNames, 'source'))
+      report.at(index).error('unknown-source', message, formatDidYouMean(entry, knownNames, 'source'))
     } else checkSourceAddresses(report.at(index), lab, entry)
   }
 }
@@ -109,7 +109,7 @@ function checkFlows(report: Reporter, lab: Lab, { hosts = [], flows = {} }: Fire
 }
 
 function checkTargets(report: Reporter, lab: Lab, entries: readonly string[], filtered: readonly string[]): void {
-  report.add(errorsForUnknownHostsInList(lab, entries, report.location))
+  report.add(unknownHostErrors(lab, entries, report.location))
   for (const [index, entry] of entries.entries()) {
     // A guest with `os: other` cannot get the firewall, so there is nothing to advise.
     const targets = selectHosts(lab, [entry]).filter(isManagedHost)

@@ -17,9 +17,9 @@ import {
   isRoutedAttachment,
   listCustomInterfaceAddresses,
 } from '../shared/network/node-links.ts'
-import { nodeInterfaceNameForNetwork } from '../shared/network/attachments.ts'
+import { nodeInterfaceName } from '../shared/network/attachments.ts'
 import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/network/nftables.ts'
-import { unique, compareStringsByCodeUnit, groupByKey } from '../shared/collections.ts'
+import { unique, compareStrings, groupByKey } from '../shared/collections.ts'
 import { parsePortLists } from '../shared/network/ports.ts'
 import { listPortForwards } from './forwards/routes.ts'
 import { portForwardSettings, type PortForwardSettings } from './forwards/part.ts'
@@ -54,10 +54,7 @@ export function firewallSettingsByHost(lab: Lab): PerHost<FirewallSettings> {
   if (lab.flows === undefined)
     throw new Error('the flows of the other services are missing, so the firewall would block their traffic')
   const listed = [...lab.flows, ...userDefinedFirewallFlows(lab)]
-  const flows = [
-    ...builtinFlows(lab, service),
-    ...listed.toSorted((a, b) => compareStringsByCodeUnit(a.title, b.title)),
-  ]
+  const flows = [...builtinFlows(lab, service), ...listed.toSorted((a, b) => compareStrings(a.title, b.title))]
   const byHost = new Map(selectServiceHosts(lab, service.hosts ?? []).map((host) => [host.name, [] as Flow[]]))
   for (const flow of flows) for (const host of new Set(flow.to)) byHost.get(host)?.push(flow)
   const settings: Record<string, FirewallSettings> = {}
@@ -165,7 +162,7 @@ function hostSettings(lab: Lab, host: Host, flows: readonly Flow[]): FirewallSet
 function listFlowInterfaces(lab: Lab, host: Host, { network, from }: Flow): readonly (string | null)[] {
   if (network === null) return [null]
   const names = listArrivalInterfaces(lab, host, network)
-  return from === null ? names.map((name) => name ?? nodeInterfaceNameForNetwork(lab, host, network)) : names
+  return from === null ? names.map((name) => name ?? nodeInterfaceName(lab, host, network)) : names
 }
 
 /**
@@ -185,6 +182,6 @@ function nftAcceptStatements({ title, from, traffic }: Flow, interfaceName: stri
 function listDockerLookalikes(lab: Lab, host: Host): readonly string[] {
   if (host.kind !== 'node') return []
   const networks = Object.values(lab.networks)
-  const names = networks.flatMap(({ name, bridge }) => [bridge, nodeInterfaceNameForNetwork(lab, host, name)])
+  const names = networks.flatMap(({ name, bridge }) => [bridge, nodeInterfaceName(lab, host, name)])
   return unique(names.filter((name) => name !== null)).filter((name) => /^(?:br-|docker)/.test(name))
 }

@@ -16,7 +16,7 @@ import {
   type Finding,
 } from '../renderer.ts'
 import { findUplinkNetwork } from '../shared/network/attachments.ts'
-import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
+import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
 import { mapValues, omitUndefined, groupByKey } from '../shared/collections.ts'
 import { defineMember } from '../shared/service-members.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
@@ -139,7 +139,7 @@ function validateGroupsService(lab: Lab): readonly Finding[] {
   return Object.entries(serviceDefinition<GroupsService>(lab, 'groups') ?? {}).flatMap(([name, definition]) => {
     const at = serviceLabPath('groups', name)
     const errors = collectFindings(at, (report) => {
-      report.add(errorsForUnknownHostsInList(lab, definition.guests ?? [], report.at('guests').location))
+      report.add(unknownHostErrors(lab, definition.guests ?? [], report.at('guests').location))
       checkProbe(report.at('probe'), lab, definition)
     })
     return errors.length > 0 ? errors : collectFindings(at, (report) => checkMembers(report, lab, name, definition))

@@ -1,5 +1,5 @@
 /** Renderer for HAProxy, which balances connections to an address and port across the healthy backend servers. */
-import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
+import { createReportOnlyReader } from '../shared/report-only-reader.ts'
 import {
   filesAndUnitsRollback,
   serviceDefinition,
@@ -14,7 +14,7 @@ import {
   type PerHost,
   type Flow,
 } from '../renderer.ts'
-import { systemdUnitActiveProbe, systemdUnitDependencyId } from '../shared/units/systemd.ts'
+import { unitActiveProbe, systemdUnitDependencyId } from '../shared/units/systemd.ts'
 import { defineProbe } from '../shared/model/defaults.ts'
 import { unique, sortedEntries } from '../shared/collections.ts'
 import { definePool, selectHostsInOrder } from '../shared/service-members.ts'
@@ -48,7 +48,7 @@ export const haproxy: Renderer<HaproxySettings> = {
   reloadCheck: haproxyReloadCheck,
   hasIndependentSecrets: true,
   pools,
-  reader: createReportOnlyImportReader('/etc/haproxy/haproxy.cfg'),
+  reader: createReportOnlyReader('/etc/haproxy/haproxy.cfg'),
 }
 
 /** The servers of each backend form a pool and can replace each other. */
@@ -68,7 +68,7 @@ export function haproxyAvailabilityGroups(byHost: PerHost<HaproxySettings>): rea
     needs: networks.map((network) => [networkAttachmentId(network, host)]),
     provides: [systemdUnitDependencyId(haproxyUnit, host)],
     up: [
-      systemdUnitActiveProbe(haproxyUnit, 10),
+      unitActiveProbe(haproxyUnit, 10),
       defineProbe({ title: `haproxy@${host} answers`, run: haproxyStatusCommand('/'), withinSeconds: 10 }),
       ...backends.filter(({ needed }) => needed).map(backendProbe),
     ],

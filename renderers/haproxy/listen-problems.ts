@@ -9,7 +9,7 @@ import {
   type Host,
   type Lab,
 } from '../renderer.ts'
-import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import { unknownNetworkError } from '../shared/unknown-name.ts'
 import { describePortConflict } from '../shared/network/ports.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
@@ -77,7 +77,7 @@ function checkListenAddress(report: Reporter, lab: Lab, instances: readonly Host
   if (network === undefined) return report.add([unknownNetworkError(lab, name, report.at('network').location)])
   const atAddress = report.at('address')
   if (address !== 'own' && address !== 'router' && network.virtual?.[address] === undefined) {
-    const help = formatDidYouMeanHelp(address, ['own', 'router', ...Object.keys(network.virtual ?? {})], 'address')
+    const help = formatDidYouMean(address, ['own', 'router', ...Object.keys(network.virtual ?? {})], 'address')
     return atAddress.error('unknown-virtual-address', `network "${name}" has no virtual IP "${address}"`, help)
   }
   if (address === 'router' && virtualIps(network, address).length === 0) {

@@ -16,8 +16,8 @@ import {
 import { acmeAccountKey, acmeStateFolder } from '../shared/certificates.ts'
 import { template } from '../shared/templates/template.ts'
 import {
-  systemdUnitActiveProbe,
-  stopAndDisableUnitActions,
+  unitActiveProbe,
+  stopAndDisableActions,
   startAndReloadActions,
   daemonReloadEffect,
 } from '../shared/units/systemd.ts'
@@ -79,7 +79,7 @@ export function renderHaproxyPart(host: string, settings: HaproxySettings): Part
       ...certificates,
       ...(byAcme.length === 0 ? [] : placeholderUnitFiles(byAcme, from)),
     ],
-    onRemove: { acts: stopAndDisableUnitActions(haproxyUnit), interrupts: [haproxyMemberId(host)], maxSeconds: 5 },
+    onRemove: { acts: stopAndDisableActions(haproxyUnit), interrupts: [haproxyMemberId(host)], maxSeconds: 5 },
     needs: {
       packages: {
         haproxy: '/usr/sbin/haproxy',
@@ -100,7 +100,7 @@ export function renderHaproxyPart(host: string, settings: HaproxySettings): Part
       portsFreeProbe(settings),
     ],
     probe: [
-      systemdUnitActiveProbe(haproxyUnit, 10),
+      unitActiveProbe(haproxyUnit, 10),
       defineProbe({
         // The unit's state is not enough, because after a failed reload the old worker keeps running and the unit
         // stays active (tested with 2.6.12).

@@ -1,6 +1,6 @@
 import { serviceDefinition, serviceLabPath, runsProxmox, hostLabPath, type Finding, type Lab } from '../renderer.ts'
-import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
-import { errorsForUnknownHostsInList, unknownNetworkError, unknownHostError } from '../shared/unknown-name.ts'
+import { formatDidYouMean } from '../shared/did-you-mean.ts'
+import { unknownHostErrors, unknownNetworkError, unknownHostError } from '../shared/unknown-name.ts'
 import { selectHostsInOrder } from '../shared/service-members.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { validateCaFile, acmeCertificate, coveringWildcard } from '../shared/certificates.ts'
@@ -29,7 +29,7 @@ export function validateHaproxyService(lab: Lab): readonly Finding[] {
     .flatMap((host) => allListenEntries(service).flatMap((listen) => haproxyListenSockets(lab, host, listen)))
     .map(formatSocketAddress)
   return collectFindings(serviceLabPath('haproxy'), (report) => {
-    report.add(errorsForUnknownHostsInList(lab, service.hosts, report.at('hosts').location))
+    report.add(unknownHostErrors(lab, service.hosts, report.at('hosts').location))
     checkListeners(report, lab, service)
     for (const [name, frontend] of frontends) checkFrontend(report.at('frontends', name), service, name, frontend)
     for (const [name, backend] of backends) {
@@ -64,7 +64,7 @@ function checkFrontend(report: Reporter, service: HaproxyService, name: string, 
 function checkBackendReference(report: Reporter, { backends }: HaproxyService, name: string, mode: string): void {
   const backendMode = backends[name]?.mode ?? 'http'
   if (backends[name] === undefined) {
-    const help = formatDidYouMeanHelp(name, Object.keys(backends), 'backend')
+    const help = formatDidYouMean(name, Object.keys(backends), 'backend')
     report.error('unknown-backend', `there is no backend "${name}"`, help)
   } else if (backendMode !== mode) {
     const message = `the frontend uses ${mode} mode, but the backend "${name}" uses ${backendMode} mode`

@@ -1,5 +1,5 @@
 /** Renders /etc/hosts, so that lab hosts resolve without DNS. */
-import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
+import { createReportOnlyReader } from '../shared/report-only-reader.ts'
 import { renderPveIgnoreMarkerFile, isProxmoxContainer } from '../shared/lxc-on-proxmox.ts'
 import {
   filesAndUnitsRollback,
@@ -20,7 +20,7 @@ import {
 } from '../renderer.ts'
 import { defineFile, definePart, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
-import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
+import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
 import { template } from '../shared/templates/template.ts'
 import { collectFindings } from '../shared/model/findings.ts'
 import schema from './schema.json' with { type: 'json' }
@@ -48,7 +48,7 @@ export const hosts: Renderer<EtcHostsSettings> = {
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
-  reader: createReportOnlyImportReader('/etc/hosts'),
+  reader: createReportOnlyReader('/etc/hosts'),
 }
 
 /** Reports hosts whose /etc/hosts would not contain their own name. */
@@ -58,7 +58,7 @@ function validateHostsFileService(lab: Lab): readonly Finding[] {
   const { network } = service
   if (!lab.networks[network]) return [unknownNetworkError(lab, network, serviceLabPath('hosts', 'network'))]
   return collectFindings(serviceLabPath('hosts', 'hosts'), (report) => {
-    report.add(errorsForUnknownHostsInList(lab, service.hosts ?? [], report.location))
+    report.add(unknownHostErrors(lab, service.hosts ?? [], report.location))
     for (const host of selectServiceHosts(lab, service.hosts ?? ['nodes'])) {
       if (host.addresses[network] !== undefined) continue
       const message = `${host.name} has no address in "${network}", so its /etc/hosts would not contain its own name`

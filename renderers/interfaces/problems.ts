@@ -15,9 +15,9 @@ import {
   type InterfaceAddress,
 } from '../renderer.ts'
 import { findContainingSubnet } from '../shared/network/subnet.ts'
-import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
+import { unknownHostErrors } from '../shared/unknown-name.ts'
 import { isRoutedAttachment, listCustomLines } from '../shared/network/node-links.ts'
-import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { groupByKey } from '../shared/collections.ts'
 import {
@@ -43,7 +43,7 @@ export function validateInterfacesService(lab: Lab): readonly Finding[] {
   const nodes = hosts.filter(({ kind }) => kind === 'node')
   const listUses = indexBridgeUses(lab)
   return collectFindings(serviceLabPath('interfaces'), (report) => {
-    report.add(errorsForUnknownHostsInList(lab, service.hosts, report.at('hosts').location))
+    report.add(unknownHostErrors(lab, service.hosts, report.at('hosts').location))
     for (const { name } of hosts.filter(({ kind }) => kind === 'guest')) {
       const message = `"${name}" is a guest, so its network is configured by its node`
       report.at('hosts').error('interfaces-of-a-guest', message, 'list only nodes')
@@ -152,7 +152,7 @@ function reportIgnoredOptions(report: Reporter, lab: Lab, name: string): void {
   const members = selectServiceHosts(lab, [name]).filter(({ kind }) => kind === 'node')
   const help = `move them under the name of each node: ${members.map((node) => node.name).join(', ')}`
   if (members.length > 0) warn('unknown-host', `"${name}" is a group and not a node`, help)
-  else warn('unknown-host', `there is no node "${name}"`, formatDidYouMeanHelp(name, nodes, 'node'))
+  else warn('unknown-host', `there is no node "${name}"`, formatDidYouMean(name, nodes, 'node'))
 }
 
 function checkBridgeNames(report: Reporter, { node, created }: NodeInterfaces, names: readonly string[]): void {

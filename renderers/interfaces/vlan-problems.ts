@@ -1,6 +1,6 @@
 /** Checks that a node's VLAN devices and its guests' VLANs fit their bridges. */
 import { hostLabPath, type Host, type Lab } from '../renderer.ts'
-import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import { nodeBridgeName } from '../shared/network/attachments.ts'
 import { unique } from '../shared/collections.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
@@ -140,5 +140,5 @@ function unknownBridgeHelp(lab: Lab, name: string, known: readonly string[], exa
   const isNamed = Object.values(lab.networks).some(({ bridge, carrier }) => bridge === name && carrier === 'physical')
   if (isNamed && example !== undefined) return `${suggestBridge(example, name, false)}; do likewise for each node`
   if (known.length === 0) return `add  bridge: ${name}  to the nodes' physical network in networks.yaml`
-  return formatDidYouMeanHelp(name, known, 'bridge')
+  return formatDidYouMean(name, known, 'bridge')
 }

@@ -16,7 +16,7 @@ import {
   type PerHost,
   type Probe,
 } from '../renderer.ts'
-import { systemdUnitActiveProbe } from '../shared/units/systemd.ts'
+import { unitActiveProbe } from '../shared/units/systemd.ts'
 import { defineProbe } from '../shared/model/defaults.ts'
 import { unique } from '../shared/collections.ts'
 import { selectHostsInOrder, definePool, defineMember } from '../shared/service-members.ts'
@@ -124,7 +124,7 @@ function serverListProbe(name: string, servers: readonly string[]): Probe {
 }
 
 const agentProbes: readonly Probe[] = [
-  systemdUnitActiveProbe('k3s-agent.service', 60),
+  unitActiveProbe('k3s-agent.service', 60),
   defineProbe({
     title: 'the kubelet is well',
     run: ['curl', '-sS', '--fail', '--max-time', '2', 'http://127.0.0.1:10248/healthz'],

@@ -8,9 +8,9 @@ import {
   type Part,
 } from '../renderer.ts'
 import {
-  systemdDaemonReloadAction,
-  systemdUnitActiveProbe,
-  stopAndDisableUnitActions,
+  daemonReloadAction,
+  unitActiveProbe,
+  stopAndDisableActions,
   enableAndRestartActions,
   daemonReloadEffect,
 } from '../shared/units/systemd.ts'
@@ -45,9 +45,9 @@ export function k3sParts(host: string, settings: K3sSettings): readonly Part[] {
     // to be up. Servers must accept an agent token before the agents use it, so they come one layer earlier.
     layer: acceptsAgentToken ? layers.nameServices : layers.infrastructure,
     files,
-    onRemove: { ...onChange, acts: stopAndDisableUnitActions(unit) },
+    onRemove: { ...onChange, acts: stopAndDisableActions(unit) },
     needs,
-    probe: [systemdUnitActiveProbe(unit, 90)],
+    probe: [unitActiveProbe(unit, 90)],
   })
   const hooks = rejoinAddresses === undefined ? [] : [rejoinHook(rejoinAddresses)]
   if (acceptsAgentToken) hooks.push(passwdHook())
@@ -139,7 +139,7 @@ function rejoinHook(addresses: readonly string[]): StartHook {
   return {
     id: 'k3s.rejoin',
     files: [hookFile(script, rejoinScript.text), dropIn('rejoin', `/bin/sh ${script} ${addresses.join(' ')}`)],
-    onRemove: { ...noEffect, acts: [systemdDaemonReloadAction, removeOverride] },
+    onRemove: { ...noEffect, acts: [daemonReloadAction, removeOverride] },
   }
 }
 

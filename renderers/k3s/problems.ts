@@ -8,10 +8,10 @@ import {
   type Host,
   type Lab,
 } from '../renderer.ts'
-import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import { isIpAddress, subnetsOverlap } from '../shared/network/subnet.ts'
-import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
-import { firstHostAddressInNetwork } from '../shared/network/attachments.ts'
+import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
+import { firstIpInNetwork } from '../shared/network/attachments.ts'
 import { selectHostsInOrder, checkSeparateNodes } from '../shared/service-members.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { k3sAgentTokenSecretId } from './parts.ts'
@@ -25,8 +25,8 @@ export function validateK3sService(lab: Lab): readonly Finding[] {
   const servers = selectHostsInOrder(lab, service.servers)
   const agents = selectServiceHosts(lab, service.agents ?? [])
   return collectFindings(serviceLabPath('k3s'), (report) => {
-    report.add(errorsForUnknownHostsInList(lab, service.servers, report.at('servers').location))
-    report.add(errorsForUnknownHostsInList(lab, service.agents ?? [], report.at('agents').location))
+    report.add(unknownHostErrors(lab, service.servers, report.at('servers').location))
+    report.add(unknownHostErrors(lab, service.agents ?? [], report.at('agents').location))
     checkAddresses(report, lab, service, [...servers, ...agents])
     checkAgents(report.at('agents'), service, servers, agents)
     checkServerPlacement(report.at('servers'), service, servers)
@@ -40,13 +40,13 @@ function checkAddresses(report: Reporter, lab: Lab, { network: name, api }: K3sS
   const network = lab.networks[name]
   if (network === undefined) return report.add([unknownNetworkError(lab, name, report.at('network').location)])
   for (const host of hosts) {
-    if (firstHostAddressInNetwork(host, name) !== null) continue
+    if (firstIpInNetwork(host, name) !== null) continue
     const message = `${host.name} runs k3s but has no IPv4 address in "${name}"`
     const help = `give ${host.name} an IPv4 address in "${name}"`
     report.about(hostLabPath(host, 'addresses')).keyError('k3s-without-address', message, help)
   }
   if (api !== undefined && virtualIps(network, api).length === 0) {
-    const help = formatDidYouMeanHelp(api, Object.keys(network.virtual ?? {}), 'name under "virtual:" in networks.yaml')
+    const help = formatDidYouMean(api, Object.keys(network.virtual ?? {}), 'name under "virtual:" in networks.yaml')
     report.at('api').error('unknown-virtual-address', `network "${name}" has no virtual IP "${api}"`, help)
   }
 }

@@ -9,7 +9,7 @@ import {
   type Lab,
   type PerHost,
 } from '../renderer.ts'
-import { firstHostAddressInNetwork } from '../shared/network/attachments.ts'
+import { firstIpInNetwork } from '../shared/network/attachments.ts'
 import { selectHostsInOrder } from '../shared/service-members.ts'
 import { omitUndefined } from '../shared/collections.ts'
 import type { K3sService } from './schema.ts'
@@ -53,7 +53,7 @@ export function k3sSettingsByHost(lab: Lab): PerHost<K3sSettings> {
   const { network, api, datastore = [], disable = [] } = service
   const withAddresses = (hosts: readonly Host[]) =>
     hosts.flatMap((host) => {
-      const address = firstHostAddressInNetwork(host, network)
+      const address = firstIpInNetwork(host, network)
       return address === null ? [] : [{ name: host.name, kind: host.kind, address }]
     })
   const servers = withAddresses(selectHostsInOrder(lab, service.servers))
@@ -83,7 +83,7 @@ function datastoreDependencies(lab: Lab, urls: readonly string[]): Pick<K3sClust
   const stores = urls.flatMap((url) => {
     const [, ip = '', port] = /\/\/(.*):(\d+)/.exec(url) ?? []
     const host = Object.values(lab.hosts).find((candidate) =>
-      Object.keys(candidate.addresses).some((name) => firstHostAddressInNetwork(candidate, name) === ip),
+      Object.keys(candidate.addresses).some((name) => firstIpInNetwork(candidate, name) === ip),
     )
     return host === undefined ? [] : [tcpPortId(Number(port), host.name)]
   })

@@ -8,7 +8,7 @@ import {
 } from '../renderer.ts'
 import { groupByKey, sortedEntries, unique, filterValues } from '../shared/collections.ts'
 import type { GroupMember } from '../shared/model/group.ts'
-import { systemdUnitDependencyId, systemdUnitActiveProbe } from '../shared/units/systemd.ts'
+import { systemdUnitDependencyId, unitActiveProbe } from '../shared/units/systemd.ts'
 import { interfaceAddressProbe } from '../shared/network/probes.ts'
 import type { KeepalivedHosts, KeepalivedSettings, VrrpInstance } from './settings.ts'
 
@@ -51,7 +51,7 @@ function groupMember(router: string, host: string, settings: KeepalivedSettings)
 
 export function keepalivedProbes(instances: readonly VrrpInstance[]): readonly Probe[] {
   const addressProbes = instances.map((instance) => interfaceAddressProbe(instance.source, instance.interface, 10))
-  return [systemdUnitActiveProbe('keepalived.service', 10), ...addressProbes]
+  return [unitActiveProbe('keepalived.service', 10), ...addressProbes]
 }
 
 function singleOwnerCheck(ip: string): AgreementCheck {

@@ -16,7 +16,7 @@ import {
   type Flow,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { stopAndDisableUnitActions, renderSystemdDropIn, daemonReloadEffect } from '../shared/units/systemd.ts'
+import { stopAndDisableActions, renderSystemdDropIn, daemonReloadEffect } from '../shared/units/systemd.ts'
 import { unique, sortedEntries, groupByKey } from '../shared/collections.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
@@ -90,7 +90,7 @@ function parts(host: string, settings: KeepalivedSettings): readonly Part[] {
     id: 'keepalived',
     layer: layers.infrastructure,
     files: [config, ...keepalivedUnitFiles(settings, from)],
-    onRemove: { acts: stopAndDisableUnitActions(unit), interrupts, maxSeconds: 5 },
+    onRemove: { acts: stopAndDisableActions(unit), interrupts, maxSeconds: 5 },
     needs: { packages: { keepalived: '/usr/sbin/keepalived' }, directories: ['/etc/keepalived'] },
     check: [
       // "keepalived -t" exits with 0 if the file is missing.

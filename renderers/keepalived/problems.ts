@@ -10,11 +10,11 @@ import {
   type Lab,
   type Host,
 } from '../renderer.ts'
-import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import { unknownHostError, unknownNetworkError } from '../shared/unknown-name.ts'
 import { unique } from '../shared/collections.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
-import { firstHostAddressInNetwork } from '../shared/network/attachments.ts'
+import { firstIpInNetwork } from '../shared/network/attachments.ts'
 import { routerVipName, keepalivedConfPath, type VrrpRouter } from './settings.ts'
 import type { KeepalivedService } from './schema.ts'
 import { hasBalancedBraces, splitKeepalivedStatements } from './custom-lines.ts'
@@ -48,7 +48,7 @@ function checkVirtualAddress(report: Reporter, router: VrrpRouter, lab: Lab): vo
     const help = `add "router:" with a free address to "${router.network}" in networks.yaml`
     return report.at('network').error('no-virtual-address', message, help)
   }
-  const help = formatDidYouMeanHelp(vip, Object.keys(network.virtual ?? {}), 'name under "virtual:" in networks.yaml')
+  const help = formatDidYouMean(vip, Object.keys(network.virtual ?? {}), 'name under "virtual:" in networks.yaml')
   report.at('address').error('unknown-virtual-address', `network "${network.name}" has no virtual IP "${vip}"`, help)
 }
 
@@ -69,7 +69,7 @@ function checkMemberAddresses(report: Reporter, router: VrrpRouter, host: Host, 
   const vip = routerVipName(router)
   const role = vip === 'router' ? 'is a router' : `can take over the virtual IP "${vip}"`
   for (const family of unique(virtualIps(lab.networks[network], vip).map((ip) => (ip.includes(':') ? 6 : 4)))) {
-    if (firstHostAddressInNetwork(host, network, family) !== null) continue
+    if (firstIpInNetwork(host, network, family) !== null) continue
     const message = `${host.name} ${role} in "${network}" but has no IPv${family} address there, which VRRP requires`
     report.keyError('router-without-address', message, `give ${host.name} an IPv${family} address in "${network}"`)
   }

@@ -1,5 +1,5 @@
 /** Derives each host's VRRP instances from the routers of the lab. */
-import { nodeInterfaceNameForNetwork } from '../shared/network/attachments.ts'
+import { nodeInterfaceName } from '../shared/network/attachments.ts'
 import { isAsFound, virtualIps, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import { subnetPrefixLength, findContainingSubnet } from '../shared/network/subnet.ts'
 import { unique, sortedEntries, omitUndefined, unlessEmpty } from '../shared/collections.ts'
@@ -124,8 +124,7 @@ function buildInstance(lab: Lab, name: string, router: VrrpRouter, family: 4 | 6
   const vips = virtualIps(network, routerVipName(router)).filter((ip) => ip.includes(':') === (family === 6))
   const own = addressesInFamily(host, router.network, family)
   const [source] = own
-  const nic =
-    host.kind === 'guest' ? (router.interface ?? 'eth0') : nodeInterfaceNameForNetwork(lab, host, router.network)
+  const nic = host.kind === 'guest' ? (router.interface ?? 'eth0') : nodeInterfaceName(lab, host, router.network)
   if (vips.length === 0 || source === undefined || nic === null) return null
   const carrier = host.kind === 'node' && !preempt ? (network?.interface ?? nic) : nic
   const others = Object.keys(priorities).filter((other) => other !== host.name)

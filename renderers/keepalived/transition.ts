@@ -1,7 +1,7 @@
 /** Compares the routers before and after a change, and plans its rollout. */
 import { isDeepStrictEqual } from 'node:util'
 import type { Id, LockstepMove, RolloutTransition, HostEffect, HostAction } from '../renderer.ts'
-import { systemdDaemonReloadAction } from '../shared/units/systemd.ts'
+import { daemonReloadAction } from '../shared/units/systemd.ts'
 import { unique } from '../shared/collections.ts'
 import { setDifference } from '../shared/model/lab-effect.ts'
 import type { VrrpInstance, KeepalivedHosts } from './settings.ts'
@@ -48,7 +48,7 @@ interface Update {
 
 const unit = 'keepalived.service'
 
-const startActions: readonly HostAction[] = [systemdDaemonReloadAction, { unit, do: 'enable' }, { unit, do: 'start' }]
+const startActions: readonly HostAction[] = [daemonReloadAction, { unit, do: 'enable' }, { unit, do: 'start' }]
 
 /** A reload preserves the state of the remaining instances, and "start" does nothing if keepalived is running. */
 export function keepalivedReload(interrupts: readonly Id[]): HostEffect {
@@ -233,7 +233,7 @@ function startBackup(host: string, { before, after }: Update): HostEffect {
 
 /** Interrupts the routers that keepalived treats as new instances, which any router of a hand-written file may be. */
 function reloadMaster(master: string, changes: readonly RouterChange[], update: Update): HostEffect {
-  const acts: readonly HostAction[] = [systemdDaemonReloadAction, { unit, do: 'reload' }]
+  const acts: readonly HostAction[] = [daemonReloadAction, { unit, do: 'reload' }]
   const removed = removedMemberIds(master, update)
   const recreated: Id[] = []
   for (const { host, previous, next } of changes) {

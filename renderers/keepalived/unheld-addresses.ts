@@ -10,7 +10,7 @@ import {
   type Json,
   type Lab,
 } from '../renderer.ts'
-import { listInheritedGateways, firstHostAddressInNetwork } from '../shared/network/attachments.ts'
+import { listInheritedGateways, firstIpInNetwork } from '../shared/network/attachments.ts'
 import { listCustomInterfaceAddresses } from '../shared/network/node-links.ts'
 import { unique, filterValues } from '../shared/collections.ts'
 import { keyWarningFinding } from '../shared/model/findings.ts'
@@ -134,7 +134,7 @@ function suggestRouter(
   const canHold = (host: Host) =>
     isManagedHost(host) &&
     (name !== 'router' || host.kind === 'node') &&
-    ips.every((ip) => firstHostAddressInNetwork(host, network, ip.includes(':') ? 6 : 4) !== null)
+    ips.every((ip) => firstIpInNetwork(host, network, ip.includes(':') ? 6 : 4) !== null)
   const hosts = [listeners, listNodes(lab), Object.values(lab.hosts)]
     .map((candidates) => unique(candidates.filter(canHold)).slice(0, 20))
     .find(({ length }) => length > 0)

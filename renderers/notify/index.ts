@@ -19,8 +19,8 @@ import {
   hostPart,
   plainFile,
   unitFile,
-  stopAndDisableUnitActions,
-  systemdUnitActiveProbe,
+  stopAndDisableActions,
+  unitActiveProbe,
   enableAndRestartActions,
 } from '../shared/units/systemd.ts'
 import { unique } from '../shared/collections.ts'
@@ -89,7 +89,7 @@ function senderPart(settings: NotifySettings): Part {
     unitFile(origin, timer, senderTimer, enableAndRestartActions(timer)),
   ]
   const removalActions: readonly HostAction[] = [
-    ...stopAndDisableUnitActions(timer),
+    ...stopAndDisableActions(timer),
     { unit: 'quorate-notify.service', do: 'stop' },
     { run: ['sh', '-c', 'rm -rf "${QUORATE_ROOT-}/var/lib/quorate-notify" "${QUORATE_ROOT-}/run/quorate-notify"'] },
   ]
@@ -98,7 +98,7 @@ function senderPart(settings: NotifySettings): Part {
     ...hostPart('notify', files, removalActions),
     afterwards: 'the host sends no alerts',
     needs: { packages, directories: [] },
-    probe: [systemdUnitActiveProbe(timer, 10)],
+    probe: [unitActiveProbe(timer, 10)],
   }
 }
 
@@ -117,8 +117,8 @@ function exchangePart(settings: NotifySettings): Part {
     unitFile(origin, 'quorate-notify@.service', answerService, []),
     unitFile(origin, socket, formatExchangeSocket(settings), enableAndRestartActions(socket)),
   ]
-  const part = hostPart('notify.exchange', files, stopAndDisableUnitActions(socket))
-  return { ...part, probe: [systemdUnitActiveProbe(socket, 10)] }
+  const part = hostPart('notify.exchange', files, stopAndDisableActions(socket))
+  return { ...part, probe: [unitActiveProbe(socket, 10)] }
 }
 
 /** FreeBind lets the socket listen before a VPN has added the address. The trigger limit would close it for good. */

@@ -9,7 +9,7 @@ import {
   type Lab,
   type Renderer,
 } from '../renderer.ts'
-import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import { findSwitchOnText, powerSettingsByHost, type PowerSettings } from '../shared/power/power-settings.ts'
 import { renderPowerParts } from '../shared/power/power-parts.ts'
 import { inflect } from '../shared/words.ts'
@@ -39,7 +39,7 @@ function validateSwitchOn(lab: Lab): readonly Finding[] {
   const unlisted = names.filter((name) => findSwitchOnText(lab, name) === undefined)
   return collectFindings(serviceLabPath('power', 'switchOn'), (report) => {
     for (const key of unknown) {
-      const help = formatDidYouMeanHelp(key, [...names, 'nodes'], 'node')
+      const help = formatDidYouMean(key, [...names, 'nodes'], 'node')
       report.at(key).keyError('unknown-host', `"${key}" is not a node or a group of nodes`, help)
     }
     if (unknown.length > 0 || unlisted.length === 0) return

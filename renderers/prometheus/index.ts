@@ -2,7 +2,7 @@
  * Renderer for Prometheus: node exporters on the hosts, servers with alerts derived from the lab, and Alertmanager for
  * notifications.
  */
-import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
+import { createReportOnlyReader } from '../shared/report-only-reader.ts'
 import {
   hostSourceAddresses,
   fullMeshFlow,
@@ -54,7 +54,7 @@ export const prometheus: Renderer<PrometheusSettings> = {
   rollback: prometheusRollbackScope,
   reloadCheck: prometheusReloadCheck,
   hasIndependentSecrets: true,
-  reader: createReportOnlyImportReader('/etc/prometheus/*.yml'),
+  reader: createReportOnlyReader('/etc/prometheus/*.yml'),
 }
 
 /**

@@ -14,10 +14,10 @@ import { formatHostAndPort } from '../shared/service-members.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import {
-  stopAndDisableUnitActions,
-  systemdUnitActiveProbe,
+  stopAndDisableActions,
+  unitActiveProbe,
   renderSystemdDropIn,
-  systemdDaemonReloadAction,
+  daemonReloadAction,
   daemonReloadEffect,
   enableAndRestartActions,
   startAndReloadActions,
@@ -85,7 +85,7 @@ function serverPart(context: HostContext, server: PrometheusServerSettings): Par
       defineFile({ path: alertRuleTestsPath, text: renderRuleTests(server), from, onChange: noEffect }),
       waitForInterfaceDropIn(context, unit),
     ],
-    onRemove: { acts: stopAndDisableUnitActions(unit), interrupts, maxSeconds: 20 },
+    onRemove: { acts: stopAndDisableActions(unit), interrupts, maxSeconds: 20 },
     needs: { packages: { prometheus: '/usr/bin/prometheus' }, directories: ['/etc/prometheus'] },
     check: [
       configCheck(`promtool accepts ${prometheusConfigPath}`, ['promtool', 'check', 'config', prometheusConfigPath]),
@@ -119,7 +119,7 @@ function alertmanagerPart(context: HostContext, { peers, receiver }: Alertmanage
       ...Object.entries(texts).map(([path, text]) => defineFile({ path, text, ...restricted })),
       waitForInterfaceDropIn(context, unit),
     ],
-    onRemove: { acts: stopAndDisableUnitActions(unit), interrupts, maxSeconds: 20 },
+    onRemove: { acts: stopAndDisableActions(unit), interrupts, maxSeconds: 20 },
     needs: { packages, directories: ['/etc/prometheus'] },
     check: [configCheck(`amtool accepts ${config}`, ['amtool', 'check-config', config])],
     probe: prometheusReadyProbes('alertmanager', host, address),
@@ -141,13 +141,13 @@ function exporterPart(context: HostContext, facts: readonly MonitoredFact[]): Pa
       waitForInterfaceDropIn(context, unit),
       ...renderFactsFiles(context, facts),
     ],
-    onRemove: { acts: [unit, factsTimerUnit].flatMap(stopAndDisableUnitActions), interrupts, maxSeconds: 5 },
+    onRemove: { acts: [unit, factsTimerUnit].flatMap(stopAndDisableActions), interrupts, maxSeconds: 5 },
     needs: { packages, directories: [textfileDirectory] },
     // node exporter cannot check its arguments in advance. It exits on an invalid one, which the probe detects.
     probe: [
-      systemdUnitActiveProbe(unit, 10),
+      unitActiveProbe(unit, 10),
       tcpListenProbe(`node exporter listens at ${socket}`, socket),
-      systemdUnitActiveProbe(factsTimerUnit, 10),
+      unitActiveProbe(factsTimerUnit, 10),
       factsFreshProbe,
     ],
   })
@@ -194,12 +194,12 @@ function waitForInterfaceDropIn(context: HostContext, unit: string): ManagedFile
 
 /** A restart is needed because arguments are read only at startup. */
 function restartEffect(unit: string, interrupts: readonly string[], maxSeconds: number): HostEffect {
-  return { acts: [systemdDaemonReloadAction, ...enableAndRestartActions(unit)], interrupts, maxSeconds }
+  return { acts: [daemonReloadAction, ...enableAndRestartActions(unit)], interrupts, maxSeconds }
 }
 
 /** Sends SIGHUP. An invalid file would leave the old configuration active, but the check has already validated it. */
 function reloadEffect(unit: string): HostEffect {
-  return { acts: [systemdDaemonReloadAction, ...startAndReloadActions(unit)], interrupts: [], maxSeconds: 1 }
+  return { acts: [daemonReloadAction, ...startAndReloadActions(unit)], interrupts: [], maxSeconds: 1 }
 }
 
 function configCheck(title: string, run: readonly string[]): Probe {
@@ -215,7 +215,7 @@ export function prometheusReadyProbes(daemon: PrometheusDaemon, host: string, ad
       ? ['promtool', 'query', 'instant', url, 'vector(1)']
       : ['amtool', `--alertmanager.url=${url}`, 'cluster', 'show']
   // Prometheus may need to load days of samples.
-  return [systemdUnitActiveProbe(prometheusUnits[daemon], 10), defineProbe({ title, run, withinSeconds: 60 })]
+  return [unitActiveProbe(prometheusUnits[daemon], 10), defineProbe({ title, run, withinSeconds: 60 })]
 }
 
 export function prometheusMemberId(daemon: PrometheusDaemon | 'node-exporter', host: string): string {

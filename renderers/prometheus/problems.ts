@@ -11,9 +11,9 @@ import {
   type Lab,
 } from '../renderer.ts'
 import { isIpAddress } from '../shared/network/subnet.ts'
-import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
+import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
 import { listMessageTargets, hasSecretInUrl, hasLoginInUrl } from '../shared/health/alert-targets.ts'
-import { firstHostAddressInNetwork } from '../shared/network/attachments.ts'
+import { firstIpInNetwork } from '../shared/network/attachments.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { setDifference } from '../shared/model/lab-effect.ts'
 import { isWatchedByProxmoxService } from '../shared/health/health-check.ts'
@@ -34,7 +34,7 @@ export function validatePrometheusService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<PrometheusService>(lab, 'prometheus')
   if (service === null) return []
   const unknown = hostLists(service).flatMap(({ list, at }) =>
-    errorsForUnknownHostsInList(lab, list, serviceLabPath('prometheus', ...at)),
+    unknownHostErrors(lab, list, serviceLabPath('prometheus', ...at)),
   )
   if (lab.networks[service.network] === undefined)
     return [unknownNetworkError(lab, service.network, serviceLabPath('prometheus', 'network')), ...unknown]
@@ -92,7 +92,7 @@ function reportMissingAddress(report: Reporter, lab: Lab, host: Host, network: s
   }
   // All hosts use one address family, so another, IPv6-only host can force the choice of IPv6.
   const attached = Object.values(lab.hosts).filter(({ addresses }) => addresses[network] !== undefined)
-  const other = attached.find((each) => firstHostAddressInNetwork(each, network, 4) === null)?.name ?? 'another host'
+  const other = attached.find((each) => firstIpInNetwork(each, network, 4) === null)?.name ?? 'another host'
   const message = `${host.name} has no IPv6 address in "${network}" and ${other} has no IPv4 address, so they cannot reach each other`
   report.at(network).error('no-common-family', message, 'give both hosts an address of the same IP version')
 }

@@ -1,5 +1,5 @@
 /** Derives from the lab what each Prometheus server scrapes, and what each host reports about itself. */
-import { nodeInterfaceNameForNetwork, firstHostAddressInNetwork } from '../shared/network/attachments.ts'
+import { nodeInterfaceName, firstIpInNetwork } from '../shared/network/attachments.ts'
 import {
   serviceDefinition,
   isHostSelected,
@@ -120,7 +120,7 @@ export function prometheusSettingsByHost(lab: Lab): PerHost<PrometheusSettings> 
       kind: host.kind,
       network: service.network,
       address: monitoringAddress(lab, service, host) ?? '',
-      interface: nodeInterfaceNameForNetwork(lab, host, service.network),
+      interface: nodeInterfaceName(lab, host, service.network),
       server: servers.has(host) ? server : null,
       alertmanager: servers.has(host) ? alertmanagerSettings(lab, service, host) : null,
       facts: exporters.has(host) ? listFacts(lab, service, host) : null,
@@ -230,7 +230,7 @@ export function listScrapedHosts(lab: Lab, service: PrometheusService, names: re
 
 /** Returns the host's address in the monitoring network, in the family that all hosts share, or null if it has none. */
 export function monitoringAddress(lab: Lab, service: PrometheusService, host: Host): string | null {
-  return firstHostAddressInNetwork(host, service.network, cachedFamily(lab, service))
+  return firstIpInNetwork(host, service.network, cachedFamily(lab, service))
 }
 
 const familyCache = new WeakMap<PrometheusService, { readonly hosts: Lab['hosts']; readonly family: 4 | 6 }>()

@@ -1,5 +1,5 @@
 import type { Lab } from '../renderer.ts'
-import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import type { Reporter } from '../shared/model/findings.ts'
 import { selectGuestsByNameOrTag, listLabGuests } from './definition.ts'
 import type { ProxmoxService } from './schema.ts'
@@ -35,5 +35,5 @@ function suggestVmidPath(lab: Lab, name: string): string {
   if (vmidPaths.length > 1)
     return `write an entry for each of ${vmidPaths.join(', ')}, or add the guests to a pool and write /pool/NAME`
   const guests = listLabGuests(lab).map((host) => host.name)
-  return `write the VMID, for example /vms/106; ${formatDidYouMeanHelp(name, guests, 'guest')}`
+  return `write the VMID, for example /vms/106; ${formatDidYouMean(name, guests, 'guest')}`
 }

@@ -14,7 +14,7 @@ import {
   findBackupInterval,
   minBackupKeyBytes,
 } from '../shared/model/backups.ts'
-import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import type { Reporter } from '../shared/model/findings.ts'
 import { filterValues } from '../shared/collections.ts'
 import type { ProxmoxService } from './schema.ts'
@@ -102,7 +102,7 @@ export function checkBackups(report: Reporter, lab: Lab): void {
   const backupStorages = Object.keys(filterValues(storage, ({ content }) => content.includes('backup')))
   if (target === undefined || !backupStorages.includes(id)) {
     const message = `there is no storage "${id}" with "backup" in its content`
-    return item.error('backups-nowhere', message, formatDidYouMeanHelp(id, backupStorages, 'backup storage'))
+    return item.error('backups-nowhere', message, formatDidYouMean(id, backupStorages, 'backup storage'))
   }
   checkSelection(report.at('backups'), lab, backups)
   if (target.nodes !== undefined) checkStorageNodes(report.at('storage', id, 'nodes'), lab, id, target.nodes)
@@ -116,7 +116,7 @@ function checkSelection(report: Reporter, lab: Lab, { all = false, exclude = [] 
     const names = listGuestNamesAndTags(lab)
     for (const [index, name] of exclude.entries()) {
       if (typeof name === 'number' || names.includes(name)) continue
-      const help = formatDidYouMeanHelp(name, names, 'guest')
+      const help = formatDidYouMean(name, names, 'guest')
       report.at('exclude', index).error('unknown-guest', `there is no guest or tag "${name}"`, help)
     }
   } else if (exclude.length > 0) {

@@ -1,6 +1,6 @@
 /** Validates the storages in services/proxmox.yaml. */
 import type { Lab } from '../renderer.ts'
-import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
 import { unknownNetworkError } from '../shared/unknown-name.ts'
 import { inflect } from '../shared/words.ts'
@@ -66,7 +66,7 @@ function checkNodes(report: Reporter, { nodes = [] }: Storage, lab: Lab): void {
   const known = proxmoxNodeNames(lab)
   for (const [index, name] of nodes.entries()) {
     if (known.includes(name)) continue
-    const help = formatDidYouMeanHelp(name, known, 'node')
+    const help = formatDidYouMean(name, known, 'node')
     report.at('nodes', index).error('unknown-node', `there is no Proxmox VE node "${name}"`, help)
   }
 }
@@ -80,7 +80,7 @@ function checkNfsNetwork(report: Reporter, { id, nfs, nodes }: Storage, lab: Lab
   const isInSubnet = isIpAddress(server) && findContainingSubnet(server, network.subnets) !== null
   if (nfsServerAddress(lab, nfs) === undefined && !isInSubnet) {
     const message = `"${server}" is neither a host in the network "${name}" nor an address in its subnets`
-    const help = formatDidYouMeanHelp(server, Object.keys(lab.hosts).filter(isConnected), `host in "${name}"`)
+    const help = formatDidYouMean(server, Object.keys(lab.hosts).filter(isConnected), `host in "${name}"`)
     return report.at('nfs', 'server').error('share-not-in-network', message, help)
   }
   const unconnected = proxmoxNodeNames(lab).filter((node) => (nodes?.includes(node) ?? true) && !isConnected(node))

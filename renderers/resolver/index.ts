@@ -1,5 +1,5 @@
 /** Renders /etc/resolv.conf, or configures systemd-resolved, which owns that file on Ubuntu. */
-import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
+import { createReportOnlyReader } from '../shared/report-only-reader.ts'
 import { renderPveIgnoreMarkerFile, isProxmoxContainer } from '../shared/lxc-on-proxmox.ts'
 import {
   filesAndUnitsRollback,
@@ -23,8 +23,8 @@ import { template } from '../shared/templates/template.ts'
 import { definePart, defineFile } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
-import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
-import { systemdUnitActiveProbe } from '../shared/units/systemd.ts'
+import { unknownHostErrors } from '../shared/unknown-name.ts'
+import { unitActiveProbe } from '../shared/units/systemd.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import file from './resolv.conf.njk'
 import schema from './schema.json' with { type: 'json' }
@@ -52,7 +52,7 @@ export const resolver: Renderer<ResolvConfSettings> = {
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
-  reader: createReportOnlyImportReader('/etc/resolv.conf'),
+  reader: createReportOnlyReader('/etc/resolv.conf'),
 }
 
 /** Reports invalid server addresses, and nodes that cannot resolve names while the lab's own resolvers are down. */
@@ -60,7 +60,7 @@ function validateResolverService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<ResolverService>(lab, 'resolver')
   if (service === null) return []
   return collectFindings(serviceLabPath('resolver', 'servers'), (report) => {
-    report.add(errorsForUnknownHostsInList(lab, service.hosts, serviceLabPath('resolver', 'hosts')))
+    report.add(unknownHostErrors(lab, service.hosts, serviceLabPath('resolver', 'hosts')))
     for (const [index, ip] of service.servers.entries()) {
       if (isIpAddress(ip)) continue
       report.at(index).error('not-an-address', `"${ip}" is not an IP address`, 'use the IP address of the DNS server')
@@ -133,7 +133,7 @@ function systemdResolvedPart(host: string, { kind, domain, servers }: ResolvConf
   // "~." makes these servers take precedence over those that netplan sets for an interface (resolved.conf(5)).
   const text = template(resolvedConf, { servers, domains: domain === null ? ['~.'] : [domain, '~.'] })
   const files = [defineFile({ path: '/etc/systemd/resolved.conf.d/quorate.conf', text, from, onChange: restart })]
-  const probe = [systemdUnitActiveProbe(unit, 10)]
+  const probe = [unitActiveProbe(unit, 10)]
   // No package is needed. Every Ubuntu has systemd-resolved, and in 22.04 it is not a package of its own.
   return definePart({ id: 'resolver.resolved', layer: layers.nameServices, files, onRemove: restart, probe })
 }

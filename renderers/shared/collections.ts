@@ -54,7 +54,7 @@ export function groupByKey<T, K>(items: Iterable<T>, getKey: (item: T) => K): Re
 }
 
 /** A comparator for `sort` that does not depend on the locale. */
-export function compareStringsByCodeUnit(a: string, b: string): number {
+export function compareStrings(a: string, b: string): number {
   if (a === b) return 0
   return a < b ? -1 : 1
 }

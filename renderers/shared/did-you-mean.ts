@@ -3,7 +3,7 @@ import { joinWithOr } from './words.ts'
 import { unique } from './collections.ts'
 
 /** Returns the closest candidate within `limit` edits, or null. Ties go to the first candidate in code-unit order. */
-export function closestNameByEditDistance(
+export function findClosestName(
   word: string,
   candidates: readonly string[],
   limit = defaultEditLimit(word),
@@ -15,7 +15,7 @@ export function closestNameByEditDistance(
  * Returns a help text for an unknown name, with the closest matches or else the valid names. `kind` is the expected
  * kind of name, such as "network".
  */
-export function formatDidYouMeanHelp(word: string, candidates: readonly string[], kind: string): string {
+export function formatDidYouMean(word: string, candidates: readonly string[], kind: string): string {
   const matches = closestMatches(word, candidates, defaultEditLimit(word))
   if (matches.length > 0 && matches.length <= 3)
     return `did you mean ${joinWithOr(matches.map((name) => `"${name}"`))}?`

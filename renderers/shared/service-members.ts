@@ -2,7 +2,7 @@
 import type { Lab, Host } from '../renderer.ts'
 import { unique } from './collections.ts'
 import { selectServiceHosts, type Id } from './model/lab.ts'
-import { firstHostAddressInNetwork } from './network/attachments.ts'
+import { firstIpInNetwork } from './network/attachments.ts'
 import type { Reporter } from './model/findings.ts'
 import { networkAttachmentId, type Probe, type GroupMember, type Group } from './model/group.ts'
 
@@ -14,14 +14,14 @@ export function selectHostsInOrder(lab: Lab, names: readonly string[]): readonly
 /** Returns 4 unless a host has only IPv6, because hosts cannot reach each other across families. */
 export function commonAddressFamily(hosts: readonly Host[], network: string): 4 | 6 {
   const attached = hosts.filter((host) => (host.addresses[network]?.addresses.length ?? 0) > 0)
-  return attached.some((host) => firstHostAddressInNetwork(host, network, 4) === null) ? 6 : 4
+  return attached.some((host) => firstIpInNetwork(host, network, 4) === null) ? 6 : 4
 }
 
 /** Returns the addresses of two hosts in a family that both have. IPv4 is preferred. */
 export function findAddressPair(host: Host, peer: Host, network: string): { from: string; to: string } | null {
   for (const family of [4, 6] as const) {
-    const from = firstHostAddressInNetwork(host, network, family)
-    const to = firstHostAddressInNetwork(peer, network, family)
+    const from = firstIpInNetwork(host, network, family)
+    const to = firstIpInNetwork(peer, network, family)
     if (from !== null && to !== null) return { from, to }
   }
   return null

@@ -2,24 +2,24 @@
 import type { Finding } from '../renderer.ts'
 import { builtinHostGroups, unknownHostNames, type Lab, type LabPath } from './model/lab.ts'
 import { errorFinding, keyErrorFinding, collectFindings } from './model/findings.ts'
-import { formatDidYouMeanHelp } from './did-you-mean.ts'
+import { formatDidYouMean } from './did-you-mean.ts'
 
 export function unknownNetworkError(lab: Lab, name: string, at: LabPath): Finding {
-  const help = formatDidYouMeanHelp(name, Object.keys(lab.networks), 'network in networks.yaml')
+  const help = formatDidYouMean(name, Object.keys(lab.networks), 'network in networks.yaml')
   return errorFinding('unknown-network', at, `there is no network "${name}"`, help)
 }
 
 /** Reports an unknown host name that is used as a YAML key. `validNames` are the hosts allowed there. */
 export function unknownHostError(validNames: readonly string[], name: string, at: LabPath): Finding {
-  const help = formatDidYouMeanHelp(name, validNames, 'host')
+  const help = formatDidYouMean(name, validNames, 'host')
   return keyErrorFinding('unknown-host', at, `there is no host "${name}"`, help)
 }
 
 /** Returns an error for each entry in a list of hosts and groups that matches no host. */
-export function errorsForUnknownHostsInList(lab: Lab, names: readonly string[], at: LabPath): readonly Finding[] {
+export function unknownHostErrors(lab: Lab, names: readonly string[], at: LabPath): readonly Finding[] {
   return collectFindings(at, (report) => {
     for (const name of unknownHostNames(lab, names)) {
-      const help = formatDidYouMeanHelp(name, listHostAndGroupNames(lab), 'host')
+      const help = formatDidYouMean(name, listHostAndGroupNames(lab), 'host')
       report.at(names.indexOf(name)).error('unknown-host', `there is no host and no group "${name}"`, help)
     }
   })

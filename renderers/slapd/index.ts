@@ -2,7 +2,7 @@
  * Renderer for slapd, an LDAP directory in which other services look up users. The lab manages the servers but not the
  * user entries.
  */
-import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
+import { createReportOnlyReader } from '../shared/report-only-reader.ts'
 import {
   filesAndUnitsRollback,
   hostLabPath,
@@ -17,12 +17,8 @@ import {
   type Flow,
   type RolloutTransition,
 } from '../renderer.ts'
-import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
-import {
-  firstHostAddressInNetwork,
-  nodeInterfaceNameForNetwork,
-  listIpsInNetwork,
-} from '../shared/network/attachments.ts'
+import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
+import { firstIpInNetwork, nodeInterfaceName, listIpsInNetwork } from '../shared/network/attachments.ts'
 import { selectHostsInOrder, defineMember, definePool } from '../shared/service-members.ts'
 import { collectFindings } from '../shared/model/findings.ts'
 import { sortedEntries } from '../shared/collections.ts'
@@ -53,7 +49,7 @@ export const slapd: Renderer<SlapdSettings> = {
   groups,
   transition: slapdRolloutStrategy,
   rollback: filesAndUnitsRollback,
-  reader: createReportOnlyImportReader('/etc/ldap/slapd.conf'),
+  reader: createReportOnlyReader('/etc/ldap/slapd.conf'),
 }
 
 /** Finds servers that have no address or could not replicate from each other. */
@@ -68,10 +64,10 @@ export function validateSlapdService(lab: Lab): readonly Finding[] {
   // server rejects (tested with 2.5.13).
   const kind = servers.length > 1 ? 'IPv4 address' : 'address'
   const missing = servers.filter((host) =>
-    servers.length > 1 ? firstHostAddressInNetwork(host, network) === null : host.addresses[network] === undefined,
+    servers.length > 1 ? firstIpInNetwork(host, network) === null : host.addresses[network] === undefined,
   )
   return collectFindings(serviceLabPath('slapd', 'hosts'), (report) => {
-    report.add(errorsForUnknownHostsInList(lab, hosts, report.location))
+    report.add(unknownHostErrors(lab, hosts, report.location))
     for (const host of missing) {
       const message = `${host.name} runs slapd for "${network}" but has no ${kind} in that network`
       const help = `give ${host.name} an ${kind} in "${network}", or choose another network`
@@ -99,11 +95,11 @@ function slapdSettingsByHost(lab: Lab): PerHost<SlapdSettings> {
   const [main] = servers
   if (main === undefined) return {}
   const readers = sortedEntries(service.readers ?? {}).map(([name, secret]) => ({ name, secret }))
-  const source = servers.length > 1 ? firstHostAddressInNetwork(main, network) : null
+  const source = servers.length > 1 ? firstIpInNetwork(main, network) : null
   const byHost: Record<string, SlapdSettings> = {}
   for (const host of servers) {
     const addresses = listIpsInNetwork(host, network)
-    const own = { kind: host.kind, interface: nodeInterfaceNameForNetwork(lab, host, network), addresses }
+    const own = { kind: host.kind, interface: nodeInterfaceName(lab, host, network), addresses }
     byHost[host.name] = { network, base, readers, main: main.name, source, ...own }
   }
   return byHost

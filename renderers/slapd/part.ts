@@ -11,10 +11,10 @@ import {
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import {
-  systemdUnitActiveProbe,
+  unitActiveProbe,
   renderSystemdDropIn,
-  systemdDaemonReloadAction,
-  stopAndDisableUnitActions,
+  daemonReloadAction,
+  stopAndDisableActions,
   enableAndRestartActions,
 } from '../shared/units/systemd.ts'
 import { tcpListenProbe } from '../shared/network/probes.ts'
@@ -58,7 +58,7 @@ const rootAuthArgs = ['-Q', '-Y', 'EXTERNAL', '-H', 'ldapi:///']
 
 export function renderSlapdServicePart(host: string, settings: SlapdSettings): Part {
   const restart: HostEffect = {
-    acts: [systemdDaemonReloadAction, ...enableAndRestartActions(unit)],
+    acts: [daemonReloadAction, ...enableAndRestartActions(unit)],
     interrupts: [slapdPoolMemberId(host)],
     maxSeconds: 20,
   }
@@ -68,7 +68,7 @@ export function renderSlapdServicePart(host: string, settings: SlapdSettings): P
     layer: layers.infrastructure,
     files: renderFiles(host, settings, restart),
     // Removing the service stops slapd but keeps its database.
-    onRemove: { acts: stopAndDisableUnitActions(unit), interrupts: [slapdPoolMemberId(host)], maxSeconds: 10 },
+    onRemove: { acts: stopAndDisableActions(unit), interrupts: [slapdPoolMemberId(host)], maxSeconds: 10 },
     afterwards: 'nobody can log in through it any more; the people that it knows stay in /var/lib/ldap',
     needs: {
       packages: { slapd: '/usr/sbin/slapd', 'ldap-utils': '/usr/bin/ldapsearch' },
@@ -81,7 +81,7 @@ export function renderSlapdServicePart(host: string, settings: SlapdSettings): P
       defineProbe({ title: `slapd accepts ${configPath}`, run: ['slapdn', '-f', configPath, settings.base] }),
     ],
     probe: [
-      systemdUnitActiveProbe(unit, 10),
+      unitActiveProbe(unit, 10),
       slapdNamingContextProbe(settings),
       ...settings.addresses.map((ip) => tcpListenProbe(`slapd listens at ${ip}`, formatHostAndPort(ip, ldapsPort))),
     ],

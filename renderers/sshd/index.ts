@@ -1,5 +1,5 @@
 /** Configures which users can log in over SSH, and on which addresses and ports sshd listens. */
-import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
+import { createReportOnlyReader } from '../shared/report-only-reader.ts'
 import {
   filesAndUnitsRollback,
   hostLabPath,
@@ -12,7 +12,7 @@ import {
   type Renderer,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { systemdUnitActiveProbe, renderSystemdDropIn, daemonReloadEffect } from '../shared/units/systemd.ts'
+import { unitActiveProbe, renderSystemdDropIn, daemonReloadEffect } from '../shared/units/systemd.ts'
 import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import authorizedKeys from './authorized_keys.njk'
@@ -39,7 +39,7 @@ export const sshd: Renderer<SshdSettings> = {
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
-  reader: createReportOnlyImportReader('/etc/ssh/sshd_config'),
+  reader: createReportOnlyReader('/etc/ssh/sshd_config'),
 }
 
 const unit = 'ssh.service'
@@ -91,7 +91,7 @@ function sshdPart(host: string, hostSettings: SshdSettings): Part {
       }),
     ],
     probe: [
-      systemdUnitActiveProbe(unit, 10),
+      unitActiveProbe(unit, 10),
       defineProbe({
         title: `no other file of sshd's comes before ${sshdDropInPath}`,
         run: ['sshd', '-T'],

@@ -10,7 +10,7 @@ import {
 } from '../renderer.ts'
 import { parseSshdConfig } from '../shared/formats/parse-sshd-config.ts'
 import { findSshdLockouts, type SshdLockout } from '../shared/sshd-lockouts.ts'
-import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
+import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
 import { findLoginUser } from '../shared/model/login-user.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { groupByKey } from '../shared/collections.ts'
@@ -22,7 +22,7 @@ export function validateSshdService(lab: Lab): readonly Finding[] {
   if (service === null) return []
   const unknown = [...(service.listen ?? []).entries()].filter(([, network]) => lab.networks[network] === undefined)
   return collectFindings(serviceLabPath('sshd'), (report) => {
-    report.add(errorsForUnknownHostsInList(lab, service.hosts, report.at('hosts').location))
+    report.add(unknownHostErrors(lab, service.hosts, report.at('hosts').location))
     report.add(unknown.map(([index, name]) => unknownNetworkError(lab, name, report.at('listen', index).location)))
     if (unknown.length === 0) report.add(findHostProblems(lab, service))
     checkKeys(report.at('keys'), service)

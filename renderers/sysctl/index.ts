@@ -22,7 +22,7 @@ import { template } from '../shared/templates/template.ts'
 import { findIrreversibleSysctls } from '../shared/units/infer-rollback.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
-import { unknownHostError, errorsForUnknownHostsInList, listHostAndGroupNames } from '../shared/unknown-name.ts'
+import { unknownHostError, unknownHostErrors, listHostAndGroupNames } from '../shared/unknown-name.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import schema from './schema.json' with { type: 'json' }
 import conf from './sysctl.conf.njk'
@@ -51,7 +51,7 @@ export const sysctl: Renderer<SysctlSettings> = {
 export function validateSysctlService(lab: Lab): readonly Finding[] {
   const { forwarding = [], values = {} } = serviceDefinition<SysctlService>(lab, 'sysctl') ?? {}
   return collectFindings(serviceLabPath('sysctl', 'values'), (report) => {
-    report.add(errorsForUnknownHostsInList(lab, forwarding, serviceLabPath('sysctl', 'forwarding')))
+    report.add(unknownHostErrors(lab, forwarding, serviceLabPath('sysctl', 'forwarding')))
     for (const name of unknownHostNames(lab, Object.keys(values)))
       report.add([unknownHostError(listHostAndGroupNames(lab), name, report.at(name).location)])
     for (const [group, variables] of Object.entries(values))

@@ -2,7 +2,7 @@
  * Synchronizes the hosts' clocks with chrony. It is used instead of Debian's systemd-timesyncd because Proxmox VE
  * installs it, the two packages conflict, and chrony can validate its configuration and list its servers.
  */
-import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
+import { createReportOnlyReader } from '../shared/report-only-reader.ts'
 import {
   filesAndUnitsRollback,
   hostLabPath,
@@ -19,10 +19,10 @@ import {
   type HostEffect,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { systemdUnitActiveProbe } from '../shared/units/systemd.ts'
+import { unitActiveProbe } from '../shared/units/systemd.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
-import { errorsForUnknownHostsInList } from '../shared/unknown-name.ts'
+import { unknownHostErrors } from '../shared/unknown-name.ts'
 import { collectFindings } from '../shared/model/findings.ts'
 import sources from './quorate.sources.njk'
 import schema from './schema.json' with { type: 'json' }
@@ -45,14 +45,14 @@ export const time: Renderer<TimeSyncSettings> = {
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
-  reader: createReportOnlyImportReader('/etc/chrony/chrony.conf', '/etc/chrony/sources.d/*'),
+  reader: createReportOnlyReader('/etc/chrony/chrony.conf', '/etc/chrony/sources.d/*'),
 }
 
 /** Reports unknown hosts in the time service's host list, and containers that the list names explicitly. */
 function validateTimeSyncService(lab: Lab): readonly Finding[] {
   const hosts = serviceDefinition<TimeService>(lab, 'time')?.hosts ?? []
   return collectFindings(serviceLabPath('time', 'hosts'), (report) => {
-    report.add(errorsForUnknownHostsInList(lab, hosts, report.location))
+    report.add(unknownHostErrors(lab, hosts, report.location))
     for (const { name, guest } of selectServiceHosts(lab, hosts)) {
       if (guest?.type !== 'lxc' || !hosts.includes(name)) continue
       const message = `${name} is a container, which uses the clock of its node`
@@ -94,7 +94,7 @@ function chronyPart(host: string, { kind, servers }: TimeSyncSettings): Part {
       }),
     ],
     probe: [
-      systemdUnitActiveProbe(unit, 10),
+      unitActiveProbe(unit, 10),
       ...servers.map((server) =>
         defineProbe({
           // Does not check that the server responds, because a lab without internet access must still be deployable.

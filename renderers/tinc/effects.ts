@@ -1,7 +1,7 @@
 /** What a restart or a reload of a VPN's daemon interrupts. */
 import type { HostEffect, HostAction } from '../renderer.ts'
 import { idsDownDuringVpnDisconnect } from '../shared/network/vpn.ts'
-import { systemdDaemonReloadAction } from '../shared/units/systemd.ts'
+import { daemonReloadAction } from '../shared/units/systemd.ts'
 import type { TincVpn } from './settings.ts'
 
 /**
@@ -10,7 +10,7 @@ import type { TincVpn } from './settings.ts'
  */
 export function tincRestartActions(host: string, vpn: TincVpn): HostEffect {
   const unit = tincSystemdUnitName(vpn)
-  const acts: readonly HostAction[] = [systemdDaemonReloadAction, { unit, do: 'enable' }, { unit, do: 'restart' }]
+  const acts: readonly HostAction[] = [daemonReloadAction, { unit, do: 'enable' }, { unit, do: 'restart' }]
   return { acts, interrupts: idsDownDuringVpnDisconnect('tinc', vpn.network, host), maxSeconds: 5 }
 }
 

@@ -12,7 +12,7 @@ import {
   type Flow,
 } from '../renderer.ts'
 import { interfaceAddressProbe } from '../shared/network/probes.ts'
-import { systemdUnitActiveProbe, stopAndDisableUnitActions } from '../shared/units/systemd.ts'
+import { unitActiveProbe, stopAndDisableActions } from '../shared/units/systemd.ts'
 import { findVpnPortConflicts } from '../shared/network/vpn-problems.ts'
 import { definePart, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
@@ -70,7 +70,7 @@ function vpnPart(host: string, vpn: TincVpn): Part {
     id: `tinc.${vpn.network}`,
     layer: layers.vpn,
     files: renderTincFiles(host, vpn, from),
-    onRemove: { ...tincRestartActions(host, vpn), acts: stopAndDisableUnitActions(tincSystemdUnitName(vpn)) },
+    onRemove: { ...tincRestartActions(host, vpn), acts: stopAndDisableActions(tincSystemdUnitName(vpn)) },
     needs: { packages, directories: ['/etc/tinc'] },
     // There is no config check, because tinc 1.0 can only check its files by joining the VPN. That would start a second
     // daemon with the same name, which floods the VPN with conflicting edge updates.
@@ -80,7 +80,7 @@ function vpnPart(host: string, vpn: TincVpn): Part {
 }
 
 function daemonProbes(vpn: TincVpn): readonly Probe[] {
-  const active = systemdUnitActiveProbe(tincSystemdUnitName(vpn), 10)
+  const active = unitActiveProbe(tincSystemdUnitName(vpn), 10)
   return vpn.bridge === null ? [active] : [active, interfaceInBridgeProbe(vpn.interface, vpn.bridge)]
 }
 

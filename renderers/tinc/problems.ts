@@ -1,6 +1,6 @@
 /** Finds unknown networks, networks that no VPN carries, duplicate ports and unknown tinc options. */
 import { serviceDefinition, serviceLabPath, listNodes, type Finding, type Lab } from '../renderer.ts'
-import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import { unknownHostError } from '../shared/unknown-name.ts'
 import { findUnconfiguredVpnNetworks, checkVpnUnderlay, checkVpnNetwork } from '../shared/network/vpn-problems.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
@@ -50,7 +50,7 @@ function checkOptions(report: Reporter, { name, port, additions, options = {} }:
       entry.keyError('tinc-option-reserved', message, 'remove it')
     } else if (!known.includes(option)) {
       const message = `"${option}" is not a tinc.conf variable, so tinc would silently ignore it`
-      entry.keyError('unknown-tinc-option', message, formatDidYouMeanHelp(option, known, 'variable'))
+      entry.keyError('unknown-tinc-option', message, formatDidYouMean(option, known, 'variable'))
     }
   }
 }
@@ -78,7 +78,7 @@ function checkHostFileLines(report: Reporter, lines: readonly string[]): void {
     const [variable = ''] = line.split(' ')
     if (tincHostVariables.includes(variable)) continue
     const message = `"${variable}" is not a variable that you can set for a file in hosts/`
-    const help = formatDidYouMeanHelp(variable, tincHostVariables, 'variable')
+    const help = formatDidYouMean(variable, tincHostVariables, 'variable')
     report.at('options', index).error('unknown-tinc-option', message, help)
   }
 }
@@ -116,7 +116,7 @@ function checkKeyHosts(report: Reporter, { name, keys = {} }: NamedVpn, lab: Lab
     const entry = report.at('keys', host)
     const message = `"${host}" is not a node with an address in the VPN "${name}"`
     if (lab.hosts[host]?.kind === 'guest') reportGuest(entry, name, host)
-    else entry.keyError('key-of-nobody', message, formatDidYouMeanHelp(host, members, `node in "${name}"`))
+    else entry.keyError('key-of-nobody', message, formatDidYouMean(host, members, `node in "${name}"`))
   }
 }
 

@@ -16,8 +16,8 @@ import {
   hostPart,
   plainFile,
   unitFile,
-  stopAndDisableUnitActions,
-  systemdUnitActiveProbe,
+  stopAndDisableActions,
+  unitActiveProbe,
   enableAndRestartActions,
 } from '../shared/units/systemd.ts'
 import { defineProbe, defineFile } from '../shared/model/defaults.ts'
@@ -52,7 +52,7 @@ export function renderUpsParts(_node: string, { monitor, server, power }: UpsSet
 function monitorPart(monitor: UpsMonitorSettings, hasCable: boolean): Part {
   const removalActions: readonly HostAction[] = [
     ...(hasCable ? [] : [{ unit: shutdownTriggerUnit, do: 'stop' } as const]),
-    ...stopAndDisableUnitActions(nutMonitorUnit),
+    ...stopAndDisableActions(nutMonitorUnit),
     // It starts NUT's units even if they are disabled.
     { unit: 'nut.target', do: 'disable' },
   ]
@@ -61,7 +61,7 @@ function monitorPart(monitor: UpsMonitorSettings, hasCable: boolean): Part {
     layer,
     afterwards: 'the node does not shut down on battery',
     needs: { packages: { 'nut-client': '/sbin/upsmon' }, directories: [] },
-    probe: [systemdUnitActiveProbe(nutMonitorUnit, 10)],
+    probe: [unitActiveProbe(nutMonitorUnit, 10)],
     task: contactTask(monitor, hasCable),
   }
 }
@@ -125,7 +125,7 @@ PathExists=/run/nut/quorate-shut-down
  * so the nutshutdown hook would switch off the UPS in ups.conf at every reboot.
  */
 function serverPart(server: UpsServerSettings): Part {
-  const removalActions = [nutServerUnit, nutDriverUnit].flatMap(stopAndDisableUnitActions)
+  const removalActions = [nutServerUnit, nutDriverUnit].flatMap(stopAndDisableActions)
   const title = `NUT has the driver ${server.driver}`
   return {
     ...hostPart('ups.server', renderNutServerFiles(server), removalActions),
@@ -134,7 +134,7 @@ function serverPart(server: UpsServerSettings): Part {
     // NUT has no command that only checks its configuration.
     check: [defineProbe({ title, run: ['test', '-x', nutDriverPath(server)] })],
     probe: [
-      systemdUnitActiveProbe(nutServerUnit, 10),
+      unitActiveProbe(nutServerUnit, 10),
       tcpListenProbe('upsd accepts connections', `${nutListenAddress(server)}:${nutPort}`),
     ],
   }
@@ -145,8 +145,8 @@ function serverPart(server: UpsServerSettings): Part {
  * Stopping the target frees the UPS from a driver that was set up by hand.
  */
 const restartDriver: readonly HostAction[] = [
-  ...stopAndDisableUnitActions('nut-driver-enumerator.path'),
-  ...stopAndDisableUnitActions('nut-driver-enumerator.service'),
+  ...stopAndDisableActions('nut-driver-enumerator.path'),
+  ...stopAndDisableActions('nut-driver-enumerator.service'),
   { unit: 'nut-driver.target', do: 'stop' },
   ...enableAndRestartActions(nutDriverUnit),
 ]

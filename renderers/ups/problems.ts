@@ -11,9 +11,9 @@ import {
   type Lab,
   type Host,
 } from '../renderer.ts'
-import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
-import { firstHostAddressInNetwork } from '../shared/network/attachments.ts'
-import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
+import { formatDidYouMean } from '../shared/did-you-mean.ts'
+import { firstIpInNetwork } from '../shared/network/attachments.ts'
+import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
 import { sumBy } from '../shared/collections.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { listCorosyncNetworks } from '../shared/network/corosync-links.ts'
@@ -50,7 +50,7 @@ export function validateUpsService(lab: Lab): readonly Finding[] {
 }
 
 function checkFeeds(report: Reporter, lab: Lab, { feeds }: UpsService): void {
-  const unknown = errorsForUnknownHostsInList(lab, feeds, report.location)
+  const unknown = unknownHostErrors(lab, feeds, report.location)
   if (unknown.length > 0) return report.add(unknown)
   for (const [index, name] of feeds.entries()) {
     if (selectHosts(lab, [name]).some(({ kind }) => kind === 'node')) continue
@@ -81,7 +81,7 @@ function checkHost(report: Reporter, lab: Lab, service: UpsService, name: string
   const atHost = report.at('host')
   if (!Object.hasOwn(lab.hosts, name)) {
     const nodes = listNodes(lab).map((node) => node.name)
-    return atHost.error('unknown-host', `there is no node "${name}"`, formatDidYouMeanHelp(name, nodes, 'node'))
+    return atHost.error('unknown-host', `there is no node "${name}"`, formatDidYouMean(name, nodes, 'node'))
   }
   const { guest } = lab.hosts[name]!
   if (guest !== null) {
@@ -101,7 +101,7 @@ function checkNetwork(report: Reporter, lab: Lab, service: UpsService, host: str
   const clients = listUpsClients(lab, service)
   if (!isKnown || clients.length === 0) return
   const nodes = [lab.hosts[host]!, ...clients]
-  const listMissing = (name: string) => nodes.filter((node) => firstHostAddressInNetwork(node, name) === null)
+  const listMissing = (name: string) => nodes.filter((node) => firstIpInNetwork(node, name) === null)
   const missing = listMissing(network).map(({ name }) => name)
   if (missing.length === 0) return
   const shared = Object.keys(lab.networks).find((name) => listMissing(name).length === 0)

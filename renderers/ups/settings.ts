@@ -1,6 +1,6 @@
 /** Decides how each node reaches the UPS, and when its shutdown starts. The latter needs `lab.guestOrder`. */
 import { hostSourceAddresses, selectHosts, serviceDefinition, type Lab, type PerHost, type Host } from '../renderer.ts'
-import { firstHostAddressInNetwork } from '../shared/network/attachments.ts'
+import { firstIpInNetwork } from '../shared/network/attachments.ts'
 import { powerSettingsByHost, type PowerSettings } from '../shared/power/power-settings.ts'
 import { estimateShutdownSeconds } from '../shared/power/shutdown-time.ts'
 import { listDriverOptions } from './driver-options.ts'
@@ -60,7 +60,7 @@ function monitorLogin(lab: Lab, service: UpsService, node: string): Omit<UpsMoni
     return { ups: `${name}@${address}:${port}`, user, secret: 'ups.password' }
   }
   if (node === service.host) return { ups: `ups@127.0.0.1:${nutPort}`, user: 'primary', secret: 'ups.primary' }
-  const address = firstHostAddressInNetwork(lab.hosts[service.host!]!, upsNetwork(lab, service))
+  const address = firstIpInNetwork(lab.hosts[service.host!]!, upsNetwork(lab, service))
   return { ups: `ups@${address}:${nutPort}`, user: 'secondary', secret: 'ups.secondary' }
 }
 

@@ -19,9 +19,9 @@ import {
   type Placeholder,
 } from '../renderer.ts'
 import {
-  systemdUnitActiveProbe,
-  stopAndDisableUnitActions,
-  systemdDaemonReloadAction,
+  unitActiveProbe,
+  stopAndDisableActions,
+  daemonReloadAction,
   daemonReloadEffect,
 } from '../shared/units/systemd.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
@@ -59,7 +59,7 @@ function tunnelPart(vpn: WireguardVpn): Part {
     id: `wireguard.${vpn.network}`,
     layer: layers.vpn,
     files: tunnelFiles(vpn),
-    onRemove: { ...wireguardReloadActions(vpn), acts: [...stopAndDisableUnitActions(unit), remove] },
+    onRemove: { ...wireguardReloadActions(vpn), acts: [...stopAndDisableActions(unit), remove] },
     needs: {
       packages: { 'iputils-ping': '/usr/bin/ping', openssl: '/usr/bin/openssl', 'wireguard-tools': '/usr/bin/wg' },
       // For rehearsals on a kernel without WireGuard.
@@ -104,7 +104,7 @@ function babeldPart(vpn: WireguardVpn): Part {
   const path = `/etc/wireguard/${name}.d/babeld`
   // During the restart, packets go directly to their peer, even if that link is broken.
   const interrupts = idsDownDuringVpnDisconnect('wireguard', network, vpn.self.host)
-  const effect: HostEffect = { acts: [systemdDaemonReloadAction, { unit, do: 'restart' }], interrupts, maxSeconds: 60 }
+  const effect: HostEffect = { acts: [daemonReloadAction, { unit, do: 'restart' }], interrupts, maxSeconds: 60 }
   const file = fileFactory(vpn, effect)
   const interfaces = Array.from({ length: maxDetourNodeId }, (_, index) => detourInterfaceName(name, index + 1))
   return definePart({
@@ -115,9 +115,9 @@ function babeldPart(vpn: WireguardVpn): Part {
       file(`/etc/systemd/system/${wgQuickUnit(vpn)}.d/quorate-detours.conf`, [`[Unit]\nWants=${unit}\n`]),
       file(path, template(babeldConf, { subnets, interfaces })),
     ],
-    onRemove: { ...effect, acts: [{ unit, do: 'stop' }, systemdDaemonReloadAction] },
+    onRemove: { ...effect, acts: [{ unit, do: 'stop' }, daemonReloadAction] },
     needs: { packages: { babeld: '/usr/sbin/babeld' }, directories: [] },
-    probe: [systemdUnitActiveProbe(unit, 10)],
+    probe: [unitActiveProbe(unit, 10)],
   })
 }
 
@@ -173,7 +173,7 @@ export function wgQuickUnit(vpn: WireguardVpn): string {
 export function wireguardReloadActions(vpn: WireguardVpn): HostEffect {
   const acts = (['enable', 'start', 'reload'] as const).map((act) => ({ unit: wgQuickUnit(vpn), do: act }))
   const interrupts = idsDownDuringVpnDisconnect('wireguard', vpn.network, vpn.self.host)
-  return { acts: [systemdDaemonReloadAction, ...acts], interrupts, maxSeconds: 10 }
+  return { acts: [daemonReloadAction, ...acts], interrupts, maxSeconds: 10 }
 }
 
 /**

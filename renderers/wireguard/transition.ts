@@ -10,7 +10,7 @@ import {
   type HostAction,
 } from '../renderer.ts'
 import { groupByKey } from '../shared/collections.ts'
-import { systemdDaemonReloadAction } from '../shared/units/systemd.ts'
+import { daemonReloadAction } from '../shared/units/systemd.ts'
 import { idsDownDuringVpnDisconnect } from '../shared/network/vpn.ts'
 import { wireguardReloadActions, wgQuickUnit } from './parts.ts'
 import { maxDetourNodeId, type WireguardVpn, type WireguardSettings } from './settings.ts'
@@ -78,7 +78,7 @@ function hasNewIdentity({ previous, next }: VpnChange, secrets: ReadonlySet<Id>)
 function changeEffect({ previous, next }: VpnChange): HostEffect {
   const changesOnlyPeers = isDeepStrictEqual({ ...previous, peers: [] }, { ...next, peers: [] })
   // The drop-in may change in the same step, after an update of quorate.
-  const updatePeers: readonly HostAction[] = [systemdDaemonReloadAction, { unit: wgQuickUnit(next), do: 'reload' }]
+  const updatePeers: readonly HostAction[] = [daemonReloadAction, { unit: wgQuickUnit(next), do: 'reload' }]
   const effect = changesOnlyPeers ? { ...noEffect, acts: updatePeers } : wireguardReloadActions(next)
   const removedPeers = (previous?.peers ?? []).filter(({ host }) => !next.peers.some((peer) => peer.host === host))
   const disconnected = removedPeers.flatMap(({ host }) => idsDownDuringVpnDisconnect('wireguard', next.network, host))

@@ -2,7 +2,7 @@
  * Renderer for ZeroTier, which gives external users access to selected services in the lab. Debian does not package
  * ZeroTier, so an administrator installs it.
  */
-import { createReportOnlyImportReader } from '../shared/report-only-reader.ts'
+import { createReportOnlyReader } from '../shared/report-only-reader.ts'
 import {
   networkAttachmentId,
   setDifference,
@@ -22,9 +22,9 @@ import {
   type FileContent,
 } from '../renderer.ts'
 import {
-  systemdUnitActiveProbe,
-  stopAndDisableUnitActions,
-  systemdDaemonReloadAction,
+  unitActiveProbe,
+  stopAndDisableActions,
+  daemonReloadAction,
   daemonReloadEffect,
 } from '../shared/units/systemd.ts'
 import flushed from '../shared/network/flushed.njk'
@@ -52,7 +52,7 @@ export const zerotier: Renderer<ZerotierSettings> = {
   rollback,
   revokedAccess: (before, after) =>
     setDifference(before?.accepts ?? [], after?.accepts ?? []).map((rule) => `visitors still have the rule: ${rule}`),
-  reader: createReportOnlyImportReader('/var/lib/zerotier-one/local.conf'),
+  reader: createReportOnlyReader('/var/lib/zerotier-one/local.conf'),
 }
 
 const unit = 'zerotier-one.service'
@@ -71,11 +71,11 @@ export function zerotierPart(host: string, settings: ZerotierSettings): Part {
     id: 'zerotier',
     layer: layers.access,
     files: renderFiles(host, settings, fingerprint),
-    onRemove: { ...restartEffect(host), acts: stopAndDisableUnitActions(unit) },
+    onRemove: { ...restartEffect(host), acts: stopAndDisableActions(unit) },
     needs: { packages: { nftables: '/usr/sbin/nft' }, directories: [], byHand },
     check: [nftSyntaxCheck(rulesPath)],
     probe: [
-      systemdUnitActiveProbe(unit, 30),
+      unitActiveProbe(unit, 30),
       defineProbe({
         title: `the table that is loaded lets in ${fingerprint}`,
         run: ['nft', 'list', 'table', 'inet', 'quorate_visitors'],
@@ -137,7 +137,7 @@ function joinedProbe(id: string): Probe {
 }
 
 function restartEffect(host: string, first: readonly HostAction[] = []): HostEffect {
-  const acts: HostAction[] = [systemdDaemonReloadAction, ...first, { unit, do: 'enable' }, { unit, do: 'restart' }]
+  const acts: HostAction[] = [daemonReloadAction, ...first, { unit, do: 'enable' }, { unit, do: 'restart' }]
   return { acts, interrupts: [memberId(host)], maxSeconds: 30 }
 }
 
@@ -155,7 +155,7 @@ function groups(byHost: PerHost<ZerotierSettings>): readonly Group[] {
     votes: 1,
     needs: over.length > 0 ? [over.map((network) => networkAttachmentId(network, host))] : [],
     provides: [],
-    up: [systemdUnitActiveProbe(unit, 30), joinedProbe(id)],
+    up: [unitActiveProbe(unit, 30), joinedProbe(id)],
   }))
   return [{ id: 'zerotier', kind: 'pool', minimum: Math.min(1, hosts.length - 1), soakSeconds: 5, members, agree: [] }]
 }

@@ -1,5 +1,5 @@
 /** Finds access rules that would lead to nothing or to the wrong target. */
-import { formatDidYouMeanHelp } from '../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import {
   hostLabPath,
   selectHosts,
@@ -10,7 +10,7 @@ import {
   type Lab,
 } from '../renderer.ts'
 import { isIpAddressOrCidr, subnetsOverlap } from '../shared/network/subnet.ts'
-import { errorsForUnknownHostsInList, unknownNetworkError } from '../shared/unknown-name.ts'
+import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import type { ZerotierAccessRule } from './settings.ts'
 import type { ZerotierService } from './schema.ts'
@@ -20,7 +20,7 @@ export function validateZerotierService(lab: Lab): readonly Finding[] {
   if (service === null) return []
   const { hosts, subnets, users = {}, access = {} } = service
   return collectFindings(serviceLabPath('zerotier'), (report) => {
-    report.add(errorsForUnknownHostsInList(lab, hosts, report.at('hosts').location))
+    report.add(unknownHostErrors(lab, hosts, report.at('hosts').location))
     for (const [index, subnet] of subnets.entries()) checkSubnet(report.at('subnets', index), lab, subnet)
     checkSharedMembers(report.at('users'), service)
     for (const [name, rule] of Object.entries(access)) {
@@ -59,7 +59,7 @@ function checkSharedMembers(report: Reporter, { users = {} }: ZerotierService): 
 function checkAccessRule(report: Reporter, users: readonly string[], name: string, rule: ZerotierAccessRule): void {
   for (const [index, user] of rule.users.entries()) {
     if (users.includes(user)) continue
-    const help = formatDidYouMeanHelp(user, users, 'user')
+    const help = formatDidYouMean(user, users, 'user')
     report.at('users', index).error('unknown-user', `there is no user "${user}"`, help)
   }
   if ((rule.tcp ?? rule.udp) !== undefined && (rule.hosts ?? rule.address) !== undefined) return
@@ -71,7 +71,7 @@ function checkAccessTargets(report: Reporter, lab: Lab, name: string, rule: Zero
   const { network, hosts = [], address } = rule
   const labNetwork = lab.networks[network]
   if (labNetwork === undefined) return report.add([unknownNetworkError(lab, network, report.at('network').location)])
-  report.add(errorsForUnknownHostsInList(lab, hosts, report.at('hosts').location))
+  report.add(unknownHostErrors(lab, hosts, report.at('hosts').location))
   for (const host of selectHosts(lab, hosts)) {
     if (host.addresses[network] !== undefined) continue
     const message = `the access rule "${name}" allows access to ${host.name} in "${network}", but ${host.name} has no address in that network`
@@ -79,6 +79,6 @@ function checkAccessTargets(report: Reporter, lab: Lab, name: string, rule: Zero
     report.about(hostLabPath(host, 'addresses')).keyError('visited-without-address', message, help)
   }
   if (address === undefined || virtualIps(labNetwork, address).length > 0) return
-  const help = formatDidYouMeanHelp(address, ['router', ...Object.keys(labNetwork.virtual ?? {})], 'virtual IP')
+  const help = formatDidYouMean(address, ['router', ...Object.keys(labNetwork.virtual ?? {})], 'virtual IP')
   report.at('address').error('unknown-virtual-address', `network "${network}" has no virtual IP "${address}"`, help)
 }

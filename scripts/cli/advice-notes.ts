@@ -1,7 +1,7 @@
 /** Says what the suggested commands need in this lab: its folder, or a root shell. */
 import { FailureError, reworded, type ExitCode } from '../lib/failure.ts'
 import { formatLabOption } from '../lib/secrets/add-lab-option.ts'
-import { sshConnectorAndClock, type HostConnectorAndClock } from './host-transport.ts'
+import { sshTransport, type HostTransport } from './host-transport.ts'
 import type { TerminalOutput } from './terminal.ts'
 
 const quorateCommand = /(?:["(]|\brun:? +|: +)quorate [a-z][a-z-]*(?![^"\n;]* --lab )\b/
@@ -12,7 +12,7 @@ const hostCommand =
 export async function runWithAdviceNotes(
   labFolder: string,
   terminal: TerminalOutput,
-  run: (terminal: TerminalOutput, transport: HostConnectorAndClock) => Promise<ExitCode>,
+  run: (terminal: TerminalOutput, transport: HostTransport) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   const labOption = formatLabOption(labFolder).trim()
   const notes = new Set<string>()
@@ -23,14 +23,14 @@ export async function runWithAdviceNotes(
       notes.add('run the suggested commands on hosts as root; "sudo /bin/sh -s" opens a root shell')
     return text
   }
-  const connect: HostConnectorAndClock['connect'] = (routes, options) => {
+  const connect: HostTransport['connect'] = (routes, options) => {
     hasSudoUser ||= Object.values(routes).some(({ user }) => user !== 'root')
-    return sshConnectorAndClock.connect(routes, options)
+    return sshTransport.connect(routes, options)
   }
   const out = (text: string) => terminal.out(collectNotes(text))
   const note = (text: string) => terminal.note(collectNotes(text))
   try {
-    const exit = await run({ ...terminal, out, note }, { ...sshConnectorAndClock, connect })
+    const exit = await run({ ...terminal, out, note }, { ...sshTransport, connect })
     for (const text of notes) terminal.note(`note: ${text}\n`)
     return exit
   } catch (error) {

@@ -7,15 +7,15 @@ import { refuseUncreatableGuests } from '../lib/bundle/select-hosts.ts'
 import {
   checkAllHostsReachedCommit,
   describeMissingHistory,
-  readDeploymentGitRefs,
-  createDeploymentGitRefUpdater,
+  readGitRefs,
+  createRefUpdater,
   createGitHistoryCallbacks,
   isRollbackToEarlierCommit,
   type DeploymentGitRefs,
 } from '../lib/deploy/git-refs.ts'
 import { runDeployment as rollOut } from '../lib/deploy/deploy.ts'
 import type { DeployRequest } from '../lib/engine/request.ts'
-import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
+import { mergeSshRoutes } from '../lib/ssh/routes.ts'
 import { asFailure, type ExitCode } from '../lib/failure.ts'
 import { formatDeploymentCommitRange } from '../lib/review/text/deployed-commit-text.ts'
 import { listJumpHosts } from '../lib/rollout/planner-options.ts'
@@ -38,7 +38,7 @@ import { listLabChangeEffects } from '../lib/analysis/effects.ts'
 import { readLabAtRevision } from '../lib/bundle/revisions/compare-with-base.ts'
 import type { Rollout } from '../lib/rollout/rollout.ts'
 import { createRedactingTerminal, type RedactingTerminal } from './redacting-terminal.ts'
-import { findHostsThisProcessDependsOn, sshConnectorAndClock, createLockHolderIdentity } from './host-transport.ts'
+import { findDeployerHosts, sshTransport, createLockHolderIdentity } from './host-transport.ts'
 import type { TerminalOutput } from './terminal.ts'
 import { parseTimeLimit, type TimeLimitOptions, type HostCommandOptions } from './options.ts'
 import { printJson } from './print-result.ts'
@@ -86,7 +86,7 @@ export const wholeLabOptions = { only: [], cells: [], acceptKey: [], keep: false
 export async function deployLab(
   given: DeployCommandOptions,
   output: TerminalOutput,
-  transport = sshConnectorAndClock,
+  transport = sshTransport,
   adapt = (rendering: LabRendering) => rendering,
 ): Promise<ExitCode> {
   const terminal = createRedactingTerminal(output)
@@ -94,16 +94,16 @@ export async function deployLab(
   const loaded = await loadRevisionToDeploy(given, terminal)
   const target = { ...loaded, rendering: adapt(loaded.rendering) }
   refuseUncreatableGuests(target.rendering, given.createEmpty ?? [])
-  const refs = await readDeploymentGitRefs(options.lab, target, options.at)
+  const refs = await readGitRefs(options.lab, target, options.at)
   const range = formatDeploymentCommitRange(refs.since, target.commit, target.uncommitted)
   terminal.note(range + (await describeMissingHistory(refs)))
 
   const { wholeLab, ...hosts } = await selectHostsToDeploy(refs, options.cells)
-  const connect = await transport.connect(mergeOldAndNewSshRoutes(wholeLab, hosts.previousRoutes), options)
+  const connect = await transport.connect(mergeSshRoutes(wholeLab, hosts.previousRoutes), options)
   const secrets = await loadDeploySecrets(hosts.target, options, terminal)
   const printer = await createDeployProgressPrinter(refs, options, terminal)
-  const refUpdater = createDeploymentGitRefUpdater(refs, options)
-  const deployerHosts = await findHostsThisProcessDependsOn(hosts.target, transport)
+  const refUpdater = createRefUpdater(refs, options)
+  const deployerHosts = await findDeployerHosts(hosts.target, transport)
   const outcome = await rollOut({
     ...options,
     ...hosts,

@@ -8,24 +8,24 @@ import { wallClock, type Clock } from '../lib/clock.ts'
 import { findLabJumpHosts } from '../lib/ssh/proxy-jump.ts'
 import type { SshHostConnector } from '../lib/ssh/remote.ts'
 import { openUserSshConfig } from '../lib/ssh/user-config.ts'
-import { createSshConnectorFromCliOptions, type SshAccessOptions } from '../lib/ssh/trust/access.ts'
+import { createConnectorFromOptions, type SshAccessOptions } from '../lib/ssh/trust/access.ts'
 import { findHostsRunningThisProcess } from '../lib/rollout/planner-options.ts'
 import { unique } from '../../renderers/shared/collections.ts'
 import type { DeployEventListener } from '../lib/hosts/event.ts'
 import { createDeployProgressFormatter } from '../lib/review/text/deployment-text.ts'
-import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
+import { mergeSshRoutes } from '../lib/ssh/routes.ts'
 import type { TerminalOutput } from './terminal.ts'
 
 /** The connection factory and the clock that a command uses for its hosts. */
-export interface HostConnectorAndClock {
+export interface HostTransport {
   connect(routes: PerHost<SshRoute>, options: SshAccessOptions): Promise<SshHostConnector>
   /** The hosts that the user's SSH configuration names as ProxyJump. Absent if `connect` does not read that file. */
   findJumpHosts?(routes: PerHost<SshRoute>): Promise<readonly string[]>
   readonly clock: Clock
 }
 
-export const sshConnectorAndClock: HostConnectorAndClock = {
-  connect: (routes, options) => createSshConnectorFromCliOptions(routes, options, process.env['SSH_AUTH_SOCK']),
+export const sshTransport: HostTransport = {
+  connect: (routes, options) => createConnectorFromOptions(routes, options, process.env['SSH_AUTH_SOCK']),
   findJumpHosts(routes) {
     // The connector prints the warnings about the file.
     const config = openUserSshConfig(process.env, () => {})
@@ -38,9 +38,9 @@ export const sshConnectorAndClock: HostConnectorAndClock = {
 export function createLabConnector(
   rendering: LabRendering,
   options: SshAccessOptions,
-  transport: HostConnectorAndClock,
+  transport: HostTransport,
 ): Promise<SshHostConnector> {
-  return transport.connect(mergeOldAndNewSshRoutes(rendering, {}), { ...options, lab: resolve(options.lab) })
+  return transport.connect(mergeSshRoutes(rendering, {}), { ...options, lab: resolve(options.lab) })
 }
 
 /** Identifies this run for the lock: the user, the URL of the log, and a unique token. */
@@ -51,10 +51,7 @@ export function createLockHolderIdentity() {
 }
 
 /** The hosts that this process runs on or is routed through. */
-export async function findHostsThisProcessDependsOn(
-  rendering: LabRendering,
-  transport: HostConnectorAndClock,
-): Promise<readonly string[]> {
+export async function findDeployerHosts(rendering: LabRendering, transport: HostTransport): Promise<readonly string[]> {
   const addresses = Object.values(networkInterfaces()).flatMap((all) => all?.map(({ address }) => address) ?? [])
   const routes = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
   const jumpHosts = (await transport.findJumpHosts?.(routes)) ?? []

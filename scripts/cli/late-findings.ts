@@ -4,13 +4,13 @@ import { resolve } from 'node:path'
 import type { Finding, Lab, Renderer } from '../../renderers/renderer.ts'
 import type { ValidLab } from '../lib/bundle/load-lab.ts'
 import { findUnusedAcceptances } from '../lib/definition/accepted-warnings.ts'
-import type { LabDefinitionWithProblems } from '../lib/definition/definition.ts'
+import type { LabDefinition } from '../lib/definition/definition.ts'
 import { secretsFileName } from '../lib/definition/secrets-file.ts'
 import { evaluateLabRequirements, unmetRequirementFindings } from '../lib/analysis/evaluate-requirements.ts'
 import type { LabLocation } from './lab-folder.ts'
 
 export interface CheckedLab {
-  readonly definition: LabDefinitionWithProblems
+  readonly definition: LabDefinition
   readonly evaluated: ReturnType<typeof evaluateLabRequirements>
 }
 

@@ -1,11 +1,11 @@
 /** Loads the lab for a command that works on its hosts without deploying. */
-import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
+import { mergeSshRoutes } from '../lib/ssh/routes.ts'
 import type { SshAccessOptions } from '../lib/ssh/trust/access.ts'
 import type { ChangingCommand } from '../lib/hosts/open-work/rules.ts'
 import { withInspectedHosts, type InspectedHosts } from '../lib/procedures/inspected-hosts.ts'
 import { withHosts } from '../lib/hosts/hosts.ts'
 import { createGitAncestryCheck } from './git-history.ts'
-import { createLockHolderIdentity, createProgressPrinter, type HostConnectorAndClock } from './host-transport.ts'
+import { createLockHolderIdentity, createProgressPrinter, type HostTransport } from './host-transport.ts'
 import type { InterruptibleOptions } from './options.ts'
 import type { TerminalOutput } from './terminal.ts'
 import { loadLab, withoutWarnings } from './lab-folder.ts'
@@ -23,14 +23,14 @@ export async function openLab(
   command: ChangingCommand | null,
   options: ProcedureOptions,
   terminal: TerminalOutput,
-  { connect, clock }: HostConnectorAndClock,
+  { connect, clock }: HostTransport,
 ) {
   const loaded = await loadLab(options.lab, withoutWarnings(terminal))
   const { folder, lab, sources, rendering: target, renderers } = loaded
   const holder = createLockHolderIdentity()
   const shared = { ...holder, clock, report: createProgressPrinter(terminal), target, command }
   const onHosts = async <T>(work: (hosts: InspectedHosts) => Promise<T>, scope: HostWorkScope = options) => {
-    const routes = mergeOldAndNewSshRoutes(target, {})
+    const routes = mergeSshRoutes(target, {})
     const request = {
       connect: await connect(routes, { ...options, lab: folder }),
       ...(await createGitAncestryCheck(folder, terminal)),

@@ -5,7 +5,7 @@ import type { LabRendering } from '../lib/bundle/rendering.ts'
 import type { SecretsReader } from '../lib/procedures/status/rebuild-readiness.ts'
 import { nullForFailure } from '../lib/failure.ts'
 import { openGitHistory } from './git-history.ts'
-import { sshConnectorAndClock, createLabConnector } from './host-transport.ts'
+import { sshTransport, createLabConnector } from './host-transport.ts'
 import type { TerminalOutput } from './terminal.ts'
 import type { HostCommandOptions } from './options.ts'
 import { loadLab, withoutWarnings } from './lab-folder.ts'
@@ -16,11 +16,11 @@ export interface StatusCommandOptions extends HostCommandOptions {
 }
 
 /** Loads the lab and queries the state of its hosts. Throws a FailureError if it fails before contacting them. */
-export async function queryHostsDeploymentStatus(
+export async function queryLabStatus(
   options: StatusCommandOptions,
   terminal: TerminalOutput,
   probesGroups = false,
-  transport = sshConnectorAndClock,
+  transport = sshTransport,
 ): Promise<LabDriftStatus> {
   const { folder, renderers, rendering } = await loadLab(options.lab, withoutWarnings(terminal))
   const history = await openGitHistory(folder, renderers, terminal)

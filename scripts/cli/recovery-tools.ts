@@ -1,6 +1,6 @@
 /** Connects `restore` and `rebuild` to the lab, its git history, the nodes and the terminal. */
 import { resolve } from 'node:path'
-import { formatDidYouMeanHelp } from '../../renderers/shared/did-you-mean.ts'
+import { formatDidYouMean } from '../../renderers/shared/did-you-mean.ts'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
@@ -18,7 +18,7 @@ import { formatRecoveryOutcome } from '../lib/review/text/recovery-text.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'
 import type { InspectedHosts } from '../lib/procedures/inspected-hosts.ts'
 import { openGuestNameHistory } from './git-history.ts'
-import type { HostConnectorAndClock } from './host-transport.ts'
+import type { HostTransport } from './host-transport.ts'
 import { openLab } from './open-lab.ts'
 import type { HostCommandOptions } from './options.ts'
 import type { TerminalOutput } from './terminal.ts'
@@ -45,7 +45,7 @@ export async function loadRecoveryTools(
   command: 'restore' | 'rebuild',
   options: RecoveryCommandOptions,
   terminal: TerminalOutput,
-  transport: HostConnectorAndClock,
+  transport: HostTransport,
 ): Promise<CommandRecoveryTools> {
   const { without = [], before } = options
   const choices = { ...options, ...(before !== undefined && { beforeMs: parseTime(before) }) }
@@ -131,7 +131,7 @@ export function refuseUnknownGuests({ guestOrder }: LabRendering, names: readonl
   const unknown = names.find((name) => !known.includes(name))
   if (unknown === undefined) return
   const what = `"${unknown}" is not a Proxmox VE guest of the lab`
-  throw usageError('unknown-host', where, { what, next: formatDidYouMeanHelp(unknown, known, 'guest') })
+  throw usageError('unknown-host', where, { what, next: formatDidYouMean(unknown, known, 'guest') })
 }
 
 /** A time without a zone is local, even if it is only a date. */

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { runCheckCommand } from '../commands/check.ts'
 import { runDiffCommand } from '../commands/diff.ts'
-import { readPullRequestReviewJsonFiles } from '../lib/review/github/review-folder.ts'
+import { readReviewFolder } from '../lib/review/github/review-folder.ts'
 import { runPlanCommand } from '../commands/plan.ts'
 import type { TerminalOutput } from './terminal.ts'
 import type { CliCommandHandler } from './commands/add-command.ts'
@@ -17,7 +17,7 @@ export async function buildWorkingTreeReview(
   lab: string,
   base: string | undefined,
   terminal: TerminalOutput,
-): ReturnType<typeof readPullRequestReviewJsonFiles> {
+): ReturnType<typeof readReviewFolder> {
   const folder = await mkdtemp(join(tmpdir(), 'quorate-review-'))
   const options = { lab, format: 'json', json: true, ...(base !== undefined && { base }) } as const
   const capture = async (name: string, command: CliCommandHandler<typeof options>) => {
@@ -33,7 +33,7 @@ export async function buildWorkingTreeReview(
       await capture('changes', runDiffCommand)
       await capture('rollout', runPlanCommand)
     }
-    return await readPullRequestReviewJsonFiles(folder)
+    return await readReviewFolder(folder)
   } finally {
     await rm(folder, { recursive: true })
   }

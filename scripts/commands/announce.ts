@@ -10,21 +10,17 @@ import { asFailure, failed, type FailureError, type ExitCode } from '../lib/fail
 import {
   reportDeploymentToGitHub,
   deploymentSummaryMarkdown,
-  type DeploymentReportContext,
+  type ReportContext,
 } from '../lib/review/github/announce-deployment.ts'
-import type { GitHubReportTarget } from '../lib/review/github/tracking-issue.ts'
+import type { ReportTarget } from '../lib/review/github/tracking-issue.ts'
 import { findJsonOutputSchemaViolation, type JsonOutputSchemaName } from '../lib/review/validate-document.ts'
-import {
-  reportDriftInGitHubIssue,
-  driftSummaryMarkdown,
-  type DriftJsonOutput,
-} from '../lib/review/github/announce-drift.ts'
+import { updateDriftIssue, driftSummaryMarkdown, type DriftJsonOutput } from '../lib/review/github/announce-drift.ts'
 import { createGitHubClient, isSafeLinkUrl, isValidGitHubRepositoryName } from '../lib/review/github/github-api.ts'
-import { truncateTextWithOmittedCount } from '../lib/review/markdown/markdown.ts'
+import { truncateWithCount } from '../lib/review/markdown/markdown.ts'
 import { fetchGitHubTokenUsername } from '../lib/review/github/post-comment.ts'
 import { readGitHubWorkflowEvent } from '../lib/review/github/pull-request.ts'
 import type { RevertBranchState } from '../lib/review/github/revert-branch.ts'
-import { reportUpdatesInGitHubIssue, rollingUpdateSummaryMarkdown } from '../lib/review/github/announce-upkeep.ts'
+import { updateUpkeepIssue, rollingUpdateSummaryMarkdown } from '../lib/review/github/announce-upkeep.ts'
 import type { RollingUpdateOutcome } from '../lib/procedures/upkeep/rolling-update.ts'
 import { doesRevertHelp } from '../lib/review/github/next-steps.ts'
 import { setStepFlag } from '../cli/workflow-step.ts'
@@ -84,13 +80,13 @@ async function announce(request: Announcement, terminal: TerminalOutput): Promis
     if ((outcome ?? drift) !== undefined)
       throw usageError('--upkeep cannot be used with --outcome or --drift', 'use only one of them')
     const document = await readDocument<RollingUpdateOutcome>(upkeep, 'upkeep')
-    if (!dryRun) log(await reportUpdatesInGitHubIssue(document, run, await resolveReportTarget(request)))
+    if (!dryRun) log(await updateUpkeepIssue(document, run, await resolveReportTarget(request)))
     return rollingUpdateSummaryMarkdown(document, run)
   }
   if (drift !== undefined) {
     if (outcome !== undefined) throw usageError('--outcome and --drift cannot be used together', 'use only one of them')
     const document = await readDocument<DriftJsonOutput>(drift, 'drift')
-    if (!dryRun) log(await reportDriftInGitHubIssue(document, run, await resolveReportTarget(request)))
+    if (!dryRun) log(await updateDriftIssue(document, run, await resolveReportTarget(request)))
     return driftSummaryMarkdown(document, run)
   }
   if (outcome === undefined) throw usageError('no file to report on was given', 'add --outcome FILE or --drift FILE')
@@ -124,7 +120,7 @@ async function isDeployWorkflowOutdated({ GITHUB_WORKSPACE: root = '.' }: NodeJS
 
 async function readDocument<Document>(file: string, name: JsonOutputSchemaName): Promise<Document> {
   const failure = (reason: string) => {
-    const what = truncateTextWithOmittedCount(sanitizeForDisplay(reason), 300)
+    const what = truncateWithCount(sanitizeForDisplay(reason), 300)
     const next = 'check the log of the run that wrote the file'
     return failed('malformed-document', file, { what, now: 'nothing was sent', next })
   }
@@ -142,7 +138,7 @@ async function readDocument<Document>(file: string, name: JsonOutputSchemaName):
   return document as Document
 }
 
-function workflowContext({ revert, environment }: Announcement): DeploymentReportContext {
+function workflowContext({ revert, environment }: Announcement): ReportContext {
   const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: name, GITHUB_RUN_ID: id } = environment
   const linkOrNull = (url: string) => (isSafeLinkUrl(url) ? url : null)
   const repository = server === undefined || name === undefined ? null : linkOrNull(`${server}/${name}`)
@@ -150,7 +146,7 @@ function workflowContext({ revert, environment }: Announcement): DeploymentRepor
   return { run, repository, revert: revert ?? null }
 }
 
-async function resolveReportTarget({ environment, ...options }: Announcement): Promise<GitHubReportTarget> {
+async function resolveReportTarget({ environment, ...options }: Announcement): Promise<ReportTarget> {
   const repository = options.repository ?? environment['GITHUB_REPOSITORY'] ?? ''
   if (!isValidGitHubRepositoryName(repository)) {
     const next = 'add --repository OWNER/NAME, or run this command in a workflow'

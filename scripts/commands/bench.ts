@@ -5,7 +5,7 @@
 import { availableParallelism } from 'node:os'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import { measureVpnThroughput } from '../lib/bench/vpn-throughput.ts'
-import { measureInstallSizeAndStartupTime, measurePlanPeakBytes } from '../lib/bench/footprint.ts'
+import { measureFootprint, measurePlanPeakBytes } from '../lib/bench/footprint.ts'
 import { benchmarkDeployments } from '../lib/bench/deploy-times.ts'
 import { localSshdBinaryPath } from '../lib/bench/openssh-servers.ts'
 import { benchmarkDeployPreviews } from '../lib/bench/preview-times.ts'
@@ -45,7 +45,7 @@ export async function runBenchCommand(options: BenchCommandOptions, terminal: Te
     return printResult(terminal, document, () => formatRolloutFigures(rollouts, terminal.columns))
   }
   note('measuring size, startup time and memory\n')
-  const size = await measureInstallSizeAndStartupTime(runs)
+  const size = await measureFootprint(runs)
   const planPeakBytes = await measurePlanPeakBytes(runs)
   note('measuring the preview: check, render both revisions, compare, diff, plan\n')
   const preview = await benchmarkDeployPreviews(runs)

@@ -1,14 +1,14 @@
 /** `quorate check`: reports all problems of a lab in one run. */
 import { collectFaultToleranceAdvice } from '../lib/analysis/evaluate-requirements.ts'
 import { renderLabFolder } from '../lib/bundle/load-lab.ts'
-import type { LabDefinitionWithProblems } from '../lib/definition/definition.ts'
-import { formatLabProblemsForTerminal, type Problem } from '../lib/definition/problem.ts'
+import type { LabDefinition } from '../lib/definition/definition.ts'
+import { formatLabProblems, type Problem } from '../lib/definition/problem.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import {
   formatServiceRecommendations,
   buildLabRequirementReports,
   formatLabRequirementsStatus,
-  type AvailabilityRequirementReport,
+  type RequirementReport,
 } from '../lib/review/text/requirements-text.ts'
 import type { Lab } from '../../renderers/renderer.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
@@ -35,7 +35,7 @@ export async function runCheckCommand(options: CheckCommandOptions, terminal: Te
   const formatText = () => {
     const status = formatLabRequirementsStatus(requirements ?? [])
     const summary = formatSummary(definition) + status + formatServiceRecommendations(advice)
-    return formatLabProblemsForTerminal(definition, terminal) + wrapLines(summary, terminal.wrapColumns ?? Infinity)
+    return formatLabProblems(definition, terminal) + wrapLines(summary, terminal.wrapColumns ?? Infinity)
   }
   const document = { format: 1, lab: definition.lab?.name ?? null, files: definition.files, problems, requirements }
   printResult(terminal, options.json && document, formatText, exit)
@@ -44,9 +44,9 @@ export async function runCheckCommand(options: CheckCommandOptions, terminal: Te
 }
 
 interface CheckResult {
-  readonly definition: LabDefinitionWithProblems
+  readonly definition: LabDefinition
   /** Null if the lab has errors, because the requirements cannot be evaluated then. */
-  readonly requirements: readonly AvailabilityRequirementReport[] | null
+  readonly requirements: readonly RequirementReport[] | null
   readonly advice: readonly Problem[]
 }
 
@@ -59,8 +59,8 @@ async function runChecks(options: CheckCommandOptions): Promise<CheckResult> {
   const late = await addLateFindings({ lab, definition, rendering, sources, repoRoot, renderers })
   let checked = late.definition
   if (daemons || requireCheckers) {
-    const { runDaemonConfigCheckersLocally } = await import('../lib/deploy/daemon-checks.ts')
-    const findings = await runDaemonConfigCheckersLocally(lab, rendering, requireCheckers)
+    const { runDaemonCheckers } = await import('../lib/deploy/daemon-checks.ts')
+    const findings = await runDaemonCheckers(lab, rendering, requireCheckers)
     if (findings.length > 0) checked = checked.withFindings(findings)
   }
   // Advice is given only once all errors are fixed.
@@ -69,7 +69,7 @@ async function runChecks(options: CheckCommandOptions): Promise<CheckResult> {
   return { definition: checked, requirements, advice: advice.map(locate) }
 }
 
-function formatSummary({ lab, files, problems, warnings, acceptances }: LabDefinitionWithProblems): string {
+function formatSummary({ lab, files, problems, warnings, acceptances }: LabDefinition): string {
   if (lab === null) return ''
   const open = warnings.filter((warning) => !acceptances.some((each) => acceptsWarning(each, warning)))
   const example = open.find(({ rule }) => rule !== unusedAcceptanceRule)

@@ -9,12 +9,8 @@ import {
   createGitHubClient,
   type GitHubClient,
 } from '../lib/review/github/github-api.ts'
-import { findCommentIndexByMarker } from '../lib/review/github/comment-marker.ts'
-import {
-  fetchGitHubTokenUsername,
-  createOrUpdateGitHubComment,
-  type PostedGitHubComment,
-} from '../lib/review/github/post-comment.ts'
+import { findByMarker } from '../lib/review/github/comment-marker.ts'
+import { fetchGitHubTokenUsername, upsertComment, type PostedGitHubComment } from '../lib/review/github/post-comment.ts'
 import {
   listPullRequestChangedPaths,
   findPullRequestForWorkflowRun,
@@ -23,16 +19,16 @@ import {
   type GitHubWorkflowEvent,
   type PullRequest,
 } from '../lib/review/github/pull-request.ts'
-import { readPullRequestReviewJsonFiles } from '../lib/review/github/review-folder.ts'
+import { readReviewFolder } from '../lib/review/github/review-folder.ts'
 import { findReviewRuns, parseReviewRuns } from '../lib/review/github/review-runs.ts'
-import type { PullRequestReviewCommentData, RehearsalJob } from '../lib/review/review-data.ts'
+import type { ReviewData, RehearsalJob } from '../lib/review/review-data.ts'
 import { formatReviewVerdict } from '../lib/review/verdict.ts'
 import { setGitHubActionsStepOutputs } from '../lib/review/github/workflow-commands.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printJsonLine } from '../cli/print-result.ts'
 import { unique } from '../../renderers/shared/collections.ts'
 
-export interface PullRequestCommentOptions {
+export interface CommentCommandOptions {
   /**
    * Folder with the JSON output of the other commands. Defaults to "review". If that default does not exist or
    * `base` is given, a dry run reviews the working tree.
@@ -53,7 +49,7 @@ export interface PullRequestCommentOptions {
   readonly json: boolean
 }
 
-interface CommentRequest extends PullRequestCommentOptions {
+interface CommentRequest extends CommentCommandOptions {
   readonly event: GitHubWorkflowEvent
   readonly environment: NodeJS.ProcessEnv
   readonly terminal: TerminalOutput
@@ -64,13 +60,13 @@ interface Connection {
   readonly github: GitHubClient
 }
 
-type Review = Omit<PullRequestReviewCommentData, 'head' | 'artifact'>
+type Review = Omit<ReviewData, 'head' | 'artifact'>
 
 const nothingPosted = { format: 1, action: 'none', number: null, url: null, body: null }
 
 /** Posts or updates the comment. With `dryRun`, prints it and sends nothing. Throws a FailureError on failure. */
-export async function runPullRequestCommentCommand(
-  options: PullRequestCommentOptions,
+export async function runCommentCommand(
+  options: CommentCommandOptions,
   terminal: TerminalOutput,
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<ExitCode> {
@@ -96,10 +92,10 @@ export async function runPullRequestCommentCommand(
   return 0
 }
 
-async function loadReview(options: PullRequestCommentOptions, terminal: TerminalOutput): Promise<Review> {
+async function loadReview(options: CommentCommandOptions, terminal: TerminalOutput): Promise<Review> {
   const { dryRun, review, lab = 'lab', base } = options
   if (!dryRun || review !== undefined || (base === undefined && existsSync('review')))
-    return await readPullRequestReviewJsonFiles(review ?? 'review')
+    return await readReviewFolder(review ?? 'review')
   return await (await import('../cli/working-tree-review.ts')).buildWorkingTreeReview(lab, base, terminal)
 }
 
@@ -125,9 +121,9 @@ async function postComment(request: CommentRequest, review: Review, artifact: st
   const { number, head } = pullRequest
   const code = mergeCodePaths(review.code, await listPullRequestChangedPaths(pullRequest, repository, github))
   let body = ''
-  const find = (bodies: readonly string[]) => findCommentIndexByMarker(bodies, review.lab)
+  const find = (bodies: readonly string[]) => findByMarker(bodies, review.lab)
   const write = (before: string | null) => (body = reviewCommentBody({ ...review, code, head, artifact }, before))
-  const posted = await createOrUpdateGitHubComment(github, { repository, number, author, find }, write)
+  const posted = await upsertComment(github, { repository, number, author, find }, write)
   terminal.note(`${describePostedComment(posted, author)}\n`)
   if (request.json) printJsonLine(terminal, { format: 1, action: posted.action, number, url: posted.url, body })
   await writeStepOutputs(environment, { ...review, code }, posted.url)

@@ -15,7 +15,7 @@ export interface ShellCompletionCommandOptions {
 }
 
 /** `program` is the root command, with all subcommands registered. */
-export async function runShellCompletionCommand(
+export async function runCompletionCommand(
   program: CliCommandTreeNode,
   options: ShellCompletionCommandOptions,
   terminal: TerminalOutput,

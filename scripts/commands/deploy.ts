@@ -1,6 +1,6 @@
 /** `quorate deploy`: applies the lab definition to the hosts, or shows what it would do. */
 import { deployLab, type DeployCommandOptions } from '../cli/deploy-lab.ts'
-import type { HostConnectorAndClock } from '../cli/host-transport.ts'
+import type { HostTransport } from '../cli/host-transport.ts'
 import { createRedactingTerminal } from '../cli/redacting-terminal.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { DeployOutcome } from '../lib/engine/outcome.ts'
@@ -14,7 +14,7 @@ import { printJson } from '../cli/print-result.ts'
 export async function runDeployCommand(
   options: DeployCommandOptions,
   output: TerminalOutput,
-  transport?: HostConnectorAndClock,
+  transport?: HostTransport,
 ): Promise<ExitCode> {
   const terminal = createRedactingTerminal(output)
   try {

@@ -1,8 +1,8 @@
 /** `quorate diff`: shows what changes on which host, compared with another revision. */
 import { diffAllowedTraffic } from '../lib/analysis/reachability.ts'
 import { describeRenamedHosts } from '../lib/analysis/lab-edits.ts'
-import { listChangedSecuritySensitiveFiles } from '../lib/bundle/revisions/code-changes.ts'
-import { buildLineDiffsForFileChanges } from '../lib/bundle/diff.ts'
+import { listSensitiveChanges } from '../lib/bundle/revisions/code-changes.ts'
+import { buildFileDiffs } from '../lib/bundle/diff.ts'
 import { commitsSinceDeployment } from '../lib/bundle/revisions/undeployed-commits.ts'
 import { failed, type ExitCode } from '../lib/failure.ts'
 import { formatFileDiffsAsMarkdown } from '../lib/review/markdown/changes-markdown.ts'
@@ -30,7 +30,7 @@ export interface DiffCommandOptions extends LabCommandOptions {
 export async function runDiffCommand(options: DiffCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const { sides, changeBase, undeployed, note } = await compareLabForReview(options, terminal)
   const { before, after, changes, base, labs, baseLab, renderers } = sides
-  const diffs = buildLineDiffsForFileChanges(before, after, changes)
+  const diffs = buildFileDiffs(before, after, changes)
   // Changes in reachability can be computed only if the previous lab is available.
   const [oldLab, newLab] = labs.length === 1 || baseLab === null ? [] : [baseLab, labs[1]]
   const reach = oldLab === undefined || newLab === undefined ? undefined : diffAllowedTraffic(oldLab, newLab, renderers)
@@ -40,7 +40,7 @@ export async function runDiffCommand(options: DiffCommandOptions, terminal: Term
       format: 1,
       lab: after.lab,
       base,
-      code: await listChangedSecuritySensitiveFiles(options.lab, changeBase),
+      code: await listSensitiveChanges(options.lab, changeBase),
       changes,
       diffs,
       sinceDeployed,

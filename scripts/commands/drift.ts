@@ -5,8 +5,8 @@ import type { ExitCode } from '../lib/failure.ts'
 import { formatDriftReport } from '../lib/review/text/lab-state-text.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
-import { sshConnectorAndClock } from '../cli/host-transport.ts'
-import { queryHostsDeploymentStatus, type StatusCommandOptions } from '../cli/query-status.ts'
+import { sshTransport } from '../cli/host-transport.ts'
+import { queryLabStatus, type StatusCommandOptions } from '../cli/query-status.ts'
 import { mapValues, omitUndefined } from '../../renderers/shared/collections.ts'
 
 /**
@@ -16,9 +16,9 @@ import { mapValues, omitUndefined } from '../../renderers/shared/collections.ts'
 export async function runDriftCommand(
   options: StatusCommandOptions,
   terminal: TerminalOutput,
-  transport = sshConnectorAndClock,
+  transport = sshTransport,
 ): Promise<ExitCode> {
-  const state = await queryHostsDeploymentStatus(options, terminal, false, transport)
+  const state = await queryLabStatus(options, terminal, false, transport)
   const document = options.json && sortKeysDeep(buildDriftJsonOutput(state))
   return printResult(terminal, document, () => formatDriftReport(state), toDriftExitCode(state))
 }

@@ -10,7 +10,7 @@ import {
   formatKeyMatches,
 } from '../lib/review/text/explanation-text.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
-import { closestNameByEditDistance } from '../../renderers/shared/did-you-mean.ts'
+import { findClosestName } from '../../renderers/shared/did-you-mean.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import {
   explainGuest,
@@ -84,7 +84,7 @@ function lookUp(name: string, topics: readonly SchemaKeyDoc[], file: ReturnType<
       next: 'run "quorate check" to see them',
     })
   const paths = all.map(({ key }) => stripNamePlaceholders(key))
-  const suggestion = closestNameByEditDistance(name, paths)
+  const suggestion = findClosestName(name, paths)
   const next =
     suggestion === null
       ? 'run "quorate explain" to list all files and services'

@@ -3,13 +3,9 @@
  * or if two nodes fail at once.
  */
 import type { Finding } from '../../renderers/renderer.ts'
-import {
-  analyzeFailureScenarios,
-  collectFaultToleranceSuggestions,
-  type FailureImpact,
-} from '../lib/analysis/analyze-failures.ts'
+import { analyzeFailureScenarios, collectFailureFixes, type FailureImpact } from '../lib/analysis/analyze-failures.ts'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
-import type { LabDefinitionWithProblems } from '../lib/definition/definition.ts'
+import type { LabDefinition } from '../lib/definition/definition.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { formatFailureAnalysis } from '../lib/review/text/failures-text.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
@@ -19,15 +15,12 @@ import { printResult } from '../cli/print-result.ts'
 import { loadLab } from '../cli/lab-folder.ts'
 
 /** Prints the failure scenarios, worst first. Throws a FailureError if the lab cannot be rendered. */
-export async function runFailureAnalysisCommand(
-  options: LabCommandOptions,
-  terminal: TerminalOutput,
-): Promise<ExitCode> {
+export async function runFailuresCommand(options: LabCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const { lab, rendering, definition, renderers } = await loadLab(options.lab, terminal)
   const impacts = analyzeFailureScenarios(lab, rendering, renderers)
   const formatText = () => {
     const { columns, wrapColumns } = terminal
-    const suggestions = collectFaultToleranceSuggestions(impacts, definition.locate)
+    const suggestions = collectFailureFixes(impacts, definition.locate)
     return wrapLines(formatFailureAnalysis(impacts, suggestions, columns, wrapColumns), wrapColumns ?? Infinity)
   }
   const document = options.json && sortKeysDeep(failuresDocument(lab.name, impacts, definition))
@@ -35,7 +28,7 @@ export async function runFailureAnalysisCommand(
 }
 
 /** Builds the --json output. Format 1 uses the keys "mend" for a fix and "away" for what is down. */
-function failuresDocument(lab: string, impacts: readonly FailureImpact[], definition: LabDefinitionWithProblems) {
+function failuresDocument(lab: string, impacts: readonly FailureImpact[], definition: LabDefinition) {
   const locate = (finding: Finding) => {
     const { file, line, message, help } = definition.locate(finding)
     return { file, line, message, help }

@@ -5,7 +5,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join, relative, resolve } from 'node:path'
 import { createRedactingTerminal } from '../cli/redacting-terminal.ts'
-import { createSshConnectorFromCliOptions } from '../lib/ssh/trust/access.ts'
+import { createConnectorFromOptions } from '../lib/ssh/trust/access.ts'
 import { filterKnownHostsByEndpoints } from '../lib/ssh/known-hosts.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { parseImportHostArguments } from '../lib/inventory/host-arguments.ts'
@@ -45,7 +45,7 @@ export async function runImportCommand(options: ImportCommandOptions, terminal: 
   const lab = resolve(options.out)
   const routes = parseImportHostArguments(options.positionals, options.user, Number(options.port))
   await requireEmptyLabFolder(lab)
-  const connect = await createSshConnectorFromCliOptions(routes, { ...options, lab }, process.env['SSH_AUTH_SOCK'])
+  const connect = await createConnectorFromOptions(routes, { ...options, lab }, process.env['SSH_AUTH_SOCK'])
   const { repoRoot, renderers } = await locateLab(lab)
   const readers = await loadImportReaders(renderers)
   const hosts = await scanHostsForImport(routes, connect, readers)

@@ -8,7 +8,7 @@ import { loadServiceRenderers } from '../lib/definition/load-renderers.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import {
   deriveAnswersFromServers,
-  collectInitWizardAnswers,
+  collectInitAnswers,
   optionsReadFromServers,
   defaultLabName,
   type InitCommandOptionValues,
@@ -18,7 +18,7 @@ import {
   invalidAnswer,
   isProxmoxPlatform,
   isOnPrivateLan,
-  type InitWizardAnswers,
+  type InitAnswers,
   type InitWizardNode,
 } from '../lib/repository/answers.ts'
 import { packQuorateTarball, generateNewLabRepositoryFiles } from '../lib/repository/repository-files.ts'
@@ -65,7 +65,7 @@ export async function runInitCommand(
     for (const { name, warnings } of servers)
       for (const warning of warnings) terminal.note(`warning: ${name}: ${warning}\n`)
     const read = servers.length === 0 ? undefined : deriveAnswersFromServers(servers)
-    const answers = await collectInitWizardAnswers(options, defaultLabName(folder), renderers, ask, read)
+    const answers = await collectInitAnswers(options, defaultLabName(folder), renderers, ask, read)
     const files = {
       ...(await generateNewLabRepositoryFiles(answers, renderers, ci)),
       ...(servers.length === 0 ? {} : { 'lab/known_hosts': servers.map(({ pins }) => pins).join('') }),
@@ -104,7 +104,7 @@ const gitStatusNotes: Readonly<Record<GitInitResult, string>> = {
 }
 
 /** Lets the user see every guessed value before it is deployed. */
-function describeNewLab(answers: InitWizardAnswers): string {
+function describeNewLab(answers: InitAnswers): string {
   const { nodes, shape, witness } = answers
   const device = witness === null ? '' : `, and a quorum device at ${witness}`
   const lines = [`${pluralize(nodes.length, 'node')} (shape: ${shape ?? 'rented'})${device}`]
@@ -128,13 +128,13 @@ function describeNode({ name, addresses, gateways, isGatewayGuessed, port }: Ini
   return `${name}: ${addresses.join(' and ')} on ${port ?? labPort}, ${gateway}${isGatewayGuessed === true ? ' (guessed)' : ''}`
 }
 
-function describeGuessedRelease({ platform }: InitWizardAnswers): string {
+function describeGuessedRelease({ platform }: InitAnswers): string {
   return isProxmoxPlatform(platform)
     ? 'The lab assumes Proxmox VE 9. For 8, set "debian: 12" in lab/lab.yaml and "version: 8" in lab/services/proxmox.yaml.'
     : 'The lab assumes Debian 13. For 12, set "debian: 12" in lab/lab.yaml.'
 }
 
-function describeGuests(answers: InitWizardAnswers): string {
+function describeGuests(answers: InitAnswers): string {
   const example = chooseExampleGuestAddress(answers)
   if (example === null) return 'The lab has no example guest, because it has no guest network with a free address.'
   const storage = (answers.storage ?? answers.nodes[0]?.storages?.[0])?.id

@@ -11,14 +11,14 @@ import {
   downloadNodeBackup,
 } from '../lib/inventory/node-backups/node-backups.ts'
 import { findNodeBackupSopsRule, createAgeEncrypter } from '../lib/secrets/encrypt-backups.ts'
-import { sshConnectorAndClock, createLabConnector } from '../cli/host-transport.ts'
+import { sshTransport, createLabConnector } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import { printResult } from '../cli/print-result.ts'
 import { unique } from '../../renderers/shared/collections.ts'
 import { loadLab, withoutWarnings } from '../cli/lab-folder.ts'
 
-export interface NodeBackupCommandOptions extends HostCommandOptions {
+export interface KeepCommandOptions extends HostCommandOptions {
   /** Destination folder for the backups. */
   readonly to: string
   /** Also back up nodes whose latest backup is still recent enough. */
@@ -29,10 +29,10 @@ export interface NodeBackupCommandOptions extends HostCommandOptions {
  * Returns 0 if every node has a recent enough backup. Tries all nodes first, then throws a FailureError that names
  * those that failed.
  */
-export async function runNodeBackupCommand(
-  options: NodeBackupCommandOptions,
+export async function runKeepCommand(
+  options: KeepCommandOptions,
   terminal: TerminalOutput,
-  transport = sshConnectorAndClock,
+  transport = sshTransport,
 ): Promise<ExitCode> {
   const { folder: lab, repoRoot, sources, rendering } = await loadLab(options.lab, withoutWarnings(terminal))
   const encrypt = await createAgeEncrypter(await findNodeBackupSopsRule(lab, repoRoot))

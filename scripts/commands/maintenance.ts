@@ -1,6 +1,6 @@
 /** `quorate maintenance start` and `end`: empty a node for planned downtime, and bring it back. */
 import { listUpsDependants } from '../../renderers/shared/power/power-settings.ts'
-import { findHostsThisProcessDependsOn, sshConnectorAndClock } from '../cli/host-transport.ts'
+import { findDeployerHosts, sshTransport } from '../cli/host-transport.ts'
 import { openLab, type ProcedureOptions } from '../cli/open-lab.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { analyzeSecondFailures } from '../lib/analysis/second-failures.ts'
@@ -37,7 +37,7 @@ export async function runMaintenanceCommand(
   action: MaintenanceAction,
   options: MaintenanceCommandOptions,
   terminal: TerminalOutput,
-  transport = sshConnectorAndClock,
+  transport = sshTransport,
 ): Promise<ExitCode> {
   const { apply, without, acceptOutage, interruption } = options
   const [node = ''] = options.positionals
@@ -48,7 +48,7 @@ export async function runMaintenanceCommand(
   const refuse = (what: string, next: string) => usageError('usage', `quorate maintenance ${action}`, { what, next })
   if (target.hosts[node]?.kind !== 'node') throw refuse(`${node} is a guest`, 'name a node')
   if (without.includes(node)) throw refuse(`${node} is also listed in --without`, `omit ${node} from --without`)
-  const deployerHosts = await findHostsThisProcessDependsOn(omitNodesOfGuests(target), transport)
+  const deployerHosts = await findDeployerHosts(omitNodesOfGuests(target), transport)
   const given = { lab, target, node, apply, without, acceptOutage, deployerHosts, interruption, ...hold }
   const guests = Object.keys(target.hosts).filter((host) => target.hosts[host]?.kind === 'guest')
   const waitForNode = (hosts: InspectedHosts) => waitUntilNodeAnswers(hosts, target, node)

@@ -2,7 +2,7 @@
 import { relative, sep } from 'node:path'
 import { nextFreeIpPerSubnet, nextFreePort, nextFreeVrrpRouterId, nextFreeVmid } from '../lib/analysis/next-free.ts'
 import { parseAndValidateLab } from '../lib/definition/definition.ts'
-import type { PartiallyResolvedLab } from '../lib/definition/resolve/draft.ts'
+import type { LabDraft } from '../lib/definition/resolve/draft.ts'
 import { readLabSourceFiles } from '../lib/definition/read-sources.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
@@ -10,14 +10,14 @@ import type { LabCommandOptions } from '../cli/options.ts'
 import { printJsonLine } from '../cli/print-result.ts'
 import { locateLab } from '../cli/lab-folder.ts'
 
-export interface NextFreeValueCommandOptions extends LabCommandOptions {
+export interface NextCommandOptions extends LabCommandOptions {
   /** Positional arguments: what to find ("address", "vmid", "vrid", "port"), then the network or service. */
   readonly positionals: readonly string[]
 }
 
 /** Prints one free value per line. Also works on a lab with errors. Throws a FailureError if nothing is free. */
-export async function runNextFreeValueCommand(
-  { lab, json, positionals }: NextFreeValueCommandOptions,
+export async function runNextCommand(
+  { lab, json, positionals }: NextCommandOptions,
   terminal: TerminalOutput,
 ): Promise<ExitCode> {
   const { folder, repoRoot, renderers } = await locateLab(lab)
@@ -33,7 +33,7 @@ export async function runNextFreeValueCommand(
 
 const finders = {
   address: nextFreeIpPerSubnet,
-  vmid: (draft: PartiallyResolvedLab) => [nextFreeVmid(draft)],
-  vrid: (draft: PartiallyResolvedLab) => [nextFreeVrrpRouterId(draft)],
-  port: (draft: PartiallyResolvedLab, scope?: string) => [nextFreePort(draft, scope)],
+  vmid: (draft: LabDraft) => [nextFreeVmid(draft)],
+  vrid: (draft: LabDraft) => [nextFreeVrrpRouterId(draft)],
+  port: (draft: LabDraft, scope?: string) => [nextFreePort(draft, scope)],
 }

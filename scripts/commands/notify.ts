@@ -1,6 +1,6 @@
 /** `quorate notify`: makes the nodes send a test message to the targets that are deployed on them. */
 import { openLab, type ProcedureOptions } from '../cli/open-lab.ts'
-import { sshConnectorAndClock } from '../cli/host-transport.ts'
+import { sshTransport } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
@@ -14,7 +14,7 @@ import { formatFailure } from '../lib/review/text/error-text.ts'
 export async function runNotifyCommand(
   options: ProcedureOptions & { readonly host: readonly string[] },
   terminal: TerminalOutput,
-  transport = sshConnectorAndClock,
+  transport = sshTransport,
 ): Promise<ExitCode> {
   // A test message changes nothing on the hosts, so it needs no lock.
   const { lab, target, onHosts } = await openLab(null, { ...options, apply: false }, terminal, transport)

@@ -2,11 +2,11 @@
 import { resolve, dirname, sep, join } from 'node:path'
 import { existsSync, readFileSync, realpathSync, lstatSync, mkdirSync, writeFileSync } from 'node:fs'
 import type { ClientProfile } from '../../renderers/renderer.ts'
-import { formatDidYouMeanHelp } from '../../renderers/shared/did-you-mean.ts'
+import { formatDidYouMean } from '../../renderers/shared/did-you-mean.ts'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import { usageError, failed, FailureError, type ExitCode } from '../lib/failure.ts'
-import { sshConnectorAndClock, type HostConnectorAndClock } from '../cli/host-transport.ts'
+import { sshTransport, type HostTransport } from '../cli/host-transport.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printJson } from '../cli/print-result.ts'
@@ -15,14 +15,14 @@ import { isX25519Key } from '../lib/bundle/text.ts'
 import { createSecretSource, loadSopsSecrets } from '../lib/secrets/sources.ts'
 import { publicKeyFromFingerprint } from '../lib/bundle/host-generated-keys.ts'
 import type { HostConfigBundle, LabRendering } from '../lib/bundle/rendering.ts'
-import { fillSecretAndSerialPlaceholders } from '../lib/bundle/fill-placeholders.ts'
-import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
+import { fillPlaceholders } from '../lib/bundle/fill-placeholders.ts'
+import { mergeSshRoutes } from '../lib/ssh/routes.ts'
 import { inspectHostsConcurrently } from '../lib/hosts/state/survey.ts'
 import type { SshAccessOptions } from '../lib/ssh/trust/access.ts'
 import { withHosts } from '../lib/hosts/hosts.ts'
 import { loadLab, withoutWarnings } from '../cli/lab-folder.ts'
 
-export interface PeerProfilesCommandOptions extends HostCommandOptions {
+export interface PeerCommandOptions extends HostCommandOptions {
   /** The peer's name. */
   readonly positionals: readonly string[]
   /** Empty means all nodes. */
@@ -34,10 +34,10 @@ export interface PeerProfilesCommandOptions extends HostCommandOptions {
 const privateKeyPlaceholder = 'YOUR_PRIVATE_KEY'
 
 /** Returns 4 if the key of a node is unknown. The profiles for the other nodes are still printed. */
-export async function runPeerProfilesCommand(
-  options: PeerProfilesCommandOptions,
+export async function runPeerCommand(
+  options: PeerCommandOptions,
   terminal: TerminalOutput,
-  transport = sshConnectorAndClock,
+  transport = sshTransport,
 ): Promise<ExitCode> {
   const { folder, repoRoot, renderers, lab, rendering } = await loadLab(options.lab, withoutWarnings(terminal))
   const all = renderers.flatMap((renderer) => renderer.clientProfiles?.(lab) ?? [])
@@ -63,21 +63,19 @@ export async function runPeerProfilesCommand(
   return missing.length === 0 ? 0 : 4
 }
 
-function selectProfiles(all: readonly ClientProfile[], options: PeerProfilesCommandOptions): readonly ClientProfile[] {
+function selectProfiles(all: readonly ClientProfile[], options: PeerCommandOptions): readonly ClientProfile[] {
   const [name = ''] = options.positionals
   const own = all.filter(({ client }) => client === name)
   if (own.length === 0) {
     const names = unique(all.map(({ client }) => client))
     const next =
-      names.length === 0
-        ? 'add it under "peers:" in services/wireguard.yaml'
-        : formatDidYouMeanHelp(name, names, 'peer')
+      names.length === 0 ? 'add it under "peers:" in services/wireguard.yaml' : formatDidYouMean(name, names, 'peer')
     throw usageError('unknown-name', 'peer', { what: `the lab has no peer "${name}"`, next })
   }
   const known = own.map(({ node }) => node)
   for (const node of options.host) {
     if (known.includes(node)) continue
-    const next = formatDidYouMeanHelp(node, known, 'node')
+    const next = formatDidYouMean(node, known, 'node')
     throw usageError('unknown-host', '--host', { what: `"${node}" is not a node of the lab`, next })
   }
   return own.filter(({ node }) => options.host.length === 0 || options.host.includes(node))
@@ -85,7 +83,7 @@ function selectProfiles(all: readonly ClientProfile[], options: PeerProfilesComm
 
 /** Returns null without --private-key. Throws a FailureError (exit 2) unless the key is that of the profile's device. */
 function readDevicePrivateKey(
-  { privateKey: file, out }: PeerProfilesCommandOptions,
+  { privateKey: file, out }: PeerCommandOptions,
   { client, publicKey }: ClientProfile,
   repoRoot: string,
 ): string | null {
@@ -133,11 +131,11 @@ async function readNodePublicKeys(
   profiles: readonly ClientProfile[],
   rendering: LabRendering,
   options: SshAccessOptions,
-  { connect, clock }: HostConnectorAndClock,
+  { connect, clock }: HostTransport,
 ): Promise<NodePublicKeys> {
   if (profiles.every(({ nodeKey }) => nodeKey.madeOn === undefined)) return decryptKeys(profiles, options.lab)
   const nodes = profiles.map(({ node }) => node)
-  const routes = mergeOldAndNewSshRoutes(rendering, {})
+  const routes = mergeSshRoutes(rendering, {})
   const access = { connect: await connect(routes, options), clock }
   const { facts, unreachable } = await withHosts(routes, access, ({ session }) =>
     inspectHostsConcurrently(session, { ...rendering, hosts: {} }, nodes),
@@ -159,7 +157,7 @@ async function decryptKeys(profiles: readonly ClientProfile[], labFolder: string
   const declared = profiles.map(({ nodeKey: { secret, kind } }) => [secret, { kind, fingerprint: '' }] as const)
   const secrets = await loadSopsSecrets(labFolder, Object.fromEntries(declared))
   const keys = new Map<string, string>()
-  for (const { node, nodeKey } of profiles) keys.set(node, fillSecretAndSerialPlaceholders([nodeKey], secrets, {}))
+  for (const { node, nodeKey } of profiles) keys.set(node, fillPlaceholders([nodeKey], secrets, {}))
   return { keys, missing: [] }
 }
 

@@ -1,5 +1,5 @@
 /** `quorate plan`: shows the rollout from a base revision to the working tree. */
-import { planRolloutAndListChangeEffects } from '../lib/analysis/plan-with-effects.ts'
+import { planWithEffects } from '../lib/analysis/plan-with-effects.ts'
 import { describeRenamedHosts } from '../lib/analysis/lab-edits.ts'
 import { describeCurrentRevision } from '../lib/bundle/revisions/git.ts'
 import { createChangedLineCounter } from '../lib/bundle/diff.ts'
@@ -34,7 +34,7 @@ export async function runPlanCommand(options: PlanCommandOptions, output: Termin
   const [oldLab, newLab] = labs
   if (oldLab !== undefined && newLab !== undefined) terminal.note(describeRenamedHosts(oldLab, newLab))
   if (note !== '') terminal.note(note)
-  const { result: planned, effects, edits } = planRolloutAndListChangeEffects(sides)
+  const { result: planned, effects, edits } = planWithEffects(sides)
   const result = addPredictedDuration(planned, sides)
   const textOptions = {
     columns,

@@ -2,13 +2,13 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { runsProxmox } from '../../renderers/renderer.ts'
-import { sshConnectorAndClock, createLabConnector } from '../cli/host-transport.ts'
+import { sshTransport, createLabConnector } from '../cli/host-transport.ts'
 import { openLab } from '../cli/open-lab.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
 import type { HostFacts } from '../lib/hosts/state/facts.ts'
-import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
+import { mergeSshRoutes } from '../lib/ssh/routes.ts'
 import { usageError, refused, type ExitCode } from '../lib/failure.ts'
 import { resolveLabFolderAndSchemaPaths } from '../lib/inventory/lab-folder.ts'
 import { planPull } from '../lib/inventory/pull/plan-pull.ts'
@@ -27,7 +27,7 @@ export interface PullCommandOptions extends HostCommandOptions {
 export async function runPullCommand(
   options: PullCommandOptions,
   terminal: TerminalOutput,
-  transport = sshConnectorAndClock,
+  transport = sshTransport,
 ): Promise<ExitCode> {
   const folder = resolve(options.lab)
   const { lab, sources, target, renderers, onHosts } = await openLab(null, options, terminal, transport)
@@ -40,7 +40,7 @@ export async function runPullCommand(
   const without = Object.keys(target.hosts).filter((host) => !runsProxmox(target.hosts[host]))
   const facts = await onHosts((hosts) => Promise.resolve(hosts.facts), { apply: false, without })
   refuseUnsettledNodes([...facts.values()])
-  const routes = mergeOldAndNewSshRoutes(target, {})
+  const routes = mergeSshRoutes(target, {})
   // If no node has answered, this fails with the reason.
   const answering = filterValues(routes, (_, host) => (facts.size === 0 ? !without.includes(host) : facts.has(host)))
   const nodes = await scanHostsForImport(answering, await createLabConnector(target, options, transport), [service])

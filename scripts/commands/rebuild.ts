@@ -1,6 +1,6 @@
 /** `quorate rebuild`: takes freshly installed nodes to the running lab, with the guests from their backups. */
 import { resolve } from 'node:path'
-import { sshConnectorAndClock } from '../cli/host-transport.ts'
+import { sshTransport } from '../cli/host-transport.ts'
 import { loadRecoveryTools, type RecoveryCommandOptions } from '../cli/recovery-tools.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { refuseUncreatableGuests } from '../lib/bundle/select-hosts.ts'
@@ -21,7 +21,7 @@ export interface RebuildCommandOptions extends RecoveryCommandOptions {
 export async function runRebuildCommand(
   options: RebuildCommandOptions,
   terminal: TerminalOutput,
-  transport = sshConnectorAndClock,
+  transport = sshTransport,
 ): Promise<ExitCode> {
   const tools = await loadRecoveryTools('rebuild', options, terminal, transport)
   refuseUncreatableGuests(tools.target, options.createEmpty)

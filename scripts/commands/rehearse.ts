@@ -10,7 +10,7 @@ import type { FailureCode } from '../lib/failure-codes.ts'
 import { createDeployProgressFormatter } from '../lib/review/text/deployment-text.ts'
 import { rehearsalReportMarkdown } from '../lib/review/markdown/rehearsal-markdown.ts'
 import { formatRehearsalReport } from '../lib/review/text/rehearsal-text.ts'
-import { addPredictionsToRehearsalReport } from '../lib/review/predictions.ts'
+import { addFailurePredictions } from '../lib/review/predictions.ts'
 import { collectAvailabilityGroups } from '../lib/rollout/groups.ts'
 import { quoratePackageRoot } from '../lib/roots.ts'
 import {
@@ -78,7 +78,7 @@ export async function runRehearseCommand(options: RehearseCommandOptions, termin
   const withoutServers = { ...sides.after, guestOrder: [] }
   const nodeFailures = analyzeFailureScenarios(sides.labs.at(-1) as Lab, withoutServers, sides.renderers, ['node'])
   const addPredictions = (report: RehearsalReport) =>
-    addPredictionsToRehearsalReport(report, nodeFailures, collectAvailabilityGroups(sides.after), options.eachNode)
+    addFailurePredictions(report, nodeFailures, collectAvailabilityGroups(sides.after), options.eachNode)
   const runOnce = () => runInSandbox({ ...request, baseCacheFolder }, options, terminal, addPredictions)
   const first = await runOnce()
   const failure = first.lastMessage?.kind === 'failure' ? first.lastMessage.failure : null

@@ -2,18 +2,14 @@
 import { resolve } from 'node:path'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
-import {
-  planNodeReplacement,
-  prepareNodeReplacement,
-  type NodeReplacementPlan,
-} from '../lib/procedures/replace-node.ts'
+import { planNodeReplacement, prepareNodeReplacement, type ReplacementPlan } from '../lib/procedures/replace-node.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { buildNodeReplacementJsonOutput, formatNodeReplacementReport } from '../lib/review/text/replacement-text.ts'
 import { createGitAncestryCheck, openGuestNameHistory } from '../cli/git-history.ts'
 import {
   createLockHolderIdentity,
-  sshConnectorAndClock,
+  sshTransport,
   createProgressPrinter,
   createLabConnector,
 } from '../cli/host-transport.ts'
@@ -24,7 +20,7 @@ import { addDurations, type DurationEstimate } from '../lib/rollout/typical-time
 import { deployLab, wholeLabOptions, type DeployCommandOptions } from '../cli/deploy-lab.ts'
 import { printResult, redirectToStderr } from '../cli/print-result.ts'
 
-export interface ReplaceNodeCommandOptions extends Omit<DeployCommandOptions, keyof typeof wholeLabOptions> {
+export interface ReplaceCommandOptions extends Omit<DeployCommandOptions, keyof typeof wholeLabOptions> {
   /** Confirms that the old server will never boot again from its old disks. */
   readonly offForGood: boolean
   /** Positional argument: the node. */
@@ -35,10 +31,10 @@ export interface ReplaceNodeCommandOptions extends Omit<DeployCommandOptions, ke
  * Returns the exit code of the deployment that adds the new server. Throws a FailureError if it fails before that
  * deployment.
  */
-export async function runReplaceNodeCommand(
-  options: ReplaceNodeCommandOptions,
+export async function runReplaceCommand(
+  options: ReplaceCommandOptions,
   terminal: TerminalOutput,
-  transport = sshConnectorAndClock,
+  transport = sshTransport,
 ): Promise<ExitCode> {
   const lab = resolve(options.lab)
   const { rendering: target, renderers } = await loadRevisionToDeploy(options, terminal)
@@ -91,7 +87,7 @@ export async function runReplaceNodeCommand(
 }
 
 /** Options that deploy to the whole lab, except for hosts that are down. */
-function toDeployOptions(options: ReplaceNodeCommandOptions, plan: NodeReplacementPlan): DeployCommandOptions {
+function toDeployOptions(options: ReplaceCommandOptions, plan: ReplacementPlan): DeployCommandOptions {
   const { positionals: _node, offForGood: _isOff, ...shared } = options
   const { without, replacedKeyIds: acceptKey } = plan
   const unreachable = without.filter((host) => !options.without.includes(host))

@@ -12,7 +12,7 @@ import { runRestoreTest, type RestoreTestResult } from '../lib/procedures/restor
 import { findStopReason, type StopReason } from '../lib/hosts/stop.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import { failed, type ExitCode } from '../lib/failure.ts'
-import { sshConnectorAndClock } from '../cli/host-transport.ts'
+import { sshTransport } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
 import { parseTimeLimit, type TimeLimitOptions } from '../cli/options.ts'
@@ -22,10 +22,10 @@ import { addDurations, typicalTime, type DurationEstimate } from '../lib/rollout
 import { formatFailure } from '../lib/review/text/error-text.ts'
 
 /** `positionals` names the guests, and defaults to all that have `backup:`. Returns 4 if any test fails. */
-export async function runBackupRestoreTestCommand(
+export async function runRestoreTestCommand(
   options: ProcedureOptions & TimeLimitOptions & { readonly positionals: readonly string[] },
   terminal: TerminalOutput,
-  transport = sshConnectorAndClock,
+  transport = sshTransport,
 ): Promise<ExitCode> {
   const { positionals, apply } = options
   const limit = { ...options, clock: transport.clock, ...parseTimeLimit(options, transport.clock) }

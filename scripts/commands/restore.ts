@@ -1,5 +1,5 @@
 /** `quorate restore`: brings missing guests back from their backups. */
-import { sshConnectorAndClock } from '../cli/host-transport.ts'
+import { sshTransport } from '../cli/host-transport.ts'
 import { loadRecoveryTools, refuseUnknownGuests, type RecoveryCommandOptions } from '../cli/recovery-tools.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { restoreAndDeploy } from '../lib/procedures/restore/recovery.ts'
@@ -13,7 +13,7 @@ export interface RestoreCommandOptions extends RecoveryCommandOptions {
 export async function runRestoreCommand(
   options: RestoreCommandOptions,
   terminal: TerminalOutput,
-  transport = sshConnectorAndClock,
+  transport = sshTransport,
 ): Promise<ExitCode> {
   if (options.backup !== undefined && (options.positionals.length > 1 || options.before !== undefined))
     throw usageError('usage', '--backup', {

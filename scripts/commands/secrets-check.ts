@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path'
 import { isBackupKeySecret } from '../../renderers/shared/model/backups.ts'
-import { formatLabProblemsForTerminal } from '../lib/definition/problem.ts'
+import { formatLabProblems } from '../lib/definition/problem.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-secrets.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
@@ -40,7 +40,7 @@ function formatText(found: LabSecretsReport, colour: boolean): string {
     const ifNotSet = madeOn === undefined ? 'unset' : 'host '
     return `${set ? 'set  ' : ifNotSet}  ${id.padEnd(widest)}  ${use}\n`
   })
-  const report = formatLabProblemsForTerminal({ problems: found.problems, files: 1 }, { colour })
+  const report = formatLabProblems({ problems: found.problems, files: 1 }, { colour })
   return `${lines.join('')}${report === '' ? `${summary(found)}\n` : `\n${report}`}`
 }
 

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import { createSopsFailureError, runSops, sopsExitHelp } from '../lib/secrets/sops-program.ts'
-import { formatLabProblemsForTerminal } from '../lib/definition/problem.ts'
+import { formatLabProblems } from '../lib/definition/problem.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { inspectLabSecrets } from '../lib/secrets/lab-secrets.ts'
 import type { PromptInputStream } from '../cli/prompts.ts'
@@ -31,7 +31,7 @@ export async function runSecretsEditCommand(
   }
   const changed = read() !== before
   const { problems } = await inspectLabSecrets(folder)
-  terminal.note(formatLabProblemsForTerminal({ problems, files: 1 }, terminal))
+  terminal.note(formatLabProblems({ problems, files: 1 }, terminal))
   const displayPath = relative(repoRoot, file)
   const text = changed ? `${displayPath} was changed; commit it\n` : 'nothing was changed\n'
   printResult(terminal, options.json && { format: 1, file: displayPath, changed }, () => text)

@@ -1,5 +1,5 @@
 /** `quorate shutdown`: switches the whole lab off. The nodes carry it out themselves. */
-import { findHostsThisProcessDependsOn, sshConnectorAndClock } from '../cli/host-transport.ts'
+import { findDeployerHosts, sshTransport } from '../cli/host-transport.ts'
 import { openLab } from '../cli/open-lab.ts'
 import { runPowerCommand, type PowerCommand, type PowerCommandOptions } from '../cli/power-command.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
@@ -11,7 +11,7 @@ import { formatShutdownPlan } from '../lib/review/text/power-text.ts'
 export async function runShutdownCommand(
   options: PowerCommandOptions & { readonly confirm?: string },
   terminal: TerminalOutput,
-  transport = sshConnectorAndClock,
+  transport = sshTransport,
 ): Promise<ExitCode> {
   const context = await openLab('shutdown', options, terminal, transport)
   const { lab, target } = context
@@ -24,7 +24,7 @@ export async function runShutdownCommand(
     const what = "switching the lab off needs the lab's name as a confirmation"
     throw usageError('usage', '--confirm', { what, next: `read the dry run, and then add --confirm ${lab.name}` })
   }
-  const own = await findHostsThisProcessDependsOn(target, transport)
+  const own = await findDeployerHosts(target, transport)
   const isRouteStopped = own.length > 0 || target.guestOrder?.some(({ role }) => role === 'router') === true
   const routeNote =
     own.length === 0 ? '' : `\nThis run depends on ${own.join(', ')}. The nodes will finish without it.\n`

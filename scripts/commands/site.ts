@@ -8,7 +8,7 @@ import { unusedAcceptanceRule } from '../lib/definition/accepted-warnings.ts'
 import { describeCurrentRevision } from '../lib/bundle/revisions/git.ts'
 import { failed, type ExitCode } from '../lib/failure.ts'
 import { buildLabRequirementReports } from '../lib/review/text/requirements-text.ts'
-import { readPullRequestReviewJsonFiles } from '../lib/review/github/review-folder.ts'
+import { readReviewFolder } from '../lib/review/github/review-folder.ts'
 import type { LiveLabState } from '../lib/site/live-state.ts'
 import { generateDocsSitePages } from '../lib/site/generate-pages.ts'
 import { writeDocsSiteAtomically } from '../lib/site/write-site.ts'
@@ -18,7 +18,7 @@ import { printJsonLine } from '../cli/print-result.ts'
 import { sumBy } from '../../renderers/shared/collections.ts'
 import { loadLab } from '../cli/lab-folder.ts'
 
-export interface DocsSiteCommandOptions extends HostCommandOptions {
+export interface SiteCommandOptions extends HostCommandOptions {
   /** Output folder. */
   readonly out?: string
   /** A folder that may contain rollout.json and rehearsal.json. */
@@ -33,7 +33,7 @@ export interface DocsSiteCommandOptions extends HostCommandOptions {
  * Writes the pages and prints their location. Throws a FailureError if the lab cannot be rendered or the folder
  * contains other files.
  */
-export async function runDocsSiteCommand(options: DocsSiteCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
+export async function runSiteCommand(options: SiteCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   if (options.out === undefined) {
     const what = 'no output folder was given'
     throw failed('usage', 'command line', { what, now: 'nothing was written', next: 'add --out DIR', exit: 2 })
@@ -41,7 +41,7 @@ export async function runDocsSiteCommand(options: DocsSiteCommandOptions, termin
   const loaded = await loadLab(options.lab, terminal)
   const { lab, rendering, definition, repoRoot, renderers } = loaded
   const { evaluated, definition: checked } = await addLateFindings(loaded)
-  const review = options.review === undefined ? null : await readPullRequestReviewJsonFiles(options.review)
+  const review = options.review === undefined ? null : await readReviewFolder(options.review)
   const live = options.live ? await queryLiveState(options, terminal) : null
   const pages = generateDocsSitePages({
     lab,
@@ -67,8 +67,8 @@ export async function runDocsSiteCommand(options: DocsSiteCommandOptions, termin
 }
 
 /** Imports the SSH code lazily, because only --live needs it. */
-async function queryLiveState(options: DocsSiteCommandOptions, terminal: TerminalOutput): Promise<LiveLabState> {
-  const { queryHostsDeploymentStatus } = await import('../cli/query-status.ts')
+async function queryLiveState(options: SiteCommandOptions, terminal: TerminalOutput): Promise<LiveLabState> {
+  const { queryLabStatus } = await import('../cli/query-status.ts')
   const at = new Date().toISOString()
-  return { at, state: await queryHostsDeploymentStatus({ ...options, host: [] }, terminal) }
+  return { at, state: await queryLabStatus({ ...options, host: [] }, terminal) }
 }

@@ -1,5 +1,5 @@
 /** `quorate startup`: finishes the start of the lab by hand, or undoes a shutdown that has stopped halfway. */
-import { sshConnectorAndClock } from '../cli/host-transport.ts'
+import { sshTransport } from '../cli/host-transport.ts'
 import { openLab } from '../cli/open-lab.ts'
 import { runPowerCommand, type PowerCommand, type PowerCommandOptions } from '../cli/power-command.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
@@ -11,7 +11,7 @@ import { formatStartupPlan } from '../lib/review/text/power-text.ts'
 export async function runStartupCommand(
   options: PowerCommandOptions,
   terminal: TerminalOutput,
-  transport = sshConnectorAndClock,
+  transport = sshTransport,
 ): Promise<ExitCode> {
   const context = await openLab('startup', options, terminal, transport)
   if (!['power', 'ups'].some((service) => Object.hasOwn(context.lab.services, service))) {

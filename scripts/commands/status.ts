@@ -11,18 +11,18 @@ import type { ExitCode } from '../lib/failure.ts'
 import { formatLabStatus } from '../lib/review/text/lab-state-text.ts'
 import { formatDeployedCommit, formatUnfinishedDeployment } from '../lib/review/text/deployed-commit-text.ts'
 import { findRepoRoot } from '../lib/roots.ts'
-import { sshConnectorAndClock } from '../cli/host-transport.ts'
+import { sshTransport } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
-import { queryHostsDeploymentStatus, type StatusCommandOptions } from '../cli/query-status.ts'
+import { queryLabStatus, type StatusCommandOptions } from '../cli/query-status.ts'
 
 /** Returns 0 if every host responded, is stopped or is down for maintenance, and no rollback is stuck. Otherwise 4. */
 export async function runStatusCommand(
   options: StatusCommandOptions,
   terminal: TerminalOutput,
-  transport = sshConnectorAndClock,
+  transport = sshTransport,
 ): Promise<ExitCode> {
-  const state = await queryHostsDeploymentStatus(options, terminal, options.host.length === 0, transport)
+  const state = await queryLabStatus(options, terminal, options.host.length === 0, transport)
   const git = await openGitRepository(findRepoRoot(options.lab))
   const head = (await git?.head()) ?? null
   const since = await commitsSinceDeployment(options.lab, head)

@@ -10,7 +10,7 @@ import {
 import { openKnownHostsFile } from '../lib/ssh/trust/known-hosts-file.ts'
 import { parseHostKeyTrustRequest, type TrustCommandArguments } from '../lib/ssh/trust/trust-request.ts'
 import { pinHostKeys } from '../lib/ssh/trust/pin-host-keys.ts'
-import { mergeOldAndNewSshRoutes } from '../lib/ssh/routes.ts'
+import { mergeSshRoutes } from '../lib/ssh/routes.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { buildHostKeyTrustJsonOutput, formatHostKeyReport } from '../lib/review/text/host-keys-text.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
@@ -18,14 +18,14 @@ import { printResult } from '../cli/print-result.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import { loadLab, withoutWarnings } from '../cli/lab-folder.ts'
 
-export type TrustHostKeysCommandOptions = HostCommandOptions & TrustCommandArguments
+export type TrustCommandOptions = HostCommandOptions & TrustCommandArguments
 
 /**
  * Returns 0 if every requested host is pinned, and 4 if a key still has to be verified. On any error, throws a
  * FailureError and pins nothing.
  */
-export async function runTrustHostKeysCommand(
-  options: TrustHostKeysCommandOptions,
+export async function runTrustCommand(
+  options: TrustCommandOptions,
   terminal: TerminalOutput,
   access = createKeyScannerFromCliOptions,
 ): Promise<ExitCode> {
@@ -34,7 +34,7 @@ export async function runTrustHostKeysCommand(
   const file = knownHostsPath({ ...options, lab })
   const pins = await openKnownHostsFile(file)
   const pinnedBefore = parseKnownHostsFile(pins.text, file)
-  const routes = mergeOldAndNewSshRoutes(rendering, {})
+  const routes = mergeSshRoutes(rendering, {})
   const readKeys = await access(routes, pinnedBefore, { ...options, lab }, process.env['SSH_AUTH_SOCK'])
   const presented = await scanHostKeys(listHostsToPin(rendering), request.hosts, readKeys)
   const change = pinHostKeys(request, presented, pins.text, pinnedBefore)

@@ -5,7 +5,7 @@
 import { resolve } from 'node:path'
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import type { ExitCode } from '../lib/failure.ts'
-import { upgradeLabRepoToInstalledVersion, type LabRepoUpgradeResult } from '../lib/repository/upgrade-repository.ts'
+import { upgradeRepository, type LabRepoUpgradeResult } from '../lib/repository/upgrade-repository.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { pluralize } from '../../renderers/shared/words.ts'
@@ -13,11 +13,8 @@ import type { LabCommandOptions } from '../cli/options.ts'
 import { printResult } from '../cli/print-result.ts'
 
 /** Prints the updated files. On a FailureError (exit 2), nothing was written. */
-export async function runRepositoryUpgradeCommand(
-  options: LabCommandOptions,
-  terminal: TerminalOutput,
-): Promise<ExitCode> {
-  const result = await upgradeLabRepoToInstalledVersion(findRepoRoot(options.lab), resolve(options.lab))
+export async function runUpgradeCommand(options: LabCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
+  const result = await upgradeRepository(findRepoRoot(options.lab), resolve(options.lab))
   const { from, to, changes, ...files } = result
   const document = { format: 1, lab: { from, to, changes }, ...files }
   return printResult(terminal, options.json && document, () => formatRepositoryUpgradeResult(result))

@@ -4,14 +4,14 @@ import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import { compareCephWithLab } from '../lib/proxmox/ceph/lab-file.ts'
 import { detectCephForUpdate } from '../lib/procedures/upkeep/ceph-waits.ts'
 import { listDebianReleases } from '../lib/procedures/upkeep/migration-targets.ts'
-import type { RollingUpdateRequest } from '../lib/procedures/upkeep/request.ts'
+import type { UpkeepRequest } from '../lib/procedures/upkeep/request.ts'
 import { updateWithoutStoppedGuests, type RollingUpdateOutcome } from '../lib/procedures/upkeep/rolling-update.ts'
 import { createUnitObstacleCheck } from '../lib/procedures/upkeep/host-status.ts'
 import { isInMaintenanceWindow } from '../lib/procedures/upkeep/maintenance-window.ts'
 import { asFailure, FailureError, usageError, type ExitCode } from '../lib/failure.ts'
-import { formatPasteableConfigSnippets } from '../lib/review/text/outcome-text.ts'
+import { formatConfigSnippets } from '../lib/review/text/outcome-text.ts'
 import { formatHostUpdateRunOutcome } from '../lib/review/text/upkeep-text.ts'
-import { findHostsThisProcessDependsOn, sshConnectorAndClock } from '../cli/host-transport.ts'
+import { findDeployerHosts, sshTransport } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { parseTimeLimit, type TimeLimitOptions } from '../cli/options.ts'
 import { createGroupHealthCheck } from '../lib/engine/step/soak.ts'
@@ -20,14 +20,14 @@ import { printJsonLine, printResult } from '../cli/print-result.ts'
 type HostChoices = 'only' | 'without' | 'acceptOutage'
 type Switches = 'fresh' | 'unattended' | 'postponeRestarts' | 'powerSwitchTried' | 'backupFirst' | 'retryKernel'
 
-export type HostUpdatesCommandOptions = ProcedureOptions &
+export type UpkeepCommandOptions = ProcedureOptions &
   TimeLimitOptions &
-  Pick<RollingUpdateRequest, HostChoices | Switches> & { readonly acceptCephCheck?: readonly string[] }
+  Pick<UpkeepRequest, HostChoices | Switches> & { readonly acceptCephCheck?: readonly string[] }
 
-export async function runHostUpdatesCommand(
-  options: HostUpdatesCommandOptions,
+export async function runUpkeepCommand(
+  options: UpkeepCommandOptions,
   terminal: TerminalOutput,
-  transport = sshConnectorAndClock,
+  transport = sshTransport,
 ): Promise<ExitCode> {
   const limit = parseTimeLimit(options, transport.clock)
   const { lab, target, renderers, onHosts } = await openLab('upkeep', options, terminal, transport)
@@ -45,7 +45,7 @@ export async function runHostUpdatesCommand(
     return 0
   }
   const programs = renderers.flatMap((renderer) => renderer.program?.(lab) ?? [])
-  const deployerHosts = await findHostsThisProcessDependsOn(target, transport)
+  const deployerHosts = await findDeployerHosts(target, transport)
   const request = { ...options, ...limit, lab, target, programs, deployerHosts }
   const outcome = await onHosts(async (hosts) => {
     const { session, facts, stopped } = hosts
@@ -53,7 +53,7 @@ export async function runHostUpdatesCommand(
     if (detected.ceph !== undefined) {
       const { warnings, snippets } = compareCephWithLab(detected.ceph.firstReading, target)
       for (const detail of warnings) hosts.report({ kind: 'warning', detail })
-      terminal.note(formatPasteableConfigSnippets(snippets))
+      terminal.note(formatConfigSnippets(snippets))
     }
     const checkGroupHealth = createGroupHealthCheck(session, hosts.clock)
     const findUnitObstacles = createUnitObstacleCheck(session, target)

@@ -1,14 +1,14 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { runFailureAnalysisCommand } from '../../scripts/commands/failures.ts'
+import { runFailuresCommand } from '../../scripts/commands/failures.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { assertContract } from '../contracts/contract.ts'
 
 async function run(lab: string, json: boolean): Promise<string> {
   let out = ''
   const terminal = { note: () => {}, colour: false, columns: 100, live: false }
-  const exit = await runFailureAnalysisCommand(
+  const exit = await runFailuresCommand(
     { lab: join(quoratePackageRoot, lab), json },
     { ...terminal, out: (text) => void (out += text) },
   )

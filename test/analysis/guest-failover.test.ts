@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import {
   analyzeFailureScenarios,
-  collectFaultToleranceSuggestions,
+  collectFailureFixes,
   type FailureImpact,
 } from '../../scripts/lib/analysis/analyze-failures.ts'
 import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
@@ -68,11 +68,11 @@ test('a replicated guest fails over, and the report states the maximum data loss
   assert.equal(restarts, [{ guest: 'web1', from: 'pve1', to: 'pve2', lossMinutes: 15, runs: 'yes', fix: null }])
   assert.is(outcome, 'pause')
   assert.match(
-    formatFailureAnalysis(all, collectFaultToleranceSuggestions(all, located), 200),
+    formatFailureAnalysis(all, collectFailureFixes(all, located), 200),
     'web1 to pve2 in 3 min, losing up to 15 min',
   )
   assert.match(
-    formatFailureAnalysis(all, collectFaultToleranceSuggestions(all, located), 200),
+    formatFailureAnalysis(all, collectFailureFixes(all, located), 200),
     /If pve1 fails, .* 3 min, .* up to 15 min of data/,
   )
 })
@@ -128,9 +128,9 @@ for (const [title, { runs, place, message, ...facts }] of Object.entries(hindran
     const { all, located } = await labWith(facts)
     const { outcome, restarts } = findFailure(all, 'pve1')
     assert.equal([outcome, restarts.map((restart) => restart.runs)], ['outage', [runs]])
-    const { failoverProblems } = collectFaultToleranceSuggestions(all, located)
+    const { failoverProblems } = collectFailureFixes(all, located)
     assert.equal([...new Set(failoverProblems.map((one) => `${one.file}: ${one.message}`))], [`${place}: ${message}`])
-    assert.match(formatFailureAnalysis(all, collectFaultToleranceSuggestions(all, located), 200), message)
+    assert.match(formatFailureAnalysis(all, collectFailureFixes(all, located), 200), message)
   })
 }
 

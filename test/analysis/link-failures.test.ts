@@ -2,10 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import {
-  analyzeFailureScenarios,
-  collectFaultToleranceSuggestions,
-} from '../../scripts/lib/analysis/analyze-failures.ts'
+import { analyzeFailureScenarios, collectFailureFixes } from '../../scripts/lib/analysis/analyze-failures.ts'
 import { renderVariant, type VariantEdits } from './variant.ts'
 
 const port = /port: 655/
@@ -19,7 +16,7 @@ async function lines(edits: VariantEdits = {}) {
   ])
   return {
     found,
-    fixes: collectFaultToleranceSuggestions(all, definition.locate).linkProblems.map(
+    fixes: collectFailureFixes(all, definition.locate).linkProblems.map(
       ({ file, line, help }) => `${file}:${line} ${help}`,
     ),
   }

@@ -9,16 +9,15 @@ import {
   nextFreeVmid,
 } from '../../scripts/lib/analysis/next-free.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
-import type { PartiallyResolvedLab } from '../../scripts/lib/definition/resolve/draft.ts'
+import type { LabDraft } from '../../scripts/lib/definition/resolve/draft.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
-import { runNextFreeValueCommand } from '../../scripts/commands/next.ts'
+import { runNextCommand } from '../../scripts/commands/next.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { brokenLabSources } from '../definition/broken-lab.ts'
 import { type VariantEdits, renderVariant } from './variant.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
 
-const draftOf = async (edits: VariantEdits = {}): Promise<PartiallyResolvedLab> =>
-  (await renderVariant(edits)).definition.draft
+const draftOf = async (edits: VariantEdits = {}): Promise<LabDraft> => (await renderVariant(edits)).definition.draft
 
 test('the next free address follows the highest one in use, in each address family', async () => {
   assert.equal(nextFreeIpPerSubnet(await draftOf(), 'cluster'), ['10.0.0.14'])
@@ -52,7 +51,7 @@ test('the help for a duplicate address suggests the next free one', async () => 
   )
 })
 
-const refused: readonly (readonly [ask: (draft: PartiallyResolvedLab) => unknown, what: RegExp])[] = [
+const refused: readonly (readonly [ask: (draft: LabDraft) => unknown, what: RegExp])[] = [
   [(draft) => nextFreeIpPerSubnet(draft, 'servces'), /no network "servces".*did you mean "services"/],
   [(draft) => nextFreeIpPerSubnet(draft, undefined), /no network was specified.* cluster, services/],
   [(draft) => nextFreeIpPerSubnet(draft, 'public'), /"public" has no subnets.*provider/],
@@ -79,8 +78,8 @@ test('next prints the free value on one line, or as JSON that matches its contra
   const { terminal } = recordingTerminal({ out: (text) => void printed.push(text) })
   const lab = join(quoratePackageRoot, 'docs/examples/demo')
   for (const json of [false, true]) {
-    await runNextFreeValueCommand({ lab, json, positionals: ['address', 'cluster'] }, terminal)
-    await runNextFreeValueCommand({ lab, json, positionals: ['vmid'] }, terminal)
+    await runNextCommand({ lab, json, positionals: ['address', 'cluster'] }, terminal)
+    await runNextCommand({ lab, json, positionals: ['vmid'] }, terminal)
   }
   assert.equal(printed.slice(0, 2), ['10.0.0.14\n', '103\n'])
   for (const text of printed.slice(2)) assertContract('next', JSON.parse(text))

@@ -3,17 +3,17 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import {
   analyzeFailureScenarios,
-  selectNodePairsForFailureAnalysis,
+  selectNodePairs,
   type FailureImpact,
 } from '../../scripts/lib/analysis/analyze-failures.ts'
-import { maxNodesForFullPairFailureAnalysis } from '../../scripts/lib/analysis/failure-scenario.ts'
-import { benchmarkQuorumCellsRenderer, generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
+import { maxNodesForAllPairs } from '../../scripts/lib/analysis/failure-scenario.ts'
+import { quorumCellsRenderer, generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
 import { parseValidLab } from '../definition/valid-lab.ts'
 import { renderVariant } from './variant.ts'
 
-const registry = [...renderers, benchmarkQuorumCellsRenderer]
+const registry = [...renderers, quorumCellsRenderer]
 
 function ofCells(hosts: number, shape: 'cells' | 'one-vpn'): readonly FailureImpact[] {
   const lab = parseValidLab(generateSyntheticLab({ hosts, shape, edition: 0 }), registry)
@@ -48,7 +48,7 @@ for (const [title, load] of Object.entries(labs)) {
     const all = await load()
     const alone = all.filter(({ kind }) => kind === 'node')
     const nodes = alone.flatMap(({ hosts }) => hosts).toSorted()
-    const chosen = new Set(selectNodePairsForFailureAnalysis(nodes, alone, 0).map((pair) => pair.join(' ')))
+    const chosen = new Set(selectNodePairs(nodes, alone, 0).map((pair) => pair.join(' ')))
     const fallen = (failure: FailureImpact | undefined) =>
       (failure?.groups ?? []).filter(({ margin }) => margin < 0).map(({ group }) => group)
     const ofOne = new Map(alone.map((failure) => [failure.hosts[0], fallen(failure)]))
@@ -66,12 +66,9 @@ for (const [title, load] of Object.entries(labs)) {
 
 test('above 64 nodes the number of analyzed pairs grows linearly, and the report mentions the limit', () => {
   const pairsOf = (all: readonly FailureImpact[]) => all.filter(({ kind }) => kind === 'two-nodes').length
-  const [most, more] = [
-    ofCells(maxNodesForFullPairFailureAnalysis, 'one-vpn'),
-    ofCells(2 * maxNodesForFullPairFailureAnalysis, 'one-vpn'),
-  ]
-  assert.is(pairsOf(most), (maxNodesForFullPairFailureAnalysis * (maxNodesForFullPairFailureAnalysis - 1)) / 2)
-  assert.ok(pairsOf(more) < 2 * maxNodesForFullPairFailureAnalysis, String(pairsOf(more)))
+  const [most, more] = [ofCells(maxNodesForAllPairs, 'one-vpn'), ofCells(2 * maxNodesForAllPairs, 'one-vpn')]
+  assert.is(pairsOf(most), (maxNodesForAllPairs * (maxNodesForAllPairs - 1)) / 2)
+  assert.ok(pairsOf(more) < 2 * maxNodesForAllPairs, String(pairsOf(more)))
   const said = 'more than 64 nodes'
   const textOf = (all: readonly FailureImpact[]) =>
     formatFailureAnalysis(all, { fixes: [], failoverProblems: [], linkProblems: [] }, 100)

@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { analyzeFailureScenarios } from '../../scripts/lib/analysis/analyze-failures.ts'
-import { createLabRequirementCheckContext } from '../../scripts/lib/analysis/requirement-checks.ts'
+import { createRequirementContext } from '../../scripts/lib/analysis/requirement-checks.ts'
 import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import { assertContract } from '../contracts/contract.ts'
@@ -118,7 +118,7 @@ test('an HA guest stays down with the node that serves its disks, but requiremen
   const findNode = (all: ReturnType<typeof analyzeFailureScenarios>) => all.find(({ hosts }) => hosts.join() === 'pve1')
   const impact = findNode(analyzeFailureScenarios(lab, rendering, renderers))
   assert.equal([impact?.outcome, impact?.restarts.map(({ runs }) => runs)], ['outage', ['no']])
-  assert.is.not(findNode(createLabRequirementCheckContext(lab, rendering, renderers).hostFailures())?.outcome, 'outage')
+  assert.is.not(findNode(createRequirementContext(lab, rendering, renderers).hostFailures())?.outcome, 'outage')
 })
 
 test.run()

@@ -3,10 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { validateBackupEncryptionKeys } from '../../renderers/proxmox/backup-jobs.ts'
-import {
-  analyzeFailureScenarios,
-  collectFaultToleranceSuggestions,
-} from '../../scripts/lib/analysis/analyze-failures.ts'
+import { analyzeFailureScenarios, collectFailureFixes } from '../../scripts/lib/analysis/analyze-failures.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { readSecretsMetadata, fingerprintsAfterSopsKeyRotation } from '../../scripts/lib/definition/secrets-file.ts'
 import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
@@ -108,7 +105,7 @@ function failuresOf(files: LabValues): string {
   const all = analyzeFailureScenarios(lab, rendering, renderers)
   return formatFailureAnalysis(
     all,
-    collectFaultToleranceSuggestions(all, parseAndValidateLab(labValuesToSources(files), 'lab', renderers).locate),
+    collectFailureFixes(all, parseAndValidateLab(labValuesToSources(files), 'lab', renderers).locate),
     120,
   )
 }

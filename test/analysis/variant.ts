@@ -4,7 +4,7 @@ import type { Lab } from '../../renderers/shared/model/lab.ts'
 import { renderers } from '../../renderers/index.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
-import { parseAndValidateLab, type LabDefinitionWithProblems } from '../../scripts/lib/definition/definition.ts'
+import { parseAndValidateLab, type LabDefinition } from '../../scripts/lib/definition/definition.ts'
 import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 
@@ -16,7 +16,7 @@ export type VariantEdits = Readonly<
 export interface LabVariant {
   readonly lab: Lab
   readonly rendering: LabRendering
-  readonly definition: LabDefinitionWithProblems
+  readonly definition: LabDefinition
 }
 
 /**

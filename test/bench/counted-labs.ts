@@ -4,15 +4,12 @@
  */
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import {
-  analyzeFailureScenarios,
-  collectFaultToleranceSuggestions,
-} from '../../scripts/lib/analysis/analyze-failures.ts'
+import { analyzeFailureScenarios, collectFailureFixes } from '../../scripts/lib/analysis/analyze-failures.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
-import { createChangedLineCounter, buildLineDiffsForFileChanges } from '../../scripts/lib/bundle/diff.ts'
+import { createChangedLineCounter, buildFileDiffs } from '../../scripts/lib/bundle/diff.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { parseAndValidateLab, type LabDefinitionWithProblems } from '../../scripts/lib/definition/definition.ts'
-import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/problem.ts'
+import { parseAndValidateLab, type LabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { formatLabProblems } from '../../scripts/lib/definition/problem.ts'
 import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
 import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
 import { listJumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
@@ -42,14 +39,14 @@ function countCommandWork(additions: LargeLabAdditions, count: () => number): Re
   }
   const sources = largeLabSources(additions)
   const definition = countWorkUnder('check', () => parseAndValidateLab(sources, 'lab', renderers))
-  countWorkUnder('check', () => formatLabProblemsForTerminal(definition, { colour: false }))
+  countWorkUnder('check', () => formatLabProblems(definition, { colour: false }))
   if (definition.lab === null) return done
   const { lab } = definition
   const before = countWorkUnder('render', () => renderLab(lab, renderers, definition.secrets.fingerprints).rendering)
   const next = parseAndValidateLab(largeLabSources({ ...additions, edition: 1 }), 'lab', renderers)
   const after = renderLab(next.lab!, renderers, next.secrets.fingerprints).rendering
   const changes = countWorkUnder('diff', () => listRenderedFileChanges(before, after))
-  countWorkUnder('diff', () => buildLineDiffsForFileChanges(before, after, changes))
+  countWorkUnder('diff', () => buildFileDiffs(before, after, changes))
   countWorkUnder('plan', () => {
     const result = planRollout(before, after, changes, renderers, { last: listJumpHosts(after) })
     assert.is(result.kind, 'rollout')
@@ -57,14 +54,14 @@ function countCommandWork(additions: LargeLabAdditions, count: () => number): Re
   })
   const failures = countWorkUnder('failures', () => {
     const all = analyzeFailureScenarios(lab, before, renderers)
-    formatFailureAnalysis(all, collectFaultToleranceSuggestions(all, definition.locate), 120)
+    formatFailureAnalysis(all, collectFailureFixes(all, definition.locate), 120)
     return all
   })
   countWorkUnder('site', () => generateDocsSitePages({ ...siteInputs(definition), lab, rendering: before, failures }))
   return done
 }
 
-function siteInputs({ title, problems, locate }: LabDefinitionWithProblems) {
+function siteInputs({ title, problems, locate }: LabDefinition) {
   const emptyInputs = { revision: null, requirements: [], live: null, plan: null, rehearsal: null }
   return { ...emptyInputs, title, problems, locate, renderers }
 }

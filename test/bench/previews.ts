@@ -1,14 +1,14 @@
 /** The labs whose previews are compared, by counted work and by time. */
 import { renderers } from '../../renderers/index.ts'
 import {
-  benchmarkQuorumCellsRenderer,
+  quorumCellsRenderer,
   generateSyntheticLab,
   type SyntheticLabOptions,
 } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { measurePreviewStages, type PreviewStageTimes } from '../../scripts/lib/bench/preview-times.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 
-export const previewRenderers = [...renderers, benchmarkQuorumCellsRenderer]
+export const previewRenderers = [...renderers, quorumCellsRenderer]
 export const [smallHostCount, largeHostCount] = [75, 300]
 /** A description of each change, and the edition of the lab that contains it. */
 export const previewChanges = [

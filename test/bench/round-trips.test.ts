@@ -4,7 +4,7 @@ import { userInfo } from 'node:os'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { generateSingleServiceBenchmarkLab } from '../../scripts/lib/bench/synthetic-labs.ts'
+import { generateAgentLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { startBenchmarkSshServers, type BenchmarkSshServers } from '../../scripts/lib/bench/openssh-servers.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { runDeployment } from '../../scripts/lib/deploy/deploy.ts'
@@ -33,7 +33,7 @@ if (openSshSkipReason === null) {
 }
 
 function rendered(edition: 0 | 1): LabRendering {
-  return renderLabSources(generateSingleServiceBenchmarkLab(addresses, userInfo().username, edition))
+  return renderLabSources(generateAgentLab(addresses, userInfo().username, edition))
 }
 
 /** Deploys and returns the requests sent to n2: the verb of each call, "connect" and "put". */

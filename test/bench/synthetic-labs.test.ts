@@ -1,19 +1,15 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import {
-  benchmarkQuorumCellsRenderer,
-  splitHostsIntoBenchmarkClusters,
-  generateSyntheticLab,
-} from '../../scripts/lib/bench/synthetic-labs.ts'
+import { quorumCellsRenderer, splitIntoCells, generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { computeIndependentHostCells } from '../../scripts/lib/rollout/ordering/cells.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
-import { buildRolloutPlannerModel } from '../../scripts/lib/rollout/planner-model.ts'
+import { buildPlannerModel } from '../../scripts/lib/rollout/planner-model.ts'
 
-const registry = [...renderers, benchmarkQuorumCellsRenderer]
+const registry = [...renderers, quorumCellsRenderer]
 
 function rendered(hosts: number, shape: 'cells' | 'one-vpn', edition: 0 | 1) {
   const { lab, problems } = parseAndValidateLab(generateSyntheticLab({ hosts, shape, edition }), 'lab', registry)
@@ -26,7 +22,7 @@ function rendered(hosts: number, shape: 'cells' | 'one-vpn', edition: 0 | 1) {
 
 test('3 to 400 hosts are split into cells of 3 to 9 hosts', () => {
   for (let hosts = 3; hosts <= 400; hosts += 1) {
-    const made = splitHostsIntoBenchmarkClusters(hosts)
+    const made = splitIntoCells(hosts)
     assert.is(new Set(made.flatMap((cell) => cell.hosts)).size, hosts)
     assert.ok(
       made.every((cell) => cell.hosts.length >= 3 && cell.hosts.length <= 9),
@@ -42,14 +38,14 @@ test('the same options generate the same files', () => {
 
 test('the planner finds the generated cells, and treats all hosts of one VPN as one cell', () => {
   const apart = rendered(30, 'cells', 0)
-  const found = computeIndependentHostCells(buildRolloutPlannerModel(apart, apart))
-  const expected = splitHostsIntoBenchmarkClusters(30).flatMap(({ hosts }) => hosts.map((host) => [host, hosts[0]]))
+  const found = computeIndependentHostCells(buildPlannerModel(apart, apart))
+  const expected = splitIntoCells(30).flatMap(({ hosts }) => hosts.map((host) => [host, hosts[0]]))
   assert.equal(
     expected.map(([host = '']) => [host, found.findCell(host)]),
     expected,
   )
   const together = rendered(30, 'one-vpn', 0)
-  const one = computeIndependentHostCells(buildRolloutPlannerModel(together, together))
+  const one = computeIndependentHostCells(buildPlannerModel(together, together))
   assert.is(new Set(Object.keys(together.hosts).map((host) => one.findCell(host))).size, 1)
 })
 
@@ -59,7 +55,7 @@ test('each cell has its own quorum group, in both lab shapes', () => {
     const quorums = new Map(groups.filter(({ kind }) => kind === 'quorum').map((group) => [group.id, group]))
     assert.equal(
       [...quorums.values()].map(({ members }) => members.map(({ host }) => host)),
-      splitHostsIntoBenchmarkClusters(30).map(({ hosts }) => hosts),
+      splitIntoCells(30).map(({ hosts }) => hosts),
     )
   }
 })

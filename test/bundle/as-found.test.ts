@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Part, SecretPlaceholder } from '../../renderers/renderer.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { formatTextWithPlaceholderNames } from '../../scripts/lib/bundle/text.ts'
+import { formatWithPlaceholders } from '../../scripts/lib/bundle/text.ts'
 import { sampleFile, sampleHost, sampleLab, samplePart, toyRenderer } from './sample.ts'
 
 const password: SecretPlaceholder = { secret: 'toy.password', kind: 'text', half: 'whole' }
@@ -17,7 +17,7 @@ function rendered(asFound: Readonly<Record<string, string>>, over: Partial<Part>
   )
   const textOn = (name: string) => {
     const [own] = rendering.hosts[name]?.parts[0]?.files ?? []
-    return { text: formatTextWithPlaceholderNames(rendering.contents[own?.content ?? ''] ?? []), asFound: own?.asFound }
+    return { text: formatWithPlaceholders(rendering.contents[own?.content ?? ''] ?? []), asFound: own?.asFound }
   }
   return { rendering, textOn, findings: findings.map(({ rule, at }) => `${rule} ${at.file}`) }
 }

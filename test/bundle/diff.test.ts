@@ -4,10 +4,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { ManagedFile, FileContent } from '../../renderers/renderer.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
-import { createChangedLineCounter, buildLineDiffsForFileChanges, type FileDiff } from '../../scripts/lib/bundle/diff.ts'
+import { createChangedLineCounter, buildFileDiffs, type FileDiff } from '../../scripts/lib/bundle/diff.ts'
 import { emptyLabDesiredState, renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
-import { formatTextWithPlaceholderNames } from '../../scripts/lib/bundle/text.ts'
+import { formatWithPlaceholders } from '../../scripts/lib/bundle/text.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { renderMeshLab } from '../deployment/labs/small-lab.ts'
 import { sampleFile, sampleHost, sampleLab, samplePart, toyRenderer } from './sample.ts'
@@ -28,7 +28,7 @@ function rendering(
 }
 
 function between(before: LabRendering, after: LabRendering): readonly FileDiff[] {
-  return buildLineDiffsForFileChanges(before, after, listRenderedFileChanges(before, after))
+  return buildFileDiffs(before, after, listRenderedFileChanges(before, after))
 }
 
 function single(before: FileContent, after: FileContent): FileDiff {
@@ -165,7 +165,7 @@ test('the changes document matches its contract', () => {
   const before = rendering(['n1', 'n2'], () => sampleFile('/a', ['1\n']))
   const after = rendering(['n1'], () => sampleFile('/a', ['2\n']))
   const changes = listRenderedFileChanges(before, after)
-  const diffs = buildLineDiffsForFileChanges(before, after, changes)
+  const diffs = buildFileDiffs(before, after, changes)
   const document = {
     format: 1,
     lab: 'sample',
@@ -180,13 +180,13 @@ test('the changes document matches its contract', () => {
 })
 
 test('a key placeholder is displayed with its name and its half', () =>
-  assert.is(formatTextWithPlaceholderNames([hole, '\n']), '<secret toy.key (private)>\n'))
+  assert.is(formatWithPlaceholders([hole, '\n']), '<secret toy.key (private)>\n'))
 
 test('a key that moves between the lab and its host is shown as a different key', () => {
   const before = renderMeshLab(['n1', 'n2'], { 'tinc.mesh.n1': 'x', 'tinc.mesh.n2': 'x' })
   const after = renderMeshLab(['n1', 'n2'], { 'tinc.mesh.n2': 'x' }, { keys: { n1: 'on-host' } })
   const shown = (from: LabRendering, to: LabRendering) => {
-    const [own] = buildLineDiffsForFileChanges(from, to, listRenderedFileChanges(from, to)).filter(({ path }) =>
+    const [own] = buildFileDiffs(from, to, listRenderedFileChanges(from, to)).filter(({ path }) =>
       path.endsWith('rsa_key.priv'),
     )
     return [own?.hunks, own?.notes]

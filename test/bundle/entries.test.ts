@@ -6,9 +6,9 @@ import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { EntryOwnership } from '../../renderers/renderer.ts'
-import { parseSharedConfigFileEntries } from '../../scripts/lib/bundle/entries/format.ts'
-import { mergeIntoSharedConfigFile } from '../../scripts/lib/bundle/entries/merge.ts'
-import { selectSharedConfigFileFormat } from '../../scripts/lib/bundle/entries/pve-formats.ts'
+import { parseSharedEntries } from '../../scripts/lib/bundle/entries/format.ts'
+import { mergeIntoSharedFile } from '../../scripts/lib/bundle/entries/merge.ts'
+import { selectEntryFormat } from '../../scripts/lib/bundle/entries/pve-formats.ts'
 
 const users: EntryOwnership = {
   by: 'records',
@@ -23,8 +23,8 @@ const all: readonly EntryOwnership[] = [{ by: 'sections' }, { by: 'keys' }, user
 
 /** Merges `ours` into the text. `names` lists the entries that quorate managed before. */
 function put(own: EntryOwnership, text: string, ours: string, names: readonly string[] = []): string {
-  const format = selectSharedConfigFileFormat(own)
-  return mergeIntoSharedConfigFile(format, text, new Set(names), parseSharedConfigFileEntries(format, ours))
+  const format = selectEntryFormat(own)
+  return mergeIntoSharedFile(format, text, new Set(names), parseSharedEntries(format, ours))
 }
 
 /** Both realistic and malformed lines for such files. */
@@ -56,7 +56,7 @@ const anyText = fc
 test('splitting any file is lossless, and merging no entries changes nothing', () => {
   fc.assert(
     fc.property(anyText, fc.constantFrom(...all), (text, own) => {
-      const format = selectSharedConfigFileFormat(own)
+      const format = selectEntryFormat(own)
       assert.is(
         format
           .split(text)
@@ -64,7 +64,7 @@ test('splitting any file is lossless, and merging no entries changes nothing', (
           .join(''),
         text,
       )
-      assert.is(mergeIntoSharedConfigFile(format, text, new Set(['never there']), new Map()), text)
+      assert.is(mergeIntoSharedFile(format, text, new Set(['never there']), new Map()), text)
     }),
     { numRuns: 400 },
   )
@@ -80,17 +80,17 @@ const ours = {
 test('foreign entries and lines keep their order while managed entries are added and removed', () => {
   fc.assert(
     fc.property(anyText, fc.constantFrom(...all), (text, own) => {
-      const format = selectSharedConfigFileFormat(own)
-      const mine = parseSharedConfigFileEntries(format, ours[own.by])
+      const format = selectEntryFormat(own)
+      const mine = parseSharedEntries(format, ours[own.by])
       const names = new Set(mine.keys())
       const foreign = (whole: string) =>
         format.split(whole).filter(({ raw, entries }) => raw !== '\n' && !entries.some(([name]) => names.has(name)))
       const raws = (whole: string) => foreign(whole).map(({ raw }) => raw.replace(/\n*$/, ''))
-      const there = mergeIntoSharedConfigFile(format, text, new Set(), mine)
+      const there = mergeIntoSharedFile(format, text, new Set(), mine)
       assert.equal(raws(there), raws(text))
-      for (const [name, is] of mine) assert.is(parseSharedConfigFileEntries(format, there).get(name), is)
-      assert.is(mergeIntoSharedConfigFile(format, there, names, mine), there, 'merging is idempotent')
-      assert.is(mergeIntoSharedConfigFile(format, there, names, new Map()).replace(/\n$/, ''), text.replace(/\n$/, ''))
+      for (const [name, is] of mine) assert.is(parseSharedEntries(format, there).get(name), is)
+      assert.is(mergeIntoSharedFile(format, there, names, mine), there, 'merging is idempotent')
+      assert.is(mergeIntoSharedFile(format, there, names, new Map()).replace(/\n$/, ''), text.replace(/\n$/, ''))
     }),
     { numRuns: 400 },
   )
@@ -98,10 +98,7 @@ test('foreign entries and lines keep their order while managed entries are added
 
 test('only an empty line ends a section, as in Proxmox VE', () => {
   const text = 'dir: local\n\tpath /x\nnfs: lost\n \nnfs: lost2\n\tserver y\n\ndir: next\n\tpath /z'
-  assert.equal(
-    [...parseSharedConfigFileEntries(selectSharedConfigFileFormat({ by: 'sections' }), text).keys()],
-    ['local', 'next'],
-  )
+  assert.equal([...parseSharedEntries(selectEntryFormat({ by: 'sections' }), text).keys()], ['local', 'next'])
 })
 
 test('an equivalent entry with different formatting is not rewritten', () => {
@@ -133,7 +130,7 @@ test('only managed items are removed from a line that also has foreign items', (
 })
 
 test('a role on several lines has the privileges of all of them', () => {
-  const entries = parseSharedConfigFileEntries(selectSharedConfigFileFormat(users), 'role:R:A,B:\nrole:R:B,C:\n')
+  const entries = parseSharedEntries(selectEntryFormat(users), 'role:R:A,B:\nrole:R:B,C:\n')
   assert.equal([...entries], [['role R', 'role:R:A,B,C:\n']])
 })
 
@@ -146,7 +143,7 @@ test('a role on several lines loses only the privileges that left the lab', () =
   const wanted = new Map([['role R', 'role:R:A:\n']])
   const deployed = new Map([['role R', ['role:R:A,B:\n']]])
   assert.is(
-    mergeIntoSharedConfigFile(selectSharedConfigFileFormat(users), text, new Set(['role R']), wanted, deployed),
+    mergeIntoSharedFile(selectEntryFormat(users), text, new Set(['role R']), wanted, deployed),
     'role:R:A,C:\nrole:Other:X:\n',
   )
 })

@@ -1,10 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { SecretPlaceholder, SecretKind, FileContent } from '../../renderers/renderer.ts'
-import {
-  fillSecretAndSerialPlaceholders,
-  type SecretValueProvider,
-} from '../../scripts/lib/bundle/fill-placeholders.ts'
+import { fillPlaceholders, type SecretValueProvider } from '../../scripts/lib/bundle/fill-placeholders.ts'
 import { generateFakeCertificate } from '../../scripts/lib/secrets/fake-secrets.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 
@@ -21,7 +18,7 @@ function placeholder(kind: SecretKind, half: SecretPlaceholder['half'] = 'whole'
 }
 
 function filled(value: string, kind: SecretKind, half?: SecretPlaceholder['half']): string {
-  return fillSecretAndSerialPlaceholders(['<', placeholder(kind, half), '>'], secrets(value), {})
+  return fillPlaceholders(['<', placeholder(kind, half), '>'], secrets(value), {})
 }
 
 /** Returns the error message for a rejected value. The message never contains the value. */
@@ -39,7 +36,7 @@ function refusal(value: string, kind: SecretKind, half?: SecretPlaceholder['half
 
 test('placeholders are filled, and the text around them is kept', () => {
   const text: FileContent = ['a ', placeholder('text'), ' b ', { serial: 'corosync' }, '\n']
-  assert.is(fillSecretAndSerialPlaceholders(text, secrets('value'), { corosync: 8 }), 'a value b 8\n')
+  assert.is(fillPlaceholders(text, secrets('value'), { corosync: 8 }), 'a value b 8\n')
 })
 
 test('replacement patterns such as $& in a secret are inserted literally', () => {
@@ -48,14 +45,8 @@ test('replacement patterns such as $& in a secret are inserted literally', () =>
 
 for (const serials of [{}, { corosync: 0 }, { corosync: 1.5 }, { corosync: NaN }]) {
   test(`a serial must be a positive integer, not ${JSON.stringify(serials)}`, () => {
-    assert.throws(
-      () => fillSecretAndSerialPlaceholders([{ serial: 'corosync' }], secrets(''), serials),
-      /number of "corosync"/,
-    )
-    assert.throws(
-      () => fillSecretAndSerialPlaceholders([{ serial: 'constructor' }], secrets(''), serials),
-      /number of "constructor"/,
-    )
+    assert.throws(() => fillPlaceholders([{ serial: 'corosync' }], secrets(''), serials), /number of "corosync"/)
+    assert.throws(() => fillPlaceholders([{ serial: 'constructor' }], secrets(''), serials), /number of "constructor"/)
   })
 }
 
@@ -68,12 +59,9 @@ for (const value of ['a\nb', 'a\rb', 'a\u0000', 'a\u2028b', 'a\u0085b', '', '\n'
 
 test('a text with a character that its file cannot hold is refused', () => {
   const text: FileContent = ['"', { ...placeholder('text'), without: String.raw`"\{` }, '"']
-  assert.is(fillSecretAndSerialPlaceholders(text, secrets("it's #1"), {}), `"it's #1"`)
+  assert.is(fillPlaceholders(text, secrets("it's #1"), {}), `"it's #1"`)
   for (const value of ['a"b"c', String.raw`a\b`, '{SSHA}'])
-    assert.throws(
-      () => fillSecretAndSerialPlaceholders(text, secrets(value), {}),
-      /not allowed in its file: " \\ \{ \(/,
-    )
+    assert.throws(() => fillPlaceholders(text, secrets(value), {}), /not allowed in its file: " \\ \{ \(/)
 })
 
 test('a VRRP password has 1 to 8 printable characters that keepalived reads as they are', () => {
@@ -85,13 +73,13 @@ test('a VRRP password has 1 to 8 printable characters that keepalived reads as t
 
 test('a key ends with exactly one newline, whatever was stored and whatever the template puts after it', () => {
   for (const stored of [publicPem, publicPem.trim(), `\n${publicPem}\n\n`, publicPem.replaceAll('\n', '\r\n')]) {
-    assert.is(fillSecretAndSerialPlaceholders([placeholder('rsa-key-pair', 'public')], secrets(stored), {}), publicPem)
+    assert.is(fillPlaceholders([placeholder('rsa-key-pair', 'public')], secrets(stored), {}), publicPem)
     assert.is(
-      fillSecretAndSerialPlaceholders([placeholder('rsa-key-pair', 'public'), '\nPort = 655\n'], secrets(stored), {}),
+      fillPlaceholders([placeholder('rsa-key-pair', 'public'), '\nPort = 655\n'], secrets(stored), {}),
       `${publicPem}Port = 655\n`,
     )
     assert.is(
-      fillSecretAndSerialPlaceholders([placeholder('rsa-key-pair', 'public'), 'Port = 655\n'], secrets(stored), {}),
+      fillPlaceholders([placeholder('rsa-key-pair', 'public'), 'Port = 655\n'], secrets(stored), {}),
       `${publicPem}Port = 655\n`,
     )
   }

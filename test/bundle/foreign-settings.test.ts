@@ -6,12 +6,12 @@ import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { pveUserRecords } from '../../renderers/shared/formats/pve-user-records.ts'
-import { parseSharedConfigFileEntries } from '../../scripts/lib/bundle/entries/format.ts'
-import { mergeIntoSharedConfigFile, revertSharedConfigFileChange } from '../../scripts/lib/bundle/entries/merge.ts'
+import { parseSharedEntries } from '../../scripts/lib/bundle/entries/format.ts'
+import { mergeIntoSharedFile, revertSharedFile } from '../../scripts/lib/bundle/entries/merge.ts'
 import {
   pveSectionConfigFormat,
   pveKeyValueConfigFormat,
-  selectSharedConfigFileFormat,
+  selectEntryFormat,
 } from '../../scripts/lib/bundle/entries/pve-formats.ts'
 import {
   findConflictingUnmanagedEntries,
@@ -68,7 +68,7 @@ test('foreign keys, options and list items survive every change of every entry',
   const kinds = new Set<string>()
   for (const json of new Set(changes)) {
     const { own, name, old, wanted } = JSON.parse(json)
-    const format = selectSharedConfigFileFormat(own)
+    const format = selectEntryFormat(own)
     const fitting = byFormat[own.by as keyof typeof byFormat].filter(([where]) => where.test(old) && where.test(wanted))
     // If the type changes, it is a different entry.
     if (fitting.length === 0 || old.split(':')[0] !== wanted.split(':')[0]) continue
@@ -83,11 +83,11 @@ test('foreign keys, options and list items survive every change of every entry',
         )
         const ours = (text: string) => new Map([[name, [text]]])
         assert.ok(haveSameConfigFileEntries(own, edited, old, [name], ours(old)), `drift in ${edited}`)
-        const result = mergeIntoSharedConfigFile(format, edited, new Set([name]), new Map([[name, wanted]]), ours(old))
+        const result = mergeIntoSharedFile(format, edited, new Set([name]), new Map([[name, wanted]]), ours(old))
         for (const at of chosen.keys()) assert.ok(result.includes(`${word}${at}`), `${edited} became ${result}`)
         const rest = result.replaceAll(new RegExp(`\t${word}\\d 1\n|[,;]?${word}\\d(=\\d)?`, 'g'), '')
         const meaning = (text: string) =>
-          format.normalize(parseSharedConfigFileEntries(format, text).get(name) ?? '').replace('\nstate started', '')
+          format.normalize(parseSharedEntries(format, text).get(name) ?? '').replace('\nstate started', '')
         // A flag that is off and "state started" are both equivalent to omitting the line.
         assert.is(meaning(rest).replaceAll(/\n\w+ 0$/gm, ''), meaning(wanted).replaceAll(/\n\w+ 0$/gm, ''))
       },
@@ -103,15 +103,9 @@ test('foreign keys, options and list items survive every change of every entry',
 })
 
 const merge = (format: typeof pveKeyValueConfigFormat, current: string, old: string, wanted: string) => {
-  const previous = parseSharedConfigFileEntries(format, old)
+  const previous = parseSharedEntries(format, old)
   const versions = new Map([...previous].map(([name, text]) => [name, [text]]))
-  return mergeIntoSharedConfigFile(
-    format,
-    current,
-    new Set(previous.keys()),
-    parseSharedConfigFileEntries(format, wanted),
-    versions,
-  )
+  return mergeIntoSharedFile(format, current, new Set(previous.keys()), parseSharedEntries(format, wanted), versions)
 }
 
 test("removing a storage's node restriction also removes manually added nodes", () => {
@@ -132,7 +126,7 @@ test('a backup job that leaves the lab is kept for a manually added guest', () =
   assert.is(merge(pveSectionConfigFormat, job('110'), job('110'), ''), '')
 })
 
-const userCfgFormat = selectSharedConfigFileFormat(pveUserRecords)
+const userCfgFormat = selectEntryFormat(pveUserRecords)
 
 test('a group or pool that stays for other members keeps a manual comment, and loses that of the lab', () => {
   for (const [current, old, left] of [
@@ -156,11 +150,8 @@ test('a rollback returns the members of a pool on two lines, beside its comment 
   const after = merge(userCfgFormat, before, 'pool:shop::110::\n', '')
   const later = 'role:Watcher:VM.Audit:\n'
   assert.equal(
-    parseSharedConfigFileEntries(
-      userCfgFormat,
-      revertSharedConfigFileChange(userCfgFormat, after + later, before, after),
-    ),
-    parseSharedConfigFileEntries(userCfgFormat, `pool:shop:Mine:110,200::\n${later}`),
+    parseSharedEntries(userCfgFormat, revertSharedFile(userCfgFormat, after + later, before, after)),
+    parseSharedEntries(userCfgFormat, `pool:shop:Mine:110,200::\n${later}`),
   )
 })
 
@@ -170,7 +161,7 @@ test('a member that was added on its own line does not hide the comment of its g
     ['pool:shop:Ours:110::\n', 'pool:shop:Ours:110,111::\n'],
   ] as const) {
     const result = merge(userCfgFormat, old, old, wanted)
-    const names = parseSharedConfigFileEntries(userCfgFormat, wanted).keys()
+    const names = parseSharedEntries(userCfgFormat, wanted).keys()
     assert.ok(haveSameConfigFileEntries(pveUserRecords, result, wanted, names, new Map()), `drift in ${result}`)
     assert.is(merge(userCfgFormat, result, wanted, wanted), result)
   }
@@ -181,7 +172,7 @@ test('a manual comment on a second line stays, unless the lab has a comment', ()
   const old = 'group:ops:anna@pve::\n'
   assert.is(merge(userCfgFormat, current, old, old), current)
   const commented = merge(userCfgFormat, current, old, 'group:ops:anna@pve:Ours:\n')
-  assert.is(parseSharedConfigFileEntries(userCfgFormat, commented).get('group ops'), 'group:ops::Ours:\n')
+  assert.is(parseSharedEntries(userCfgFormat, commented).get('group ops'), 'group:ops::Ours:\n')
 })
 
 test('an entry that stayed for other members can return to the lab, unless it has been changed since', () => {
@@ -274,7 +265,7 @@ test('an HA state that an earlier release wrote by default is neither removed no
 
 test('a rollback restores a removed storage with its foreign keys, and keeps entries that were added since', () => {
   const [old, fresh, later] = ['zfspool: a\n\tpool a\n\tsparse\n\n', 'dir: b\n\tpath /b\n\n', 'dir: c\n\tpath /c\n\n']
-  assert.is(revertSharedConfigFileChange(pveSectionConfigFormat, fresh + later, old, fresh), old + later)
+  assert.is(revertSharedFile(pveSectionConfigFormat, fresh + later, old, fresh), old + later)
 })
 
 test.run()

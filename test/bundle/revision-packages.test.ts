@@ -1,7 +1,7 @@
 import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { renderWorktreeWithItsQuorateVersion } from '../../scripts/lib/bundle/revisions/render-with-own-version.ts'
+import { renderWithOwnVersion } from '../../scripts/lib/bundle/revisions/render-with-own-version.ts'
 import { suiteWithRepository, type TemporaryRepository } from './temporary-repository.ts'
 
 const test = suiteWithRepository("a revision's own quorate")
@@ -33,7 +33,7 @@ async function seenByNpm(
   process.env['PATH'] = `${bin}${delimiter}${PATH}`
   try {
     const lab = join(root, 'lab')
-    const rendering = await renderWorktreeWithItsQuorateVersion({
+    const rendering = await renderWithOwnVersion({
       repoRoot: repository.folder,
       root,
       lab,

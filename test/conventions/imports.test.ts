@@ -74,7 +74,7 @@ test('allowed imports are not reported', () => {
 
 test('the rules for commands and raw calls apply to the files where these are', () => {
   const path = findExportingFile('runDriftCommand')
-  const problems = ['runStatusCommand', 'callHostScriptVerb'].flatMap((name) =>
+  const problems = ['runStatusCommand', 'callVerb'].flatMap((name) =>
     importProblems([{ path, text: `import { ${name} } from './${relative(dirname(path), findExportingFile(name))}'` }]),
   )
   assert.match(problems.join('\n'), /no command imports another.*\n.*raw calls are private/)

@@ -3,7 +3,7 @@
  * the schema. A word counts only if its context shows that it is such a name, as in: set "KEY" in lab.yaml.
  */
 import { renderers } from '../../renderers/index.ts'
-import { closestNameByEditDistance } from '../../renderers/shared/did-you-mean.ts'
+import { findClosestName } from '../../renderers/shared/did-you-mean.ts'
 import { createCliRunner } from '../../scripts/cli/command-line.ts'
 import { buildSchemaDocs, type SchemaKeyDoc } from '../../scripts/lib/definition/schema/key-docs.ts'
 import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
@@ -86,7 +86,7 @@ function findTopics(text: string): readonly NameInMessage[] {
 function findFiles(text: string): readonly NameInMessage[] {
   // A bare name may be a daemon's file, so it counts only if it resembles a lab file.
   const bare = (text.match(/(?<= )[a-z-]+\.ya?ml/g) ?? []).filter(
-    (name) => closestNameByEditDistance(name, [...labFiles], 2) !== null,
+    (name) => findClosestName(name, [...labFiles], 2) !== null,
   )
   const names = [...bare, ...(text.match(/(?<=\blab\/)[a-z-]+\.ya?ml|\bservices\/[a-z\d-]+\.ya?ml/g) ?? [])]
   return names.map((name) => ({ kind: 'file', name, exists: labFiles.has(name) }))

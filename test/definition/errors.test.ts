@@ -10,9 +10,9 @@ import {
   parseAndValidateLab,
   maxLabFiles,
   maxLabHosts,
-  type LabDefinitionWithProblems,
+  type LabDefinition,
 } from '../../scripts/lib/definition/definition.ts'
-import { formatLabProblemsForTerminal, type Problem } from '../../scripts/lib/definition/problem.ts'
+import { formatLabProblems, type Problem } from '../../scripts/lib/definition/problem.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { definitionRules, rendererRules } from '../renderers/mistakes/released-rules.ts'
 import { withTempFolder } from '../tools/folders.ts'
@@ -28,9 +28,9 @@ import {
 
 const update = process.env['QUORATE_UPDATE_GOLDENS'] === '1'
 
-const definitions = new Map<string, LabDefinitionWithProblems>()
+const definitions = new Map<string, LabDefinition>()
 
-function validateBrokenLab(name: string): LabDefinitionWithProblems {
+function validateBrokenLab(name: string): LabDefinition {
   const definition = definitions.get(name) ?? parseAndValidateLab(brokenLabSources(name), 'lab', renderers)
   definitions.set(name, definition)
   return definition
@@ -38,7 +38,7 @@ function validateBrokenLab(name: string): LabDefinitionWithProblems {
 
 for (const name of brokenLabNames) {
   test(`${name.replaceAll('-', ' ')}: the report is the expected one`, () => {
-    const report = formatLabProblemsForTerminal(validateBrokenLab(name), { colour: false })
+    const report = formatLabProblems(validateBrokenLab(name), { colour: false })
     if (update) writeExpectedReport(name, report)
     const expected = readExpectedReport(name)
     assert.ok(report === expected, createTwoFilesPatch(`test/errors/${name}.txt`, 'report', expected, report))

@@ -7,9 +7,9 @@ import { builtInSchema as labSchema } from '../../scripts/build/built-in-schema.
 import { isRecord } from '../../renderers/shared/collections.ts'
 import { findExampleValue, valuesUnderKey } from '../../scripts/lib/definition/schema/example-value.ts'
 import { schemaErrorToFinding } from '../../scripts/lib/definition/schema/schema-error-messages.ts'
-import type { JsonSchemaNode, JsonSchemaDefinitions } from '../../scripts/lib/definition/schema/schema-forms.ts'
+import type { JsonSchemaNode, SchemaDefinitions } from '../../scripts/lib/definition/schema/schema-forms.ts'
 
-const defs = labSchema.$defs as JsonSchemaDefinitions
+const defs = labSchema.$defs as SchemaDefinitions
 const ajv = new Ajv2020({ strict: false, validateSchema: false, code: { optimize: false } }).addSchema(labSchema, 'lab')
 
 /** The location of a value in one kind of file. */

@@ -5,12 +5,12 @@ import { isMap } from 'yaml'
 import { renderers } from '../../renderers/index.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import {
-  migrateLabFilesToCurrentFormat,
+  migrateLabFiles,
   currentLabFormatVersion,
   checkLabFormatVersion,
   type LabFormatMigration,
 } from '../../scripts/lib/definition/format-migrations.ts'
-import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/problem.ts'
+import { formatLabProblems } from '../../scripts/lib/definition/problem.ts'
 
 const lab = `# The lab of the office.
 name: office # short, on purpose
@@ -52,7 +52,7 @@ const renamed: LabFormatMigration = {
 }
 
 test('files in an older format go through every later migration, and keep their comments', () => {
-  const { from, to, changes, sources: changed } = migrateLabFilesToCurrentFormat(sources, [moved, renamed])
+  const { from, to, changes, sources: changed } = migrateLabFiles(sources, [moved, renamed])
   assert.equal([from, to, changes], [1, 3, [moved.description, renamed.description]])
   assert.equal(
     changed.map(({ path }) => path),
@@ -82,19 +82,19 @@ hardware:
 
 test("only migrations newer than the lab's format are applied, and only once", () => {
   const second = [{ path: 'lab.yaml', text: `${lab}format: 2\n` }, ...sources.slice(1)]
-  const once = migrateLabFilesToCurrentFormat(second, [moved, renamed])
+  const once = migrateLabFiles(second, [moved, renamed])
   assert.equal(
     [once.from, once.changes, once.sources.map(({ path }) => path)],
     [2, [renamed.description], ['lab.yaml']],
   )
-  const again = migrateLabFilesToCurrentFormat([...once.sources, ...second.slice(1)], [moved, renamed])
+  const again = migrateLabFiles([...once.sources, ...second.slice(1)], [moved, renamed])
   assert.equal(again, { from: 3, to: 3, changes: [], sources: [], invalidFiles: [] })
 })
 
 test('no file is migrated if one of them is invalid YAML', () => {
   for (const path of ['nodes/one.yaml', 'lab.yaml']) {
     const broken = sources.map((source) => (source.path === path ? { path, text: 'memory: [\n' } : source))
-    const found = migrateLabFilesToCurrentFormat(broken, [moved])
+    const found = migrateLabFiles(broken, [moved])
     assert.equal([found.sources, found.invalidFiles], [[], [path]])
   }
 })
@@ -106,7 +106,7 @@ test('a lab in a newer format gets a single error, about its format', () => {
   const definition = parseAndValidateLab(later, 'lab', renderers)
   assert.is(definition.lab, null)
   assert.is(definition.problems.length, 1)
-  const report = formatLabProblemsForTerminal(definition, { colour: false })
+  const report = formatLabProblems(definition, { colour: false })
   assert.match(report, /lab\/lab\.yaml:5:9/)
   assert.match(report, `in format 7, but this version of quorate reads format ${currentLabFormatVersion}`)
   assert.match(report, 'npm ci')

@@ -2,7 +2,7 @@ import { stripVTControlCharacters } from 'node:util'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { sourceLineExcerpt } from '../../scripts/lib/definition/source-position.ts'
-import { formatLabProblemsForTerminal, type Problem } from '../../scripts/lib/definition/problem.ts'
+import { formatLabProblems, type Problem } from '../../scripts/lib/definition/problem.ts'
 import { renderers } from '../../renderers/index.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
@@ -22,7 +22,7 @@ const problem: Problem = {
 
 test('a problem shows its source line, its message and its help', () => {
   assert.is(
-    formatLabProblemsForTerminal({ problems: [problem], files: 14 }, { colour: false }),
+    formatLabProblems({ problems: [problem], files: 14 }, { colour: false }),
     [
       'lab/nodes/pve2.yaml:7:12  error  address-outside-network',
       '  7 │   cluster: 10.0.2.12',
@@ -39,29 +39,26 @@ test('a problem shows its source line, its message and its help', () => {
 test('the report ends with the number of errors and warnings', () => {
   const warning: Problem = { ...problem, severity: 'warning' }
   const last = (problems: readonly Problem[], files: number) =>
-    formatLabProblemsForTerminal({ problems, files }, { colour: false }).trimEnd().split('\n').at(-1)
+    formatLabProblems({ problems, files }, { colour: false }).trimEnd().split('\n').at(-1)
   assert.is(last([problem, problem, warning], 14), '2 errors, 1 warning in 14 files')
   assert.is(last([warning, warning], 1), '2 warnings in 1 file')
 })
 
 test('the report is empty if there are no problems', () => {
-  assert.is(formatLabProblemsForTerminal({ problems: [], files: 14 }, { colour: true }), '')
+  assert.is(formatLabProblems({ problems: [], files: 14 }, { colour: true }), '')
 })
 
 test('the coloured report has the same text as the plain one', () => {
-  const coloured = formatLabProblemsForTerminal({ problems: [problem], files: 1 }, { colour: true })
+  const coloured = formatLabProblems({ problems: [problem], files: 1 }, { colour: true })
   assert.match(coloured, '\u001b[31merror')
-  assert.is(
-    stripVTControlCharacters(coloured),
-    formatLabProblemsForTerminal({ problems: [problem], files: 1 }, { colour: false }),
-  )
+  assert.is(stripVTControlCharacters(coloured), formatLabProblems({ problems: [problem], files: 1 }, { colour: false }))
 })
 
 test('the carets align with the value, however long its line is', () => {
   for (const before of [0, 1, 79, 80, 81, 200, 5000]) {
     const long = `${'x'.repeat(before)}VALUE${'y'.repeat(300)}`
     const column = before + 1
-    const report = formatLabProblemsForTerminal(
+    const report = formatLabProblems(
       { problems: [{ ...problem, column, length: 5, excerpt: sourceLineExcerpt(long, column - 1) }], files: 1 },
       { colour: false },
     )
@@ -86,7 +83,7 @@ function mistaken(count: number) {
   )
   const definition = parseAndValidateLab(sources, 'lab', renderers)
   const problems = definition.problems.filter(({ file }) => file === 'lab/guests/front1.yaml')
-  return { problems, report: formatLabProblemsForTerminal(definition, { colour: false }), errors: definition.errors }
+  return { problems, report: formatLabProblems(definition, { colour: false }), errors: definition.errors }
 }
 
 test('up to 100 problems per file are listed, each with its line', () => {

@@ -7,7 +7,7 @@ import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { formatSshEndpoints, listSshRouteEndpoints } from '../../scripts/lib/bundle/ssh-route.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { hostUnreachableError, sshEndpointUnreachableError } from '../../scripts/lib/ssh/connect-errors.ts'
-import { mergeOldAndNewSshRoutes } from '../../scripts/lib/ssh/routes.ts'
+import { mergeSshRoutes } from '../../scripts/lib/ssh/routes.ts'
 import { buildRehearsalNetworkTopology } from '../../scripts/lib/rehearsal/machines/topology.ts'
 import { labValuesToSources } from '../settings/lab-files.ts'
 
@@ -122,7 +122,7 @@ test('a VM is reached through the router, or at the address that its node finds'
 test('a VM without a gateway is reached at its link-local address, even in the run that adds a gateway', () => {
   const { way } = render(camera('iot: 10.20.0.5', vm))
   assert.equal([way.addresses, way.indirect], [['10.20.0.5'], { through: 'link', vmid: 110 }])
-  const merged = mergeOldAndNewSshRoutes(render(withGateway, camera('iot: 10.20.0.5', vm)).rendering, { camera: way })
+  const merged = mergeSshRoutes(render(withGateway, camera('iot: 10.20.0.5', vm)).rendering, { camera: way })
   assert.equal(merged['camera']?.indirect, { through: 'link', vmid: 110, addresses: ['10.20.0.5'] })
 })
 
@@ -160,7 +160,7 @@ test('messages do not show the placeholder for an unknown DHCP address', () => {
 })
 
 test("a container that joins its node's network is reached in its namespace until it has the new address", () => {
-  const { camera: route } = mergeOldAndNewSshRoutes(render(camera('lan: 192.0.2.110')).rendering, {
+  const { camera: route } = mergeSshRoutes(render(camera('lan: 192.0.2.110')).rendering, {
     camera: render().way,
   })
   assert.equal(route?.indirect, { through: 'namespace', vmid: 110, addresses: ['10.20.0.5'] })

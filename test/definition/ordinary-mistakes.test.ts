@@ -5,7 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
-import { formatLabProblemsForTerminal } from '../../scripts/lib/definition/problem.ts'
+import { formatLabProblems } from '../../scripts/lib/definition/problem.ts'
 import { quorate } from '../docs/typing.ts'
 import { createTempFolder } from '../tools/folders.ts'
 import { exampleSources } from './broken-lab.ts'
@@ -128,7 +128,7 @@ const named: Readonly<Record<string, readonly [file: string, wrong: string, said
 /** Returns the report without the source excerpts. */
 function reportOf(files: ReadonlyMap<string, string>): string {
   const sources = [...files].map(([path, text]) => ({ path, text }))
-  const report = formatLabProblemsForTerminal(parseAndValidateLab(sources, 'lab', renderers), { colour: false })
+  const report = formatLabProblems(parseAndValidateLab(sources, 'lab', renderers), { colour: false })
   return report.replaceAll(/^ +(?:\d+ │.*|\^+)\n/gm, '')
 }
 

@@ -15,7 +15,7 @@ import {
 import {
   resolveSchemaRef,
   type SchemaForm,
-  type JsonSchemaDefinitions,
+  type SchemaDefinitions,
 } from '../../scripts/lib/definition/schema/schema-forms.ts'
 import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { valueAtPath } from '../../scripts/lib/definition/value-at-path.ts'
@@ -38,7 +38,7 @@ const customSchema = {
   },
 }
 const withCustom: readonly Renderer[] = [...renderers, { ...renderers[0]!, service: 'mine', schema: customSchema }]
-const defs = assembleLabJsonSchema(withCustom).$defs as JsonSchemaDefinitions
+const defs = assembleLabJsonSchema(withCustom).$defs as SchemaDefinitions
 
 function parseFiles(files: Files) {
   const sources = labValuesToSources(files)

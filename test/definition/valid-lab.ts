@@ -3,7 +3,7 @@ import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { labValuesToSources } from '../settings/lab-files.ts'
 import { filterValues } from '../../renderers/shared/collections.ts'
 import type { LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
-import { parseAndValidateLab, type LabDefinitionWithProblems } from '../../scripts/lib/definition/definition.ts'
+import { parseAndValidateLab, type LabDefinition } from '../../scripts/lib/definition/definition.ts'
 import { renderers } from '../../renderers/index.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { Renderer, Lab } from '../../renderers/renderer.ts'
@@ -22,7 +22,7 @@ export function parseValidLab(sources: readonly LabSourceFile[], registry: reado
   return requireLab(parseAndValidateLab(sources, 'lab', registry))
 }
 
-function requireLab({ lab, problems }: LabDefinitionWithProblems): Lab {
+function requireLab({ lab, problems }: LabDefinition): Lab {
   if (lab === null) throw new Error(problems.map(({ file, message }) => `${file}: ${message}`).join('\n'))
   return lab
 }

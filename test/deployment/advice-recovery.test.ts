@@ -1,8 +1,8 @@
 /** Advice after a lost node, a Ceph daemon that stays down, and a refused call. Ceph is a test double. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { createHostRefusedCallError } from '../../scripts/lib/hosts/call-errors.ts'
-import type { NodeReplacementPlan } from '../../scripts/lib/procedures/replace-node.ts'
+import { refusedCallError } from '../../scripts/lib/hosts/call-errors.ts'
+import type { ReplacementPlan } from '../../scripts/lib/procedures/replace-node.ts'
 import {
   buildNodeReplacementJsonOutput,
   formatNodeReplacementReport,
@@ -11,7 +11,7 @@ import { useAndClose } from '../tools/closing.ts'
 import { createCephUpkeepHosts } from './upkeep/ceph-hosts.ts'
 
 test('the advice for a refused host call names no specific command, because any command can cause it', () => {
-  const { failure } = createHostRefusedCallError('n1', 'start a task', { code: 'busy', text: 'a task is running' })
+  const { failure } = refusedCallError('n1', 'start a task', { code: 'busy', text: 'a task is running' })
   assert.is(failure.next, 'fix the reported problem and run the command again')
 })
 
@@ -32,7 +32,7 @@ test('the restore that replace suggests leaves out a guest without a backup', ()
     queryErrors: [],
     without: [],
     labGuests: new Map(Object.entries({ 110: 'wiki', 120: 'shop' })),
-  } as unknown as NodeReplacementPlan
+  } as unknown as ReplacementPlan
   const report = formatNodeReplacementReport(buildNodeReplacementJsonOutput('small', plan, 0))
   assert.match(report, 'next, run: quorate restore wiki --apply\n')
   assert.match(report, 'no backup was found; to see your options, run: quorate restore shop (')

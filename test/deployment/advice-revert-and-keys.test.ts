@@ -8,7 +8,7 @@ import { writeProfileFiles } from '../../scripts/commands/peer.ts'
 import { createUntrustedHostKeyError } from '../../scripts/lib/ssh/connect-errors.ts'
 import { parseKnownHosts, sshKeyFingerprint } from '../../scripts/lib/ssh/known-hosts.ts'
 import { pinHostKeys } from '../../scripts/lib/ssh/trust/pin-host-keys.ts'
-import { revertCommitInstructionsMarkdown } from '../../scripts/lib/review/github/revert-branch.ts'
+import { revertInstructions } from '../../scripts/lib/review/github/revert-branch.ts'
 import { createTemporaryRepository } from '../bundle/temporary-repository.ts'
 import { expectFailure } from '../tools/assert-refused.ts'
 import { withTempFolder } from '../tools/folders.ts'
@@ -27,7 +27,7 @@ test('the suggested revert commands undo a merge and earlier commits, but keep w
     await repository.commit({ 'lab/b': 'bad\n' })
     git('switch', '-q', 'main')
     git('merge', '-q', '--no-ff', '-m', 'merge', 'change')
-    const [advice = ''] = revertCommitInstructionsMarkdown(git('rev-parse', 'HEAD').trim(), 'refused', null)
+    const [advice = ''] = revertInstructions(git('rev-parse', 'HEAD').trim(), 'refused', null)
     await repository.commit({ 'lab/c': 'later\n' })
     execFileSync('/bin/sh', ['-c', /`(.*)`/.exec(advice)?.[1] ?? 'false'], { cwd: join(folder, 'lab'), stdio: 'pipe' })
     git('merge', '-q', '-m', 'merge', 'main')

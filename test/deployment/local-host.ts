@@ -8,7 +8,7 @@ import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync, existsSync }
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import type { RemoteHostConnection } from '../../scripts/lib/ssh/remote.ts'
-import { openMultiHostSshSession, type Session } from '../../scripts/lib/hosts/session.ts'
+import { openHostSession, type Session } from '../../scripts/lib/hosts/session.ts'
 import { wallClock } from '../../scripts/lib/clock.ts'
 import { createMemoryFolder } from '../memory-folder.ts'
 import { rawQuery, rawWrite } from './raw-calls.ts'
@@ -57,7 +57,7 @@ export async function createLocalHost(original?: LocalHost): Promise<LocalHost> 
   for (const folder of [root, bin, join(root, 'etc/web'), join(root, 'run'), join(root, 'etc/systemd/system')])
     mkdirSync(folder, { recursive: true })
   for (const name of fakedPrograms) writeExecutable(join(bin, name), tripwireScript(base, name))
-  const session = openMultiHostSshSession(
+  const session = openHostSession(
     () => Promise.resolve(localRemote(root, bin)),
     { host: { addresses: ['192.0.2.1'], port: 22, user: 'root', via: [] } },
     'token',

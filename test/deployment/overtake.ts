@@ -1,4 +1,4 @@
-import type { HostConnectorAndClock } from '../../scripts/cli/host-transport.ts'
+import type { HostTransport } from '../../scripts/cli/host-transport.ts'
 import type { SshHostConnector } from '../../scripts/lib/ssh/remote.ts'
 import { parseHostCall } from './host/changing-calls.ts'
 
@@ -18,6 +18,6 @@ export function runBeforeLease(connect: SshHostConnector, other: () => unknown):
 }
 
 /** Like `runBeforeLease`, for a command that connects by itself. */
-export function overtake(reach: HostConnectorAndClock, other: () => unknown): HostConnectorAndClock {
+export function overtake(reach: HostTransport, other: () => unknown): HostTransport {
   return { ...reach, connect: async (...args) => runBeforeLease(await reach.connect(...args), other) }
 }

@@ -2,7 +2,7 @@
  * Calls that bypass the typed client, for tests of the host script itself and for sessions whose replies a test
  * supplies.
  */
-import { createHostRefusedCallError } from '../../scripts/lib/hosts/call-errors.ts'
+import { refusedCallError } from '../../scripts/lib/hosts/call-errors.ts'
 import type { TabSeparatedFields, HostScriptResponse } from '../../scripts/lib/hosts/script-call.ts'
 import { sendRawHostScriptCall } from '../../scripts/lib/hosts/protocol/call.ts'
 import { decodeHostScriptReply } from '../../scripts/lib/hosts/protocol/records.ts'
@@ -31,7 +31,7 @@ export async function rawWrite(
   ...[host, verb, args, input, timeoutMs]: CallArguments
 ): Promise<HostScriptResponse> {
   const response = await session[sendRawHostScriptCall](host, { verb, args, input, timeoutMs, isFenced: true })
-  if (response.refused !== null) throw createHostRefusedCallError(host, verb, response.refused)
+  if (response.refused !== null) throw refusedCallError(host, verb, response.refused)
   return response
 }
 

@@ -5,11 +5,11 @@ import * as assert from 'uvu/assert'
 import { renderLabOrThrow } from '../../scripts/lib/bundle/load-lab.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { loadServiceRenderers } from '../../scripts/lib/definition/load-renderers.ts'
-import { addEmptyBundlesForRemovedNodes } from '../../scripts/lib/hosts/state/removals.ts'
+import { addRemovedNodes } from '../../scripts/lib/hosts/state/removals.ts'
 import { queryLabDriftStatus } from '../../scripts/lib/procedures/status/drift.ts'
-import { releaseHostsFromManagement, type UnmanageHostsRequest } from '../../scripts/lib/procedures/release.ts'
+import { releaseHosts, type ReleaseRequest } from '../../scripts/lib/procedures/release.ts'
 import { formatLabStatus } from '../../scripts/lib/review/text/lab-state-text.ts'
-import { formatHostsReleasedFromManagement } from '../../scripts/lib/review/text/release-text.ts'
+import { formatReleasedHosts } from '../../scripts/lib/review/text/release-text.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { buildHostReleaseJsonOutput } from '../../scripts/commands/release.ts'
 import { assertContract } from '../contracts/contract.ts'
@@ -41,10 +41,10 @@ let runs = 0
 const released = (
   bench: TestBench,
   names: readonly string[],
-  more: Partial<UnmanageHostsRequest> = {},
+  more: Partial<ReleaseRequest> = {},
   rendering: LabRendering = one,
 ) =>
-  releaseHostsFromManagement({
+  releaseHosts({
     rendering,
     hosts: names,
     apply: true,
@@ -156,7 +156,7 @@ test('the release report gives the result for each host, and the files that are 
   const outcome = { hosts: { pve1: done, dns1: { ...done, kept: [] } }, failure: null, exit: 0 } as const
   assertContract('release', buildHostReleaseJsonOutput('small', outcome))
   assert.is(
-    formatHostsReleasedFromManagement(outcome, ['pve1']),
+    formatReleasedHosts(outcome, ['pve1']),
     `pve1  released: 1 deployed file remains in place, and nothing is restarted
   kept: /var/lib/quorate/adopted/g1-0 (was /etc/motd)
   kept: /var/lib/quorate/keys/vpn.pve1.pem (a key generated on the host)
@@ -169,7 +169,7 @@ the next deployment will manage pve1, dns1 again; to prevent that, remove them f
 test('a deployment does not touch a released node that was removed from the lab', async ({ bench }) => {
   await released(bench, ['n1'])
   const { n1, ...rest } = one.hosts
-  const target = addEmptyBundlesForRemovedNodes({ ...one, hosts: rest }, n1 === undefined ? {} : { n1 })
+  const target = addRemovedNodes({ ...one, hosts: rest }, n1 === undefined ? {} : { n1 })
   await expectSuccess(bench.deploy(target, { without: ['n1'] }))
   assert.equal(stateLeft(bench, 'n1'), [])
   assert.is(readFileSync(join(bench.lab.folder('n1'), 'etc/web/web.conf'), 'utf8'), 'one\n')

@@ -1,7 +1,7 @@
 /** Hosts whose replies the test supplies, for refusals that working hosts never cause. No host script runs. */
 import type { TabSeparatedFields } from '../../scripts/lib/hosts/script-call.ts'
 import type { CommandResult } from '../../scripts/lib/hosts/probe-failure.ts'
-import { openMultiHostSshSession } from '../../scripts/lib/hosts/session.ts'
+import { openHostSession } from '../../scripts/lib/hosts/session.ts'
 import type { SshHostConnector } from '../../scripts/lib/ssh/remote.ts'
 import { instantClock } from './labs/fake-cluster.ts'
 import { completeReply } from './raw-calls.ts'
@@ -65,7 +65,7 @@ export function createScriptedHosts(script: ReplyScript, hosts: readonly string[
     })
   const clock = instantClock(30_000)
   const routes = Object.fromEntries(hosts.map((host) => [host, { addresses: [host], port: 22, user: 'root', via: [] }]))
-  const session = openMultiHostSshSession(connect, routes, 'token', clock)
+  const session = openHostSession(connect, routes, 'token', clock)
   const commands = createHostCommandRunner(session, clock, keepLease)
   return { connect, session, commands, clock, verbs, report: () => {}, keepLease }
 }

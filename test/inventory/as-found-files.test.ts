@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { SecretPlaceholder } from '../../renderers/renderer.ts'
-import { fillSecretAndSerialPlaceholders } from '../../scripts/lib/bundle/fill-placeholders.ts'
+import { fillPlaceholders } from '../../scripts/lib/bundle/fill-placeholders.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { secretSourceFromImportedSecrets } from '../../scripts/lib/inventory/compare-files.ts'
 import { sampleFile, sampleHost, sampleLab, samplePart, toyRenderer } from '../bundle/sample.ts'
@@ -49,11 +49,7 @@ for (const [one, other] of [
     const { rendering } = renderLab(sampleLab([sampleHost('a')], { asFound }), [renderer], {})
     const [own] = rendering.hosts['a']?.parts[0]?.files ?? []
     assert.is(
-      fillSecretAndSerialPlaceholders(
-        rendering.contents[own?.content ?? ''] ?? [],
-        secretSourceFromImportedSecrets(secrets),
-        {},
-      ),
+      fillPlaceholders(rendering.contents[own?.content ?? ''] ?? [], secretSourceFromImportedSecrets(secrets), {}),
       text,
     )
   })

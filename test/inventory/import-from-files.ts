@@ -4,7 +4,7 @@
  */
 import { renderers } from '../../renderers/index.ts'
 import type { Lab, RunningHostFile } from '../../renderers/renderer.ts'
-import { fillSecretAndSerialPlaceholders } from '../../scripts/lib/bundle/fill-placeholders.ts'
+import { fillPlaceholders } from '../../scripts/lib/bundle/fill-placeholders.ts'
 import { isEquivalentConfig } from '../../scripts/lib/bundle/equivalent-config.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { cachedFakeSecrets } from '../quick-secrets.ts'
@@ -30,7 +30,7 @@ export function deployedLabFiles(lab: Lab): FilesByHost {
     const files = parts
       .flatMap((part) => part.files)
       .flatMap(({ path, mode, owner, content, copy }) => {
-        const text = fillSecretAndSerialPlaceholders(rendering.contents[content] ?? [], secrets, { corosync: 5 })
+        const text = fillPlaceholders(rendering.contents[content] ?? [], secrets, { corosync: 5 })
         const file = { mode, owner, text }
         return copy === undefined
           ? [[path, file] as const]
@@ -96,7 +96,7 @@ export function firstDeploymentChanges(
       ...part.files.flatMap(({ path, mode, owner, content, syntax }) => {
         const existing = files[host]?.[path]
         if (existing === undefined) return [`${host}${path} is new`]
-        const text = fillSecretAndSerialPlaceholders(rendering.contents[content] ?? [], values, { corosync: 5 })
+        const text = fillPlaceholders(rendering.contents[content] ?? [], values, { corosync: 5 })
         const isUnchanged =
           existing.mode === mode && existing.owner === owner && isEquivalentConfig(syntax, existing.text, text)
         return isUnchanged ? [] : [`${host}${path} changes`]

@@ -11,9 +11,9 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { renderLabOrThrow } from '../../scripts/lib/bundle/load-lab.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { collectInitWizardAnswers } from '../../scripts/lib/repository/collect-answers.ts'
+import { collectInitAnswers } from '../../scripts/lib/repository/collect-answers.ts'
 import { generateNewLabYamlFiles } from '../../scripts/lib/repository/lab-files.ts'
-import { runNodeBackupCommand, type NodeBackupCommandOptions } from '../../scripts/commands/keep.ts'
+import { runKeepCommand, type KeepCommandOptions } from '../../scripts/commands/keep.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { startTestBench } from '../deployment/bench.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
@@ -27,7 +27,7 @@ const folder = createTempFolder()
 async function writeLab(recipient: string): Promise<string> {
   const node = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24']
   const files = generateNewLabYamlFiles(
-    await collectInitWizardAnswers({ node, guests: 'none' }, 'lab', renderers, null),
+    await collectInitAnswers({ node, guests: 'none' }, 'lab', renderers, null),
     renderers,
   )
   const write = (path: string, text: string) => {
@@ -47,10 +47,10 @@ test('keep saves a backup of each node that a recipient can decrypt, and repeats
   await useAndClose(startTestBench(rendering, 20, renderers), async (bench) => {
     const printed: string[] = []
     const { terminal } = recordingTerminal({ out: (text) => void printed.push(text) })
-    const options: NodeBackupCommandOptions = { lab, to: join(folder, 'kept'), now: false, json: true }
+    const options: KeepCommandOptions = { lab, to: join(folder, 'kept'), now: false, json: true }
     let ahead = 0
     const clock = { ...bench.lab.clock, now: () => bench.lab.clock.now() + ahead }
-    const kept = () => runNodeBackupCommand(options, terminal, { connect: () => Promise.resolve(bench.connect), clock })
+    const kept = () => runKeepCommand(options, terminal, { connect: () => Promise.resolve(bench.connect), clock })
     writeFileSync(join(bench.lab.folder('pve1'), 'etc/pve/storage.cfg'), 'dir: local\n\tpath /var/lib/vz\n')
     assert.is(await kept(), 0)
     assertContract('keep', JSON.parse(printed[0] ?? ''))
@@ -84,11 +84,9 @@ test('without a usable age recipient, keep fails before it connects to a host', 
   const lab = await writeLab('ssh-ed25519-of-somebody')
   const { terminal } = recordingTerminal()
   const reach = { connect: () => Promise.reject(new Error('a host is asked')), clock: { now: () => 0 } as never }
-  const error = await runNodeBackupCommand(
-    { lab, to: join(folder, 'none'), now: true, json: false },
-    terminal,
-    reach,
-  ).catch((thrown: unknown) => thrown)
+  const error = await runKeepCommand({ lab, to: join(folder, 'none'), now: true, json: false }, terminal, reach).catch(
+    (thrown: unknown) => thrown,
+  )
   assertFailure((error as FailureError).failure, 'recipients-unusable', ['ssh-ed25519-of-somebody'])
   assert.not.ok(existsSync(join(folder, 'none')))
 })

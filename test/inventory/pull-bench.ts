@@ -8,11 +8,7 @@ import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import type { HostFacts } from '../../scripts/lib/hosts/state/facts.ts'
 import { listDriftedSettings } from '../../scripts/lib/hosts/state/setting-drift.ts'
-import {
-  currentCoManagedFileOnHost,
-  isCoManagedFile,
-  mergeEntriesIntoCoManagedFile,
-} from '../../scripts/lib/hosts/state/shared-entries.ts'
+import { liveCoManagedFile, isCoManagedFile, mergeCoManagedFile } from '../../scripts/lib/hosts/state/shared-entries.ts'
 import { planPull } from '../../scripts/lib/inventory/pull/plan-pull.ts'
 import type { ScannedHost } from '../../scripts/lib/inventory/scan-hosts.ts'
 import { rootOwnedFile } from './import-from-files.ts'
@@ -72,8 +68,8 @@ export function listDrift(lab: LoadedLab, onNode: Texts) {
 export function listDeployedChanges(deployed: LoadedLab, next: LoadedLab, onNode: Texts): readonly string[] {
   const facts = inspect(deployed, onNode)
   return next.shared.flatMap((file) => {
-    const current = currentCoManagedFileOnHost(facts, 'pve1', file)
-    const merged = mergeEntriesIntoCoManagedFile(file, current).toString('latin1')
+    const current = liveCoManagedFile(facts, 'pve1', file)
+    const merged = mergeCoManagedFile(file, current).toString('latin1')
     // The web interface deletes "onboot" to turn it off, and a deployment spells that out.
     const isSame = [merged, merged.replace('onboot: 0\n', '')].includes(current.text)
     return Object.hasOwn(onNode, file.path) && !isSame ? [merged] : []

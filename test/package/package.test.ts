@@ -19,7 +19,7 @@ import { createServer, type AddressInfo } from 'node:net'
 import { dirname, join, relative, posix } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { generateSingleServiceBenchmarkLab } from '../../scripts/lib/bench/synthetic-labs.ts'
+import { generateAgentLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { generateSshKeyPair } from '../../scripts/lib/simulator/ssh-server.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { createTempFolder } from '../tools/folders.ts'
@@ -267,8 +267,7 @@ test('a missing ssh2 library is reported as such, not as an unreachable host', a
   await once(server, 'listening')
   const { port } = server.address() as AddressInfo
   const key = generateSshKeyPair()
-  for (const { path, text } of generateSingleServiceBenchmarkLab({ n1: '192.0.2.1' }, 'root', 0))
-    write(`one/lab/${path}`, text)
+  for (const { path, text } of generateAgentLab({ n1: '192.0.2.1' }, 'root', 0)) write(`one/lab/${path}`, text)
   write('one/key', key.privateKey)
   // This is "deploy" with the host's address on loopback, which no lab may name.
   const words = ['bench-part', 'preview', '--lab', 'one/lab']

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { collectInitWizardAnswers } from '../../scripts/lib/repository/collect-answers.ts'
+import { collectInitAnswers } from '../../scripts/lib/repository/collect-answers.ts'
 import { generateNewLabRepositoryFiles } from '../../scripts/lib/repository/repository-files.ts'
 import { writeNewLabRepository } from '../../scripts/lib/repository/write-repository.ts'
 import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
@@ -61,7 +61,7 @@ async function assertNothingIsInstalled(cwd: string, line: string): Promise<void
   assert.match(said, 'npx canceled')
 }
 
-const answers = await collectInitWizardAnswers({ node: ['pve1=198.51.100.11/24'] }, 'lab', renderers, null)
+const answers = await collectInitAnswers({ node: ['pve1=198.51.100.11/24'] }, 'lab', renderers, null)
 const labFiles = await generateNewLabRepositoryFiles(answers, renderers)
 
 /** Matches a command that gets the name quorate from a package manager, up to that name. */

@@ -14,7 +14,7 @@ import {
   raiseInotifyLimit,
 } from '../../scripts/lib/rehearsal/machines/sandbox.ts'
 import { rehearsalImageAptPackages, buildLxcTemplateArchive } from '../../scripts/lib/rehearsal/machines/image.ts'
-import { inspectPveNodeRootfsImage } from '../../scripts/lib/rehearsal/node-image/image.ts'
+import { inspectNodeImage } from '../../scripts/lib/rehearsal/node-image/image.ts'
 import { failSuite, launchDirectly, runSuite } from '../runner/run-suite.ts'
 import { ensureDebianArchive } from '../tools/debian-archive.ts'
 import { extraPackages } from './harness/extra-packages.ts'
@@ -33,7 +33,7 @@ async function prepare(): Promise<Pick<TestBedSettings, 'archive' | 'image' | 't
   const isInstalled = (program: string) => spawnSync('/bin/sh', ['-c', 'command -v "$1"', 'sh', program]).status === 0
   const reason = await checkRehearsalPrerequisites((program) => Promise.resolve(isInstalled(program)))
   if (reason !== null) failSuite(reason.what, reason.next)
-  const image = await inspectPveNodeRootfsImage(root, nodePackages)
+  const image = await inspectNodeImage(root, nodePackages)
   if (image.missing.length > 0)
     failSuite(`${root} has no ${image.missing.join(', ')}`, 'install all of Proxmox VE there')
   process.stdout.write(`Proxmox VE ${image.version}\n`)

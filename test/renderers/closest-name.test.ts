@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { closestNameByEditDistance, formatDidYouMeanHelp } from '../../renderers/shared/did-you-mean.ts'
+import { findClosestName, formatDidYouMean } from '../../renderers/shared/did-you-mean.ts'
 
 const cases: readonly (readonly [string, readonly string[], string | null])[] = [
   ['clster', ['cluster', 'services'], 'cluster'],
@@ -17,33 +17,27 @@ const cases: readonly (readonly [string, readonly string[], string | null])[] = 
 
 for (const [word, candidates, meant] of cases) {
   test(`the closest match for "${word}" among [${candidates.join(', ')}] is ${meant ?? 'none'}`, () => {
-    assert.is(closestNameByEditDistance(word, candidates), meant)
+    assert.is(findClosestName(word, candidates), meant)
   })
 }
 
 test('a name of a million characters has no match', () => {
-  assert.is(closestNameByEditDistance('x'.repeat(1_000_000), ['cluster']), null)
+  assert.is(findClosestName('x'.repeat(1_000_000), ['cluster']), null)
 })
 
 test('up to three equally close names are suggested, and otherwise all names are listed', () => {
-  assert.is(formatDidYouMeanHelp('pve', ['pve2', 'pve1'], 'node'), 'did you mean "pve1" or "pve2"?')
-  assert.is(
-    formatDidYouMeanHelp('pve', ['b12', 'pve3', 'pve2', 'pve1'], 'node'),
-    'did you mean "pve1", "pve2" or "pve3"?',
-  )
-  assert.is(formatDidYouMeanHelp('pve', ['pve1', 'pve1'], 'node'), 'did you mean "pve1"?')
-  assert.is(
-    formatDidYouMeanHelp('pve', ['pve4', 'pve3', 'pve2', 'pve1'], 'node'),
-    'choose one of pve1, pve2, pve3, pve4',
-  )
+  assert.is(formatDidYouMean('pve', ['pve2', 'pve1'], 'node'), 'did you mean "pve1" or "pve2"?')
+  assert.is(formatDidYouMean('pve', ['b12', 'pve3', 'pve2', 'pve1'], 'node'), 'did you mean "pve1", "pve2" or "pve3"?')
+  assert.is(formatDidYouMean('pve', ['pve1', 'pve1'], 'node'), 'did you mean "pve1"?')
+  assert.is(formatDidYouMean('pve', ['pve4', 'pve3', 'pve2', 'pve1'], 'node'), 'choose one of pve1, pve2, pve3, pve4')
 })
 
 test('without a close name, the help lists up to twelve valid names', () => {
-  assert.is(formatDidYouMeanHelp('zzz', ['b', 'a'], 'network'), 'choose one of a, b')
-  assert.is(formatDidYouMeanHelp('zzz', ['a', 'a'], 'network'), 'the only valid value is "a"')
-  assert.is(formatDidYouMeanHelp('zzz', [], 'network'), 'there is no network yet: add it, or remove "zzz" here')
+  assert.is(formatDidYouMean('zzz', ['b', 'a'], 'network'), 'choose one of a, b')
+  assert.is(formatDidYouMean('zzz', ['a', 'a'], 'network'), 'the only valid value is "a"')
+  assert.is(formatDidYouMean('zzz', [], 'network'), 'there is no network yet: add it, or remove "zzz" here')
   assert.match(
-    formatDidYouMeanHelp(
+    formatDidYouMean(
       'zzz',
       Array.from({ length: 40 }, (_, i) => `n${i + 10}`),
       'network',

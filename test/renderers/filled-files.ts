@@ -2,10 +2,7 @@ import { generateKeyPairSync } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { generateFakeCertificate, createFakeSecrets } from '../../scripts/lib/secrets/fake-secrets.ts'
-import {
-  fillSecretAndSerialPlaceholders,
-  type SecretValueProvider,
-} from '../../scripts/lib/bundle/fill-placeholders.ts'
+import { fillPlaceholders, type SecretValueProvider } from '../../scripts/lib/bundle/fill-placeholders.ts'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
 import { withTempFolder } from '../tools/folders.ts'
@@ -22,7 +19,7 @@ export async function withFilledFiles(lab: Lab, use: (folder: string) => Promise
         for (const file of renderer.parts(host, settings).flatMap((part) => part.files)) {
           const path = join(folder, host, file.path)
           await mkdir(dirname(path), { recursive: true })
-          await writeFile(path, fillSecretAndSerialPlaceholders(file.text, secrets, { corosync: 5 }), {
+          await writeFile(path, fillPlaceholders(file.text, secrets, { corosync: 5 }), {
             mode: Number.parseInt(file.mode, 8),
           })
         }

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path'
 import { createTwoFilesPatch } from 'diff'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { formatTextWithPlaceholderNames } from '../../scripts/lib/bundle/text.ts'
+import { formatWithPlaceholders } from '../../scripts/lib/bundle/text.ts'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab, Renderer } from '../../renderers/renderer.ts'
 import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
@@ -75,9 +75,7 @@ function filesOf(renderer: Renderer, lab: Lab) {
   return Object.entries(renderer.settings(lab)).flatMap(([host, settings]) =>
     renderer
       .parts(host, settings)
-      .flatMap((part) =>
-        part.files.map((file) => ({ ...file, host, shown: formatTextWithPlaceholderNames(file.text) })),
-      ),
+      .flatMap((part) => part.files.map((file) => ({ ...file, host, shown: formatWithPlaceholders(file.text) }))),
   )
 }
 

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import {
-  collectInitWizardAnswers,
+  collectInitAnswers,
   defaultLabName,
   type InitCommandOptionValues,
 } from '../../scripts/lib/repository/collect-answers.ts'
@@ -11,7 +11,7 @@ import {
 const trio = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24', 'pve3=192.0.2.13/24']
 const home = ['pve1=192.168.1.11/24', 'pve2=192.168.1.12/24']
 const fromOptions = async (given: Partial<InitCommandOptionValues>) =>
-  await collectInitWizardAnswers({ node: trio, ...given }, 'lab', renderers, null)
+  await collectInitAnswers({ node: trio, ...given }, 'lab', renderers, null)
 
 /** Simulates a user who types these lines. Returns the prompts, including their reasons, and the result. */
 async function fromPerson(lines: readonly string[], given: Partial<InitCommandOptionValues> = {}) {
@@ -21,7 +21,7 @@ async function fromPerson(lines: readonly string[], given: Partial<InitCommandOp
     asked.push(question)
     return typed.shift() ?? null
   }
-  return { answers: await collectInitWizardAnswers({ node: [], ...given }, 'lab', renderers, ask), asked, left: typed }
+  return { answers: await collectInitAnswers({ node: [], ...given }, 'lab', renderers, ask), asked, left: typed }
 }
 
 test("with only --node, every other answer has its default, and the gateway is the subnet's first address", async () => {
@@ -211,10 +211,7 @@ test('the wizard skips questions that an option answers, and asks nothing if --n
 })
 
 test('without a terminal, or if the input ends early, the error names the missing option', async () => {
-  for (const attempt of [
-    () => collectInitWizardAnswers({ node: [] }, 'lab', renderers, null),
-    () => fromPerson(['', '']),
-  ]) {
+  for (const attempt of [() => collectInitAnswers({ node: [] }, 'lab', renderers, null), () => fromPerson(['', ''])]) {
     try {
       await attempt()
     } catch (error) {

@@ -6,7 +6,7 @@ import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import {
   deriveAnswersFromServers,
-  collectInitWizardAnswers,
+  collectInitAnswers,
   type InitCommandOptionValues,
 } from '../../scripts/lib/repository/collect-answers.ts'
 import { generateNewLabYamlFiles } from '../../scripts/lib/repository/lab-files.ts'
@@ -19,7 +19,7 @@ async function renderExample(
   expectedRules: readonly string[] = [],
 ) {
   const read = servers && deriveAnswersFromServers(servers)
-  const answers = await collectInitWizardAnswers({ node: [], ...given }, 'lab', renderers, null, read)
+  const answers = await collectInitAnswers({ node: [], ...given }, 'lab', renderers, null, read)
   const files = generateNewLabYamlFiles(answers, renderers)
   const sources = Object.entries(files).map(([path, text]) => ({
     path,

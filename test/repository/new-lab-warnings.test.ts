@@ -4,11 +4,11 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
-import type { InitWizardAnswers } from '../../scripts/lib/repository/answers.ts'
-import { collectInitWizardAnswers, type InitCommandOptionValues } from '../../scripts/lib/repository/collect-answers.ts'
+import type { InitAnswers } from '../../scripts/lib/repository/answers.ts'
+import { collectInitAnswers, type InitCommandOptionValues } from '../../scripts/lib/repository/collect-answers.ts'
 import { generateNewLabYamlFiles } from '../../scripts/lib/repository/lab-files.ts'
 
-function listRules(answers: InitWizardAnswers, hasGuests: boolean): readonly string[] {
+function listRules(answers: InitAnswers, hasGuests: boolean): readonly string[] {
   const sources = Object.entries(generateNewLabYamlFiles(answers, renderers)).map(([path, text]) => ({
     path,
     text: hasGuests && path.startsWith('guests/') ? text.replaceAll(/^# (?= *[a-z]+:)/gm, '') : text,
@@ -20,10 +20,10 @@ function listRules(answers: InitWizardAnswers, hasGuests: boolean): readonly str
   return [...problems, ...renderLab(lab, renderers, {}).findings].map(({ rule }) => rule)
 }
 
-async function answer(count: number, given: Partial<InitCommandOptionValues>): Promise<InitWizardAnswers> {
+async function answer(count: number, given: Partial<InitCommandOptionValues>): Promise<InitAnswers> {
   const subnet = given.shape === 'lan' ? '192.168.7' : '198.51.100'
   const node = Array.from({ length: count }, (_, index) => `n${index}=${subnet}.${11 + index}/24`)
-  return await collectInitWizardAnswers({ ...given, node }, 'lab', renderers, null)
+  return await collectInitAnswers({ ...given, node }, 'lab', renderers, null)
 }
 
 const shapes: readonly Partial<InitCommandOptionValues>[] = [

@@ -5,12 +5,9 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
 import { renderers } from '../../renderers/index.ts'
-import {
-  analyzeFailureScenarios,
-  collectFaultToleranceSuggestions,
-} from '../../scripts/lib/analysis/analyze-failures.ts'
+import { analyzeFailureScenarios, collectFailureFixes } from '../../scripts/lib/analysis/analyze-failures.ts'
 import { renderLabFolder } from '../../scripts/lib/bundle/load-lab.ts'
-import { collectInitWizardAnswers, type InitCommandOptionValues } from '../../scripts/lib/repository/collect-answers.ts'
+import { collectInitAnswers, type InitCommandOptionValues } from '../../scripts/lib/repository/collect-answers.ts'
 import {
   generateNewLabRepositoryFiles,
   bundledGitHubWorkflowPaths,
@@ -25,7 +22,7 @@ const trio = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24,2001:db8:2::12/64',
 
 async function filesFor(given: Partial<InitCommandOptionValues> = {}) {
   return await generateNewLabRepositoryFiles(
-    await collectInitWizardAnswers({ node: trio, ...given }, 'lab', renderers, null),
+    await collectInitAnswers({ node: trio, ...given }, 'lab', renderers, null),
     renderers,
   )
 }
@@ -93,7 +90,7 @@ test('a three-node lab tolerates the loss of any link, and a two-node lab gets n
       const { definition, rendering } = await renderLabFolder(join(folder, 'lab'), folder, renderers)
       const lines = analyzeFailureScenarios(definition.lab!, rendering!, renderers, ['line'])
       assert.is(lines.length, services === null ? 1 : 3)
-      assert.equal(collectFaultToleranceSuggestions(lines, definition.locate).linkProblems, [])
+      assert.equal(collectFailureFixes(lines, definition.locate).linkProblems, [])
       if (services !== null) assert.ok(lines.every(({ groups }) => groups.length === 0))
     })
   }

@@ -7,12 +7,12 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { LabFormatMigration } from '../../scripts/lib/definition/format-migrations.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { collectInitWizardAnswers } from '../../scripts/lib/repository/collect-answers.ts'
+import { collectInitAnswers } from '../../scripts/lib/repository/collect-answers.ts'
 import { checksumsPath, formatChecksums } from '../../scripts/lib/repository/generated-files.ts'
 import { generateNewLabRepositoryFiles } from '../../scripts/lib/repository/repository-files.ts'
-import { upgradeLabRepoToInstalledVersion } from '../../scripts/lib/repository/upgrade-repository.ts'
+import { upgradeRepository } from '../../scripts/lib/repository/upgrade-repository.ts'
 import { writeNewLabRepository } from '../../scripts/lib/repository/write-repository.ts'
-import { runRepositoryUpgradeCommand, formatRepositoryUpgradeResult } from '../../scripts/commands/upgrade.ts'
+import { runUpgradeCommand, formatRepositoryUpgradeResult } from '../../scripts/commands/upgrade.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { assertFailure } from '../tools/assert-refused.ts'
 import { createTempFolder } from '../tools/folders.ts'
@@ -24,7 +24,7 @@ const action = '.github/actions/deployed.sh'
 const test = suite<{ folder: string }>('upgrade')
 test.before.each(async (context) => {
   context.folder = join(createTempFolder(), 'lab')
-  const answers = await collectInitWizardAnswers({ node: ['pve1=198.51.100.11/24'] }, 'lab', renderers, null)
+  const answers = await collectInitAnswers({ node: ['pve1=198.51.100.11/24'] }, 'lab', renderers, null)
   await writeNewLabRepository(context.folder, await generateNewLabRepositoryFiles(answers, renderers))
   commit(context.folder)
 })
@@ -38,7 +38,7 @@ function commit(folder: string): void {
 async function runUpgrade(folder: string, json = false): Promise<string> {
   let printed = ''
   const out = (text: string) => void (printed += text)
-  await runRepositoryUpgradeCommand(
+  await runUpgradeCommand(
     { lab: join(folder, 'lab'), json },
     { colour: false, columns: 100, live: false, out, note: () => {} },
   )
@@ -130,7 +130,7 @@ test('a repository without workflows gets none', async ({ folder }) => {
 })
 
 test('a lab without CI gets no workflows, and keeps its own deploy.yml', async ({ folder }) => {
-  const answers = await collectInitWizardAnswers({ node: ['pve1=198.51.100.11/24'] }, 'lab', renderers, null)
+  const answers = await collectInitAnswers({ node: ['pve1=198.51.100.11/24'] }, 'lab', renderers, null)
   const files = await generateNewLabRepositoryFiles(answers, renderers, 'none')
   assert.equal(
     Object.keys(files).filter((path) => path.startsWith('.github')),
@@ -202,17 +202,17 @@ test('a migration rewrites the lab files once, and writes nothing if one of them
   const text = await readFile(node, 'utf8')
   await writeFile(node, 'id: [\n')
   commit(folder)
-  await upgradeLabRepoToInstalledVersion(folder, lab, [titled]).then(
+  await upgradeRepository(folder, lab, [titled]).then(
     () => assert.unreachable('the lab was partly migrated'),
     (error: FailureError) => assertFailure(error.failure, 'lab-invalid', ['nodes/pve1.yaml']),
   )
   assert.match(await readFile(join(lab, 'lab.yaml'), 'utf8'), 'format: 1')
   await writeFile(node, `${text}# mine\n`)
   commit(folder)
-  const first = await upgradeLabRepoToInstalledVersion(folder, lab, [titled])
+  const first = await upgradeRepository(folder, lab, [titled])
   assert.equal([first.from, first.to, first.files], [1, 2, ['lab/lab.yaml', 'lab/nodes/pve1.yaml']])
   assert.match(await readFile(node, 'utf8'), /title: a node\n[^]*# mine\n/)
-  assert.equal((await upgradeLabRepoToInstalledVersion(folder, lab, [titled])).files, [])
+  assert.equal((await upgradeRepository(folder, lab, [titled])).files, [])
 })
 
 test('a lab in a newer format is refused', async ({ folder }) => {

@@ -3,12 +3,12 @@ import { mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { runPullRequestCommentCommand, type PullRequestCommentOptions } from '../../scripts/commands/comment.ts'
+import { runCommentCommand, type CommentCommandOptions } from '../../scripts/commands/comment.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
-import type { PullRequestReviewCommentData } from '../../scripts/lib/review/review-data.ts'
+import type { ReviewData } from '../../scripts/lib/review/review-data.ts'
 import { createTempFolder } from '../tools/folders.ts'
 import { startFakeGithub, type FakeGithub } from './fake-github.ts'
 import { sampleHeadCommit, sampleReviews } from './reviews.ts'
@@ -27,7 +27,7 @@ test.after.each(async ({ github }) => {
 })
 
 interface Call {
-  readonly options?: Partial<PullRequestCommentOptions>
+  readonly options?: Partial<CommentCommandOptions>
   readonly event?: object
   readonly environment?: NodeJS.ProcessEnv
 }
@@ -46,7 +46,7 @@ async function runComment({ github, folder }: { github: FakeGithub; folder: stri
   }
   const options = { review: join(folder, 'review'), dryRun: false, json: false, ...call.options }
   try {
-    const exit = await runPullRequestCommentCommand(options, terminal, environment)
+    const exit = await runCommentCommand(options, terminal, environment)
     assert.not.match(JSON.stringify(printed), token)
     return { exit, failure: null, ...printed }
   } catch (error) {
@@ -77,11 +77,7 @@ function pull(number: number, sha: string, from = 'fork/r') {
 }
 
 /** Writes the output that check, diff, plan and rehearse would have printed into the folder. */
-async function writeReviewFiles(
-  folder: string,
-  name: string,
-  over: Partial<PullRequestReviewCommentData> = {},
-): Promise<void> {
+async function writeReviewFiles(folder: string, name: string, over: Partial<ReviewData> = {}): Promise<void> {
   const { lab, problems, changes, code, plan, rehearsal } = { ...(await sampleReviews[name]!()), ...over }
   const documents = {
     problems: problems === null ? null : { format: 1, lab, files: 1, problems },

@@ -18,7 +18,7 @@ import {
 } from './reviews.ts'
 import { assertGolden } from '../tools/golden.ts'
 import { propertyRuns } from '../tools/cases.ts'
-import type { PullRequestReviewCommentData } from '../../scripts/lib/review/review-data.ts'
+import type { ReviewData } from '../../scripts/lib/review/review-data.ts'
 
 /** Masks the digests, which change with every edit of the configuration. */
 function maskDigests(text: string): string {
@@ -67,7 +67,7 @@ const anyDiff: fc.Arbitrary<FileDiff> = fc.record({
   ),
 })
 
-const anyReview: fc.Arbitrary<PullRequestReviewCommentData> = fc
+const anyReview: fc.Arbitrary<ReviewData> = fc
   .record({
     lab: fc.option(anyText),
     code: fc.array(anyText, { maxLength: 60 }),
@@ -79,100 +79,83 @@ const anyReview: fc.Arbitrary<PullRequestReviewCommentData> = fc
     isRefused: fc.boolean(),
     interrupts: fc.array(anyText, { maxLength: 30 }),
   })
-  .map(
-    ({
+  .map(({ lab, code, problems, diffs, subjects, sentences, severity, isRefused, interrupts }): ReviewData => {
+    const ahead = subjects.map((subject) => ({ commit: subject, subject }))
+    const step = {
+      part: subjects[0] ?? 'p',
+      affects: [],
+      gate: [],
+      missing: [],
+      whole: [],
+      completes: [],
+      maxSeconds: 1,
+    }
+    const waves = diffs.map(({ hosts, path, kind }, index) => [
+      {
+        ...step,
+        id: index + 1,
+        service: 's',
+        layer: 3 as const,
+        // What follows the last "@" is a host, whose name is shown as an ordinary word.
+        interrupts: interrupts.map((text) => (text.startsWith('@') ? `${text}@pve1` : text)),
+        ways: [],
+        because: sentences,
+        groups: interrupts.map((group) => ({
+          group,
+          kind: 'quorum' as const,
+          before: 3,
+          during: 2,
+          needs: 2,
+          margin: 0,
+        })),
+        writes: hosts.map((host) => ({
+          host,
+          changes: [
+            {
+              host,
+              path,
+              kind,
+              service: 's',
+              part: 'p',
+              before: null,
+              after: null,
+              contentBefore: null,
+              contentAfter: null,
+            },
+          ],
+          acts: [{ run: sentences }],
+        })),
+      },
+    ])
+    const effects = sentences.map((text, index) => {
+      return defineEffect(text, 'loss', subjects[index] ?? 'Stops', interrupts[index] ?? 'guest')(text, `Run: ${text}`)
+    })
+    const refusals = diffs.map(({ hosts, part }) => ({
+      group: null,
+      service: part,
+      part,
+      host: hosts[0] ?? '',
+      why: sentences.join(' '),
+      waysOut: sentences,
+    }))
+    return {
+      ...blankReview,
       lab,
       code,
-      problems,
-      diffs,
-      subjects,
-      sentences,
-      severity,
-      isRefused,
-      interrupts,
-    }): PullRequestReviewCommentData => {
-      const ahead = subjects.map((subject) => ({ commit: subject, subject }))
-      const step = {
-        part: subjects[0] ?? 'p',
-        affects: [],
-        gate: [],
-        missing: [],
-        whole: [],
-        completes: [],
-        maxSeconds: 1,
-      }
-      const waves = diffs.map(({ hosts, path, kind }, index) => [
-        {
-          ...step,
-          id: index + 1,
-          service: 's',
-          layer: 3 as const,
-          // What follows the last "@" is a host, whose name is shown as an ordinary word.
-          interrupts: interrupts.map((text) => (text.startsWith('@') ? `${text}@pve1` : text)),
-          ways: [],
-          because: sentences,
-          groups: interrupts.map((group) => ({
-            group,
-            kind: 'quorum' as const,
-            before: 3,
-            during: 2,
-            needs: 2,
-            margin: 0,
-          })),
-          writes: hosts.map((host) => ({
-            host,
-            changes: [
-              {
-                host,
-                path,
-                kind,
-                service: 's',
-                part: 'p',
-                before: null,
-                after: null,
-                contentBefore: null,
-                contentAfter: null,
-              },
-            ],
-            acts: [{ run: sentences }],
-          })),
-        },
-      ])
-      const effects = sentences.map((text, index) => {
-        return defineEffect(
-          text,
-          'loss',
-          subjects[index] ?? 'Stops',
-          interrupts[index] ?? 'guest',
-        )(text, `Run: ${text}`)
-      })
-      const refusals = diffs.map(({ hosts, part }) => ({
-        group: null,
-        service: part,
-        part,
-        host: hosts[0] ?? '',
-        why: sentences.join(' '),
-        waysOut: sentences,
-      }))
-      return {
-        ...blankReview,
-        lab,
-        code,
-        problems: problems.map((over) => sampleProblem({ severity, ...over })),
-        requirements: sentences.map((text) => sampleRequirement({ text, kept: isRefused })),
-        changes: {
-          base: subjects[0] ?? null,
-          changes: [],
-          diffs,
-          sinceDeployed: { deployed: 'd'.repeat(40), ahead, behind: [] },
-        },
-        plan: isRefused
-          ? { kind: 'refused', refusals }
-          : { kind: 'rollout', rollout: { format: 1, digest: 'f'.repeat(64), lab: 'x', waves }, effects },
-        rehearsal: { ...failedRehearsal, violations: sentences, notRehearsed: sentences },
-      }
-    },
-  )
+      problems: problems.map((over) => sampleProblem({ severity, ...over })),
+      requirements: sentences.map((text) => sampleRequirement({ text, kept: isRefused })),
+      changes: {
+        base: subjects[0] ?? null,
+        changes: [],
+        diffs,
+        sinceDeployed: { deployed: 'd'.repeat(40), ahead, behind: [] },
+      },
+      plan: isRefused
+        ? { kind: 'refused', refusals }
+        : { kind: 'rollout', rollout: { format: 1, digest: 'f'.repeat(64), lab: 'x', waves }, effects },
+      rehearsal: { ...failedRehearsal, violations: sentences, notRehearsed: sentences },
+    }
+  })
 
 test("for any review, the comment fits GitHub's limit, is well-formed Markdown and mentions no user", () => {
   const plans = new Set<string | undefined>()

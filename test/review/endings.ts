@@ -1,14 +1,14 @@
 /** Sample results of finished deployments, as input for their announcements. */
 import type { HostDeployOutcome, DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
-import type { DeploymentReportContext } from '../../scripts/lib/review/github/announce-deployment.ts'
-import type { DeploymentExitInfo } from '../../scripts/lib/review/text/deployment-status.ts'
+import type { ReportContext } from '../../scripts/lib/review/github/announce-deployment.ts'
+import type { DeploymentExit } from '../../scripts/lib/review/text/deployment-status.ts'
 import { hostileTexts } from './reviews.ts'
 
 export const deployedCommit = 'a1b2c3d'.padEnd(40, '0')
 export const commit = '9e8d7c6'.padEnd(40, '0')
 const later = '5f6a7b8'.padEnd(40, '0')
 
-export const sampleSurroundings: DeploymentReportContext = {
+export const sampleSurroundings: ReportContext = {
   run: 'https://github.example/o/r/actions/runs/7',
   repository: 'https://github.example/o/r',
   revert: 'made',
@@ -135,7 +135,7 @@ function hostileOutcome(): DeployOutcome {
   }
 }
 
-const toEnding = (outcome: DeployOutcome): DeploymentExitInfo => ({
+const toEnding = (outcome: DeployOutcome): DeploymentExit => ({
   outcome,
   commit: outcome.commit,
   exit: String(outcome.exit),
@@ -143,7 +143,7 @@ const toEnding = (outcome: DeployOutcome): DeploymentExitInfo => ({
 const unchanged = { ...applied, hosts: { pve1: upToDate, pve2: upToDate, pve3: upToDate }, steps: [] }
 
 /** Keyed by scenario. */
-export const sampleEndings: Readonly<Record<string, DeploymentExitInfo>> = {
+export const sampleEndings: Readonly<Record<string, DeploymentExit>> = {
   applied: toEnding(applied),
   nothing: toEnding(unchanged),
   reverted: toEnding({ ...reverted, failedFiles: ['pve2:/etc/keepalived/keepalived.conf'] }),

@@ -1,15 +1,15 @@
 /** A small Proxmox VE cluster with two guests, and functions that plan and review an edit to a lab. */
 import { renderers } from '../../renderers/index.ts'
-import { planRolloutAndListChangeEffects } from '../../scripts/lib/analysis/plan-with-effects.ts'
+import { planWithEffects } from '../../scripts/lib/analysis/plan-with-effects.ts'
 import { diffAllowedTraffic } from '../../scripts/lib/analysis/reachability.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
-import { buildLineDiffsForFileChanges } from '../../scripts/lib/bundle/diff.ts'
+import { buildFileDiffs } from '../../scripts/lib/bundle/diff.ts'
 import { findGuestRenames, renameGuestsInRendering } from '../../scripts/lib/bundle/guests/guest-renames.ts'
 import { addPredictedDuration } from '../../scripts/lib/review/predict-duration.ts'
 import type { LabValues } from '../settings/lab-files.ts'
 import { requireValidLabState } from '../settings/state.ts'
 import { sampleBaseCommit, blankReview } from './reviews.ts'
-import type { PullRequestReviewCommentData } from '../../scripts/lib/review/review-data.ts'
+import type { ReviewData } from '../../scripts/lib/review/review-data.ts'
 
 export const [wiki, docker, proxmox] = ['guests/wiki.yaml', 'guests/docker.yaml', 'services/proxmox.yaml']
 
@@ -68,10 +68,10 @@ export function planEdit(from: LabValues, to: LabValues) {
     renderers,
     isReencrypted: false,
   }
-  return { ...sides, ...planRolloutAndListChangeEffects(sides) }
+  return { ...sides, ...planWithEffects(sides) }
 }
 
-export function reviewEdit(from: LabValues, to: LabValues): PullRequestReviewCommentData {
+export function reviewEdit(from: LabValues, to: LabValues): ReviewData {
   const sides = planEdit(from, to)
   const { before, after, changes, baseLab, result, effects, edits = [] } = sides
   const reach = diffAllowedTraffic(baseLab, requireValidLabState(to).lab, renderers)
@@ -82,7 +82,7 @@ export function reviewEdit(from: LabValues, to: LabValues): PullRequestReviewCom
     changes: {
       base: sampleBaseCommit,
       changes,
-      diffs: buildLineDiffsForFileChanges(before, after, changes),
+      diffs: buildFileDiffs(before, after, changes),
       sinceDeployed: null,
       reach,
     },

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { buildWorkingTreeReview } from '../../scripts/cli/working-tree-review.ts'
-import { runPullRequestCommentCommand } from '../../scripts/commands/comment.ts'
+import { runCommentCommand } from '../../scripts/commands/comment.ts'
 import { reviewCommentBody } from '../../scripts/lib/review/markdown/review-comment.ts'
-import type { PullRequestReviewCommentData, RehearsalJob } from '../../scripts/lib/review/review-data.ts'
+import type { ReviewData, RehearsalJob } from '../../scripts/lib/review/review-data.ts'
 import { formatReviewVerdict } from '../../scripts/lib/review/verdict.ts'
 import { createTemporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
@@ -46,7 +46,7 @@ async function review({ repository }: Context, files: Readonly<Record<string, st
   const previous = process.env['GITHUB_OUTPUT']
   process.env['GITHUB_OUTPUT'] = outputs
   try {
-    await runPullRequestCommentCommand(options, terminal, { GITHUB_OUTPUT: outputs, ...variables })
+    await runCommentCommand(options, terminal, { GITHUB_OUTPUT: outputs, ...variables })
   } finally {
     if (previous === undefined) delete process.env['GITHUB_OUTPUT']
     else process.env['GITHUB_OUTPUT'] = previous
@@ -141,7 +141,7 @@ test('a rehearsal that is pending or turned off is only mentioned, and a failed 
   await repository.write({ [motd]: 'two\n' })
   const built = await buildWorkingTreeReview(join(repository.folder, 'lab'), 'HEAD', recordingTerminal().terminal)
   const url = 'https://github.example/o/r/actions/runs/8'
-  const after = (state: RehearsalJob['state'], rehearsal: PullRequestReviewCommentData['rehearsal'] = null) => {
+  const after = (state: RehearsalJob['state'], rehearsal: ReviewData['rehearsal'] = null) => {
     return { ...built, rehearsal, rehearsalJob: { state, url }, head: null, artifact: null }
   }
   const change = 'Configures motd on 1 host.'

@@ -7,7 +7,7 @@ import type { Failure } from '../../scripts/lib/failure.ts'
 import {
   deploymentIssueClosingComment,
   deploymentSummaryMarkdown,
-  type DeploymentReportContext,
+  type ReportContext,
 } from '../../scripts/lib/review/github/announce-deployment.ts'
 import { doesRevertHelp } from '../../scripts/lib/review/github/next-steps.ts'
 import { commit, deployedCommit, sampleEndings, sampleSurroundings } from './endings.ts'
@@ -23,7 +23,7 @@ function refusedBy(failure: Failure, ...others: readonly Failure[]): DeployOutco
   return { ...sampleEndings['nothing']!.outcome!, rollout: null, exit: 4, failure, refusals }
 }
 
-function report(outcome: DeployOutcome, context: Partial<DeploymentReportContext> = {}, head: string | null = commit) {
+function report(outcome: DeployOutcome, context: Partial<ReportContext> = {}, head: string | null = commit) {
   const text = deploymentSummaryMarkdown({ outcome, commit, head, exit: null }, { ...sampleSurroundings, ...context })
   const labels = [...text.matchAll(/^- ([A-Z][a-z ]+):/gm)].map(([, label]) => label)
   return { text, labels }

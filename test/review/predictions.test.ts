@@ -2,16 +2,16 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { analyzeFailureScenarios } from '../../scripts/lib/analysis/analyze-failures.ts'
-import { addPredictionsToRehearsalReport } from '../../scripts/lib/review/predictions.ts'
+import { addFailurePredictions } from '../../scripts/lib/review/predictions.ts'
 import { collectAvailabilityGroups } from '../../scripts/lib/rollout/groups.ts'
-import type { MeasuredInjectedFaultImpact } from '../../scripts/lib/rehearsal/report.ts'
+import type { MeasuredFault } from '../../scripts/lib/rehearsal/report.ts'
 import { renderVariant } from '../analysis/variant.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { passedRehearsal } from './rehearsal-reports.ts'
 
 const { lab, rendering } = await renderVariant()
 const deaths = analyzeFailureScenarios(lab, rendering, renderers, ['node'])
-const killed: MeasuredInjectedFaultImpact = {
+const killed: MeasuredFault = {
   name: 'node-killed',
   host: 'pve1',
   when: 'after the rollout',
@@ -23,13 +23,8 @@ const killed: MeasuredInjectedFaultImpact = {
     { group: 'dnsmasq', fewest: 1 },
   ],
 }
-const addPredictions = (fault: MeasuredInjectedFaultImpact, isStrict = true) =>
-  addPredictionsToRehearsalReport(
-    { ...passedRehearsal, faults: [fault] },
-    deaths,
-    collectAvailabilityGroups(rendering),
-    isStrict,
-  )
+const addPredictions = (fault: MeasuredFault, isStrict = true) =>
+  addFailurePredictions({ ...passedRehearsal, faults: [fault] }, deaths, collectAvailabilityGroups(rendering), isStrict)
 
 test('the report lists the predicted group sizes next to the measured ones', () => {
   const report = addPredictions(killed)

@@ -1,27 +1,27 @@
 /** Sample reviews of pull requests, as input for the review comment. */
 import { renderers } from '../../renderers/index.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
-import { buildLineDiffsForFileChanges } from '../../scripts/lib/bundle/diff.ts'
+import { buildFileDiffs } from '../../scripts/lib/bundle/diff.ts'
 import { emptyLabDesiredState } from '../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
 import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 import { diffTopology } from '../../scripts/lib/review/markdown/topology-diff.ts'
 import { addPredictedDuration } from '../../scripts/lib/review/predict-duration.ts'
-import type { AvailabilityRequirementReport } from '../../scripts/lib/review/text/requirements-text.ts'
-import type { RolloutPlannerResult } from '../../scripts/lib/rollout/plan.ts'
+import type { RequirementReport } from '../../scripts/lib/review/text/requirements-text.ts'
+import type { PlannerResult } from '../../scripts/lib/rollout/plan.ts'
 import type { RolloutPlan } from '../../scripts/lib/rollout/rollout.ts'
 import { planChange } from '../rollout/lab.ts'
 import { sketchRendering } from '../rollout/sketch.ts'
 import { renderLabSources } from '../definition/valid-lab.ts'
-import type { PullRequestReviewCommentData } from '../../scripts/lib/review/review-data.ts'
+import type { ReviewData } from '../../scripts/lib/review/review-data.ts'
 import { renderExample, renderWithFingerprint } from './labs.ts'
 import { failedRehearsal, passedRehearsal } from './rehearsal-reports.ts'
 
 export const sampleHeadCommit = '9e8d7c6'.padEnd(40, '0')
 export const sampleBaseCommit = 'a1b2c3d'.padEnd(40, '0')
 
-export const blankReview: PullRequestReviewCommentData = {
+export const blankReview: ReviewData = {
   lab: null,
   problems: null,
   requirements: null,
@@ -37,8 +37,8 @@ export const blankReview: PullRequestReviewCommentData = {
 export function reviewRenderings(
   before: LabRendering,
   after: LabRendering,
-  overrides: Partial<PullRequestReviewCommentData> = {},
-): PullRequestReviewCommentData {
+  overrides: Partial<ReviewData> = {},
+): ReviewData {
   const changes = listRenderedFileChanges(before, after)
   return {
     ...blankReview,
@@ -47,7 +47,7 @@ export function reviewRenderings(
     changes: {
       base: sampleBaseCommit,
       changes,
-      diffs: buildLineDiffsForFileChanges(before, after, changes),
+      diffs: buildFileDiffs(before, after, changes),
       sinceDeployed: null,
       marks: diffTopology(before, after, changes),
     },
@@ -61,7 +61,7 @@ export function reviewRenderings(
 }
 
 /** Reduces a planning result to the form used in JSON documents. */
-function toDocumentPlan(result: RolloutPlannerResult): RolloutPlan {
+function toDocumentPlan(result: PlannerResult): RolloutPlan {
   return result.kind === 'refused' ? result : { kind: result.kind, rollout: result.rollout }
 }
 
@@ -80,9 +80,7 @@ export function sampleProblem(overrides: Partial<Problem> = {}): Problem {
   }
 }
 
-export function sampleRequirement(
-  overrides: Partial<AvailabilityRequirementReport> = {},
-): AvailabilityRequirementReport {
+export function sampleRequirement(overrides: Partial<RequirementReport> = {}): RequirementReport {
   const text = 'The cluster has three nodes.'
   const place = { file: 'lab/requirements.yaml', line: 5 }
   return { priority: 'must', text, check: 'nodes', kept: true, found: 'the lab has 3 nodes', ...place, ...overrides }
@@ -92,7 +90,7 @@ async function readTestLab(name: string): Promise<readonly LabSourceFile[]> {
   return readLabSourceFiles(new URL(`../labs/${name}`, import.meta.url).pathname)
 }
 
-async function smallerPackets(): Promise<PullRequestReviewCommentData> {
+async function smallerPackets(): Promise<ReviewData> {
   const sides = [
     await renderExample((text) => text),
     await renderExample((text) => text.replace('mtu: 1400', 'mtu: 1380')),
@@ -104,13 +102,13 @@ async function smallerPackets(): Promise<PullRequestReviewCommentData> {
   return { ...review, changes: review.changes === null ? null : { ...review.changes, sinceDeployed } }
 }
 
-async function password(): Promise<PullRequestReviewCommentData> {
+async function password(): Promise<ReviewData> {
   return reviewRenderings(await renderWithFingerprint('old'), await renderWithFingerprint('new'), {
     rehearsal: failedRehearsal,
   })
 }
 
-async function routerId(): Promise<PullRequestReviewCommentData> {
+async function routerId(): Promise<ReviewData> {
   return reviewRenderings(
     await renderExample((text) => text),
     await renderExample((text) => text.replace('id: 10', 'id: 11')),
@@ -127,19 +125,19 @@ async function fourthNode(): Promise<readonly [LabRendering, LabRendering]> {
   return [renderLabSources(three), renderLabSources([...three, { path: 'nodes/n4.yaml', text }])]
 }
 
-async function nodeRemoved(): Promise<PullRequestReviewCommentData> {
+async function nodeRemoved(): Promise<ReviewData> {
   const [three, four] = await fourthNode()
   return reviewRenderings(four, three, { problems: [sampleProblem({ severity: 'warning', rule: 'one-resolver' })] })
 }
 
-async function withoutDevice(): Promise<PullRequestReviewCommentData> {
+async function withoutDevice(): Promise<ReviewData> {
   const duo = await readTestLab('duo')
   const alone = duo.map((source) => ({ ...source, text: source.text.replace(/device:[^]*/, '') }))
   const code = ['.github/workflows/deploy.yml', 'package-lock.json', 'renderers/corosync/corosync.conf.njk']
   return reviewRenderings(renderLabSources(duo), renderLabSources(alone), { code })
 }
 
-async function newLab(): Promise<PullRequestReviewCommentData> {
+async function newLab(): Promise<ReviewData> {
   const pair = renderLabSources(await readTestLab('pair'))
   return reviewRenderings(emptyLabDesiredState(pair.lab), pair)
 }
@@ -169,7 +167,7 @@ export const hostileTexts = [
   '𝒳',
 ]
 
-function mustFails(): PullRequestReviewCommentData {
+function mustFails(): ReviewData {
   const text = 'Any one node may die, and nothing is lost.'
   const requirements = [
     sampleRequirement(),
@@ -182,7 +180,7 @@ function mustFails(): PullRequestReviewCommentData {
   return { ...blankReview, requirements, problems: [sampleProblem({ rule: 'must-fails', message, ...place })] }
 }
 
-function hostile(): PullRequestReviewCommentData {
+function hostile(): ReviewData {
   const path = `/etc/${hostileTexts.join(' ')}`
   const acts = [{ run: hostileTexts }]
   const side = (version: string) => {
@@ -234,9 +232,7 @@ function hostile(): PullRequestReviewCommentData {
 }
 
 /** Keyed by scenario. */
-export const sampleReviews: Readonly<
-  Record<string, () => PullRequestReviewCommentData | Promise<PullRequestReviewCommentData>>
-> = {
+export const sampleReviews: Readonly<Record<string, () => ReviewData | Promise<ReviewData>>> = {
   'smaller-packets': smallerPackets,
   password,
   'router-id-refused': routerId,

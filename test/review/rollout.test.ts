@@ -2,12 +2,12 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
-import { buildLineDiffsForFileChanges } from '../../scripts/lib/bundle/diff.ts'
+import { buildFileDiffs } from '../../scripts/lib/bundle/diff.ts'
 import { emptyLabDesiredState } from '../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 import { rolloutMermaidDiagram } from '../../scripts/lib/review/markdown/mermaid.ts'
-import type { ChangedLineCountLookup } from '../../scripts/lib/review/rollout-rows.ts'
+import type { LineCountLookup } from '../../scripts/lib/review/rollout-rows.ts'
 import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
 import { formatTextTable } from '../../scripts/lib/review/text/text-table.ts'
 import { planChange, expectRollout, threeNodeGroups, threeNodeRendering } from '../rollout/lab.ts'
@@ -102,8 +102,8 @@ test('a table wraps its widest column, and breaks long paths after a slash', () 
   assert.is(table, ' a  b\n 1  /etc/some/where/\n    far/below\n')
 })
 
-function linesBetween(before: LabRendering, after: LabRendering): ChangedLineCountLookup {
-  const diffs = buildLineDiffsForFileChanges(before, after, listRenderedFileChanges(before, after))
+function linesBetween(before: LabRendering, after: LabRendering): LineCountLookup {
+  const diffs = buildFileDiffs(before, after, listRenderedFileChanges(before, after))
   return (change) => {
     const diff = diffs.find((each) => each.path === change.path && each.hosts.includes(change.host))
     return diff === undefined ? null : Math.max(diff.added, diff.removed)

@@ -6,11 +6,11 @@ import * as assert from 'uvu/assert'
 import { parse, stringify } from 'yaml'
 import { runCheckCommand } from '../../scripts/commands/check.ts'
 import { buildWorkingTreeReview } from '../../scripts/cli/working-tree-review.ts'
-import { runFailureAnalysisCommand } from '../../scripts/commands/failures.ts'
-import { formatTrustedTextAsMarkdown } from '../../scripts/lib/review/markdown/markdown.ts'
+import { runFailuresCommand } from '../../scripts/commands/failures.ts'
+import { trustedMarkdown } from '../../scripts/lib/review/markdown/markdown.ts'
 import { reviewCommentBody } from '../../scripts/lib/review/markdown/review-comment.ts'
 import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
-import { runDocsSiteCommand } from '../../scripts/commands/site.ts'
+import { runSiteCommand } from '../../scripts/commands/site.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
 import { docker, everydayLab, planEdit, proxmox, wiki } from './everyday-lab.ts'
 import { createTemporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
@@ -69,7 +69,7 @@ test('the entry that check suggests accepts the warning, and the site shows its 
   const { lab, run } = await openLab()
   const entry = /^acceptWarnings:\n(?: .*\n)+/m.exec(await run(runCheckCommand))![0].replace('WHY', 'One NIC <only>')
   assert.match(await run(runCheckCommand, { 'lab.yaml': parse(entry) }), /^lab home.*no problems, 1 accepted warning\n/)
-  await runDocsSiteCommand({ lab, out: `${lab}-site`, live: false, json: false }, recordingTerminal().terminal)
+  await runSiteCommand({ lab, out: `${lab}-site`, live: false, json: false }, recordingTerminal().terminal)
   assert.match(readFileSync(`${lab}-site/index.html`, 'utf8'), /One NIC &\S+;only/)
 })
 
@@ -94,7 +94,7 @@ test('an unused acceptWarnings entry gets a warning that says to remove it, also
   const acceptWarnings = [{ rule: 'no-effect', subject: 'wiki', reason: 'Known' }]
   assert.match(await run(runCheckCommand, { 'lab.yaml': { acceptWarnings } }), 'help: remove "acceptWarnings"')
   const out = join(repository.folder, 'site')
-  await runDocsSiteCommand({ lab, out, json: false } as never, recordingTerminal().terminal)
+  await runSiteCommand({ lab, out, json: false } as never, recordingTerminal().terminal)
   assert.match(readFileSync(join(out, 'index.html'), 'utf8'), 'there is no warning no-effect')
 })
 
@@ -127,14 +127,14 @@ test('a broken cable splits a mesh with static routes, but not one with a routin
     'services/corosync.yaml': { links: ['mesh'] },
   }
   const options = Object.fromEntries([1, 2, 3].map((id) => [`pve${id}`, { eno3: [`address 10.15.0.${id}/24`] }]))
-  const withStaticRoutes = await run(runFailureAnalysisCommand, {
+  const withStaticRoutes = await run(runFailuresCommand, {
     ...mesh,
     'services/interfaces.yaml': { hosts: ['nodes'], options },
     ...onNodes((id) => ({ addresses: { mesh: { port: 'eno2', address: `10.15.0.${id}` } } })),
   })
   assert.match(withStaticRoutes, /corosync cannot reroute.*\n.*routing daemon/)
   const onLoopback = onNodes((id) => ({ addresses: { mesh: { port: 'lo', address: `10.15.0.${id}/32` } } }))
-  assert.not.match(await run(runFailureAnalysisCommand, { ...mesh, ...onLoopback }), 'cannot reroute')
+  assert.not.match(await run(runFailuresCommand, { ...mesh, ...onLoopback }), 'cannot reroute')
 })
 
 test('a second link ends the warning about the watchdog only if it is on another NIC', async () => {
@@ -152,33 +152,32 @@ test('a second link ends the warning about the watchdog only if it is on another
 test('failures starts with a summary, which says "unknown" until the nodes\' memory is declared', async () => {
   const { run } = await openLab()
   const unsized = { 'guests/blog.yaml': { ...newGuest(120), node: 'pve3', survives: { node: '15m' } } }
-  const unknown = await run(runFailureAnalysisCommand, unsized)
+  const unknown = await run(runFailuresCommand, unsized)
   assert.match(unknown, /^(?:If .*\n)*If pve1 or pve3 fails, .* unknown/)
   const sized = onNodes(() => parse(/memory: \w+/.exec(unknown)![0]))
   assert.match(
-    await run(runFailureAnalysisCommand, { ...unsized, ...sized }),
+    await run(runFailuresCommand, { ...unsized, ...sized }),
     'If pve1 or pve3 fails, its guests are down for 3 min',
   )
 })
 
 test('both suggestions for a guest without redundancy work', async () => {
   const { run } = await openLab()
-  const advice = /docker runs only.*\n(.*)/.exec(await run(runFailureAnalysisCommand))![1]!
+  const advice = /docker runs only.*\n(.*)/.exec(await run(runFailuresCommand))![1]!
   const [, survives, , work] = advice
     .trim()
     .split('  ')
     .map((text, index) => (index % 2 === 1 ? parse(text) : null))
   const withHa = { [docker]: { ...survives, create: { storage: 'tank' } }, ...onNodes(() => ({ memory: '32GiB' })) }
-  assert.not.match(await run(runFailureAnalysisCommand, withHa), 'until the node is back')
+  assert.not.match(await run(runFailuresCommand, withHa), 'until the node is back')
   const withSecond = { [docker]: work, 'guests/spare.yaml': { ...newGuest(120), node: 'pve3', ...work } }
-  assert.not.match(await run(runFailureAnalysisCommand, withSecond), 'docker runs only')
+  assert.not.match(await run(runFailuresCommand, withSecond), 'docker runs only')
 })
 
 test('check and failures fit the terminal, and the carets stay below their value', async () => {
   const { lab, repository, run } = await openLab()
-  for (const command of [runCheckCommand, runFailureAnalysisCommand])
-    assert.not.match(await run(command, {}, 80), /.{81}/)
-  assert.match(await run(runFailureAnalysisCommand, {}, 80), /^ {2}- corosync: 2 of 3 votes, needs 2$/m)
+  for (const command of [runCheckCommand, runFailuresCommand]) assert.not.match(await run(command, {}, 80), /.{81}/)
+  assert.match(await run(runFailuresCommand, {}, 80), /^ {2}- corosync: 2 of 3 votes, needs 2$/m)
   await repository.write({
     'lab/guests/long.yaml': JSON.stringify({ title: 'x'.repeat(40), odd: 1, ...newGuest(120) }),
   })
@@ -204,7 +203,7 @@ test('a plan describes similar new guests once, and the port that is forwarded t
 })
 
 test('only the values in a sentence are formatted as code', () => {
-  const format = (text: string) => formatTrustedTextAsMarkdown(text, 200)
+  const format = (text: string) => trustedMarkdown(text, 200)
   assert.is(
     format('It is from https://example.com/a.img. Ask ops@pve, or write  keep: { days: 7 }  there'),
     'It is from `https://example.com/a.img`. Ask `ops@pve`, or write  `keep: { days: 7 }`  there',

@@ -2,11 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { HostEffect, RolloutLayer } from '../../renderers/renderer.ts'
-import {
-  benchmarkQuorumCellsRenderer,
-  splitHostsIntoBenchmarkClusters,
-  generateSyntheticLab,
-} from '../../scripts/lib/bench/synthetic-labs.ts'
+import { quorumCellsRenderer, splitIntoCells, generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
@@ -85,12 +81,12 @@ test('every step is in one strand, in the order of the waves', () => {
 })
 
 test('a generated lab of 300 hosts splits into the cells that it was generated with', () => {
-  const registry = [...renderers, benchmarkQuorumCellsRenderer]
+  const registry = [...renderers, quorumCellsRenderer]
   const sides = ([0, 1] as const).map((edition) => {
     const defined = parseAndValidateLab(generateSyntheticLab({ hosts: 300, shape: 'cells', edition }), 'lab', registry)
     return renderLab(defined.lab!, registry, {}).rendering
   }) as [LabRendering, LabRendering]
-  const cells = splitHostsIntoBenchmarkClusters(300).map((cell) => cell.hosts)
+  const cells = splitIntoCells(300).map((cell) => cell.hosts)
   assert.equal(Object.values(cellsFrom(...sides)), cells)
 })
 

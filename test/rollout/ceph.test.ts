@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { Json } from '../../renderers/renderer.ts'
 import { analyzeFailureScenarios } from '../../scripts/lib/analysis/analyze-failures.ts'
-import { listRenderedAvailabilityGroups } from '../../scripts/lib/bundle/list-groups.ts'
+import { listRenderedGroups } from '../../scripts/lib/bundle/list-groups.ts'
 import { describeUnacceptedGroupOutages } from '../../scripts/lib/procedures/upkeep/health-gates.ts'
 import { formatExternalGroupCounts } from '../../scripts/lib/review/rollout-rows.ts'
 import { formatRolloutAsMarkdown } from '../../scripts/lib/review/markdown/rollout-markdown.ts'
@@ -98,7 +98,7 @@ test('a step that stops Ceph is refused even in the commit that adds ceph.yaml, 
 })
 
 test('a reboot counts only the groups that the node is in', () => {
-  const downtime = createHostDowntimeModel(listRenderedAvailabilityGroups(requireValidLabState(base).rendering), {}, [])
+  const downtime = createHostDowntimeModel(listRenderedGroups(requireValidLabState(base).rendering), {}, [])
   assert.equal(formatExternalGroupCounts(downtime('pve4').groups), [
     'ceph data 5 → 4 of 5, needs 4',
     'ceph metadata servers 2 → 1 of 2, needs 1',
@@ -107,7 +107,7 @@ test('a reboot counts only the groups that the node is in', () => {
 
 test('upkeep refuses a reboot that stops Ceph, unless "ceph" is accepted', () => {
   const { rendering } = requireValidLabState(withCeph({ monitors: ['pve1', 'pve2'] }))
-  const impact = createHostDowntimeModel(listRenderedAvailabilityGroups(rendering), {}, [])('pve1')
+  const impact = createHostDowntimeModel(listRenderedGroups(rendering), {}, [])('pve1')
   const refusals = (...acceptOutage: string[]) => describeUnacceptedGroupOutages({ acceptOutage }, impact)
   assert.match(refusals().join(), 'ceph.monitors would drop to 1')
   assert.equal(refusals('ceph'), [])

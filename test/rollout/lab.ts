@@ -3,8 +3,8 @@ import type { PerHost, Renderer, RolloutTransition } from '../../renderers/rende
 import { listRenderedFileChanges, type FileChange } from '../../scripts/lib/bundle/compare.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { PlannerOptions } from '../../scripts/lib/rollout/planner-options.ts'
-import { planRollout, type RolloutPlannerResult } from '../../scripts/lib/rollout/plan.ts'
-import type { RolloutPlanRefusal, Rollout } from '../../scripts/lib/rollout/rollout.ts'
+import { planRollout, type PlannerResult } from '../../scripts/lib/rollout/plan.ts'
+import type { PlanRefusal, Rollout } from '../../scripts/lib/rollout/rollout.ts'
 import { sketchRendering, type GroupSketch, type PartSketch } from './sketch.ts'
 
 /** Returns a renderer that defines nothing but its transition. */
@@ -19,7 +19,7 @@ export function planChange(
   order: Partial<PlannerOptions> = {},
   renderers: readonly Renderer[] = [],
   changes: readonly FileChange[] = listRenderedFileChanges(before, after),
-): RolloutPlannerResult {
+): PlannerResult {
   return planRollout(before, after, changes, renderers, { last: [], ...order })
 }
 
@@ -29,7 +29,7 @@ export function expectRollout(...input: Parameters<typeof planChange>): Rollout 
   throw new Error(`refused: ${result.refusals.map((refusal) => refusal.why).join('; ')}`)
 }
 
-export function expectRefusals(...input: Parameters<typeof planChange>): readonly RolloutPlanRefusal[] {
+export function expectRefusals(...input: Parameters<typeof planChange>): readonly PlanRefusal[] {
   const result = planChange(...input)
   if (result.kind === 'refused') return result.refusals
   throw new Error('it was not refused')

@@ -1,11 +1,6 @@
 /** Builds small renderings from only the details that a test cares about. */
 import type { HostEffect, Group, Json, RolloutLayer, GroupMember } from '../../renderers/renderer.ts'
-import type {
-  HostConfigBundle,
-  ManagedFileMetadata,
-  ServicePartManifest,
-  LabRendering,
-} from '../../scripts/lib/bundle/rendering.ts'
+import type { HostConfigBundle, FileManifest, PartManifest, LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 
 export interface PartSketch {
   readonly host: string
@@ -91,7 +86,7 @@ function sketchBundle(host: string, parts: readonly PartSketch[], groups: readon
   }
 }
 
-function buildPart(sketch: PartSketch): ServicePartManifest {
+function buildPart(sketch: PartSketch): PartManifest {
   const given = sketch.files ?? 'text'
   const files = typeof given === 'string' ? { [`/etc/${sketch.part}`]: given } : given
   return {
@@ -103,7 +98,7 @@ function buildPart(sketch: PartSketch): ServicePartManifest {
     needs: { packages: {}, directories: [] },
     check: [],
     probe: [],
-    files: Object.entries(files).map(([path, text]): ManagedFileMetadata => {
+    files: Object.entries(files).map(([path, text]): FileManifest => {
       const store = sketch.store ?? 'disk'
       const onChange = { ...quiet, ...sketch.effect }
       return {

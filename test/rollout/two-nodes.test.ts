@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
-import { buildRolloutPlannerModel } from '../../scripts/lib/rollout/planner-model.ts'
+import { buildPlannerModel } from '../../scripts/lib/rollout/planner-model.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { withLabValue } from '../renderers/with-lab-value.ts'
@@ -62,7 +62,7 @@ test('with a quorum device, two of three votes remain while a node is interrupte
 
 test("the device's vote is lost if a running node cannot reach the device", () => {
   const step = (away: readonly string[]) => world.interruption(away)
-  const world = buildRolloutPlannerModel(rendered(witnessed), rendered(witnessed))
+  const world = buildPlannerModel(rendered(witnessed), rendered(witnessed))
   assert.ok(step(['net:lan@left']).has('qdevice@192.0.2.53'))
   assert.not.ok(step(['net:lan@left']).has('corosync@left'), 'the other link is still up')
   assert.not.ok(

@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { exclusiveMode, type StepLocks } from '../../scripts/lib/rollout/safety/claims.ts'
 import type { Step } from '../../scripts/lib/rollout/rollout.ts'
-import { splitIntoIndependentStepSequences } from '../../scripts/lib/rollout/ordering/step-sequences.ts'
+import { splitIntoSequences } from '../../scripts/lib/rollout/ordering/step-sequences.ts'
 import { packStepsIntoParallelWaves } from '../../scripts/lib/rollout/ordering/waves.ts'
 
 /** The pairwise definition of a conflict. The planner instead tracks the latest wave for each lock. */
@@ -47,7 +47,7 @@ test('steps in different strands share no conflicting lock and no gate, and no s
       const byWave = [...new Set(numbers)]
         .toSorted((a, b) => a - b)
         .map((wave) => inOrder.filter((each) => each.wave === wave))
-      const strands = splitIntoIndependentStepSequences(
+      const strands = splitIntoSequences(
         byWave.map((wave) => wave.map((each) => each.step)),
         byWave.flat().map((each) => each.claims),
       )

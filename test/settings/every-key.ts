@@ -2,7 +2,7 @@
 import { listSchemaKeys } from '../../scripts/lib/definition/schema/key-docs.ts'
 import {
   resolveSchemaRef,
-  type JsonSchemaDefinitions,
+  type SchemaDefinitions,
   type JsonSchemaNode,
 } from '../../scripts/lib/definition/schema/schema-forms.ts'
 import type { LabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
@@ -20,7 +20,7 @@ export interface SchemaKey {
 }
 
 export function listAllSchemaKeys(schema: LabJsonSchema): readonly SchemaKey[] {
-  const defs = schema.$defs as JsonSchemaDefinitions
+  const defs = schema.$defs as SchemaDefinitions
   return listExplainCommandTopics(schema).flatMap((topic) => {
     const { def, file } = resolveExplainCommandTopic(topic)
     return nestedKeys(resolveSchemaRef(defs[def] ?? {}, defs), topic, file, defs, [])
@@ -32,7 +32,7 @@ function nestedKeys(
   schema: JsonSchemaNode,
   key: string,
   file: string,
-  defs: JsonSchemaDefinitions,
+  defs: SchemaDefinitions,
   ancestors: readonly JsonSchemaNode['properties'][],
 ): readonly SchemaKey[] {
   if (schema.properties !== undefined && ancestors.includes(schema.properties)) return []

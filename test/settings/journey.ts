@@ -5,7 +5,7 @@
 import { renderers } from '../../renderers/index.ts'
 import type { Id } from '../../renderers/shared/model/lab.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
-import { addEmptyBundlesForRemovedNodes } from '../../scripts/lib/hosts/state/removals.ts'
+import { addRemovedNodes } from '../../scripts/lib/hosts/state/removals.ts'
 import { listJumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import type { LabValues } from './lab-files.ts'
@@ -32,7 +32,7 @@ export function planCommitJourney(from: LabValues, to: LabValues, maxDepth = 3):
   const accepted = new Set<Id>()
   for (let refused = 0; ; refused++) {
     const [before, after] = [renderLabValues(from), renderLabValues(to)]
-    const target = addEmptyBundlesForRemovedNodes(after, before.hosts)
+    const target = addRemovedNodes(after, before.hosts)
     const order = { last: listJumpHosts(after), acceptOutage: [...accepted] }
     const planned = planRollout(before, target, listRenderedFileChanges(before, target), renderers, order)
     if (planned.kind === 'rollout') {

@@ -5,13 +5,13 @@ import { renderers } from '../../renderers/index.ts'
 import type { Json, PerHost } from '../../renderers/renderer.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import { listSshRouteEndpoints } from '../../scripts/lib/bundle/ssh-route.ts'
-import type { HostConfigBundle, ServicePartManifest, LabRendering } from '../../scripts/lib/bundle/rendering.ts'
-import { listHostsWithManagedFiles, addEmptyBundlesForRemovedNodes } from '../../scripts/lib/hosts/state/removals.ts'
-import { releaseHostsFromManagement, type UnmanageHostsOutcome } from '../../scripts/lib/procedures/release.ts'
+import type { HostConfigBundle, PartManifest, LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { listHostsWithManagedFiles, addRemovedNodes } from '../../scripts/lib/hosts/state/removals.ts'
+import { releaseHosts, type ReleaseOutcome } from '../../scripts/lib/procedures/release.ts'
 import { parseKnownHosts } from '../../scripts/lib/ssh/known-hosts.ts'
 import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
 import type { DeployRequest } from '../../scripts/lib/engine/request.ts'
-import { mergeOldAndNewSshRoutes } from '../../scripts/lib/ssh/routes.ts'
+import { mergeSshRoutes } from '../../scripts/lib/ssh/routes.ts'
 import { listJumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
 import { startTestBench, type TestBench } from '../deployment/bench.ts'
 import { stripChecksDemoCannotSimulate } from '../../scripts/cli/demo/unsimulated-services.ts'
@@ -30,7 +30,7 @@ export interface SettingsTestLab {
   /** Runs a shell command as root on a host. */
   type(host: string, line: string): Promise<void>
   /** Runs `quorate release --apply`. */
-  release(hosts: readonly string[], lab: LabValues): Promise<UnmanageHostsOutcome>
+  release(hosts: readonly string[], lab: LabValues): Promise<ReleaseOutcome>
 }
 
 /**
@@ -79,9 +79,9 @@ export async function startSettingsTestLab(first: LabValues, others: readonly La
       // Armed HA would put a time limit on every step, which has its own tests.
       ha?.set('disarmed')
       updateEtcHosts(to)
-      const target = addEmptyBundlesForRemovedNodes(stripChecksDemoCannotSimulate(renderLabValues(to)), before)
+      const target = addRemovedNodes(stripChecksDemoCannotSimulate(renderLabValues(to)), before)
       const previousRoutes = Object.fromEntries(Object.values(before).map(({ host, way }) => [host, way]))
-      const connect = createSshConnector({ ...connectOptions, routes: mergeOldAndNewSshRoutes(target, previousRoutes) })
+      const connect = createSshConnector({ ...connectOptions, routes: mergeSshRoutes(target, previousRoutes) })
       const previous = { previousRoutes, hostsWithManagedFiles: listHostsWithManagedFiles(before) }
       const outcome = await bench.deploy(target, { ...previous, connect, deployLast: listJumpHosts(target), ...more })
       if (outcome.exit === 0) {
@@ -98,8 +98,8 @@ export async function startSettingsTestLab(first: LabValues, others: readonly La
     },
     release(names, files) {
       const rendering = renderLabValues(files)
-      const connect = createSshConnector({ ...connectOptions, routes: mergeOldAndNewSshRoutes(rendering, {}) })
-      return releaseHostsFromManagement({
+      const connect = createSshConnector({ ...connectOptions, routes: mergeSshRoutes(rendering, {}) })
+      return releaseHosts({
         rendering,
         hosts: names,
         apply: true,
@@ -197,7 +197,7 @@ function withExtraRequirements(bundle: HostConfigBundle, others: readonly LabRen
   return { ...bundle, parts: [...bundle.parts, ...more] }
 }
 
-function requirementsOnly(part: ServicePartManifest): ServicePartManifest {
+function requirementsOnly(part: PartManifest): PartManifest {
   const fileNames = new Set(part.files.map(({ path }) => path.split('/').at(-1)))
   const acts = part.files.flatMap(({ onChange }) => onChange.acts)
   const externalUnitActs = acts.filter((act) => 'unit' in act && !fileNames.has(act.unit))

@@ -1,6 +1,6 @@
 /** Interprets the workarounds that refusals suggest, as a user would. */
 import type { Id } from '../../renderers/shared/model/lab.ts'
-import type { RolloutPlanRefusal } from '../../scripts/lib/rollout/rollout.ts'
+import type { PlanRefusal } from '../../scripts/lib/rollout/rollout.ts'
 import { applyMergePatch, type LabValues } from './lab-files.ts'
 
 export type RefusalWorkaround =
@@ -59,11 +59,7 @@ function withoutNetwork(lab: LabValues, network: string): LabValues {
 const oneKey = { 'services/tinc.yaml': { networks: { backup: { keys: { n1: 'on-host' } } } } }
 
 /** Throws if the refusals suggest no known workaround. */
-export function findWorkaround(
-  refusals: readonly RolloutPlanRefusal[],
-  from: LabValues,
-  to: LabValues,
-): RefusalWorkaround {
+export function findWorkaround(refusals: readonly PlanRefusal[], from: LabValues, to: LabValues): RefusalWorkaround {
   const advice = refusals.flatMap(({ waysOut }) => waysOut).join('\n')
   for (const { words, commits } of commitWorkarounds) {
     const found = words.exec(advice)

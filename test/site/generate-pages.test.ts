@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { benchmarkQuorumCellsRenderer, generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
+import { quorumCellsRenderer, generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { emptyLabDesiredState } from '../../scripts/lib/bundle/render.ts'
 import type { LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 import { generateDocsSitePages } from '../../scripts/lib/site/generate-pages.ts'
@@ -104,7 +104,7 @@ test('a rehearsal is shown as a timeline and a table, and both mark outages that
 
 test('a site is generated for a synthetic lab with thirty nodes and a custom service', () => {
   const sources = generateSyntheticLab({ hosts: 30, shape: 'one-vpn', edition: 0 })
-  const pages = generateDocsSitePages(buildSiteInput(sources, [...renderers, benchmarkQuorumCellsRenderer]))
+  const pages = generateDocsSitePages(buildSiteInput(sources, [...renderers, quorumCellsRenderer]))
   assert.match(pages.find(({ file }) => file === 'service-cells.html')?.text ?? '', 'needs 2 of 3 votes')
   assert.is(pages.filter(({ file }) => file.startsWith('host-')).length, 30)
 })

@@ -14,7 +14,7 @@ import { listJumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import type { RolloutPlan } from '../../scripts/lib/rollout/rollout.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
-import type { DocsSiteInputData } from '../../scripts/lib/site/site-data.ts'
+import type { SiteData } from '../../scripts/lib/site/site-data.ts'
 
 const example = readLabSourceFiles(join(quoratePackageRoot, 'docs/examples/demo'))
 
@@ -47,10 +47,7 @@ addresses:
 }
 
 /** Builds all the data from which the lab's site is generated. */
-export function buildSiteInput(
-  sources: readonly LabSourceFile[],
-  registry: readonly Renderer[] = renderers,
-): DocsSiteInputData {
+export function buildSiteInput(sources: readonly LabSourceFile[], registry: readonly Renderer[] = renderers): SiteData {
   const definition = parseAndValidateLab(sources, 'lab', registry)
   const { lab, title, problems, locate } = definition
   if (lab === null) throw new Error(problems.map(({ file, line, message }) => `${file}:${line} ${message}`).join('\n'))

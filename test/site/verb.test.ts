@@ -6,7 +6,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
-import { runDocsSiteCommand, type DocsSiteCommandOptions } from '../../scripts/commands/site.ts'
+import { runSiteCommand, type SiteCommandOptions } from '../../scripts/commands/site.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { ageLines, writeSopsText } from '../secrets/sops-writer.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
@@ -19,13 +19,13 @@ test.before.each(async (context) => {
   await cp(join(quoratePackageRoot, 'lab'), join(context.folder, 'lab'), { recursive: true })
 })
 
-async function ran(folder: string, options: Partial<DocsSiteCommandOptions> = {}) {
+async function ran(folder: string, options: Partial<SiteCommandOptions> = {}) {
   const printed = { out: '', note: '', error: '' }
   const terminal = { colour: false, columns: 100, live: false }
   const asked = { lab: join(folder, 'lab'), out: join(folder, 'site'), live: false, json: false, ...options }
   const out = (text: string) => void (printed.out += text)
   const note = (text: string) => void (printed.note += text)
-  await runDocsSiteCommand(asked, { ...terminal, out, note }).catch((error: unknown) => {
+  await runSiteCommand(asked, { ...terminal, out, note }).catch((error: unknown) => {
     assert.instance(error, FailureError)
     printed.error = (error as FailureError).message
   })
@@ -108,7 +108,7 @@ test('--live without pinned host keys fails with that reason, and writes no site
 test('without --out nothing is written', async ({ folder }) => {
   const { out: _, ...nowhere } = { lab: join(folder, 'lab'), out: '', live: false, json: false }
   const { terminal } = recordingTerminal()
-  await runDocsSiteCommand(nowhere, terminal).then(
+  await runSiteCommand(nowhere, terminal).then(
     () => assert.unreachable(),
     (error: Error) => assert.match(error.message, '--out DIR'),
   )

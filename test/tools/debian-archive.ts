@@ -4,7 +4,7 @@ import { chmod, mkdir, mkdtemp, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { DebianRelease } from '../../renderers/shared/model/lab.ts'
 import { canonicalJson, sha256 } from '../../scripts/lib/bundle/canonical.ts'
-import { resolveRehearsalImageAptSources } from '../../scripts/lib/rehearsal/machines/image.ts'
+import { resolveImageSources } from '../../scripts/lib/rehearsal/machines/image.ts'
 import { runProcessOrThrow } from '../../scripts/lib/rehearsal/run-process.ts'
 
 const cacheFolder = '/var/cache/quorate/archives'
@@ -24,7 +24,7 @@ const copyScript =
  * it must run outside the test's network namespace.
  */
 export async function ensureDebianArchive(packages: readonly string[], debian: DebianRelease = 13): Promise<string> {
-  const { suite, sources } = await resolveRehearsalImageAptSources(debian)
+  const { suite, sources } = await resolveImageSources(debian)
   const archive = join(cacheFolder, sha256(canonicalJson([suite, process.arch, packages.toSorted()])).slice(0, 16))
   if (existsSync(archive)) return archive
   await mkdir(cacheFolder, { recursive: true })

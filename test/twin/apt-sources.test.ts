@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { resolveRehearsalImageAptSources } from '../../scripts/lib/rehearsal/machines/image.ts'
+import { resolveImageSources } from '../../scripts/lib/rehearsal/machines/image.ts'
 import { withTempFolder } from '../tools/folders.ts'
 
 const debian = 'PRETTY_NAME="Debian GNU/Linux 12 (bookworm)"\nVERSION_CODENAME=bookworm\nID=debian\n'
@@ -13,15 +13,15 @@ const key = 'usr/share/keyrings/debian-archive-keyring.gpg'
 
 async function on(
   files: Readonly<Record<string, string>>,
-  release: Parameters<typeof resolveRehearsalImageAptSources>[0],
-  run: (found: Awaited<ReturnType<typeof resolveRehearsalImageAptSources>>, root: string) => void,
+  release: Parameters<typeof resolveImageSources>[0],
+  run: (found: Awaited<ReturnType<typeof resolveImageSources>>, root: string) => void,
 ): Promise<void> {
   await withTempFolder(async (root) => {
     for (const [path, text] of Object.entries(files)) {
       mkdirSync(dirname(join(root, path)), { recursive: true })
       writeFileSync(join(root, path), text)
     }
-    run(await resolveRehearsalImageAptSources(release, root), root)
+    run(await resolveImageSources(release, root), root)
   })
 }
 

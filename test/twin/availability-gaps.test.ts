@@ -4,8 +4,8 @@ import * as fc from 'fast-check'
 import { parsePingSamples } from '../../scripts/lib/rehearsal/sampling/samplers.ts'
 import {
   findAvailabilityGaps,
-  longestAvailabilityGapSeconds,
-  countFailedAvailabilityChecks,
+  longestGapSeconds,
+  countFailedChecks,
 } from '../../scripts/lib/rehearsal/sampling/series.ts'
 
 const every = 100
@@ -66,11 +66,11 @@ test('infrequent samples on a busy machine do not lengthen a gap', () => {
 })
 
 test('failed probes are counted only within the given time window', () => {
-  assert.equal(countFailedAvailabilityChecks(series('0011001100'), 200, 700), { asked: 6, lost: 2 })
+  assert.equal(countFailedChecks(series('0011001100'), 200, 700), { asked: 6, lost: 2 })
 })
 
 test('the longest gap is 0 if there are no gaps', () => {
-  assert.is(longestAvailabilityGapSeconds([]), 0)
+  assert.is(longestGapSeconds([]), 0)
 })
 
 test("ping's output becomes samples, and missing sequence numbers count as lost", () => {

@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import {
-  addCpuOverloadCaveatToFindings,
+  addOverloadCaveat,
   longestCorosyncStall,
   startCpuLoadMonitor,
 } from '../../scripts/lib/rehearsal/sampling/cpu-load.ts'
@@ -46,12 +46,9 @@ test('the load monitor detects a stall of its own process', async () => {
 })
 
 test('on an overloaded machine, violations are marked as inconclusive', () => {
-  assert.equal(addCpuOverloadCaveatToFindings([], 'x'), [])
-  assert.equal(addCpuOverloadCaveatToFindings(['corosync fell to 1'], null), ['corosync fell to 1'])
-  const [first, second] = addCpuOverloadCaveatToFindings(
-    ['corosync fell to 1'],
-    'programs waited up to 3.0 s for CPU time',
-  )
+  assert.equal(addOverloadCaveat([], 'x'), [])
+  assert.equal(addOverloadCaveat(['corosync fell to 1'], null), ['corosync fell to 1'])
+  const [first, second] = addOverloadCaveat(['corosync fell to 1'], 'programs waited up to 3.0 s for CPU time')
   assert.match(first ?? '', /^the result is inconclusive .*: programs waited/)
   assert.is(second, 'possibly caused by the overload: corosync fell to 1')
 })

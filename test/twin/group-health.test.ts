@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Group } from '../../renderers/renderer.ts'
-import { waitForHealthyRehearsalGroups } from '../../scripts/lib/rehearsal/sampling/group-health.ts'
+import { waitForTwinHealth } from '../../scripts/lib/rehearsal/sampling/group-health.ts'
 
 const groups = ['slow', 'other'].map((id): Group => {
   const up = [{ title: `${id} runs`, run: [id], exit: [0], withinSeconds: 0 }]
@@ -22,14 +22,14 @@ function machineWith(exits: Readonly<Record<string, number[]>>) {
 
 test('only unhealthy groups are polled again, and the wait ends when all are healthy in the same pass', async () => {
   const { asked, machine } = machineWith({ slow: [1, 1], other: [0, 1] })
-  assert.is(await waitForHealthyRehearsalGroups(groups, machine, Infinity), null)
+  assert.is(await waitForTwinHealth(groups, machine, Infinity), null)
   assert.is(asked.join(' '), 'slow other slow slow slow other other slow other')
 })
 
 test('on timeout, every unhealthy group is reported', async () => {
   const { machine } = machineWith({ slow: [1], other: [3] })
   assert.is(
-    await waitForHealthyRehearsalGroups(groups, machine, -1),
+    await waitForTwinHealth(groups, machine, -1),
     'expected "slow runs", but slow exited with 1; expected "other runs", but other exited with 3',
   )
 })

@@ -5,10 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import {
-  ensureRootfsImageWithPackages,
-  ensureRootfsImageForEachHost,
-} from '../../scripts/lib/rehearsal/machines/image.ts'
+import { ensureRootfsImage, ensureHostImages } from '../../scripts/lib/rehearsal/machines/image.ts'
 import { createTempFolder } from '../tools/folders.ts'
 import { renderEdited } from './edited-lab.ts'
 
@@ -44,10 +41,10 @@ const onBuild = () => {}
 
 test('concurrent requests for an image share one build, and do not disturb the build of another image', () =>
   withImages('', async (folder, made) => {
-    const first = ensureRootfsImageWithPackages({ packages: ['a'], debian: 12 }, { folder, onBuild })
+    const first = ensureRootfsImage({ packages: ['a'], debian: 12 }, { folder, onBuild })
     while (made().length === 0) await sleep(10)
     const others = [['b'], ['a'], ['a']].map((packages) =>
-      ensureRootfsImageWithPackages({ packages, debian: 12 }, { folder, onBuild }),
+      ensureRootfsImage({ packages, debian: 12 }, { folder, onBuild }),
     )
     const images = await Promise.all([first, ...others])
     assert.is(new Set(images).size, 2)
@@ -57,7 +54,7 @@ test('concurrent requests for an image share one build, and do not disturb the b
       there.toSorted().map((name) => join(folder, name)),
       [...new Set(images)].toSorted(),
     )
-    await ensureRootfsImageWithPackages(
+    await ensureRootfsImage(
       { packages: ['a'], debian: 12 },
       { folder, onBuild: () => assert.unreachable('it is there') },
     )
@@ -71,7 +68,7 @@ test("each host's image has the release that it runs after the change, and equal
       ['nodes/n3.yaml', 'id: 3', 'id: 3\ndebian: 12'],
     ])
     const suites: string[] = []
-    const images = await ensureRootfsImageForEachHost([before.rendering, after.rendering], {
+    const images = await ensureHostImages([before.rendering, after.rendering], {
       folder,
       onBuild: (_, suite) => suites.push(suite),
     })
@@ -85,7 +82,7 @@ test("each host's image has the release that it runs after the change, and equal
 test('a failed image build leaves nothing behind, and the next request tries again', () =>
   withImages('echo no room >&2; exit 7', async (folder, made) => {
     for (const _ of [1, 2]) {
-      const error = await ensureRootfsImageWithPackages({ packages: ['a'], debian: 12 }, { folder, onBuild }).catch(
+      const error = await ensureRootfsImage({ packages: ['a'], debian: 12 }, { folder, onBuild }).catch(
         (caught: unknown) => caught,
       )
       assert.instance(error, FailureError)

@@ -4,7 +4,7 @@ import { renderers } from '../../renderers/index.ts'
 import type { LinkQuality } from '../../renderers/renderer.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
-import { formatTextWithPlaceholderNames } from '../../scripts/lib/bundle/text.ts'
+import { formatWithPlaceholders } from '../../scripts/lib/bundle/text.ts'
 import {
   manuallyInstalledServices,
   omitRenderedServices,
@@ -80,7 +80,7 @@ test('a bond becomes a single NIC in a rehearsal, and is listed as a limitation'
   const file = played.hosts['pve1']?.parts
     .flatMap(({ files }) => files)
     .find(({ path }) => path.endsWith('/interfaces'))
-  const text = formatTextWithPlaceholderNames(played.contents[file!.content]!)
+  const text = formatWithPlaceholders(played.contents[file!.content]!)
   assert.match(text, /iface bond0 inet manual\n\n/)
   assert.match(text, 'bridge-ports bond0')
   assert.not.match(text, 'bond-')
@@ -98,7 +98,7 @@ test('an address from an external DHCP server becomes a static address in a rehe
   const lab = withLabValue(fixed, [...attachment, 'byDhcp'], true)
   const textOf = ({ hosts, contents }: LabRendering) => {
     const files = hosts['pve1']?.parts.flatMap((part) => part.files) ?? []
-    return formatTextWithPlaceholderNames(contents[files.find(({ path }) => path.endsWith('/interfaces'))!.content]!)
+    return formatWithPlaceholders(contents[files.find(({ path }) => path.endsWith('/interfaces'))!.content]!)
   }
   const { rendering } = renderLab(lab, renderers, {})
   const { rendering: usual } = renderLab(fixed, renderers, {})

@@ -9,7 +9,7 @@ import {
   measureStepOutages,
   type StepWindow,
 } from '../../scripts/lib/rehearsal/report.ts'
-import type { AvailabilityTimeSeries } from '../../scripts/lib/rehearsal/sampling/series.ts'
+import type { SampleSeries } from '../../scripts/lib/rehearsal/sampling/series.ts'
 
 const step = (id: number, interrupts: readonly string[], maxSeconds: number): Step => ({
   id,
@@ -30,7 +30,7 @@ const step = (id: number, interrupts: readonly string[], maxSeconds: number): St
 })
 
 /** A series that is healthy except between `from` and `to` seconds, sampled ten times a second for twenty seconds. */
-function series(id: string, kind: AvailabilityTimeSeries['kind'], from: number, to: number): AvailabilityTimeSeries {
+function series(id: string, kind: SampleSeries['kind'], from: number, to: number): SampleSeries {
   const samples = Array.from({ length: 200 }, (_, index) => {
     const at = index * 100
     return { at, isUp: at < from * 1000 || at >= to * 1000 }
@@ -144,7 +144,7 @@ test("a group's availability is its lowest vote count at any one moment", () => 
 test('the impact of a fault counts long outages, and ignores short gaps that load may cause', () => {
   const killed = { name: 'node-killed', host: 'a', when: 'after the rollout', rollout: null, wholeAfterSeconds: 4 }
   const groups = [{ ...group, soakSeconds: 0, agree: [] }]
-  const left = (of: readonly AvailabilityTimeSeries[]) =>
+  const left = (of: readonly SampleSeries[]) =>
     measureInjectedFaultImpact({ ...killed, from: 4000, to: 19_000 }, groups, of, ['a']).fewest
   const a = series('corosync@a', 'member', 5, 15)
   assert.equal(left([a, series('corosync@b', 'member', 7, 7.5)]), [{ group: 'corosync', fewest: 1 }])

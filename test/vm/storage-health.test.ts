@@ -4,7 +4,7 @@
  */
 import * as assert from 'uvu/assert'
 import { notify } from '../../renderers/notify/index.ts'
-import { updateAndRebootShellScript } from '../../scripts/lib/procedures/upkeep/upkeep-script.ts'
+import { upkeepScript } from '../../scripts/lib/procedures/upkeep/upkeep-script.ts'
 import { sequentialSuite } from '../proxmox/harness/sequential-suite.ts'
 import { buildAlertLab, withTargets } from '../renderers/notify/lab.ts'
 import { requireValidLabState } from '../settings/state.ts'
@@ -57,7 +57,7 @@ function renderFiles(): Record<string, string> {
     '/etc/pve/.version': '',
     '/etc/pve/storage.cfg': storageConfig,
     '/usr/bin/pvesh': pvesh,
-    '/root/upkeep.sh': updateAndRebootShellScript,
+    '/root/upkeep.sh': upkeepScript,
   }
 }
 

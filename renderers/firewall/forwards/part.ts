@@ -21,10 +21,10 @@ import {
 } from '../../shared/network/nftables.ts'
 import { hasIpForwarding } from '../../shared/network/ip-forwarding.ts'
 import { listArrivalInterfaces } from '../../shared/network/node-links.ts'
-import { nodeInterfaceNameForNetwork } from '../../shared/network/attachments.ts'
+import { nodeInterfaceName } from '../../shared/network/attachments.ts'
 import flushed from '../../shared/network/flushed.njk'
 import ipForwarding from '../../shared/network/ip-forwarding.sh'
-import { stopAndDisableUnitActions, systemdUnitActiveProbe } from '../../shared/units/systemd.ts'
+import { stopAndDisableActions, unitActiveProbe } from '../../shared/units/systemd.ts'
 import { defineProbe, defineFile, definePart } from '../../shared/model/defaults.ts'
 import { layers } from '../../shared/model/part.ts'
 import { sortedEntries } from '../../shared/collections.ts'
@@ -107,7 +107,7 @@ function formatTarget({ definition: { port } }: PortForward, { family, guestAddr
 /** With bridge netfilter, the guests' bridged traffic passes the forward hook too, and must go on. */
 function dropLines(lab: Lab, node: Host, family: 4 | 6): readonly string[] {
   return sortedEntries(node.addresses).flatMap(([network]) => {
-    const name = nodeInterfaceNameForNetwork(lab, node, network)
+    const name = nodeInterfaceName(lab, node, network)
     if (name === null) return []
     const unlessBridged = lab.networks[network]?.bridge === null ? '' : ` oifname != "${name}"`
     return [`${forwardingVariables[family]} ${name} meta nfproto ipv${family} iifname "${name}"${unlessBridged} drop`]
@@ -144,7 +144,7 @@ export function portForwardPart(host: string, settings: PortForwardSettings): Pa
       file(`/etc/systemd/system/${unit}`, template(unitFile, { rulesPath, scriptPath })),
       file('/etc/systemd/system/nftables.service.d/quorate-forwards.conf', template(flushed, { rules: rulesPath })),
     ],
-    onRemove: { ...noEffect, acts: [...stopAndDisableUnitActions(unit), { run: ['sh', '-c', verifyRemoval] }] },
+    onRemove: { ...noEffect, acts: [...stopAndDisableActions(unit), { run: ['sh', '-c', verifyRemoval] }] },
     needs: { packages, directories: [] },
     check: [
       nftSyntaxCheck(rulesPath),
@@ -152,7 +152,7 @@ export function portForwardPart(host: string, settings: PortForwardSettings): Pa
       dockerPolicyCheck,
     ],
     probe: [
-      systemdUnitActiveProbe(unit, 10),
+      unitActiveProbe(unit, 10),
       defineProbe({
         title: 'the port forwards are loaded',
         run: ['nft', 'list', 'table', 'inet', 'quorate_forward'],

@@ -9,8 +9,8 @@ import {
   type Flow,
   type PortOrRange,
 } from '../../renderer.ts'
-import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
-import { errorsForUnknownHostsInList } from '../../shared/unknown-name.ts'
+import { formatDidYouMean } from '../../shared/did-you-mean.ts'
+import { unknownHostErrors } from '../../shared/unknown-name.ts'
 import { firewallHostsAndOwnFlows } from '../settings.ts'
 import { collectFindings, type Reporter } from '../../shared/model/findings.ts'
 import { parsePortLists } from '../../shared/network/ports.ts'
@@ -26,7 +26,7 @@ import {
 
 /** Finds the mistakes that do not depend on other services. */
 export function checkPortForward(report: Reporter, lab: Lab, forward: PortForward): void {
-  report.add(errorsForUnknownHostsInList(lab, forward.definition.hosts, report.at('hosts').location))
+  report.add(unknownHostErrors(lab, forward.definition.hosts, report.at('hosts').location))
   for (const entry of forward.definition.hosts) {
     const hosts = selectHosts(lab, [entry])
     if (hosts.length === 0 || hosts.some(({ kind }) => kind === 'node')) continue
@@ -49,7 +49,7 @@ function checkPorts(report: Reporter, { name, definition, traffic }: PortForward
 function checkGuest(report: Reporter, lab: Lab, { definition: { guest }, nodes, routes, sources }: PortForward): void {
   if (findGuest(lab, guest) === null) {
     const names = selectHosts(lab, ['guests']).map((host) => host.name)
-    return report.error('unknown-host', `there is no guest "${guest}"`, formatDidYouMeanHelp(guest, names, 'guest'))
+    return report.error('unknown-host', `there is no guest "${guest}"`, formatDidYouMean(guest, names, 'guest'))
   }
   const unconnected = nodes.filter((node) => routes.every((route) => route.node !== node.name))
   if (unconnected.length > 0) {

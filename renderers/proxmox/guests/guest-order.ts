@@ -10,7 +10,7 @@ import {
   type Lab,
   type GuestCreateOptions,
 } from '../../renderer.ts'
-import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../../shared/did-you-mean.ts'
 import { listGuestItems } from '../../shared/guests/keys.ts'
 import { unique, omitUndefined, unlessEmpty } from '../../shared/collections.ts'
 import { findBackupInterval } from '../../shared/model/backups.ts'
@@ -50,7 +50,7 @@ export function findGuestDependencies(lab: Lab): GuestDependencies {
       const at = hostLabPath(host, 'after', index)
       const cycle = addDependency(host.name, name)
       if (!needs.has(name)) {
-        const help = formatDidYouMeanHelp(name, [...needs.keys()], 'guest')
+        const help = formatDidYouMean(name, [...needs.keys()], 'guest')
         findings.push(errorFinding('unknown-guest', at, `there is no guest "${name}"`, help))
       } else if (cycle !== null) {
         const message = `these guests wait for each other: ${cycle}`

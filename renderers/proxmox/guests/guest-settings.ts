@@ -10,7 +10,7 @@ import {
   type PveGuestOptionsDefinition,
   type VmOrContainerHost,
 } from '../definition.ts'
-import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../../shared/did-you-mean.ts'
 import { inflect } from '../../shared/words.ts'
 import { findReplicatedGuests } from '../ha/ha-guests.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
@@ -128,7 +128,7 @@ export function checkServiceGuestOptions(report: Reporter, { guests = {} }: Prox
     const item = report.at(selector)
     const selected = selectGuestsByNameOrTag(lab, [selector])
     if (selected.length === 0) {
-      const help = formatDidYouMeanHelp(selector, listGuestNamesAndTags(lab), 'guest')
+      const help = formatDidYouMean(selector, listGuestNamesAndTags(lab), 'guest')
       item.keyError('unknown-guest', `there is no guest or guest tag "${selector}"`, help)
       continue
     }

@@ -9,7 +9,7 @@ import {
   type RollbackScope,
 } from '../../renderer.ts'
 import type { ProxmoxSettings } from '../settings.ts'
-import { parseGuestConfigPath, wildcardNodeInGuestConfigPath } from '../../shared/guests/config-path.ts'
+import { parseGuestConfigPath, withWildcardNode } from '../../shared/guests/config-path.ts'
 import { hasCloudInitDrive, firstDiskKind, parseDiskSize } from '../../shared/guests/disks.ts'
 import {
   describeGuestKeyWithoutArticle,
@@ -44,7 +44,7 @@ export function guestConfigRolloutStrategy(
   live: Readonly<Record<string, readonly string[]>> = {},
 ): RolloutTransition {
   // The key omits the node, because a guest can migrate.
-  const old = new Map(createdGuests(before).map((guest) => [wildcardNodeInGuestConfigPath(guest.path), guest]))
+  const old = new Map(createdGuests(before).map((guest) => [withWildcardNode(guest.path), guest]))
   const oldNames = new Set([...old.values()].map(({ made }) => made))
   const findEffect = (previous: GuestEntry | undefined, current: GuestEntry) => {
     const lines = live[current.path]
@@ -57,7 +57,7 @@ export function guestConfigRolloutStrategy(
   const effects = mapValues(after, (): Record<string, HostEffect> => ({}))
   let refusal = null
   for (const current of createdGuests(after)) {
-    const previous = old.get(wildcardNodeInGuestConfigPath(current.path))
+    const previous = old.get(withWildcardNode(current.path))
     const effect = findEffect(previous, current)
     const ofNode = effects[guestHomeNode(current)]
     if (effect !== null && ofNode !== undefined) ofNode[guestConfigServicePartId(current)] = effect

@@ -1,6 +1,6 @@
 /** Reports a guest's source and cloud-init data if they are missing, ambiguous or unusable. */
 import type { Lab, GuestCreateOptions } from '../../renderer.ts'
-import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../../shared/did-you-mean.ts'
 import { acceptsContent } from '../storage.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
 import { omitUndefined } from '../../shared/collections.ts'
@@ -120,7 +120,7 @@ function checkVendorData(report: Reporter, host: GuestWithCreateOptions, lab: La
   if (text === null) {
     const files = Object.keys(lab.files)
     const path = typeof cloudInit === 'string' ? cloudInit : ''
-    const help = files.length === 0 ? `create ${origin}` : formatDidYouMeanHelp(path, files, 'file')
+    const help = files.length === 0 ? `create ${origin}` : formatDidYouMean(path, files, 'file')
     return report.error('cloud-init-file-missing', `${origin} does not exist`, help)
   }
   if (!/^(?:#cloud-config|#!|## *template: *jinja)/.test(text)) {

@@ -1,6 +1,6 @@
 /** Validates HA resources, placements and anti-affinity rules, and whether guests with `survives` can fail over. */
 import { hostLabPath, listGuestNodeTies, setDifference, type Lab, type Host } from '../../renderer.ts'
-import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../../shared/did-you-mean.ts'
 import type { ProxmoxService } from '../schema.ts'
 import {
   selectGuestsByNameOrTag,
@@ -25,12 +25,12 @@ export function checkHaDefinition(report: Reporter, { ha, storage = {} }: Proxmo
   if (ha === undefined) return
   const guests = listLabGuests(lab).map(({ name }) => name)
   for (const name of setDifference(Object.keys(ha.resources), guests)) {
-    const help = formatDidYouMeanHelp(name, guests, 'guest')
+    const help = formatDidYouMean(name, guests, 'guest')
     report.at('resources', name).keyError('unknown-guest', `there is no guest "${name}"`, help)
   }
   for (const [name, { storage: id }] of Object.entries(ha.resources)) {
     if (id === undefined || Object.hasOwn(storage, id)) continue
-    const help = formatDidYouMeanHelp(id, Object.keys(storage), 'storage in services/proxmox.yaml')
+    const help = formatDidYouMean(id, Object.keys(storage), 'storage in services/proxmox.yaml')
     report.at('resources', name, 'storage').error('unknown-storage', `there is no storage "${id}"`, help)
   }
   checkPlacements(report.at('placement'), ha, proxmoxNodeNames(lab))
@@ -43,7 +43,7 @@ function checkPlacements(report: Reporter, ha: PveHaDefinition, nodeNames: reado
     for (const [index, name] of guests.entries()) {
       const item = report.at(placement, 'guests', index)
       if (!Object.hasOwn(ha.resources, name)) {
-        const help = formatDidYouMeanHelp(name, Object.keys(ha.resources), 'guest under "resources"')
+        const help = formatDidYouMean(name, Object.keys(ha.resources), 'guest under "resources"')
         item.error('placed-without-ha', `"${name}" is not an HA resource, so it cannot have a placement`, help)
       } else if (placementByGuest.has(name)) {
         const message = `${name} is already in the placement "${placementByGuest.get(name)}", and Proxmox VE uses only one placement per guest`
@@ -52,7 +52,7 @@ function checkPlacements(report: Reporter, ha: PveHaDefinition, nodeNames: reado
       placementByGuest.set(name, placement)
     }
     for (const name of setDifference(Object.keys(nodes), nodeNames)) {
-      const help = formatDidYouMeanHelp(name, nodeNames, 'node')
+      const help = formatDidYouMean(name, nodeNames, 'node')
       report.at(placement, 'nodes', name).keyError('unknown-node', `there is no Proxmox VE node "${name}"`, help)
     }
   }
@@ -69,7 +69,7 @@ export function checkAntiAffinity(report: Reporter, { antiAffinity, version }: P
   for (const [rule, names] of Object.entries(antiAffinity)) {
     const unknown = [...names.entries()].filter(([, name]) => !known.includes(name))
     for (const [index, name] of unknown) {
-      const help = formatDidYouMeanHelp(name, known, 'guest')
+      const help = formatDidYouMean(name, known, 'guest')
       report.at(rule, index).error('unknown-guest', `there is no guest and no tag "${name}"`, help)
     }
     if (unknown.length > 0) continue

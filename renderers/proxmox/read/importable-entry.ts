@@ -4,7 +4,7 @@ import type { ProxmoxService } from '../schema.ts'
 import type { Lab } from '../../renderer.ts'
 import { validateProxmoxService } from '../problems.ts'
 import { proxmoxSettingsByHost, type ProxmoxSettings } from '../settings.ts'
-import type { PveConfigFileSection } from '../../shared/formats/parse-pve-sections.ts'
+import type { PveSection } from '../../shared/formats/parse-pve-sections.ts'
 import { filterValues } from '../../shared/collections.ts'
 
 /** One entry of the existing configuration, with a function that adds it to the lab. */
@@ -34,7 +34,7 @@ export interface PveConfigFile {
 export function sectionEntry(
   path: string,
   noun: string,
-  section: PveConfigFileSection,
+  section: PveSection,
   addToService: ImportableEntry['addToService'],
 ): ImportableEntry {
   return { path, line: section.line, description: `the ${noun} "${section.id}"`, sections: [section], addToService }

@@ -6,10 +6,10 @@ import {
   type HaNodePlacementRule,
   type PveHaResource,
 } from '../definition.ts'
-import { parsePveSections, type PveConfigFileSection } from '../../shared/formats/parse-pve-sections.ts'
+import { parsePveSections, type PveSection } from '../../shared/formats/parse-pve-sections.ts'
 import { splitCommaList, sectionEntry, type ImportableEntry, type PveConfigFile } from './importable-entry.ts'
 
-type Sections = readonly PveConfigFileSection[]
+type Sections = readonly PveSection[]
 
 /**
  * Imports all or nothing, because resources and placements refer to each other. `placementFiles` are the groups of
@@ -74,7 +74,7 @@ function parseNodePriorities(list: string): HaNodePlacementRule['nodes'] {
   return Object.fromEntries(nodes.map(([name = '', priority = '0']) => [name, Number(priority)]))
 }
 
-function toHaResource({ value }: PveConfigFileSection): PveHaResource {
+function toHaResource({ value }: PveSection): PveHaResource {
   const state = value('state')
   return {
     ...(['', 'started', 'enabled'].includes(state) ? {} : { state: state as NonNullable<PveHaResource['state']> }),

@@ -1,6 +1,6 @@
 /** Imports the realms and their sync jobs. */
 import type { PveRealmDefinition } from '../definition.ts'
-import { parsePveSections, type PveConfigFileSection } from '../../shared/formats/parse-pve-sections.ts'
+import { parsePveSections, type PveSection } from '../../shared/formats/parse-pve-sections.ts'
 import { decodePveText, encodePveText } from '../config-format.ts'
 import { builtinRealms } from '../users/realms.ts'
 import type { ProxmoxService } from '../schema.ts'
@@ -18,7 +18,7 @@ export function importPveRealms({ path, text }: PveConfigFile): readonly Importa
 }
 
 /** Passwords are not imported, so the bind DN is omitted and stays unchanged on the nodes. */
-function toRealmDefinition(section: PveConfigFileSection): PveRealmDefinition | null {
+function toRealmDefinition(section: PveSection): PveRealmDefinition | null {
   const { type, value, isSet } = section
   if (type === 'openid') return toOpenidRealm(section)
   if (type !== 'ldap') return null
@@ -35,7 +35,7 @@ function toRealmDefinition(section: PveConfigFileSection): PveRealmDefinition | 
 }
 
 /** The client secret is not imported, so it stays unchanged on the nodes. */
-function toOpenidRealm(section: PveConfigFileSection): PveRealmDefinition {
+function toOpenidRealm(section: PveSection): PveRealmDefinition {
   const { value, isSet } = section
   // A list with other separators is left unmanaged, because a deployment would rewrite it.
   const list = (key: string, separator: string) => {
@@ -67,7 +67,7 @@ export function importPveRealmSyncJobs({ path, text }: PveConfigFile): readonly 
   return jobs.map((job) => sectionEntry(path, 'sync job', job, (service) => addSyncJob(service, job)))
 }
 
-function addSyncJob(service: ProxmoxService, job: PveConfigFileSection): ProxmoxService | null {
+function addSyncJob(service: ProxmoxService, job: PveSection): ProxmoxService | null {
   const name = job.value('realm')
   const realm = service.realms?.[name]
   if (realm === undefined || realm.sync !== undefined) return null
@@ -83,12 +83,12 @@ function addSyncJob(service: ProxmoxService, job: PveConfigFileSection): Proxmox
 }
 
 /** Returns an empty string for a comment that the lab cannot hold, or that a deployment would rewrite. */
-function readComment({ value }: PveConfigFileSection): string {
+function readComment({ value }: PveSection): string {
   const text = decodePveText(value('comment')).trim()
   return /^[^\p{C}\p{Zl}\p{Zp}]{1,500}$/u.test(text) && encodePveText(text) === value('comment') ? text : ''
 }
 
 /** Returns an empty string if the section does not have the flag. */
-function readFlag({ value, isSet }: PveConfigFileSection, key: string): boolean | '' {
+function readFlag({ value, isSet }: PveSection, key: string): boolean | '' {
   return isSet(key) || (value(key) === '' ? '' : false)
 }

@@ -2,7 +2,7 @@
 import type { Lab, ImportedService } from '../../renderer.ts'
 import { isIpAddress, findContainingSubnet } from '../../shared/network/subnet.ts'
 import { findGuestNameByVmid, type PveStorageDefinition } from '../definition.ts'
-import { parsePveSections, type PveConfigFileSection } from '../../shared/formats/parse-pve-sections.ts'
+import { parsePveSections, type PveSection } from '../../shared/formats/parse-pve-sections.ts'
 import { parsePvePropertyString } from '../../shared/formats/parse-property-string.ts'
 import { resumePruning } from '../../shared/formats/paused-pruning.ts'
 import type { ProxmoxService } from '../schema.ts'
@@ -39,7 +39,7 @@ export function importPveStorages({ path, text }: PveConfigFile, lab: Lab): read
  * Passwords and keys are not imported. The user of a CIFS share or Ceph storage is therefore omitted, and a Proxmox
  * Backup Server cannot be defined.
  */
-function toStorageDefinition(section: PveConfigFileSection, lab: Lab): Partial<PveStorageDefinition> | null {
+function toStorageDefinition(section: PveSection, lab: Lab): Partial<PveStorageDefinition> | null {
   const { type, value, isSet } = section
   const server = value('server')
   const optional = (key: string, property = key) => omitEmptyTexts({ [key]: value(property) })
@@ -135,7 +135,7 @@ export function importBackupJobs(text: string, lab: Lab, isValid: (backups: Back
   return { backups, guestBackups, remarks }
 }
 
-function readJob({ value, list, isSet }: PveConfigFileSection, lab: Lab): Backups {
+function readJob({ value, list, isSet }: PveSection, lab: Lab): Backups {
   const retention = [...parsePvePropertyString(value('prune-backups'))]
   const isExpressible = retention.length > 0 && retention.every(([key]) => retentionKeys.has(key))
   const exclude = list('exclude').map((vmid) => findGuestNameByVmid(lab, vmid) ?? Number(vmid))

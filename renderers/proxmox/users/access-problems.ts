@@ -1,7 +1,7 @@
 /** Validates the users, API tokens, roles, groups, pools and permissions in services/proxmox.yaml. */
 import type { ProxmoxService } from '../schema.ts'
 import type { Lab } from '../../renderer.ts'
-import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../../shared/did-you-mean.ts'
 import { selectGuestsByNameOrTag, listGuestNamesAndTags, type PveAclEntry } from '../definition.ts'
 import { expiryToSeconds, secondsToExpiry } from '../config-format.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
@@ -51,7 +51,7 @@ function checkUserRealm(report: Reporter, user: string, { realms = {} }: Proxmox
     const message = `"${user}" has no realm, which Proxmox VE requires in every user name`
     report.error('user-without-realm', message, `write ${known.map((name) => `${user}@${name}`).join(' or ')}`)
   } else if (!known.includes(realm)) {
-    report.error('unknown-realm', `the realm of ${user} does not exist`, formatDidYouMeanHelp(realm, known, 'realm'))
+    report.error('unknown-realm', `the realm of ${user} does not exist`, formatDidYouMean(realm, known, 'realm'))
   }
 }
 
@@ -100,7 +100,7 @@ function checkTokenGrants(report: Reporter, service: ProxmoxService, tokens: rea
       const token = byId.get(id)
       if (token === undefined) {
         if (users[user] === undefined || isExistingPveUser(user, users[user])) continue
-        const help = formatDidYouMeanHelp(id, [...byId.keys()], 'token')
+        const help = formatDidYouMean(id, [...byId.keys()], 'token')
         item.warning('unknown-token', `the lab has no token "${id}"`, help)
       } else if (token.privilegeSeparation === false) {
         const message = `${id} has no privilege separation, so it has the permissions of ${user} and ignores its own`
@@ -194,7 +194,7 @@ function checkRoles(report: Reporter, { roles = {}, version }: ProxmoxService): 
 
 /** Proxmox VE 9.0 replaced VM.Monitor with separate privileges (pve-access-control, debian/changelog). */
 function suggestPrivilege(privilege: string, known: readonly string[]): string {
-  if (privilege !== 'VM.Monitor') return formatDidYouMeanHelp(privilege, known, 'privilege')
+  if (privilege !== 'VM.Monitor') return formatDidYouMean(privilege, known, 'privilege')
   return 'remove it; for the guest agent, use VM.GuestAgent.Audit, .FileRead, .FileWrite, .FileSystemMgmt or .Unrestricted'
 }
 
@@ -218,7 +218,7 @@ function checkPoolGuests(report: Reporter, { pools = {} }: ProxmoxService, lab: 
       const item = report.at(pool, 'guests', index)
       const selected = selectGuestsByNameOrTag(lab, [selector])
       if (selected.length === 0) {
-        const help = formatDidYouMeanHelp(selector, listGuestNamesAndTags(lab), 'guest')
+        const help = formatDidYouMean(selector, listGuestNamesAndTags(lab), 'guest')
         item.error('unknown-guest', `there is no guest or guest tag "${selector}"`, help)
       }
       for (const { name } of selected) {
@@ -242,13 +242,13 @@ function checkAccessEntry(report: Reporter, entry: PveAclEntry, service: Proxmox
   for (const [index, role] of roles.entries()) {
     if (knownRoles.includes(role)) continue
     const message = `there is no role "${role}", and Proxmox VE would ignore it`
-    report.at('roles', index).error('unknown-role', message, formatDidYouMeanHelp(role, knownRoles, 'role'))
+    report.at('roles', index).error('unknown-role', message, formatDidYouMean(role, knownRoles, 'role'))
   }
   for (const [index, group] of groups.entries()) {
     // Groups that are synchronized from a realm end in "-REALM".
     const isOfRealm = Object.keys(service.realms ?? {}).some((realm) => group.endsWith(`-${realm}`))
     if (isOfRealm || Object.hasOwn(service.groups ?? {}, group)) continue
-    const help = formatDidYouMeanHelp(group, Object.keys(service.groups ?? {}), 'group')
+    const help = formatDidYouMean(group, Object.keys(service.groups ?? {}), 'group')
     report.at('groups', index).warning('unknown-group', `the lab has no group "${group}"`, help)
   }
   for (const [index, user] of users.entries()) checkUserRealm(report.at('users', index), user, service)

@@ -19,7 +19,7 @@ import {
 } from '../../shared/certificates.ts'
 import { defineProbe, definePart, defineFile } from '../../shared/model/defaults.ts'
 import { layers } from '../../shared/model/part.ts'
-import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
+import { formatDidYouMean } from '../../shared/did-you-mean.ts'
 import type { ProxmoxService } from '../schema.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
 import { proxmoxNodeNames } from '../definition.ts'
@@ -82,7 +82,7 @@ function checkCertificatesByNode(report: Reporter, lab: Lab, certificates: PerHo
   const nodes = proxmoxNodeNames(lab)
   for (const [node, name] of Object.entries(certificates)) {
     if (!nodes.includes(node)) {
-      const help = formatDidYouMeanHelp(node, nodes, 'Proxmox VE node')
+      const help = formatDidYouMean(node, nodes, 'Proxmox VE node')
       report.at(node).keyError('unknown-host', `there is no Proxmox VE node "${node}"`, help)
     }
     checkCertificateName(report.at(node), lab, name)
@@ -92,7 +92,7 @@ function checkCertificatesByNode(report: Reporter, lab: Lab, certificates: PerHo
 function checkCertificateName(report: Reporter, lab: Lab, name: string): void {
   const names = Object.keys(serviceDefinition<{ readonly certificates: object }>(lab, 'acme')?.certificates ?? {})
   if (names.includes(name)) return
-  const help = formatDidYouMeanHelp(name, names, 'certificate in services/acme.yaml')
+  const help = formatDidYouMean(name, names, 'certificate in services/acme.yaml')
   report.error('unknown-certificate', `services/acme.yaml has no certificate "${name}"`, help)
 }
 

@@ -3,7 +3,7 @@
  * (interfaces(5), with the ifupdown2 extensions).
  */
 import { netmaskToPrefixLength } from '../network/subnet.ts'
-import { compareStringsByCodeUnit } from '../collections.ts'
+import { compareStrings } from '../collections.ts'
 
 export interface IfupdownStanzaOption {
   /** Underscores are replaced with hyphens, because bridge_ports and bridge-ports are equivalent. */
@@ -128,9 +128,7 @@ function formatInterfaces(byName: Map<string, OptionLine[]>, autoStarted: Set<st
 function withoutDefaults(lines: readonly OptionLine[]): readonly OptionLine[] {
   const isStpOff = lines.every(({ key, value }) => key !== 'bridge-stp' || /^(?:off|no|0)$/.test(value))
   const ignoredKeys = ['bridge-ports-condone-regex', ...(isStpOff ? ['bridge-stp', 'bridge-fd'] : [])]
-  return lines
-    .filter(({ key }) => !ignoredKeys.includes(key))
-    .toSorted((a, b) => compareStringsByCodeUnit(a.key, b.key))
+  return lines.filter(({ key }) => !ignoredKeys.includes(key)).toSorted((a, b) => compareStrings(a.key, b.key))
 }
 
 /**

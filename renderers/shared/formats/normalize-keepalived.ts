@@ -1,5 +1,5 @@
 /** Normalizes keepalived.conf to what keepalived understands, regardless of formatting (keepalived.conf(5), 2.2.7). */
-import { compareStringsByCodeUnit } from '../collections.ts'
+import { compareStrings } from '../collections.ts'
 import { parseBracedConfig, type BracedConfigStatement } from './parse-braced-config.ts'
 
 /**
@@ -91,7 +91,7 @@ function statementKey({ text }: BracedConfigStatement): string {
 }
 
 function compareText(a: BracedConfigStatement, b: BracedConfigStatement): number {
-  return compareStringsByCodeUnit(a.text, b.text)
+  return compareStrings(a.text, b.text)
 }
 
 /**

@@ -5,7 +5,7 @@
  */
 import { normalizePath } from './normalize-path.ts'
 
-export interface PveConfigFileSection {
+export interface PveSection {
   readonly id: string
   readonly type: string
   /** The 1-based line number of the header. */
@@ -26,7 +26,7 @@ export interface PveConfigFileSection {
 /** A section with the empty line that ends it, or one line between sections. */
 export interface PveSectionConfigSpan {
   readonly raw: string
-  readonly section: PveConfigFileSection | null
+  readonly section: PveSection | null
 }
 
 // The character classes match Perl's \s and \S on bytes.
@@ -34,11 +34,11 @@ const header = /^([^ \t\r\f\v\n]+):[ \t\r\f\v]*([^ \t\r\f\v\n]+)[ \t\r\f\v]*\n?$
 const property = /^[ \t\r\f\v]+([^ \t\r\f\v\n]+)(?:[ \t\r\f\v]+([^\n]*[^ \t\r\f\v\n]))?[ \t\r\f\v]*\n?$/
 const comment = /^[ \t\r\f\v]*#/
 
-export function parsePveSections(text: string): readonly PveConfigFileSection[] {
+export function parsePveSections(text: string): readonly PveSection[] {
   return splitPveSectionConfig(text).flatMap(({ section }) => section ?? [])
 }
 
-export function parsePveSectionsById(text: string): ReadonlyMap<string, PveConfigFileSection> {
+export function parsePveSectionsById(text: string): ReadonlyMap<string, PveSection> {
   return new Map(parsePveSections(text).map((section) => [section.id, section]))
 }
 
@@ -73,7 +73,7 @@ export function splitPveListValue(text: string): readonly string[] {
   return text.split(/[,;\s]+/).filter((item) => item !== '')
 }
 
-function createSection(type: string, id: string, line: number, lines: readonly string[]): PveConfigFileSection {
+function createSection(type: string, id: string, line: number, lines: readonly string[]): PveSection {
   const pairs = lines.map(parsePveSectionProperty).filter((pair) => pair !== null)
   // Proxmox VE ignores a key that it has already seen.
   const get = (key: string) => pairs.find(([name]) => name === key)?.[1]

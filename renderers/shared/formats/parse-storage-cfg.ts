@@ -1,7 +1,7 @@
 /** Interprets the sections of storage.cfg. Source: pve-storage 9.1.7, Plugin.pm. */
-import { parsePveSectionsById, type PveConfigFileSection } from './parse-pve-sections.ts'
+import { parsePveSectionsById, type PveSection } from './parse-pve-sections.ts'
 
-type StorageProperties = Pick<PveConfigFileSection, 'type' | 'get'>
+type StorageProperties = Pick<PveSection, 'type' | 'get'>
 
 const sharedTypes = ['iscsi', 'nfs', 'cifs', 'rbd', 'cephfs', 'iscsidirect', 'zfs', 'drbd', 'pbs']
 
@@ -20,17 +20,17 @@ const locationKeys = [
 ]
 
 /** Returns the storages by ID. Adds "local" if the file does not define it, as Proxmox VE does. */
-export function parsePveStorageCfg(text: string): ReadonlyMap<string, PveConfigFileSection> {
+export function parsePveStorageCfg(text: string): ReadonlyMap<string, PveSection> {
   const local = 'dir: local\n\tpath /var/lib/vz\n\tcontent images,rootdir,iso,vztmpl,backup,snippets\n'
   const storages = parsePveSectionsById(text)
   return storages.has('local') ? storages : new Map([...storages, ...parsePveSectionsById(local)])
 }
 
-export function isSharedStorageSection({ type, isSet }: PveConfigFileSection): boolean {
+export function isSharedStorageSection({ type, isSet }: PveSection): boolean {
   return sharedTypes.includes(type) || isSet('shared')
 }
 
-export function isStorageOnNode({ get, list }: PveConfigFileSection, node: string): boolean {
+export function isStorageOnNode({ get, list }: PveSection, node: string): boolean {
   return get('nodes') === undefined || list('nodes').includes(node)
 }
 

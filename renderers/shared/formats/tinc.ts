@@ -3,7 +3,7 @@
  * (tinc.conf(5), conf.c).
  */
 import { netmaskToPrefixLength } from '../network/subnet.ts'
-import { compareStringsByCodeUnit } from '../collections.ts'
+import { compareStrings } from '../collections.ts'
 
 export interface TincConfigVariable {
   /** tinc treats names as case-insensitive. */
@@ -64,7 +64,7 @@ export function normalizeTincConf(text: string): string | null {
     .filter(({ key, value }) => defaultValues[key] !== value && !(key === 'connectto' && value === name))
     .filter(({ key, value }) => name !== undefined || key !== 'port' || value !== '655')
   const rank = ({ key, value }: (typeof effective)[number]) => (unorderedVariables.has(key) ? `${key}\n${value}` : key)
-  const sorted = effective.toSorted((a, b) => compareStringsByCodeUnit(rank(a), rank(b)))
+  const sorted = effective.toSorted((a, b) => compareStrings(rank(a), rank(b)))
   return sorted.map(({ key, value }) => `${key}=${value}`).join('\n')
 }
 

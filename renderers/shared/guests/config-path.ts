@@ -27,7 +27,7 @@ export function isConfigOfGuest(path: string, vmid: number): boolean {
 }
 
 /** Replaces the node name in the path of a guest configuration with "*". Other paths are unchanged. */
-export function wildcardNodeInGuestConfigPath(path: string): string {
+export function withWildcardNode(path: string): string {
   const location = parseGuestConfigPath(path)
   return location === null ? path : formatGuestConfigPath({ ...location, node: '*' })
 }
@@ -35,5 +35,5 @@ export function wildcardNodeInGuestConfigPath(path: string): string {
 /** Whether two paths refer to the same file. */
 export function isSamePathIgnoringGuestNode(one: string, other: string): boolean {
   if (one === other) return true
-  return isGuestConfigPath(one) && wildcardNodeInGuestConfigPath(one) === wildcardNodeInGuestConfigPath(other)
+  return isGuestConfigPath(one) && withWildcardNode(one) === withWildcardNode(other)
 }

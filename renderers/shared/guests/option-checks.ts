@@ -4,7 +4,7 @@
  * 9.2.6 and pve-container 6.1.10.
  */
 import { joinWithAnd, joinWithOr } from '../words.ts'
-import { closestNameByEditDistance } from '../did-you-mean.ts'
+import { findClosestName } from '../did-you-mean.ts'
 import { parsePvePropertyString } from '../formats/parse-property-string.ts'
 import { driveKeyPattern, rootDiskKind } from './disks.ts'
 import { guestKeyKinds, describeGuestKey, driveKinds, parseGuestKey, type GuestKey } from './keys.ts'
@@ -175,7 +175,7 @@ export function findOptionFault({ name: guest, type }: NamedGuest, key: string, 
     return { kind: 'misplaced', message, help: 'remove it' }
   }
   const names = knownOptions.flatMap((each) => (each.scope === scope ? each.name.replace('#', '0') : []))
-  const similar = closestNameByEditDistance(name, names, name.length < 6 ? 1 : 2)
+  const similar = findClosestName(name, names, name.length < 6 ? 1 : 2)
   if (similar === null) return null
   const message = `quorate does not know the option "${name}", and passes it to Proxmox VE as it is`
   return { kind: 'unknown', message, help: `did you mean "${similar}"?` }
@@ -199,7 +199,7 @@ function findValueFault(option: KnownOption, text: string): OptionFault | null {
   if (kind === 'enum' && !values.includes(value)) {
     if (/^[01]$/.test(value))
       return { ...reject('type', joinWithOr(values)), message: `"${name}" cannot be switched on or off` }
-    const similar = closestNameByEditDistance(value.toLowerCase(), values)
+    const similar = findClosestName(value.toLowerCase(), values)
     const message = `quorate does not know ${value} as a value of "${name}", and passes it to Proxmox VE as it is`
     if (similar !== null) return { kind: 'unknown', message, help: `did you mean "${similar}"?` }
     return { kind: 'unknown', message, help: `write ${joinWithOr(values)}, unless your version has more` }

@@ -1,7 +1,7 @@
 /** Renders the nodes' health check, which the proxmox service or else "notify" deploys. */
 import { serviceDefinition, type Lab, type LabPath, type Part } from '../../renderer.ts'
 import { findBackupInterval } from '../model/backups.ts'
-import { hostPart, plainFile, unitFile, stopAndDisableUnitActions, enableAndRestartActions } from '../units/systemd.ts'
+import { hostPart, plainFile, unitFile, stopAndDisableActions, enableAndRestartActions } from '../units/systemd.ts'
 import type { Host } from '../model/lab.ts'
 import cephHealth from './health-ceph.py'
 import health from './health.py'
@@ -48,7 +48,7 @@ export function renderHealthCheckPart(
   ]
   // Deletes the metrics file, because Prometheus would otherwise keep reporting its last values forever.
   const removeMetrics = 'rm -f "${QUORATE_ROOT-}/var/lib/prometheus/node-exporter/quorate-health.prom"'
-  return hostPart(id, files, [...stopAndDisableUnitActions(timer), { run: ['sh', '-c', removeMetrics] }])
+  return hostPart(id, files, [...stopAndDisableActions(timer), { run: ['sh', '-c', removeMetrics] }])
 }
 
 /** Inserts the Ceph check before the results are written. Labs without Ceph get the script unchanged. */

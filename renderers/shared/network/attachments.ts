@@ -15,7 +15,7 @@ export function listCidrsInNetwork(host: Host, network: string): readonly string
 }
 
 /** Returns a host's first address of this family in a network, or null if it has none. */
-export function firstHostAddressInNetwork(host: Host, network: string, family: 4 | 6 = 4): string | null {
+export function firstIpInNetwork(host: Host, network: string, family: 4 | 6 = 4): string | null {
   return host.addresses[network]?.addresses.find((address) => address.family === family)?.ip ?? null
 }
 
@@ -23,7 +23,7 @@ export function firstHostAddressInNetwork(host: Host, network: string, family: 4
  * Returns the interface that attaches a node to a network: its bridge, the VPN's tap device or the port. Null for a
  * guest, or if the node is not attached.
  */
-export function nodeInterfaceNameForNetwork(lab: Lab, host: Host, network: string): string | null {
+export function nodeInterfaceName(lab: Lab, host: Host, network: string): string | null {
   const attachment = host.addresses[network]
   const net = lab.networks[network]
   if (host.kind !== 'node' || attachment === undefined || net === undefined) return null

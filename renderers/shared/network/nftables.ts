@@ -10,7 +10,7 @@ import {
 } from '../../renderer.ts'
 import { unique } from '../collections.ts'
 import { defineProbe } from '../model/defaults.ts'
-import { systemdDaemonReloadAction, startAndReloadActions } from '../units/systemd.ts'
+import { daemonReloadAction, startAndReloadActions } from '../units/systemd.ts'
 import { ipFamily } from './subnet.ts'
 
 /** Returns one set match for each address family in `ips`, such as "ip saddr { 10.0.1.5 }". */
@@ -51,7 +51,7 @@ export function nftSyntaxCheck(path: string): Probe {
 }
 
 export function reloadNftUnit(unit: string): HostEffect {
-  return { ...noEffect, acts: [systemdDaemonReloadAction, ...startAndReloadActions(unit)] }
+  return { ...noEffect, acts: [daemonReloadAction, ...startAndReloadActions(unit)] }
 }
 
 /** Goes into a comment in the table, so that a probe can tell which rules are loaded. */

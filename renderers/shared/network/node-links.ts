@@ -12,7 +12,7 @@ import {
   type Lab,
 } from '../model/lab.ts'
 import { unique } from '../collections.ts'
-import { nodeInterfaceNameForNetwork, listIpsInNetwork, listCidrsInNetwork } from './attachments.ts'
+import { nodeInterfaceName, listIpsInNetwork, listCidrsInNetwork } from './attachments.ts'
 import { findContainingSubnet, isIpAddressOrCidr, isIpInSubnet } from './subnet.ts'
 
 type InterfaceOptions = { readonly options?: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> }
@@ -46,7 +46,7 @@ export function isRoutedAttachment(lab: Lab, node: Host, network: string): boole
 
 /** Returns the interfaces on which a network's traffic reaches the host. Null in the list means any interface. */
 export function listArrivalInterfaces(lab: Lab, host: Host, network: string): readonly (string | null)[] {
-  const main = nodeInterfaceNameForNetwork(lab, host, network)
+  const main = nodeInterfaceName(lab, host, network)
   if (main === null || isRoutedAttachment(lab, host, network)) return [null]
   const others = listCustomLines(lab, host).flatMap(({ name, line }) => {
     const address = parseAddressLine(line)
@@ -82,7 +82,7 @@ export function listCustomInterfaceAddresses(lab: Lab, node: Host): readonly str
 
 /** Returns the MTU of a node's interface in a network. The user's own lines replace that of the network. */
 export function findNodeMtu(lab: Lab, node: Host, network: string): number {
-  const main = nodeInterfaceNameForNetwork(lab, node, network)
+  const main = nodeInterfaceName(lab, node, network)
   const custom = listCustomLines(lab, node).findLast(({ name, line }) => name === main && /^mtu \d+$/.test(line))
   return custom === undefined ? (lab.networks[network]?.mtu ?? 1500) : Number(custom.line.slice('mtu '.length))
 }

@@ -1,5 +1,5 @@
 /** Validation that all VPN services share. The parameter `service` is the name of the VPN service. */
-import { closestNameByEditDistance, formatDidYouMeanHelp } from '../did-you-mean.ts'
+import { findClosestName, formatDidYouMean } from '../did-you-mean.ts'
 import {
   hostLabPath,
   errorFinding,
@@ -69,7 +69,7 @@ function reportWrongCarrier(report: Reporter, lab: Lab, { service, name }: VpnTo
   const carrier = lab.networks[name]?.carrier
   if (carrier === undefined) {
     const kind = `network with "carrier: ${service}" in networks.yaml`
-    const help = formatDidYouMeanHelp(name, vpnNetworkNames(lab, service), kind)
+    const help = formatDidYouMean(name, vpnNetworkNames(lab, service), kind)
     return report.keyError('unknown-network', `there is no network "${name}"`, help)
   }
   const help = `set its carrier to ${service} in networks.yaml, or remove "${name}" here`
@@ -94,7 +94,7 @@ export function findUnconfiguredVpnNetworks(lab: Lab, service: string, configure
   // If a configured name looks like a typo for a network's name, only the typo is reported and not also the missing
   // network.
   const unknown = configured.filter((name) => lab.networks[name] === undefined)
-  const likelyIntended = unknown.flatMap((name) => closestNameByEditDistance(name, carried) ?? [])
+  const likelyIntended = unknown.flatMap((name) => findClosestName(name, carried) ?? [])
   return setDifference(carried, [...configured, ...likelyIntended]).map((name) => {
     const message = `the carrier of network "${name}" is ${service}, but services/${service}.yaml does not list this network`
     const help = `add "${name}" with its own port to services/${service}.yaml`

@@ -1,6 +1,6 @@
 /** The program and the units with which a node takes part in a shutdown and a startup. None runs when it is deployed. */
 import { serviceLabPath, type Part } from '../../renderer.ts'
-import { hostPart, plainFile, unitFile, systemdDaemonReloadAction } from '../units/systemd.ts'
+import { hostPart, plainFile, unitFile, daemonReloadAction } from '../units/systemd.ts'
 import { powerFolder, type PowerSettings } from './power-settings.ts'
 import ceph from './program/ceph.py'
 import cluster from './program/cluster.py'
@@ -52,7 +52,7 @@ export function renderPowerParts(service: string, settings: PowerSettings): read
     unitFile(origin, 'multi-user.target.d/quorate-startup.conf', '[Unit]\nWants=quorate-startup.service\n', []),
   ]
   const packages = { python3: '/usr/bin/python3', 'iputils-ping': '/bin/ping' }
-  const part = hostPart(`${service}.shutdown`, files, [systemdDaemonReloadAction])
+  const part = hostPart(`${service}.shutdown`, files, [daemonReloadAction])
   return [{ ...part, needs: { packages, directories: [] } }]
 }
 

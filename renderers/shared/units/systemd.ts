@@ -14,9 +14,9 @@ import { template } from '../templates/template.ts'
 import { layers } from '../model/part.ts'
 import dropIn from './unit-drop-in.njk'
 
-export const systemdDaemonReloadAction: HostAction = { run: ['systemctl', 'daemon-reload'] }
+export const daemonReloadAction: HostAction = { run: ['systemctl', 'daemon-reload'] }
 
-export const daemonReloadEffect: HostEffect = { acts: [systemdDaemonReloadAction], interrupts: [], maxSeconds: 0 }
+export const daemonReloadEffect: HostEffect = { acts: [daemonReloadAction], interrupts: [], maxSeconds: 0 }
 
 export function enableAndRestartActions(unit: string): readonly HostAction[] {
   return [
@@ -35,7 +35,7 @@ export function startAndReloadActions(unit: string): readonly HostAction[] {
 }
 
 /** Returns the actions that stop and disable a unit, for a part that is removed from its host. */
-export function stopAndDisableUnitActions(unit: string): readonly HostAction[] {
+export function stopAndDisableActions(unit: string): readonly HostAction[] {
   return [
     { unit, do: 'stop' },
     { unit, do: 'disable' },
@@ -46,7 +46,7 @@ export function stopAndDisableUnitActions(unit: string): readonly HostAction[] {
  * Creates a probe that checks that a unit is active or reloading. It does not show that the service works, so add a
  * separate probe for that.
  */
-export function systemdUnitActiveProbe(unit: string, withinSeconds: number): Probe {
+export function unitActiveProbe(unit: string, withinSeconds: number): Probe {
   const run = ['systemctl', 'is-active', unit]
   return defineProbe({ title: `${unit} is active`, run, stdout: '^(?:active|reloading)$', withinSeconds })
 }
@@ -110,7 +110,7 @@ export function hostPart(id: string, files: readonly ManagedFile[], removalActio
 export function unitFile(origin: LabPath, name: string, text: string, acts: readonly HostAction[]): ManagedFile {
   return {
     ...plainFile(origin, `/etc/systemd/system/${name}`, `# Written by quorate: edit the lab, not this file.\n${text}`),
-    onChange: { ...noEffect, acts: [systemdDaemonReloadAction, ...acts] },
+    onChange: { ...noEffect, acts: [daemonReloadAction, ...acts] },
   }
 }
 

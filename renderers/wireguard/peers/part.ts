@@ -12,7 +12,7 @@ import { interfaceAddressProbe } from '../../shared/network/probes.ts'
 import flushed from '../../shared/network/flushed.njk'
 import ipForwarding from '../../shared/network/ip-forwarding.sh'
 import { peerInterfaceName as name } from '../../shared/network/vpn.ts'
-import { stopAndDisableUnitActions, systemdUnitActiveProbe } from '../../shared/units/systemd.ts'
+import { stopAndDisableActions, unitActiveProbe } from '../../shared/units/systemd.ts'
 import { definePart, defineProbe, defineFile } from '../../shared/model/defaults.ts'
 import { layers } from '../../shared/model/part.ts'
 import { nftFingerprint, nftSyntaxCheck, reloadNftUnit } from '../../shared/network/nftables.ts'
@@ -39,7 +39,7 @@ export function renderPeerPart(host: string, settings: PeerInterfaceSettings): P
     // The deployer may itself be a peer, so each step is confirmed over a new connection.
     layer: layers.access,
     files: renderFiles(host, settings, fingerprint),
-    onRemove: { ...noEffect, acts: [...stopAndDisableUnitActions(unit), { run: ['sh', '-c', stopCommand] }] },
+    onRemove: { ...noEffect, acts: [...stopAndDisableActions(unit), { run: ['sh', '-c', stopCommand] }] },
     needs: {
       packages: { nftables: '/usr/sbin/nft', openssl: '/usr/bin/openssl', 'wireguard-tools': '/usr/bin/wg' },
       // For rehearsals on a kernel without WireGuard.
@@ -48,7 +48,7 @@ export function renderPeerPart(host: string, settings: PeerInterfaceSettings): P
     },
     check: [nftSyntaxCheck(rulesPath), subnetUnusedCheck(settings)],
     probe: [
-      systemdUnitActiveProbe(unit, 10),
+      unitActiveProbe(unit, 10),
       ...settings.addresses.map((address) => interfaceAddressProbe(address.replace(/\/.*/, ''), name, 10)),
       defineProbe({
         title: "the peers' rules are loaded",

@@ -9,8 +9,8 @@ import {
   type Lab,
   type Host,
 } from '../../renderer.ts'
-import { formatDidYouMeanHelp } from '../../shared/did-you-mean.ts'
-import { hasUnknownAddress, nodeInterfaceNameForNetwork } from '../../shared/network/attachments.ts'
+import { formatDidYouMean } from '../../shared/did-you-mean.ts'
+import { hasUnknownAddress, nodeInterfaceName } from '../../shared/network/attachments.ts'
 import { isIpAddressOrCidr, isIpAddress, isPrivateAddress, subnetsOverlap } from '../../shared/network/subnet.ts'
 import type { WireguardService } from '../schema.ts'
 import { peerInterfaceName } from '../../shared/network/vpn.ts'
@@ -130,7 +130,7 @@ function checkReservedNames(report: Reporter, lab: Lab, { networks = {} }: Wireg
   const taken = Object.keys(lab.networks).find(
     (network) =>
       (network === 'peers' && Object.hasOwn(networks, network)) ||
-      listNodes(lab).some((node) => nodeInterfaceNameForNetwork(lab, node, network) === peerInterfaceName),
+      listNodes(lab).some((node) => nodeInterfaceName(lab, node, network) === peerInterfaceName),
   )
   if (taken === undefined) return
   const message = `the network "${taken}" has a name that the peers need: "peers" for their keys, or ${peerInterfaceName} for their interface`
@@ -196,7 +196,7 @@ function checkTarget(report: Reporter, lab: Lab, excluded: AddressSet, target: s
     return report.error('target-is-two', message, 'list the hosts individually, or use the subnet of the network')
   }
   if (!isNetwork && hosts.length === 0 && !isIpAddressOrCidr(target)) {
-    const help = formatDidYouMeanHelp(target, [...Object.keys(lab.networks), ...listHostAndGroupNames(lab)], 'target')
+    const help = formatDidYouMean(target, [...Object.keys(lab.networks), ...listHostAndGroupNames(lab)], 'target')
     return report.error('unknown-target', `"${target}" is not a host, group, network, address or subnet`, help)
   }
   if (listCorosyncVpns(lab).includes(target)) {

@@ -1,7 +1,7 @@
 /** Derives the peers' interface on each node, and the nftables statements for their traffic (nft(8)). */
 import { listNodes, type Attachment, type Host, type Lab, type PerHost } from '../../renderer.ts'
 import { hasIpForwarding } from '../../shared/network/ip-forwarding.ts'
-import { nodeInterfaceNameForNetwork } from '../../shared/network/attachments.ts'
+import { nodeInterfaceName } from '../../shared/network/attachments.ts'
 import { subnetPrefixLength } from '../../shared/network/subnet.ts'
 import { unique, unlessEmpty } from '../../shared/collections.ts'
 import { buildNftOriginalPortMatches } from '../../shared/network/nftables.ts'
@@ -48,7 +48,7 @@ function nodeSettings(lab: Lab, access: RemoteAccess, node: Host): PeerInterface
   const address = nodeTunnelAddress(tunnel)
   const ipv4 = `${address}/${subnetPrefixLength(tunnel.subnet)}`
   const interfaceNames = (attachments: readonly Attachment[]) =>
-    unique(attachments.flatMap(({ network }) => nodeInterfaceNameForNetwork(lab, node, network) ?? []))
+    unique(attachments.flatMap(({ network }) => nodeInterfaceName(lab, node, network) ?? []))
   const allInterfaces = interfaceNames(Object.values(node.addresses))
   return {
     port: tunnel.port,

@@ -13,7 +13,7 @@ export function registerGettingStartedCliCommands(add: RegisterCliCommand): void
     .option('--verbose', 'also show the diffs, the plan and every phase of every step', false)
 
   addInit(add)
-  const loadUpgrade = async () => (await import('../../commands/upgrade.ts')).runRepositoryUpgradeCommand
+  const loadUpgrade = async () => (await import('../../commands/upgrade.ts')).runUpgradeCommand
   withLabOption(add)('upgrade', 'update the workflows and lab format to this quorate version', 'upgrade', loadUpgrade)
 
   const loadBench = async () => (await import('../../commands/bench.ts')).runBenchCommand
@@ -75,7 +75,7 @@ function addInit(add: RegisterCliCommand): void {
 
 /** Takes `program` because completion has to list all other commands. */
 export function registerShellCompletionCommand(add: RegisterCliCommand, program: Command): void {
-  const load = async () => (await import('../../commands/completion.ts')).runShellCompletionCommand.bind(null, program)
+  const load = async () => (await import('../../commands/completion.ts')).runCompletionCommand.bind(null, program)
   const shell = new Argument('<shell>', 'your shell').choices(['bash', 'zsh', 'fish'])
   add('completion', 'print a shell completion script', 'completion bash', load).addArgument(shell)
 }

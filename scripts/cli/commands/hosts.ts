@@ -1,9 +1,9 @@
 /** Registers the commands that connect to hosts. */
 import { Option, type Command } from 'commander'
-import type { TrustHostKeysCommandOptions } from '../../commands/trust.ts'
+import type { TrustCommandOptions } from '../../commands/trust.ts'
 import type { MaintenanceAction } from '../../lib/procedures/maintenance/run-maintenance.ts'
 import type { ExitCode } from '../../lib/failure.ts'
-import type { HostConnectorAndClock } from '../host-transport.ts'
+import type { HostTransport } from '../host-transport.ts'
 import type { TerminalOutput } from '../terminal.ts'
 import { withLabAndSshOptions, type CliCommandHandler, type RegisterCliCommand } from './add-command.ts'
 
@@ -12,9 +12,7 @@ type RegisterHostCliCommand = <Options extends { readonly lab: string }>(
   name: string,
   summary: string,
   example: string,
-  load: () => Promise<
-    (options: Options, terminal: TerminalOutput, transport: HostConnectorAndClock) => Promise<ExitCode>
-  >,
+  load: () => Promise<(options: Options, terminal: TerminalOutput, transport: HostTransport) => Promise<ExitCode>>,
 ) => Command
 
 export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
@@ -83,10 +81,10 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
   const status = add('status', 'show what is deployed on each host', 'status', loadStatus)
   status.option('--host <name...>', 'limit to these hosts', [])
 
-  const loadTrust = async (): Promise<CliCommandHandler<TrustHostKeysCommandOptions>> => {
-    const { runTrustHostKeysCommand } = await import('../../commands/trust.ts')
+  const loadTrust = async (): Promise<CliCommandHandler<TrustCommandOptions>> => {
+    const { runTrustCommand } = await import('../../commands/trust.ts')
     // It reads host keys with a scanner of its own, instead of the transport.
-    return (options, terminal) => runTrustHostKeysCommand(options, terminal)
+    return (options, terminal) => runTrustCommand(options, terminal)
   }
   const trustExample = 'trust pve1 --fingerprint SHA256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU'
   add('trust', 'show SSH host keys, and pin those that you have verified', trustExample, loadTrust)
@@ -99,7 +97,7 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
     .option('--from <file>', "copy the hosts' keys from this file, such as ~/.ssh/known_hosts")
     .option('--replace <host...>', 'remove pinned keys that these hosts no longer have', [])
 
-  const loadRelease = async () => (await import('../../commands/release.ts')).runReleaseHostsCommand
+  const loadRelease = async () => (await import('../../commands/release.ts')).runReleaseCommand
   add('release', 'stop managing hosts (a dry run without --apply)', 'release pve3', loadRelease)
     .argument('<host...>', 'the hosts to release; their files and units are left in place')
     .option('--apply', 'make the changes', false)
@@ -116,21 +114,21 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
     .option('--apply', 'send a test message from each node to each target', false)
     .option('--host <name...>', 'limit to these nodes', [])
 
-  const loadPeer = async () => (await import('../../commands/peer.ts')).runPeerProfilesCommand
+  const loadPeer = async () => (await import('../../commands/peer.ts')).runPeerCommand
   add('peer', "print a device's WireGuard profiles, one per node", 'peer laptop', loadPeer)
     .argument('<name>', 'a name under "peers" in services/wireguard.yaml')
     .option('--host <node...>', 'limit to these nodes', [])
     .option('--private-key <file>', "insert the device's private key from this file, which is outside the repository")
     .option('--out <dir>', 'write the profiles to this folder, as NODE.conf; existing files are never overwritten')
 
-  const loadKeep = async () => (await import('../../commands/keep.ts')).runNodeBackupCommand
+  const loadKeep = async () => (await import('../../commands/keep.ts')).runKeepCommand
   add('keep', 'save encrypted node backups on a machine outside the lab', 'keep --to /srv/kept', loadKeep)
     .requiredOption('--to <dir>', 'backup folder, on a machine that is not part of the lab')
     .option('--now', 'back up every node, even if its last backup is recent enough (see "keep" in lab.yaml)', false)
 }
 
 function addReplace(add: RegisterHostCliCommand): void {
-  const load = async () => (await import('../../commands/replace.ts')).runReplaceNodeCommand
+  const load = async () => (await import('../../commands/replace.ts')).runReplaceCommand
   const summary = 'replace a dead node (a dry run without --apply)'
   const replace = add('replace', summary, 'replace pve2 --off-for-good --apply', load)
     .argument('<node>', "the node to replace; its file in the lab must have the new server's address")
@@ -200,7 +198,7 @@ function addShutdownAndStartup(add: RegisterHostCliCommand): void {
 }
 
 function addRestoreTest(add: RegisterHostCliCommand): void {
-  const load = async () => (await import('../../commands/restore-test.ts')).runBackupRestoreTestCommand
+  const load = async () => (await import('../../commands/restore-test.ts')).runRestoreTestCommand
   add('restore-test', 'test guest backups (a dry run without --apply)', 'restore-test wiki --apply', load)
     .argument('[guest...]', 'the guests to test (default: all that have "backup" in their file)')
     .addOption(timeLimitOption('test no further guest after this time'))
@@ -212,7 +210,7 @@ function addRestoreTest(add: RegisterHostCliCommand): void {
 }
 
 function addUpkeep(add: RegisterHostCliCommand): void {
-  const load = async () => (await import('../../commands/upkeep.ts')).runHostUpdatesCommand
+  const load = async () => (await import('../../commands/upkeep.ts')).runUpkeepCommand
   add('upkeep', 'update and reboot hosts in turn (a dry run without --apply)', 'upkeep --apply', load)
     .option('--apply', 'install the updates, which cannot be rolled back', false)
     .option('--only <host...>', 'limit to these hosts; the others get the same package versions later', [])

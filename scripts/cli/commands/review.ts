@@ -40,10 +40,10 @@ export function registerReviewCliCommands(addCommand: RegisterCliCommand, isWork
     )
     .addOption(formatOption(['text', 'mermaid', 'json']))
 
-  const loadFailures = async () => (await import('../../commands/failures.ts')).runFailureAnalysisCommand
+  const loadFailures = async () => (await import('../../commands/failures.ts')).runFailuresCommand
   add('failures', 'show what breaks if a host fails, and how to fix it', 'failures', loadFailures)
 
-  const loadSite = async () => wrap((await import('../../commands/site.ts')).runDocsSiteCommand)
+  const loadSite = async () => wrap((await import('../../commands/site.ts')).runSiteCommand)
   addWithSsh('site', "write the lab's documentation as web pages", 'site --out quorate-site', loadSite)
     .option('--out <dir>', 'output folder; open its index.html in a browser')
     .option(
@@ -52,7 +52,7 @@ export function registerReviewCliCommands(addCommand: RegisterCliCommand, isWork
     )
     .option('--live', 'connect to the hosts and include what is deployed, as shown by "status"', false)
 
-  const loadNext = async () => (await import('../../commands/next.ts')).runNextFreeValueCommand
+  const loadNext = async () => (await import('../../commands/next.ts')).runNextCommand
   add('next', 'find a free address, VMID, virtual router ID or port', 'next address cluster', loadNext)
     .addArgument(new Argument('<what>', 'what to find').choices(['address', 'vmid', 'vrid', 'port']))
     .argument('[of]', 'the network (for an address) or the service (for a port)')
@@ -100,7 +100,7 @@ function withAnnotations<Options extends { readonly json: boolean; readonly form
 }
 
 export function registerGitHubCliCommands(add: RegisterCliCommand): void {
-  const loadComment = async () => (await import('../../commands/comment.ts')).runPullRequestCommentCommand
+  const loadComment = async () => (await import('../../commands/comment.ts')).runCommentCommand
   add('comment', 'post or update the pull request comment', 'comment --dry-run', loadComment)
     .option(
       '--review <dir>',

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { canonicalJson } from '../../lib/bundle/canonical.ts'
 import { listRenderedFileChanges } from '../../lib/bundle/compare.ts'
-import { buildLineDiffsForFileChanges, type FileDiff } from '../../lib/bundle/diff.ts'
+import { buildFileDiffs, type FileDiff } from '../../lib/bundle/diff.ts'
 import type { LabRendering } from '../../lib/bundle/rendering.ts'
 import { sanitizeForDisplay } from '../../lib/definition/display-value.ts'
 import type { DeployOutcome } from '../../lib/engine/outcome.ts'
@@ -47,7 +47,7 @@ export interface DemoRun extends DemoContext {
 export async function printDemoReview(context: DemoRun, before: LabRendering, after: LabRendering): Promise<void> {
   const { renderers } = context
   const changes = listRenderedFileChanges(before, after)
-  const diffs = buildLineDiffsForFileChanges(before, after, changes)
+  const diffs = buildFileDiffs(before, after, changes)
   const files = context.verbose ? formatFileDiffs(diffs, { colour: false }) : listChangedFiles(diffs)
   context.print(`\n${indentDemoText(files)}\n`)
   const planned = planRollout(before, after, changes, renderers, { last: listJumpHosts(after) })

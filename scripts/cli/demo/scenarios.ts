@@ -13,7 +13,7 @@ import { labAsciiDiagram } from '../../lib/review/markdown/lab-ascii-diagram.ts'
 import { quoratePackageRoot } from '../../lib/roots.ts'
 import type { BaseRevisionComparison } from '../../lib/bundle/revisions/compare-with-base.ts'
 import { listRenderedFileChanges } from '../../lib/bundle/compare.ts'
-import { hostOrServiceNameFromYamlPath } from '../../lib/definition/file-kind.ts'
+import { nameFromYamlPath } from '../../lib/definition/file-kind.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
 import { applyDemoEdits, type DemoLabEdit } from './demo-folder.ts'
 import { startDemoCluster, demoClockSpeedFactor } from './demo-cluster.ts'
@@ -179,7 +179,7 @@ async function findValidEdit(
     const lines = await applyDemoEdits(lab, [{ file, from: original, to: edited }])
     const { rendering } = await renderLabFolder(lab, folder, renderers)
     if (rendering !== null && listRenderedFileChanges(before, rendering).length > 0)
-      return { lines, host: hostOrServiceNameFromYamlPath(file), rendering }
+      return { lines, host: nameFromYamlPath(file), rendering }
     await writeFile(join(lab, file), original)
   }
   return null

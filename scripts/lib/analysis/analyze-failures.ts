@@ -10,7 +10,7 @@ import {
   type Lab,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, unique, sumBy, groupByKey } from '../../../renderers/shared/collections.ts'
+import { compareStrings, unique, sumBy, groupByKey } from '../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { collectAvailabilityGroups } from '../rollout/groups.ts'
 import type { Problem } from '../definition/problem.ts'
@@ -20,7 +20,7 @@ import {
   failedComponentIds,
   listSingleFailures,
   listLinkFailures,
-  maxNodesForFullPairFailureAnalysis,
+  maxNodesForAllPairs,
   listNodePairs,
   type FailureScenario,
   type LinkFailure,
@@ -114,12 +114,12 @@ export function analyzeFailureScenarios(
   }
   const nodes = listNodes(lab)
     .map(({ name }) => name)
-    .toSorted(compareStringsByCodeUnit)
+    .toSorted(compareStrings)
   const single = listSingleFailures(lab, nodes, members)
     .filter(({ kind }) => kinds.includes(kind))
     .map((failure) => failureImpact(context, failure, failedComponentIds(failure)))
   const nodeFailures = single.filter(({ kind }) => kind === 'node')
-  const pairs = kinds.includes('two-nodes') ? selectNodePairsForFailureAnalysis(nodes, nodeFailures) : []
+  const pairs = kinds.includes('two-nodes') ? selectNodePairs(nodes, nodeFailures) : []
   const carried = running.flatMap((renderer) => renderer.carried?.(lab) ?? [])
   const links = kinds.includes('line') ? listLinkFailures(lab, nodes, groups, carried) : []
   const all = [
@@ -187,8 +187,8 @@ function failureImpact(context: AnalysisContext, failure: FailureScenario, faile
     ...failure,
     outcome: isOnlyNode ? 'outage' : classifyOutcome(groups),
     ...(isUncertain && { isUncertain }),
-    down: [...down].toSorted(compareStringsByCodeUnit),
-    groups: groups.toSorted((a, b) => a.margin - b.margin || compareStringsByCodeUnit(a.group, b.group)),
+    down: [...down].toSorted(compareStrings),
+    groups: groups.toSorted((a, b) => a.margin - b.margin || compareStrings(a.group, b.group)),
     moves: affected.flatMap(({ group }) => vipMoves(group, down)),
     resets,
     restarts,
@@ -234,10 +234,10 @@ function countFailedGroups({ groups }: FailureImpact): number {
  * A group that one node takes down alone is already reported for that node. `nodes` must be sorted. `singleImpacts` has
  * the impact of each node failing alone.
  */
-export function selectNodePairsForFailureAnalysis(
+export function selectNodePairs(
   nodes: readonly string[],
   singleImpacts: readonly FailureImpact[],
-  maxNodes = maxNodesForFullPairFailureAnalysis,
+  maxNodes = maxNodesForAllPairs,
 ): readonly NodePair[] {
   if (nodes.length <= maxNodes) return listNodePairs(nodes)
   const found = new Map<string, NodePair>()
@@ -257,7 +257,7 @@ export function selectNodePairsForFailureAnalysis(
     }
   }
   for (const { hosts, restarts } of singleImpacts) for (const { to } of restarts) if (to !== null) add(hosts[0]!, to)
-  return [...found].toSorted(([a], [b]) => compareStringsByCodeUnit(a, b)).map(([, pair]) => pair)
+  return [...found].toSorted(([a], [b]) => compareStrings(a, b)).map(([, pair]) => pair)
 }
 
 export interface FaultToleranceSuggestions {
@@ -270,7 +270,7 @@ export interface FaultToleranceSuggestions {
 }
 
 /** Lists each fix once, however many failures it addresses. `locate` resolves a finding to its file and line. */
-export function collectFaultToleranceSuggestions(
+export function collectFailureFixes(
   impacts: readonly FailureImpact[],
   locate: (finding: Finding) => Problem,
 ): FaultToleranceSuggestions {

@@ -8,16 +8,12 @@ import {
   type RequirementVerdict,
 } from '../../../renderers/renderer.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
-import type { LabAvailabilityRequirement } from '../definition/definition.ts'
+import type { LabRequirement } from '../definition/definition.ts'
 import { asMap } from '../../../renderers/shared/collections.ts'
 import { enabledRenderers } from '../definition/service-settings.ts'
-import {
-  builtinRequirementChecks,
-  createLabRequirementCheckContext,
-  type RequirementContext,
-} from './requirement-checks.ts'
+import { builtinRequirementChecks, createRequirementContext, type RequirementContext } from './requirement-checks.ts'
 
-export interface EvaluatedLabRequirement extends LabAvailabilityRequirement {
+export interface EvaluatedLabRequirement extends LabRequirement {
   /**
    * Whether the requirement is met. A "wont" requirement states what the lab should not do, so it is met if its check
    * fails.
@@ -30,12 +26,12 @@ export interface EvaluatedLabRequirement extends LabAvailabilityRequirement {
 
 /** Returns the results in the order of the requirements. */
 export function evaluateLabRequirements(
-  requirements: readonly LabAvailabilityRequirement[],
+  requirements: readonly LabRequirement[],
   lab: Lab,
   rendering: LabRendering,
   renderers: readonly Renderer[],
 ): readonly EvaluatedLabRequirement[] {
-  const context = createLabRequirementCheckContext(lab, rendering, renderers)
+  const context = createRequirementContext(lab, rendering, renderers)
   return requirements.map((requirement) => {
     const { holds, found, help } = runCheck(requirement, context, renderers)
     const isWont = requirement.priority === 'wont'
@@ -46,7 +42,7 @@ export function evaluateLabRequirements(
 const wontHelp = "undo the change that added this, or change the requirement's priority"
 
 function runCheck(
-  { check, argument }: LabAvailabilityRequirement,
+  { check, argument }: LabRequirement,
   context: RequirementContext,
   renderers: readonly Renderer[],
 ): RequirementVerdict {
@@ -84,7 +80,7 @@ export function unmetRequirementFindings(evaluated: readonly EvaluatedLabRequire
  */
 export function collectFaultToleranceAdvice(
   lab: Lab,
-  requirements: readonly LabAvailabilityRequirement[],
+  requirements: readonly LabRequirement[],
   renderers: readonly Renderer[],
 ): readonly Finding[] {
   const running = enabledRenderers(lab, renderers)

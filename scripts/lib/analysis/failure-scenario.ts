@@ -91,7 +91,7 @@ export function listLinkFailures(
   groups: readonly Group[],
   carried: readonly OverlayNetwork[],
 ): readonly LinkFailure[] {
-  if (nodes.length > maxNodesForFullPairFailureAnalysis) return []
+  if (nodes.length > maxNodesForAllPairs) return []
   const quorums = groups.filter(({ kind }) => kind === 'quorum')
   const staysConnected = (name: string) => {
     const carrier = carried.find(({ network }) => network === name)
@@ -139,4 +139,4 @@ export function listNodePairs(nodes: readonly string[]): readonly NodePair[] {
 }
 
 /** Above this many nodes there are too many pairs to compute or to read. */
-export const maxNodesForFullPairFailureAnalysis = 64
+export const maxNodesForAllPairs = 64

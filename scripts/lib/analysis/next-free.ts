@@ -1,8 +1,8 @@
 /** Finds the next address, VMID, router ID or port that no file of the lab uses. Works even if the lab has errors. */
 import type { Json } from '../../../renderers/shared/model/lab.ts'
-import { formatDidYouMeanHelp } from '../../../renderers/shared/did-you-mean.ts'
+import { formatDidYouMean } from '../../../renderers/shared/did-you-mean.ts'
 import { nextFreeIpInSubnet } from '../../../renderers/shared/network/subnet.ts'
-import type { PartiallyResolvedLab } from '../definition/resolve/draft.ts'
+import type { LabDraft } from '../definition/resolve/draft.ts'
 import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { filterValues } from '../../../renderers/shared/collections.ts'
@@ -11,12 +11,12 @@ import { filterValues } from '../../../renderers/shared/collections.ts'
  * Returns one free address per subnet of the network, in subnet order and outside reserved ranges. Throws a
  * FailureError if there is none.
  */
-export function nextFreeIpPerSubnet(resolved: PartiallyResolvedLab, name: string | undefined): readonly string[] {
+export function nextFreeIpPerSubnet(resolved: LabDraft, name: string | undefined): readonly string[] {
   const { lab, mentionedAddresses, mentionedRanges } = resolved
   if (name === undefined || !Object.hasOwn(lab.networks, name)) {
     const candidates = Object.keys(filterValues(lab.networks, ({ subnets }) => subnets.length > 0))
     const what = name === undefined ? 'no network was specified' : `there is no network "${name}"`
-    const help = formatDidYouMeanHelp(name ?? '', candidates, 'network with subnets')
+    const help = formatDidYouMean(name ?? '', candidates, 'network with subnets')
     throw nextFreeError('usage', what, `run quorate next address NETWORK; ${help}`)
   }
   const { subnets } = lab.networks[name]!
@@ -31,7 +31,7 @@ export function nextFreeIpPerSubnet(resolved: PartiallyResolvedLab, name: string
 }
 
 /** Proxmox VE requires VMIDs of 100 or more. */
-export function nextFreeVmid({ lab }: PartiallyResolvedLab): number {
+export function nextFreeVmid({ lab }: LabDraft): number {
   const taken = Object.values(lab.hosts).flatMap(({ guest }) => guest?.vmid ?? [])
   return nextFreeNumber(taken, 100, 999_999_999, 'VMID')
 }
@@ -40,7 +40,7 @@ export function nextFreeVmid({ lab }: PartiallyResolvedLab): number {
  * Returns a free virtual_router_id, 1–255 (RFC 5798). No service uses the number as an id, so it is free in every
  * network.
  */
-export function nextFreeVrrpRouterId({ lab }: PartiallyResolvedLab): number {
+export function nextFreeVrrpRouterId({ lab }: LabDraft): number {
   const taken = Object.values(lab.services).flatMap((service) => numbersUnderKey(service, 'id'))
   return nextFreeNumber(taken, 1, 255, 'virtual router ID')
 }
@@ -49,13 +49,13 @@ export function nextFreeVrrpRouterId({ lab }: PartiallyResolvedLab): number {
  * The first port above the service's highest that nothing else in the lab uses. Throws a FailureError if the service
  * has no port.
  */
-export function nextFreePort({ lab }: PartiallyResolvedLab, service: string | undefined): number {
+export function nextFreePort({ lab }: LabDraft, service: string | undefined): number {
   const ports = Object.entries(lab.services).map(([name, value]) => ({ name, own: numbersUnderKey(value, 'port') }))
   const own = ports.find(({ name }) => name === service)?.own ?? []
   if (own.length === 0) {
     const candidates = ports.flatMap((entry) => (entry.own.length > 0 ? [entry.name] : []))
     const what = service === undefined ? 'no service was specified' : `the lab defines no port for "${service}"`
-    const help = formatDidYouMeanHelp(service ?? '', candidates, 'service with a port')
+    const help = formatDidYouMean(service ?? '', candidates, 'service with a port')
     throw nextFreeError('usage', what, `run quorate next port SERVICE; ${help}`)
   }
   const { port, otherPorts = [] } = lab.management

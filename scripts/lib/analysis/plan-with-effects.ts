@@ -4,7 +4,7 @@ import { defineEffect, type Lab, type LabEdit, type LabEffect } from '../../../r
 import type { BaseRevisionComparison } from '../bundle/revisions/compare-with-base.ts'
 import { findGuestRestartRefusals, findGuestRenameRefusals } from '../rollout/relocation-refusals.ts'
 import { addNeededAptPackagesToPlan } from '../rollout/needed-packages.ts'
-import { planRollout, type RolloutPlannerResult } from '../rollout/plan.ts'
+import { planRollout, type PlannerResult } from '../rollout/plan.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
 import type { RisksFromOtherCommit } from '../bundle/revisions/undeployed-commits.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
@@ -14,8 +14,8 @@ import { listLabEdits } from './lab-edits.ts'
 const recorded = defineEffect('settings-recorded', 'info', 'Records new settings for', 'host')
 
 /** Plans a change and lists its effects, without contacting any host. A refused plan has no effects. Pure. */
-export function planRolloutAndListChangeEffects(sides: Omit<BaseRevisionComparison, 'base'>): {
-  readonly result: RolloutPlannerResult
+export function planWithEffects(sides: Omit<BaseRevisionComparison, 'base'>): {
+  readonly result: PlannerResult
   readonly effects: readonly LabEffect[]
   readonly edits?: readonly LabEdit[]
 } {
@@ -52,7 +52,7 @@ function describeRecords({ before, after }: Pick<BaseRevisionComparison, 'before
 export type ChangeRisks = Omit<RisksFromOtherCommit, 'commit'>
 
 export function listChangeRisks(sides: BaseRevisionComparison): ChangeRisks {
-  const { result, effects } = planRolloutAndListChangeEffects(sides)
+  const { result, effects } = planWithEffects(sides)
   return {
     refusals: result.kind === 'refused' ? unique(result.refusals.map(({ why }) => why)) : [],
     effects: effects

@@ -15,7 +15,7 @@ import type { LabRendering } from '../bundle/rendering.ts'
 import { collectAvailabilityGroups } from '../rollout/groups.ts'
 import { isPrivateAddress } from '../../../renderers/shared/network/subnet.ts'
 import { formatNamesWithHasOrHave, pluralize } from '../../../renderers/shared/words.ts'
-import { formatDidYouMeanHelp } from '../../../renderers/shared/did-you-mean.ts'
+import { formatDidYouMean } from '../../../renderers/shared/did-you-mean.ts'
 import { analyzeFailureScenarios, type FailureImpact } from './analyze-failures.ts'
 import { listNeededNetworks } from './failure-scenario.ts'
 
@@ -26,7 +26,7 @@ export interface RequirementContext {
   readonly hostFailures: () => readonly FailureImpact[]
 }
 
-export function createLabRequirementCheckContext(
+export function createRequirementContext(
   lab: Lab,
   rendering: LabRendering,
   renderers: readonly Renderer[],
@@ -95,7 +95,7 @@ function checkQuorum(hosts: readonly string[], { lab, groups }: RequirementConte
 function checkHostsExist(lab: Lab, names: readonly string[]): RequirementVerdict | null {
   const unknown = unknownHostNames(lab, names).find((name) => !builtinHostGroups.some((group) => group === name))
   if (unknown === undefined) return null
-  const help = formatDidYouMeanHelp(unknown, [...Object.keys(lab.hosts), ...builtinHostGroups], 'host')
+  const help = formatDidYouMean(unknown, [...Object.keys(lab.hosts), ...builtinHostGroups], 'host')
   return unmet(`there is no host or group "${unknown}"`, help)
 }
 
@@ -139,7 +139,7 @@ function checkNetwork(required: RequiredNetwork, context: RequirementContext): R
   const { name, sharedBy, isolated, onlyFor } = required
   const { lab } = context
   if (!Object.hasOwn(lab.networks, name)) {
-    const help = formatDidYouMeanHelp(name, Object.keys(lab.networks), 'network in networks.yaml')
+    const help = formatDidYouMean(name, Object.keys(lab.networks), 'network in networks.yaml')
     return unmet(`there is no network "${name}"`, help)
   }
   let violation = sharedBy === undefined ? null : checkSharedBy(lab, name, sharedBy)

@@ -6,8 +6,8 @@ import { createRequire } from 'node:module'
 import type { DeployOutcome } from '../engine/outcome.ts'
 import { systemdUnitMinUptimeSeconds } from '../rollout/duration.ts'
 import { sumBy } from '../../../renderers/shared/collections.ts'
-import { agentFileCount, generateSingleServiceBenchmarkLab } from './synthetic-labs.ts'
-import type { BenchReport, BenchmarkBaselineComparison } from './report.ts'
+import { agentFileCount, generateAgentLab } from './synthetic-labs.ts'
+import type { BenchReport, BaselineComparison } from './report.ts'
 import { runBenchProgram, createBenchRepository, createInstalledLauncher } from './programs.ts'
 import { timeTasksRoundRobin, summarizeTimings, type TimingStats } from './timing.ts'
 import { startBenchmarkSshServers } from './openssh-servers.ts'
@@ -100,7 +100,7 @@ async function measureRoute(
 }
 
 /** Compares timings of the same work from the same benchmark run. `floor` is the baseline. */
-function compareWithBaseline(quorate: TimingStats, floor: TimingStats): BenchmarkBaselineComparison {
+function compareWithBaseline(quorate: TimingStats, floor: TimingStats): BaselineComparison {
   return { quorate, floor, ratio: quorate.median / floor.median }
 }
 
@@ -168,7 +168,7 @@ async function startBenchEnvironment(count: number, delayMs: number): Promise<Be
       const stdin = JSON.stringify({ ports, knownHosts, identity } satisfies BenchmarkSshPortsAndKeys)
       return JSON.parse(await runBenchProgram(process.execPath, args, { cwd: folder, stdin })) as DeployOutcome
     },
-    commitEdition: (edition) => commit(generateSingleServiceBenchmarkLab(addresses, userInfo().username, edition)),
+    commitEdition: (edition) => commit(generateAgentLab(addresses, userInfo().username, edition)),
     roundTrips: () => sumBy(proxies, (proxy) => proxy.roundTrips()),
     async close() {
       await Promise.all(proxies.map((proxy) => proxy.close()))

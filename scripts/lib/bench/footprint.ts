@@ -14,7 +14,7 @@ export interface InstallFootprint {
   readonly starts: Readonly<Record<'node' | 'help' | 'check', TimingStats>>
 }
 
-export async function measureInstallSizeAndStartupTime(runs: number): Promise<InstallFootprint> {
+export async function measureFootprint(runs: number): Promise<InstallFootprint> {
   const node = (...args: readonly string[]) => runBenchProgram(process.execPath, args)
   const folder = mkdtempSync(join(tmpdir(), 'quorate-installed-'))
   try {

@@ -4,12 +4,12 @@ import type { LabSourceFile } from '../definition/read-sources.ts'
 import { quoratePackageRoot } from '../roots.ts'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { listRenderedFileChanges } from '../bundle/compare.ts'
-import { buildLineDiffsForFileChanges } from '../bundle/diff.ts'
+import { buildFileDiffs } from '../bundle/diff.ts'
 import { renderLab } from '../bundle/render.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { parseAndValidateLab } from '../definition/definition.ts'
 import { planRollout } from '../rollout/plan.ts'
-import { benchmarkQuorumCellsRenderer, generateSyntheticLab } from './synthetic-labs.ts'
+import { quorumCellsRenderer, generateSyntheticLab } from './synthetic-labs.ts'
 import { summarizeTimings } from './timing.ts'
 import { readExampleLab, editLabSource } from './rollout-estimates.ts'
 
@@ -26,7 +26,7 @@ type Revisions = readonly [before: readonly LabSourceFile[], after: readonly Lab
  */
 export async function benchmarkDeployPreviews(runs: number): Promise<PreviewTimes> {
   const renderers = await loadServiceRenderers(quoratePackageRoot)
-  const withCells = [...renderers, benchmarkQuorumCellsRenderer]
+  const withCells = [...renderers, quorumCellsRenderer]
   const example = readExampleLab()
   const changed = editLabSource(example, 'services/dnsmasq.yaml', (text) => text.replace('lease: 48h', 'lease: 24h'))
   const synthetic = (shape: 'cells' | 'one-vpn'): Revisions => [
@@ -65,7 +65,7 @@ export function measurePreviewStages(
     return measure('render', () => renderLab(lab, renderers, secrets.fingerprints).rendering)
   }) as [LabRendering, LabRendering]
   const changes = measure('compare', () => listRenderedFileChanges(before, after))
-  measure('diff', () => buildLineDiffsForFileChanges(before, after, changes))
+  measure('diff', () => buildFileDiffs(before, after, changes))
   const result = measure('plan', () => planRollout(before, after, changes, renderers, { last: [] }))
   if (result.kind !== 'rollout') throw new Error(`no rollout can be planned: ${result.refusals[0]?.why}`)
   return spent

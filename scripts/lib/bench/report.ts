@@ -11,14 +11,14 @@ export interface BenchReport {
   readonly machine: { readonly node: string; readonly cores: number }
   /** Null if this machine has no OpenSSH server. */
   readonly hostsReached: {
-    readonly unchanged: BenchmarkBaselineComparison
+    readonly unchanged: BaselineComparison
     /**
      * Compares a deployment that changes nothing with a Node.js program that only logs in. Absent in reports from older
      * releases.
      */
-    readonly againstNode?: BenchmarkBaselineComparison
+    readonly againstNode?: BaselineComparison
     /** A run that changes files, excluding the soak time. */
-    readonly changed: BenchmarkBaselineComparison & {
+    readonly changed: BaselineComparison & {
       readonly files: number
       /** The fixed additional time that the rollout waits on purpose, in seconds. */
       readonly soakSeconds: number
@@ -26,8 +26,8 @@ export interface BenchReport {
     /** The runs with and without changes, repeated with `ms` of latency added to every message in each direction. */
     readonly delayed: {
       readonly ms: number
-      readonly unchanged: BenchmarkBaselineComparison
-      readonly changed: BenchmarkBaselineComparison
+      readonly unchanged: BaselineComparison
+      readonly changed: BaselineComparison
     }
     /** Round trips per host, counted with the delay on. `step` is what one step adds, including writing its record. */
     readonly roundTrips: { readonly unchanged: number; readonly changed: number; readonly step: number }
@@ -50,7 +50,7 @@ export interface BenchReport {
   readonly notMeasured: readonly string[]
 }
 
-export interface BenchmarkBaselineComparison {
+export interface BaselineComparison {
   readonly quorate: TimingStats
   readonly floor: TimingStats
   /** quorate's median divided by the baseline's median. */

@@ -38,7 +38,7 @@ const minCellSize = 3
 
 /** Returns the files of a lab folder, in the form that `readDeploymentSources` returns. */
 export function generateSyntheticLab({ hosts, shape, edition }: SyntheticLabOptions): readonly LabSourceFile[] {
-  const cells = splitHostsIntoBenchmarkClusters(hosts)
+  const cells = splitIntoCells(hosts)
   const vpns = shape === 'cells' ? cells : [{ name: 'mesh', hosts: cells.flatMap((cell) => cell.hosts) }]
   const files = commonFiles('root', edition)
   let networks = 'public: { title: Between the sites, carrier: physical, bridge: vmbr0 }\n'
@@ -66,7 +66,7 @@ export function generateSyntheticLab({ hosts, shape, edition }: SyntheticLabOpti
  * Returns the files of a lab whose nodes run only the dummy agent service. `addresses` is keyed by host, and `user` is
  * the SSH user.
  */
-export function generateSingleServiceBenchmarkLab(
+export function generateAgentLab(
   addresses: Readonly<Record<string, string>>,
   user: string,
   edition: SyntheticLabOptions['edition'],
@@ -79,7 +79,7 @@ export function generateSingleServiceBenchmarkLab(
 }
 
 /** Splits the hosts into cells of 3 to 9, cycling through the sizes. */
-export function splitHostsIntoBenchmarkClusters(hosts: number): readonly SyntheticCell[] {
+export function splitIntoCells(hosts: number): readonly SyntheticCell[] {
   if (!Number.isInteger(hosts) || hosts < minCellSize)
     throw new Error(`a lab of cells needs at least ${minCellSize} hosts, not ${hosts}`)
   const cells: SyntheticCell[] = []
@@ -152,7 +152,7 @@ type CellsService = Readonly<Record<string, { readonly network: string; readonly
  * Gives each cell its own quorum, because the corosync renderer supports only one cluster per lab. It provides what the
  * planner needs, and configures no real daemon.
  */
-export const benchmarkQuorumCellsRenderer: Renderer<CellSettings> = {
+export const quorumCellsRenderer: Renderer<CellSettings> = {
   service: 'cells',
   version: 1,
   schema: {

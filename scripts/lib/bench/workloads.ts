@@ -5,7 +5,7 @@ import type { FileContent, GuestCreationPlan } from '../../../renderers/renderer
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
-import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
+import { fillPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
 
 export interface HostWorkload {
   readonly host: string
@@ -70,7 +70,7 @@ export function renderWorkloadFiles(workloads: readonly HostWorkload[], secrets:
   const texts = new Map<string, string>()
   for (const { host, files } of workloads) {
     for (const { path, text } of files)
-      if (text !== null) texts.set(join(host, path), fillSecretAndSerialPlaceholders(text, secrets, {}))
+      if (text !== null) texts.set(join(host, path), fillPlaceholders(text, secrets, {}))
   }
   return texts
 }

@@ -18,7 +18,7 @@ import { inflect } from '../../../renderers/shared/words.ts'
 import { collectFindings, type Reporter } from '../../../renderers/shared/model/findings.ts'
 import { getOrCompute, groupByKey } from '../../../renderers/shared/collections.ts'
 import type { RenderedServiceFile, ServicePart } from './rendering.ts'
-import { formatTextWithPlaceholderNames } from './text.ts'
+import { formatWithPlaceholders } from './text.ts'
 
 type AsFoundFiles = Readonly<Record<string, string>>
 
@@ -26,10 +26,7 @@ type AsFoundFiles = Readonly<Record<string, string>>
  * Only a file that belongs to a single host can be kept as found. Files shared between hosts or with other writers
  * cannot.
  */
-export function canKeepImportedFileVerbatim(
-  { reach }: Pick<Part, 'reach'>,
-  file: Pick<ManagedFile, 'store' | 'own'>,
-): boolean {
+export function canKeepAsFound({ reach }: Pick<Part, 'reach'>, file: Pick<ManagedFile, 'store' | 'own'>): boolean {
   return reach === 'host' && file.store === 'disk' && file.own === undefined
 }
 
@@ -64,7 +61,7 @@ export function createAsFoundOverlay({ asFound }: Lab): AsFoundOverlay {
 /** Returns the part with the as-found contents, and without the files that the lab leaves unmanaged. */
 function applyToPart(asFound: AsFoundFiles, host: string, part: ServicePart): ServicePart {
   const files = part.files.map((file) =>
-    canKeepImportedFileVerbatim(part, file) ? applyToFile(asFound, `${host}${file.path}`, file) : file,
+    canKeepAsFound(part, file) ? applyToFile(asFound, `${host}${file.path}`, file) : file,
   )
   const unmanaged = new Set(files.filter((file) => isUnmanaged(asFound, host, file)))
   if (unmanaged.size === 0 && files.every((file, index) => file === part.files[index])) return part
@@ -104,7 +101,7 @@ function unmanagedClusterPaths(asFound: AsFoundFiles): ReadonlySet<string> {
  */
 function isReferenced({ path, text }: ManagedFile, all: readonly RenderedServiceFile[]): boolean {
   if (text.every((piece) => typeof piece !== 'string' || piece.trim() === '')) return false
-  return all.some((other) => other.asFound !== true && formatTextWithPlaceholderNames(other.text).includes(path))
+  return all.some((other) => other.asFound !== true && formatWithPlaceholders(other.text).includes(path))
 }
 
 /**
@@ -120,7 +117,7 @@ const secretPlaceholder = /(<secret [^<>\n]*>)/
 /** In an as-found file, a secret is written in its usual display form: "<secret keepalived.services.password>". */
 function parsePlaceholders(text: string, renderedText: FileContent): FileContent {
   const placeholders = renderedText.filter((piece) => typeof piece !== 'string')
-  const byName = new Map(placeholders.map((each) => [formatTextWithPlaceholderNames([each]), each]))
+  const byName = new Map(placeholders.map((each) => [formatWithPlaceholders([each]), each]))
   return text.split(secretPlaceholder).map((piece) => byName.get(piece) ?? piece)
 }
 

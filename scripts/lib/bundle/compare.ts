@@ -1,7 +1,7 @@
 /** Compares two renderings file by file, and finds a bundle's files by path. */
-import { isGuestConfigPath, wildcardNodeInGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
+import { isGuestConfigPath, withWildcardNode } from '../../../renderers/shared/guests/config-path.ts'
 import { unique, getOwn } from '../../../renderers/shared/collections.ts'
-import type { Sha256, HostConfigBundle, LabRendering, ManagedFileMetadata } from './rendering.ts'
+import type { Sha256, HostConfigBundle, LabRendering, FileManifest } from './rendering.ts'
 
 export interface FileChange {
   readonly host: string
@@ -81,11 +81,11 @@ function compareFile(host: string, path: string, old?: BundleFile, next?: Bundle
 function followMigrations(old: FileIndex, next: FileIndex): FileIndex {
   const newPaths = new Map<string, string>()
   for (const path of next.keys()) {
-    const id = old.has(path) ? path : wildcardNodeInGuestConfigPath(path)
+    const id = old.has(path) ? path : withWildcardNode(path)
     if (id !== path) newPaths.set(id, path)
   }
   if (newPaths.size === 0) return old
-  return new Map([...old].map(([path, placed]) => [newPaths.get(wildcardNodeInGuestConfigPath(path)) ?? path, placed]))
+  return new Map([...old].map(([path, placed]) => [newPaths.get(withWildcardNode(path)) ?? path, placed]))
 }
 
 function isGuestConfigRemoval({ path, kind }: FileChange): boolean {
@@ -95,7 +95,7 @@ function isGuestConfigRemoval({ path, kind }: FileChange): boolean {
 /** A guest configuration that moves to another host does not count as removed. */
 function dropMigratedGuests(changes: readonly FileChange[], { hosts }: Bundles): readonly FileChange[] {
   const files = Object.values(hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
-  const guestId = ({ path }: { readonly path: string }) => wildcardNodeInGuestConfigPath(path)
+  const guestId = ({ path }: { readonly path: string }) => withWildcardNode(path)
   const remaining = new Set(files.filter(({ path }) => isGuestConfigPath(path)).map(guestId))
   return changes.filter((change) => !isGuestConfigRemoval(change) || !remaining.has(guestId(change)))
 }
@@ -130,7 +130,7 @@ function describeRemoval({ file }: BundleFile, after?: HostConfigBundle, isCreat
 }
 
 export interface BundleFile {
-  readonly file: ManagedFileMetadata
+  readonly file: FileManifest
   readonly service: string
   readonly part: string
 }

@@ -7,23 +7,23 @@ import {
   type Id,
   type ManagedFile,
 } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, getOrCompute, getOwn } from '../../../renderers/shared/collections.ts'
+import { compareStrings, getOrCompute, getOwn } from '../../../renderers/shared/collections.ts'
 import { errorFinding } from '../../../renderers/shared/model/findings.ts'
 import { toSortedMap } from '../definition/sort-keys.ts'
 import { canonicalJson, sha256 } from './canonical.ts'
-import { parseSharedConfigFileEntries } from './entries/format.ts'
+import { parseSharedEntries } from './entries/format.ts'
 import { onHostFingerprint } from './host-generated-keys.ts'
 import type {
   RenderedSecretMetadata,
-  ManagedFileMetadata,
-  ServicePartManifest,
+  FileManifest,
+  PartManifest,
   LabRendering,
   Sha256,
   RenderedServiceFile,
   ServicePart,
 } from './rendering.ts'
-import { mergeAdjacentTextSegments, listSecretPlaceholders, formatTextWithPlaceholderNames } from './text.ts'
-import { selectSharedConfigFileFormat } from './entries/pve-formats.ts'
+import { mergeAdjacentTextSegments, listSecretPlaceholders, formatWithPlaceholders } from './text.ts'
+import { selectEntryFormat } from './entries/pve-formats.ts'
 
 /** The fingerprint of each secret's ciphertext. */
 export type SecretFingerprints = Readonly<Record<Id, string>>
@@ -32,15 +32,15 @@ export interface ContentStore {
   /**
    * Stores a part's contents and secrets, and returns a manifest that refers to them, with its files sorted by path.
    */
-  add(part: ServicePart): ServicePartManifest
+  add(part: ServicePart): PartManifest
   /** Copies the contents and secrets that a part of another rendering refers to. */
-  addFromRendering(part: ServicePartManifest, from: Pick<LabRendering, 'contents' | 'secrets'>): void
+  addFromRendering(part: PartManifest, from: Pick<LabRendering, 'contents' | 'secrets'>): void
   /** Returns everything that was stored, sorted. */
   all(): Pick<LabRendering, 'contents' | 'secrets'> & { readonly findings: readonly Finding[] }
 }
 
 /** A secret without a fingerprint is recorded as "unset". */
-export function createRenderedFileContentStore(fingerprints: SecretFingerprints): ContentStore {
+export function createContentStore(fingerprints: SecretFingerprints): ContentStore {
   const contents = new Map<Sha256, FileContent>()
   const secrets = new Map<string, RenderedSecretMetadata>()
   const findings: Finding[] = []
@@ -55,7 +55,7 @@ export function createRenderedFileContentStore(fingerprints: SecretFingerprints)
       findings.push(errorFinding('secret-of-two-kinds', at, message, 'use two secrets with different names'))
     } else if (!secrets.has(id) || secret.format !== undefined) secrets.set(id, secret)
   }
-  const addFile = (part: ServicePart, file: RenderedServiceFile): ManagedFileMetadata => {
+  const addFile = (part: ServicePart, file: RenderedServiceFile): FileManifest => {
     const key = file.text.length === 1 && typeof file.text[0] === 'string' ? file.text[0] : file.text
     const analyzed = getOrCompute(analyses, key, () => analyzeText(file.text, fingerprints))
     contents.set(analyzed.content, analyzed.text)
@@ -65,7 +65,7 @@ export function createRenderedFileContentStore(fingerprints: SecretFingerprints)
   return {
     add: (part) => {
       const files = part.files.map((file) => addFile(part, file))
-      return { ...part, files: files.toSorted((a, b) => compareStringsByCodeUnit(a.path, b.path)) }
+      return { ...part, files: files.toSorted((a, b) => compareStrings(a.path, b.path)) }
     },
     addFromRendering: (part, from) => {
       for (const file of part.files) {
@@ -82,7 +82,7 @@ interface AnalyzedText {
   readonly text: FileContent
   readonly content: Sha256
   readonly declared: readonly (readonly [Id, RenderedSecretMetadata])[]
-  readonly secrets: ManagedFileMetadata['secrets']
+  readonly secrets: FileManifest['secrets']
   /**
    * Caches the renderHash for the most recent mode and owner, which are nearly always the same for all files with this
    * text.
@@ -90,7 +90,7 @@ interface AnalyzedText {
   lastHash: { readonly access: string; readonly renderHash: Sha256 } | null
 }
 
-const noSecrets: ManagedFileMetadata['secrets'] = Object.freeze({})
+const noSecrets: FileManifest['secrets'] = Object.freeze({})
 
 function analyzeText(given: FileContent, fingerprints: SecretFingerprints): AnalyzedText {
   const text = mergeAdjacentTextSegments(given)
@@ -107,9 +107,9 @@ function describeSecret(placeholder: SecretPlaceholder, fingerprints: SecretFing
   if (madeOn !== undefined) return { kind, fingerprint: onHostFingerprint, madeOn }
   return { kind, fingerprint: getOwn(fingerprints, secret) ?? 'unset', ...(format !== undefined && { format }) }
 }
-type MutableManifest = { -readonly [Field in keyof ManagedFileMetadata]: ManagedFileMetadata[Field] }
+type MutableManifest = { -readonly [Field in keyof FileManifest]: FileManifest[Field] }
 
-function buildFileManifest(file: RenderedServiceFile, analyzed: AnalyzedText): ManagedFileMetadata {
+function buildFileManifest(file: RenderedServiceFile, analyzed: AnalyzedText): FileManifest {
   const { text, content, secrets } = analyzed
   const { path, mode, owner, store, from, onChange, copy, own, stays, removal, syntax, asFound } = file
   // pmxcfs derives mode and owner from the path, so they are not hashed for its files.
@@ -127,8 +127,8 @@ function buildFileManifest(file: RenderedServiceFile, analyzed: AnalyzedText): M
   if (copy !== undefined) manifest.copy = copy
   if (own !== undefined) {
     manifest.own = own
-    const format = selectSharedConfigFileFormat(own)
-    manifest.entries = toSortedMap(parseSharedConfigFileEntries(format, formatTextWithPlaceholderNames(text)))
+    const format = selectEntryFormat(own)
+    manifest.entries = toSortedMap(parseSharedEntries(format, formatWithPlaceholders(text)))
   }
   return manifest
 }

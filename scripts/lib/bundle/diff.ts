@@ -1,10 +1,10 @@
 /** Turns file changes into line diffs for review. Secrets appear as placeholders, so a diff never contains a value. */
 import { createRequire } from 'node:module'
 import type { Id } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, unique, getOrCompute, getOwn } from '../../../renderers/shared/collections.ts'
+import { compareStrings, unique, getOrCompute, getOwn } from '../../../renderers/shared/collections.ts'
 import { findFileInHostBundle, type FileChange, type BundleFile } from './compare.ts'
 import type { LabRendering } from './rendering.ts'
-import { listSecretPlaceholders, formatTextWithPlaceholderNames } from './text.ts'
+import { listSecretPlaceholders, formatWithPlaceholders } from './text.ts'
 
 /** The diff of one path, shared by one or more hosts. */
 export interface FileDiff {
@@ -35,7 +35,7 @@ export interface FileDiff {
 const maxEdits = 2000
 
 /** Returns the diffs sorted by first host and path. Identical diffs on several hosts are merged. */
-export function buildLineDiffsForFileChanges(
+export function buildFileDiffs(
   before: LabRendering,
   after: LabRendering,
   changes: readonly FileChange[],
@@ -58,7 +58,7 @@ export function buildLineDiffsForFileChanges(
   }
   return [...merged.values()]
     .map((diff) => ({ ...diff, hosts: diff.hosts.toSorted() }))
-    .toSorted((a, b) => compareStringsByCodeUnit(a.hosts[0]!, b.hosts[0]!) || compareStringsByCodeUnit(a.path, b.path))
+    .toSorted((a, b) => compareStrings(a.hosts[0]!, b.hosts[0]!) || compareStrings(a.path, b.path))
 }
 
 /**
@@ -89,7 +89,7 @@ type LineDiff = LineCounts & { readonly hunks: string | null; readonly hunksWith
 function contentText(rendering: LabRendering, content: string | null): string | null {
   if (content === null) return ''
   const text = getOwn(rendering.contents, content)
-  return text === undefined ? null : formatTextWithPlaceholderNames(text)
+  return text === undefined ? null : formatWithPlaceholders(text)
 }
 
 /** `byHunks` caches earlier results, because host-specific files usually change in the same way. */

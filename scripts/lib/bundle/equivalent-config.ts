@@ -5,7 +5,7 @@
 import { configFileNormalizers } from '../../../renderers/shared/formats/normalizers.ts'
 import { normalizeIfupdownConfig } from '../../../renderers/shared/formats/interfaces.ts'
 import type { FileSyntax } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../../../renderers/shared/collections.ts'
+import { compareStrings } from '../../../renderers/shared/collections.ts'
 
 /** A significant line of a configuration file, in normal form. */
 interface Statement {
@@ -71,7 +71,7 @@ function normalizeOrder({ order, sets = [] }: FileSyntax, statements: readonly S
   const texts = (list: readonly Statement[]) => list.map(({ text }) => text).join('\n')
   if (order === 'lines') return texts(statements)
   const rank = ({ key, text }: Statement) => (sets.includes(key) ? `${key}\n${text}` : key)
-  return texts(statements.toSorted((a, b) => compareStringsByCodeUnit(rank(a), rank(b))))
+  return texts(statements.toSorted((a, b) => compareStrings(rank(a), rank(b))))
 }
 
 /**

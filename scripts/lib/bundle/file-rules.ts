@@ -9,9 +9,9 @@ import {
 import type { Reporter } from '../../../renderers/shared/model/findings.ts'
 import { getOrCompute } from '../../../renderers/shared/collections.ts'
 import { isSecretFieldValue } from './entries/format.ts'
-import type { RenderedServiceFile, ServicePart, ServicePartManifest } from './rendering.ts'
-import { endsWithNewline, maxBytesWithPlaceholdersFilled, formatTextWithPlaceholderNames } from './text.ts'
-import { selectSharedConfigFileFormat } from './entries/pve-formats.ts'
+import type { RenderedServiceFile, ServicePart, PartManifest } from './rendering.ts'
+import { endsWithNewline, maxBytesWithPlaceholdersFilled, formatWithPlaceholders } from './text.ts'
+import { selectEntryFormat } from './entries/pve-formats.ts'
 
 /** Maximum size of a file on pmxcfs. A write's offset + count must not exceed it (pmxcfs.c). */
 const maxPmxcfsBytes = 1024 * 1024
@@ -71,9 +71,9 @@ export function checkRenderedFile(report: Reporter, host: string, service: strin
 function sharedFileProblem(own: EntryOwnership, text: FileContent): string | null {
   if (text.some((segment) => typeof segment !== 'string' && !('secret' in segment && segment.kind === 'text')))
     return 'contains a secret or a serial number that only the hosts know'
-  const fullText = formatTextWithPlaceholderNames(text)
+  const fullText = formatWithPlaceholders(text)
   if (/[^\n\t\x20-\x7e]/.test(fullText)) return 'contains a non-ASCII character'
-  const format = selectSharedConfigFileFormat(own)
+  const format = selectEntryFormat(own)
   const pieces = format.split(fullText)
   const unparsed = pieces.find(({ raw, entries }) => entries.length === 0 && raw.trim() !== '')
   if (unparsed !== undefined) return `contains ${JSON.stringify(unparsed.raw.trim())}, which is not an entry`
@@ -98,7 +98,7 @@ export function isSafeFilePath(path: string): boolean {
   return path.length <= 1024 && /^(?:\/(?!\.{1,2}(?:\/|$))(?:[A-Za-z0-9._@:+-]|\\x[0-9a-f]{2}){1,255})+$/.test(path)
 }
 /** Finds paths on a host that two service parts both write, and paths that treat another part's file as a folder. */
-export function checkPathConflicts(report: Reporter, host: string, parts: (ServicePart | ServicePartManifest)[]): void {
+export function checkPathConflicts(report: Reporter, host: string, parts: (ServicePart | PartManifest)[]): void {
   const claims: { readonly path: string; readonly at: LabPath; readonly id: string }[] = []
   for (const { id, service, files } of parts) {
     for (const { path, from, copy } of files) {

@@ -25,7 +25,7 @@ export interface SecretValueProvider {
  * live cluster's value + 1. Throws a FailureError if a value is missing, or would add a line to the file or truncate
  * it.
  */
-export function fillSecretAndSerialPlaceholders(
+export function fillPlaceholders(
   text: FileContent,
   secrets: SecretValueProvider,
   serials: Readonly<Record<Id, number>>,

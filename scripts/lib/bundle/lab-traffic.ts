@@ -3,7 +3,7 @@ import type { Flow, Host, Lab, PerHost, Renderer } from '../../../renderers/rend
 import { nodeBridgeName } from '../../../renderers/shared/network/attachments.ts'
 import { mapValues } from '../../../renderers/shared/collections.ts'
 
-export interface LabAddressesAndNetworkFlows {
+export interface LabTraffic {
   /** The subnets of each network. */
   readonly networks: Readonly<Record<string, readonly string[]>>
   readonly addresses: readonly LabIpAddressAssignment[]
@@ -27,7 +27,7 @@ export interface ServiceNetworkFlow extends Pick<Flow, 'title' | 'from' | 'netwo
 /**
  * `running` has the renderers of the lab's services. Returns null if the lab has neither a packet filter nor a flow.
  */
-export function collectLabTraffic(lab: Lab, running: readonly Renderer[]): LabAddressesAndNetworkFlows | null {
+export function collectLabTraffic(lab: Lab, running: readonly Renderer[]): LabTraffic | null {
   const hosts = Object.values(lab.hosts)
   const hasFilter = running.some(({ packetFilter }) => packetFilter !== undefined)
   const flows = running.flatMap((renderer) => serviceFlows(lab, renderer))

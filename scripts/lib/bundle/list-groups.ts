@@ -8,7 +8,7 @@ export interface RenderedGroup extends Group {
 }
 
 /** Lists the groups of all hosts without duplicates, sorted by ID. */
-export function listRenderedAvailabilityGroups(lab: LabRendering): readonly RenderedGroup[] {
+export function listRenderedGroups(lab: LabRendering): readonly RenderedGroup[] {
   const all = Object.values(lab.hosts).flatMap((bundle) => bundle.groups)
   const groups = new Map<string, RenderedGroup>(all.map((group) => [group.id, group]))
   for (const { name, uses } of listStorageUsers(lab)) {

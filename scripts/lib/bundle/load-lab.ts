@@ -1,17 +1,17 @@
 /** Reads, validates and renders a lab folder, and collects all problems. Every command starts here. */
 import { relative, sep } from 'node:path'
 import type { Lab, Renderer } from '../../../renderers/renderer.ts'
-import { parseAndValidateLab, type LabDefinitionWithProblems } from '../definition/definition.ts'
+import { parseAndValidateLab, type LabDefinition } from '../definition/definition.ts'
 import {
   formatErrorAndWarningCounts,
-  formatLabProblemsForTerminal,
+  formatLabProblems,
   type Problem,
   type LabProblemDisplayOptions,
 } from '../definition/problem.ts'
 import { vrrpPasswordLengthErrors } from '../definition/secrets-file.ts'
 import { readLabSourceFiles, type LabSourceFile } from '../definition/read-sources.ts'
 import { failed } from '../failure.ts'
-import { listRenderedAvailabilityGroups } from './list-groups.ts'
+import { listRenderedGroups } from './list-groups.ts'
 import { renderLab, type LabWithRendering } from './render.ts'
 import type { LabRendering } from './rendering.ts'
 
@@ -27,7 +27,7 @@ export interface LabProblemReporter extends LabProblemDisplayOptions {
 export interface LoadedLab {
   readonly sources: readonly LabSourceFile[]
   /** Includes the problems found during rendering. */
-  readonly definition: LabDefinitionWithProblems
+  readonly definition: LabDefinition
   /** Null if any problem is an error. */
   readonly rendering: LabRendering | null
 }
@@ -52,7 +52,7 @@ export async function renderLabFolder(
   const { lab } = parsed
   if (lab === null) return { sources, definition: parsed, rendering: null }
   const { rendering, findings } = renderLab(lab, renderers, parsed.secrets.fingerprints, before)
-  const groups = listRenderedAvailabilityGroups(rendering)
+  const groups = listRenderedGroups(rendering)
   const definition = parsed.withFindings([
     ...findings,
     ...renderers.flatMap((renderer) => renderer.groupProblems?.(lab, groups) ?? []),
@@ -80,7 +80,7 @@ export async function loadValidLabOrThrow(
 ): Promise<ValidLab> {
   const { sources, definition, rendering } = await renderLabFolder(labFolder, repoRoot, renderers, before)
   const silent = definition.problems.length === 0 || (rendering !== null && report.warnings === false)
-  if (!silent) report.note(formatLabProblemsForTerminal(definition, report))
+  if (!silent) report.note(formatLabProblems(definition, report))
   if (rendering !== null && definition.lab !== null) return { sources, lab: definition.lab, rendering, definition }
   const errors = definition.problems.filter(({ severity }) => severity === 'error')
   report.show?.(errors)

@@ -18,7 +18,7 @@ import {
 import { TemplateError } from '../../../renderers/shared/templates/template.ts'
 import { cachedServiceGroups, cachedServiceSettings, enabledRenderers } from '../definition/service-settings.ts'
 import {
-  compareStringsByCodeUnit,
+  compareStrings,
   omitUndefined,
   unlessEmpty,
   isRecord,
@@ -30,9 +30,9 @@ import { collectFindings, type Reporter } from '../../../renderers/shared/model/
 import { labFile } from '../../../renderers/shared/model/lab.ts'
 import { createAsFoundOverlay, type AsFoundOverlay } from './as-found.ts'
 import { sortKeysDeep } from './canonical.ts'
-import { createRenderedFileContentStore, type ContentStore, type SecretFingerprints } from './content-store.ts'
+import { createContentStore, type ContentStore, type SecretFingerprints } from './content-store.ts'
 import { collectLabTraffic } from './lab-traffic.ts'
-import type { HostConfigBundle, ServicePartManifest, LabRendering, ServicePart, SshRoute } from './rendering.ts'
+import type { HostConfigBundle, PartManifest, LabRendering, ServicePart, SshRoute } from './rendering.ts'
 import { buildSshRoute } from './ssh-route.ts'
 import { listGuestBridges } from './guests/guest-bridges.ts'
 import { collectTimeoutFactors } from './timeout-factors.ts'
@@ -68,14 +68,14 @@ export function renderLab(
   before?: LabWithRendering,
 ): { readonly rendering: LabRendering; readonly findings: readonly Finding[] } {
   const lab = sortKeysDeep(unsorted)
-  const running = enabledRenderers(lab, renderers).toSorted((a, b) => compareStringsByCodeUnit(a.service, b.service))
+  const running = enabledRenderers(lab, renderers).toSorted((a, b) => compareStrings(a.service, b.service))
   const services = running.map((renderer) => ({ renderer, byHost: settingsByHost(renderer, lab) }))
   const groups = groupsByHost(lab, running)
   const guests = mergeHookResults(renderers, ({ making }) => making?.(lab))
   const guestOrder = running.find((renderer) => renderer.guestOrder !== undefined)?.guestOrder?.(lab)
   for (const { name, after } of guestOrder ?? [])
     if (after !== undefined && guests && Object.hasOwn(guests, name)) guests[name] = { ...guests[name]!, after }
-  const store = createRenderedFileContentStore(fingerprints)
+  const store = createContentStore(fingerprints)
   const overlay = createAsFoundOverlay(unsorted)
   const reusable = before && canReuseParts(before, lab, fingerprints) ? before.rendering : emptyLabDesiredState('')
   const context = { lab, services, groups, guests: guests ?? {}, store, overlay, reusable }
@@ -105,7 +105,7 @@ export function renderLab(
     traffic: collectLabTraffic(lab, running) ?? undefined,
     timeoutFactors: collectTimeoutFactors(lab) ?? undefined,
   })
-  return { rendering, findings: findings.toSorted((a, b) => compareStringsByCodeUnit(sortKey(a), sortKey(b))) }
+  return { rendering, findings: findings.toSorted((a, b) => compareStrings(sortKey(a), sortKey(b))) }
 }
 
 /** Returns the desired state of a lab without any files. It represents hosts to which nothing has been deployed. */
@@ -163,7 +163,7 @@ function renderServices(
   const { store, overlay, reusable } = context
   const earlier = getOwn(reusable.hosts, host)
   const services: Record<string, { version: number; settings: Json }> = {}
-  const reused: ServicePartManifest[] = []
+  const reused: PartManifest[] = []
   const rendered: ServicePart[] = []
   for (const { renderer, byHost } of context.services) {
     const { service, version } = renderer
@@ -246,7 +246,7 @@ function buildGuestGroup(lab: Lab, { name, addresses }: Host, node: Host | undef
   return { id: `guest@${name}`, kind: 'pool', minimum: 0, soakSeconds: 0, members, agree: [] }
 }
 function sortById<T extends { readonly id: string }>(items: readonly T[]): T[] {
-  return items.toSorted((a, b) => compareStringsByCodeUnit(a.id, b.id))
+  return items.toSorted((a, b) => compareStrings(a.id, b.id))
 }
 
 function sortKey(finding: Finding): string {

@@ -19,7 +19,7 @@ import type {
   FileContent,
 } from '../../../renderers/renderer.ts'
 import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
-import type { LabAddressesAndNetworkFlows } from './lab-traffic.ts'
+import type { LabTraffic } from './lab-traffic.ts'
 import type { TimeoutFactors } from './timeout-factors.ts'
 
 export type Sha256 = string
@@ -56,7 +56,7 @@ export interface LabRendering {
   /** Set for disposable hosts, which lack the real hosts' disks and the software that was installed by hand. */
   readonly isRehearsal?: true
   /** Absent if the lab has neither a firewall nor a flow, and in renderings by older releases. */
-  readonly traffic?: LabAddressesAndNetworkFlows
+  readonly traffic?: LabTraffic
   /** Absent if every factor is 1. */
   readonly timeoutFactors?: TimeoutFactors
 }
@@ -102,7 +102,7 @@ export interface HostConfigBundle {
   readonly leaves?: true
   /** The settings of each service, against which a later change is evaluated. */
   readonly services: Readonly<Record<string, { readonly version: number; readonly settings: Json }>>
-  readonly parts: readonly ServicePartManifest[]
+  readonly parts: readonly PartManifest[]
   /** The groups with a member on this host or on one of its guests. */
   readonly groups: readonly Group[]
 }
@@ -144,12 +144,12 @@ export interface SshRouteNetworkDependency {
   readonly interface: string | null
 }
 
-export interface ServicePartManifest extends Omit<Part, 'files'> {
+export interface PartManifest extends Omit<Part, 'files'> {
   readonly service: string
-  readonly files: readonly ManagedFileMetadata[]
+  readonly files: readonly FileManifest[]
 }
 
-export interface ManagedFileMetadata extends Omit<ManagedFile, 'text'> {
+export interface FileManifest extends Omit<ManagedFile, 'text'> {
   /** For a file shared with other writers: the text of each entry that quorate manages, by name. */
   readonly entries?: Readonly<Record<string, string>>
   readonly content: Sha256

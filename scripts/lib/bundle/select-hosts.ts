@@ -1,5 +1,5 @@
 /** Selects hosts of a rendering, and refuses the names that a command cannot work on. */
-import { formatDidYouMeanHelp } from '../../../renderers/shared/did-you-mean.ts'
+import { formatDidYouMean } from '../../../renderers/shared/did-you-mean.ts'
 import { failed, usageError } from '../failure.ts'
 import { toSortedMap } from '../definition/sort-keys.ts'
 import type { LabRendering } from './rendering.ts'
@@ -54,7 +54,7 @@ export function refuseUnknownHostNames(
 ): void {
   const unknown = names.find((name) => !Object.hasOwn(hosts, name))
   if (unknown === undefined) return
-  const next = formatDidYouMeanHelp(unknown, Object.keys(hosts), 'host')
+  const next = formatDidYouMean(unknown, Object.keys(hosts), 'host')
   throw failed('unknown-host', where, { what: `"${unknown}" is not a host of the lab`, now, next, exit: 2 })
 }
 

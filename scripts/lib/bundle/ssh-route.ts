@@ -1,6 +1,6 @@
 /** The SSH route to a host, which is stored in the host's bundle, and the endpoints at which quorate can log in. */
 import { networkAttachmentId, listNodes, type Host, type Lab, type QuorumDevice } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, unique, groupByKey, getOwn } from '../../../renderers/shared/collections.ts'
+import { compareStrings, unique, groupByKey, getOwn } from '../../../renderers/shared/collections.ts'
 import { chooseGuestAccess, nodeBridgeName } from '../../../renderers/shared/network/attachments.ts'
 import { findLoginUser } from '../../../renderers/shared/model/login-user.ts'
 import type { SshRouteNetworkDependency, SshRoute, LabRendering } from './rendering.ts'
@@ -32,7 +32,7 @@ export function buildSshRoute(lab: Lab, host: Host): SshRoute {
 function jumpHosts(lab: Lab, first: string, networks: readonly string[]): readonly string[] {
   const isAttached = (host: Host) => networks.every((network) => getOwn(host.addresses, network) !== undefined)
   const nodes = listNodes(lab).filter((node) => node.name !== first && isAttached(node))
-  return [first, ...nodes.map(({ name }) => name).toSorted(compareStringsByCodeUnit)]
+  return [first, ...nodes.map(({ name }) => name).toSorted(compareStrings)]
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Helpers for a file's text before its placeholders are filled. */
 import type { SecretPlaceholder, SerialPlaceholder, FileContent } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, unique, omitUndefined } from '../../../renderers/shared/collections.ts'
+import { compareStrings, unique, omitUndefined } from '../../../renderers/shared/collections.ts'
 
 /** Large enough for a PEM with a full certificate chain. */
 export const maxSecretBytes = 16_384
@@ -27,11 +27,11 @@ export function mergeAdjacentTextSegments(text: FileContent): FileContent {
 export function listSecretPlaceholders(text: FileContent): readonly SecretPlaceholder[] {
   const placeholders = text.filter((segment) => typeof segment !== 'string' && 'secret' in segment)
   const byName = new Map(placeholders.map((placeholder) => [`${placeholder.secret} ${placeholder.half}`, placeholder]))
-  return [...byName].toSorted(([a], [b]) => compareStringsByCodeUnit(a, b)).map(([, placeholder]) => placeholder)
+  return [...byName].toSorted(([a], [b]) => compareStrings(a, b)).map(([, placeholder]) => placeholder)
 }
 
 /** Formats a text for display. A placeholder is shown by name, never by value. */
-export function formatTextWithPlaceholderNames(text: FileContent): string {
+export function formatWithPlaceholders(text: FileContent): string {
   return text.map(formatSegment).join('')
 }
 

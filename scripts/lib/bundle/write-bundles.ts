@@ -10,7 +10,7 @@ import { sumBy } from '../../../renderers/shared/collections.ts'
 import { isSafeFilePath } from './file-rules.ts'
 import { sortKeysDeep } from './canonical.ts'
 import type { HostConfigBundle, LabRendering } from './rendering.ts'
-import { formatTextWithPlaceholderNames } from './text.ts'
+import { formatWithPlaceholders } from './text.ts'
 
 /** Marks a folder as written by quorate, and lists the sub-folders that may be replaced. */
 const markerFile = '.quorate-bundles.json'
@@ -43,7 +43,7 @@ async function writeBundle(rendering: LabRendering, bundle: HostConfigBundle, fo
     if (text === undefined) throw new Error(`the rendering lacks the content of ${bundle.host}:${file.path}`)
     const target = join(root, file.path)
     await mkdir(dirname(target), { recursive: true })
-    await writeFile(target, formatTextWithPlaceholderNames(text), { flag: 'wx' })
+    await writeFile(target, formatWithPlaceholders(text), { flag: 'wx' })
   }
   await writeFile(join(root, 'manifest.json'), `${JSON.stringify(sortKeysDeep(bundle), null, 2)}\n`, { flag: 'wx' })
   return files.length

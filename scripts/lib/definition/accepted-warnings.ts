@@ -1,9 +1,9 @@
 /** Matches `acceptWarnings` in lab.yaml against the lab's warnings. Pure. */
 import { labFile, type Finding } from '../../../renderers/renderer.ts'
-import { closestNameByEditDistance } from '../../../renderers/shared/did-you-mean.ts'
+import { findClosestName } from '../../../renderers/shared/did-you-mean.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import { collectFindings } from '../../../renderers/shared/model/findings.ts'
-import { formatUntrustedValueForMessage as show, sanitizeForDisplay } from './display-value.ts'
+import { showValue, sanitizeForDisplay } from './display-value.ts'
 
 export interface WarningAcceptance {
   readonly rule: string
@@ -46,12 +46,14 @@ export function findUnusedAcceptances(
       if (rule.startsWith('checker-') || warnings.some((each) => acceptsWarning(acceptance, each))) continue
       const open = warnings.filter((each) => !acceptances.some((other) => acceptsWarning(other, each)))
       const rules = open.map((each) => each.rule)
-      const closestRule = rules.includes(rule) ? rule : closestNameByEditDistance(rule, rules)
+      const closestRule = rules.includes(rule) ? rule : findClosestName(rule, rules)
       const similar = open.find((each) => each.rule === closestRule)
       let help = `remove ${inflect(acceptances, '"acceptWarnings"', 'this entry')}`
       if (similar)
         help += `, or write  rule: ${similar.rule}  and  subject: ${sanitizeForDisplay(suggestSubject(similar))}`
-      report.at(index, 'rule').warning(unusedAcceptanceRule, `there is no warning ${rule} for ${show(subject)}`, help)
+      report
+        .at(index, 'rule')
+        .warning(unusedAcceptanceRule, `there is no warning ${rule} for ${showValue(subject)}`, help)
     }
   })
 }

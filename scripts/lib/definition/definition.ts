@@ -2,7 +2,7 @@
 import { asFoundFolder, labFile, type Lab, type LabPath, type Json } from '../../../renderers/shared/model/lab.ts'
 import type { Finding, Renderer } from '../../../renderers/renderer.ts'
 import { errorFinding } from '../../../renderers/shared/model/findings.ts'
-import type { PartiallyResolvedLab } from './resolve/draft.ts'
+import type { LabDraft } from './resolve/draft.ts'
 import { classifyLabFile, hasNoErrors, definesHost, type DefinitionFile } from './file-kind.ts'
 import { addServiceNetworkFlowsToLab } from './service-settings.ts'
 import { checkLabFormatVersion } from './format-migrations.ts'
@@ -20,13 +20,13 @@ import { findUnusedDefaults, traceInheritedFindings } from './guest-defaults/def
 import { valueAtPath } from './value-at-path.ts'
 import { acceptsWarning, type WarningAcceptance } from './accepted-warnings.ts'
 
-export interface LabDefinitionWithProblems {
+export interface LabDefinition {
   /** The title from lab.yaml, or null if it has none. */
   readonly title: string | null
   /** Null if there is any error. */
   readonly lab: Lab | null
   /** The parts of the lab that could be resolved, even if there are errors. */
-  readonly draft: PartiallyResolvedLab
+  readonly draft: LabDraft
   /** Sorted by location. If a file has very many problems, its last entry says how many were omitted. */
   readonly problems: readonly Problem[]
   /** The errors among the problems, as findings with their lab paths. */
@@ -37,11 +37,11 @@ export interface LabDefinitionWithProblems {
   /** The number of files read. */
   readonly files: number
   /** In file order. Empty if requirements.yaml has an error. */
-  readonly requirements: readonly LabAvailabilityRequirement[]
+  readonly requirements: readonly LabRequirement[]
   /** What is known about the secrets without decrypting them. */
   readonly secrets: Omit<SecretsFileMetadata, 'findings'>
   /** Returns this definition with additional findings, such as those from rendering. */
-  withFindings(findings: readonly Finding[]): LabDefinitionWithProblems
+  withFindings(findings: readonly Finding[]): LabDefinition
   /** Resolves any finding to its line and column, whether or not it is among the problems. */
   locate(finding: Finding): Problem
 }
@@ -55,7 +55,7 @@ export function parseAndValidateLab(
   allSources: readonly LabSourceFile[],
   labPath: string,
   renderers: readonly Renderer[],
-): LabDefinitionWithProblems {
+): LabDefinition {
   const sizeError = checkLabSizeLimits(allSources.map(({ path }) => path))
   const sources = sizeError === null ? allSources : allSources.filter(({ path }) => path === labFile)
   const files = parseLabFiles(sources, renderers)
@@ -75,7 +75,7 @@ export function parseAndValidateLab(
   else if (unreadable === null && !general.some(isError)) late = tryFindServicesOnOtherGuests(draft.lab, renderers)
   const { title = null, acceptWarnings: acceptances = [] } = readLabSettings(files.definitions)
   const isOpen = (finding: Finding) => !acceptances.some((each) => acceptsWarning(each, finding))
-  const withFindings = (reported: readonly Finding[]): LabDefinitionWithProblems => ({
+  const withFindings = (reported: readonly Finding[]): LabDefinition => ({
     title,
     lab: reported.some(isError) ? null : lab,
     draft,
@@ -139,7 +139,7 @@ export function checkLabSizeLimits(paths: readonly string[]): Finding | null {
 }
 
 /** A requirement that the lab must meet, from requirements.yaml. */
-export interface LabAvailabilityRequirement {
+export interface LabRequirement {
   /** The MoSCoW priority. "wont" means that the requirement will not be met for now. */
   readonly priority: 'must' | 'should' | 'could' | 'wont'
   readonly text: string
@@ -151,12 +151,12 @@ export interface LabAvailabilityRequirement {
   readonly at: LabPath
 }
 
-interface RawRequirement extends Pick<LabAvailabilityRequirement, 'priority' | 'text'> {
+interface RawRequirement extends Pick<LabRequirement, 'priority' | 'text'> {
   readonly check: Readonly<Record<string, Json>>
 }
 
 /** Returns an empty list if the file is missing or has an error. */
-export function parseLabRequirementsFile(files: readonly DefinitionFile[]): readonly LabAvailabilityRequirement[] {
+export function parseLabRequirementsFile(files: readonly DefinitionFile[]): readonly LabRequirement[] {
   const file = files.find(({ kind }) => kind.defines === 'requirements')
   if (file === undefined || !hasNoErrors(file)) return []
   return (file.value as readonly RawRequirement[]).flatMap(({ priority, text, check: checks }, index) =>

@@ -1,5 +1,5 @@
 /** Formats an untrusted value for a message: short, on one line, and without control or bidirectional characters. */
-export function formatUntrustedValueForMessage(value: unknown): string {
+export function showValue(value: unknown): string {
   if (Array.isArray(value)) return value.length === 0 ? 'an empty list' : 'a list'
   if (value !== null && typeof value === 'object') return Object.keys(value).length === 0 ? 'an empty map' : 'a map'
   if (typeof value === 'string') return `"${sanitizeForDisplay(truncate(value))}"`

@@ -1,6 +1,6 @@
 /** The kinds of files in a lab's folder, which follow from their paths, and what a parsed definition file holds. */
 import { asFoundFolder } from '../../../renderers/shared/model/lab.ts'
-import { closestNameByEditDistance } from '../../../renderers/shared/did-you-mean.ts'
+import { findClosestName } from '../../../renderers/shared/did-you-mean.ts'
 import { filterValues, asMap, getOwn } from '../../../renderers/shared/collections.ts'
 
 export type LabFileKind =
@@ -48,16 +48,15 @@ export function definesHost(kind: LabFileKind): boolean {
 }
 
 /** The name of the node, guest or service that a file in nodes/, guests/ or services/ defines. */
-export function hostOrServiceNameFromYamlPath(path: string): string {
+export function nameFromYamlPath(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1, -'.yaml'.length)
 }
 
 function suggestPath(path: string): string | null {
   const parts = path.split('/')
   const file = parts.at(-1)!.replace(/\.(yml|json|ya?ml~|yaml\.\w+)$/i, '.yaml')
-  if (parts.length === 1)
-    return closestNameByEditDistance(file, [...Object.keys(topLevelFiles), 'secrets.yaml', 'known_hosts'])
-  const folder = closestNameByEditDistance(parts[0]!, [...Object.keys(folders), 'files'])
+  if (parts.length === 1) return findClosestName(file, [...Object.keys(topLevelFiles), 'secrets.yaml', 'known_hosts'])
+  const folder = findClosestName(parts[0]!, [...Object.keys(folders), 'files'])
   if (folder === 'files') return ['files', ...parts.slice(1)].join('/')
   return folder === null || !file.endsWith('.yaml') ? null : `${folder}/${file}`
 }

@@ -57,7 +57,7 @@ export interface LabFormatMigrationResult {
  * Migrates a lab's files to the current format. Nothing changes if their format is newer than this version knows
  * (`from` > `to`).
  */
-export function migrateLabFilesToCurrentFormat(
+export function migrateLabFiles(
   sources: readonly LabSourceFile[],
   all: readonly LabFormatMigration[] = labFormatMigrations,
 ): LabFormatMigrationResult {

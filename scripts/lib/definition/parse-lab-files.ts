@@ -4,7 +4,7 @@
 import { labFile, networksFile } from '../../../renderers/shared/model/lab.ts'
 import { warningFinding, type Finding, type Renderer } from '../../../renderers/renderer.ts'
 import { errorFinding } from '../../../renderers/shared/model/findings.ts'
-import { closestNameByEditDistance } from '../../../renderers/shared/did-you-mean.ts'
+import { findClosestName } from '../../../renderers/shared/did-you-mean.ts'
 import { classifyLabFile, type DefinitionFile } from './file-kind.ts'
 import { findRepeatedPaths } from './resolve/resolve-creation.ts'
 import { checkControlCharacters } from './rules/text-rules.ts'
@@ -188,7 +188,7 @@ function checkServiceName(path: string, service: string, renderers: readonly Ren
     const help = `move its content under "${service}:" in lab.yaml, and remove this file`
     return [errorFinding('unknown-service', { file: path, path: [] }, `"${service}" is a key of lab.yaml`, help)]
   }
-  const suggestion = closestNameByEditDistance(service, known)
+  const suggestion = findClosestName(service, known)
   const help = suggestion === null ? `choose one of ${known.join(', ')}` : `did you mean services/${suggestion}.yaml?`
   return [errorFinding('unknown-service', { file: path, path: [] }, `there is no service "${service}"`, help)]
 }

@@ -3,7 +3,7 @@ import { styleText } from 'node:util'
 import type { Finding } from '../../../renderers/renderer.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
 import { wrapLine } from '../wrap-lines.ts'
-import { groupByKey, compareStringsByCodeUnit } from '../../../renderers/shared/collections.ts'
+import { groupByKey, compareStrings } from '../../../renderers/shared/collections.ts'
 import { sourceExcerptStartOffset, type SourcePosition } from './source-position.ts'
 
 export interface Problem extends SourcePosition {
@@ -42,7 +42,7 @@ export function sortAndLimitProblems(findings: readonly Finding[], locate: (find
 }
 
 function sortByPosition(problems: readonly Problem[]): readonly Problem[] {
-  const compare = compareStringsByCodeUnit
+  const compare = compareStrings
   return problems.toSorted(
     (a, b) => a.line - b.line || a.column - b.column || compare(a.rule, b.rule) || compare(a.message, b.message),
   )
@@ -55,7 +55,7 @@ export interface LabProblemDisplayOptions {
 }
 
 /** Formats each problem with its source line, followed by the totals. Returns "" if there are no problems. */
-export function formatLabProblemsForTerminal(
+export function formatLabProblems(
   { problems, files }: { readonly problems: readonly Problem[]; readonly files: number },
   options: LabProblemDisplayOptions,
 ): string {

@@ -13,7 +13,7 @@ import { hasUnknownAddress } from '../../../renderers/shared/network/attachments
 import { filterValues, unique } from '../../../renderers/shared/collections.ts'
 import { collectFindings, type Reporter } from '../../../renderers/shared/model/findings.ts'
 import { networksFile } from '../../../renderers/shared/model/lab.ts'
-import type { PartiallyResolvedLab, UnresolvedItems } from './resolve/draft.ts'
+import type { LabDraft, UnresolvedItems } from './resolve/draft.ts'
 import { cachedServiceGroups, enabledRenderers } from './service-settings.ts'
 import { findServicesOnOtherGuests } from './services-on-other-guests.ts'
 
@@ -22,7 +22,7 @@ import { findServicesOnOtherGuests } from './services-on-other-guests.ts'
  * service would report an item that failed to resolve as unknown, and the item's contents as missing.
  */
 export function findServiceProblems(
-  draft: PartiallyResolvedLab,
+  draft: LabDraft,
   renderers: readonly Renderer[],
   general: readonly Finding[],
   valueAt: (location: LabPath) => unknown,

@@ -1,4 +1,4 @@
-import { compareStringsByCodeUnit } from '../../../renderers/shared/collections.ts'
+import { compareStrings } from '../../../renderers/shared/collections.ts'
 
 /**
  * Returns the value with the keys of every object in code-unit order. Lists keep their order. Shared references remain
@@ -37,5 +37,5 @@ function sortObject(map: Readonly<Record<string, unknown>>, cache: Map<object, u
 
 /** Builds a map whose keys are in code-unit order. Of two entries with the same key, the later one wins. */
 export function toSortedMap<T>(entries: Iterable<readonly [string, T]>): Readonly<Record<string, T>> {
-  return Object.fromEntries([...entries].toSorted(([a], [b]) => compareStringsByCodeUnit(a, b)))
+  return Object.fromEntries([...entries].toSorted(([a], [b]) => compareStrings(a, b)))
 }

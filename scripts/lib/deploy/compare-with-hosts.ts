@@ -2,7 +2,7 @@
 import { listRenderedFileChanges, findFileInHostBundle, type FileChange } from '../bundle/compare.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import {
-  predictHostFactsAfterClusterJoin,
+  predictFactsAfterJoin,
   planClusterMembership,
   servicesWithClusterChangeDone,
   type ClusterMembershipPlan,
@@ -18,11 +18,11 @@ import {
   highestDeployedSerialNumbers,
   isFileMissing,
   isWrittenByPvecm,
-  type PendingFileChangeAssessment,
+  type ChangeAssessment,
 } from '../hosts/state/assess.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
-import { rebuildDeployedStateFromManifests } from '../hosts/state/deployed-rendering.ts'
-import { refreshServicePartRemovalRules } from '../hosts/state/removals.ts'
+import { rebuildDeployedState } from '../hosts/state/deployed-rendering.ts'
+import { refreshRemovalRules } from '../hosts/state/removals.ts'
 import { fileSerialNumbersByPath } from '../hosts/state/survey.ts'
 import { findCompletedManualServiceChanges } from '../engine/plan-or-refuse.ts'
 import type { DeploymentRun } from '../engine/run.ts'
@@ -44,7 +44,7 @@ export interface HostComparison extends DeployedAndTargetState {
   readonly facts: LabFacts
   /** All file changes between `before` and `target`, including files that turn out to be up to date on the host. */
   readonly allChanges: readonly FileChange[]
-  readonly assessment: PendingFileChangeAssessment
+  readonly assessment: ChangeAssessment
   readonly adopted: readonly AdoptedExistingFile[]
   /** Services whose manual step has been done. */
   readonly completedManualServices: readonly string[]
@@ -52,9 +52,9 @@ export interface HostComparison extends DeployedAndTargetState {
 }
 
 export function resolveDeployedAndTargetState(run: DeploymentRun, facts: LabFacts): DeployedAndTargetState {
-  const deployed = rebuildDeployedStateFromManifests(run.target.lab, facts.values())
+  const deployed = rebuildDeployedState(run.target.lab, facts.values())
   const target = limitTargetToSelectedHosts(run, deployed, facts.keys())
-  const before = refreshServicePartRemovalRules(deployed, target, run.renderers)
+  const before = refreshRemovalRules(deployed, target, run.renderers)
   return { deployed, before, target, membershipPlan: planClusterMembership(before, target, run.renderers, facts) }
 }
 
@@ -64,7 +64,7 @@ export async function compareTargetWithHostFiles(
   scope: DeployedAndTargetState,
 ): Promise<HostComparison> {
   const { before, target, membershipPlan } = scope
-  const facts = predictHostFactsAfterClusterJoin(inspected, membershipPlan)
+  const facts = predictFactsAfterJoin(inspected, membershipPlan)
   const mayRemove = (host: string, path: string) =>
     facts.get(host)?.createdFiles?.includes(path) === true || isFileMissing(facts.get(host), path)
   const allChanges = listRenderedFileChanges(before, target, mayRemove).filter(({ host }) => facts.has(host))

@@ -16,14 +16,14 @@ import {
   type Lab,
   type Probe,
 } from '../../../renderers/renderer.ts'
-import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
-import type { ServicePartManifest, LabRendering } from '../bundle/rendering.ts'
+import { fillPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
+import type { PartManifest, LabRendering } from '../bundle/rendering.ts'
 import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { describeProbeFailure, hasTimedOut, type CommandResult } from '../hosts/probe-failure.ts'
 import { pregenerateFakeSecrets } from '../secrets/fake-secrets.ts'
-import { encodeArgvAsTabSeparatedFields } from '../hosts/encode-command.ts'
+import { encodeArgv } from '../hosts/encode-command.ts'
 import { nodeBridgeName } from '../../../renderers/shared/network/attachments.ts'
 import { unique, filterValues } from '../../../renderers/shared/collections.ts'
 import script from './as-host.sh'
@@ -33,7 +33,7 @@ const checkerTimeoutSeconds = 120
 
 interface DaemonCheck {
   readonly host: string
-  readonly part: ServicePartManifest
+  readonly part: PartManifest
   readonly probe: Probe
 }
 
@@ -42,7 +42,7 @@ interface DaemonCheck {
  * error if `required` is set, otherwise a warning. Generates fake secrets unless the caller passes some. Needs root, or
  * a kernel that allows unprivileged user namespaces.
  */
-export async function runDaemonConfigCheckersLocally(
+export async function runDaemonCheckers(
   lab: Lab,
   rendering: LabRendering,
   required: boolean,
@@ -127,7 +127,7 @@ async function writeHostFiles(
     const serials: Record<Id, number> = {}
     for (const segment of segments) if (typeof segment === 'object' && 'serial' in segment) serials[segment.serial] = 1
     await mkdir(dirname(join(root, path)), { recursive: true })
-    const text = fillSecretAndSerialPlaceholders(segments, secrets, serials)
+    const text = fillPlaceholders(segments, secrets, serials)
     await writeFile(join(root, path), text, { mode: Number.parseInt(mode, 8) })
   }
 }
@@ -162,7 +162,7 @@ function findInterfaceNames(value: unknown): readonly string[] {
 
 async function runHostChecks(folder: string, host: string, checks: readonly DaemonCheck[]): Promise<Finding[]> {
   const hostFolder = join(folder, host)
-  const lines = checks.map(({ probe }) => `${encodeArgvAsTabSeparatedFields(probe.run).join('\t')}\n`)
+  const lines = checks.map(({ probe }) => `${encodeArgv(probe.run).join('\t')}\n`)
   await writeFile(join(hostFolder, 'commands'), lines.join(''))
   const args = [join(folder, 'as-host.sh'), hostFolder, String(checkerTimeoutSeconds)]
   const stage = await runInNamespaces(args, (checkerTimeoutSeconds + 2) * (lines.length + 1))
@@ -207,7 +207,7 @@ function runInNamespaces(args: readonly string[], seconds: number): Promise<Comm
 }
 
 /** The first package that the service part needs and this machine lacks, or null if all are installed. */
-function firstMissingPackage({ needs }: ServicePartManifest): string | null {
+function firstMissingPackage({ needs }: PartManifest): string | null {
   return Object.entries(needs.packages).find(([, path]) => !existsSync(path))?.[0] ?? null
 }
 
@@ -223,6 +223,6 @@ function missingCheckerFindings(all: readonly DaemonCheck[], createFinding: type
   })
 }
 
-function partLabPath({ files, service }: ServicePartManifest): Finding['at'] {
+function partLabPath({ files, service }: PartManifest): Finding['at'] {
   return files[0]?.from[0] ?? { file: `services/${service}.yaml`, path: [] }
 }

@@ -4,12 +4,7 @@ import type { DeployOutcome } from '../engine/outcome.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import { recordFailedSteps } from '../engine/after-failure/failed-files.ts'
 import { exitInfoForPendingManualSteps } from '../engine/exit-code.ts'
-import {
-  withDeploymentRun,
-  reportDeploymentWarningsOnce,
-  type DeploymentRun,
-  type LockedDeploymentRun,
-} from '../engine/run.ts'
+import { withDeploymentRun, reportWarningsOnce, type DeploymentRun, type LockedRun } from '../engine/run.ts'
 import { trackDeploymentTimeByActivity } from '../engine/time-spent.ts'
 import { refused, FailureError } from '../failure.ts'
 import { readStoppedDependants } from '../proxmox/guests/dependants.ts'
@@ -59,7 +54,7 @@ async function deployRun(requested: DeploymentRun, describeTime: () => string): 
   return await withLockedRun(run, (locked) => deployWithLease(locked, describeTime))
 }
 
-async function deployWithLease(run: LockedDeploymentRun, describeTime: () => string): Promise<DeployOutcome> {
+async function deployWithLease(run: LockedRun, describeTime: () => string): Promise<DeployOutcome> {
   const { progress, report } = run
   await refuseStartedGuests(run)
   const facts = await resumeEarlierRuns(run)
@@ -133,7 +128,7 @@ function reportPlan(run: DeploymentRun, rollout: Rollout): void {
   warnIfRunAffectsItself(run, rollout)
   // A dry run prints these among the plan's effects.
   const nextBoot = run.apply ? listNextBootEffects(rollout).map(({ detail }) => detail) : []
-  reportDeploymentWarningsOnce(run, nextBoot)
+  reportWarningsOnce(run, nextBoot)
 }
 
 /** A step can kill the run if it affects the host that the deployer runs on or connects through. */

@@ -1,13 +1,13 @@
 /** Carries out a run that holds the lease: its operations, and the rollout between them. */
 import { asFailure } from '../failure.ts'
-import type { MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
+import type { MergedStep } from '../rollout/steps/merge-steps.ts'
 import type { OperationTiming } from '../hosts/operations/operation.ts'
-import type { RunFailureWithExitCode } from '../engine/outcome.ts'
+import type { RunFailure } from '../engine/outcome.ts'
 import { rollBackConfirmedSteps } from '../engine/after-failure/roll-back-earlier-steps.ts'
 import { exitInfoForPendingManualSteps } from '../engine/exit-code.ts'
 import type { DeployOperation } from '../engine/operation-kind.ts'
 import { addStoppedDependantsToFailure, createDependantsWrapper } from '../engine/storage-dependants.ts'
-import type { LockedDeploymentRun } from '../engine/run.ts'
+import type { LockedRun } from '../engine/run.ts'
 import { isStop } from '../hosts/stop.ts'
 import { executeRollout } from '../engine/waves.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
@@ -17,7 +17,7 @@ import { refuseStepWithMissingPaths } from './refusals/node-resources.ts'
 import { operationKinds } from './operation-kinds/index.ts'
 
 /** Finishes or rolls back what earlier runs left behind. Returns the hosts' facts after that. */
-export async function resumeEarlierRuns(run: LockedDeploymentRun, kinds = operationKinds): Promise<LabFacts> {
+export async function resumeEarlierRuns(run: LockedRun, kinds = operationKinds): Promise<LabFacts> {
   const operations = await planResumption({ run, facts: run.facts }, kinds)
   if (operations.length === 0) return run.facts
   run.progress.operations.setPlan(operations)
@@ -29,7 +29,7 @@ export async function resumeEarlierRuns(run: LockedDeploymentRun, kinds = operat
  * Plans and checks the whole run, and then runs the operations that the rollout's plan depends on. Returns the plan
  * that follows from their results.
  */
-export async function prepareRollout(run: LockedDeploymentRun, facts: LabFacts): Promise<RunPlan> {
+export async function prepareRollout(run: LockedRun, facts: LabFacts): Promise<RunPlan> {
   const runner = run.progress.operations
   const { state, operations } = await planAndCheckRun(run, facts)
   const pending = selectOperations(operations, 'before-rollout').filter((operation) => !runner.hasStarted(operation))
@@ -43,17 +43,17 @@ export async function prepareRollout(run: LockedDeploymentRun, facts: LabFacts):
 
 export interface RunEnding {
   /** Null on success. */
-  readonly runFailure: RunFailureWithExitCode | null
+  readonly runFailure: RunFailure | null
   readonly hasRolloutFailed: boolean
 }
 
 /** Throws the FailureError of an operation that fails before or after the rollout. */
-export async function executePlan(run: LockedDeploymentRun, { state, operations }: RunPlan): Promise<RunEnding> {
+export async function executePlan(run: LockedRun, { state, operations }: RunPlan): Promise<RunEnding> {
   const runner = run.progress.operations
   const last = selectOperations(operations, 'after-rollout')
   const context = await runner.run(selectOperations(operations, 'before-rollout'), { run, state })
   const wrapStep = createDependantsWrapper(context)
-  const beforeStep = async (step: MergedRolloutStep) => {
+  const beforeStep = async (step: MergedStep) => {
     await refuseStepClosingUsedPorts(run, state, step)
     const needed = selectOperations(operations, 'before-step').filter(
       (operation) =>
@@ -86,7 +86,7 @@ function selectOperations(operations: readonly DeployOperation[], timing: Operat
   return operations.filter(({ when }) => when === timing)
 }
 
-export function toRunFailure(error: unknown): RunFailureWithExitCode {
+export function toRunFailure(error: unknown): RunFailure {
   const { failure, exit } = asFailure(error)
   return { failure, exit }
 }

@@ -27,7 +27,7 @@ export interface DeploymentGitRefs {
   readonly isExplicit: boolean
 }
 
-export async function readDeploymentGitRefs(
+export async function readGitRefs(
   lab: string,
   target: RenderedRevisionToDeploy,
   at: string | undefined,
@@ -112,17 +112,14 @@ export function checkAllHostsReachedCommit(
   return reasons.length === 0 ? { kind: 'complete' } : { kind: 'partial', why: reasons.join('; ') }
 }
 
-export interface DeploymentGitRefUpdater {
+export interface RefUpdater {
   /** Call this before the first write to a host, because a run that is killed cannot do it later. */
   readonly markUnfinished: () => Promise<void>
   /** Moves both refs after the run, and returns the text that says where they are. */
   finish(outcome: DeployOutcome, arrival: Coverage): Promise<string>
 }
 
-export function createDeploymentGitRefUpdater(
-  refs: DeploymentGitRefs,
-  { apply }: { readonly apply: boolean },
-): DeploymentGitRefUpdater {
+export function createRefUpdater(refs: DeploymentGitRefs, { apply }: { readonly apply: boolean }): RefUpdater {
   const { git, commit } = refs.target
   let isMarked = refs.unfinished !== null
   return {

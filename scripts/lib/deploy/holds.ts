@@ -10,18 +10,18 @@ import {
   listHostsDownForMaintenance,
   listOpenWork,
 } from '../hosts/open-work/list.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun } from '../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
 import { refused } from '../failure.ts'
 import { listBackups } from '../proxmox/backups.ts'
 import { cacheQueries } from '../proxmox/pvesh.ts'
 import { readStorageConfig, isStorageOnRootFileSystem } from '../proxmox/storages.ts'
-import { findBundleFileByPath } from '../hosts/state/bundle-lookup.ts'
+import { findBundleFile } from '../hosts/state/bundle-lookup.ts'
 import { applyRecoveriesToFacts } from '../hosts/state/excused-drift.ts'
-import type { HostInspectionResults } from '../hosts/state/survey.ts'
+import type { LabInspection } from '../hosts/state/survey.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import type { Group } from '../../../renderers/renderer.ts'
-import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
+import { listRenderedGroups } from '../bundle/list-groups.ts'
 import { abbreviateHostList } from '../hosts/host-selection.ts'
 import { chooseAction, refuseOpenWork, type ChangingCommand } from '../hosts/open-work/rules.ts'
 import type { ResumeInput } from '../engine/operation-kind.ts'
@@ -33,10 +33,10 @@ export async function applyHolds(unrestricted: DeploymentRun, inspected: LabFact
   // With the lab's state, HA would start a guest that quorate has shut down.
   const ignored = listIgnoredHaGuests(inspected, findMaintenance(inspected, run.target.hosts))
   const { target, facts, reasons } = holdHaFiles(withholdHaStates(run.target, ignored), inspected, absent)
-  reportDeploymentWarningsOnce(run, [...reasons.values()])
+  reportWarningsOnce(run, [...reasons.values()])
   for (const { host, hasNewerRepository } of facts.values()) {
     const warning = `the package sources of ${host} are left alone, because a Proxmox source is set to a later Debian release; finish the upgrade (see quorate's docs/major-upgrade.md), or correct that source`
-    if (hasNewerRepository === true) reportDeploymentWarningsOnce(run, [warning])
+    if (hasNewerRepository === true) reportWarningsOnce(run, [warning])
   }
   return { run: target === run.target ? run : { ...run, target }, facts }
 }
@@ -61,14 +61,12 @@ async function applyGuestHolds(run: DeploymentRun, facts: LabFacts): Promise<Dep
   for (const guest of target.guestOrder ?? []) {
     const { name, vmid } = guest
     if (unfinished.includes(vmid) && !unrestoredVmids.includes(vmid))
-      reportDeploymentWarningsOnce(run, [
-        `${name} has no backups, HA or pool until "quorate restore ${name}" has finished`,
-      ])
+      reportWarningsOnce(run, [`${name} has no backups, HA or pool until "quorate restore ${name}" has finished`])
     if (!empty.includes(vmid) || acceptLoss === 'all' || acceptLoss.includes(`backups@${vmid}`)) continue
     const risk = await findPruningRisk(cachingRun, facts, guest)
     if (risk === null) continue
     withoutBackups.push(vmid)
-    reportDeploymentWarningsOnce(run, [
+    reportWarningsOnce(run, [
       `${name} is not backed up, because it was created empty and ${risk}; use another backup storage, or protect the earlier backups that you need and deploy with --accept-loss backups@${vmid}`,
     ])
   }
@@ -84,7 +82,7 @@ async function findPruningRisk(run: DeploymentRun, facts: LabFacts, guest: Order
   if (backup === undefined) return null
   const isOwn = ({ storage }: { readonly storage: string | null }) => storage === backup.storage
   const [deployed, wanted] = [facts.get(node)?.manifest, target.hosts[node]].map(
-    (bundle) => (bundle && findBundleFileByPath(bundle, '/etc/pve/storage.cfg'))?.entries?.[backup.storage],
+    (bundle) => (bundle && findBundleFile(bundle, '/etc/pve/storage.cfg'))?.entries?.[backup.storage],
   )
   if (!facts.has(node) || deployed !== wanted) return `"${backup.storage}" can be read only by the next deployment`
   const others = [...facts.values()].flatMap(({ host, pve }) => (pve === null || host === node ? [] : [host]))
@@ -112,7 +110,7 @@ export function excuseRecreatedGuests(run: DeploymentRun, facts: LabFacts): LabF
 }
 
 /** The usual advice for an unreachable guest is to start it. */
-export function refuseUnreachableRestoredGuests({ target }: DeploymentRun, inspection: HostInspectionResults): void {
+export function refuseUnreachableRestoredGuests({ target }: DeploymentRun, inspection: LabInspection): void {
   const recoveries = collectRecoveries(inspection.facts)
   const names: string[] = []
   for (const { name, vmid } of target.guestOrder ?? []) {
@@ -133,7 +131,7 @@ export function nameCommand({ replacementNode, outerCommand }: DeploymentRun): C
 }
 
 /** Notes in the run's progress which hosts it skips, and returns the inspection without them. */
-export function skipHostsInMaintenance(run: DeploymentRun, inspection: HostInspectionResults): HostInspectionResults {
+export function skipHostsInMaintenance(run: DeploymentRun, inspection: LabInspection): LabInspection {
   const record = findMaintenance(inspection.facts, run.target.hosts)
   if (record === undefined) return inspection
   const { node } = record
@@ -143,7 +141,7 @@ export function skipHostsInMaintenance(run: DeploymentRun, inspection: HostInspe
   if (!maintenance.some((work) => chooseAction(work, intent) === 'skip')) return inspection
   const skipped = listHostsDownForMaintenance(record, inspection.facts, run.target)
   run.progress.maintenance = { node, skipped, isDeclaredLost: run.without.includes(node) }
-  reportDeploymentWarningsOnce(run, [
+  reportWarningsOnce(run, [
     `${node} is in maintenance, so this run skips ${abbreviateHostList(skipped)}; deploy again after "quorate maintenance end ${node} --apply"`,
   ])
   const omit = <Value>(map: ReadonlyMap<string, Value>) => new Map([...map].filter(([host]) => !skipped.includes(host)))
@@ -152,7 +150,7 @@ export function skipHostsInMaintenance(run: DeploymentRun, inspection: HostInspe
 }
 
 /** Throws a FailureError (exit 5) if a maintenance has started since the first inspection, before the lease was taken. */
-export function refuseNewMaintenance({ target, progress }: DeploymentRun, { facts }: HostInspectionResults): void {
+export function refuseNewMaintenance({ target, progress }: DeploymentRun, { facts }: LabInspection): void {
   const node = findMaintenance(facts, target.hosts)?.node
   if (node === undefined || node === progress.maintenance?.node || !facts.has(node)) return
   const what = `${node} has just gone into maintenance`
@@ -165,7 +163,7 @@ export function refuseClusterChangesInMaintenance(run: DeploymentRun, comparison
   const { maintenance } = run.progress
   if (maintenance === undefined || maintenance.isDeclaredLost) return
   const { node } = maintenance
-  const groups = [before, target].flatMap(listRenderedAvailabilityGroups).filter((group) => isVpnOfNode(group, node))
+  const groups = [before, target].flatMap(listRenderedGroups).filter((group) => isVpnOfNode(group, node))
   const services = new Set([
     ...groups.map(({ id }) => id.split('.')[0]),
     ...run.renderers.filter((renderer) => renderer.cluster !== undefined).map(({ service }) => service),

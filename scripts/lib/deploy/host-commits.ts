@@ -13,10 +13,7 @@ import { inflect } from '../../../renderers/shared/words.ts'
 import { groupByKey } from '../../../renderers/shared/collections.ts'
 import { collectWrittenHosts } from './step-writes.ts'
 
-export type HostOwnershipCheckRequest = Pick<
-  DeployRequest,
-  'target' | 'apply' | 'report' | 'isInHistory' | 'isShallowClone'
->
+export type OwnershipRequest = Pick<DeployRequest, 'target' | 'apply' | 'report' | 'isInHistory' | 'isShallowClone'>
 
 /** The commit deployed on a host. */
 export interface HostDeployedCommit {
@@ -59,7 +56,7 @@ export async function planHostCommits(
  */
 export async function refuseStaleGitCheckout(
   facts: LabFacts,
-  { target, apply, report, isInHistory, isShallowClone }: HostOwnershipCheckRequest,
+  { target, apply, report, isInHistory, isShallowClone }: OwnershipRequest,
   pullAdvice = 'run "git pull" and deploy again; to roll back deliberately: quorate deploy --apply --at HEAD',
 ): Promise<void> {
   if (isInHistory === undefined) return

@@ -5,10 +5,10 @@ import { inflect, pluralize } from '../../../renderers/shared/words.ts'
 import { groupByKey, unique, sortedEntries, omitUndefined, unlessEmpty } from '../../../renderers/shared/collections.ts'
 import type { Step } from '../rollout/rollout.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
-import type { DeploymentRunProgress, DeploymentOutcomeInput } from '../engine/run.ts'
+import type { RunProgress, DeploymentOutcomeInput } from '../engine/run.ts'
 import type { OperationRecord } from '../hosts/operations/operation.ts'
 import { findOutdatedFiles, describeOutdatedHost } from '../hosts/state/assess.ts'
-import type { RolloutStepResult } from '../engine/step/step-result.ts'
+import type { StepResult } from '../engine/step/step-result.ts'
 import { changesGuestConfig } from './step-writes.ts'
 
 type Run = DeploymentOutcomeInput
@@ -77,26 +77,26 @@ function hostOutcomeFromSteps(run: Run, steps: readonly Step[], host: string, ou
 }
 
 /** Whether a step that wrote to the host is confirmed, and has not been rolled back. */
-export function hasConfirmedStepOnHost(progress: DeploymentRunProgress, host: string): boolean {
+export function hasConfirmedStepOnHost(progress: RunProgress, host: string): boolean {
   const steps = progress.rollout?.waves.flat().filter((step) => affectsHost(progress, step, host)) ?? []
   return steps.some((step) => stepStateOnHost(progress, step, host) === 'confirmed')
 }
 
 /** Whether the host's files depend on the step's result. One node writes a shared file on behalf of all nodes. */
-function affectsHost({ stepResults }: DeploymentRunProgress, { id, writes }: Step, host: string): boolean {
+function affectsHost({ stepResults }: RunProgress, { id, writes }: Step, host: string): boolean {
   const result = stepResults.get(id)
   if (result?.kind === 'undone' && Object.hasOwn(result.hosts, host)) return true
   return writes.some((write) => write.host === host && (write.changes.length > 0 || result?.kind !== 'confirmed'))
 }
 
-function stepStateOnHost(progress: DeploymentRunProgress, { id }: Step, host: string): StepState {
+function stepStateOnHost(progress: RunProgress, { id }: Step, host: string): StepState {
   const result = progress.stepResults.get(id)
   if (result === undefined || result.kind === 'not-started') return 'none'
   if (result.kind === 'confirmed') return progress.rollbackResults.get(id) ?? 'confirmed'
   return result.hosts[host]?.state ?? stateOfUndoneStep(result)
 }
 
-export function stateOfUndoneStep({ hosts }: Extract<RolloutStepResult, { kind: 'undone' }>): 'reverted' | 'unknown' {
+export function stateOfUndoneStep({ hosts }: Extract<StepResult, { kind: 'undone' }>): 'reverted' | 'unknown' {
   return Object.values(hosts).every(({ state }) => state === 'reverted') ? 'reverted' : 'unknown'
 }
 

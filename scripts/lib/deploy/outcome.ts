@@ -3,7 +3,7 @@ import { leftoverFileCommand } from '../bundle/leftover-files.ts'
 import { isFileMissing } from '../hosts/state/assess.ts'
 import { groupByKey, omitUndefined, unlessEmpty } from '../../../renderers/shared/collections.ts'
 import type { Step, Rollout } from '../rollout/rollout.ts'
-import type { DeploymentRunProgress, DeploymentOutcomeInput } from '../engine/run.ts'
+import type { RunProgress, DeploymentOutcomeInput } from '../engine/run.ts'
 import { buildJournalctlCommands } from '../engine/after-failure/journal-commands.ts'
 import {
   operationId,
@@ -15,7 +15,7 @@ import { isHostSelectedByOnlyOption, abbreviateHostList } from '../hosts/host-se
 import type {
   DeployOutcome,
   RolloutStepOutcome,
-  RunFailureWithExitCode,
+  RunFailure,
   OperationOutcome,
   HostPackageInstallOutcome,
 } from '../engine/outcome.ts'
@@ -43,7 +43,7 @@ const confirmedStepDetails = {
 }
 
 /** Builds the outcome per host and per step, using only what was observed. */
-export function buildDeploymentOutcome(run: DeploymentOutcomeInput, end: RunFailureWithExitCode | null): DeployOutcome {
+export function buildDeploymentOutcome(run: DeploymentOutcomeInput, end: RunFailure | null): DeployOutcome {
   const { target, progress, apply } = run
   const { checks, stepResults, rollout, repairedUnits } = progress
   const steps = rollout?.waves.flat() ?? []
@@ -84,12 +84,12 @@ export function buildDeploymentOutcome(run: DeploymentOutcomeInput, end: RunFail
   })
 }
 
-function remainsApplied({ stepResults, rollbackResults }: DeploymentRunProgress, id: number): boolean {
+function remainsApplied({ stepResults, rollbackResults }: RunProgress, id: number): boolean {
   return stepResults.get(id)?.kind === 'confirmed' && !rollbackResults.has(id)
 }
 
 /** The files that quorate stopped managing in a confirmed step, and that remain on their hosts. */
-function listReleasedFiles(progress: DeploymentRunProgress, steps: readonly Step[]): DeployOutcome['left'] {
+function listReleasedFiles(progress: RunProgress, steps: readonly Step[]): DeployOutcome['left'] {
   const changes = steps.filter(({ id }) => remainsApplied(progress, id)).flatMap(listChangesOfStep)
   return changes.flatMap(({ host, path, stays, leftover }) => {
     if (leftover !== 'certain') return stays === true ? [{ host, path }] : []
@@ -109,7 +109,7 @@ function stepOutcome({ apply, progress }: DeploymentOutcomeInput, { id }: Step):
   return omitUndefined({ id, outcome, detail: result.why, faults: unlessEmpty(result.faults), ha })
 }
 
-export function estimateRemainingRun({ operations }: DeploymentRunProgress, rollout: Rollout): DurationEstimate {
+export function estimateRemainingRun({ operations }: RunProgress, rollout: Rollout): DurationEstimate {
   const pending = operations.listRecords().filter(({ status }) => status === 'not-started')
   return estimateRunDuration(pending, rollout)
 }
@@ -156,7 +156,7 @@ function listPackageOutcomes(run: DeploymentOutcomeInput): readonly HostPackageI
 }
 
 /** Returns the units that no step has started on the host. Only confirmed steps count, unless they were rolled back. */
-export function findUnstartedUnits(progress: DeploymentRunProgress, host: string, units: readonly string[]): string[] {
+export function findUnstartedUnits(progress: RunProgress, host: string, units: readonly string[]): string[] {
   const started = new Set<string>()
   for (const { id, writes } of progress.rollout?.waves.flat() ?? []) {
     if (progress.stepResults.get(id)?.kind !== 'confirmed' || progress.rollbackResults.get(id) === 'reverted') continue

@@ -7,7 +7,7 @@ import type { LabFacts, HostFacts } from '../hosts/state/facts.ts'
 import type { DeploymentRun } from '../engine/run.ts'
 import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
 import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
-import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
+import { listRenderedGroups } from '../bundle/list-groups.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { FailureError } from '../failure.ts'
 import { keepServicesAtOldRevision } from '../rollout/steps/withheld-changes.ts'
@@ -18,7 +18,7 @@ import {
   addAssumedServiceParts,
   markGroupChangesAppliedByHand,
   markKeptFileSecretsUpToDate,
-  findUnmanagedRunningServiceParts,
+  findRunningParts,
 } from '../hosts/state/assumed-state.ts'
 import { readLiveGuestSettings } from '../hosts/state/guest-options.ts'
 import { fileSerialNumbersByPath } from '../hosts/state/survey.ts'
@@ -130,7 +130,7 @@ async function planDeployment(unrestricted: DeploymentRun, inspected: LabFacts):
   run.progress.adopted = comparison.adopted
   await refuseIfPreflightCheckFails('files', { run, comparison }, checks)
 
-  const running = await findUnmanagedRunningServiceParts(run.session, comparison.facts, run.target)
+  const running = await findRunningParts(run.session, comparison.facts, run.target)
   const plannerInput = toPlannerInput(run, comparison, running)
   const target = await addUsersOfChangingGuests(run, facts, comparison)
   const { upToDateFiles } = comparison.assessment
@@ -195,7 +195,7 @@ async function planRolloutWithLiveGuests(run: DeploymentRun, input: RolloutPlann
 async function planRolloutToCheck(run: DeploymentRun, input: RolloutPlannerInput) {
   const safe = await run.progress.checks.attempt(() => planSafeRolloutOrThrow(run, input))
   if (safe !== undefined) return safe
-  const groups = [input.before, input.after].flatMap((rendering) => listRenderedAvailabilityGroups(rendering))
+  const groups = [input.before, input.after].flatMap((rendering) => listRenderedGroups(rendering))
   const acceptOutage = [...run.acceptOutage, ...groups.map(({ id }) => id)]
   try {
     return planSafeRolloutOrThrow({ ...run, acceptOutage }, input)

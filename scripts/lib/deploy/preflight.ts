@@ -12,7 +12,7 @@ import {
 } from '../proxmox/cluster/plan-membership.ts'
 import { refuseReinstalledClusterNode } from '../proxmox/cluster/check-node-replacement.ts'
 import { refuseDisabledAdoptedUnits } from '../hosts/state/adopted.ts'
-import { rebuildDeployedStateFromManifests } from '../hosts/state/deployed-rendering.ts'
+import { rebuildDeployedState } from '../hosts/state/deployed-rendering.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
 import {
@@ -22,7 +22,7 @@ import {
 } from '../engine/step/access/deployer-logins.ts'
 import { refuseStepsThatCephCannotSpare } from '../engine/ceph-gate.ts'
 import type { RolloutPlannerInput } from '../engine/plan-or-refuse.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun } from '../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import { refuseLockstepWithoutStoppedGuests } from '../engine/stopped-guests.ts'
 import { listOpenWork } from '../hosts/open-work/list.ts'
 import { refuseOpenWork, type ChangingCommand } from '../hosts/open-work/rules.ts'
@@ -36,7 +36,7 @@ import { refuseFirewallBlockingLabTraffic } from './refusals/blocked-traffic.ts'
 import { refuseOutageOfMovedGuests, refuseUnacceptedOutageRisks } from './refusals/outages.ts'
 import { refuseUnsafePassthrough, refuseMissingGuestBridges, checkGuestPaths } from './refusals/node-resources.ts'
 import { refuseRepeatedFailure } from './refusals/repeated-failure.ts'
-import { refuseStaleGitCheckout, type HostOwnershipCheckRequest } from './host-commits.ts'
+import { refuseStaleGitCheckout, type OwnershipRequest } from './host-commits.ts'
 import {
   refuseDiskProblems,
   refuseGuestHardwareConflict,
@@ -57,7 +57,7 @@ import { collectWrittenHosts } from './step-writes.ts'
 /** What the checks of each stage are given. */
 interface PreflightContexts {
   readonly ownership: {
-    readonly request: HostOwnershipCheckRequest
+    readonly request: OwnershipRequest
     readonly facts: LabFacts
     /** What to do about a clone that is behind the hosts. Defaults to the advice for `deploy`. */
     readonly pullAdvice?: string
@@ -82,7 +82,7 @@ type PreflightCheck<Context> = (context: Context) => Promise<Context | void> | v
 const preflightChecks: { [Stage in keyof PreflightContexts]: readonly PreflightCheck<PreflightContexts[Stage]>[] } = {
   ownership: [
     // Refuses hosts that belong to another lab.
-    ({ request, facts }) => void rebuildDeployedStateFromManifests(request.target.lab, facts.values()),
+    ({ request, facts }) => void rebuildDeployedState(request.target.lab, facts.values()),
     ({ request: { target, apply }, facts, command }) => {
       if (command !== null) refuseOpenWork(listOpenWork(facts, target), { command, apply })
     },
@@ -119,7 +119,7 @@ const preflightChecks: { [Stage in keyof PreflightContexts]: readonly PreflightC
     ({ run, comparison }) => refuseUnacceptedOutageRisks(run, comparison),
     ({ run, state }) => {
       refuseGuestStorageMismatch(state)
-      reportDeploymentWarningsOnce(run, refuseGuestHardwareConflict(state))
+      reportWarningsOnce(run, refuseGuestHardwareConflict(state))
     },
     ({ run, state }) => refuseMissingGuestBridges(run, state),
     ({ run, state }) => checkGuestPaths(run, state),
@@ -152,7 +152,7 @@ export async function refuseIfPreflightCheckFails<Stage extends keyof PreflightC
 async function refuseLeavingCephNodes(run: DeploymentRun, facts: LabFacts): Promise<void> {
   const hosts = [...facts.values()]
   if (hosts.every(({ ceph }) => ceph === undefined)) return
-  const deployed = rebuildDeployedStateFromManifests(run.target.lab, hosts)
+  const deployed = rebuildDeployedState(run.target.lab, hosts)
   const leaving = listRemovedClusterMembers(deployed, run.target, run.renderers, facts)
   await refuseRemovingNodesWithCephDaemons(run.session, hosts, leaving, 'leave the cluster')
 }

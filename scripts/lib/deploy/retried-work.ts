@@ -1,6 +1,6 @@
 /** Finds the work that a step of this run may have to correct before it can succeed. Pure. */
 import type { FileChange } from '../bundle/compare.ts'
-import type { LabRendering, ServicePartManifest } from '../bundle/rendering.ts'
+import type { LabRendering, PartManifest } from '../bundle/rendering.ts'
 import { groupByKey, unique, filterValues } from '../../../renderers/shared/collections.ts'
 import { isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
 import { planQuorumDeviceSetup } from '../proxmox/cluster/quorum-device.ts'
@@ -56,19 +56,19 @@ export function findPartsAwaitingPackages(
   return waitingParts
 }
 
-function lacksPackages({ missing, isUncreated }: HostFacts, { needs }: ServicePartManifest): boolean {
+function lacksPackages({ missing, isUncreated }: HostFacts, { needs }: PartManifest): boolean {
   return Object.values(needs.packages).some((path) => isUncreated === true || missing.includes(path))
 }
 
 /** The names of the part's packages, of their programs, and of the units that it controls. */
-function listProvidedNames({ needs, files }: ServicePartManifest): readonly string[] {
+function listProvidedNames({ needs, files }: PartManifest): readonly string[] {
   const units = files.flatMap(({ onChange }) => onChange.acts.flatMap((act) => ('unit' in act ? [act.unit] : [])))
   const programs = Object.values(needs.packages).map((path) => path.slice(path.lastIndexOf('/') + 1))
   return [...Object.keys(needs.packages), ...programs, ...units]
 }
 
 /** A part may use a package that only another part lists, as a site does that reloads its web server. */
-function mentionsAny({ files, check, probe }: ServicePartManifest, names: readonly string[]): boolean {
+function mentionsAny({ files, check, probe }: PartManifest, names: readonly string[]): boolean {
   const text = JSON.stringify([files.map(({ path, onChange }) => [path, onChange.acts]), check, probe])
   return text.split(/[^\w.@+-]+/).some((word) => names.includes(word) || names.includes(word.replace(/\.service$/, '')))
 }

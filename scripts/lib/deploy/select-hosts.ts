@@ -2,7 +2,7 @@
 import type { LabRendering } from '../bundle/rendering.ts'
 import { loadHostsFromEarlierRevisions } from '../bundle/revisions/previous-hosts.ts'
 import type { DeployRequest } from '../engine/request.ts'
-import { listHostsWithManagedFiles, addEmptyBundlesForRemovedNodes } from '../hosts/state/removals.ts'
+import { listHostsWithManagedFiles, addRemovedNodes } from '../hosts/state/removals.ts'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { listRenderedFileChanges } from '../bundle/compare.ts'
 import { lastDeployedCommitGitRef } from '../bundle/revisions/git.ts'
@@ -30,7 +30,7 @@ export async function selectHostsToDeploy(refs: DeploymentGitRefs, cells: readon
   const commits = { commit: uncommitted ? null : commit, head, deployed, unfinished }
   const earlier = git && (await loadHostsFromEarlierRevisions(revisionRequest, git, commits, rendering.hosts))
   const previous = earlier?.all ?? {}
-  const wholeLab = addEmptyBundlesForRemovedNodes(rendering, previous)
+  const wholeLab = addRemovedNodes(rendering, previous)
   return {
     wholeLab,
     target: cells.length === 0 ? wholeLab : await selectCells({ ...refs, unfinished }, wholeLab, cells),

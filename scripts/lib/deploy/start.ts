@@ -6,10 +6,10 @@ import { predictFactsAfterNodeRemoval } from '../proxmox/cluster/check-node-repl
 import { dedupeFilesSharedByPmxcfs } from '../hosts/state/pmxcfs-sharing.ts'
 import { describeGuestChangeNeedingRestart } from '../hosts/state/guest-options.ts'
 import { findSelectedUnitBootProblems } from '../hosts/state/boot-units.ts'
-import type { LockedDeploymentRun, DeploymentRun } from '../engine/run.ts'
+import type { LockedRun, DeploymentRun } from '../engine/run.ts'
 import { hostReadinessChecks, refuseUnreachableHosts } from '../hosts/state/readiness.ts'
 import { inspectHostsConcurrently, inspectLabHosts } from '../hosts/state/survey.ts'
-import { addUncreatedGuestsToHostSurvey } from '../proxmox/guests/missing-guests.ts'
+import { addUncreatedGuests } from '../proxmox/guests/missing-guests.ts'
 import { skipStoppedGuests } from '../engine/stopped-guests.ts'
 import { listGuestsWithRecordedFiles } from '../hosts/state/guest-files.ts'
 import { hostsToInspect } from '../bundle/select-hosts.ts'
@@ -56,7 +56,7 @@ function reportHostStates({ apply, report, target }: DeploymentRun, hosts: reado
 }
 
 /** Takes over from a killed run. Throws a FailureError if the facts under the lease show that the run must not start. */
-export function withLockedRun<T>(run: DeploymentRun, work: (run: LockedDeploymentRun) => Promise<T>): Promise<T> {
+export function withLockedRun<T>(run: DeploymentRun, work: (run: LockedRun) => Promise<T>): Promise<T> {
   const inspectHosts = () => inspectAndCheckHosts(run, 'again', uncollectedChecks)
   const inspect = async () => ({ facts: await inspectHosts() })
   const options = { known: run.progress.facts, inspect, ifTimerPending: 'wait', fence: listRunHosts(run) } as const
@@ -86,7 +86,7 @@ async function inspectAndCheckHosts(run: DeploymentRun, time: 'first' | 'again',
   const without = listSkippedHosts(run)
   refuseUnreachableRestoredGuests(run, all)
   const excused = { ...all, facts: excuseRecreatedGuests(run, all.facts) }
-  const existing = addUncreatedGuestsToHostSurvey(excused, { ...run, without, previousRoutes })
+  const existing = addUncreatedGuests(excused, { ...run, without, previousRoutes })
   const inspection = time === 'first' ? await skipStoppedGuests(run, existing, without) : existing
   const count = (facts: LabFacts) => dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).length
   const driftCount = count(inspection.facts)

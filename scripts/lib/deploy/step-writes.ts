@@ -1,7 +1,7 @@
 /** What the steps of a rollout write, and where. Pure. */
 import type { LabRendering } from '../bundle/rendering.ts'
-import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
-import { findBundleFileByPath } from '../hosts/state/bundle-lookup.ts'
+import { formatWithPlaceholders } from '../bundle/text.ts'
+import { findBundleFile } from '../hosts/state/bundle-lookup.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import type { FileChange } from '../bundle/compare.ts'
 import { isConfigOfGuest } from '../../../renderers/shared/guests/config-path.ts'
@@ -25,6 +25,6 @@ export function changesGuestConfig({ writes }: Pick<Step, 'writes'>, vmid: numbe
 /** Returns the contents of a file if the lab deploys it, or else null. */
 export function plannedFileText({ hosts, contents }: LabRendering, host: string, path: string): string | null {
   const bundle = hosts[host]
-  const file = bundle === undefined ? null : findBundleFileByPath(bundle, path)
-  return file === null ? null : formatTextWithPlaceholderNames(contents[file.content] ?? [])
+  const file = bundle === undefined ? null : findBundleFile(bundle, path)
+  return file === null ? null : formatWithPlaceholders(contents[file.content] ?? [])
 }

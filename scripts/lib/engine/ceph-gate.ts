@@ -1,16 +1,16 @@
 /** Applies Ceph's gate to a deployment. The cluster decides which nodes are members, whatever the lab says. */
 import pLimit from 'p-limit'
 import { nothingChangedMessage } from '../failure.ts'
-import { mergeSameHostStepsInWave, type MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
+import { mergeSameHostStepsInWave, type MergedStep } from '../rollout/steps/merge-steps.ts'
 import { compareCephWithLab, findDeclaredCephCluster, listCephCandidates } from '../proxmox/ceph/lab-file.ts'
-import { findObstaclesToStoppingCephNodes, type CephAcceptance } from '../proxmox/ceph/may-stop.ts'
+import { findCephObstacles, type CephAcceptance } from '../proxmox/ceph/may-stop.ts'
 import { readCephCluster, type CephReading } from '../proxmox/ceph/read-cluster.ts'
 import { cephRefusal, cephReturnSeconds, createCephStepGuard, type CephStepGuard } from '../proxmox/ceph/step-guard.ts'
 import { findCephFootprint, findCephNodesTouchedByStep } from '../proxmox/ceph/touched-nodes.ts'
 import { refuseIfStopped } from '../hosts/stop.ts'
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import type { RolloutState } from './step/rollout-state.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun, type LockedDeploymentRun } from './run.ts'
+import { reportWarningsOnce, type DeploymentRun, type LockedRun } from './run.ts'
 
 /** How long a step waits for Ceph to recover from an earlier one. Proxmox VE's own rolling restart waits as long. */
 const recoverySeconds = 600
@@ -32,16 +32,16 @@ export async function refuseStepsThatCephCannotSpare(run: DeploymentRun, state: 
   const touchedNodes = createTouchedNodeFinder(run, state, reading)
   const sets = state.rollout.waves.flatMap(mergeSameHostStepsInWave).map(touchedNodes)
   for (const touched of new Map(sets.filter(({ length }) => length > 0).map((set) => [set.join(), set])).values()) {
-    const obstacles = await findObstaclesToStoppingCephNodes(run.session, reading, touched, acceptance(run))
+    const obstacles = await findCephObstacles(run.session, reading, touched, acceptance(run))
     if (obstacles.length === 0) continue
     const refusal = cephRefusal(touched, obstacles, nothingChangedMessage)
     if (!run.progress.isRollback) throw refusal
-    reportDeploymentWarningsOnce(run, [`${refusal.failure.what}. The run continues because it is a rollback`])
+    reportWarningsOnce(run, [`${refusal.failure.what}. The run continues because it is a rollback`])
   }
 }
 
 export type CephStepScheduler = (
-  step: MergedRolloutStep,
+  step: MergedStep,
   execute: (guard?: CephStepGuard) => Promise<boolean>,
 ) => Promise<boolean>
 
@@ -49,7 +49,7 @@ export type CephStepScheduler = (
  * Runs the steps that touch Ceph one at a time, because Ceph's answer does not cover a node that another step is about
  * to interrupt. `execute` returns whether the step was confirmed.
  */
-export function createCephStepScheduler(run: LockedDeploymentRun, state: RolloutState): CephStepScheduler {
+export function createCephStepScheduler(run: LockedRun, state: RolloutState): CephStepScheduler {
   const reading = run.progress.ceph
   if (reading === undefined || reading.kind === 'none') return (_, execute) => execute()
   const touchedNodes = createTouchedNodeFinder(run, state, reading)
@@ -83,7 +83,7 @@ export function createCephStepScheduler(run: LockedDeploymentRun, state: Rollout
 
 function createTouchedNodeFinder(run: DeploymentRun, state: RolloutState, reading: CephReading) {
   const footprint = findCephFootprint(reading, listCephCandidates(run.target, state.facts), run.target)
-  return (step: MergedRolloutStep) =>
+  return (step: MergedStep) =>
     findCephNodesTouchedByStep(step, footprint, { target: state.target, renderers: run.renderers })
 }
 
@@ -94,7 +94,7 @@ function acceptance({ acceptOutage, acceptCephCheck = [], target }: DeploymentRu
 
 function reportDifferencesFromLab(run: DeploymentRun, reading: CephReading): void {
   const { warnings, snippets } = compareCephWithLab(reading, run.target)
-  reportDeploymentWarningsOnce(run, warnings)
+  reportWarningsOnce(run, warnings)
   const { progress } = run
   const others = (progress.notices?.snippets ?? []).filter(({ file }) => !snippets.some((each) => each.file === file))
   if (snippets.length > 0) progress.notices = { ...progress.notices, snippets: [...others, ...snippets] }

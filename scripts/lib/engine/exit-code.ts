@@ -2,28 +2,28 @@
  * Determines the exit code and message of a failed run: 3 if everything is as before, 4 if an administrator must check
  * first.
  */
-import { mergeSameHostStepsInWave, type MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
+import { mergeSameHostStepsInWave, type MergedStep } from '../rollout/steps/merge-steps.ts'
 import { listIrreversibleChanges } from '../rollout/steps/rollback.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import type { Failure } from '../failure.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
-import type { RunFailureWithExitCode } from './outcome.ts'
+import type { RunFailure } from './outcome.ts'
 import type { RolloutState } from './step/rollout-state.ts'
-import type { RolloutStepResult, FailedStepResult } from './step/step-result.ts'
-import type { DeploymentRunProgress } from './run.ts'
+import type { StepResult, FailedStepResult } from './step/step-result.ts'
+import type { RunProgress } from './run.ts'
 
 export interface RolloutFailure {
   /** The step that failed, or null if the failure occurred between steps. */
   readonly step: number | null
-  readonly runFailure: RunFailureWithExitCode
+  readonly runFailure: RunFailure
   /** Why confirmed steps must not be rolled back now. Absent if they may be. */
   readonly rollbackBlocker?: string
 }
 
 /** Builds the failure for a step that was not confirmed or that left HA disarmed. */
-export function stepResultToRolloutFailure(step: MergedRolloutStep, result: RolloutStepResult): RolloutFailure {
+export function stepResultToRolloutFailure(step: MergedStep, result: StepResult): RolloutFailure {
   const runFailure = result.kind === 'confirmed' ? null : stepExitInfo(step, result)
-  if (result.ha?.kind !== 'disarmed') return { step: step.id, runFailure: runFailure as RunFailureWithExitCode }
+  if (result.ha?.kind !== 'disarmed') return { step: step.id, runFailure: runFailure as RunFailure }
   // If HA is left disarmed, an administrator must check first, whatever the step's result.
   const failure = describeHaLeftDisarmed(step.id, result.ha.failure, runFailure?.failure)
   const rollbackBlocker = 'nothing else is changed until HA is known to be armed'
@@ -41,7 +41,7 @@ function describeHaLeftDisarmed(step: number, haFailure: Failure, stepFailure: F
   }
 }
 
-function stepExitInfo({ ids, parts, writes }: MergedRolloutStep, result: FailedStepResult): RunFailureWithExitCode {
+function stepExitInfo({ ids, parts, writes }: MergedStep, result: FailedStepResult): RunFailure {
   const where = `${inflect(ids, 'step')} ${ids.join(', ')}, ${parts.join(', ')} on ${writes.map(({ host }) => host).join(', ')}`
   const cause = { code: result.code, what: result.why, where }
   if (result.kind === 'not-started')
@@ -77,7 +77,7 @@ export function adviseOnFailedActions(hosts: readonly string[]): string {
 export function addConcurrentStepFailures(
   failed: RolloutFailure,
   { rollout }: RolloutState,
-  { stepResults }: DeploymentRunProgress,
+  { stepResults }: RunProgress,
 ): RolloutFailure {
   const others = rollout.waves.flatMap(mergeSameHostStepsInWave).flatMap((step) => {
     const result = stepResults.get(step.id)
@@ -93,7 +93,7 @@ export function addConcurrentStepFailures(
 }
 
 /** The exit code and message of a run that is complete except for manual work. Returns null if there is none. */
-export function exitInfoForPendingManualSteps({ byHand = [] }: Rollout): RunFailureWithExitCode | null {
+export function exitInfoForPendingManualSteps({ byHand = [] }: Rollout): RunFailure | null {
   if (byHand.length === 0) return null
   const failure: Failure = {
     code: 'manual-action-needed',
@@ -106,11 +106,11 @@ export function exitInfoForPendingManualSteps({ byHand = [] }: Rollout): RunFail
 }
 
 /** Appends `status` to the failure's description of the current state, and keeps the exit code. */
-export function appendStatus({ failure, exit }: RunFailureWithExitCode, status: string): RunFailureWithExitCode {
+export function appendStatus({ failure, exit }: RunFailure, status: string): RunFailure {
   return { failure: { ...failure, now: `${failure.now}; ${status}` }, exit }
 }
 
 /** Appends `status` and sets exit code 4, because changes remain that an administrator must check. */
-export function requireAdminCheck(runFailure: RunFailureWithExitCode, status: string): RunFailureWithExitCode {
+export function requireAdminCheck(runFailure: RunFailure, status: string): RunFailure {
   return { ...appendStatus(runFailure, status), exit: 4 }
 }

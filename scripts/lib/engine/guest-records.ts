@@ -19,7 +19,7 @@ import {
   listGuestVmids,
   summarizeGuestFiles,
 } from '../hosts/state/guest-files.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun } from './run.ts'
+import { reportWarningsOnce, type DeploymentRun } from './run.ts'
 import type { RolloutState } from './step/rollout-state.ts'
 
 type NodeUpdate = (GuestFilesUpdate | VolumeRecordUpdate) & { readonly node: string }
@@ -73,7 +73,7 @@ export async function writeGuestRecords(run: DeploymentRun, updates: readonly No
       await writeGuestFiles(run.session, node, onNode)
     } catch (error) {
       const vmids = abbreviateHostList(unique(onNode.map(({ vmid }) => String(vmid))))
-      reportDeploymentWarningsOnce(run, [
+      reportWarningsOnce(run, [
         `${node} could not record the files of guest ${vmids} (${reasonOf(error)}); until a later deployment does, the pending changes of a stopped guest may be wrong, and a detached disk must be attached by hand`,
       ])
     }

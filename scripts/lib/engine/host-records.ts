@@ -3,14 +3,14 @@ import pLimit from 'p-limit'
 import { canonicalJson } from '../bundle/canonical.ts'
 import type { HostConfigBundle } from '../bundle/rendering.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
-import { isCoManagedFile, currentCoManagedFileOnHost } from '../hosts/state/shared-entries.ts'
+import { isCoManagedFile, liveCoManagedFile } from '../hosts/state/shared-entries.ts'
 import { isFileUpToDate, highestDeployedSerialNumbers } from '../hosts/state/assess.ts'
 import type { HostFacts, LabFacts } from '../hosts/state/facts.ts'
 import type { Session } from '../hosts/session.ts'
 import { uploadAndStageHostFiles } from '../hosts/client/stage.ts'
 import { maxConcurrentHosts, inspectHostsConcurrently } from '../hosts/state/survey.ts'
 import { buildDesiredFile, type DesiredFile } from '../hosts/state/desired-file.ts'
-import { pruneOldFileGenerations, recordUnchangedGeneration } from '../hosts/client/generation.ts'
+import { pruneGenerations, recordUnchangedGeneration } from '../hosts/client/generation.ts'
 import { mapValues } from '../../../renderers/shared/collections.ts'
 import { formatGenerationName } from './step/job.ts'
 import type { DeploymentRun } from './run.ts'
@@ -106,7 +106,7 @@ function findUnrecordedFiles(state: RolloutState, fact: HostFacts, bundle: HostC
       unrecorded.push(kept)
       continue
     }
-    const live = currentCoManagedFileOnHost(state.facts, fact.host, file)
+    const live = liveCoManagedFile(state.facts, fact.host, file)
     const wanted = buildDesiredFile(state.target, file, state.secrets, state.serials, live)
     if (isFileUpToDate(fact, wanted)) unrecorded.push(wanted)
   }
@@ -124,5 +124,5 @@ async function pruneOldGenerations(session: Session, host: string, { generations
   const isSameRun = (name: string, other: string) => name.slice(0, 6) === other.slice(0, 6)
   const last = names.findLast((name) => !isSameRun(name, current)) ?? current
   const keep = names.filter((name) => isSameRun(name, current) || isSameRun(name, last))
-  await pruneOldFileGenerations(session, host, { keep: [...keep, current] })
+  await pruneGenerations(session, host, { keep: [...keep, current] })
 }

@@ -2,11 +2,11 @@
 import type { CollectedChecks } from '../hosts/operations/checks.ts'
 import type { Operation, OperationDescription } from '../hosts/operations/operation.ts'
 import type { RolloutState } from './step/rollout-state.ts'
-import type { DeploymentRun, LockedDeploymentRun } from './run.ts'
+import type { DeploymentRun, LockedRun } from './run.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 
 export interface LockedContext {
-  readonly run: LockedDeploymentRun
+  readonly run: LockedRun
 }
 
 export interface DeployContext extends LockedContext {
@@ -18,7 +18,7 @@ export type DeployOperation = Operation<DeployContext>
 
 export interface ResumeInput {
   /** Has `keepLease` only if it holds the lease. */
-  readonly run: DeploymentRun & Partial<Pick<LockedDeploymentRun, 'keepLease'>>
+  readonly run: DeploymentRun & Partial<Pick<LockedRun, 'keepLease'>>
   readonly facts: LabFacts
 }
 

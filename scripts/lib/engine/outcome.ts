@@ -12,7 +12,7 @@ import type { AdoptedExistingFile } from '../hosts/state/adopted.ts'
 import type { ManualFileEditDiff } from '../hosts/state/manual-edits.ts'
 
 /** Why a run ended early. */
-export interface RunFailureWithExitCode {
+export interface RunFailure {
   readonly failure: Failure
   readonly exit: ExitCode
 }

@@ -1,18 +1,18 @@
 /** Runs the planner with what only the hosts can tell, and turns its refusals into a failure. */
 import type { FileChange } from '../bundle/compare.ts'
-import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
+import { listRenderedGroups } from '../bundle/list-groups.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { refused } from '../failure.ts'
-import { planRollout, type RolloutPlannerResult } from '../rollout/plan.ts'
+import { planRollout, type PlannerResult } from '../rollout/plan.ts'
 import type { PlannerOptions } from '../rollout/planner-options.ts'
 import { acceptAllOutagesHint } from '../rollout/refusals.ts'
-import type { RolloutPlanRefusal } from '../rollout/rollout.ts'
+import type { PlanRefusal } from '../rollout/rollout.ts'
 import { adviseToStart } from '../proxmox/guests/stopped-guests.ts'
 import { pmxcfsInstanceIdsByHost } from '../hosts/state/pmxcfs-sharing.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { resolveTransition } from '../rollout/steps/transition.ts'
-import { runProbesAndListFailures } from '../hosts/probe.ts'
+import { listProbeFailures } from '../hosts/probe.ts'
 import type { Session } from '../hosts/session.ts'
 import type { DeploymentRun } from './run.ts'
 import type { DeployRequest } from './request.ts'
@@ -40,7 +40,7 @@ export function observeHosts(
 export function planRolloutOnHosts(
   { renderers, deployLast: last, acceptOutage, without: lost, postponeRestarts = false }: PlanningRun,
   { before, after, changes, observed }: RolloutPlannerInput,
-): RolloutPlannerResult {
+): PlannerResult {
   return planRollout(before, after, changes, renderers, { last, acceptOutage, lost, postponeRestarts, ...observed })
 }
 
@@ -48,10 +48,10 @@ export function planRolloutOnHosts(
 export function planSafeRolloutOrThrow(
   request: PlanningRun & Pick<DeploymentRun, 'progress'>,
   input: RolloutPlannerInput,
-): Extract<RolloutPlannerResult, { readonly kind: 'rollout' }> {
+): Extract<PlannerResult, { readonly kind: 'rollout' }> {
   const result = planRolloutOnHosts(request, input)
   if (result.kind === 'rollout') return result
-  const members = listRenderedAvailabilityGroups(input.before)
+  const members = listRenderedGroups(input.before)
     .filter(({ id }) => result.refusals.some(({ group }) => group === id))
     .flatMap((group) => group.members.map(({ host }) => host))
   const starts = [...(request.progress.stoppedGuests ?? [])].flatMap(([name, guest]) =>
@@ -64,7 +64,7 @@ export function planSafeRolloutOrThrow(
 }
 
 /** Combines all --accept-outage hints into one command, because accepting only one of the outages would not help. */
-function describeAlternatives(refusals: readonly RolloutPlanRefusal[]): string {
+function describeAlternatives(refusals: readonly PlanRefusal[]): string {
   const alternatives = unique(refusals.flatMap(({ waysOut }) => waysOut))
   const acceptAllHint = acceptAllOutagesHint(refusals)
   if (acceptAllHint === null) return alternatives.join('; or ')
@@ -90,7 +90,7 @@ export async function findCompletedManualServiceChanges(
     if (hosts.length === 0) return []
     const transition = resolveTransition(before, after, service, renderers, without)
     if (transition.kind !== 'by-hand') return []
-    const faults = await Promise.all(hosts.map((host) => runProbesAndListFailures(host, session, [transition.done])))
+    const faults = await Promise.all(hosts.map((host) => listProbeFailures(host, session, [transition.done])))
     return faults.every((hostFailures) => hostFailures.length === 0) ? [service] : []
   })
   return (await Promise.all(checks)).flat()

@@ -6,7 +6,7 @@ import type { OperationDescription } from '../hosts/operations/operation.ts'
 import { createOperationRunner, type OperationRunner } from '../hosts/operations/runner.ts'
 import type { PackageInstallResult } from '../hosts/packages/install-packages.ts'
 import type { StoppedGuestWithChanges } from '../proxmox/guests/pending-changes.ts'
-import { mergeOldAndNewSshRoutes } from '../ssh/routes.ts'
+import { mergeSshRoutes } from '../ssh/routes.ts'
 import type { AdoptedExistingFile } from '../hosts/state/adopted.ts'
 import type { ManualFileEditDiff } from '../hosts/state/manual-edits.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
@@ -16,15 +16,15 @@ import { withHosts, type Hosts } from '../hosts/hosts.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import type { DeployOutcome } from './outcome.ts'
 import type { DeployRequest } from './request.ts'
-import type { RolloutStepContext } from './step/context.ts'
+import type { StepContext } from './step/context.ts'
 import type { StepResults } from './step/step-result.ts'
 
-export interface DeploymentRun extends DeployRequest, Hosts, RolloutStepContext {
-  readonly progress: DeploymentRunProgress
+export interface DeploymentRun extends DeployRequest, Hosts, StepContext {
+  readonly progress: RunProgress
 }
 
 /** A run that holds the lease and may write to the hosts. */
-export interface LockedDeploymentRun extends DeploymentRun, LeasedHosts {
+export interface LockedRun extends DeploymentRun, LeasedHosts {
   /** The hosts' facts, read after all other runs were locked out. */
   readonly facts: LabFacts
   /** Reads the hosts' facts again. Throws a FailureError if the run must not continue. */
@@ -37,7 +37,7 @@ export type DeploymentOutcomeInput = Pick<
   'target' | 'commit' | 'apply' | 'only' | 'without' | 'skipReasons' | 'progress'
 >
 
-export interface DeploymentRunProgress {
+export interface RunProgress {
   facts: LabFacts
   rollout: Rollout | null
   readonly checks: CollectedChecks
@@ -74,7 +74,7 @@ export interface DeploymentRunProgress {
 }
 
 export function withDeploymentRun<T>(request: DeployRequest, work: (run: DeploymentRun) => Promise<T>): Promise<T> {
-  const progress: DeploymentRunProgress = {
+  const progress: RunProgress = {
     facts: new Map(),
     rollout: null,
     checks: collectChecks(),
@@ -86,7 +86,7 @@ export function withDeploymentRun<T>(request: DeployRequest, work: (run: Deploym
     recorded: new Set(),
     installed: [],
   }
-  const routes = mergeOldAndNewSshRoutes(request.target, request.previousRoutes ?? {})
+  const routes = mergeSshRoutes(request.target, request.previousRoutes ?? {})
   return withHosts(routes, request, (hosts) => work({ ...request, ...hosts, progress }))
 }
 
@@ -96,7 +96,7 @@ function isWindingUp({ when, isRoutine }: OperationDescription): boolean {
 }
 
 /** Prints warnings and adds them to the outcome. Each warning is reported once, although a run repeats its checks. */
-export function reportDeploymentWarningsOnce(
+export function reportWarningsOnce(
   { progress, report }: Pick<DeploymentRun, 'progress' | 'report'>,
   warnings: readonly string[],
 ): void {

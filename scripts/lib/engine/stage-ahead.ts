@@ -4,12 +4,12 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import pLimit from 'p-limit'
-import type { MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
+import type { MergedStep } from '../rollout/steps/merge-steps.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
 import type { Session } from '../hosts/session.ts'
 import type { RolloutState } from './step/rollout-state.ts'
-import { prepareRolloutStep, type PreparedRolloutStep } from './step/job.ts'
+import { prepareRolloutStep, type StepJob } from './step/job.ts'
 import { discardStagedFiles, stageStepFiles, validateStepFiles } from './step/files/stage-step.ts'
 import type { ValidationResult } from './step/files/validate.ts'
 
@@ -18,18 +18,18 @@ export interface NextStepFileUploader {
    * Starts to upload the files of the `next` steps, if that is safe. `soaking` are the steps being monitored now, and
    * `state` is the rollout state after those have finished.
    */
-  prestage(state: RolloutState, soaking: readonly MergedRolloutStep[], next: readonly MergedRolloutStep[]): void
+  prestage(state: RolloutState, soaking: readonly MergedStep[], next: readonly MergedStep[]): void
   /**
    * Returns the job. If files were uploaded in advance and still match the job, the job is marked as already validated.
    */
-  claim(job: PreparedRolloutStep): Promise<PreparedRolloutStep>
+  claim(job: StepJob): Promise<StepJob>
   /** Discards the files that were uploaded in advance and that no step has used. */
   discardUnused(): Promise<void>
 }
 
 /** A step that was staged in advance. `validation` is null if staging or validation failed. */
 interface PrestagedStep {
-  readonly job: PreparedRolloutStep
+  readonly job: StepJob
   readonly validation: ValidationResult | null
 }
 
@@ -40,7 +40,7 @@ export function createNextStepFileUploader(session: Session): NextStepFileUpload
   const limit = pLimit(maxConcurrentSteps)
   const prestaged = new Map<number, Promise<PrestagedStep | null>>()
   let discarding: Promise<unknown> = Promise.resolve()
-  const prestage = async (state: RolloutState, step: MergedRolloutStep): Promise<PrestagedStep | null> => {
+  const prestage = async (state: RolloutState, step: MergedStep): Promise<PrestagedStep | null> => {
     // Errors are ignored here, because the step retries when it runs and reports them then.
     const job = await prepareRolloutStep(session, state, step).catch(() => null)
     if (job === null || !areFilesNewOrIntact(state, job)) return null
@@ -81,7 +81,7 @@ export function createNextStepFileUploader(session: Session): NextStepFileUpload
 }
 
 /** Whether the step's guests, its packages and the cluster of its nodes already exist. */
-function arePrerequisitesReady({ membershipPlan, facts }: RolloutState, { writes }: MergedRolloutStep): boolean {
+function arePrerequisitesReady({ membershipPlan, facts }: RolloutState, { writes }: MergedStep): boolean {
   const isReady = (fact?: HostFacts) => fact === undefined || (fact.isUncreated !== true && fact.missing.length === 0)
   return membershipPlan === null && writes.every(({ host }) => isReady(facts.get(host)))
 }
@@ -90,7 +90,7 @@ function arePrerequisitesReady({ membershipPlan, facts }: RolloutState, { writes
  * Whether each file is new or unchanged since its deployment. Any change to such a file before the step runs is
  * detected, even a change of mode. Files that all nodes share do not qualify, because they can change at any time.
  */
-function areFilesNewOrIntact({ facts }: RolloutState, { stages }: PreparedRolloutStep): boolean {
+function areFilesNewOrIntact({ facts }: RolloutState, { stages }: StepJob): boolean {
   return stages.every(({ host, files }) => {
     const intact = new Set(facts.get(host)?.managed.flatMap((file) => (file.intact === 'yes' ? [file.path] : [])))
     return files.every(
@@ -99,6 +99,6 @@ function areFilesNewOrIntact({ facts }: RolloutState, { stages }: PreparedRollou
   })
 }
 
-function hasSameStaging(a: PreparedRolloutStep, b: PreparedRolloutStep): boolean {
+function hasSameStaging(a: StepJob, b: StepJob): boolean {
   return isDeepStrictEqual([a.stages, a.checks], [b.stages, b.checks])
 }

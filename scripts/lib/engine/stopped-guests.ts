@@ -5,15 +5,15 @@ import { listPendingChanges } from '../proxmox/guests/pending-changes.ts'
 import { adviseToStart, findStoppedGuests, listUninspectedGroupMembers } from '../proxmox/guests/stopped-guests.ts'
 import { findRenamedOrMovedGuests } from '../hosts/state/guest-edits.ts'
 import { findOutdatedFiles } from '../hosts/state/assess.ts'
-import type { HostInspectionResults } from '../hosts/state/survey.ts'
-import type { DeploymentRun, LockedDeploymentRun } from './run.ts'
+import type { LabInspection } from '../hosts/state/survey.ts'
+import type { DeploymentRun, LockedRun } from './run.ts'
 
 /** Notes the stopped guests in the run's progress, and returns the inspection without them. */
 export async function skipStoppedGuests(
   run: DeploymentRun,
-  inspection: HostInspectionResults,
+  inspection: LabInspection,
   without: readonly string[],
-): Promise<HostInspectionResults> {
+): Promise<LabInspection> {
   const { session, target, progress } = run
   const { facts } = inspection
   const members = listUninspectedGroupMembers(target, inspection, without)
@@ -28,7 +28,7 @@ export async function skipStoppedGuests(
 }
 
 /** The guests were found before the lease. The plan would change one that runs now without restarting it. */
-export async function refuseStartedGuests({ session, target, facts, progress }: LockedDeploymentRun): Promise<void> {
+export async function refuseStartedGuests({ session, target, facts, progress }: LockedRun): Promise<void> {
   const names = [...(progress.stoppedGuests?.keys() ?? [])]
   const inspection = { facts, unreachable: new Map(), reachableErrors: new Map() }
   const { stopped } = await findStoppedGuests(session, target, inspection, names)

@@ -6,9 +6,9 @@ import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import { asFailure, FailureError, refused, reworded } from '../failure.ts'
 import type { Step } from '../rollout/rollout.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
-import type { MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
+import type { MergedStep } from '../rollout/steps/merge-steps.ts'
 import { typicalTime } from '../rollout/typical-times.ts'
-import type { GroupHealthCheckSpec } from '../hosts/groups/group-health.ts'
+import type { HealthCheckSpec } from '../hosts/groups/group-health.ts'
 import { probedMembersOnGuests } from '../hosts/groups/moved-members.ts'
 import {
   readStoppedDependants,
@@ -26,15 +26,15 @@ import type { LabRendering } from '../bundle/rendering.ts'
 import { buildRestartedGuestHealthCheck } from '../hosts/groups/host-health.ts'
 import { queryHostNetworkSockets } from '../hosts/client/inspection.ts'
 import { isStopped, queryGuestPower } from '../proxmox/guest-power.ts'
-import { findClusterGuestByVmid } from '../proxmox/guests.ts'
+import { findClusterGuest } from '../proxmox/guests.ts'
 import { addLiveStorageUsers } from '../proxmox/storage-users.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
-import type { RunFailureWithExitCode } from './outcome.ts'
+import type { RunFailure } from './outcome.ts'
 import { groupMembersOnReaddressedGuests } from './step/changed-guests.ts'
 import { buildGroupSpecs } from './step/group-specs.ts'
 import { markRolloutStepConfirmed, type RolloutState } from './step/rollout-state.ts'
 import { waitUntilGroupsStayHealthy } from './step/soak.ts'
-import { toNotStarted, type RolloutStepResult } from './step/step-result.ts'
+import { toNotStarted, type StepResult } from './step/step-result.ts'
 import { requireAdminCheck } from './exit-code.ts'
 import type { DeployContext, DeployOperation } from './operation-kind.ts'
 import type { DeploymentRun } from './run.ts'
@@ -43,10 +43,10 @@ const healthSeconds = 600
 
 /** `runFailure` is set if the step was confirmed, but what had to follow it has failed. */
 export type StepWrapper = (
-  step: MergedRolloutStep,
+  step: MergedStep,
   state: RolloutState,
-  execute: (step: MergedRolloutStep) => Promise<RolloutStepResult>,
-) => Promise<{ readonly result: RolloutStepResult; readonly runFailure?: RunFailureWithExitCode }>
+  execute: (step: MergedStep) => Promise<StepResult>,
+) => Promise<{ readonly result: StepResult; readonly runFailure?: RunFailure }>
 
 /**
  * Runs a step of the rollout, or of its rollback, between two operations that stop and start its dependants. They stay
@@ -87,7 +87,7 @@ export function describeServerRestart({ restarts = [], writes }: Pick<Step, 'res
   return { server: restarts[0] ?? '', node: writes[0]?.host ?? '' }
 }
 
-export function planDependantsStop(step: MergedRolloutStep): DeployOperation {
+export function planDependantsStop(step: MergedStep): DeployOperation {
   const { server, node } = describeServerRestart(step)
   const { dependants = [] } = step
   return {
@@ -113,7 +113,7 @@ export function planDependantsStop(step: MergedRolloutStep): DeployOperation {
   }
 }
 
-export function planDependantsStart(step: MergedRolloutStep): DeployOperation {
+export function planDependantsStart(step: MergedStep): DeployOperation {
   const { server, node } = describeServerRestart(step)
   return {
     kind: 'start-dependants',
@@ -140,8 +140,8 @@ export function planDependantsStart(step: MergedRolloutStep): DeployOperation {
 /** Says which dependants a failed run leaves stopped. */
 export async function addStoppedDependantsToFailure(
   { run, state }: DeployContext,
-  runFailure: RunFailureWithExitCode,
-): Promise<RunFailureWithExitCode> {
+  runFailure: RunFailure,
+): Promise<RunFailure> {
   const names = new Set<string>()
   for (const step of state.rollout.waves.flat()) {
     if (step.dependants === undefined || !run.progress.stepResults.has(step.id)) continue
@@ -155,7 +155,7 @@ export async function addStoppedDependantsToFailure(
 }
 
 /** The step as it runs while its dependants are down. The two operations check their groups instead. */
-function omitDependants(state: RolloutState, step: MergedRolloutStep): MergedRolloutStep {
+function omitDependants(state: RolloutState, step: MergedStep): MergedStep {
   const groups = listDependantGroups(state, step)
   const omit = (ids: readonly string[]) => ids.filter((id) => !groups.includes(id))
   const affects = step.affects.filter((host) => step.dependants?.includes(host) !== true)
@@ -163,7 +163,7 @@ function omitDependants(state: RolloutState, step: MergedRolloutStep): MergedRol
 }
 
 /** The groups that lose a member on another host than the server. */
-function listDependantGroups(state: RolloutState, step: MergedRolloutStep): readonly string[] {
+function listDependantGroups(state: RolloutState, step: MergedStep): readonly string[] {
   const { server } = describeServerRestart(step)
   const lost = new Set(step.interrupts.filter((id) => extractHostFromMemberId(id) !== server))
   return buildGroupSpecs(state, step.whole)
@@ -173,7 +173,7 @@ function listDependantGroups(state: RolloutState, step: MergedRolloutStep): read
 
 async function requireHealthy(
   { run, state }: DeployContext,
-  groups: readonly GroupHealthCheckSpec[],
+  groups: readonly HealthCheckSpec[],
   server: string,
   what: string,
 ): Promise<void> {
@@ -221,7 +221,7 @@ async function recordAndStopDependants(
   const tools = toTools(context)
   const lab = await addLiveStorageUsers(run.commands, run.target, (host) => !run.without.includes(host))
   const vmid = listStorageUsers(lab).find(({ name }) => name === server)?.vmid ?? 0
-  const live = await findClusterGuestByVmid(run.commands, node, vmid)
+  const live = await findClusterGuest(run.commands, node, vmid)
   if (live === undefined || isStopped(await queryGuestPower(run.commands, live))) return []
   const running = await listRunningDependants(tools, node, lab, [server], run.without)
   if (running.length === 0) return []
@@ -256,7 +256,7 @@ export async function startRecordedDependants(
 }
 
 /** quorate logs in only to the guests on which it manages files. */
-function listLoginChecks({ hosts }: LabRendering, guests: readonly Dependant[]): readonly GroupHealthCheckSpec[] {
+function listLoginChecks({ hosts }: LabRendering, guests: readonly Dependant[]): readonly HealthCheckSpec[] {
   return guests
     .filter(({ name }) => (hosts[name]?.parts ?? []).length > 0)
     .map(({ name }) => buildRestartedGuestHealthCheck(name, hosts[name]?.way.guest?.tool ?? 'pct', null))

@@ -3,13 +3,13 @@
  * after the first failure, or once the run has to stop.
  */
 import pLimit from 'p-limit'
-import { mergeSameHostStepsInWave, type MergedRolloutStep } from '../rollout/steps/merge-steps.ts'
+import { mergeSameHostStepsInWave, type MergedStep } from '../rollout/steps/merge-steps.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { StepSequence } from '../rollout/ordering/step-sequences.ts'
 import type { CephStepGuard } from '../proxmox/ceph/step-guard.ts'
 import type { DeployEvent } from '../hosts/event.ts'
 import { findStopReason, isStop, refuseIfStopped } from '../hosts/stop.ts'
-import { describeUnhealthyGroup, probeAvailabilityGroupHealth } from '../hosts/groups/group-health.ts'
+import { describeUnhealthyGroup, probeGroupHealth } from '../hosts/groups/group-health.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { asFailure } from '../failure.ts'
 import { retryOnConcurrentWrite } from './step/files/concurrent-writes.ts'
@@ -18,13 +18,13 @@ import { createCephStepScheduler } from './ceph-gate.ts'
 import { isQuorumAtRisk } from './step/deadline.ts'
 import { prepareRolloutStep } from './step/job.ts'
 import { buildGroupSpecs } from './step/group-specs.ts'
-import { reportDeploymentWarningsOnce, type LockedDeploymentRun } from './run.ts'
+import { reportWarningsOnce, type LockedRun } from './run.ts'
 import { executeRolloutStep } from './step/step.ts'
 import { markRolloutStepConfirmed, type RolloutState } from './step/rollout-state.ts'
-import { toNotStarted, type RolloutStepResult, type HostActionFailure } from './step/step-result.ts'
+import { toNotStarted, type StepResult, type HostActionFailure } from './step/step-result.ts'
 import type { StepWrapper } from './storage-dependants.ts'
 import { stepResultToRolloutFailure, addConcurrentStepFailures, type RolloutFailure } from './exit-code.ts'
-import type { RolloutStepContext } from './step/context.ts'
+import type { StepContext } from './step/context.ts'
 
 /** The number of steps that upload, activate or wait for their daemons. */
 export const maxBusySteps = 16
@@ -37,9 +37,9 @@ const maxRunningSteps = 64
  * runs around each step.
  */
 export async function executeRollout(
-  run: LockedDeploymentRun,
+  run: LockedRun,
   state: RolloutState,
-  beforeStep: (step: MergedRolloutStep) => Promise<RolloutState> = () => Promise.resolve(state),
+  beforeStep: (step: MergedStep) => Promise<RolloutState> = () => Promise.resolve(state),
   wrapStep: StepWrapper = async (step, _state, execute) => ({ result: await execute(step) }),
 ): Promise<RolloutFailure | null> {
   const limit = createStepLimit()
@@ -47,7 +47,7 @@ export async function executeRollout(
   // such step, and is re-armed before the next one.
   const mayHaveHa = state.membershipPlan !== null || [...state.facts.values()].some(({ ha }) => ha !== 'none')
   const quorumRiskLimit = pLimit(mayHaveHa ? 1 : maxBusySteps)
-  const prepareState = async (step: MergedRolloutStep, current: RolloutState) => ({
+  const prepareState = async (step: MergedStep, current: RolloutState) => ({
     ...(await beforeStep(step)),
     confirmedParts: current.confirmedParts,
   })
@@ -59,14 +59,14 @@ export async function executeRollout(
     if (failed === null || (isMereStop(failed) && !isMereStop(next))) failed = next
   }
   const scheduleForCeph = createCephStepScheduler(run, state)
-  const runStep = async (step: MergedRolloutStep, current: RolloutState, slot: WaveSlot): Promise<boolean> => {
+  const runStep = async (step: MergedStep, current: RolloutState, slot: WaveSlot): Promise<boolean> => {
     // A step that adds a group's last new members needs the whole group to be healthy. The step waits only for earlier
     // steps, so it cannot deadlock.
     if (step.completes.length > 0) await Promise.all(slot.earlierSteps)
     return scheduleForCeph(step, (ceph) => startStep(step, current, slot, ceph))
   }
   const startStep = async (
-    step: MergedRolloutStep,
+    step: MergedStep,
     current: RolloutState,
     { onActivated, onSoakStart }: WaveSlot,
     ceph?: CephStepGuard,
@@ -92,7 +92,7 @@ export async function executeRollout(
     return result.kind === 'confirmed'
   }
   const confirmedParts = new Set<string>()
-  const runWithinLimit = (step: MergedRolloutStep, current: RolloutState, slot: WaveSlot): Promise<boolean> =>
+  const runWithinLimit = (step: MergedStep, current: RolloutState, slot: WaveSlot): Promise<boolean> =>
     limit(async (startNext) => {
       const onSoakStart = () => {
         // Until the change is confirmed somewhere, it must not reach more hosts.
@@ -147,11 +147,11 @@ interface WaveSlot {
 
 /** `onAllHealthy` is called once every step of the wave has become healthy. */
 function createWaveSlots(
-  wave: readonly MergedRolloutStep[],
+  wave: readonly MergedStep[],
   onAllHealthy: () => void,
-): readonly { readonly step: MergedRolloutStep; readonly slot: WaveSlot }[] {
+): readonly { readonly step: MergedStep; readonly slot: WaveSlot }[] {
   const before: Promise<void>[] = []
-  const healthy = new Set<MergedRolloutStep>()
+  const healthy = new Set<MergedStep>()
   return wave.map((step) => {
     let resolveActivated = () => {}
     const onSoakStart = () => {
@@ -166,11 +166,11 @@ function createWaveSlots(
 }
 
 async function runStepWithRetry(
-  run: LockedDeploymentRun,
-  step: MergedRolloutStep,
+  run: LockedRun,
+  step: MergedStep,
   prestager: NextStepFileUploader,
   prepareState: () => Promise<RolloutState>,
-): Promise<RolloutStepResult> {
+): Promise<StepResult> {
   try {
     return await retryOnConcurrentWrite(run, async (previousAttempts) => {
       await run.keepLease()
@@ -202,14 +202,14 @@ export function createStepLimit(): <T>(runStep: (onSoakStart: () => void) => Pro
  * Returns whether the wave's steps with `batchGroups` may run together. Otherwise they can still run one at a time.
  */
 async function areBatchGroupsHealthy(
-  { session, report }: RolloutStepContext,
+  { session, report }: StepContext,
   state: RolloutState,
-  wave: readonly MergedRolloutStep[],
+  wave: readonly MergedStep[],
 ): Promise<boolean> {
   const groups = unique(wave.flatMap(({ batchGroups = [] }) => batchGroups))
   if (groups.length === 0) return true
   const problems = await mapConcurrently(buildGroupSpecs(state, groups), async (spec) =>
-    describeUnhealthyGroup(spec, await probeAvailabilityGroupHealth(spec, session, state.lost), state.lost),
+    describeUnhealthyGroup(spec, await probeGroupHealth(spec, session, state.lost), state.lost),
   )
   const problem = problems.find((found) => found !== null)
   if (problem === undefined) return true
@@ -219,11 +219,11 @@ async function areBatchGroupsHealthy(
 }
 
 /** Reports the optional actions that failed in a confirmed step. */
-function warnOfFailedActions(run: LockedDeploymentRun, failures: readonly HostActionFailure[] = []): void {
+function warnOfFailedActions(run: LockedRun, failures: readonly HostActionFailure[] = []): void {
   const warnings = failures.map(({ host, problem, usedToWork }) =>
     usedToWork
       ? `${host} has its previous files again, but this failed with them: ${problem}`
       : `${host} ran an action of a custom item for the last time, and it failed: ${problem}; check there whether it left something to clean up`,
   )
-  reportDeploymentWarningsOnce(run, warnings)
+  reportWarningsOnce(run, warnings)
 }

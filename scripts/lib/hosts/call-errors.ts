@@ -1,16 +1,16 @@
 /** The errors for a host that has answered a call, but has refused it or sent a reply that cannot be decoded. */
-import { HostRespondedButUnusableError } from '../ssh/remote.ts'
+import { UnusableHostError } from '../ssh/remote.ts'
 import { timeoutAdvice, raiseTimeoutFactor } from '../ssh/too-slow.ts'
 import { failed, type Failure } from '../failure.ts'
 
 /** The host answered and refused the call. After any other FailureError from a call, it is unknown what the host did. */
-export class HostRefusedCallError extends HostRespondedButUnusableError {
+export class HostRefusedCallError extends UnusableHostError {
   /** The host script's word for the kind of reason, such as "busy" or "fenced". */
   readonly reason: string
   /** The host script's message. */
   readonly detail: string
 
-  constructor({ code, text }: ScriptRefusal, ...error: ConstructorParameters<typeof HostRespondedButUnusableError>) {
+  constructor({ code, text }: ScriptRefusal, ...error: ConstructorParameters<typeof UnusableHostError>) {
     super(...error)
     this.reason = code
     this.detail = text
@@ -26,11 +26,7 @@ interface ScriptRefusal {
  * `purpose` completes the message "pve1 refuses to …". The exit code is 5 if a newer run has locked this run out with a
  * higher fencing number.
  */
-export function createHostRefusedCallError(
-  host: string,
-  purpose: string,
-  refused: ScriptRefusal,
-): HostRefusedCallError {
+export function refusedCallError(host: string, purpose: string, refused: ScriptRefusal): HostRefusedCallError {
   const isFenced = refused.code === 'fenced'
   const failure: Failure = {
     code: isFenced ? 'lease-lost' : 'host-refused',
@@ -48,10 +44,10 @@ export function createHostRefusedCallError(
   return new HostRefusedCallError(refused, failure, isFenced ? 5 : 4)
 }
 
-export class MalformedHostReplyError extends HostRespondedButUnusableError {}
+export class MalformedHostReplyError extends UnusableHostError {}
 
 /** The error for a reply that cannot be decoded. `next` says how to fix it, if that is known. */
-export function createMalformedHostReplyError(
+export function malformedReplyError(
   host: string,
   what: string,
   cause?: unknown,

@@ -8,7 +8,7 @@ import type { TabSeparatedFields } from './script-call.ts'
 import { describeTimeout, type CommandResult } from './probe-failure.ts'
 import { HostRefusedCallError } from './call-errors.ts'
 import type { Session } from './session.ts'
-import { describeCommand, queryHostBackgroundTask, runReadOnlyHostCommand, startHostTask } from './client/commands.ts'
+import { describeCommand, queryHostTask, runReadOnlyHostCommand, startHostTask } from './client/commands.ts'
 import { longJobHours, waitForHostJob, type HostJobContext } from './wait-for-job.ts'
 
 /** Both methods throw a FailureError if the host does not report the command's result. */
@@ -64,7 +64,7 @@ export async function waitForHostTask(
   const status = await waitForHostJob(context, {
     host,
     activity: `finish ${title}`,
-    query: () => queryHostBackgroundTask(context.session, host, name),
+    query: () => queryHostTask(context.session, host, name),
     isRunning: ({ kind }) => kind === 'running',
     readLog: (found) => (found.kind === 'running' ? found.log : ''),
     limitMs: hours * 3_600_000,

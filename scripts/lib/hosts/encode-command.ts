@@ -4,7 +4,7 @@
  * An argument that is empty or contains a tab or newline does not fit in a field. It is sent in base64, and a shell on
  * the host decodes it.
  */
-export function encodeArgvAsTabSeparatedFields(argv: readonly string[]): readonly string[] {
+export function encodeArgv(argv: readonly string[]): readonly string[] {
   if (!argv.some(needsEncoding)) return argv
   const words = argv.map((arg) => (needsEncoding(arg) ? base64Prefix + Buffer.from(arg).toString('base64') : arg))
   return ['/bin/sh', '-c', decodeAndExecScript, 'sh', ...words]

@@ -5,7 +5,7 @@ import type { SshHostConnector } from '../ssh/remote.ts'
 import type { OrderedSshRoute } from '../ssh/routes.ts'
 import { createQueryRunner, type HostCommandRunner } from './command-runner.ts'
 import type { DeployEventListener } from './event.ts'
-import { openMultiHostSshSession, type Session } from './session.ts'
+import { openHostSession, type Session } from './session.ts'
 
 export interface Hosts {
   /** For the verbs of the host script, which the functions in client/ send. */
@@ -36,7 +36,7 @@ export async function withHosts<T>(
   { connect, clock = wallClock, report = () => {}, token = '-' }: HostAccess,
   work: (hosts: Hosts) => Promise<T>,
 ): Promise<T> {
-  const session = openMultiHostSshSession(connect, routes, token, clock)
+  const session = openHostSession(connect, routes, token, clock)
   const commands: HostCommandRunner = {
     ...createQueryRunner(session),
     timeoutFactors: session.timeoutFactors,

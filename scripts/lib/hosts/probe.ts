@@ -18,7 +18,7 @@ const pendingBatches = new WeakMap<Session, Map<string, CommandBatch>>()
  * Runs commands on a host concurrently and returns their results in order. Commands requested in the same event loop
  * turn are sent in one call.
  */
-export async function runBatchedHostCommands(
+export async function runBatchedCommands(
   host: string,
   session: Session,
   runs: readonly TabSeparatedFields[],
@@ -48,12 +48,12 @@ function currentBatch(host: string, session: Session): CommandBatch {
 }
 
 /** Runs the probes and returns a message for each one that failed. */
-export async function runProbesAndListFailures(
+export async function listProbeFailures(
   host: string,
   session: Session,
   probes: readonly Probe[],
 ): Promise<readonly string[]> {
   const runs = probes.map((probe) => probe.run)
-  const results = await runBatchedHostCommands(host, session, runs)
+  const results = await runBatchedCommands(host, session, runs)
   return probes.flatMap((probe, index) => describeProbeFailure(probe, results[index] as CommandResult) ?? [])
 }

@@ -43,7 +43,7 @@ const unreachableCacheMs = 3000
 const maxIdleConnections = 64
 
 /** `token` distinguishes this run from others with the same fencing number. */
-export function openMultiHostSshSession(
+export function openHostSession(
   connect: SshHostConnector,
   routes: Readonly<Record<string, OrderedSshRoute>>,
   token: string,

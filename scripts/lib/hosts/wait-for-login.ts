@@ -3,9 +3,9 @@ import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { FailureError } from '../failure.ts'
 import type { Clock } from '../clock.ts'
-import { HostRespondedButUnusableError } from '../ssh/remote.ts'
+import { UnusableHostError } from '../ssh/remote.ts'
 import { doublingPauses, pollUntil } from './poll-until.ts'
-import { runBatchedHostCommands } from './probe.ts'
+import { runBatchedCommands } from './probe.ts'
 import type { Session } from './session.ts'
 
 interface LoginContext {
@@ -51,7 +51,7 @@ export async function waitForLogin(context: LoginContext, host: string, wait: Lo
   const logIn = async (): Promise<FailureError | null> => {
     session.reconnect(host)
     try {
-      await runBatchedHostCommands(host, session, [['true']])
+      await runBatchedCommands(host, session, [['true']])
       return null
     } catch (error) {
       if (!(error instanceof FailureError) || error.exit === 5) throw error
@@ -76,6 +76,6 @@ export async function waitForLogin(context: LoginContext, host: string, wait: Lo
     beforePause: () => keepLease?.(),
   })
   if (error === null) return null
-  const hasResponded = error instanceof HostRespondedButUnusableError || lastingCodes.includes(error.failure.code)
+  const hasResponded = error instanceof UnusableHostError || lastingCodes.includes(error.failure.code)
   return { what: error.failure.what, next: hasResponded ? error.failure.next : null }
 }

@@ -9,14 +9,14 @@ import type {
   SecretPlaceholder,
 } from '../../../renderers/renderer.ts'
 import {
-  canKeepImportedFileVerbatim,
+  canKeepAsFound,
   importedPermissionsFileName,
   formatImportedPermissionsFile,
   type FileModeAndOwner,
 } from '../bundle/as-found.ts'
-import { fillSecretAndSerialPlaceholders } from '../bundle/fill-placeholders.ts'
-import type { ManagedFileMetadata, LabRendering } from '../bundle/rendering.ts'
-import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
+import { fillPlaceholders } from '../bundle/fill-placeholders.ts'
+import type { FileManifest, LabRendering } from '../bundle/rendering.ts'
+import { formatWithPlaceholders } from '../bundle/text.ts'
 import { filterValues } from '../../../renderers/shared/collections.ts'
 import {
   secretSourceFromImportedSecrets,
@@ -74,7 +74,7 @@ export function collectAsFoundFiles(rendering: LabRendering, input: FoundOnHosts
     if (!changedPaths.has(path) || shared.has(path)) continue
     if (file.store === 'pmxcfs') shared.add(path)
     texts[name] = ''
-    if (found === undefined || !canKeepImportedFileVerbatim(part, file)) continue
+    if (found === undefined || !canKeepAsFound(part, file)) continue
     // A file without remarks was parsed completely, and so has no unknown secret.
     const isPlain = !input.remarks.some(({ at }) => at.host === host.name && at.path === path)
     const result = replaceSecrets(input, found, content, isPlain)
@@ -95,13 +95,13 @@ function lacksPrerequisites({ host: { missing = [] }, part: { needs } }: Rendere
 function canKeepPermissions({ host, part, file }: RenderedFile): boolean {
   const found = host.files[file.path]
   if (found === undefined || !hasOtherPermissions(found, file)) return true
-  if (!canKeepImportedFileVerbatim(part, file) || !hasValidPermissions(found)) return false
+  if (!canKeepAsFound(part, file) || !hasValidPermissions(found)) return false
   // The execute bit must match, because a script without it has no effect.
   const isExecutable = (mode: string) => (Number.parseInt(mode, 8) & 0o100) !== 0
   return isExecutable(found.mode) === isExecutable(file.mode)
 }
 
-function hasOtherPermissions({ mode, owner }: RunningHostFile, file: ManagedFileMetadata): boolean {
+function hasOtherPermissions({ mode, owner }: RunningHostFile, file: FileManifest): boolean {
   return file.store === 'disk' && (mode !== file.mode || owner !== file.owner)
 }
 
@@ -136,8 +136,8 @@ function replaceSecrets(input: FoundOnHosts, found: RunningHostFile, wanted: Fil
     return { why: 'it contains a secret from another file' }
   const why = sensitiveFileReason({ text: withoutSecrets, mode }, isPlain || withoutSecrets !== text)
   if (why !== null) return { why }
-  return fillSecretAndSerialPlaceholders(pieces, values, {}) === text
-    ? { text: formatTextWithPlaceholderNames(pieces) }
+  return fillPlaceholders(pieces, values, {}) === text
+    ? { text: formatWithPlaceholders(pieces) }
     : { why: 'its key is formatted differently from how quorate would write it' }
 }
 

@@ -8,13 +8,13 @@ import type {
 } from '../../../renderers/renderer.ts'
 import { isGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
 import { normalizePendingGuestConfig } from '../../../renderers/shared/guests/view.ts'
-import { parseSharedConfigFileEntries } from '../bundle/entries/format.ts'
-import { mergeIntoSharedConfigFile } from '../bundle/entries/merge.ts'
-import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
+import { parseSharedEntries } from '../bundle/entries/format.ts'
+import { mergeIntoSharedFile } from '../bundle/entries/merge.ts'
+import { fillPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import { isEquivalentConfig } from '../bundle/equivalent-config.ts'
-import type { LabRendering, ServicePartManifest, ManagedFileMetadata } from '../bundle/rendering.ts'
-import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
-import { selectSharedConfigFileFormat } from '../bundle/entries/pve-formats.ts'
+import type { LabRendering, PartManifest, FileManifest } from '../bundle/rendering.ts'
+import { formatWithPlaceholders } from '../bundle/text.ts'
+import { selectEntryFormat } from '../bundle/entries/pve-formats.ts'
 import { createSecretSource } from '../secrets/sources.ts'
 import { unifiedDiff } from '../bundle/diff.ts'
 import { maskSecrets } from '../secrets/mask.ts'
@@ -40,8 +40,8 @@ export interface ImportFileComparison {
 
 export interface RenderedFile {
   readonly host: RunningHost
-  readonly part: ServicePartManifest
-  readonly file: ManagedFileMetadata
+  readonly part: PartManifest
+  readonly file: FileManifest
   readonly content: FileContent
 }
 
@@ -79,8 +79,8 @@ function compareFile({ host, part, file, content }: RenderedFile, secrets: Secre
 /** The content after a deployment. A file that other programs also write keeps all their entries. */
 function contentAfterDeploy(ownership: EntryOwnership | undefined, existing: string, text: string): string {
   if (ownership === undefined) return text
-  const format = selectSharedConfigFileFormat(ownership)
-  return mergeIntoSharedConfigFile(format, existing, new Set(), parseSharedConfigFileEntries(format, text))
+  const format = selectEntryFormat(ownership)
+  return mergeIntoSharedFile(format, existing, new Set(), parseSharedEntries(format, text))
 }
 
 /** Fills in the secrets that were found and the existing serial number. Placeholders of unknown secrets remain. */
@@ -89,12 +89,11 @@ function renderWithFoundValues(text: FileContent, existing: string, secrets: Sec
   const serials: Record<string, number> = {}
   const pieces = text.map((piece, index) => {
     if (typeof piece === 'string') return piece
-    if ('secret' in piece)
-      return resolvePlaceholder(piece, values) === null ? formatTextWithPlaceholderNames([piece]) : piece
+    if ('secret' in piece) return resolvePlaceholder(piece, values) === null ? formatWithPlaceholders([piece]) : piece
     serials[piece.serial] = findExistingSerial(text.slice(0, index), existing)
     return piece
   })
-  return fillSecretAndSerialPlaceholders(pieces, values, serials)
+  return fillPlaceholders(pieces, values, serials)
 }
 
 /** Wraps the plaintext secrets found on the hosts so that they can fill placeholders. */
@@ -105,7 +104,7 @@ export function secretSourceFromImportedSecrets(secrets: readonly ImportedSecret
 /** The value for a placeholder; null if the secret is unknown or not valid there. */
 export function resolvePlaceholder(placeholder: SecretPlaceholder, values: SecretValueProvider): string | null {
   try {
-    return fillSecretAndSerialPlaceholders([placeholder], values, {}) || null
+    return fillPlaceholders([placeholder], values, {}) || null
   } catch {
     return null
   }
@@ -113,7 +112,7 @@ export function resolvePlaceholder(placeholder: SecretPlaceholder, values: Secre
 
 /** The number that follows the same line prefix in the existing file, or 1 if there is none. */
 function findExistingSerial(before: FileContent, existing: string): number {
-  const prefix = formatTextWithPlaceholderNames(before).split('\n').at(-1)?.trim() ?? ''
+  const prefix = formatWithPlaceholders(before).split('\n').at(-1)?.trim() ?? ''
   const line = existing.split('\n').find((candidate) => candidate.trim().startsWith(prefix))
   return Number(/^\s*[1-9]\d{0,14}/.exec(line?.trim().slice(prefix.length) ?? '')?.[0] ?? 1)
 }

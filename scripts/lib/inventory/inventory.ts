@@ -15,7 +15,7 @@ import type {
 import { parseImportedFilePermissions } from '../bundle/as-found.ts'
 import { emptyLabDesiredState, renderLab } from '../bundle/render.ts'
 import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
-import { parseAndValidateLab, type LabDefinitionWithProblems } from '../definition/definition.ts'
+import { parseAndValidateLab, type LabDefinition } from '../definition/definition.ts'
 import { getSchemaValidator } from '../definition/schema/schema-validator.ts'
 import type { LabSourceFile } from '../definition/read-sources.ts'
 import type { CephReading } from '../proxmox/ceph/read-cluster.ts'
@@ -40,7 +40,7 @@ export interface LabImportResult {
   /** The lab's files. */
   readonly sources: readonly LabSourceFile[]
   /** The result of loading `sources`, including all problems. */
-  readonly definition: LabDefinitionWithProblems
+  readonly definition: LabDefinition
   /** Empty if the definition has an error. */
   readonly rendering: LabRendering
   /** Each file that the lab renders, compared with the host's version. Includes those that are kept verbatim. */

@@ -1,9 +1,9 @@
 /** How a procedure begins: it inspects the hosts, checks that they are this lab's, and takes the lease to change them. */
 import { hostsToInspect } from '../bundle/select-hosts.ts'
 import type { ChangingCommand } from '../hosts/open-work/rules.ts'
-import { inspectHostsConcurrently, inspectLabHosts, type HostInspectionResults } from '../hosts/state/survey.ts'
+import { inspectHostsConcurrently, inspectLabHosts, type LabInspection } from '../hosts/state/survey.ts'
 import { refuseIfPreflightCheckFails } from '../deploy/preflight.ts'
-import type { HostOwnershipCheckRequest } from '../deploy/host-commits.ts'
+import type { OwnershipRequest } from '../deploy/host-commits.ts'
 import type { Hosts } from '../hosts/hosts.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import {
@@ -24,7 +24,7 @@ export interface InspectedHosts extends Hosts {
   reportProgress(host: string, detail: string): void
 }
 
-interface ProcedureRequest extends LeaseRequest, HostOwnershipCheckRequest {
+interface ProcedureRequest extends LeaseRequest, OwnershipRequest {
   /** Null for a command that only reads. */
   readonly command: ChangingCommand | null
   /** The hosts not to inspect. */
@@ -49,7 +49,7 @@ export async function withInspectedHosts<T>(
     return found
   }
   const reportProgress = (host: string, detail: string) => hosts.report({ kind: 'progress', host, detail })
-  const start = async (current: Hosts, found: HostInspectionResults) => {
+  const start = async (current: Hosts, found: LabInspection) => {
     const members = listUninspectedGroupMembers(target, found, without)
     const { facts, stopped } = await findStoppedGuests(session, target, found, members)
     return await work({ ...current, facts, stopped, openWork: listOpenWork(facts, target), reportProgress })
@@ -57,7 +57,7 @@ export async function withInspectedHosts<T>(
   // This also keeps the lease off another lab's hosts.
   const first = await inspect()
   if (!request.apply) return await start(hosts, first)
-  const options: LeaseOptions<HostInspectionResults> = {
+  const options: LeaseOptions<LabInspection> = {
     known: first.facts,
     inspect,
     ifTimerPending: unfinishedDeploymentError,

@@ -2,7 +2,7 @@
  * Releases hosts from management. Removes quorate's state, while the deployed files and services remain as they are.
  */
 import { refuseIfPreflightCheckFails } from '../deploy/preflight.ts'
-import { findHostsAheadOfCheckout, type HostOwnershipCheckRequest } from '../deploy/host-commits.ts'
+import { findHostsAheadOfCheckout, type OwnershipRequest } from '../deploy/host-commits.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { asFailure, refused, type FailureError, type ExitCode, type Failure } from '../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
@@ -14,7 +14,7 @@ import { inspectHostsConcurrently } from '../hosts/state/survey.ts'
 import { adviseToStart, findStoppedGuests, type InspectionWithStoppedGuests } from '../proxmox/guests/stopped-guests.ts'
 import { previewHostStateRemoval, removeQuorateStateFromHost } from '../hosts/client/host-state.ts'
 import { refuseOtherGuestNames } from '../bundle/select-hosts.ts'
-import { mergeOldAndNewSshRoutes } from '../ssh/routes.ts'
+import { mergeSshRoutes } from '../ssh/routes.ts'
 import { listOpenWork } from '../hosts/open-work/list.ts'
 import { refuseOpenWork } from '../hosts/open-work/rules.ts'
 import { withHosts, type HostAccess, type Hosts } from '../hosts/hosts.ts'
@@ -22,8 +22,8 @@ import { withLease, type LeaseOptions, type LeaseRequest } from '../hosts/lease/
 import { majorityCount } from '../hosts/lease/majority.ts'
 import { unique, filterValues } from '../../../renderers/shared/collections.ts'
 
-export interface UnmanageHostsRequest
-  extends Pick<HostOwnershipCheckRequest, 'isInHistory'>, Omit<LeaseRequest, 'target'>, Omit<HostAccess, 'token'> {
+export interface ReleaseRequest
+  extends Pick<OwnershipRequest, 'isInHistory'>, Omit<LeaseRequest, 'target'>, Omit<HostAccess, 'token'> {
   readonly rendering: LabRendering
   /** At least one host of the rendering. */
   readonly hosts: readonly string[]
@@ -32,7 +32,7 @@ export interface UnmanageHostsRequest
 }
 
 /** The result for one requested host. */
-export interface UnmanagedHostResult {
+export interface ReleasedHost {
   /**
    * held: the host still has quorate's state. released: the state was removed. nothing: it had no state. unknown: it
    * did not respond to the release.
@@ -47,8 +47,8 @@ export interface UnmanagedHostResult {
   readonly kept: readonly { readonly path: string; readonly was: string | null }[]
 }
 
-export interface UnmanageHostsOutcome {
-  readonly hosts: Readonly<Record<string, UnmanagedHostResult>>
+export interface ReleaseOutcome {
+  readonly hosts: Readonly<Record<string, ReleasedHost>>
   /** Null on success. */
   readonly failure: Failure | null
   readonly exit: ExitCode
@@ -60,10 +60,10 @@ export interface UnmanageHostsOutcome {
  * - exit 4 if a host is unreachable or has a record that another command needs, or too few nodes would still know the
  *   latest fencing number
  */
-export async function releaseHostsFromManagement(request: UnmanageHostsRequest): Promise<UnmanageHostsOutcome> {
+export async function releaseHosts(request: ReleaseRequest): Promise<ReleaseOutcome> {
   const { rendering, apply } = request
   refuseOtherGuestNames(rendering, request.hosts, 'quorate release')
-  return await withHosts(mergeOldAndNewSshRoutes(rendering, {}), request, async (hosts) => {
+  return await withHosts(mergeSshRoutes(rendering, {}), request, async (hosts) => {
     const plan = await planRelease(hosts.session, request)
     if (!apply || plan.managedHosts.length === 0)
       return { hosts: Object.fromEntries(plan.previews), failure: null, exit: 0 }
@@ -76,15 +76,11 @@ interface ReleasePlan {
   /** Nodes that have no quorate state and must have none afterwards. */
   readonly statelessNodes: readonly string[]
   readonly managedHosts: readonly string[]
-  readonly previews: ReadonlyMap<string, UnmanagedHostResult>
+  readonly previews: ReadonlyMap<string, ReleasedHost>
 }
 
 /** `unleased` is the plan from before the lease, if this run holds the lease now. */
-async function planRelease(
-  session: Session,
-  request: UnmanageHostsRequest,
-  unleased?: ReleasePlan,
-): Promise<ReleasePlan> {
+async function planRelease(session: Session, request: ReleaseRequest, unleased?: ReleasePlan): Promise<ReleasePlan> {
   const { rendering } = request
   const nodes = Object.keys(filterValues(rendering.hosts, ({ kind }) => kind === 'node'))
   const hosts = unique(request.hosts).toSorted((a, b) => Number(nodes.includes(a)) - Number(nodes.includes(b)))
@@ -107,7 +103,7 @@ async function planRelease(
   refuseOpenWork(listOpenWork(facts, rendering), { command: 'release', apply: request.apply, hosts })
   for (const fact of released) refuseUnfinishedCreation(fact, rendering)
   const statelessNodes = nodes.filter((node) => facts.get(node)?.fence === 0)
-  const preview = async (host: string): Promise<[string, UnmanagedHostResult]> => {
+  const preview = async (host: string): Promise<[string, ReleasedHost]> => {
     // This run's own lease does not count as state.
     const earlier = statelessNodes.includes(host) ? unleased?.previews.get(host) : undefined
     if (earlier !== undefined) return [host, earlier]
@@ -123,9 +119,9 @@ async function planRelease(
 
 async function releaseUnderLease(
   hosts: Hosts,
-  request: UnmanageHostsRequest,
+  request: ReleaseRequest,
   unleased: ReleasePlan,
-): Promise<UnmanageHostsOutcome> {
+): Promise<ReleaseOutcome> {
   const run = { ...request, ...hosts, target: request.rendering }
   let results = new Map(unleased.previews)
   let hasLease = false

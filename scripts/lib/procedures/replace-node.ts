@@ -11,7 +11,7 @@ import { inspectHostsConcurrently } from '../hosts/state/survey.ts'
 import type { LabFacts, HostFacts } from '../hosts/state/facts.ts'
 import { readPmxcfsMembersFile } from '../proxmox/cluster/quorum.ts'
 import type { GuestNameHistory } from '../bundle/guests/guest-renames.ts'
-import { planDeadNodeGuestRescue, type DeadNodeGuestRescuePlan } from '../proxmox/cluster/rescue-guests.ts'
+import { planGuestRescue, type RescuePlan } from '../proxmox/cluster/rescue-guests.ts'
 import {
   refuseIfReplacedNodeStillRuns,
   checkNodeCanBeReplaced,
@@ -23,20 +23,20 @@ import { killedRun } from '../deploy/operation-kinds/killed-run.ts'
 import { planReplacementOperations } from '../deploy/operation-kinds/node-replacement.ts'
 import { describeStateAfterFailure } from '../hosts/operations/operation.ts'
 import { resumeEarlierRuns } from '../deploy/execute-run.ts'
-import { withDeploymentRun, type LockedDeploymentRun } from '../engine/run.ts'
+import { withDeploymentRun, type LockedRun } from '../engine/run.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 
 type SharedRequestKeys =
   'target' | 'renderers' | 'apply' | 'without' | 'connect' | 'clock' | 'report' | 'owner' | 'run' | 'token'
 
-export interface NodeReplacementRequest
+export interface ReplacementRequest
   extends Pick<DeployRequest, SharedRequestKeys | 'isInHistory' | 'interruption'>, GuestNameHistory {
   readonly node: string
   /** The administrator confirms that the old server is off and will never boot from its old disks again. */
   readonly isOldServerOff: boolean
 }
 
-export interface NodeReplacementPlan extends DeadNodeGuestRescuePlan {
+export interface ReplacementPlan extends RescuePlan {
   /** Read without the lease. */
   readonly facts: LabFacts
   /** The node's cluster membership at the time of planning. */
@@ -55,7 +55,7 @@ export interface NodeReplacementPlan extends DeadNodeGuestRescuePlan {
  * Checks which hosts are reachable and what the old server left behind. Writes nothing on any host. Throws a
  * FailureError if the node may not be replaced.
  */
-export async function planNodeReplacement(request: NodeReplacementRequest): Promise<NodeReplacementPlan> {
+export async function planNodeReplacement(request: ReplacementRequest): Promise<ReplacementPlan> {
   const { node } = request
   return await withDeploymentRun(toDeployRequest(request, request.without), async (run) => {
     const { session } = run
@@ -73,12 +73,9 @@ export async function planNodeReplacement(request: NodeReplacementRequest): Prom
  * Prepares the cluster for the new server. An ordinary deployment then joins the server and deploys its services.
  * Throws a FailureError if the replacement is refused. Safe to run again after an interruption.
  */
-export async function prepareNodeReplacement(
-  request: NodeReplacementRequest,
-  plan: NodeReplacementPlan,
-): Promise<void> {
+export async function prepareNodeReplacement(request: ReplacementRequest, plan: ReplacementPlan): Promise<void> {
   if (plan.membership.state === 'joined') return
-  const prepare = async (run: LockedDeploymentRun) => {
+  const prepare = async (run: LockedRun) => {
     const facts = await resumeEarlierRuns(run, [killedRun])
     // Inspect again, because another run may have made changes before the lease was taken.
     const { membership, guests } = await inspectReplacement(run.session, facts, request)
@@ -96,12 +93,12 @@ export async function prepareNodeReplacement(
   })
 }
 
-function toDeployRequest(request: NodeReplacementRequest, without: readonly string[]): DeployRequest {
+function toDeployRequest(request: ReplacementRequest, without: readonly string[]): DeployRequest {
   const replacement = { without, secrets: null, commit: null, deployLast: [], replacementNode: request.node }
   return { ...defaultDeployOptions, ...request, ...replacement }
 }
 
-async function inspectReplacement(session: Session, facts: LabFacts, request: NodeReplacementRequest) {
+async function inspectReplacement(session: Session, facts: LabFacts, request: ReplacementRequest) {
   const { node, target, apply, isOldServerOff } = request
   const pullAdvice = 'run "git pull" and try again'
   await refuseIfPreflightCheckFails('ownership', { request, facts, command: 'replace', pullAdvice })
@@ -117,7 +114,7 @@ async function inspectReplacement(session: Session, facts: LabFacts, request: No
     await refuseIfReplacedNodeStillRuns(session, membership, target.hosts[node]?.way.addresses ?? [])
   if (membership.state !== 'joined')
     await refuseRemovingNodesWithCephDaemons(session, [...facts.values()], [node], 'be replaced')
-  const rescue = await planDeadNodeGuestRescue(session, membership, entries, request)
+  const rescue = await planGuestRescue(session, membership, entries, request)
   if (apply && membership.state === 'taken' && !isOldServerOff)
     throw refused('replace-unconfirmed', node, {
       what: `you have not confirmed that the old ${node} is permanently off; if it ever booted from its old disks again, it could break the cluster`,
@@ -127,7 +124,7 @@ async function inspectReplacement(session: Session, facts: LabFacts, request: No
 }
 
 /** The guests that were lost with the node or do not respond on it, wherever the lab puts them. */
-async function findUnreachableGuests(session: Session, request: NodeReplacementRequest): Promise<readonly string[]> {
+async function findUnreachableGuests(session: Session, request: ReplacementRequest): Promise<readonly string[]> {
   const { node, target, without } = request
   const bundles = Object.values(target.hosts)
   const nodes = bundles.filter(({ kind }) => kind === 'node').map(({ host }) => host)

@@ -1,8 +1,8 @@
 /** Says which key reads a backup on a Proxmox Backup Server. Only the fingerprints of the keys leave the nodes. */
 import { createHash, pbkdf2Sync } from 'node:crypto'
 import { replacedBackupKeyPath } from '../../../renderers/shared/model/backups.ts'
-import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
-import type { LabRendering, ManagedFileMetadata } from '../bundle/rendering.ts'
+import { fillPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
+import type { LabRendering, FileManifest } from '../bundle/rendering.ts'
 import { refused, type FailureError } from '../failure.ts'
 import keyFunctions from '../host-script/backup-keys.sh'
 import { queryOrFail } from '../hosts/command-runner.ts'
@@ -45,13 +45,13 @@ export function fingerprintBackupKey(text: string): string {
 /** Returns the fingerprint of a key file of the lab, or null if its secret cannot be read. */
 export function fingerprintLabKey(
   { contents }: Pick<LabRendering, 'contents'>,
-  file: ManagedFileMetadata,
+  file: FileManifest,
   secrets: SecretValueProvider | null,
 ): string | null {
   const content = contents[file.content]
   if (secrets === null || content === undefined || Object.keys(file.secrets).some((id) => secrets.has?.(id) === false))
     return null
-  return fingerprintBackupKey(fillSecretAndSerialPlaceholders(content, secrets, {}))
+  return fingerprintBackupKey(fillPlaceholders(content, secrets, {}))
 }
 
 /** `key` is a fingerprint. "maybe" is for an encrypted backup that records none. */

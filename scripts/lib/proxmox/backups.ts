@@ -1,6 +1,6 @@
 /** Finds the backups on all storages of a cluster, and decides which of them are a guest's own. */
 import { parseGuestConfig, type GuestConfigSetting } from '../../../renderers/shared/formats/parse-guest-config.ts'
-import type { PveConfigFileSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
+import type { PveSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
 import { isSharedStorageSection, isStorageOnNode } from '../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { asFailure, FailureError } from '../failure.ts'
 import { truncateOutput } from '../hosts/truncate-output.ts'
@@ -95,7 +95,7 @@ export async function findUnlistedStorages(
   const unlisted = unreadable.map(({ node, storage, why }) => ({ storage, why: `${node}: ${why}` }))
   const node = nodes.find((name) => !unreadable.some((each) => each.node === name && each.storage === null))
   if (node === undefined) return unlisted
-  const findReason = async (storage: PveConfigFileSection) => {
+  const findReason = async (storage: PveSection) => {
     const hasStorage = (name: string) => isStorageOnNode(storage, name)
     const absent = absentNodes.filter(hasStorage)
     if (storage.isSet('disable')) return 'is disabled'
@@ -116,7 +116,7 @@ export async function findUnlistedStorages(
 export async function listBackupsOnStorage(
   commands: PveQueryRunner,
   nodes: readonly string[],
-  storage: PveConfigFileSection,
+  storage: PveSection,
 ): Promise<readonly PveStorageVolume[] | string> {
   const asked = nodes.filter((node) => isStorageOnNode(storage, node))
   if (asked.length === 0) return 'no node in this run has the storage'

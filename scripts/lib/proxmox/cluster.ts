@@ -6,7 +6,7 @@ import type { HostCommands } from '../hosts/hosts.ts'
 import { waitUntilClear } from '../hosts/wait-until-clear.ts'
 import { kindOf, type LocatedGuest } from './guest-kinds.ts'
 import { isPaused, type GuestPower } from './guest-power.ts'
-import { findClusterGuestByVmid, listClusterGuests, type PveClusterGuestSummary } from './guests.ts'
+import { findClusterGuest, listClusterGuests, type PveClusterGuestSummary } from './guests.ts'
 import { doesHaKeepStopped, formatHaResourceId } from './ha-states.ts'
 
 /** An operating system ignores the power button while it wakes up. */
@@ -80,7 +80,7 @@ export class Cluster {
   async setHaState(vmid: number, state: 'ignored' | 'started', { isRestore = false } = {}): Promise<void> {
     const guest = isRestore
       ? await this.readHaResource(vmid)
-      : await findClusterGuestByVmid(this.#hosts.commands, this.#member, vmid)
+      : await findClusterGuest(this.#hosts.commands, this.#member, vmid)
     if (guest === undefined || (isRestore ? guest.ha === state : doesHaKeepStopped(guest))) return
     const id = formatHaResourceId({ type: guest.type, vmid })
     const args = ['ha-manager', 'set', id, '--state', state]

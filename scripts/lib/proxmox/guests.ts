@@ -1,5 +1,5 @@
 /** Queries the guests of a cluster, their tasks and their guest agents. */
-import { createMalformedHostReplyError } from '../hosts/call-errors.ts'
+import { malformedReplyError } from '../hosts/call-errors.ts'
 import type { CommandResult } from '../hosts/probe-failure.ts'
 import { parsePveObject, queryPveList, type PveQueryRunner } from './pvesh.ts'
 import { parseGuestPower, queryGuestPower, type GuestPower } from './guest-power.ts'
@@ -27,7 +27,7 @@ export async function listClusterGuests(commands: PveQueryRunner, node: string):
   for (const { text, number } of await queryPveList(commands, node, '/cluster/resources', '--type', 'vm')) {
     const type = text('type')
     if (!/^\d+ \w[\w.-]* \w+$/.test(`${text('vmid')} ${text('node')} ${type}`))
-      throw createMalformedHostReplyError(node, 'a guest has no VMID, type or node')
+      throw malformedReplyError(node, 'a guest has no VMID, type or node')
     // pmxcfs also lists the leftovers of OpenVZ, which no program can start.
     if (type !== 'lxc' && type !== 'qemu') continue
     guests.push({
@@ -57,7 +57,7 @@ export async function listGuestsOnNode(commands: PveQueryRunner, node: string): 
   return guests
 }
 
-export async function findClusterGuestByVmid(
+export async function findClusterGuest(
   commands: PveQueryRunner,
   queriedNode: string,
   vmid: number,

@@ -1,8 +1,8 @@
 /** Queries the replication jobs and the backup jobs. */
-import type { PveConfigFileSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
+import type { PveSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
 import { queryPveList, type PveQueryRunner } from './pvesh.ts'
 
-export interface PveReplicationJobStatus {
+export interface ReplicationStatus {
   /** For example "110-0". */
   readonly id: string
   readonly vmid: number
@@ -17,13 +17,13 @@ export interface PveReplicationJobStatus {
 }
 
 /** A job in jobs.cfg, or as the API lists it. */
-export type PveBackupJob = Pick<PveConfigFileSection, 'id' | 'value' | 'isSet'>
+export type PveBackupJob = Pick<PveSection, 'id' | 'value' | 'isSet'>
 
 /** Lists the jobs of the guests that are on the node. */
 export async function listReplicationJobs(
   commands: PveQueryRunner,
   node: string,
-): Promise<readonly PveReplicationJobStatus[]> {
+): Promise<readonly ReplicationStatus[]> {
   const rows = await queryPveList(commands, node, `/nodes/${node}/replication`)
   return rows.map(({ text, number, isSet }) => ({
     id: text('id'),

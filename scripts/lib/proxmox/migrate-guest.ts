@@ -8,7 +8,7 @@ import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 import type { HostCommands } from '../hosts/hosts.ts'
 import { waitUntilClear } from '../hosts/wait-until-clear.ts'
 import { isStopped } from './guest-power.ts'
-import { findClusterGuestByVmid, queryNewestGuestTask, type PveClusterGuestSummary } from './guests.ts'
+import { findClusterGuest, queryNewestGuestTask, type PveClusterGuestSummary } from './guests.ts'
 import { describeHaError, isMovedByHa } from './ha-states.ts'
 import { listReplicationJobs } from './jobs.ts'
 import { queryPveBwlimitArgs } from './limits.ts'
@@ -50,7 +50,7 @@ async function tryMigration(tools: HostCommands, migration: GuestMigration): Pro
   const { commands } = tools
   const { guest: planned, name, to } = migration
   await waitForRunningReplication(tools, migration)
-  const found = await findClusterGuestByVmid(commands, planned.node, planned.vmid)
+  const found = await findClusterGuest(commands, planned.node, planned.vmid)
   if (found?.node === to) return null
   // The checks for obstacles hold only for the planned node.
   if (found?.node !== planned.node) return `it is no longer on ${planned.node}`
@@ -64,7 +64,7 @@ async function tryMigration(tools: HostCommands, migration: GuestMigration): Pro
   let failure: string | null = null
   const seconds = findHaFailure === null ? settleSeconds : migrationTimeoutSeconds
   await waitOrThrow(tools, migration, `${name} has not finished migrating to ${to}`, seconds, async () => {
-    const now = await findClusterGuestByVmid(commands, to, guest.vmid)
+    const now = await findClusterGuest(commands, to, guest.vmid)
     if (now === undefined) return 'it is on no node'
     const isSettled = now.lock !== 'migrate' && !isMovedByHa(now) && (now.isRunning || !guest.isRunning)
     failure = (await findHaFailure?.(now)) ?? null

@@ -1,6 +1,6 @@
 /** Queries the Proxmox VE API by running pvesh(1) on a node. The other files of this folder decode its replies. */
 import { queryOrFail, type HostCommandRunner } from '../hosts/command-runner.ts'
-import { createMalformedHostReplyError } from '../hosts/call-errors.ts'
+import { malformedReplyError } from '../hosts/call-errors.ts'
 
 /** Every query throws a FailureError if the command fails or its reply is malformed. */
 export type PveQueryRunner = Pick<HostCommandRunner, 'query'>
@@ -36,7 +36,7 @@ export async function queryPveList(
   ...args: readonly string[]
 ): Promise<readonly PveApiFields[]> {
   const reply = await queryJson(commands, node, path, args)
-  if (!Array.isArray(reply)) throw createMalformedHostReplyError(node, `${path} is not a JSON list`)
+  if (!Array.isArray(reply)) throw malformedReplyError(node, `${path} is not a JSON list`)
   return reply.map(toFields)
 }
 
@@ -58,7 +58,7 @@ function parseJson(node: string, json: string): unknown {
   try {
     return JSON.parse(json)
   } catch (error) {
-    throw createMalformedHostReplyError(node, 'it is not JSON', error)
+    throw malformedReplyError(node, 'it is not JSON', error)
   }
 }
 

@@ -10,7 +10,7 @@ import {
   type ParsedGuestConfig,
 } from '../../../renderers/shared/formats/parse-guest-config.ts'
 import { parsePvePropertyString } from '../../../renderers/shared/formats/parse-property-string.ts'
-import type { PveConfigFileSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
+import type { PveSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
 import { parsePveStorageCfg } from '../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
 import { isProxmoxKeyOfKind } from '../../../renderers/shared/guests/keys.ts'
@@ -194,7 +194,7 @@ function findBaseStorage(storages: StorageConfig, id: string): string {
 }
 
 /** A portal may have a port. */
-function findServerAddress(storage: PveConfigFileSection | undefined): string {
+function findServerAddress(storage: PveSection | undefined): string {
   const address = storage?.get('server') ?? storage?.get('portal') ?? ''
   return address.toLowerCase().replace(/^(?:\[(.*)\]|([^:]*))(?::\d+)?$/, '$1$2')
 }

@@ -1,5 +1,5 @@
 /** Queries a node's storages, their state and their contents. */
-import type { PveConfigFileSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
+import type { PveSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
 import { parsePveStorageCfg, isStorageOnNode } from '../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { readPmxcfsFiles } from '../hosts/read-pmxcfs.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
@@ -132,7 +132,7 @@ async function queryAll(commands: PveQueryRunner, node: string, wanted: StorageP
 }
 
 /** The sections of storage.cfg, by ID. */
-export type StorageConfig = ReadonlyMap<string, PveConfigFileSection>
+export type StorageConfig = ReadonlyMap<string, PveSection>
 
 export async function readStorageConfig(commands: PveQueryRunner, node: string): Promise<StorageConfig> {
   return parsePveStorageCfg((await readPmxcfsFiles(commands, node, ['storage.cfg'])).get('storage.cfg') ?? '')
@@ -146,7 +146,7 @@ const rootTestScript =
 export async function isStorageOnRootFileSystem(
   commands: PveQueryRunner,
   node: string,
-  storage: PveConfigFileSection,
+  storage: PveSection,
 ): Promise<boolean> {
   const checksMount = !['', '0', 'no'].includes(storage.value('is_mountpoint'))
   if (storage.type !== 'dir' || storage.id === 'local' || checksMount || !isStorageOnNode(storage, node)) return false

@@ -1,10 +1,10 @@
 /** Removes from a rendering what rehearsal hosts and simulated hosts do not have. Pure. */
 import type { Json, Renderer, GuestCreationPlan, Group, FileContent } from '../../../renderers/renderer.ts'
-import type { LabRendering, HostConfigBundle, ManagedFileMetadata } from '../bundle/rendering.ts'
+import type { LabRendering, HostConfigBundle, FileManifest } from '../bundle/rendering.ts'
 import { isProbedGuestGroup } from '../rollout/groups.ts'
 import { replaceDhcpWithStaticAddresses } from '../../../renderers/shared/formats/interfaces.ts'
 import { canonicalJson, sha256 } from '../bundle/canonical.ts'
-import { createRenderedFileContentStore } from '../bundle/content-store.ts'
+import { createContentStore } from '../bundle/content-store.ts'
 import { mapHostBundles } from '../simulator/bundles.ts'
 import { mapValues, filterValues } from '../../../renderers/shared/collections.ts'
 
@@ -144,7 +144,7 @@ export function omitRenderedServices(rendering: LabRendering, names: readonly st
 
 /** Returns the sorted names of the hosts that use a bond. */
 export function hostsWithNetworkBonds({ hosts, contents }: LabRendering): readonly string[] {
-  const isBonded = ({ path, content }: ManagedFileMetadata) =>
+  const isBonded = ({ path, content }: FileManifest) =>
     isInterfacesFile(path) && mapLiteralText(contents[content], withoutBonds) !== null
   const found = Object.values(hosts).filter(({ parts }) => parts.some(({ files }) => files.some(isBonded)))
   return found.map(({ host }) => host).toSorted()
@@ -157,7 +157,7 @@ export function hostsWithNetworkBonds({ hosts, contents }: LabRendering): readon
 export function simplifyInterfaces(rendering: LabRendering): LabRendering {
   const contents = { ...rendering.contents }
   const simplify = (text: string) => replaceDhcpWithStaticAddresses(withoutBonds(text))
-  const simplifyFile = (file: ManagedFileMetadata): ManagedFileMetadata => {
+  const simplifyFile = (file: FileManifest): FileManifest => {
     const text = isInterfacesFile(file.path) ? mapLiteralText(contents[file.content], simplify) : null
     if (text === null) return file
     const content = sha256(canonicalJson(text))
@@ -200,7 +200,7 @@ function renderServiceAgain(
     if (next !== null) settings[host] = next
   }
   if (Object.keys(settings).length === 0) return rendering
-  const store = createRenderedFileContentStore({})
+  const store = createContentStore({})
   const groups = renderer.groups(settings)
   const hosts = mapValues(rendering.hosts, (bundle): HostConfigBundle => {
     const own = settings[bundle.host]

@@ -10,13 +10,13 @@ import { pluralize } from '../../../renderers/shared/words.ts'
 import { describeRehearsalFault, isSystemdUnitFault, type RehearsalFault } from './fault.ts'
 import { classifyHostFilesAsOldOrNew } from './machines/file-states.ts'
 import {
-  stepThresholdToShortenAllSoaks,
+  afterAllSteps,
   rehearsalHealthTimeoutMs,
   explainFailedRun,
   waitForHealthyBase,
   type RehearsalContext,
 } from './rehearsal-context.ts'
-import { waitForHealthyRehearsalGroups } from './sampling/group-health.ts'
+import { waitForTwinHealth } from './sampling/group-health.ts'
 import { createUnitMonitor, type UnitMonitor } from './shorten-soaks.ts'
 import {
   repairInjectedFault,
@@ -27,7 +27,7 @@ import {
   queryUnitState,
   type InjectedFault,
 } from './inject-fault.ts'
-import type { RehearsalDeploySubprocess } from './deployer-process.ts'
+import type { DeployerProcess } from './deployer-process.ts'
 
 export interface RolloutAttempt {
   readonly result: RehearsalRolloutResult
@@ -59,7 +59,7 @@ export async function rehearseRolloutOncePerFault(
   const { twin, revisions, groups } = context
   const runAttempt = async (fault: RehearsalFault | null): Promise<RolloutAttempt> => {
     const result = await rollOutOnRehearsalHosts(context, fault, isFirstDeployment, resume)
-    const healthProblem = await waitForHealthyRehearsalGroups(groups, twin.machine, rehearsalHealthTimeoutMs)
+    const healthProblem = await waitForTwinHealth(groups, twin.machine, rehearsalHealthTimeoutMs)
     const checkedAt = Date.now()
     return { result, healthProblem, checkedAt, fileStates: await classifyHostFilesAsOldOrNew(twin, revisions) }
   }
@@ -83,7 +83,7 @@ async function redeployBase(context: RehearsalContext): Promise<string | null> {
     previous: after.rendering,
     adopt: false,
     without: [],
-    fullSoaksFrom: stepThresholdToShortenAllSoaks,
+    fullSoaksFrom: afterAllSteps,
   }
   const outcome = await context.deploy(before, options, context.reportEvent).outcome
   if (outcome?.exit !== 0) return `redeploying the base revision failed: ${explainFailedRun(outcome)}`
@@ -145,7 +145,7 @@ export async function rollOutOnRehearsalHosts(
   const { twin, revisions, guests, deploy, reportStage, reportEvent } = context
   const startedAt = Date.now()
   const times = new Map<number, { from: number; to: number }>()
-  let run: RehearsalDeploySubprocess | undefined
+  let run: DeployerProcess | undefined
   let active: ActiveFault | undefined
   let rollout: Rollout | null = null
   let planned: Rollout | null = null
@@ -177,7 +177,7 @@ export async function rollOutOnRehearsalHosts(
     return await run.outcome
   }
   // Use full soaks from the faulty step on, so that the fault is detected as it would be on real hosts.
-  const fullSoaksFrom = fault === null || fault.step === 0 ? stepThresholdToShortenAllSoaks : fault.step
+  const fullSoaksFrom = fault === null || fault.step === 0 ? afterAllSteps : fault.step
   let outcome = await deployChange(isFirstDeployment ? guests : [], onEvent, fullSoaksFrom)
   if (isFirstDeployment && outcome?.exit === 0 && guests.length > 0) {
     await twin.startGuests()
@@ -234,7 +234,7 @@ interface ActiveFault {
   repair(resume: (host: string) => void): Promise<Pick<RehearsalRolloutResult, 'stateAfterFault' | 'faultError'>>
 }
 
-function startFault(context: RehearsalContext, injected: InjectedFault, run?: RehearsalDeploySubprocess): ActiveFault {
+function startFault(context: RehearsalContext, injected: InjectedFault, run?: DeployerProcess): ActiveFault {
   const { twin, revisions } = context
   const { fault, host } = injected
   const title = describeRehearsalFault({ ...fault, host })

@@ -6,7 +6,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import { chmod, mkdir, readdir, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { compareStringsByCodeUnit, sumBy } from '../../../renderers/shared/collections.ts'
+import { compareStrings, sumBy } from '../../../renderers/shared/collections.ts'
 import { canonicalJson, sha256 } from '../bundle/canonical.ts'
 import { failed, type FailureError } from '../failure.ts'
 import type { SshKeyPair } from '../simulator/ssh-server.ts'
@@ -125,7 +125,7 @@ async function folderBytes(folder: string): Promise<number> {
 /** Hashes the running code, because one version can have many builds. */
 async function hashCurrentBuild(): Promise<string> {
   const folder = dirname(fileURLToPath(import.meta.url))
-  const files = (await readdir(folder)).filter((name) => /\.[jt]s$/.test(name)).toSorted(compareStringsByCodeUnit)
+  const files = (await readdir(folder)).filter((name) => /\.[jt]s$/.test(name)).toSorted(compareStrings)
   const hash = createHash('sha256')
   for (const name of files) hash.update(name).update(await readFile(join(folder, name)))
   return hash.digest('hex')

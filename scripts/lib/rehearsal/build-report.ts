@@ -15,7 +15,7 @@ import {
   measureStepOutages,
   minReportedOutageSeconds,
   formatOutageSeconds,
-  type MeasuredInjectedFaultImpact,
+  type MeasuredFault,
   type RehearsalReport,
   type StepWindow,
   type FaultPeriod,
@@ -23,7 +23,7 @@ import {
 import type { RehearsalRequest } from './request.ts'
 import type { RehearsalRolloutResult, RolloutAttempt, AttemptResults } from './attempts.ts'
 import type { RehearsalSamples } from './sampling/host-sampler.ts'
-import { findAvailabilityGaps, longestAvailabilityGapSeconds, type AvailabilityTimeSeries } from './sampling/series.ts'
+import { findAvailabilityGaps, longestGapSeconds, type SampleSeries } from './sampling/series.ts'
 import type { TwinTopology } from './machines/topology.ts'
 import { explainFailedRun } from './rehearsal-context.ts'
 
@@ -121,7 +121,7 @@ function describeShortenedSoaks(steps: readonly number[]): readonly string[] {
  * If the base revision lacks the sampled target, drops the samples before the first success. A target cannot be down
  * before it exists.
  */
-function trimUntilFirstSuccess(series: AvailabilityTimeSeries, before: LabRendering): AvailabilityTimeSeries {
+function trimUntilFirstSuccess(series: SampleSeries, before: LabRendering): SampleSeries {
   const members = Object.values(before.hosts).flatMap((bundle) => bundle.groups.flatMap((group) => group.members))
   const isOld = members.some(({ id, provides }) => id === series.id || provides.includes(series.id))
   const firstSuccess = series.samples.findIndex(({ isUp }) => isUp)
@@ -138,11 +138,7 @@ function listStepWindows({ rollout, times }: RehearsalRolloutResult): readonly S
  * Describes the voters that lost quorum while the link between two nodes was broken. A node with HA is reset after one
  * minute without quorum. Voters that a rollout step interrupts are skipped, because they are expected to be down.
  */
-function findQuorumLosses(
-  attempt: RolloutAttempt,
-  groups: readonly Group[],
-  all: readonly AvailabilityTimeSeries[],
-): string[] {
+function findQuorumLosses(attempt: RolloutAttempt, groups: readonly Group[], all: readonly SampleSeries[]): string[] {
   const { injectedFault: injected, rollout } = attempt.result
   if (injected === null || !isNetworkLinkFault(injected.fault.name)) return []
   const interrupted = new Set(rollout?.waves.flat().flatMap(({ interrupts }) => interrupts))
@@ -150,7 +146,7 @@ function findQuorumLosses(
   for (const { id } of groups.filter(({ kind }) => kind === 'quorum').flatMap(({ members }) => members)) {
     const series = all.find((candidate) => candidate.kind === 'member' && candidate.id === id)
     if (series === undefined || interrupted.has(id)) continue
-    const seconds = longestAvailabilityGapSeconds(findAvailabilityGaps(series, injected.at, attempt.checkedAt))
+    const seconds = longestGapSeconds(findAvailabilityGaps(series, injected.at, attempt.checkedAt))
     if (seconds >= minReportedOutageSeconds) losses.push(`${id} had no quorum for ${formatOutageSeconds(seconds)} s`)
   }
   return losses
@@ -192,10 +188,7 @@ function rollbackViolations({ injectedFault, stateAfterFault }: RehearsalRollout
   return found
 }
 
-function measureFaults(
-  observations: RehearsalObservations,
-  { guests }: TwinTopology,
-): readonly MeasuredInjectedFaultImpact[] {
+function measureFaults(observations: RehearsalObservations, { guests }: TwinTopology): readonly MeasuredFault[] {
   const periods: (FaultPeriod & { host: string })[] = []
   for (const { result, checkedAt: to, healthProblem } of observations.attempts) {
     if (result.injectedFault === null) continue

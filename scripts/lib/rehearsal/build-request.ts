@@ -20,7 +20,7 @@ import {
   omitWhatNeedsOtherSystems,
 } from './adapt-rendering.ts'
 import { parseFaultOption } from './fault.ts'
-import { ensureRootfsImageForEachHost } from './machines/image.ts'
+import { ensureHostImages } from './machines/image.ts'
 import { usePveNodeImageInRehearsal } from './node-image/adapt-rehearsal.ts'
 import type { RehearsalRequest } from './request.ts'
 import { buildRehearsalNetworkTopology } from './machines/topology.ts'
@@ -77,7 +77,7 @@ export async function buildRehearsalRequest(
   const cache = { folder, onBuild: onImageBuild }
   const [machines, git] = await Promise.all([
     options.nodeImage === undefined
-      ? ensureRootfsImageForEachHost([before, after], cache).then((images) => ({ topology, before, after, images }))
+      ? ensureHostImages([before, after], cache).then((images) => ({ topology, before, after, images }))
       : usePveNodeImageInRehearsal(options.nodeImage, { topology, before, after }, cache),
     openGitRepository(findRepoRoot(options.lab)),
   ])

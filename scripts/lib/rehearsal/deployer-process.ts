@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { listServicePartRisks } from '../bundle/risks.ts'
-import { listHostsWithManagedFiles, addEmptyBundlesForRemovedNodes } from '../hosts/state/removals.ts'
+import { listHostsWithManagedFiles, addRemovedNodes } from '../hosts/state/removals.ts'
 import { runDeployment } from '../deploy/deploy.ts'
 import type { DeployEvent } from '../hosts/event.ts'
 import { parseKnownHosts } from '../ssh/known-hosts.ts'
@@ -11,7 +11,7 @@ import type { DeployOutcome } from '../engine/outcome.ts'
 import { defaultDeployOptions } from '../engine/request.ts'
 import { createFakeSecrets } from '../secrets/fake-secrets.ts'
 import { wallClock } from '../clock.ts'
-import { mergeOldAndNewSshRoutes } from '../ssh/routes.ts'
+import { mergeSshRoutes } from '../ssh/routes.ts'
 import { createSshConnector } from '../ssh/connector.ts'
 import { createSoakShortener } from './shorten-soaks.ts'
 import { declareUbuntuGuestsAsDebian } from './adapt-rendering.ts'
@@ -45,7 +45,7 @@ export type DeployerMessage =
   | { readonly kind: 'event'; readonly event: DeployEvent }
   | { readonly kind: 'outcome'; readonly outcome: DeployOutcome; readonly shortened: readonly number[] }
 
-export interface RehearsalDeploySubprocess {
+export interface DeployerProcess {
   /** Null if the process was killed before it finished. */
   readonly outcome: Promise<DeployOutcome | null>
   /** After the process has finished, returns the steps whose soak was shortened. If absent, there are none. */
@@ -64,7 +64,7 @@ export function startDeployerProcess(
   argv: readonly string[],
   request: DeployerInput,
   report: (event: DeployEvent) => void,
-): RehearsalDeploySubprocess {
+): DeployerProcess {
   const { child, lines, ended } = startLineProcess(argv, JSON.stringify(request))
   let result: Extract<DeployerMessage, { kind: 'outcome' }> | undefined
   lines.on('line', (line) => {
@@ -90,9 +90,9 @@ export async function runRehearsalDeployFromStdin(
   const request = JSON.parse(await text(input)) as DeployerInput
   const send = (message: DeployerMessage) => print(`${JSON.stringify(message)}\n`)
   const previousRoutes = Object.fromEntries(Object.values(request.previous.hosts).map(({ host, way }) => [host, way]))
-  const target = addEmptyBundlesForRemovedNodes(declareUbuntuGuestsAsDebian(request.target), request.previous.hosts)
+  const target = addRemovedNodes(declareUbuntuGuestsAsDebian(request.target), request.previous.hosts)
   const connect = createSshConnector({
-    routes: mergeOldAndNewSshRoutes(target, previousRoutes),
+    routes: mergeSshRoutes(target, previousRoutes),
     knownHosts: parseKnownHosts(request.knownHosts),
     identity: { privateKey: request.privateKey },
   })

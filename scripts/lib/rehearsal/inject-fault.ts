@@ -13,7 +13,7 @@ import {
 } from './fault.ts'
 import type { RehearsalEnvironment } from './twin.ts'
 import { rehearsalHealthTimeoutMs, type RehearsalContext } from './rehearsal-context.ts'
-import { waitForHealthyRehearsalGroups } from './sampling/group-health.ts'
+import { waitForTwinHealth } from './sampling/group-health.ts'
 import type { RehearsalMachine } from './machines/machine.ts'
 import { listLoadedUnits } from './shorten-soaks.ts'
 
@@ -120,7 +120,7 @@ export async function testPowerLossNodeByNode(
     reportStage(`powering ${host} on again`)
     const poweredOnAt = performance.now()
     await twin.powerOn(host, resume)
-    const healthProblem = await waitForHealthyRehearsalGroups(groups, twin.machine, rehearsalHealthTimeoutMs)
+    const healthProblem = await waitForTwinHealth(groups, twin.machine, rehearsalHealthTimeoutMs)
     const recoverySeconds = healthProblem === null ? Math.round((performance.now() - poweredOnAt) / 100) / 10 : null
     results.push({ host, at, until: Date.now(), recoverySeconds })
     if (recoverySeconds === null) break

@@ -4,7 +4,7 @@
  */
 import { mkdir } from 'node:fs/promises'
 import type { Group } from '../../../renderers/renderer.ts'
-import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
+import { listRenderedGroups } from '../bundle/list-groups.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { DeployEvent } from '../hosts/event.ts'
 import { failed, type FailureError } from '../failure.ts'
@@ -13,30 +13,26 @@ import { filterValues } from '../../../renderers/shared/collections.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
 import type { DeployOutcome } from '../engine/outcome.ts'
 import { runProcessOrThrow } from './run-process.ts'
-import {
-  startDeployerProcess,
-  type RehearsalDeploySubprocess,
-  type RehearsalDeployOptions,
-} from './deployer-process.ts'
+import { startDeployerProcess, type DeployerProcess, type RehearsalDeployOptions } from './deployer-process.ts'
 import type { RehearsalRequest, RehearsalProgressListener } from './request.ts'
 import { loadCachedBase, saveCachedBase, baseCachePath, discardCachedBase } from './base-cache.ts'
 import { createRehearsalEnvironment, type RehearsalEnvironment } from './twin.ts'
-import { waitForHealthyRehearsalGroups } from './sampling/group-health.ts'
+import { waitForTwinHealth } from './sampling/group-health.ts'
 import type { RenderedLabWithSecrets } from './machines/file-states.ts'
 
 export interface RehearsalContext {
   readonly twin: RehearsalEnvironment
-  readonly revisions: { readonly before: RehearsalRevisionWithSecrets; readonly after: RehearsalRevisionWithSecrets }
+  readonly revisions: { readonly before: RehearsalRevision; readonly after: RehearsalRevision }
   readonly nodes: readonly string[]
   readonly guests: readonly string[]
   /** The groups of the new revision, without duplicates and without those whose servers no rehearsal has. */
   readonly groups: readonly Group[]
   /** Starts the deployer. `report` is called for each event. */
   deploy(
-    revision: RehearsalRevisionWithSecrets,
+    revision: RehearsalRevision,
     options: RehearsalDeployOptions,
     report: (event: DeployEvent) => void,
-  ): RehearsalDeploySubprocess
+  ): DeployerProcess
   reportStage(text: string): void
   reportEvent(event: DeployEvent): void
   /** True if the machines start from cached disks that already have the base revision. */
@@ -51,10 +47,10 @@ export interface RehearsalContext {
 }
 
 /** A revision with the secret values that were generated for it. */
-export type RehearsalRevisionWithSecrets = RenderedLabWithSecrets & { readonly generated: ReadonlyMap<string, string> }
+export type RehearsalRevision = RenderedLabWithSecrets & { readonly generated: ReadonlyMap<string, string> }
 
 /** The `fullSoaksFrom` value for runs without injected faults. It is higher than any step number. */
-export const stepThresholdToShortenAllSoaks = Number.MAX_SAFE_INTEGER
+export const afterAllSteps = Number.MAX_SAFE_INTEGER
 
 /** How long groups may take to become healthy. */
 export const rehearsalHealthTimeoutMs = 120_000
@@ -84,7 +80,7 @@ export async function createRehearsalContext(
     revisions,
     nodes: topology.nodes.map(({ name }) => name),
     guests,
-    groups: listRenderedAvailabilityGroups(after).filter(({ external }) => external === undefined),
+    groups: listRenderedGroups(after).filter(({ external }) => external === undefined),
     deploy(revision, options, report) {
       const input = {
         ...options,
@@ -141,7 +137,7 @@ export function generateRehearsalSecrets(
  * Starts the guests on nodes that booted from a cached base, and waits until all groups are healthy, as after a power
  * failure.
  */
-export async function bootCachedRehearsalBaseline(context: RehearsalContext): Promise<void> {
+export async function bootCachedBase(context: RehearsalContext): Promise<void> {
   context.reportStage('starting from the cached base of an earlier rehearsal')
   await context.twin.startGuests()
   await assertHealthyBase(context)
@@ -154,7 +150,7 @@ export async function bootCachedRehearsalBaseline(context: RehearsalContext): Pr
 export async function deployRehearsalBaseline(context: RehearsalContext): Promise<void> {
   const { twin, guests, deploy, reportStage, reportEvent } = context
   const { before } = context.revisions
-  const options = { previous: before.rendering, adopt: true, fullSoaksFrom: stepThresholdToShortenAllSoaks }
+  const options = { previous: before.rendering, adopt: true, fullSoaksFrom: afterAllSteps }
   const deployOrThrow = async (without: readonly string[]) => {
     const outcome = await deploy(before, { ...options, without }, reportEvent).outcome
     if (outcome?.exit !== 0) throw baseFailure('cannot be deployed to the rehearsal hosts', explainFailedRun(outcome))
@@ -183,8 +179,8 @@ async function assertHealthyBase(context: RehearsalContext): Promise<void> {
 
 /** Returns null once the groups of the base revision are healthy, or their failures after the timeout. */
 export function waitForHealthyBase({ twin, revisions }: RehearsalContext): Promise<string | null> {
-  const groups = listRenderedAvailabilityGroups(revisions.before.rendering)
-  return waitForHealthyRehearsalGroups(groups, twin.machine, rehearsalHealthTimeoutMs)
+  const groups = listRenderedGroups(revisions.before.rendering)
+  return waitForTwinHealth(groups, twin.machine, rehearsalHealthTimeoutMs)
 }
 
 export function explainFailedRun(outcome: DeployOutcome | null): string {

@@ -9,9 +9,9 @@ import { buildRehearsalReport } from './build-report.ts'
 import type { RehearsalReport } from './report.ts'
 import type { RehearsalRequest, RehearsalProgressListener } from './request.ts'
 import { rehearseRolloutOncePerFault, type RolloutAttempt } from './attempts.ts'
-import { addCpuOverloadCaveatToFindings, startCpuLoadMonitor } from './sampling/cpu-load.ts'
-import { startRehearsalAvailabilitySampler } from './sampling/samplers.ts'
-import { deployRehearsalBaseline, createRehearsalContext, bootCachedRehearsalBaseline } from './rehearsal-context.ts'
+import { addOverloadCaveat, startCpuLoadMonitor } from './sampling/cpu-load.ts'
+import { startRehearsalSampler } from './sampling/samplers.ts'
+import { deployRehearsalBaseline, createRehearsalContext, bootCachedBase } from './rehearsal-context.ts'
 
 /** How long monitoring runs before the rollout starts. */
 const warmUpMs = 3000
@@ -36,13 +36,13 @@ export async function runRehearsal(
     const boot = secondsSince(started)
     const isFirstDeployment = Object.values(before.hosts).every(({ parts }) => parts.length === 0)
     const baseStart = performance.now()
-    if (context.hasCachedBase) await bootCachedRehearsalBaseline(context).catch(context.failSetup)
+    if (context.hasCachedBase) await bootCachedBase(context).catch(context.failSetup)
     else if (!isFirstDeployment) await deployRehearsalBaseline(context)
     const base = isFirstDeployment ? 0 : secondsSince(baseStart)
 
     const clientCommand = [...request.quorate, 'rehearse-part', 'visitor']
     const sampledGroups = isFirstDeployment ? [] : groups
-    const sampling = startRehearsalAvailabilitySampler({ twin, topology, groups: sampledGroups, clientCommand })
+    const sampling = startRehearsalSampler({ twin, topology, groups: sampledGroups, clientCommand })
     await sleep(warmUpMs)
     reportStage(isFirstDeployment ? 'rolling out to freshly installed nodes' : 'rolling out the change')
     const rolloutStart = performance.now()
@@ -79,6 +79,6 @@ function nodesToCheckForLoad({ topology, faults }: RehearsalRequest): readonly s
 function withLoadExplanation(error: unknown, busy: string | null): unknown {
   if (busy === null || !(error instanceof FailureError)) return error
   const { failure } = error
-  const [first = '', ...found] = addCpuOverloadCaveatToFindings([failure.what], busy)
+  const [first = '', ...found] = addOverloadCaveat([failure.what], busy)
   return reworded(error, { what: first, now: `${found.join('')}; ${failure.now}` })
 }

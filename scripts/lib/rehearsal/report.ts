@@ -9,10 +9,10 @@ import { sumBy, groupByKey } from '../../../renderers/shared/collections.ts'
 import type { AgreementHistory } from './sampling/host-sampler.ts'
 import {
   findAvailabilityGaps,
-  longestAvailabilityGapSeconds,
-  countFailedAvailabilityChecks,
+  longestGapSeconds,
+  countFailedChecks,
   type AvailabilityGap,
-  type AvailabilityTimeSeries,
+  type SampleSeries,
   type MissingSamplePolicy,
 } from './sampling/series.ts'
 
@@ -39,13 +39,13 @@ export interface RehearsalReport {
   readonly deployment: { readonly exit: ExitCode; readonly digest: string | null; readonly failure: Failure | null }
   /** The final state of each host's files: "old", "new", "unchanged", or a list of paths if the state is mixed. */
   readonly hosts: Readonly<Record<string, string>>
-  readonly steps: readonly RehearsalStepMeasurement[]
+  readonly steps: readonly MeasuredStep[]
   readonly groups: readonly MeasuredGroup[]
-  readonly offers: readonly MeasuredClientServiceAvailability[]
-  readonly faults: readonly MeasuredInjectedFaultImpact[]
+  readonly offers: readonly MeasuredOffer[]
+  readonly faults: readonly MeasuredFault[]
 }
 
-export interface RehearsalStepMeasurement {
+export interface MeasuredStep {
   readonly id: number
   readonly part: string
   readonly hosts: readonly string[]
@@ -67,14 +67,14 @@ export interface MeasuredGroup {
   readonly fewest: number
 }
 
-export interface MeasuredClientServiceAvailability {
+export interface MeasuredOffer {
   readonly title: string
   readonly asked: number
   readonly lost: number
   readonly longestSeconds: number
 }
 
-export interface MeasuredInjectedFaultImpact {
+export interface MeasuredFault {
   readonly name: string
   readonly host: string | null
   /** When the fault was injected, such as "after the rollout" or "at step 3, armed". */
@@ -109,15 +109,15 @@ export const minReportedOutageSeconds = 1
  */
 export function measureStepOutages(
   windows: readonly StepWindow[],
-  series: readonly AvailabilityTimeSeries[],
+  series: readonly SampleSeries[],
   dependencies: ReadonlyMap<string, readonly string[]>,
   startedAt: number,
-): { readonly steps: readonly RehearsalStepMeasurement[]; readonly violations: readonly string[] } {
+): { readonly steps: readonly MeasuredStep[]; readonly violations: readonly string[] } {
   const violations: string[] = []
   const watched = series.filter(({ kind }) => kind !== 'offer')
-  const steps = windows.map(({ step, from, to }): RehearsalStepMeasurement => {
+  const steps = windows.map(({ step, from, to }): MeasuredStep => {
     const measured = watched.flatMap((target) => {
-      const seconds = longestAvailabilityGapSeconds(findAvailabilityGaps(target, from - target.intervalMs, to))
+      const seconds = longestGapSeconds(findAvailabilityGaps(target, from - target.intervalMs, to))
       return seconds < Math.max(0.05, target.intervalMs / 1000) ? [] : [{ id: target.id, seconds }]
     })
     return {
@@ -141,11 +141,7 @@ export function measureStepOutages(
 }
 
 /** `ids` are the interruptions that explain an outage of the target. */
-function findUndeclaredOutages(
-  target: AvailabilityTimeSeries,
-  ids: readonly string[],
-  windows: readonly StepWindow[],
-): string[] {
+function findUndeclaredOutages(target: SampleSeries, ids: readonly string[], windows: readonly StepWindow[]): string[] {
   if (windows.length === 0) return []
   const first = Math.min(...windows.map(({ from }) => from))
   const last = Math.max(...windows.map(({ to }) => to))
@@ -188,7 +184,7 @@ export function clientServiceDependencyIds(
  */
 export function measureGroupAvailability(
   groups: readonly Pick<Group, 'id' | 'kind' | 'minimum' | 'members'>[],
-  series: readonly AvailabilityTimeSeries[],
+  series: readonly SampleSeries[],
   from: number,
   to: number,
   { missingSamplePolicy, minSeconds }: OutageCounting = countEveryGap,
@@ -225,16 +221,16 @@ interface OutageCounting {
 const countEveryGap: OutageCounting = { missingSamplePolicy: () => 'unknown', minSeconds: 0 }
 
 export function measureClientServiceAvailability(
-  series: readonly AvailabilityTimeSeries[],
+  series: readonly SampleSeries[],
   from: number,
   to: number,
-): readonly MeasuredClientServiceAvailability[] {
+): readonly MeasuredOffer[] {
   return series
     .filter(({ kind }) => kind === 'offer')
     .map((offer) => ({
       title: offer.id,
-      ...countFailedAvailabilityChecks(offer, from, to),
-      longestSeconds: longestAvailabilityGapSeconds(findAvailabilityGaps(offer, from, to)),
+      ...countFailedChecks(offer, from, to),
+      longestSeconds: longestGapSeconds(findAvailabilityGaps(offer, from, to)),
     }))
 }
 
@@ -277,7 +273,7 @@ export function formatOutageSeconds(seconds: number): string {
   return seconds >= 10 ? seconds.toFixed(0) : seconds.toFixed(1)
 }
 
-export type FaultPeriod = Omit<MeasuredInjectedFaultImpact, 'away' | 'fewest'> & {
+export type FaultPeriod = Omit<MeasuredFault, 'away' | 'fewest'> & {
   readonly from: number
   readonly to: number
 }
@@ -289,17 +285,17 @@ export type FaultPeriod = Omit<MeasuredInjectedFaultImpact, 'away' | 'fewest'> &
 export function measureInjectedFaultImpact(
   { from, to, ...fault }: FaultPeriod,
   groups: readonly Group[],
-  series: readonly AvailabilityTimeSeries[],
+  series: readonly SampleSeries[],
   affectedHosts: readonly string[],
-): MeasuredInjectedFaultImpact {
+): MeasuredFault {
   // Missing samples from other hosts only indicate CPU load, which can last for seconds while several machines boot.
   const missingSamplePolicy = (host?: string) =>
     host === undefined || affectedHosts.includes(host) ? 'down' : 'unknown'
   const hosts = new Map(groups.flatMap(({ members }) => members.map(({ id, host }) => [id, host] as const)))
-  const away: MeasuredInjectedFaultImpact['away'][number][] = []
+  const away: MeasuredFault['away'][number][] = []
   for (const target of series.filter(({ samples }) => samples.some(({ isUp }) => isUp))) {
     const gaps = findAvailabilityGaps(target, from - target.intervalMs, to, missingSamplePolicy(hosts.get(target.id)))
-    const seconds = longestAvailabilityGapSeconds(gaps)
+    const seconds = longestGapSeconds(gaps)
     if (seconds >= 0.2) away.push({ id: target.id, seconds, open: gaps.some(({ open }) => open) })
   }
   // Ignore brief gaps caused by load, because the result is compared with a prediction.

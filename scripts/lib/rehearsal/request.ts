@@ -5,7 +5,7 @@
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { DeployEvent } from '../hosts/event.ts'
 import type { RehearsalFault } from './fault.ts'
-import type { RehearsalRootfsImage } from './machines/image.ts'
+import type { RootfsImage } from './machines/image.ts'
 import type { TwinTopology } from './machines/topology.ts'
 import type { NodeImageSetup } from './node-image/image.ts'
 
@@ -26,7 +26,7 @@ export interface RehearsalRequest {
   readonly base: string | null
   readonly commit: string | null
   /** Keyed by host. */
-  readonly images: Readonly<Record<string, RehearsalRootfsImage>>
+  readonly images: Readonly<Record<string, RootfsImage>>
   /** If absent, the Proxmox VE nodes run Debian with test doubles. */
   readonly realNodes?: NodeImageSetup
   /** VMs with "create" that run as separate machines beside the real nodes. */

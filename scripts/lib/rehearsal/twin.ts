@@ -11,7 +11,7 @@ import { generateSshKeyPair, formatHostKeyLine } from '../simulator/ssh-server.t
 import { isProxmoxNodeBundle } from '../simulator/bundles.ts'
 import { freshlyInstalledGuestFiles, freshlyInstalledNodeFiles } from './machines/initial-files.ts'
 import { runProcessOrThrow, runProcess } from './run-process.ts'
-import type { RehearsalRootfsImage } from './machines/image.ts'
+import type { RootfsImage } from './machines/image.ts'
 import type { CachedBaseKeys, CachedBase } from './base-cache.ts'
 import { createRehearsalMachine, type RehearsalMachine } from './machines/machine.ts'
 import { proxmoxTestDoubleFiles } from './machines/proxmox-doubles.ts'
@@ -31,7 +31,7 @@ import {
   simulatedWanSetupIpCommands,
   type TwinLinkState,
 } from './machines/network-commands.ts'
-import { waitForMachineBoot, waitForSshBanner, pollRehearsalConditionOrThrow } from './machines/wait.ts'
+import { waitForMachineBoot, waitForSshBanner, waitInRehearsal } from './machines/wait.ts'
 import { wrapContainer, findContainerInitPid } from './node-image/container.ts'
 import { prepareHypervisorSettings, pveNodeImageOverlayFiles, type NodeImageSetup } from './node-image/image.ts'
 import type { TwinGuest, TwinGuestNic, TwinNode, TwinClient, TwinTopology } from './machines/topology.ts'
@@ -41,7 +41,7 @@ export interface RehearsalEnvironmentOptions {
   /** The bundles of both revisions, by host. The newer revision takes precedence. */
   readonly bundles: Readonly<Record<string, HostConfigBundle>>
   /** Keyed by host. */
-  readonly images: Readonly<Record<string, RehearsalRootfsImage>>
+  readonly images: Readonly<Record<string, RootfsImage>>
   /** The folder for the machines' files. It is on tmpfs, so that nothing is left behind. */
   readonly folder: string
   /** The parent of the machines' cgroups. */
@@ -170,7 +170,7 @@ export async function createRehearsalEnvironment(options: RehearsalEnvironmentOp
     if (realNodes !== undefined) await waitForMachineBoot(machine(name), bootMs)
   }
   const waitForGuestSshd = (guest: string) =>
-    pollRehearsalConditionOrThrow(`sshd on ${guest}`, bootMs, async () => {
+    waitInRehearsal(`sshd on ${guest}`, bootMs, async () => {
       const { exit } = await machine(guest).exec(['systemctl', 'is-active', 'ssh'])
       return exit === 0
     })
@@ -312,9 +312,7 @@ async function runUntilError(commands: readonly (readonly string[])[]): Promise<
 }
 
 async function waitForBridge(node: string, bridge: string): Promise<void> {
-  await pollRehearsalConditionOrThrow(`the bridge ${bridge} on ${node}`, debianBootTimeoutMs, () =>
-    hasBridge(node, bridge),
-  )
+  await waitInRehearsal(`the bridge ${bridge} on ${node}`, debianBootTimeoutMs, () => hasBridge(node, bridge))
 }
 
 async function hasBridge(node: string, bridge: string): Promise<boolean> {

@@ -10,7 +10,7 @@ import { unique } from '../../../renderers/shared/collections.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
 import { failed, type FailureError } from '../failure.ts'
 
-export interface InitWizardAnswers {
+export interface InitAnswers {
   readonly name: string
   readonly domain: string
   /** The nodes' platform. The schema lists the valid values. */
@@ -82,7 +82,7 @@ export function isProxmoxPlatform(platform: string): boolean {
 }
 
 /** The oldest release among the nodes, because a mixed cluster has only the features of its oldest Proxmox VE. */
-export function chooseLabDebianRelease({ nodes }: InitWizardAnswers): DebianRelease {
+export function chooseLabDebianRelease({ nodes }: InitAnswers): DebianRelease {
   return nodes.flatMap(({ debian }) => debian ?? []).toSorted((a, b) => a - b)[0] ?? newestDebianRelease
 }
 

@@ -8,7 +8,7 @@ import {
   isProxmoxPlatform,
   findSharedSubnet,
   invalidAnswer,
-  type InitWizardAnswers,
+  type InitAnswers,
   type InitWizardNode,
   type InitWizardStorage,
 } from './answers.ts'
@@ -33,13 +33,13 @@ export type PromptFunction = (question: string) => Promise<string | null>
  * reason, and an invalid option throws a FailureError (exit 2).
  * `ask` is null if there is no terminal. `name` is the default lab name.
  */
-export async function collectInitWizardAnswers(
+export async function collectInitAnswers(
   given: InitCommandOptionValues,
   name: string,
   renderers: readonly Renderer[],
   ask: PromptFunction | null,
   read?: AnswersFromServers,
-): Promise<InitWizardAnswers> {
+): Promise<InitAnswers> {
   const isInteractive = given.node.length === 0 && read === undefined
   if (isInteractive && ask === null) throw noTerminalError
   const carriers = renderers.filter(({ carrying }) => carrying !== undefined).map(({ service }) => service)
@@ -64,7 +64,7 @@ export async function collectInitWizardAnswers(
  * The shape that other options imply, if any. Several `--node` options alone imply VPNs even on a LAN, because scripts
  * for older releases rely on those networks.
  */
-function impliedShape(given: InitCommandOptionValues, { nodes, platform }: InitWizardAnswers): readonly string[] {
+function impliedShape(given: InitCommandOptionValues, { nodes, platform }: InitAnswers): readonly string[] {
   const { vpn, guests, carrier, node, witness = 'none' } = given
   if ([vpn, guests, carrier].some((value) => value !== undefined && value !== 'none')) return ['rented']
   if (vpn === undefined && node.length > 1 && witness === 'none') return ['rented']
@@ -72,12 +72,12 @@ function impliedShape(given: InitCommandOptionValues, { nodes, platform }: InitW
 }
 
 /** Defaults for everything except the nodes, so that each answer can be validated as part of a complete lab. */
-function defaultAnswers(name: string, questions: readonly Question[]): InitWizardAnswers {
+function defaultAnswers(name: string, questions: readonly Question[]): InitAnswers {
   const blank = { domain: '', platform: '', port: '', nodes: [], vpn: null, guests: null, witness: null }
-  return questions.reduce<InitWizardAnswers>(applyDefault, { name, ...blank, recipients: [] })
+  return questions.reduce<InitAnswers>(applyDefault, { name, ...blank, recipients: [] })
 }
 
-function applyDefault(answers: InitWizardAnswers, { defaultAnswer, applyAnswer }: Question): InitWizardAnswers {
+function applyDefault(answers: InitAnswers, { defaultAnswer, applyAnswer }: Question): InitAnswers {
   const text = defaultAnswer(answers)
   return text === null ? answers : applyAnswer(answers, text)
 }
@@ -85,7 +85,7 @@ function applyDefault(answers: InitWizardAnswers, { defaultAnswer, applyAnswer }
 /** Used until the first node is entered, because the port cannot be validated without a node. */
 const placeholderNode: InitWizardNode = { name: 'node', addresses: ['192.0.2.1/24'], gateways: [] }
 
-function requireValid(option: string, answers: InitWizardAnswers, renderers: readonly Renderer[]): InitWizardAnswers {
+function requireValid(option: string, answers: InitAnswers, renderers: readonly Renderer[]): InitAnswers {
   const complete = answers.nodes.length === 0 ? { ...answers, nodes: [placeholderNode] } : answers
   const sources = Object.entries(generateNewLabYamlFiles(complete, renderers)).map(([path, text]) => ({ path, text }))
   const problem = parseAndValidateLab(sources, 'lab', renderers).problems.find(({ severity }) => severity === 'error')
@@ -94,11 +94,7 @@ function requireValid(option: string, answers: InitWizardAnswers, renderers: rea
   throw invalidAnswer(problem.message, option, problem.rule === 'host-name' ? 'choose another name' : problem.help)
 }
 
-async function promptUntilValid(
-  question: Question,
-  before: InitWizardAnswers,
-  ask: PromptFunction,
-): Promise<InitWizardAnswers> {
+async function promptUntilValid(question: Question, before: InitAnswers, ask: PromptFunction): Promise<InitAnswers> {
   const isNode = question.option === 'node'
   const defaultAnswer = question.defaultAnswer(before)
   if (defaultAnswer === null && !isNode) return before
@@ -140,7 +136,7 @@ export function defaultLabName(folder: string): string {
   return name === '' ? 'lab' : name.replace(/-$/, '')
 }
 
-export type AnswersFromServers = Pick<InitWizardAnswers, 'platform' | 'nodes' | 'installed'>
+export type AnswersFromServers = Pick<InitAnswers, 'platform' | 'nodes' | 'installed'>
 
 /** Throws a FailureError (exit 2) if the servers differ in a setting that applies to the whole lab. */
 export function deriveAnswersFromServers(servers: readonly VerifiedServer[]): AnswersFromServers {

@@ -6,7 +6,7 @@ import {
   subnetToIpRange,
   usableIpRangeOfSubnet,
 } from '../../../renderers/shared/network/subnet.ts'
-import { isProxmoxPlatform, chooseLabDebianRelease, type InitWizardAnswers } from './answers.ts'
+import { isProxmoxPlatform, chooseLabDebianRelease, type InitAnswers } from './answers.ts'
 
 export const exampleGuestPath = 'guests/wiki.yaml'
 
@@ -14,7 +14,7 @@ const lanNote =
   "# Make sure that no other device has its address, and that your router's DHCP range does not include it.\n"
 
 /** `schema` is the relative path to lab.schema.json. */
-export function exampleGuestFiles(answers: InitWizardAnswers, network: string, schema: string): Record<string, string> {
+export function exampleGuestFiles(answers: InitAnswers, network: string, schema: string): Record<string, string> {
   const address = chooseExampleGuestAddress(answers)
   if (address === null) return {}
   const second = isProxmoxPlatform(answers.platform) ? chooseExampleGuestAddress(answers, address) : null
@@ -26,7 +26,7 @@ export function exampleGuestFiles(answers: InitWizardAnswers, network: string, s
 }
 
 /** Null if the lab has no network for guests, or if that network is full. `excludedAddress` is another example's address. */
-export function chooseExampleGuestAddress(answers: InitWizardAnswers, excludedAddress = ''): string | null {
+export function chooseExampleGuestAddress(answers: InitAnswers, excludedAddress = ''): string | null {
   const { nodes, guests, witness, shape, installed } = answers
   if (guests === null) return null
   const { family, first, last } = usableIpRangeOfSubnet(guests)
@@ -55,13 +55,13 @@ export function chooseExampleGuestAddress(answers: InitWizardAnswers, excludedAd
   return free === undefined ? null : ipFromBigInt(family, free)
 }
 
-function findFreeExampleVmid({ installed }: InitWizardAnswers, from = 110): number {
+function findFreeExampleVmid({ installed }: InitAnswers, from = 110): number {
   let vmid = from
   while (installed?.usedVmids.includes(vmid) === true) vmid += 1
   return vmid
 }
 
-function formatExampleContainer(answers: InitWizardAnswers, address: string, network: string): string {
+function formatExampleContainer(answers: InitAnswers, address: string, network: string): string {
   const { nodes, shape } = answers
   const canCreate = isProxmoxPlatform(answers.platform)
   const when = canCreate ? 'To have the next deployment create it' : 'After you have created it on the node'
@@ -81,7 +81,7 @@ ${shape === 'lan' ? lanNote : ''}# ${when}, uncomment the settings below, then r
 ${canCreate ? '# create: {}\n' : ''}${shape === 'lan' ? '' : next}`
 }
 
-function formatExampleVm(answers: InitWizardAnswers, address: string, network: string): string {
+function formatExampleVm(answers: InitAnswers, address: string, network: string): string {
   const { nodes, storage, shape } = answers
   const storages = [...(storage === undefined ? [] : [storage]), ...(nodes[0]?.storages ?? [])]
   const files = storages.find(({ content }) => content.includes('vztmpl'))?.id ?? 'local'

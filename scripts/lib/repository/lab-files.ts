@@ -16,7 +16,7 @@ import { mapValues, unique, filterValues } from '../../../renderers/shared/colle
 import {
   chooseLabDebianRelease,
   listNodeSubnets,
-  type InitWizardAnswers,
+  type InitAnswers,
   type InitWizardNode,
   type InitWizardStorage,
 } from './answers.ts'
@@ -27,17 +27,17 @@ type Files<Content> = Record<string, Content>
 
 const [publicNetwork, clusterNetwork, guestNetwork] = ['public', 'cluster', 'services']
 
-function managementNetwork({ shape }: InitWizardAnswers): string {
+function managementNetwork({ shape }: InitAnswers): string {
   return shape === 'lan' ? 'lan' : publicNetwork
 }
 
 /** The subnet of a guest network that the nodes carry and route; null if there is none. */
-function routedGuestSubnet({ shape, guests }: InitWizardAnswers): string | null {
+function routedGuestSubnet({ shape, guests }: InitAnswers): string | null {
   return shape === 'lan' ? null : guests
 }
 
 /** Each file refers to the schema of the quorate package that is installed next to the lab's folder. */
-export function generateNewLabYamlFiles(answers: InitWizardAnswers, renderers: readonly Renderer[]): Files<string> {
+export function generateNewLabYamlFiles(answers: InitAnswers, renderers: readonly Renderer[]): Files<string> {
   const definitions = { ...baseFiles(answers), ...nodeFiles(answers) }
   const isRouted = routedGuestSubnet(answers) !== null
   if (answers.vpn !== null || isRouted) addVpns(definitions, answers, renderers)
@@ -63,7 +63,7 @@ function relativeSchemaPath(path: string): string {
 /** The bridge to which each platform's installer adds the port. */
 const installerBridges = new Map([['proxmox', 'vmbr0']])
 
-function baseFiles(answers: InitWizardAnswers): Files<object> {
+function baseFiles(answers: InitAnswers): Files<object> {
   const { name, domain, platform, nodes, shape, installed } = answers
   const management = managementNetwork(answers)
   const bridge = installed === undefined ? installerBridges.get(platform) : installed.bridge
@@ -102,7 +102,7 @@ function chooseLanGateways(nodes: readonly InitWizardNode[], subnets: readonly s
   return [4, 6].flatMap((family) => gateways.find((ip) => parseIpAddress(ip)?.family === family) ?? [])
 }
 
-function nodeFiles(answers: InitWizardAnswers): Files<object> {
+function nodeFiles(answers: InitAnswers): Files<object> {
   const guests = routedGuestSubnet(answers)
   const taken = new Set(guests === null ? [] : [routerAddress(guests)])
   const labRelease = chooseLabDebianRelease(answers)
@@ -124,7 +124,7 @@ function nodeFiles(answers: InitWizardAnswers): Files<object> {
   return files
 }
 
-function addVpns(files: Files<object>, answers: InitWizardAnswers, renderers: readonly Renderer[]): void {
+function addVpns(files: Files<object>, answers: InitAnswers, renderers: readonly Renderer[]): void {
   const { vpn, guests } = answers
   const carrier = renderers.find(({ carrying }) => carrying !== undefined)
   if (carrier === undefined) throw new Error('no service in the registry provides a VPN')
@@ -157,7 +157,7 @@ function scalarOrList(values: readonly string[]): string | readonly string[] {
 }
 
 /** The service files that route guests to the internet. */
-function routerFiles(answers: InitWizardAnswers, renderers: readonly Renderer[]): Files<string> {
+function routerFiles(answers: InitAnswers, renderers: readonly Renderer[]): Files<string> {
   const names = answers.nodes.map(({ name }) => name)
   const files: Files<string> = {}
   for (const { service, routing } of renderers) {
@@ -171,7 +171,7 @@ function routerFiles(answers: InitWizardAnswers, renderers: readonly Renderer[])
 }
 
 /** The service files that are needed to create guests and to select the nodes' package repository. */
-function platformFiles(answers: InitWizardAnswers, renderers: readonly Renderer[]): Files<object> {
+function platformFiles(answers: InitAnswers, renderers: readonly Renderer[]): Files<object> {
   const { platform, repository, guests, storage } = answers
   if (guests === null && repository === undefined && storage === undefined) return {}
   // Leaves more than half of a gigabit link to corosync and the guests.
@@ -186,7 +186,7 @@ function platformFiles(answers: InitWizardAnswers, renderers: readonly Renderer[
 }
 
 /** Declares the storages as existing, so that guests use them by default and quorate never rewrites their entries. */
-function storageDefinitions({ nodes, storage }: InitWizardAnswers): object {
+function storageDefinitions({ nodes, storage }: InitAnswers): object {
   const uses: (InitWizardStorage & { readonly node: string })[] = []
   for (const { name: node, storages = [] } of nodes) {
     if (storage !== undefined) uses.push({ ...storage, node })
@@ -204,7 +204,7 @@ function storageDefinitions({ nodes, storage }: InitWizardAnswers): object {
  * loss of a node. Cluster traffic uses the VPN and falls back to the underlying network, which is unaffected if the VPN
  * daemon fails.
  */
-function clusterFile(answers: InitWizardAnswers, renderers: readonly Renderer[]): Files<object> {
+function clusterFile(answers: InitAnswers, renderers: readonly Renderer[]): Files<object> {
   const { name, nodes, vpn, witness } = answers
   const management = managementNetwork(answers)
   const networks = [...(vpn === null ? [] : [clusterNetwork]), ...(haveSameAddressFamily(nodes) ? [management] : [])]
@@ -218,7 +218,7 @@ function clusterFile(answers: InitWizardAnswers, renderers: readonly Renderer[])
 }
 
 /** Whether the VPN between the nodes can reroute traffic through a third node. */
-function hasDetours({ nodes, vpn }: InitWizardAnswers): boolean {
+function hasDetours({ nodes, vpn }: InitAnswers): boolean {
   return vpn !== null && nodes.length > 2
 }
 

@@ -8,7 +8,7 @@ import {
   findSharedSubnet,
   isOnPrivateLan,
   invalidAnswer,
-  type InitWizardAnswers,
+  type InitAnswers,
   type InitWizardNode,
 } from './answers.ts'
 
@@ -21,16 +21,16 @@ export interface Question {
   readonly option: InitOption
   readonly text: string
   /** The default answer; null if the question is not asked. */
-  readonly defaultAnswer: (answers: InitWizardAnswers) => string | null
+  readonly defaultAnswer: (answers: InitAnswers) => string | null
   /** If false, the default applies without a prompt. */
-  readonly isAsked?: (answers: InitWizardAnswers) => boolean
+  readonly isAsked?: (answers: InitAnswers) => boolean
   /** Piped answers may stop before this question, because scripts for older releases do not know it. */
   readonly isOptional?: true
   /**
    * Adds the answer to `answers`. Throws a FailureError if it cannot be parsed. Consistency with the other answers is
    * checked by the lab's validation.
    */
-  readonly applyAnswer: (answers: InitWizardAnswers, answer: string) => InitWizardAnswers
+  readonly applyAnswer: (answers: InitAnswers, answer: string) => InitAnswers
 }
 
 /** The storage for guests that the Proxmox VE installer creates on ext4 or XFS, on ZFS, and on Btrfs. */
@@ -193,7 +193,7 @@ function defaultGateway(text: string): readonly string[] {
   return first > last || gateway === address.ip ? [] : [gateway]
 }
 
-function applyShape(answers: InitWizardAnswers, shape: string): InitWizardAnswers {
+function applyShape(answers: InitAnswers, shape: string): InitAnswers {
   if (shape === 'rented') return answers
   if (shape !== 'lan') throw invalidAnswer(`"${shape}" is not a valid shape`, 'shape', 'use lan or rented')
   const subnet = findSharedSubnet(answers.nodes)
@@ -205,7 +205,7 @@ function applyShape(answers: InitWizardAnswers, shape: string): InitWizardAnswer
   return { ...answers, shape, guests: canBridgeGuests ? subnet : null }
 }
 
-function refuseOnLan({ shape }: InitWizardAnswers, option: string): void {
+function refuseOnLan({ shape }: InitAnswers, option: string): void {
   if (shape === 'lan')
     throw invalidAnswer('a lab on a LAN gets no other network', option, `omit --${option}, or use --shape rented`)
 }
@@ -221,14 +221,14 @@ function parseSubnet(text: string, nodes: number, option = 'vpn'): string {
 }
 
 /** A single rented node needs no cluster network, but its guests still need a network of their own. */
-function defaultGuestSubnet({ nodes, vpn, shape, platform }: InitWizardAnswers): string | null {
+function defaultGuestSubnet({ nodes, vpn, shape, platform }: InitAnswers): string | null {
   if (vpn !== null) return findFreeSubnet(nodes, [vpn])
   const isSingleRentedNode = shape !== 'lan' && nodes.length === 1 && isProxmoxPlatform(platform)
   return isSingleRentedNode ? findFreeSubnet(nodes, [findFreeSubnet(nodes)]) : null
 }
 
 /** The guest network is also a VPN, and needs one address for its router in addition to the nodes'. */
-function applyGuestSubnet(answers: InitWizardAnswers, text: string): InitWizardAnswers {
+function applyGuestSubnet(answers: InitAnswers, text: string): InitAnswers {
   if (text === 'none') return { ...answers, guests: null }
   const { nodes, vpn } = answers
   refuseOnLan(answers, 'guests')
@@ -255,7 +255,7 @@ function parseRecipient(text: string): string {
 }
 
 /** The lab's validation checks that the address is valid and not used by another host. */
-function applyWitness(answers: InitWizardAnswers, text: string): InitWizardAnswers {
+function applyWitness(answers: InitAnswers, text: string): InitAnswers {
   if (text === 'none') return { ...answers, witness: null }
   const { nodes } = answers
   const [, witnessUser, witness = text] = /^(.+)@(.+)$/.exec(text) ?? []
@@ -269,7 +269,7 @@ function hasEvenCount({ length }: readonly unknown[]): boolean {
 }
 
 /** Accepts a storage of the installer, or any other as ID:TYPE. The lab's validation checks both parts. */
-function applyStorage(answers: InitWizardAnswers, text: string): InitWizardAnswers {
+function applyStorage(answers: InitAnswers, text: string): InitAnswers {
   if (text === 'default') return answers
   if (!isProxmoxPlatform(answers.platform))
     throw invalidAnswer('only Proxmox VE has storages', 'storage', 'omit --storage')

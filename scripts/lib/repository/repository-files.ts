@@ -7,12 +7,12 @@ import { tmpdir } from 'node:os'
 import { promisify } from 'node:util'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { template } from '../../../renderers/shared/templates/template.ts'
-import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
+import { formatWithPlaceholders } from '../bundle/text.ts'
 import { formatYaml } from '../definition/yaml/format-yaml.ts'
 import { quoratePackageRoot } from '../roots.ts'
 import { formatSopsConfig } from '../secrets/creation-rule.ts'
 import { failed } from '../failure.ts'
-import type { InitWizardAnswers } from './answers.ts'
+import type { InitAnswers } from './answers.ts'
 import { checksumsPath, formatChecksums } from './generated-files.ts'
 import { generateNewLabYamlFiles } from './lab-files.ts'
 import readme from './readme.njk'
@@ -37,7 +37,7 @@ export type LabCiSystem = 'github' | 'none'
 
 /** All files except quorate's tarball, by path relative to the repository, with forward slashes. Needs no network. */
 export async function generateNewLabRepositoryFiles(
-  answers: InitWizardAnswers,
+  answers: InitAnswers,
   renderers: readonly Renderer[],
   ci: LabCiSystem = 'github',
 ): Promise<Readonly<Record<string, string>>> {
@@ -51,7 +51,7 @@ export async function generateNewLabRepositoryFiles(
   const addresses = answers.nodes.map(({ name, addresses: [first = ''] }) => `${name}=${first.split('/')[0]}`)
   const hasExampleGuest = lab.some(([path]) => path.startsWith('lab/guests/'))
   return {
-    'README.md': formatTextWithPlaceholderNames(
+    'README.md': formatWithPlaceholders(
       template(readme, { name: answers.name, packageFile, pins, addresses, ci, hasExampleGuest }),
     ),
     'package.json': json({ private: true, dependencies: { quorate: `file:${packageFile}` } }),

@@ -8,7 +8,7 @@ import { dirname, join, relative, sep } from 'node:path'
 import { labFile } from '../../../renderers/renderer.ts'
 import { openGitRepository } from '../bundle/revisions/git.ts'
 import {
-  migrateLabFilesToCurrentFormat,
+  migrateLabFiles,
   labFormatMigrations,
   type LabFormatMigrationResult,
   type LabFormatMigration,
@@ -41,13 +41,13 @@ export interface LabRepoUpgradeResult extends Omit<LabFormatMigrationResult, 'so
  * Throws a FailureError without writing anything: exit 2 if a file to be changed is not committed or the lab's format
  * is too new, exit 1 if a lab file cannot be read.
  */
-export async function upgradeLabRepoToInstalledVersion(
+export async function upgradeRepository(
   repoRoot: string,
   labFolder: string,
   all: readonly LabFormatMigration[] = labFormatMigrations,
 ): Promise<LabRepoUpgradeResult> {
   const original = readLabSourceFiles(labFolder)
-  const { sources, invalidFiles, ...format } = migrateLabFilesToCurrentFormat(original, all)
+  const { sources, invalidFiles, ...format } = migrateLabFiles(original, all)
   if (format.from > format.to)
     throw failed('lab-format-newer', labFolder, {
       what: `the lab's files are in format ${format.from}, but this version of quorate supports only formats up to ${format.to}`,

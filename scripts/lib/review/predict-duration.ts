@@ -17,7 +17,7 @@ import { buildPackageInstallQueues } from '../hosts/packages/install-queues.ts'
 import { renderedCluster } from '../proxmox/cluster/plan-membership.ts'
 import { groupByKey } from '../../../renderers/shared/collections.ts'
 import type { Rollout, RolloutPlan } from '../rollout/rollout.ts'
-import { createLookupOfGuestsNeededByWrites } from '../rollout/steps/new-guests.ts'
+import { createNeededGuestLookup } from '../rollout/steps/new-guests.ts'
 import { typicalTime, type DurationEstimate } from '../rollout/typical-times.ts'
 
 type Sides = Pick<BaseRevisionComparison, 'before' | 'after' | 'renderers'> &
@@ -78,7 +78,7 @@ function predictClusterChanges({ before, after, renderers }: Sides): readonly Ti
 function predictCreations({ after }: Sides, { makes = [], waves }: Rollout): readonly TimedOperation[] {
   if (makes.length === 0) return []
   const { guests = {}, guestOrder = [] } = after
-  const findNeededGuests = createLookupOfGuestsNeededByWrites(guests)
+  const findNeededGuests = createNeededGuestLookup(guests)
   const needs = waves.flat().flatMap(({ id, writes }) => findNeededGuests(writes).map((guest) => ({ id, guest })))
   const stepsByGuest = groupByKey(needs, ({ guest }) => guest)
   const created = new Set(makes.map(({ host }) => host))

@@ -1,7 +1,7 @@
 /** Compares the node failures measured in a rehearsal with the predictions of the failure analysis. Pure. */
 import type { Group, Id } from '../../../renderers/renderer.ts'
-import { addCpuOverloadCaveatToFindings } from '../rehearsal/sampling/cpu-load.ts'
-import type { MeasuredInjectedFaultImpact, RehearsalReport } from '../rehearsal/report.ts'
+import { addOverloadCaveat } from '../rehearsal/sampling/cpu-load.ts'
+import type { MeasuredFault, RehearsalReport } from '../rehearsal/report.ts'
 import type { FailureImpact } from '../analysis/analyze-failures.ts'
 import { sumBy } from '../../../renderers/shared/collections.ts'
 
@@ -11,13 +11,13 @@ import { sumBy } from '../../../renderers/shared/collections.ts'
  * violation. If the rehearsal machine was overloaded, the violations note that a slow member may have been counted as
  * down.
  */
-export function addPredictionsToRehearsalReport(
+export function addFailurePredictions(
   report: RehearsalReport,
   nodeFailures: readonly FailureImpact[],
   groups: ReadonlyMap<Id, Group>,
   isStrict: boolean,
 ): RehearsalReport {
-  const faults = report.faults.map((fault): MeasuredInjectedFaultImpact => {
+  const faults = report.faults.map((fault): MeasuredFault => {
     const nodeFailure = nodeFailures.find(({ kind, hosts }) => kind === 'node' && hosts[0] === fault.host)
     if (fault.rollout !== null || nodeFailure === undefined) return fault
     const down = new Set(nodeFailure.down)
@@ -28,7 +28,7 @@ export function addPredictionsToRehearsalReport(
     return { ...fault, predicted }
   })
   const mismatches = isStrict ? faults.flatMap(describeMismatches) : []
-  const violations = addCpuOverloadCaveatToFindings([...report.violations, ...mismatches], report.busy)
+  const violations = addOverloadCaveat([...report.violations, ...mismatches], report.busy)
   return { ...report, faults, violations, well: violations.length === 0 }
 }
 
@@ -38,7 +38,7 @@ function remainingCapacity({ kind, members }: Group, down: ReadonlySet<Id>): num
   return sumBy(survivors, ({ votes }) => (kind === 'quorum' ? votes : 1))
 }
 
-function describeMismatches({ host, fewest, predicted = [] }: MeasuredInjectedFaultImpact): readonly string[] {
+function describeMismatches({ host, fewest, predicted = [] }: MeasuredFault): readonly string[] {
   return predicted.flatMap(({ group, left: expected }) => {
     const measured = fewest.find((entry) => entry.group === group)?.fewest
     if (measured === undefined || measured === expected) return []

@@ -8,7 +8,7 @@ import type { RolloutPlan } from '../rollout/rollout.ts'
 import type { RehearsalReport } from '../rehearsal/report.ts'
 import { groupByKey } from '../../../renderers/shared/collections.ts'
 import type { TopologyDiff } from './markdown/topology-diff.ts'
-import type { AvailabilityRequirementReport } from './text/requirements-text.ts'
+import type { RequirementReport } from './text/requirements-text.ts'
 
 /** absent: the workflow has no run, for example because it was deleted. failed: also if cancelled or out of time. */
 export const rehearsalJobStates = ['absent', 'off', 'pending', 'passed', 'failed'] as const
@@ -20,11 +20,11 @@ export interface RehearsalJob {
 }
 
 /** Everything known about a pull request. A null field was not produced or could not be determined. */
-export interface PullRequestReviewCommentData {
+export interface ReviewData {
   /** The lab's name, or null if its definition has an error. */
   readonly lab: string | null
   readonly problems: readonly Problem[] | null
-  readonly requirements: readonly AvailabilityRequirementReport[] | null
+  readonly requirements: readonly RequirementReport[] | null
   readonly changes: {
     readonly base: string | null
     readonly changes: readonly FileChange[]
@@ -56,7 +56,7 @@ export interface PullRequestReviewCommentData {
 }
 
 /** A document from an older version lists only the undeployed commits, which all count as included. */
-export function getUndeployedBase({ changes }: Pick<PullRequestReviewCommentData, 'changes'>): UndeployedBase {
+export function getUndeployedBase({ changes }: Pick<ReviewData, 'changes'>): UndeployedBase {
   const included = changes?.sinceDeployed?.ahead ?? []
   return changes?.undeployedBase ?? { unfinished: null, included, reverted: [], missing: [] }
 }

@@ -4,12 +4,12 @@ import { sortKeysDeep } from '../bundle/canonical.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import { partitionHostsForSeparateDeploys } from '../rollout/ordering/step-sequences.ts'
 import { listMergedStepIds } from '../rollout/steps/merge-steps.ts'
-import type { RolloutPlannerResult } from '../rollout/plan.ts'
+import type { PlannerResult } from '../rollout/plan.ts'
 import { filterValues, omitUndefined } from '../../../renderers/shared/collections.ts'
 
 /** `before` and `after` are the two states that the rollout was planned between. */
 export function buildPlanJsonOutput(
-  result: RolloutPlannerResult,
+  result: PlannerResult,
   before: PerHost<HostConfigBundle>,
   after: LabRendering,
   effects?: readonly LabEffect[],

@@ -5,13 +5,7 @@ import type { FileChange } from '../bundle/compare.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
 import { groupByKey, unique, sumBy } from '../../../renderers/shared/collections.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
-import type {
-  LockstepSwitchoverPlan,
-  Rollout,
-  Step,
-  StepChangesOnHost,
-  GroupFailureMargin,
-} from '../rollout/rollout.ts'
+import type { LockstepPlan, Rollout, Step, HostWrite, GroupFailureMargin } from '../rollout/rollout.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
 import type { FileDiff } from '../bundle/diff.ts'
 import { limitList } from './lists.ts'
@@ -20,7 +14,7 @@ import { limitList } from './lists.ts'
 export const nonBreakingSpace = '\u00a0'
 
 /** Returns the number of changed lines in a file, or null if unknown. */
-export type ChangedLineCountLookup = (change: FileChange) => number | null
+export type LineCountLookup = (change: FileChange) => number | null
 
 export interface RolloutTableRow {
   /** Set if the row is condensed, so that `changes` has only this count. */
@@ -39,7 +33,7 @@ export interface RolloutTableRow {
   readonly interrupts: readonly string[]
 }
 
-export function buildRolloutTableRows(rollout: Rollout, lines: ChangedLineCountLookup): readonly RolloutTableRow[] {
+export function buildRolloutTableRows(rollout: Rollout, lines: LineCountLookup): readonly RolloutTableRow[] {
   const rows = rollout.waves.flatMap((wave, index) => wave.map((step) => stepToRow(step, index + 1, lines)))
   return [...groupByKey(rows, rowMergeKey).values()].map((same) => ({
     ...same[0]!,
@@ -54,7 +48,7 @@ export function formatHostList(hosts: readonly string[]): string {
   return hosts.length > 1 && names.length > 24 ? `${hosts.length} hosts` : names
 }
 
-function stepToRow(step: Step, wave: number, lines: ChangedLineCountLookup): RolloutTableRow {
+function stepToRow(step: Step, wave: number, lines: LineCountLookup): RolloutTableRow {
   return {
     wave,
     steps: [step],
@@ -74,7 +68,7 @@ function rowMergeKey({ wave, steps, part, changes, actions }: RolloutTableRow): 
 }
 
 /** Several of quorate's own programs share the last line, so that they do not crowd out the lab's files. */
-function formatChanges(changes: readonly FileChange[], lines: ChangedLineCountLookup): readonly string[] {
+function formatChanges(changes: readonly FileChange[], lines: LineCountLookup): readonly string[] {
   const programs = changes.filter(isQuorateProgram)
   if (programs.length < 2) return changes.map((change) => formatChange(change, lines))
   const texts = changes.filter((change) => !isQuorateProgram(change)).map((change) => formatChange(change, lines))
@@ -83,7 +77,7 @@ function formatChanges(changes: readonly FileChange[], lines: ChangedLineCountLo
   return texts
 }
 
-function formatChange(change: FileChange, lines: ChangedLineCountLookup): string {
+function formatChange(change: FileChange, lines: LineCountLookup): string {
   const path = sanitizeForDisplay(change.path.replace(/^\/etc\//, ''))
   if (change.stays === true) return `${path} stays`
   if (change.kind !== 'changed') return `${path} ${change.kind}`
@@ -92,7 +86,7 @@ function formatChange(change: FileChange, lines: ChangedLineCountLookup): string
 }
 
 /** For example "stop keepalived on pve2, pve3", "reload keepalived on pve1", "start keepalived on pve2, pve3". */
-function formatLockstepActions({ writes }: Step, { inCharge, isLast, stop }: LockstepSwitchoverPlan): string[] {
+function formatLockstepActions({ writes }: Step, { inCharge, isLast, stop }: LockstepPlan): string[] {
   const stops = Object.entries(stop).flatMap(([host, acts]) => acts.map((act) => ({ host, action: formatAction(act) })))
   const actions = writes.flatMap((write) => formatActions(write).map((action) => ({ host: write.host, action })))
   const active = actions.filter(({ host }) => host === inCharge)
@@ -106,7 +100,7 @@ function formatLockstepActions({ writes }: Step, { inCharge, isLast, stop }: Loc
  * Lists the actions that matter to a reader. Omits daemon-reload, and enable if the unit is also started, reloaded or
  * restarted.
  */
-function formatActions({ acts, changes }: StepChangesOnHost): readonly string[] {
+function formatActions({ acts, changes }: HostWrite): readonly string[] {
   const isFirst = changes.every((change) => change.kind === 'new')
   const hasAction = (unit: string, ...what: readonly string[]) =>
     acts.some((act) => 'unit' in act && act.unit === unit && what.includes(act.do))
@@ -186,7 +180,7 @@ function mergeRows(rows: readonly RolloutTableRow[]): RolloutTableRow {
 }
 
 /** The lookup returns null for a change that is not in `diffs`. */
-export function createChangedLineCountLookup(diffs: readonly FileDiff[]): ChangedLineCountLookup {
+export function createLineCountLookup(diffs: readonly FileDiff[]): LineCountLookup {
   const counts = new Map<string, number>()
   for (const { hosts, path, added, removed } of diffs)
     for (const host of hosts) counts.set(`${host}:${path}`, Math.max(added, removed))

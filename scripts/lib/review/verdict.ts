@@ -11,9 +11,9 @@ import {
   isSafeText,
   noChangeHeadline,
 } from './headline.ts'
-import { splitProblemsByAge, getUndeployedBase, type PullRequestReviewCommentData } from './review-data.ts'
+import { splitProblemsByAge, getUndeployedBase, type ReviewData } from './review-data.ts'
 
-type Review = Omit<PullRequestReviewCommentData, 'head' | 'artifact'>
+type Review = Omit<ReviewData, 'head' | 'artifact'>
 
 /** Starts with a status emoji, and contains only plain words, names and numbers. */
 export function formatReviewVerdict(review: Review): string {

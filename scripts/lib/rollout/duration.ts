@@ -3,7 +3,7 @@ import type { Id } from '../../../renderers/renderer.ts'
 import { sumBy } from '../../../renderers/shared/collections.ts'
 import type { DraftStep } from './steps/draft.ts'
 import type { Rollout, Step } from './rollout.ts'
-import { findRenderedHostBundle, type PlannerModel } from './planner-model.ts'
+import { findHostBundle, type PlannerModel } from './planner-model.ts'
 import { typicalSeconds } from './typical-times.ts'
 
 /**
@@ -29,7 +29,7 @@ export function estimateRolloutStepSeconds(
   const soaks = soakedGroups.map((id) => (model.after.groups.get(id) ?? model.before.groups.get(id))?.soakSeconds ?? 0)
   const isWatched = writes.some(
     ({ host, acts }) =>
-      findRenderedHostBundle(model.before.rendering, host) !== undefined &&
+      findHostBundle(model.before.rendering, host) !== undefined &&
       acts.some((act) => 'unit' in act && ['start', 'restart', 'reload'].includes(act.do)),
   )
   return stepOverheadSeconds + Math.max(isWatched && !hasReloadCheck ? systemdUnitMinUptimeSeconds : 0, ...soaks)

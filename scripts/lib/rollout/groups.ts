@@ -1,6 +1,6 @@
 /** Collects the availability groups that the bundles declare, including the groups that no file defines. */
 import type { Group, Id } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit } from '../../../renderers/shared/collections.ts'
+import { compareStrings } from '../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 
 export type GroupsById = ReadonlyMap<Id, Group>
@@ -20,7 +20,7 @@ export function collectAvailabilityGroups(rendering: LabRendering): GroupsById {
       groups.set(group.id, known === undefined ? group : mergeGroupVersions(known, group, host))
     }
   }
-  return new Map([...groups].toSorted(([a], [b]) => compareStringsByCodeUnit(a, b)))
+  return new Map([...groups].toSorted(([a], [b]) => compareStrings(a, b)))
 }
 
 function mergeGroupVersions(known: Group, reported: Group, host: string): Group {

@@ -2,7 +2,7 @@
 import type { GuestCreationPlan, PerHost, Renderer } from '../../../renderers/renderer.ts'
 import { sha256OfCanonicalJson } from '../bundle/canonical.ts'
 import {
-  compareStringsByCodeUnit,
+  compareStrings,
   groupByKey,
   unique,
   unlessEmpty,
@@ -22,18 +22,18 @@ import {
   findPostponedRestartRefusals,
 } from './refusals.ts'
 import { buildStepOrderingRules, sortStepsByOrderingRules } from './ordering/precedence.ts'
-import type { RolloutManualTask, RolloutPlan, RolloutPlanRefusal } from './rollout.ts'
+import type { RolloutManualTask, RolloutPlan, PlanRefusal } from './rollout.ts'
 import { finalizeDraftRolloutSteps } from './steps/finalize-steps.ts'
 import { assignRetryPhases } from './ordering/retried-steps.ts'
 import { addRollbackScopes } from './steps/rollback.ts'
 import { findMultiHostSecretChangeRefusal } from './steps/shared-secret.ts'
-import { splitIntoIndependentStepSequences, type StepSequence } from './ordering/step-sequences.ts'
+import { splitIntoSequences, type StepSequence } from './ordering/step-sequences.ts'
 import { assumeGuestsWithoutCloudInit, resolveTransition } from './steps/transition.ts'
 import { keepServicesAtOldRevision, omitFilesOfOtherGuests } from './steps/withheld-changes.ts'
-import { buildRolloutPlannerModel, type PlannerModel } from './planner-model.ts'
+import { buildPlannerModel, type PlannerModel } from './planner-model.ts'
 import { buildWaves } from './ordering/waves.ts'
 
-export type RolloutPlannerResult =
+export type PlannerResult =
   | Extract<RolloutPlan, { readonly kind: 'refused' }>
   /** `sequences` has the same steps, grouped into sequences that are independent of each other. */
   | (Extract<RolloutPlan, { readonly kind: 'rollout' }> & { readonly sequences: readonly StepSequence[] })
@@ -51,7 +51,7 @@ export function planRollout(
   allChanges: readonly FileChange[],
   renderers: readonly Renderer[],
   options: PlannerOptions,
-): RolloutPlannerResult {
+): PlannerResult {
   const { before, changes } = omitFilesOfOtherGuests(deployed, after, allChanges)
   const carrierRefusals = findNetworkCarrierChangeRefusals(before, after, renderers)
   if (carrierRefusals.length > 0) return { kind: 'refused', refusals: carrierRefusals }
@@ -60,7 +60,7 @@ export function planRollout(
   const postponed = byHand.map(({ service }) => service)
   const guests = guestsToCreate(before, after, options)
   const target = keepServicesAtOldRevision(before, after, postponed)
-  const model = buildRolloutPlannerModel(before, target, options.lost, Object.keys(guests))
+  const model = buildPlannerModel(before, target, options.lost, Object.keys(guests))
   const due = changes.filter((change) => !postponed.includes(change.service) && !isNewGuestConfig(change, guests))
   const { refusals, steps } = draftAllSteps(model, due, transitions, renderers, options)
   if (refusals.length > 0) return refusedPlan(refusals)
@@ -78,13 +78,13 @@ export function planRollout(
   const makes = unlessEmpty(Object.entries(guests).map(([host, { title }]) => ({ host, what: title })))
   const content = omitUndefined({ format: 1, lab: after.lab, waves, byHand: unlessEmpty(byHand), makes })
   const rollout = { ...content, digest: sha256OfCanonicalJson(content) }
-  return { kind: 'rollout', rollout, sequences: splitIntoIndependentStepSequences(waves, packed.claims) }
+  return { kind: 'rollout', rollout, sequences: splitIntoSequences(waves, packed.claims) }
 }
 
 /** Sorts by service, part, host and group. */
-function refusedPlan(refusals: readonly RolloutPlanRefusal[]): RolloutPlannerResult {
-  const key = ({ service, part, host, group }: RolloutPlanRefusal) => [service, part, host, group ?? ''].join('\n')
-  return { kind: 'refused', refusals: refusals.toSorted((a, b) => compareStringsByCodeUnit(key(a), key(b))) }
+function refusedPlan(refusals: readonly PlanRefusal[]): PlannerResult {
+  const key = ({ service, part, host, group }: PlanRefusal) => [service, part, host, group ?? ''].join('\n')
+  return { kind: 'refused', refusals: refusals.toSorted((a, b) => compareStrings(key(a), key(b))) }
 }
 
 function serviceTransitions(
@@ -125,10 +125,8 @@ function draftAllSteps(
   renderers: readonly Renderer[],
   options: PlannerOptions,
 ) {
-  const sorted = changes.toSorted(
-    (a, b) => compareStringsByCodeUnit(a.host, b.host) || compareStringsByCodeUnit(a.path, b.path),
-  )
-  const refusals: RolloutPlanRefusal[] = []
+  const sorted = changes.toSorted((a, b) => compareStrings(a.host, b.host) || compareStrings(a.path, b.path))
+  const refusals: PlanRefusal[] = []
   const steps: DraftStep[] = []
   const byService = groupByKey(sorted, (change) => change.service)
   for (const [service, transition] of transitions) {

@@ -5,7 +5,7 @@
 import type { Group, Id, GroupMember } from '../../../renderers/renderer.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { canonicalJson } from '../bundle/canonical.ts'
-import type { ServicePartManifest, LabRendering } from '../bundle/rendering.ts'
+import type { PartManifest, LabRendering } from '../bundle/rendering.ts'
 import { collectAvailabilityGroups, applyGroupsWithoutFiles, type GroupsById } from './groups.ts'
 import {
   indexIdsLostWithEachHost,
@@ -58,7 +58,7 @@ interface GroupMemberLookupIndex {
 }
 
 /** `lost` lists hosts that are treated as failed, and `newGuests` the guests that the rollout creates. */
-export function buildRolloutPlannerModel(
+export function buildPlannerModel(
   before: LabRendering,
   after: LabRendering,
   lost: readonly string[] = [],
@@ -120,8 +120,8 @@ function createLookup<T>(items: readonly T[], getMember: (item: T) => GroupMembe
 interface MemberParts {
   /** Whether any host has parts that define the member. False for a guest's attachment to its node, for example. */
   isDefinedByParts(member: GroupMember): boolean
-  before(member: GroupMember): readonly ServicePartManifest[]
-  after(member: GroupMember): readonly ServicePartManifest[]
+  before(member: GroupMember): readonly PartManifest[]
+  after(member: GroupMember): readonly PartManifest[]
 }
 
 function indexMemberParts(before: LabRendering, after: LabRendering): MemberParts {
@@ -166,7 +166,7 @@ function isUnfinished(
   // Check for missing parts first, because they are rare and settings are expensive to compare.
   if (!memberParts.after(member).some((part) => !old.some(({ id }) => id === part.id))) return false
   const [oldSettings, newSettings] = [before, after].map((side) =>
-    canonicalJson(findRenderedHostBundle(side, member.host)?.services[service] ?? null),
+    canonicalJson(findHostBundle(side, member.host)?.services[service] ?? null),
   )
   return oldSettings === newSettings
 }
@@ -180,9 +180,9 @@ function definingParts(
   rendering: LabRendering,
   member: GroupMember,
   names: ReadonlySet<string>,
-): readonly ServicePartManifest[] {
+): readonly PartManifest[] {
   const name = memberName(member.id)
-  const parts = findRenderedHostBundle(rendering, member.host)?.parts ?? []
+  const parts = findHostBundle(rendering, member.host)?.parts ?? []
   if (names.has(name)) return parts.filter((part) => part.id === name || part.id.startsWith(`${name}.`))
   return parts.filter((part) => part.service === name.split('.')[0])
 }
@@ -197,21 +197,17 @@ export function partMemberIds(model: PlannerModel, host: string, part: string): 
 }
 
 /** Uses Object.hasOwn, so that a host name cannot match an inherited property. */
-export function findRenderedHostBundle(rendering: LabRendering, host: string) {
+export function findHostBundle(rendering: LabRendering, host: string) {
   return Object.hasOwn(rendering.hosts, host) ? rendering.hosts[host] : undefined
 }
 
 /** A guest without files has a bundle in its commit, but no manifest. Both must give the same plan. */
 export function hasDeployedFiles({ before }: PlannerModel, host: string): boolean {
-  return (findRenderedHostBundle(before.rendering, host)?.parts.length ?? 0) > 0
+  return (findHostBundle(before.rendering, host)?.parts.length ?? 0) > 0
 }
 
-export function findServicePartOnHost(
-  rendering: LabRendering,
-  host: string,
-  part: string,
-): ServicePartManifest | undefined {
-  return findRenderedHostBundle(rendering, host)?.parts.find(({ id }) => id === part)
+export function findServicePartOnHost(rendering: LabRendering, host: string, part: string): PartManifest | undefined {
+  return findHostBundle(rendering, host)?.parts.find(({ id }) => id === part)
 }
 
 /** Whether none of the group's members was deployed before, so that nothing relies on the group yet. */

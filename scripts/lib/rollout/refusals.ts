@@ -2,17 +2,17 @@
 import { unique } from '../../../renderers/shared/collections.ts'
 import type { Id, Renderer } from '../../../renderers/renderer.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
-import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
+import { listRenderedGroups } from '../bundle/list-groups.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { DraftStep } from './steps/draft.ts'
 import type { RemovedButReferencedIps } from './address-references.ts'
-import { firstHost, writtenHosts, type GroupFailureMargin, type RolloutPlanRefusal } from './rollout.ts'
+import { firstHost, writtenHosts, type GroupFailureMargin, type PlanRefusal } from './rollout.ts'
 import type { PlannerModel } from './planner-model.ts'
 
-type RefusedChange = Pick<RolloutPlanRefusal, 'service' | 'part' | 'host'>
+type RefusedChange = Pick<PlanRefusal, 'service' | 'part' | 'host'>
 
 /** For a change that its service cannot make safely. */
-export function unsafeChangeRefusal(change: RefusedChange, why: string, manual: string): RolloutPlanRefusal {
+export function unsafeChangeRefusal(change: RefusedChange, why: string, manual: string): PlanRefusal {
   return { group: null, service: change.service, part: change.part, host: change.host, why, waysOut: [manual] }
 }
 
@@ -20,7 +20,7 @@ export function unsafeChangeRefusal(change: RefusedChange, why: string, manual: 
  * Refuses to change a cluster-wide part whose old settings cannot be interpreted. Such a change is safe only one host
  * at a time, but cluster-wide files change on all hosts at once.
  */
-export function findUnknownTransitionRefusals(draft: DraftStep): readonly RolloutPlanRefusal[] {
+export function findUnknownTransitionRefusals(draft: DraftStep): readonly PlanRefusal[] {
   if (draft.unknownTransition === null || draft.reach !== 'cluster' || draft.kind !== 'changed') return []
   const why = `${draft.unknownTransition}, and the files of ${draft.part} change on all hosts at once`
   const manual = 'deploy the unchanged lab with the older version of quorate, or make the change manually'
@@ -28,7 +28,7 @@ export function findUnknownTransitionRefusals(draft: DraftStep): readonly Rollou
 }
 
 /** Refuses to postpone a restart without which the guest would be unreachable. */
-export function findPostponedRestartRefusals({ service, part, restarts }: DraftStep): readonly RolloutPlanRefusal[] {
+export function findPostponedRestartRefusals({ service, part, restarts }: DraftStep): readonly PlanRefusal[] {
   const postponed = restarts.filter(({ byHand, isRequired }) => byHand === true && isRequired === true)
   return postponed.map(({ guest, heldBy = guest }) => {
     const why = `${guest} moves to another network, and would be unreachable until its next reboot`
@@ -42,11 +42,11 @@ export function findNetworkCarrierChangeRefusals(
   before: LabRendering,
   after: LabRendering,
   renderers: readonly Renderer[],
-): readonly RolloutPlanRefusal[] {
+): readonly PlanRefusal[] {
   const carriers = renderers.filter(({ carrying }) => carrying !== undefined).map(({ service }) => service)
   const carrierByNetwork = (side: LabRendering) =>
     new Map<Id, RefusedChange>(
-      listRenderedAvailabilityGroups(side).flatMap(({ id, members }) => {
+      listRenderedGroups(side).flatMap(({ id, members }) => {
         const [service = '', network = ''] = id.split('.')
         return carriers.includes(service) ? [[network, { service, part: id, host: members[0]?.host ?? '' }]] : []
       }),
@@ -68,7 +68,7 @@ export interface MarginWithTotal {
 }
 
 /** Refuses a step that takes a group below its minimum in any order. */
-export function groupOutageRefusal(model: PlannerModel, draft: DraftStep, count: MarginWithTotal): RolloutPlanRefusal {
+export function groupOutageRefusal(model: PlannerModel, draft: DraftStep, count: MarginWithTotal): PlanRefusal {
   const { group, kind, before, during, needs } = count.margin
   const { service, part, lockstep } = draft
   const host = firstHost(draft)
@@ -102,7 +102,7 @@ function listWaysOut(model: PlannerModel, draft: DraftStep, margin: GroupFailure
 function explainDanglingAddresses(
   group: Id,
   { addresses, referencedBy }: RemovedButReferencedIps,
-): Pick<RolloutPlanRefusal, 'why' | 'waysOut'> {
+): Pick<PlanRefusal, 'why' | 'waysOut'> {
   const which = addresses.join(', ')
   const it = inflect(addresses, 'it', 'them')
   const others = referencedBy.length > 2 ? ` and ${referencedBy.length - 2} more files` : ''
@@ -118,7 +118,7 @@ export function acceptOutageHint(group: Id): string {
  * Suggests one command that accepts all outages, because each has to be accepted. Null if only one group is affected or
  * a refusal has another cause.
  */
-export function acceptAllOutagesHint(refusals: readonly RolloutPlanRefusal[]): string | null {
+export function acceptAllOutagesHint(refusals: readonly PlanRefusal[]): string | null {
   const groups = refusals.map(({ group, waysOut }) =>
     group !== null && waysOut.some((hint) => hint.startsWith(acceptOutageHint(group))) ? group : null,
   )

@@ -3,8 +3,8 @@ import type { PerHost, Renderer } from '../../../renderers/renderer.ts'
 import type { GuestRenames } from '../bundle/guests/guest-renames.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import { findRestartBlocker } from '../bundle/guests/storage-dependants.ts'
-import { listRenderedAvailabilityGroups } from '../bundle/list-groups.ts'
-import type { RolloutPlanRefusal } from './rollout.ts'
+import { listRenderedGroups } from '../bundle/list-groups.ts'
+import type { PlanRefusal } from './rollout.ts'
 import { unsafeChangeRefusal, acceptOutageHint } from './refusals.ts'
 import { createHostDowntimeModel } from './safety/host-downtime.ts'
 
@@ -16,8 +16,8 @@ export function findGuestRenameRefusals(
   renames: GuestRenames,
   deployed: PerHost<HostConfigBundle>,
   renderers: readonly Renderer[],
-): readonly RolloutPlanRefusal[] {
-  const refusals: RolloutPlanRefusal[] = []
+): readonly PlanRefusal[] {
+  const refusals: PlanRefusal[] = []
   for (const [old, name] of renames) {
     for (const { service, hasNamedMembers } of renderers) {
       if (hasNamedMembers !== true || deployed[name]?.services[service] === undefined) continue
@@ -34,7 +34,7 @@ export function findGuestRestartRefusals(
   before: LabRendering,
   after: LabRendering,
   renames: GuestRenames,
-): readonly RolloutPlanRefusal[] {
+): readonly PlanRefusal[] {
   const renamed = new Set(renames.values())
   const restarted = Object.entries(after.guests ?? {}).filter(([host, { tool, node, vmid, keepsRunning }]) => {
     const old = before.guests?.[host]
@@ -44,7 +44,7 @@ export function findGuestRestartRefusals(
   })
   if (restarted.length === 0) return []
   const { guestOrder = [] } = after
-  const findImpact = createHostDowntimeModel(listRenderedAvailabilityGroups({ ...before, guestOrder }), {}, [])
+  const findImpact = createHostDowntimeModel(listRenderedGroups({ ...before, guestOrder }), {}, [])
   return restarted.flatMap(([host, { tool }]) =>
     findImpact(host)
       .groups.filter(({ during, needs }) => during < needs)

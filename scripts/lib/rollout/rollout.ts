@@ -32,7 +32,7 @@ export type RolloutPlan =
       /** Includes the operations, and is not part of the digest. Absent in plans of older releases. */
       readonly estimate?: DurationEstimate | undefined
     }
-  | { readonly kind: 'refused'; readonly refusals: readonly RolloutPlanRefusal[] }
+  | { readonly kind: 'refused'; readonly refusals: readonly PlanRefusal[] }
 
 export interface Rollout {
   readonly format: 1
@@ -84,7 +84,7 @@ export interface Step {
   readonly service: string
   readonly part: string
   readonly layer: RolloutLayer
-  readonly writes: readonly StepChangesOnHost[]
+  readonly writes: readonly HostWrite[]
   /**
    * The hosts that the step writes to, and those on which it may interrupt a group member. Each gets a rollback timer
    * and is probed. Sorted.
@@ -154,7 +154,7 @@ export interface Step {
   /** Guests whose addresses the step changes. Absent if there are none. */
   readonly readdresses?: readonly GuestAddressChange[]
   /** Present only if the old and new settings are incompatible, so that the hosts must change in a fixed sequence. */
-  readonly lockstep?: LockstepSwitchoverPlan
+  readonly lockstep?: LockstepPlan
 }
 
 /** A unit that a step reloads, and the command that proves that it has loaded the new files. */
@@ -166,7 +166,7 @@ export interface ReloadedUnit extends ReloadCheck {
  * A lockstep change has three phases: the other hosts stop the service, the master gets its files and reloads, and then
  * the others do the same.
  */
-export interface LockstepSwitchoverPlan {
+export interface LockstepPlan {
   /**
    * The master, which keeps running while the others are stopped and whose result decides for all. It may have no
    * changes of its own.
@@ -181,7 +181,7 @@ export interface LockstepSwitchoverPlan {
 }
 
 /** The changes that a step makes on one host. */
-export interface StepChangesOnHost {
+export interface HostWrite {
   readonly host: string
   /**
    * Empty if another host of the step writes the shared files on pmxcfs. This host then only records the new version.
@@ -214,7 +214,7 @@ export interface GroupFailureMargin {
 }
 
 /** The reason why no safe rollout exists. */
-export interface RolloutPlanRefusal {
+export interface PlanRefusal {
   readonly group: Id | null
   readonly service: string
   readonly part: string

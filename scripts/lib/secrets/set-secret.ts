@@ -6,8 +6,8 @@ import { writeFile, realpath, rename, rm, stat } from 'node:fs/promises'
 import { dirname, basename, join } from 'node:path'
 import { randomUUID } from 'node:crypto'
 import type { Id } from '../../../renderers/shared/model/lab.ts'
-import { formatDidYouMeanHelp } from '../../../renderers/shared/did-you-mean.ts'
-import { fillSecretAndSerialPlaceholders } from '../bundle/fill-placeholders.ts'
+import { formatDidYouMean } from '../../../renderers/shared/did-you-mean.ts'
+import { fillPlaceholders } from '../bundle/fill-placeholders.ts'
 import { readSecretsMetadata } from '../definition/secrets-file.ts'
 import { parseYaml } from '../definition/yaml/parse-yaml.ts'
 import { failed, type FailureError } from '../failure.ts'
@@ -31,7 +31,7 @@ export function requireDeclaredSecret(id: Id, declared: DeclaredSecrets): void {
     throw failed('usage', 'secrets set', { what: problem, now: 'nothing was changed', next: help, exit: 2 })
   }
   if (Object.hasOwn(declared, id)) return
-  const next = formatDidYouMeanHelp(id, Object.keys(declared), 'secret')
+  const next = formatDidYouMean(id, Object.keys(declared), 'secret')
   const what = `nothing in the lab uses a secret "${id}"`
   throw failed('secret-unused', 'secrets set', { what, now: 'nothing was changed', next, exit: 2 })
 }
@@ -48,7 +48,7 @@ export async function setSecretInSopsFile(lab: LabSecretsReport, id: Id, value: 
   const stored = createSecretSource(() => value)
   // Rejects values that a deployment would reject.
   requireSecretFormat(id, value, lab.declared)
-  if (kind !== undefined) fillSecretAndSerialPlaceholders([{ secret: id, kind, half }], stored, {})
+  if (kind !== undefined) fillPlaceholders([{ secret: id, kind, half }], stored, {})
   const secret = [value, ...stored.usedValues()]
   if (lab.text === null) await createSecretsFile(lab, id, value, secret)
   else await updateSecretsFile(lab, id, value, secret)

@@ -1,5 +1,5 @@
 /** The page that shows the impact of every failure, and how to fix single points of failure. */
-import { collectFaultToleranceSuggestions, type FailureImpact } from '../analysis/analyze-failures.ts'
+import { collectFailureFixes, type FailureImpact } from '../analysis/analyze-failures.ts'
 import type { Problem } from '../definition/problem.ts'
 import {
   groupNotableFailuresByImpact,
@@ -9,14 +9,14 @@ import {
 import { pluralize } from '../../../renderers/shared/words.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
 import { recoversAfterFailover, type GroupCapacity } from '../analysis/group-capacity.ts'
-import type { DocsSiteInputData, SitePage } from './site-data.ts'
+import type { SiteData, SitePage } from './site-data.ts'
 import { html, type Markup, type HtmlValue } from './markup.ts'
 import { htmlTable, htmlPlainList } from './table.ts'
 import { pageLink, htmlLinkForGroupOrMemberId, pageLinks } from './links.ts'
 
-export function failureAnalysisHtmlPage(site: DocsSiteInputData): SitePage {
+export function failureAnalysisHtmlPage(site: SiteData): SitePage {
   const { pairsLeftOut } = groupNotableFailuresByImpact(site.failures)
-  const { fixes: points, failoverProblems, linkProblems } = collectFaultToleranceSuggestions(site.failures, site.locate)
+  const { fixes: points, failoverProblems, linkProblems } = collectFailureFixes(site.failures, site.locate)
   const content = html`<h1>When something fails</h1>
     <p class="lead">
       ${points.length === 0 ? 'No single point of failure.' : `${pluralize(points.length, 'single point')} of failure.`}
@@ -56,7 +56,7 @@ const outcomeLabels = {
 } as const
 
 /** Failures with the same impact share a row. */
-export function failureImpactHtmlTable({ lab }: DocsSiteInputData, failures: readonly FailureImpact[]): Markup {
+export function failureImpactHtmlTable({ lab }: SiteData, failures: readonly FailureImpact[]): Markup {
   const rows = groupNotableFailuresByImpact(failures).same.map((same) => {
     const [first] = same as [FailureImpact]
     const { outcome, groups } = first

@@ -1,17 +1,17 @@
 /** The front page: an overview of the lab, whether it meets its requirements, and its machines. */
 import { joinWithAnd, pluralize } from '../../../renderers/shared/words.ts'
 import { listNodes } from '../../../renderers/renderer.ts'
-import { formatMandatoryRequirementsMet, type AvailabilityRequirementReport } from '../review/text/requirements-text.ts'
+import { formatMandatoryRequirementsMet, type RequirementReport } from '../review/text/requirements-text.ts'
 import { collectAvailabilityGroups } from '../rollout/groups.ts'
 import { listNeededNetworks } from '../analysis/failure-scenario.ts'
-import type { DocsSiteInputData, SitePage } from './site-data.ts'
+import type { SiteData, SitePage } from './site-data.ts'
 import { liveHostStatusHtmlTable, liveHostStatusHtmlSummary } from './live-state.ts'
 import { html, type Markup, type HtmlValue } from './markup.ts'
 import { physicalTopologyDiagram, type QuorumVotingNetwork } from './physical-diagram.ts'
 import { htmlTable } from './table.ts'
 import { fixTable } from './failures-page.ts'
 
-export function labOverviewHtmlPage(site: DocsSiteInputData): SitePage {
+export function labOverviewHtmlPage(site: SiteData): SitePage {
   const { lab, title, requirements, problems, live } = site
   const content = html`<h1>${title ?? `The lab ${lab.name}`}</h1>
     <p class="lead">${labSizeSummary(site)}</p>
@@ -41,14 +41,14 @@ export function labOverviewHtmlPage(site: DocsSiteInputData): SitePage {
   return { file: 'index.html', title: 'Overview', content }
 }
 
-function acceptedWarningsSection({ acceptances = [] }: DocsSiteInputData): Markup | null {
+function acceptedWarningsSection({ acceptances = [] }: SiteData): Markup | null {
   if (acceptances.length === 0) return null
   const rows = acceptances.map(({ rule, subject, reason }) => [html`<code>${rule}</code>`, subject, reason])
   return html`<h2 id="accepted-warnings">Accepted warnings</h2>
     ${htmlTable({ label: 'Accepted warnings' }, ['Warning', 'Subject', 'Reason'], rows)}`
 }
 
-function labSizeSummary({ lab }: DocsSiteInputData): string {
+function labSizeSummary({ lab }: SiteData): string {
   const nodes = listNodes(lab).length
   const guests = Object.keys(lab.hosts).length - nodes
   const networks = Object.keys(lab.networks).length
@@ -57,7 +57,7 @@ function labSizeSummary({ lab }: DocsSiteInputData): string {
   return joinWithAnd(present.map(([noun, count]) => pluralize(count, noun)))
 }
 
-function statusItems({ requirements, failures, problems, live }: DocsSiteInputData): [string, HtmlValue][] {
+function statusItems({ requirements, failures, problems, live }: SiteData): [string, HtmlValue][] {
   const single = failures.filter(({ kind }) => kind !== 'two-nodes')
   const outageCount = single.filter(({ outcome }) => outcome === 'outage').length
   const failoverNote = single.some(({ outcome }) => outcome === 'pause') ? ', but failover can take minutes' : ''
@@ -84,7 +84,7 @@ function statusItems({ requirements, failures, problems, live }: DocsSiteInputDa
  * If the page says that any one node may fail, this text speaks of "other failures", so that the two statements do not
  * seem to contradict each other.
  */
-function describeOutages(single: DocsSiteInputData['failures'], outageCount: number): string {
+function describeOutages(single: SiteData['failures'], outageCount: number): string {
   const nodesMayFail = single.every(({ kind, outcome }) => kind !== 'node' || outcome !== 'outage')
   const other = nodesMayFail ? 'other ' : ''
   const verb = single.some(({ isUncertain }) => isUncertain) ? 'may cause' : outageCount === 1 ? 'causes' : 'cause'
@@ -93,7 +93,7 @@ function describeOutages(single: DocsSiteInputData['failures'], outageCount: num
 }
 
 /** Returns the first network other than the management network that a quorum of nodes depends on, or null. */
-function findQuorumNetwork({ lab, rendering }: DocsSiteInputData): QuorumVotingNetwork | null {
+function findQuorumNetwork({ lab, rendering }: SiteData): QuorumVotingNetwork | null {
   for (const { id, kind, members, external } of collectAvailabilityGroups(rendering).values()) {
     if (kind !== 'quorum' || external !== undefined) continue
     const names = members.filter(({ host }) => lab.hosts[host]?.kind === 'node').flatMap(listNeededNetworks)
@@ -110,7 +110,7 @@ function statusLink(tone: string, target: string, text: string): Markup {
 const priorities = { must: 'must', should: 'should', could: 'could', wont: "won't" } as const
 
 /** An unmet "could" requirement is not shown as an error. */
-function requirementRow({ priority, text, kept, found }: AvailabilityRequirementReport): readonly HtmlValue[] {
+function requirementRow({ priority, text, kept, found }: RequirementReport): readonly HtmlValue[] {
   const tone = kept ? 'good' : { must: 'bad', should: 'doubtful', could: 'quiet', wont: 'doubtful' }[priority]
   const status = priority === 'wont' ? (kept ? 'absent' : 'present') : kept ? 'met' : 'not met'
   const state = html`<span class="${tone}">${status}</span>`

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import type { Lab } from '../../../renderers/renderer.ts'
 import type { RolloutPlan } from '../rollout/rollout.ts'
 import { addressAllocationHtmlPage, networkDetailHtmlPage, networkListHtmlPage } from './network-pages.ts'
-import type { DocsSiteInputData, SitePage } from './site-data.ts'
+import type { SiteData, SitePage } from './site-data.ts'
 import { failureAnalysisHtmlPage } from './failures-page.ts'
 import { labOverviewHtmlPage } from './front-page.ts'
 import { hostDetailHtmlPages, hostListHtmlPage } from './host-pages.ts'
@@ -13,7 +13,7 @@ import { docsSiteSearchPage } from './search-page.ts'
 import frame from './frame.html'
 import { fillHtmlTemplate, html } from './markup.ts'
 
-export function generateDocsSitePages(data: DocsSiteInputData): readonly DocsSiteHtmlFile[] {
+export function generateDocsSitePages(data: SiteData): readonly DocsSiteHtmlFile[] {
   const lab = sortHostsNaturally(data.lab)
   const site = { ...data, lab }
   const plan = site.plan === null || isEmpty(site.plan) ? null : site.plan
@@ -69,7 +69,7 @@ export const docsSiteNavigationPages: Readonly<Record<string, string>> = {
  * Each page is one file with inline style and script, so that it can be opened from disk, mailed and printed. `files`
  * has the file names of all pages of the site.
  */
-function addLayout({ lab, revision }: DocsSiteInputData, files: ReadonlySet<string>, page: SitePage): DocsSiteHtmlFile {
+function addLayout({ lab, revision }: SiteData, files: ReadonlySet<string>, page: SitePage): DocsSiteHtmlFile {
   const { file, title, navSection, content } = page
   const links = Object.entries(docsSiteNavigationPages)
     .filter(([target]) => files.has(target))

@@ -14,11 +14,11 @@ import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
 import { enabledRenderers } from '../definition/service-settings.ts'
 import { pageLink, pageLinks } from './links.ts'
 import { html, type HtmlValue, type Markup } from './markup.ts'
-import type { DocsSiteInputData } from './site-data.ts'
+import type { SiteData } from './site-data.ts'
 import { htmlDefinitionList, htmlTable } from './table.ts'
 
 /** Returns a function that gives a guest's sections, and null for a node. The whole lab is searched only once. */
-export function createGuestSectionLookup(site: DocsSiteInputData): (host: Host) => Markup | null {
+export function createGuestSectionLookup(site: SiteData): (host: Host) => Markup | null {
   const { lab, rendering, renderers, failures } = site
   const running = enabledRenderers(lab, renderers)
   const failoverGuests = running.flatMap((renderer) => renderer.failover?.(lab)?.guests ?? [])

@@ -1,12 +1,12 @@
 /** One page per host: its location, its services, the impact of its failure, and all its files. */
 import { hostDefinitionFile, type HostAction, type Host } from '../../../renderers/renderer.ts'
-import type { HostConfigBundle, ServicePartManifest, Sha256 } from '../bundle/rendering.ts'
-import { formatTextWithPlaceholderNames } from '../bundle/text.ts'
+import type { HostConfigBundle, PartManifest, Sha256 } from '../bundle/rendering.ts'
+import { formatWithPlaceholders } from '../bundle/text.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
 import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { FailureImpact } from '../analysis/analyze-failures.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
-import type { DocsSiteInputData, SitePage } from './site-data.ts'
+import type { SiteData, SitePage } from './site-data.ts'
 import { failureImpactHtmlTable } from './failures-page.ts'
 import { createGuestSectionLookup } from './guest-sections.ts'
 import { htmlLinkToHostFile, pageLink, pageLinks } from './links.ts'
@@ -16,7 +16,7 @@ import { guestsOfNode, hostsGroupedByNode } from './host-order.ts'
 import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable, addressList, type HtmlRow } from './table.ts'
 
 /** Lists all hosts in one table. */
-export function hostListHtmlPage({ lab, rendering }: DocsSiteInputData): SitePage {
+export function hostListHtmlPage({ lab, rendering }: SiteData): SitePage {
   const rows = hostsGroupedByNode(lab).map((host) => [
     pageLink('host', host.name),
     host.title,
@@ -32,7 +32,7 @@ export function hostListHtmlPage({ lab, rendering }: DocsSiteInputData): SitePag
   return { file: 'hosts.html', title: 'Hosts', content }
 }
 
-export function hostDetailHtmlPages(site: DocsSiteInputData): readonly SitePage[] {
+export function hostDetailHtmlPages(site: SiteData): readonly SitePage[] {
   const singleHostFailures = site.failures.filter(({ hosts }) => hosts.length === 1)
   const byHost = groupByKey(singleHostFailures, ({ hosts }) => hosts[0])
   const shared = findSharedContents(site)
@@ -44,7 +44,7 @@ export function hostDetailHtmlPages(site: DocsSiteInputData): readonly SitePage[
 
 /** `failures` are those of this host or of something that runs on it. */
 function hostPage(
-  site: DocsSiteInputData,
+  site: SiteData,
   host: Host,
   failures: readonly FailureImpact[],
   shared: SharedFiles,
@@ -67,7 +67,7 @@ function hostPage(
 const noServicesSection = html`<h2>Services</h2>
   <p>The lab has no services on this host, so quorate writes no files to it.</p>`
 
-function hostFacts({ lab }: DocsSiteInputData, host: Host): readonly (readonly [string, HtmlValue])[] {
+function hostFacts({ lab }: SiteData, host: Host): readonly (readonly [string, HtmlValue])[] {
   const guests = guestsOfNode(lab, host).map(({ name }) => name)
   return [
     ['Kind', describeKind(host)],
@@ -85,7 +85,7 @@ function describeKind({ guest }: Host): HtmlValue {
   return guest === null ? 'node' : html`${guest.type} on ${pageLink('host', guest.node)}`
 }
 
-function addressRows({ lab }: DocsSiteInputData, { addresses }: Host): readonly HtmlRow[] {
+function addressRows({ lab }: SiteData, { addresses }: Host): readonly HtmlRow[] {
   return Object.values(addresses).map((attachment) => [
     pageLink('network', attachment.network),
     addressList(attachment.addresses),
@@ -115,12 +115,12 @@ function partsSection({ parts }: HostConfigBundle): Markup {
 }
 
 /** Returns the systemd units that are acted on when one of the part's files changes or the part is removed. */
-export function systemdUnitsOfPart({ files, onRemove }: ServicePartManifest): readonly string[] {
+export function systemdUnitsOfPart({ files, onRemove }: PartManifest): readonly string[] {
   const acts: readonly HostAction[] = [...files.flatMap(({ onChange }) => onChange.acts), ...onRemove.acts]
   return unique(acts.flatMap((act) => ('unit' in act ? [act.unit] : []))).toSorted()
 }
 
-function filesSection(site: DocsSiteInputData, { host, parts }: HostConfigBundle, shared: SharedFiles): Markup {
+function filesSection(site: SiteData, { host, parts }: HostConfigBundle, shared: SharedFiles): Markup {
   const { rendering } = site
   const files = parts.flatMap((part) => part.files).toSorted((a, b) => (a.path < b.path ? -1 : 1))
   // The anchor is inside the details element, because a browser expands the element that contains a link's target.
@@ -132,7 +132,7 @@ function filesSection(site: DocsSiteInputData, { host, parts }: HostConfigBundle
           ${mode}
           ${owner}${own === undefined ? '' : ', quorate manages only these entries, because other programs also write to this file'}
         </p>
-        ${sharedTextLink(host, shared.get(content)) ?? preformatted(formatTextWithPlaceholderNames(rendering.contents[content] ?? []))}
+        ${sharedTextLink(host, shared.get(content)) ?? preformatted(formatWithPlaceholders(rendering.contents[content] ?? []))}
       </details>`,
   )
   return html`<h2>Files</h2>
@@ -172,7 +172,7 @@ const minSharedChars = 1000
 type SharedFiles = ReadonlyMap<Sha256, SharedFileLocation>
 
 /** Finds file contents to show on only one page. For example, /etc/hosts lists every host and exists on every host. */
-function findSharedContents({ lab, rendering }: DocsSiteInputData): SharedFiles {
+function findSharedContents({ lab, rendering }: SiteData): SharedFiles {
   const locations = new Map<Sha256, { readonly host: string; readonly path: string; hosts: number }>()
   for (const host of Object.keys(lab.hosts)) {
     for (const { content, path } of rendering.hosts[host]?.parts.flatMap(({ files }) => files) ?? []) {
@@ -181,7 +181,6 @@ function findSharedContents({ lab, rendering }: DocsSiteInputData): SharedFiles 
       else location.hosts += 1
     }
   }
-  const isLong = (content: Sha256) =>
-    formatTextWithPlaceholderNames(rendering.contents[content] ?? []).length > minSharedChars
+  const isLong = (content: Sha256) => formatWithPlaceholders(rendering.contents[content] ?? []).length > minSharedChars
   return new Map([...locations].filter(([content, { hosts }]) => hosts > maxCopies && isLong(content)))
 }

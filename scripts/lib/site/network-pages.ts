@@ -7,14 +7,14 @@ import {
   type IpAddressUsageBlock,
 } from '../analysis/address-plan.ts'
 import { listAllowedNetworkFlows } from '../analysis/reachability.ts'
-import type { DocsSiteInputData, SitePage } from './site-data.ts'
+import type { SiteData, SitePage } from './site-data.ts'
 import { pageLink, docsSiteDetailPageUrl, pageLinks, settingLabel } from './links.ts'
 import { html, type Markup, type HtmlValue } from './markup.ts'
 import { networkDiagramSvg } from './network-diagram.ts'
 import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable, addressList } from './table.ts'
 
 /** Shows the network diagram and a table of all networks. */
-export function networkListHtmlPage({ lab }: DocsSiteInputData): SitePage {
+export function networkListHtmlPage({ lab }: SiteData): SitePage {
   const rows = Object.values(lab.networks).map((network) => [
     pageLink('network', network.name),
     network.title,
@@ -28,7 +28,7 @@ export function networkListHtmlPage({ lab }: DocsSiteInputData): SitePage {
   return { file: 'networks.html', title: 'Networks', content }
 }
 
-export function networkDetailHtmlPage({ lab }: DocsSiteInputData, network: Network): SitePage {
+export function networkDetailHtmlPage({ lab }: SiteData, network: Network): SitePage {
   const { name, title, subnets, router, virtual = {}, bridge, mtu } = network
   const virtualIps = Object.entries({ router, ...virtual }).filter(([, addresses]) => addresses.length > 0)
   const flows = (lab.flows ?? []).filter((flow) => flow.network === name)
@@ -89,7 +89,7 @@ function sourceText({ from }: Pick<Flow, 'from'>): string {
   return from.length > maxNames ? `${from.length} addresses` : from.join(', ')
 }
 
-export function addressAllocationHtmlPage({ lab, renderers }: DocsSiteInputData): SitePage {
+export function addressAllocationHtmlPage({ lab, renderers }: SiteData): SitePage {
   const guests = Object.values(lab.hosts).flatMap(({ name, guest }) => (guest === null ? [] : [{ name, ...guest }]))
   const byVmid = guests.toSorted((a, b) => a.vmid - b.vmid)
   const vmids = byVmid.map(({ vmid, name, node }) => [vmid, pageLink('host', name), pageLink('host', node)])

@@ -12,7 +12,7 @@ import { formatStepNumberRanges, formatStepNumbersAsProse } from '../review/step
 import type { Lab, LabEffect } from '../../../renderers/renderer.ts'
 import { describeLabChangeEffect, formatLabChangeHeadline } from '../review/headline.ts'
 import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
-import type { RolloutPlan, RolloutPlanRefusal } from '../rollout/rollout.ts'
+import type { RolloutPlan, PlanRefusal } from '../rollout/rollout.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
 import {
   describeInjectedFaultImpact,
@@ -23,7 +23,7 @@ import {
 import {
   minReportedOutageSeconds,
   formatOutageSeconds,
-  type RehearsalStepMeasurement,
+  type MeasuredStep,
   type RehearsalReport,
 } from '../rehearsal/report.ts'
 import { htmlLinkForGroupOrMemberId, hostLinks } from './links.ts'
@@ -111,7 +111,7 @@ function rowSection(lab: Lab, row: RolloutTableRow): Markup {
     </details>`
 }
 
-function refusalContent(refusals: readonly RolloutPlanRefusal[]): Markup {
+function refusalContent(refusals: readonly PlanRefusal[]): Markup {
   const rows = refusals.map(({ part, host, why, waysOut }) => [`${part} on ${host}`, why, htmlPlainList(waysOut)])
   return html`<h1>No safe rollout</h1>
     <p class="lead">Nothing would be changed, because no order of the steps is safe.</p>
@@ -146,7 +146,7 @@ export function rehearsalReportHtmlPage(lab: Lab, report: RehearsalReport): Site
   return { file: 'rehearsal.html', title: 'Rehearsal', content }
 }
 
-function stepTimeline(steps: readonly RehearsalStepMeasurement[]): Markup {
+function stepTimeline(steps: readonly MeasuredStep[]): Markup {
   const lines = steps.map((step) => ({
     name: `${step.id} ${step.part}`,
     hosts: step.hosts.join(', '),
@@ -158,14 +158,14 @@ function stepTimeline(steps: readonly RehearsalStepMeasurement[]): Markup {
 }
 
 /** Ignores gaps that are too short to measure, because a single check takes that long. */
-function measuredInterruptions({ predicted, measured }: RehearsalStepMeasurement): readonly OutageBar[] {
+function measuredInterruptions({ predicted, measured }: MeasuredStep): readonly OutageBar[] {
   return measured.map(({ id, seconds: length }) => {
     const isExpected = predicted.interrupts.includes(id) && length <= predicted.maxSeconds
     return { id, seconds: length, isFault: length >= minReportedOutageSeconds && !isExpected }
   })
 }
 
-function stepTable(lab: Lab, steps: readonly RehearsalStepMeasurement[]): Markup {
+function stepTable(lab: Lab, steps: readonly MeasuredStep[]): Markup {
   const rows = steps.map((step) => {
     const { interrupts, maxSeconds } = step.predicted
     const outages = measuredInterruptions(step).map(

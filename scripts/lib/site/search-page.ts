@@ -1,13 +1,13 @@
 /** The search page, with one table of everything that has a name or an address. */
 import type { Lab } from '../../../renderers/renderer.ts'
 import { listServiceConfigValues } from '../analysis/address-plan.ts'
-import type { DocsSiteInputData, SitePage } from './site-data.ts'
+import type { SiteData, SitePage } from './site-data.ts'
 import type { ServiceOverview } from './service-pages.ts'
 import { html } from './markup.ts'
 import { htmlTable, type HtmlRow } from './table.ts'
 import { pageLink, htmlLinkToHostFile, settingLabel } from './links.ts'
 
-export function docsSiteSearchPage({ lab }: DocsSiteInputData, services: readonly ServiceOverview[]): SitePage {
+export function docsSiteSearchPage({ lab }: SiteData, services: readonly ServiceOverview[]): SitePage {
   const rows = listEntries(lab, services)
   const content = html`<h1>Search</h1>
     <p class="lead" role="status">${rows.length} entries</p>

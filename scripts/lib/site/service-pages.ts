@@ -1,9 +1,9 @@
 /** One page per service: its hosts, how many members have to be up, and its files. */
 import type { Group, Lab, Flow } from '../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, groupByKey, unique, sumBy } from '../../../renderers/shared/collections.ts'
-import type { ServicePartManifest } from '../bundle/rendering.ts'
+import { compareStrings, groupByKey, unique, sumBy } from '../../../renderers/shared/collections.ts'
+import type { PartManifest } from '../bundle/rendering.ts'
 import { collectAvailabilityGroups } from '../rollout/groups.ts'
-import type { DocsSiteInputData, SitePage } from './site-data.ts'
+import type { SiteData, SitePage } from './site-data.ts'
 import { failureImpactHtmlTable } from './failures-page.ts'
 import { systemdUnitsOfPart } from './host-pages.ts'
 import { htmlLinkToHostFile, pageLink, pageLinks, joinHtmlWithCommas } from './links.ts'
@@ -23,15 +23,15 @@ export interface ServiceOverview {
   readonly groups: readonly Group[]
   /** Incoming traffic to the service's hosts. */
   readonly flows: readonly Flow[]
-  readonly parts: readonly { readonly host: string; readonly part: ServicePartManifest }[]
+  readonly parts: readonly { readonly host: string; readonly part: PartManifest }[]
 }
 
 /** Sorted by name. */
-export function listServiceOverviews({ lab, rendering, renderers }: DocsSiteInputData): readonly ServiceOverview[] {
+export function listServiceOverviews({ lab, rendering, renderers }: SiteData): readonly ServiceOverview[] {
   const groups = [...collectAvailabilityGroups(rendering).values()]
   const bundles = Object.values(rendering.hosts)
   return Object.keys(lab.services)
-    .toSorted(compareStringsByCodeUnit)
+    .toSorted(compareStrings)
     .map((name) => {
       const renderer = renderers.find(({ service }) => service === name)
       const { description = '' } = (renderer?.schema ?? {}) as { readonly description?: string }
@@ -50,7 +50,7 @@ export function listServiceOverviews({ lab, rendering, renderers }: DocsSiteInpu
 }
 
 /** Shows the service diagram and a table of all services. */
-export function serviceListHtmlPage({ lab }: DocsSiteInputData, services: readonly ServiceOverview[]): SitePage {
+export function serviceListHtmlPage({ lab }: SiteData, services: readonly ServiceOverview[]): SitePage {
   const rows = services.map(({ name, description, hosts }) => [pageLink('service', name), description, hosts.length])
   const content = html`<h1>Services</h1>
     ${serviceRedundancyDiagram(lab, services)}
@@ -96,7 +96,7 @@ function diagramRow(service: string, { title, hosts, rule, addresses }: DiagramR
   </div>`
 }
 
-export function serviceDetailHtmlPage(site: DocsSiteInputData, service: ServiceOverview): SitePage {
+export function serviceDetailHtmlPage(site: SiteData, service: ServiceOverview): SitePage {
   const { name, description, definedIn, hosts, groups, flows } = service
   const units = unique(service.parts.flatMap(({ part }) => systemdUnitsOfPart(part))).toSorted()
   const groupRows = groups.map((group) => groupRow(site, group))
@@ -134,7 +134,7 @@ export function serviceDetailHtmlPage(site: DocsSiteInputData, service: ServiceO
   return { file: `service-${name}.html`, title: name, navSection: 'services.html', content }
 }
 
-function groupRow({ lab }: DocsSiteInputData, group: Group): readonly HtmlValue[] {
+function groupRow({ lab }: SiteData, group: Group): readonly HtmlValue[] {
   const offers = htmlPlainList((group.offers ?? []).map(({ title }) => title))
   return [group.id, describeMinimumMembersUp(group), pageLinks('host', listGroupHosts(lab, group)), offers]
 }
@@ -147,7 +147,7 @@ function filesTable({ parts }: ServiceOverview): Markup {
   const files = parts.flatMap(({ host, part }) => part.files.map(({ path }) => ({ host, path })))
   if (files.length === 0) return html`<p>None.</p>`
   const rows = [...groupByKey(files, ({ path }) => path)]
-    .toSorted(([a], [b]) => compareStringsByCodeUnit(a, b))
+    .toSorted(([a], [b]) => compareStrings(a, b))
     .map(([path, all]) => {
       const hosts = all.slice(0, maxHosts).map(({ host }) => htmlLinkToHostFile(host, path, host))
       const more = all.length - hosts.length
@@ -177,7 +177,7 @@ export function describeMinimumMembersUp(group: Group): string {
   const { kind, minimum, members } = group
   if (kind === 'quorum') return `needs ${minimum} of ${sumBy(members, ({ votes }) => votes)} votes`
   const carried = members.flatMap(({ provides }) => provides.flatMap((id) => /^net:(.*)@/.exec(id)?.[1] ?? []))
-  if (carried.length > 0) return `carries ${unique(carried).toSorted(compareStringsByCodeUnit).join(', ')}`
+  if (carried.length > 0) return `carries ${unique(carried).toSorted(compareStrings).join(', ')}`
   if (members.length === 1) return 'single instance'
   if (minimum === 0) return 'independent hosts'
   return listFailoverIps(group).length > 0 ? 'active/standby' : `needs ${minimum} of ${members.length}`

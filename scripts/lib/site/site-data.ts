@@ -2,7 +2,7 @@
 import type { Finding, Lab, Renderer } from '../../../renderers/renderer.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { Problem } from '../definition/problem.ts'
-import type { AvailabilityRequirementReport } from '../review/text/requirements-text.ts'
+import type { RequirementReport } from '../review/text/requirements-text.ts'
 import type { RolloutPlan } from '../rollout/rollout.ts'
 import type { RehearsalReport } from '../rehearsal/report.ts'
 import type { WarningAcceptance } from '../definition/accepted-warnings.ts'
@@ -10,7 +10,7 @@ import type { FailureImpact } from '../analysis/analyze-failures.ts'
 import type { LiveLabState } from './live-state.ts'
 import type { Markup } from './markup.ts'
 
-export interface DocsSiteInputData {
+export interface SiteData {
   readonly lab: Lab
   /** The title from lab.yaml, or null if it has none. */
   readonly title: string | null
@@ -21,7 +21,7 @@ export interface DocsSiteInputData {
   /** Warnings only, because no site is generated for a lab with errors. */
   readonly problems: readonly Problem[]
   readonly acceptances?: readonly WarningAcceptance[]
-  readonly requirements: readonly AvailabilityRequirementReport[]
+  readonly requirements: readonly RequirementReport[]
   /** Sorted worst first. */
   readonly failures: readonly FailureImpact[]
   /** Resolves a finding to its file and line. */

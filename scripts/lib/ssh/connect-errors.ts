@@ -4,11 +4,11 @@ import type { SshRoute } from '../bundle/rendering.ts'
 import { describeSshAddress, isPlaceholderAddress } from '../bundle/ssh-route.ts'
 import { failed, FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
-import { HostRespondedButUnusableError } from './remote.ts'
+import { UnusableHostError } from './remote.ts'
 import { formatKnownHostsEndpoint, sshKeyFingerprint } from './known-hosts.ts'
 
 /** The endpoint has no pinned key or presented a different one, so the server's identity is unverified. */
-export class UntrustedSshHostKeyError extends HostRespondedButUnusableError {}
+export class UntrustedSshHostKeyError extends UnusableHostError {}
 
 const unknownState = 'the current state of the host is unknown'
 export const nothingSentMessage = 'nothing was sent to this host'
@@ -42,7 +42,7 @@ export function createSshLoginError(host: string, address: string, user: string,
   const text = errorMessageOrCode(error)
   const server = `${host} (${describeSshAddress(address)})`
   const now = 'nothing was changed on this host'
-  const details = { now, cause: error, host, errorClass: HostRespondedButUnusableError }
+  const details = { now, cause: error, host, errorClass: UnusableHostError }
   if (level === 'agent') {
     const what = `the ssh-agent did not sign the login to ${server}: ${text}`
     const next = 'unlock the agent and confirm its request, or specify another key with --identity'

@@ -9,7 +9,7 @@ import { createRemoteShellPool } from './shell-pool.ts'
 import { sshEndpointUnreachableError, errorMessageOrCode } from './connect-errors.ts'
 import {
   rootShellCommand,
-  HostRespondedButUnusableError,
+  UnusableHostError,
   type RemoteCommandResult,
   type ShellScriptFragment,
   type RemoteHostConnection,
@@ -176,13 +176,13 @@ export async function probeSftp(connection: RemoteHostConnection): Promise<void>
   await connection.put([], 60_000)
 }
 
-export function loginShellOutputError(host: string, user: string, greeting: string): HostRespondedButUnusableError {
+export function loginShellOutputError(host: string, user: string, greeting: string): UnusableHostError {
   const excerpt = JSON.stringify((greeting.trim() || greeting).slice(0, 60)).replaceAll(/\p{C}/gu, '?')
   return failed('ssh-shell-output', host, {
     what: `the login shell of ${user} on ${host} prints text in non-interactive sessions (${excerpt}), which breaks file uploads over SFTP`,
     now: 'nothing was uploaded to this host',
     next: `on ${host}, make the shell's startup files (such as ~${user}/.bashrc) print only in interactive sessions; "ssh ${user}@${host} true" must produce no output`,
     host,
-    errorClass: HostRespondedButUnusableError,
+    errorClass: UnusableHostError,
   })
 }

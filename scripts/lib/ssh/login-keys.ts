@@ -3,7 +3,7 @@ import type { AnyAuthMethod, ParsedKey } from 'ssh2'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { failed, usageError, type FailureError, type Failure } from '../failure.ts'
 import { readTextIfPossible, type SshSettings } from './user-config.ts'
-import { HostRespondedButUnusableError, type SshConnectOptions } from './remote.ts'
+import { UnusableHostError, type SshConnectOptions } from './remote.ts'
 import { loadSsh2 } from './ssh-library.ts'
 import {
   findUnsupportedKeyKind,
@@ -181,7 +181,7 @@ export async function missingLoginKeyError(keys: SshLoginKeys, host?: string): P
     skipped[0]?.next ??
     'specify a private key with --identity FILE or with IdentityFile in ~/.ssh/config, or add it to an ssh-agent'
   if (host === undefined) return usageError(code, '--identity', { what, next })
-  return failed(code, host, { what, now: nothingSentMessage, next, host, errorClass: HostRespondedButUnusableError })
+  return failed(code, host, { what, now: nothingSentMessage, next, host, errorClass: UnusableHostError })
 }
 
 export async function explainRefusedLogin(refusal: FailureError, keys: SshLoginKeys): Promise<FailureError> {
@@ -191,7 +191,7 @@ export async function explainRefusedLogin(refusal: FailureError, keys: SshLoginK
   const what = [failure.what, ...skipped.map((key) => key.what)].join('; ')
   const unlock = skipped.find(({ code }) => code === 'ssh-key-encrypted')
   const next = unlock === undefined ? failure.next : `${unlock.next}, or ${failure.next}`
-  return new HostRespondedButUnusableError({ ...failure, what, next }, 4, { cause: refusal, host })
+  return new UnusableHostError({ ...failure, what, next }, 4, { cause: refusal, host })
 }
 
 const readAgentLines = memoize(listAgentKeyLines)

@@ -9,7 +9,7 @@ import { describeSshAddress, type SshEndpoint } from '../bundle/ssh-route.ts'
 import { whileWaiting } from '../waits.ts'
 import { loadSsh2 } from './ssh-library.ts'
 import { listOrderedEndpoints, type OrderedSshRoute } from './routes.ts'
-import { HostRespondedButUnusableError, type SshConnectOptions } from './remote.ts'
+import { UnusableHostError, type SshConnectOptions } from './remote.ts'
 import {
   SshdTemporaryRejectionError,
   UntrustedSshHostKeyError,
@@ -165,7 +165,7 @@ function throttle<T>(queue: EndpointQueue, connect: () => Promise<T>): Promise<T
       queue.consecutiveFailures = 0
       return result
     } catch (error) {
-      const didRespond = error instanceof HostRespondedButUnusableError || error instanceof SshdTemporaryRejectionError
+      const didRespond = error instanceof UnusableHostError || error instanceof SshdTemporaryRejectionError
       if (error instanceof FailureError && !didRespond) {
         queue.consecutiveFailures += 1
         queue.lastError = error

@@ -19,13 +19,13 @@ import {
   type SshRunOptions,
   type SshTarget,
 } from './login.ts'
-import { HostRespondedButUnusableError, type SshConnectOptions } from './remote.ts'
+import { UnusableHostError, type SshConnectOptions } from './remote.ts'
 import { readTextIfPossible, type UserSshConfig, type SshDestination, type SshSettings } from './user-config.ts'
 import type { SshConnection } from './connection.ts'
 import { createHostAccess } from './login-keys.ts'
 
 /** Says nothing about the host behind the jump host, so that host must not be treated as down. */
-class JumpHostError extends HostRespondedButUnusableError {}
+class JumpHostError extends UnusableHostError {}
 
 type LabHosts = Pick<SshConnectOptions, 'routes' | 'knownHosts'>
 

@@ -88,4 +88,4 @@ const sudoScript =
   'if [ -z "$QUORATE_ROOT" ] && sudo -n -l /bin/sh -s >/dev/null 2>&1; then exec sudo -n /bin/sh -s; else exec sh -s; fi'
 
 /** The host did respond, so it must not be treated as down. The error's `next` field says how to regain access. */
-export class HostRespondedButUnusableError extends FailureError {}
+export class UnusableHostError extends FailureError {}

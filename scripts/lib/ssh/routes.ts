@@ -21,7 +21,7 @@ export function listOrderedEndpoints(route: OrderedSshRoute): readonly SshEndpoi
  * Merges the target's routes with the previous ones. Endpoints in both are tried first, then the old ones, which work
  * until the host is changed, then the new ones.
  */
-export function mergeOldAndNewSshRoutes(target: LabRendering, previous: PerHost<SshRoute>): PerHost<OrderedSshRoute> {
+export function mergeSshRoutes(target: LabRendering, previous: PerHost<SshRoute>): PerHost<OrderedSshRoute> {
   return mapValues(target.hosts, ({ host, way }) => addTimeoutFactor(target, host, mergeRoute(way, previous[host])))
 }
 

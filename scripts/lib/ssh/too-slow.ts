@@ -1,6 +1,6 @@
 /** Errors and advice for a host that is reachable but exceeds a time limit. */
 import { FailureError, reworded } from '../failure.ts'
-import { HostRespondedButUnusableError } from './remote.ts'
+import { UnusableHostError } from './remote.ts'
 
 /** Part of the description of a timeout, because many callers pass on only the description. */
 export const timeoutAdvice = 'for more time, raise timeoutFactor in lab.yaml'
@@ -13,7 +13,7 @@ export const raiseTimeoutFactor =
 export const ifOnlyTooSlow = 'if the host is only too slow, raise timeoutFactor in lab.yaml'
 
 /** A command or an upload did not finish in time. It may still be running. */
-export class HostTooSlowError extends HostRespondedButUnusableError {
+export class HostTooSlowError extends UnusableHostError {
   constructor(host: string, ms: number) {
     const what = `${host} is too slow: no response within ${Math.round(ms) / 1000} s (${timeoutAdvice})`
     const now = 'it is not known how far the command got'

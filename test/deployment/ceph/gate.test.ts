@@ -3,11 +3,11 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { compareCephWithLab } from '../../../scripts/lib/proxmox/ceph/lab-file.ts'
-import { findObstaclesToStoppingCephNodes, type CephAcceptance } from '../../../scripts/lib/proxmox/ceph/may-stop.ts'
+import { findCephObstacles, type CephAcceptance } from '../../../scripts/lib/proxmox/ceph/may-stop.ts'
 import type { CephCandidate } from '../../../scripts/lib/proxmox/ceph/report.ts'
 import { readCephCluster } from '../../../scripts/lib/proxmox/ceph/read-cluster.ts'
 import { findCephFootprint, findCephNodesTouchedByStep } from '../../../scripts/lib/proxmox/ceph/touched-nodes.ts'
-import type { StepChangesOnHost } from '../../../scripts/lib/rollout/rollout.ts'
+import type { HostWrite } from '../../../scripts/lib/rollout/rollout.ts'
 import { fakeSession } from '../raw-calls.ts'
 import { cephLabNodes, firewallFile, renderCephLab } from './ceph-lab.ts'
 
@@ -59,7 +59,7 @@ async function ask(answers: Answers, nodes = ['n1'], accepted: Partial<CephAccep
   const { session, calls } = scriptCeph(answers)
   const reading = await readCephCluster(session, candidates)
   const acceptance = { acceptOutage: [], acceptedChecks: [], ...accepted }
-  const obstacles = await findObstaclesToStoppingCephNodes(session, reading, nodes, acceptance)
+  const obstacles = await findCephObstacles(session, reading, nodes, acceptance)
   return { reading, calls, outages: obstacles.map(({ outage }) => outage) }
 }
 
@@ -144,7 +144,7 @@ test("a step touches Ceph if it changes a member's Ceph network or firewall, als
   for (const answers of [{}, { quorum_status: 124 }]) {
     const footprint = findCephFootprint((await ask(answers)).reading, members, target)
     const touched = ({ interrupts = [] as string[], part = 'custom.x', path = '/etc/x', acts = [] as object[] }) => {
-      const write = { host: 'n2', changes: [{ path }], acts } as unknown as StepChangesOnHost
+      const write = { host: 'n2', changes: [{ path }], acts } as unknown as HostWrite
       return findCephNodesTouchedByStep({ interrupts, parts: [part], writes: [write] }, footprint, {
         target,
         renderers,

@@ -7,7 +7,7 @@ import type { HostFacts, ConfigGenerationState } from '../../../scripts/lib/host
 import { armLockstepRollbackTimers } from '../../../scripts/lib/engine/step/lockstep.ts'
 import { recoverFromKilledDeployment } from '../../../scripts/lib/engine/after-failure/killed-run.ts'
 import { wallClock } from '../../../scripts/lib/clock.ts'
-import type { RolloutStepContext } from '../../../scripts/lib/engine/step/context.ts'
+import type { StepContext } from '../../../scripts/lib/engine/step/context.ts'
 import { fakeSession, completeReply } from '../raw-calls.ts'
 
 /** Returns the calls sent to each host when the hosts are found in these states. */
@@ -50,7 +50,7 @@ test('a lockstep step is refused if its rollback timers are armed further apart 
       at += seconds * 1000
       return Promise.resolve()
     }
-    const tools = { clock: { now: () => at }, session: {} } as unknown as RolloutStepContext
+    const tools = { clock: { now: () => at }, session: {} } as unknown as StepContext
     return armLockstepRollbackTimers(tools, { inCharge: 'n1', stop: {}, apartSeconds: 2 }, arm)
   }
   await apart(1.9)

@@ -1,6 +1,6 @@
 /** Runs `quorate deploy --apply --json` once, with at most one fault, and records what it said and sent. */
 import { setTimeout as wall } from 'node:timers/promises'
-import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
+import type { HostTransport } from '../../../scripts/cli/host-transport.ts'
 import { runDeployCommand } from '../../../scripts/commands/deploy.ts'
 import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
 import { createSshConnector } from '../../../scripts/lib/ssh/connector.ts'
@@ -63,7 +63,7 @@ export function createTransport(hosts: SimulatedLab, kill: DeployerKill | null) 
   const listCalls = () => recordings.flat()
   let signalDeath: (value: null) => void = () => {}
   const death = new Promise<null>((resolve) => (signalDeath = resolve))
-  const transport: HostConnectorAndClock = {
+  const transport: HostTransport = {
     clock: hosts.clock,
     connect(routes) {
       const recording = recordChangingCalls(createSshConnector({ ...access, routes, dial: hosts.dial }))

@@ -9,8 +9,8 @@ import { inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
 import { rollBackStepOnAllHosts } from '../../../scripts/lib/engine/step/roll-back-step.ts'
 import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/hosts/client/stage.ts'
 import { callFencedVerb, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
-import type { PreparedRolloutStep } from '../../../scripts/lib/engine/step/job.ts'
-import type { RolloutStepContext } from '../../../scripts/lib/engine/step/context.ts'
+import type { StepJob } from '../../../scripts/lib/engine/step/job.ts'
+import type { StepContext } from '../../../scripts/lib/engine/step/context.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { sampleCases } from '../../tools/cases.ts'
 import { rawQuery } from '../raw-calls.ts'
@@ -172,12 +172,12 @@ test('if the saved old content is lost, a rollback leaves the new file in place 
     await activated(host, 1)
     writeFileSync(join(host.root, state, 'generations/000001-s0001/old/1'), '')
     const clock = { now: () => 0, sleep: () => Promise.resolve() }
-    const tools = { session: host.session, clock, report: () => {} } as unknown as RolloutStepContext
+    const tools = { session: host.session, clock, report: () => {} } as unknown as StepContext
     const job = {
       step: { ids: [1] },
       steps: 1,
       stages: [{ host: 'host', generation: '000001-s0001' }],
-    } as unknown as PreparedRolloutStep
+    } as unknown as StepJob
     const { host: end } = await rollBackStepOnAllHosts(tools, job, 0)
     assert.is(end?.state, 'unknown')
     assert.match(end?.detail ?? '', `${pathOf('b')}: the saved previous content is damaged`)

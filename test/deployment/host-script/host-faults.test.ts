@@ -10,7 +10,7 @@ import { FailureError } from '../../../scripts/lib/failure.ts'
 import { fullHostShellScript } from '../../../scripts/lib/host-script/host-script.ts'
 import { formatHostScriptCall } from '../../../scripts/lib/hosts/script-call.ts'
 import { emptyHostInspectionQuery, inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
-import { runBatchedHostCommands } from '../../../scripts/lib/hosts/probe.ts'
+import { runBatchedCommands } from '../../../scripts/lib/hosts/probe.ts'
 import { recoverFromKilledDeployment } from '../../../scripts/lib/engine/after-failure/killed-run.ts'
 import { rollBackStepOnAllHosts } from '../../../scripts/lib/engine/step/roll-back-step.ts'
 import { uploadAndStageHostFiles, type StagedFile } from '../../../scripts/lib/hosts/client/stage.ts'
@@ -22,8 +22,8 @@ import {
   minimalManifest,
   type LocalHost,
 } from '../local-host.ts'
-import type { PreparedRolloutStep } from '../../../scripts/lib/engine/step/job.ts'
-import type { RolloutStepContext } from '../../../scripts/lib/engine/step/context.ts'
+import type { StepJob } from '../../../scripts/lib/engine/step/job.ts'
+import type { StepContext } from '../../../scripts/lib/engine/step/context.ts'
 import { expectFailure } from '../../tools/assert-refused.ts'
 import { rawWrite, rawQuery, fakeSession } from '../raw-calls.ts'
 import { runProbeCommands } from '../../../scripts/lib/hosts/client/commands.ts'
@@ -85,12 +85,12 @@ async function releaseLock(child: ChildProcess): Promise<void> {
   await once(child, 'exit')
 }
 
-function tools(host: LocalHost): RolloutStepContext {
+function tools(host: LocalHost): StepContext {
   let now = 0
   const pass = (ms: number) => Promise.resolve(void (now += ms))
   return {
     session: host.session,
-    clock: { now: () => now, sleep: pass } as RolloutStepContext['clock'],
+    clock: { now: () => now, sleep: pass } as StepContext['clock'],
     report: () => {},
   }
 }
@@ -99,7 +99,7 @@ const job = {
   step: { ids: [1] },
   steps: 1,
   stages: [{ host: 'host', generation: 'g1' }],
-} as unknown as PreparedRolloutStep
+} as unknown as StepJob
 
 test('a call that is cut off at any point does nothing', async ({ host }) => {
   await activated(host, [web])
@@ -262,13 +262,13 @@ test('a step that is rolled back while its write to /etc/pve hangs ends with the
 
 test('a command whose result cannot be recorded counts as failed', async ({ host }) => {
   host.replace('timeout', 'rm -rf "$QUORATE_ROOT"/run/quorate.*')
-  const error = await expectFailure(runBatchedHostCommands('host', host.session, [['false']]))
+  const error = await expectFailure(runBatchedCommands('host', host.session, [['false']]))
   assert.match(error.message, 'is /run full?')
 })
 
 test('a command always runs the program of that name, never a shell builtin', async ({ host }) => {
   host.replace('test', 'echo program')
-  const answers = await runBatchedHostCommands('host', host.session, [['test', '-e', '/'], ['exit'], ['cd', '/']])
+  const answers = await runBatchedCommands('host', host.session, [['test', '-e', '/'], ['exit'], ['cd', '/']])
   assert.is(answers[0]?.stdout, 'program\n')
   assert.equal(
     answers.slice(1).map(({ exit }) => exit),

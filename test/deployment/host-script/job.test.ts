@@ -1,6 +1,6 @@
 /** What a host reports about a background job, including one that an earlier version started. */
 import * as assert from 'uvu/assert'
-import { queryHostBackgroundTask } from '../../../scripts/lib/hosts/client/commands.ts'
+import { queryHostTask } from '../../../scripts/lib/hosts/client/commands.ts'
 import { queryAptJob } from '../../../scripts/lib/hosts/client/packages.ts'
 import { queryPvecmCreateOrJoin } from '../../../scripts/lib/hosts/client/proxmox-cluster.ts'
 import { queryGuestCreation } from '../../../scripts/lib/hosts/client/proxmox-guests.ts'
@@ -67,7 +67,7 @@ test('a task or package installation that has neither a unit nor a result does n
 }) => {
   setActiveUnit(host, '')
   host.write(`${state}/task/log`, '')
-  assert.equal(await queryHostBackgroundTask(host.session, 'host', '1-1'), { kind: 'unknown' })
+  assert.equal(await queryHostTask(host.session, 'host', '1-1'), { kind: 'unknown' })
   assert.is((await queryAptJob(host.session, 'host', { skipLines: 0 })).result?.exit, 1)
 })
 
@@ -77,7 +77,7 @@ test('a running task reports the end of its log, and a running guest creation th
   host.replace('systemctl', ':')
   for (const log of ['', `${'x'.repeat(9000)}\n43%`]) {
     host.write(`${state}/task/log`, log)
-    assert.equal(await queryHostBackgroundTask(host.session, 'host', '1-1'), { kind: 'running', log: log.slice(-600) })
+    assert.equal(await queryHostTask(host.session, 'host', '1-1'), { kind: 'running', log: log.slice(-600) })
   }
   host.write(`${state}/making/110.log`, 'created')
   host.write(`${state}/making/110.download`, '0K ..')
@@ -92,8 +92,8 @@ test('the result of another task is not reported', async ({ host }) => {
   setActiveUnit(host, '')
   host.write(`${state}/task/log`, 'done')
   host.write(`${state}/task/ended`, '1-12 0\n')
-  assert.is((await queryHostBackgroundTask(host.session, 'host', '1-1')).kind, 'unknown')
-  assert.is((await queryHostBackgroundTask(host.session, 'host', '1-12')).kind, 'ended')
+  assert.is((await queryHostTask(host.session, 'host', '1-1')).kind, 'unknown')
+  assert.is((await queryHostTask(host.session, 'host', '1-12')).kind, 'ended')
 })
 
 test('a job that systemd does not start leaves no record', async ({ host }) => {

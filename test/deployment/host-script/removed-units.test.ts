@@ -1,7 +1,7 @@
 /** Units whose files a step removes. Runs the real host script on a folder, with a test double of systemctl. */
 import * as assert from 'uvu/assert'
 import type { HostAction } from '../../../renderers/renderer.ts'
-import { stopAndDisableUnitActions } from '../../../renderers/shared/units/systemd.ts'
+import { stopAndDisableActions } from '../../../renderers/shared/units/systemd.ts'
 import { callFencedVerb, contentSha256, type LocalHost } from '../local-host.ts'
 import { rawQuery } from '../raw-calls.ts'
 import { expectFailure } from '../../tools/assert-refused.ts'
@@ -44,13 +44,13 @@ const cases = [
 
 for (const [title, file, unit, earlier, state] of cases)
   test(title, async ({ host }) => {
-    for (const setUp of givenRemoval(file, [...earlier, ...stopAndDisableUnitActions(unit)])) await setUp(host)
+    for (const setUp of givenRemoval(file, [...earlier, ...stopAndDisableActions(unit)])) await setUp(host)
     await callFencedVerb(host, 'activate', 'g1')
     assert.equal(readCalls(host), [`stop ${unit} ${state}`, `disable ${unit} ${state}`, `reset-failed ${file} without`])
   })
 
 test('a rollback starts the unit again, even if no file had changed yet', async ({ host }) => {
-  for (const setUp of givenRemoval('web.timer', stopAndDisableUnitActions('web.timer'))) await setUp(host)
+  for (const setUp of givenRemoval('web.timer', stopAndDisableActions('web.timer'))) await setUp(host)
   givenFailingProgram('systemctl', 'disable*')(host)
   await expectFailure(callFencedVerb(host, 'activate', 'g1'))
   await callFencedVerb(host, 'revert', 'g1', 'deployer')
@@ -66,7 +66,7 @@ for (const [moment, program, pattern] of [
   ['before its file is removed', 'mv', '*/web.timer\\ *'],
 ] as const)
   test(`a stopped unit runs again after a power cut ${moment}`, async ({ host }) => {
-    for (const setUp of givenRemoval('web.timer', stopAndDisableUnitActions('web.timer'))) await setUp(host)
+    for (const setUp of givenRemoval('web.timer', stopAndDisableActions('web.timer'))) await setUp(host)
     givenProgramHook(program, pattern, 'kill -KILL 0')(host)
     await expectFailure(callFencedVerb(host, 'activate', 'g1'))
     const beforeBoot = readCalls(host)

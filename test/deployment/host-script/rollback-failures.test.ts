@@ -1,7 +1,7 @@
 /** What a rollback does about actions that fail. Runs the real host script on a folder, with test doubles of the programs. */
 import * as assert from 'uvu/assert'
 import type { HostAction } from '../../../renderers/renderer.ts'
-import { activateStagedGeneration, rollBackHostFileGeneration } from '../../../scripts/lib/hosts/client/generation.ts'
+import { activateGeneration, rollBackGeneration } from '../../../scripts/lib/hosts/client/generation.ts'
 import type { ActionNotes, FileStagingRequest } from '../../../scripts/lib/hosts/client/stage.ts'
 import { expectFailure } from '../../tools/assert-refused.ts'
 import { callFencedVerb, type LocalHost } from '../local-host.ts'
@@ -58,7 +58,7 @@ const useUpQuickTries = (host: LocalHost) => host.write(journalPath, `${host.rea
 
 /** Returns the failures of a closed step, or "stuck". */
 async function rollBack(host: LocalHost, isFinal = false) {
-  const result = await rollBackHostFileGeneration(host.session, g1, { isFinal })
+  const result = await rollBackGeneration(host.session, g1, { isFinal })
   if (result.kind === 'stuck') return 'stuck'
   assert.equal([host.read(managedFilePath), isClosed(host)], ['old\n', true])
   return result.failures.map(({ problem, usedToWork }) => `${usedToWork ? 'old' : 'new'}: ${problem}`)
@@ -202,7 +202,7 @@ test('a step goes on after an optional action fails, but not after a running uni
   )
   const actions = [load, { unit: 'plain.service', do: 'reload' }, { unit: 'web.service', do: 'reload' }] as const
   await arm(host, actions, { retired: [0, 1, 2] })
-  const { failure } = await expectFailure(activateStagedGeneration(host.session, g1, { seconds: 60 }))
+  const { failure } = await expectFailure(activateGeneration(host.session, g1, { seconds: 60 }))
   assert.match(failure.what, 'systemctl reload web.service exited with 1')
 })
 

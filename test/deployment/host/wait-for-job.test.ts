@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { createHostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
 import type { TabSeparatedFields } from '../../../scripts/lib/hosts/script-call.ts'
 import { waitForAptJob } from '../../../scripts/lib/hosts/packages/install-packages.ts'
-import { waitForPvecmCreateOrJoin } from '../../../scripts/lib/proxmox/cluster/change-membership.ts'
+import { waitForPvecm } from '../../../scripts/lib/proxmox/cluster/change-membership.ts'
 import { createAndStartGuest } from '../../../scripts/lib/proxmox/guests/create-guest.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import type { FailureCode } from '../../../scripts/lib/failure-codes.ts'
@@ -47,7 +47,7 @@ const kinds = {
     verb: 'cluster-moved',
     running: [['move', 'running', output]],
     ended: [['move', '0', output]],
-    wait: ({ session, clock, keepLease }) => waitForPvecmCreateOrJoin(session, clock, 'n1', keepLease),
+    wait: ({ session, clock, keepLease }) => waitForPvecm(session, clock, 'n1', keepLease),
   },
 } satisfies Record<string, JobKind>
 

@@ -6,8 +6,8 @@ import { withHosts } from '../../../scripts/lib/hosts/hosts.ts'
 import { withLease } from '../../../scripts/lib/hosts/lease/with-lease.ts'
 import { waitUntilClear } from '../../../scripts/lib/hosts/wait-until-clear.ts'
 import { withInspectedHosts } from '../../../scripts/lib/procedures/inspected-hosts.ts'
-import { releaseHostsFromManagement } from '../../../scripts/lib/procedures/release.ts'
-import { mergeOldAndNewSshRoutes } from '../../../scripts/lib/ssh/routes.ts'
+import { releaseHosts } from '../../../scripts/lib/procedures/release.ts'
+import { mergeSshRoutes } from '../../../scripts/lib/ssh/routes.ts'
 import { readSourceTree } from '../../conventions/source-tree.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
@@ -46,15 +46,15 @@ test('one place opens a session, and one takes the lease', () => {
   const sources = readSourceTree('scripts', /\.ts$/)
   const findCallers = (name: string) =>
     sources.filter(({ text }) => new RegExp(`(?<!function )\\b${name}\\(`).test(text)).map(({ path }) => path)
-  assert.equal(findCallers('openMultiHostSshSession'), ['scripts/lib/hosts/hosts.ts'])
-  assert.equal(findCallers('takeDeployLeaseOnMajority'), ['scripts/lib/hosts/lease/wait-for-lease.ts'])
-  for (const name of ['takeDeployLeaseOnceExpired', 'fenceOutOlderDeployRuns', 'createHostCommandRunner'])
+  assert.equal(findCallers('openHostSession'), ['scripts/lib/hosts/hosts.ts'])
+  assert.equal(findCallers('takeLeaseOnMajority'), ['scripts/lib/hosts/lease/wait-for-lease.ts'])
+  for (const name of ['takeLeaseOnceExpired', 'fenceOutOlderRuns', 'createHostCommandRunner'])
     assert.equal(findCallers(name), ['scripts/lib/hosts/lease/with-lease.ts'], name)
 })
 
 test('without the lease, a changing command is not even sent', async () => {
   const hosts = createHosts()
-  const ending = withHosts(mergeOldAndNewSshRoutes(target, {}), hosts, ({ commands }) => commands.run('n1', ['reboot']))
+  const ending = withHosts(mergeSshRoutes(target, {}), hosts, ({ commands }) => commands.run('n1', ['reboot']))
   assert.match(await ending.then(() => 'it ran', String), 'without the lease')
   assert.equal(hosts.verbs, [])
 })
@@ -72,7 +72,7 @@ test('a procedure gets facts that were read after the nodes were fenced above th
 
 test('a host is released although its fencing number is above that of the lease', async () => {
   const { connect, calls } = createHosts()
-  const { failure } = await releaseHostsFromManagement({ ...request, rendering: target, hosts: ['n3'], connect })
+  const { failure } = await releaseHosts({ ...request, rendering: target, hosts: ['n3'], connect })
   assert.equal([failure, calls.filter((call) => call.startsWith('n3'))], [null, ['n3 take', 'n3 fence 42']])
 })
 

@@ -1,8 +1,8 @@
 /** Three freshly installed Proxmox VE nodes that already have a VPN between them and are about to form a cluster. */
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { runBatchedHostCommands } from '../../../scripts/lib/hosts/probe.ts'
-import { openMultiHostSshSession } from '../../../scripts/lib/hosts/session.ts'
+import { runBatchedCommands } from '../../../scripts/lib/hosts/probe.ts'
+import { openHostSession } from '../../../scripts/lib/hosts/session.ts'
 import { startDeployedBench, type TestBench } from '../bench.ts'
 import { renderInitLab } from './new-lab.ts'
 
@@ -28,10 +28,10 @@ export async function queryQuorumVotes(
   { hosts }: LabRendering,
 ): Promise<readonly string[]> {
   const routes = Object.fromEntries(Object.values(hosts).map(({ host, way }) => [host, way]))
-  const session = openMultiHostSshSession(connect, routes, 'asking', lab.clock)
+  const session = openHostSession(connect, routes, 'asking', lab.clock)
   try {
     const results = await Promise.all(
-      freshClusterNodes.map((node) => runBatchedHostCommands(node, session, [['corosync-quorumtool', '-s']])),
+      freshClusterNodes.map((node) => runBatchedCommands(node, session, [['corosync-quorumtool', '-s']])),
     )
     return results.map(([result]) => {
       const field = (key: string) => new RegExp(`^${key}:\\s+(\\S+)`, 'm').exec(result?.stdout ?? '')?.[1] ?? '?'

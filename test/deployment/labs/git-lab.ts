@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { renderers } from '../../../renderers/index.ts'
 import { runDeployCommand } from '../../../scripts/commands/deploy.ts'
-import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
+import type { HostTransport } from '../../../scripts/cli/host-transport.ts'
 import { renderLabOrThrow } from '../../../scripts/lib/bundle/load-lab.ts'
 import { parseKnownHosts } from '../../../scripts/lib/ssh/known-hosts.ts'
 import type { SshHostConnector } from '../../../scripts/lib/ssh/remote.ts'
@@ -16,7 +16,7 @@ import type { DeployCommandOptions } from '../../../scripts/cli/deploy-lab.ts'
 export interface GitLab {
   readonly repository: TemporaryRepository
   readonly hosts: SimulatedLab
-  readonly reach: HostConnectorAndClock
+  readonly reach: HostTransport
   /** The lab's folder. */
   readonly lab: string
   /** Replaces the lab with exactly these files and commits them. Returns the commit hash. */
@@ -86,7 +86,7 @@ export async function startGitLab(
   const hosts = await startSimulatedLab({ rendering, folder, pace: 20, ...hostOptions })
   const knownHosts = parseKnownHosts(hosts.knownHosts)
   const identity = { privateKey: hosts.privateKey }
-  const reach: HostConnectorAndClock = {
+  const reach: HostTransport = {
     connect: (ways) => Promise.resolve(createSshConnector({ routes: ways, knownHosts, identity, dial: hosts.dial })),
     clock: hosts.clock,
   }
@@ -102,7 +102,7 @@ export async function startGitLab(
     async deploy(options = {}, through = (connect) => connect) {
       const { printed, terminal } = recordingTerminal({ columns: 120 })
       const allOptions = { ...plainDeployOptions, lab, apply: true, ...options }
-      const connect: HostConnectorAndClock['connect'] = async (...input) => through(await reach.connect(...input))
+      const connect: HostTransport['connect'] = async (...input) => through(await reach.connect(...input))
       const exit = await runDeployCommand(allOptions, terminal, { ...reach, connect })
       return { exit, ...printed }
     },

@@ -1,7 +1,7 @@
 /** Renders the lab that `quorate init` writes for new servers. */
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { collectInitWizardAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
+import { collectInitAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
 import { generateNewLabYamlFiles } from '../../../scripts/lib/repository/lab-files.ts'
 import { renderLabFiles } from '../../definition/valid-lab.ts'
 
@@ -14,10 +14,7 @@ export async function renderInitLab(
 ): Promise<LabRendering> {
   const node = nodes.map((name, index) => `${name}=${addresses[index]}`)
   const files = edit(
-    generateNewLabYamlFiles(
-      await collectInitWizardAnswers({ node, guests: 'none' }, 'lab', renderers, null),
-      renderers,
-    ),
+    generateNewLabYamlFiles(await collectInitAnswers({ node, guests: 'none' }, 'lab', renderers, null), renderers),
   )
   return renderLabFiles(files)
 }

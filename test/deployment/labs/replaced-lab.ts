@@ -10,8 +10,8 @@ import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import {
   planNodeReplacement,
   prepareNodeReplacement,
-  type NodeReplacementPlan,
-  type NodeReplacementRequest,
+  type ReplacementPlan,
+  type ReplacementRequest,
 } from '../../../scripts/lib/procedures/replace-node.ts'
 import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
 import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
@@ -96,8 +96,8 @@ let runs = 0
 /** Runs the part of `quorate replace` that precedes the deployment. */
 export async function runReplacePreparation(
   { bench, target }: NodeReplacementLab,
-  more: Partial<NodeReplacementRequest> = {},
-): Promise<NodeReplacementPlan> {
+  more: Partial<ReplacementRequest> = {},
+): Promise<ReplacementPlan> {
   const request = {
     node: 'pve2',
     isOldServerOff: true,

@@ -6,8 +6,8 @@ import { addLiveStorageUsers } from '../../../scripts/lib/proxmox/storage-users.
 import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { parseMaintenanceRecord } from '../../../scripts/lib/hosts/open-work/records.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import type { RollingUpdateRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
-import { runRollingHostUpdate } from '../../../scripts/lib/procedures/upkeep/rolling-update.ts'
+import type { UpkeepRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
+import { runUpkeep } from '../../../scripts/lib/procedures/upkeep/rolling-update.ts'
 import { renderVariant } from '../../analysis/variant.ts'
 import { createGuest, createMemoryCluster, SimulatedKillError, sundayNightMs } from '../labs/memory-cluster.ts'
 
@@ -72,10 +72,10 @@ export function createFakeUpkeepHosts(archive: Record<string, string>) {
   const isDown = (name: string) =>
     hosts[name]?.has['tinc'] === 'bad' ||
     guests.some(({ vmid, status }) => vmid === lab.hosts[name]?.guest?.vmid && status !== 'running')
-  const checkGroupHealth: RollingUpdateRequest['checkGroupHealth'] = (_groups, lost) =>
+  const checkGroupHealth: UpkeepRequest['checkGroupHealth'] = (_groups, lost) =>
     Promise.resolve(Object.keys(hosts).find((name) => isDown(name) && !lost.includes(name)) ?? null)
-  const run = (more: Partial<RollingUpdateRequest> = {}) =>
-    runRollingHostUpdate({ ...plainRequest, lab, target, clock, commands, checkGroupHealth, ...more })
+  const run = (more: Partial<UpkeepRequest> = {}) =>
+    runUpkeep({ ...plainRequest, lab, target, clock, commands, checkGroupHealth, ...more })
   return { ...cluster, run }
 }
 
@@ -115,8 +115,8 @@ export function createClusterDouble() {
     const facts = new Map(nodes.filter((node) => !setup.off.has(node)).map((node) => [node, inspect(node)]))
     return runMaintenance({ ...request, node: 'pve1', command: `maintenance ${action} pve1`, facts, ...more }, action)
   }
-  const update = (more: Partial<RollingUpdateRequest> = {}) =>
-    runRollingHostUpdate({ ...request, target: managedTarget, only: [setup.needsReboot], ...more })
+  const update = (more: Partial<UpkeepRequest> = {}) =>
+    runUpkeep({ ...request, target: managedTarget, only: [setup.needsReboot], ...more })
   /** Returns false if the command made no more than `writes` changes. */
   const killAfter = async (writes: number, command: () => Promise<unknown>) => {
     setup.writesLeft = writes

@@ -6,7 +6,7 @@ import type { MaintenanceAction } from '../../../scripts/lib/procedures/maintena
 import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
 import { runMaintenanceCommand, type MaintenanceCommandOptions } from '../../../scripts/commands/maintenance.ts'
 import { runStatusCommand } from '../../../scripts/commands/status.ts'
-import { runHostUpdatesCommand } from '../../../scripts/commands/upkeep.ts'
+import { runUpkeepCommand } from '../../../scripts/commands/upkeep.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
@@ -83,7 +83,7 @@ test('a node in maintenance hands over its router, is skipped by deployments eve
     assertContract('status', JSON.parse(await runOther(lab, runStatusCommand, true)))
     await runOther(lab, runDriftCommand)
     const upkeep = { ...plainDeployOptions, lab: lab.lab, apply: true, without: ['n2'] } as never
-    await assertRefused(runHostUpdatesCommand(upkeep, recordingTerminal().terminal, lab.reach), 'node-in-maintenance', [
+    await assertRefused(runUpkeepCommand(upkeep, recordingTerminal().terminal, lab.reach), 'node-in-maintenance', [
       'n2',
     ])
 

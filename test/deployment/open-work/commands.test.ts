@@ -5,14 +5,14 @@ import * as assert from 'uvu/assert'
 import { runDeployCommand } from '../../../scripts/commands/deploy.ts'
 import { runMaintenanceCommand } from '../../../scripts/commands/maintenance.ts'
 import { runRebuildCommand } from '../../../scripts/commands/rebuild.ts'
-import { runReleaseHostsCommand } from '../../../scripts/commands/release.ts'
-import { runReplaceNodeCommand } from '../../../scripts/commands/replace.ts'
-import { runBackupRestoreTestCommand } from '../../../scripts/commands/restore-test.ts'
+import { runReleaseCommand } from '../../../scripts/commands/release.ts'
+import { runReplaceCommand } from '../../../scripts/commands/replace.ts'
+import { runRestoreTestCommand } from '../../../scripts/commands/restore-test.ts'
 import { runRestoreCommand } from '../../../scripts/commands/restore.ts'
 import { runShutdownCommand } from '../../../scripts/commands/shutdown.ts'
 import { runStartupCommand } from '../../../scripts/commands/startup.ts'
-import { runHostUpdatesCommand } from '../../../scripts/commands/upkeep.ts'
-import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
+import { runUpkeepCommand } from '../../../scripts/commands/upkeep.ts'
+import type { HostTransport } from '../../../scripts/cli/host-transport.ts'
 import type { TerminalOutput } from '../../../scripts/cli/terminal.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { openWorkRules, type ChangingCommand } from '../../../scripts/lib/hosts/open-work/rules.ts'
@@ -23,18 +23,18 @@ import { runStatusCommand } from '../../../scripts/commands/status.ts'
 import { type LabDriftStatus } from '../../../scripts/lib/procedures/status/drift.ts'
 import { assertContract } from '../../contracts/contract.ts'
 
-type Command = (options: never, terminal: TerminalOutput, transport: HostConnectorAndClock) => Promise<number>
+type Command = (options: never, terminal: TerminalOutput, transport: HostTransport) => Promise<number>
 
 const commands: Record<ChangingCommand, readonly [Command, ...positionals: string[]]> = {
   deploy: [runDeployCommand],
-  upkeep: [runHostUpdatesCommand],
+  upkeep: [runUpkeepCommand],
   'maintenance start': [(...args) => runMaintenanceCommand('start', ...args), 'pve1'],
   'maintenance end': [(...args) => runMaintenanceCommand('end', ...args), 'pve1'],
   restore: [runRestoreCommand, 'wiki'],
   rebuild: [runRebuildCommand],
-  'restore-test': [runBackupRestoreTestCommand, 'wiki'],
-  replace: [runReplaceNodeCommand, 'pve2'],
-  release: [runReleaseHostsCommand, 'pve1', 'pve2'],
+  'restore-test': [runRestoreTestCommand, 'wiki'],
+  replace: [runReplaceCommand, 'pve2'],
+  release: [runReleaseCommand, 'pve1', 'pve2'],
   shutdown: [runShutdownCommand],
   startup: [runStartupCommand],
 }

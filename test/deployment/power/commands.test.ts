@@ -8,7 +8,7 @@ import { judgeShutdown } from '../../../scripts/lib/procedures/power/follow-node
 import { runShutdownCommand } from '../../../scripts/commands/shutdown.ts'
 import { runStartupCommand } from '../../../scripts/commands/startup.ts'
 import { runStatusCommand } from '../../../scripts/commands/status.ts'
-import { runHostUpdatesCommand } from '../../../scripts/commands/upkeep.ts'
+import { runUpkeepCommand } from '../../../scripts/commands/upkeep.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
@@ -164,7 +164,7 @@ test('during a shutdown, deploy and upkeep refuse, and status says why', () =>
     assert.is(lab.read('n1', 'etc/motd.d/banner'), null)
     const { printed, terminal } = recordingTerminal()
     const options = { ...plainDeployOptions, lab: lab.lab, host: [], apply: true }
-    await assertRefused(() => runHostUpdatesCommand(options as never, terminal, lab.reach), 'shutdown-unfinished')
+    await assertRefused(() => runUpkeepCommand(options as never, terminal, lab.reach), 'shutdown-unfinished')
     await runStatusCommand(options, terminal, lab.reach)
     assert.match(printed.out.replaceAll(/\s+/g, ' '), 'a shutdown of the lab is running or has stopped halfway')
   }))

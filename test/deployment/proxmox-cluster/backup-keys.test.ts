@@ -3,12 +3,12 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { queryLabDriftStatus } from '../../../scripts/lib/procedures/status/drift.ts'
 import { createHostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
-import { openMultiHostSshSession } from '../../../scripts/lib/hosts/session.ts'
+import { openHostSession } from '../../../scripts/lib/hosts/session.ts'
 import { chooseBackup } from '../../../scripts/lib/procedures/restore/choose-backup.ts'
 import { planNodeFiles } from '../../../scripts/lib/procedures/restore/node-files.ts'
 import { findRestorableBackup } from '../../../scripts/lib/procedures/restore-test/find-backup.ts'
 import { fingerprintBackupKey } from '../../../scripts/lib/proxmox/backup-keys.ts'
-import { mergeOldAndNewSshRoutes } from '../../../scripts/lib/ssh/routes.ts'
+import { mergeSshRoutes } from '../../../scripts/lib/ssh/routes.ts'
 import { formatLabStatus } from '../../../scripts/lib/review/text/lab-state-text.ts'
 import { assertFailure, assertRefused } from '../../tools/assert-refused.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -74,7 +74,7 @@ test('a restore names the key that a backup needs', async ({ bench }) => {
   await expectSuccess(bench.deployLab(withNew, { acceptLoss: ['backups@110'] }))
   bench.haveBackups([1], 'safe', { encrypted: oldPrint })
   const { rendering } = renderBackupLab(withNew)
-  const session = openMultiHostSshSession(bench.connect, mergeOldAndNewSshRoutes(rendering, {}), '-', bench.lab.clock)
+  const session = openHostSession(bench.connect, mergeSshRoutes(rendering, {}), '-', bench.lab.clock)
   const commands = createHostCommandRunner(session, bench.lab.clock, () => Promise.resolve())
   const search = { commands, nodes: ['pve1'], target: rendering, listEarlierNames: () => [] }
   const guest = rendering.guestOrder![0]!

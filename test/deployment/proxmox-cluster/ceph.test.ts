@@ -5,7 +5,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { queryCephStatus } from '../../../scripts/lib/proxmox/ceph/read-cluster.ts'
-import { openMultiHostSshSession, type Session } from '../../../scripts/lib/hosts/session.ts'
+import { openHostSession, type Session } from '../../../scripts/lib/hosts/session.ts'
 import { refuseRemovingNodesWithCephDaemons } from '../../../scripts/lib/proxmox/cluster/ceph-daemons.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { formatLabStatus } from '../../../scripts/lib/review/text/lab-state-text.ts'
@@ -45,7 +45,7 @@ test.before(async () => {
   const layout = { monitors: ['pve1'], osds: ['pve1'], metadataServers: ['pve1'], pools: ['vms', 'old'] }
   ceph = installSimulatedCeph((host) => bench.lab.folder(host), layout)
   put('priv/ceph.client.admin.keyring', keyring)
-  session = openMultiHostSshSession(bench.connect, { pve1: labOf().hosts['pve1']!.way }, '-', bench.lab.clock)
+  session = openHostSession(bench.connect, { pve1: labOf().hosts['pve1']!.way }, '-', bench.lab.clock)
 })
 test.after(async () => {
   session.close()

@@ -5,7 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Group, GroupMember, Probe } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../../scripts/lib/bundle/rendering.ts'
-import { addEmptyBundlesForRemovedNodes } from '../../../scripts/lib/hosts/state/removals.ts'
+import { addRemovedNodes } from '../../../scripts/lib/hosts/state/removals.ts'
 import {
   buildGroupHealthCheckSpec,
   type RolloutProgressLookup,
@@ -123,10 +123,10 @@ test('a fourth node can join and leave two VPNs, and a whole VPN can be removed 
       ['applied', 'applied', 'applied', 'applied'],
     )
     assert.ok(outcome.steps.every(({ outcome: end }) => end === 'confirmed'))
-    const back = await expectSuccess(bench.deploy(addEmptyBundlesForRemovedNodes(three, four.hosts)))
+    const back = await expectSuccess(bench.deploy(addRemovedNodes(three, four.hosts)))
     assert.is(back.hosts['pve4']?.outcome, 'applied')
     assert.not.ok(existsSync(join(bench.lab.folder('pve4'), 'etc/tinc/cluster/tinc.conf')))
-    const same = await bench.deploy(addEmptyBundlesForRemovedNodes(three, four.hosts))
+    const same = await bench.deploy(addRemovedNodes(three, four.hosts))
     assert.equal([...new Set(Object.values(same.hosts).map(({ outcome: end }) => end))], ['unchanged'])
     await expectSuccess(bench.deploy(four))
     for (const node of [1, 2, 3, 4]) edit(`nodes/pve${node}.yaml`, / {2}services: .*\n/, '')

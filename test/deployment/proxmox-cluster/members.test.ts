@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { addEmptyBundlesForRemovedNodes } from '../../../scripts/lib/hosts/state/removals.ts'
+import { addRemovedNodes } from '../../../scripts/lib/hosts/state/removals.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -15,7 +15,7 @@ const lab = copyDemoLab('requirements.yaml', ...unneededForClusterTests)
 const three = await lab.rendered()
 lab.addFourthNode()
 const four = await lab.rendered()
-const leaving = addEmptyBundlesForRemovedNodes(three, four.hosts)
+const leaving = addRemovedNodes(three, four.hosts)
 
 const membersIn = ({ lab: hosts }: TestBench, node: string) => {
   const conf = join(hosts.folder(node), 'etc/corosync/corosync.conf')

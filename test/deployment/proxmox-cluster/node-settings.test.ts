@@ -6,8 +6,8 @@ import * as assert from 'uvu/assert'
 import { pveConfigFileNames, type PveConfigFiles } from '../../../scripts/lib/proxmox/cluster/config/config-files.ts'
 import { predictPrunedBackups, parseBackupRetention } from '../../../scripts/lib/proxmox/cluster/config/retention.ts'
 import {
-  planSettingsKeptOnClusterJoin,
-  saveSettingsBeforeClusterJoin,
+  planJoinSettings,
+  saveJoinSettings,
   type PveNodeSettings,
 } from '../../../scripts/lib/proxmox/cluster/join-settings.ts'
 import { useAndClose } from '../../tools/closing.ts'
@@ -30,10 +30,7 @@ test('identically installed nodes join without objections, and their storage is 
       'storage.cfg': `${dir('local', '/var/lib/vz')}\n${zfs}`,
       'user.cfg': 'user:root@pam:1:0:::a@example.org:::\n',
     })
-  const { addedStorages, objections } = planSettingsKeptOnClusterJoin(settingsOf('pve1', {}), [
-    installed('pve2'),
-    installed('pve3'),
-  ])
+  const { addedStorages, objections } = planJoinSettings(settingsOf('pve1', {}), [installed('pve2'), installed('pve3')])
   assert.equal(objections, [])
   assert.equal(
     [...addedStorages.values()].map((all) => all.map(({ text }) => text)),
@@ -49,7 +46,7 @@ test("a joining node's conflicting storage ID, users, permissions and keys are r
   )
   const users =
     'user:anna@pve:1:0::::::\nuser:carl@pve:1:0::::::\ntoken:carl@pve!ci:0:1::\nacl:1:/:anna@pve:Administrator:\n'
-  const { addedStorages, objections } = planSettingsKeptOnClusterJoin(cluster, [
+  const { addedStorages, objections } = planJoinSettings(cluster, [
     settingsOf('pve4', { 'storage.cfg': dir('four'), 'user.cfg': users }, ['ssh-rsa AAAA laptop', 'ssh-rsa CCCC carl']),
   ])
   assert.equal([addedStorages.get('pve4'), objections[0]?.accept], [[], 'settings@pve4'])
@@ -86,11 +83,11 @@ case $1 in is-active) [ -e "units/$2" ] ;; stop) rm -f "units/$2" ;; start) : >"
 }
 
 const own = { 'storage.cfg': dir('four'), 'user.cfg': 'user:carl@pve:1:0::::::\n', 'priv/storage/four.enc': 'key\n' }
-const plan = planSettingsKeptOnClusterJoin(settingsOf('pve1', {}), [settingsOf('host', own)])
+const plan = planJoinSettings(settingsOf('pve1', {}), [settingsOf('host', own)])
 
 test("after a join, the node's storage and its key are added to the cluster exactly once", () =>
   useAndClose(member(own), async (host) => {
-    await saveSettingsBeforeClusterJoin(host.session, 'host', plan)
+    await saveJoinSettings(host.session, 'host', plan)
     rmSync(join(host.root, 'etc/pve'), { recursive: true })
     host.write('/etc/pve/storage.cfg', zfs)
     writeFileSync(join(host.root, 'etc/pve/corosync.conf'), '')
@@ -102,7 +99,7 @@ test("after a join, the node's storage and its key are added to the cluster exac
 
 test("a failed join restores the node's own settings", () =>
   useAndClose(member(own), async (host) => {
-    await saveSettingsBeforeClusterJoin(host.session, 'host', plan)
+    await saveJoinSettings(host.session, 'host', plan)
     await call(host, 'cluster-leave', [['joined', 'host']])
     for (const [name, text] of Object.entries(own)) assert.is(host.read(`/etc/pve/${name}`), text)
   }))

@@ -10,10 +10,7 @@ import {
   checkNodeCanBeReplaced,
   type ReplacedNodeMembership,
 } from '../../../scripts/lib/proxmox/cluster/check-node-replacement.ts'
-import {
-  classifyDeadNodeGuestRecovery,
-  type DeadNodeGuestRecoverability,
-} from '../../../scripts/lib/proxmox/cluster/rescue-guests.ts'
+import { classifyStrandedGuest, type Recoverability } from '../../../scripts/lib/proxmox/cluster/rescue-guests.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 
 const alone: PveNodeClusterFacts = {
@@ -128,7 +125,7 @@ const fates: readonly (readonly [
   id: string,
   kind: 'lxc' | 'qemu-server',
   definition: string,
-  fate: DeadNodeGuestRecoverability,
+  fate: Recoverability,
 ])[] = [
   ['a local disk', '120', 'lxc', 'rootfs: local-lvm:vm-120-disk-0,size=8G\n', { kind: 'lost', storage: 'local-lvm' }],
   ['a disk on NFS', '121', 'qemu-server', 'scsi0: nas:121/vm-121-disk-0.qcow2,size=8G\n', { kind: 'whole' }],
@@ -168,16 +165,16 @@ const fates: readonly (readonly [
 
 for (const [why, id, kind, definition, fate] of fates) {
   test(`a dead node's guest with ${why} is classified as "${fate.kind}"`, () => {
-    assert.equal(classifyDeadNodeGuestRecovery({ id, kind }, definition, shared, living).recoverability, fate)
+    assert.equal(classifyStrandedGuest({ id, kind }, definition, shared, living).recoverability, fate)
   })
 }
 
 test("a dead node's guest is named after the hostname or name in its configuration", () => {
   assert.is(
-    classifyDeadNodeGuestRecovery({ id: '1', kind: 'lxc' }, 'arch: amd64\nhostname: wiki\n', shared, living).name,
+    classifyStrandedGuest({ id: '1', kind: 'lxc' }, 'arch: amd64\nhostname: wiki\n', shared, living).name,
     'wiki',
   )
-  assert.is(classifyDeadNodeGuestRecovery({ id: '1', kind: 'qemu-server' }, 'name: db\n', shared, living).name, 'db')
+  assert.is(classifyStrandedGuest({ id: '1', kind: 'qemu-server' }, 'name: db\n', shared, living).name, 'db')
 })
 
 test.run()

@@ -4,8 +4,8 @@ import * as assert from 'uvu/assert'
 import type { Group, GroupMember } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../../scripts/lib/bundle/rendering.ts'
 import {
-  checkGroupKeepsMinimumMembers,
-  probeAvailabilityGroupHealth,
+  checkGroupMinimum,
+  probeGroupHealth,
   describeUnhealthyGroup,
 } from '../../../scripts/lib/hosts/groups/group-health.ts'
 import { buildGroupHealthCheckSpec } from '../../../scripts/lib/hosts/groups/rollout-checks.ts'
@@ -47,7 +47,7 @@ test('a voter without a host is a member of its group, but is never probed', asy
     view.members.map(({ id }) => id),
     ['vote@a', 'vote@b', 'device@far'],
   )
-  const health = await probeAvailabilityGroupHealth({ ...view, members: [device] }, noSession, new Set())
+  const health = await probeGroupHealth({ ...view, members: [device] }, noSession, new Set())
   assert.is(describeUnhealthyGroup({ ...view, members: [device] }, health, new Set()), null)
 })
 
@@ -59,12 +59,9 @@ test('a voter without a host provides the majority after a node is lost, unless 
     lost,
   })
   const health = { ...healthy, down: new Map([['vote@b', 'assumed to be down']]) }
-  assert.is(checkGroupKeepsMinimumMembers(view, health, []), null)
-  assert.is(
-    checkGroupKeepsMinimumMembers(view, health, ['device@far']),
-    'quorum would drop to 1, below its minimum of 2',
-  )
-  assert.is(checkGroupKeepsMinimumMembers(view, health, ['vote@a']), 'quorum would drop to 1, below its minimum of 2')
+  assert.is(checkGroupMinimum(view, health, []), null)
+  assert.is(checkGroupMinimum(view, health, ['device@far']), 'quorum would drop to 1, below its minimum of 2')
+  assert.is(checkGroupMinimum(view, health, ['vote@a']), 'quorum would drop to 1, below its minimum of 2')
 })
 
 test.run()

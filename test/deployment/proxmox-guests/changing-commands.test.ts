@@ -5,7 +5,7 @@ import {
   installGuestAgent,
   disableSshSocket,
   disableHostKeyRegeneration,
-  saveVmSshHostKeysOnNode,
+  saveVmHostKeys,
 } from '../../../scripts/lib/proxmox/guests/prepare-system.ts'
 import { restartFailedGuestUnits } from '../../../scripts/lib/engine/step/changed-guests.ts'
 import { askReply, createScriptedHosts, probeReply } from '../scripted-hosts.ts'
@@ -16,7 +16,7 @@ const newEndpoints = [{ address: '192.0.2.110', port: 22, user: 'root' }]
 const changes: Readonly<Record<string, (hosts: Hosts) => Promise<unknown>>> = {
   'turning off ssh.socket': ({ session }) => disableSshSocket(session, 'n1'),
   'keeping the host keys': ({ session }) => disableHostKeyRegeneration(session, 'n1'),
-  'saving the host keys': ({ session }) => saveVmSshHostKeysOnNode(session, 'n2', { node: 'n1', vmid: 110 }),
+  'saving the host keys': ({ session }) => saveVmHostKeys(session, 'n2', { node: 'n1', vmid: 110 }),
   'installing the guest agent': (hosts) => installGuestAgent(hosts, 'n1'),
   'restarting failed units': ({ session }) =>
     restartFailedGuestUnits(session, { host: 'n1', vmid: 110, newEndpoints, units: ['web.service'] }),

@@ -8,7 +8,7 @@ import { renderers } from '../../../renderers/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import {
   findConflictingUnmanagedEntries,
-  mergeEntriesIntoCoManagedFile,
+  mergeCoManagedFile,
   isCoManagedFile,
 } from '../../../scripts/lib/hosts/state/shared-entries.ts'
 import { withLabValue } from '../../renderers/with-lab-value.ts'
@@ -25,7 +25,7 @@ const live = (text: string) => ({ text, names: new Set<string>() })
 test('a rule converted from an HA group is removed when the lab places its guests, so that no guest has two rules', () => {
   const there = live(rule('ha-group-disks', 'ct:110') + rule('ha-group-others', 'vm:300'))
   assert.equal(findConflictingUnmanagedEntries(rules, there), [])
-  const text = mergeEntriesIntoCoManagedFile(rules, there).toString()
+  const text = mergeCoManagedFile(rules, there).toString()
   assert.equal(text.match(/(?<=node-affinity: ).*/g)?.toSorted(), ['disks', 'ha-group-others'])
   assert.is(text.match(/ct:110/g)?.length, 1)
 })
@@ -38,7 +38,7 @@ test('a converted rule that also places other guests is reported as a conflict',
 
 test("unmanaged HA rules stay when quorate's rules are removed", () => {
   const there = rule('ha-group-disks', 'ct:110')
-  assert.is(mergeEntriesIntoCoManagedFile(rules, live(there), 'remove').toString(), there)
+  assert.is(mergeCoManagedFile(rules, live(there), 'remove').toString(), there)
 })
 
 test.run()

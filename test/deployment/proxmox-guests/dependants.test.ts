@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { findStorageDependants } from '../../../scripts/lib/bundle/guests/storage-dependants.ts'
-import { listRenderedAvailabilityGroups } from '../../../scripts/lib/bundle/list-groups.ts'
+import { listRenderedGroups } from '../../../scripts/lib/bundle/list-groups.ts'
 import {
   listRunningDependants,
   startDependants,
@@ -68,7 +68,7 @@ test('a storage server may be given by its address, and may be a node', () => {
 })
 
 test('the downtime of a server or its node includes the dependants', () => {
-  const findImpact = createHostDowntimeModel(listRenderedAvailabilityGroups(lab), { nas: 'pve3' }, [])
+  const findImpact = createHostDowntimeModel(listRenderedGroups(lab), { nas: 'pve3' }, [])
   for (const host of ['nas', 'pve3'])
     assert.equal(
       findImpact(host).groups.map(({ group }) => group),

@@ -11,9 +11,9 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { normalizeGuestConfig } from '../../../renderers/shared/guests/view.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { openMultiHostSshSession } from '../../../scripts/lib/hosts/session.ts'
+import { openHostSession } from '../../../scripts/lib/hosts/session.ts'
 import type { DeployRequest } from '../../../scripts/lib/engine/request.ts'
-import { mergeOldAndNewSshRoutes } from '../../../scripts/lib/ssh/routes.ts'
+import { mergeSshRoutes } from '../../../scripts/lib/ssh/routes.ts'
 import { inspectFilesOnHost } from '../../../scripts/lib/hosts/state/inspect.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { renderGuestLab } from '../labs/guest-lab.ts'
@@ -312,7 +312,7 @@ const merged = (old: Readonly<Record<string, string>>, more: Readonly<Record<str
 
 test("import normalizes a guest's configuration in the same way as the host script", async ({ bench, held }) => {
   const path = '/etc/pve/nodes/pve1/lxc/110.conf'
-  const session = openMultiHostSshSession(bench.connect, mergeOldAndNewSshRoutes(held, {}), 'asking', bench.lab.clock)
+  const session = openHostSession(bench.connect, mergeSshRoutes(held, {}), 'asking', bench.lab.clock)
   try {
     const { texts } = await inspectFilesOnHost('pve1', session, [], [path])
     assert.match(texts[path] ?? '', /^card\/vmbr0: ip=192\.0\.2\.110\/24\ndisk: 8G$/m)

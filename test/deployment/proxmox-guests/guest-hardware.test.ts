@@ -9,8 +9,8 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { normalizeGuestConfig } from '../../../renderers/shared/guests/view.ts'
-import { openMultiHostSshSession } from '../../../scripts/lib/hosts/session.ts'
-import { mergeOldAndNewSshRoutes } from '../../../scripts/lib/ssh/routes.ts'
+import { openHostSession } from '../../../scripts/lib/hosts/session.ts'
+import { mergeSshRoutes } from '../../../scripts/lib/ssh/routes.ts'
 import { inspectFilesOnHost } from '../../../scripts/lib/hosts/state/inspect.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { hardwareConfigPaths, renderHardwareLab, type HardwareLab } from '../labs/guest-lab.ts'
@@ -132,8 +132,8 @@ test('if a disk cannot grow, the rollback restores its backup flag', async () =>
 })
 
 test('import reads the same lines as the host script', async () => {
-  const routes = mergeOldAndNewSshRoutes(renderHardwareLab(first), {})
-  const session = openMultiHostSshSession(bench.connect, routes, 'asking', bench.lab.clock)
+  const routes = mergeSshRoutes(renderHardwareLab(first), {})
+  const session = openHostSession(bench.connect, routes, 'asking', bench.lab.clock)
   try {
     const { texts } = await inspectFilesOnHost('pve1', session, [], Object.values(hardwareConfigPaths))
     for (const name of names)

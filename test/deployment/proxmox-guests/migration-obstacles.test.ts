@@ -4,7 +4,7 @@ import { parseGuestConfig } from '../../../renderers/shared/formats/parse-guest-
 import type { PveClusterGuestSummary } from '../../../scripts/lib/proxmox/guests.ts'
 import {
   findMigrationObstacles,
-  type GuestMigrationPrecheckFacts,
+  type MigrationFacts,
 } from '../../../scripts/lib/proxmox/guests/mobility/migration-obstacles.ts'
 
 const guest: PveClusterGuestSummary = {
@@ -46,7 +46,7 @@ const withLines = (lines: string) => ({
   config: parseGuestConfig(`rootfs: tank:subvol-110-disk-0,size=8G\nnet0: name=eth0,bridge=vmbr0\n${lines}\n`),
 })
 
-function assertObstacles(cases: readonly (readonly [Partial<GuestMigrationPrecheckFacts>, RegExp])[]): void {
+function assertObstacles(cases: readonly (readonly [Partial<MigrationFacts>, RegExp])[]): void {
   for (const [more, expected] of cases) {
     const found = findMigrationObstacles({ guest, ...withLines(''), files: new Map(), jobs: [], target, ...more })
     assert.match(found.map(({ kind, what }) => `${kind}: ${what}`).join('; '), expected)

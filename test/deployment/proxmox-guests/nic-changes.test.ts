@@ -5,14 +5,14 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { normalizeGuestConfig } from '../../../renderers/shared/guests/view.ts'
-import { revertSharedConfigFileChange } from '../../../scripts/lib/bundle/entries/merge.ts'
+import { revertSharedFile } from '../../../scripts/lib/bundle/entries/merge.ts'
 import { hostScriptSectionDeclarations } from '../../../scripts/lib/host-script/parts.ts'
 import {
   haveSameConfigFileEntries,
-  mergeEntriesIntoCoManagedFile,
-  type CoManagedFileManifest,
+  mergeCoManagedFile,
+  type CoManagedFile,
 } from '../../../scripts/lib/hosts/state/shared-entries.ts'
-import { selectSharedConfigFileFormat } from '../../../scripts/lib/bundle/entries/pve-formats.ts'
+import { selectEntryFormat } from '../../../scripts/lib/bundle/entries/pve-formats.ts'
 import { createTempFolder } from '../../tools/folders.ts'
 
 const folder = createTempFolder()
@@ -83,10 +83,10 @@ const rows: readonly Row[] = [
 for (const [title, before, oldLab, newLab, after] of rows) {
   test(`${title}, and a rollback undoes that`, () => {
     const tool = before[0]?.startsWith('ipconfig') === true ? 'qm' : 'pct'
-    const file = { own, entries: entriesOf(newLab) } as unknown as CoManagedFileManifest
+    const file = { own, entries: entriesOf(newLab) } as unknown as CoManagedFile
     const merge = (text: string, deployed: readonly string[]) => {
       const previous = new Map(Object.entries(entriesOf(deployed)).map(([name, line]) => [name, [line]]))
-      return mergeEntriesIntoCoManagedFile(file, { text, names: new Set(previous.keys()), previous }).toString()
+      return mergeCoManagedFile(file, { text, names: new Set(previous.keys()), previous }).toString()
     }
     const [old, merged] = [viewOf(before), merge(viewOf(before), oldLab)]
     assert.equal(apply(tool, before, old, merged), after)
@@ -96,7 +96,7 @@ for (const [title, before, oldLab, newLab, after] of rows) {
     const sorted = (lines: readonly string[]) => lines.map((line) => line.split(',').toSorted())
     assert.equal(sorted(apply(tool, after, merged, old)), sorted(before), 'the rollback of the step')
     if (tool === 'qm') return
-    const reverted = revertSharedConfigFileChange(selectSharedConfigFileFormat(own), viewOf(after), old, merged)
+    const reverted = revertSharedFile(selectEntryFormat(own), viewOf(after), old, merged)
     const withoutMac = (lines: readonly string[]) => sorted(lines.map((line) => line.replace(/,hwaddr=[^,]*/, '')))
     const restored = apply(tool, after, viewOf(after), reverted)
     const normalize = after.length < before.length ? withoutMac : sorted

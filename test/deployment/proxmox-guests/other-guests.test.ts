@@ -1,20 +1,20 @@
 /** Runs the commands on a lab with `os: other` guests, on simulated hosts. Any attempt to connect to one fails the test. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
+import type { HostTransport } from '../../../scripts/cli/host-transport.ts'
 import { runDeployCommand } from '../../../scripts/commands/deploy.ts'
 import { renderers } from '../../../renderers/index.ts'
 import { renderLabOrThrow } from '../../../scripts/lib/bundle/load-lab.ts'
 import { queryLabDriftStatus } from '../../../scripts/lib/procedures/status/drift.ts'
-import { releaseHostsFromManagement } from '../../../scripts/lib/procedures/release.ts'
+import { releaseHosts } from '../../../scripts/lib/procedures/release.ts'
 import { createSshConnector } from '../../../scripts/lib/ssh/connector.ts'
 import { parseKnownHosts } from '../../../scripts/lib/ssh/known-hosts.ts'
-import { mergeOldAndNewSshRoutes } from '../../../scripts/lib/ssh/routes.ts'
+import { mergeSshRoutes } from '../../../scripts/lib/ssh/routes.ts'
 import { parseHostKeyTrustRequest } from '../../../scripts/lib/ssh/trust/trust-request.ts'
 import { formatLabStatus } from '../../../scripts/lib/review/text/lab-state-text.ts'
 import { runPlanCommand, type PlanCommandOptions } from '../../../scripts/commands/plan.ts'
 import { buildStatusJsonOutput } from '../../../scripts/commands/status.ts'
-import { runHostUpdatesCommand, type HostUpdatesCommandOptions } from '../../../scripts/commands/upkeep.ts'
+import { runUpkeepCommand, type UpkeepCommandOptions } from '../../../scripts/commands/upkeep.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
@@ -38,7 +38,7 @@ const silent = { note() {}, colour: false, warnings: false }
 /** Records every host that a command tries to connect to, even if the command ignores the result. */
 function watchConnections(git: GitLab) {
   const contacted = new Set<string>()
-  const reach: HostConnectorAndClock = {
+  const reach: HostTransport = {
     clock: git.reach.clock,
     async connect(...input) {
       const connect = await git.reach.connect(...input)
@@ -82,22 +82,22 @@ test('an "os: other" VM is created, changed, restarted, renamed and removed, and
 
     const { lab } = git
     const rendering = await renderLabOrThrow(lab, git.repository.folder, renderers, silent)
-    const connect = await reach.connect(mergeOldAndNewSshRoutes(rendering, {}), { lab })
+    const connect = await reach.connect(mergeSshRoutes(rendering, {}), { lab })
     for (const only of [[], ['kube']]) {
       const status = await queryLabDriftStatus(rendering, only, connect)
       assertContract('status', buildStatusJsonOutput(status, null, null))
       assert.match(formatLabStatus(status, 0), 'kube  running on pve1 · no login (os: other)')
     }
     for (const only of [[], ['kube']]) {
-      const options = { ...plainDeployOptions, lab, apply: true, only } as unknown as HostUpdatesCommandOptions
-      assert.is(await runHostUpdatesCommand(options, recordingTerminal().terminal, reach), 0)
+      const options = { ...plainDeployOptions, lab, apply: true, only } as unknown as UpkeepCommandOptions
+      assert.is(await runUpkeepCommand(options, recordingTerminal().terminal, reach), 0)
     }
     const trust = (...positionals: readonly string[]) =>
       parseHostKeyTrustRequest({ positionals, replace: [] }, rendering)
     assert.equal((await trust()).hosts, ['pve1'])
     await assertRefused(trust('kube'), 'guest-not-managed', ['kube'], 2)
     const release = (host: string) =>
-      releaseHostsFromManagement({ rendering, hosts: [host], apply: false, connect, owner: 'a', run: 'b', token: 'c' })
+      releaseHosts({ rendering, hosts: [host], apply: false, connect, owner: 'a', run: 'b', token: 'c' })
     assert.is((await release('pve1')).exit, 0)
     await assertRefused(release('kube'), 'guest-not-managed', ['kube'], 2)
 

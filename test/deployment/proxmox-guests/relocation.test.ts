@@ -7,7 +7,7 @@ import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { PveClusterGuestSummary } from '../../../scripts/lib/proxmox/guests.ts'
 import { migrateOrRenameGuest } from '../../../scripts/lib/deploy/relocation/migrate-and-rename.ts'
 import {
-  planGuestMigrationsAndRenames,
+  planRelocations,
   queryMigrationObstacles,
   refuseObstacles,
 } from '../../../scripts/lib/deploy/relocation/plan-relocations.ts'
@@ -80,7 +80,7 @@ function runFor(rendering: LabRendering, more: Partial<DeploymentRun> = {}, stat
 }
 
 test('a guest does not migrate to a node that cannot take it', () =>
-  assertRefused(planGuestMigrationsAndRenames(runFor(moved), factsOf(edited({}), moved)), 'guest-migration-blocked', [
+  assertRefused(planRelocations(runFor(moved), factsOf(edited({}), moved)), 'guest-migration-blocked', [
     'wiki',
     'pve2 does not have 0 MiB',
   ]))
@@ -108,11 +108,9 @@ test('between nodes without a cluster, the plan promises no migration and the de
   assert.equal([effect?.action, effect?.severity], ['May move and restart', 'outage'])
   assert.match(effect?.detail ?? '', 'only if you have joined the nodes')
   const [before, after] = [renderLabValues(separate), renderLabValues(next)]
-  return assertRefused(
-    planGuestMigrationsAndRenames(runFor(after), factsOf(before, after)),
-    'guest-migration-blocked',
-    ['not in the same cluster'],
-  )
+  return assertRefused(planRelocations(runFor(after), factsOf(before, after)), 'guest-migration-blocked', [
+    'not in the same cluster',
+  ])
 })
 
 test('a plan is refused if moving a container or renaming a VM takes a group below its minimum', () => {
@@ -145,11 +143,9 @@ const withVm = (name: string) =>
 const [oldVm, renamedVm] = [withVm('wiki'), withVm('docs')]
 
 test('a VM with an unknown status is not renamed, because it may need a reboot', () =>
-  assertRefused(
-    planGuestMigrationsAndRenames(runFor(renamedVm, {}, 'unknown'), factsOf(oldVm, renamedVm)),
-    'guest-status-unknown',
-    ['docs'],
-  ))
+  assertRefused(planRelocations(runFor(renamedVm, {}, 'unknown'), factsOf(oldVm, renamedVm)), 'guest-status-unknown', [
+    'docs',
+  ]))
 
 test('a VM that does not start again after its rename is a failure', () => {
   const facts = factsOf(oldVm, renamedVm)
@@ -188,30 +184,26 @@ test('a renamed guest that refuses the login is a failure, with the advice of th
 
 test('a guest does not migrate to a node that is excluded from the run', () => {
   const facts = new Map([...factsOf(edited({}), moved)].filter(([host]) => host !== 'pve2'))
-  return assertRefused(planGuestMigrationsAndRenames(runFor(moved), facts), 'node-excluded', ['pve1', 'pve2'])
+  return assertRefused(planRelocations(runFor(moved), facts), 'node-excluded', ['pve1', 'pve2'])
 })
 
 test('a container does not migrate if its restart takes a group below its minimum', () => {
   const dns = { 'services/dnsmasq.yaml': { network: 'lan', servers: { wiki: {}, docker: {} } } }
   const next = edited({ ...dns, [wiki]: { node: 'pve2' } })
   const run = runFor(next, { without: ['docker'] })
-  return assertRefused(planGuestMigrationsAndRenames(run, factsOf(edited(dns), next)), 'group-below-minimum', [
-    'dnsmasq',
-  ])
+  return assertRefused(planRelocations(run, factsOf(edited(dns), next)), 'group-below-minimum', ['dnsmasq'])
 })
 
 test("the suggested --accept-outage lifts the group's refusal of a migration, but not the other checks", () => {
   const dns = { 'services/dnsmasq.yaml': { network: 'lan', servers: { wiki: {}, docker: {} } } }
   const next = edited({ ...dns, [wiki]: { node: 'pve2' } })
   const run = runFor(next, { without: ['docker'], acceptOutage: ['dnsmasq'] })
-  return assertRefused(planGuestMigrationsAndRenames(run, factsOf(edited(dns), next)), 'guest-migration-blocked', [
-    '0 MiB',
-  ])
+  return assertRefused(planRelocations(run, factsOf(edited(dns), next)), 'guest-migration-blocked', ['0 MiB'])
 })
 
 test('with --postpone-restarts a container is not migrated, and the command to migrate it is printed', async () => {
   const run = runFor(moved, { postponeRestarts: true })
-  const [relocation] = await planGuestMigrationsAndRenames(run, factsOf(edited({}), moved))
+  const [relocation] = await planRelocations(run, factsOf(edited({}), moved))
   assert.is(relocation?.needsMove, false)
   assert.match(run.progress.notices?.warnings?.[0] ?? '', 'pct migrate 110 pve2 --restart')
 })
@@ -221,10 +213,10 @@ test('a container with "restart: false" is migrated only if it is stopped', asyn
   const next = edited({ [wiki]: { ...pinned, node: 'pve2' } })
   const facts = factsOf(edited({ [wiki]: pinned }), next)
   const run = runFor(next)
-  const [relocation] = await planGuestMigrationsAndRenames(run, facts)
+  const [relocation] = await planRelocations(run, facts)
   assert.equal([relocation?.needsMove, relocation?.restarts], [false, false])
   assert.match(run.progress.notices?.warnings?.[0] ?? '', 'wiki will not be restarted, so it stays on pve1')
-  const [stopped] = await planGuestMigrationsAndRenames(runFor(next, {}, 'stopped'), facts)
+  const [stopped] = await planRelocations(runFor(next, {}, 'stopped'), facts)
   assert.equal([stopped?.needsMove, stopped?.restarts], [true, false])
 })
 
@@ -252,10 +244,7 @@ test('a deployment does not rename a member of etcd', () => {
     'services/etcd.yaml': { cluster: 'data', network: 'lan', hosts: [first, 'docker', 'pve3'] },
   })
   const next = edited({ [wiki]: null, 'guests/docs.yaml': everydayLab[wiki]!, ...members('docs') })
-  return assertRefused(
-    planGuestMigrationsAndRenames(runFor(next), factsOf(edited(members('wiki')), next)),
-    'guest-rename-refused',
-  )
+  return assertRefused(planRelocations(runFor(next), factsOf(edited(members('wiki')), next)), 'guest-rename-refused')
 })
 
 test('a new default storage is refused if it would end the replication of a guest on the old one', () => {

@@ -7,11 +7,11 @@ import { listPendingChanges } from '../../../scripts/lib/proxmox/guests/pending-
 import { findStoppedGuests } from '../../../scripts/lib/proxmox/guests/stopped-guests.ts'
 import { refuseLockstepWithoutStoppedGuests } from '../../../scripts/lib/engine/stopped-guests.ts'
 import { refuseIfPreflightCheckFails } from '../../../scripts/lib/deploy/preflight.ts'
-import type { DeploymentRunProgress } from '../../../scripts/lib/engine/run.ts'
-import { HostRespondedButUnusableError } from '../../../scripts/lib/ssh/remote.ts'
+import type { RunProgress } from '../../../scripts/lib/engine/run.ts'
+import { UnusableHostError } from '../../../scripts/lib/ssh/remote.ts'
 import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { summarizeGuestFiles } from '../../../scripts/lib/hosts/state/guest-files.ts'
-import { inspectLabHosts, type HostInspectionResults } from '../../../scripts/lib/hosts/state/survey.ts'
+import { inspectLabHosts, type LabInspection } from '../../../scripts/lib/hosts/state/survey.ts'
 import type { Rollout } from '../../../scripts/lib/rollout/rollout.ts'
 import { guestLabYaml, renderGuestLab } from '../labs/guest-lab.ts'
 import { askReply, createScriptedHosts } from '../scripted-hosts.ts'
@@ -48,7 +48,7 @@ function createNode({ guest, status = 'stopped', files = {}, facts }: NodeReplie
     pve: { isMounted: true, nodes: ['pve1', 'pve2'] },
     ...facts,
   } as HostFacts
-  const inspection: HostInspectionResults = {
+  const inspection: LabInspection = {
     facts: new Map([['pve1', node]]),
     unreachable: new Map([['wiki', 'no answer']]),
     reachableErrors: new Map(),
@@ -111,7 +111,7 @@ test('a guest is found in a lab without services/proxmox.yaml', async () => {
 test('a host behind a stopped jump host stays unreachable, with the advice to start that guest', async () => {
   const { session, inspection } = createNode({})
   const what = 'the jump host failed: gate is unreachable at 192.0.2.110: no route'
-  const error = new HostRespondedButUnusableError({ code: 'ssh-jump-failed', what, where: '', now: '', next: '' }, 4)
+  const error = new UnusableHostError({ code: 'ssh-jump-failed', what, where: '', now: '', next: '' }, 4)
   const { unreachable, remedies } = await findStoppedGuests(session, lab, {
     ...inspection,
     unreachable: new Map([...inspection.unreachable, ['pve2', what]]),
@@ -163,7 +163,7 @@ test('closed firewall openings are pointed out, and widened ones are not', async
 
 test('a change that all hosts of a service must get together is refused while one of them is stopped', async () => {
   const sysctl = (value: number) => ({ 'services/sysctl.yaml': `values: { all: { net.ipv4.ip_forward: ${value} } }\n` })
-  const progress = { stoppedGuests: await describePending(sysctl(0), sysctl(1)) } as DeploymentRunProgress
+  const progress = { stoppedGuests: await describePending(sysctl(0), sysctl(1)) } as RunProgress
   const refuse = (step: object) => () =>
     refuseLockstepWithoutStoppedGuests({ progress }, { waves: [[step]] } as unknown as Rollout)
   const context = { run: { progress }, state: { rollout: { waves: [[{ service: 'sysctl', lockstep: {} }]] } } }

@@ -13,7 +13,7 @@ import {
   listDependantsToStop,
   listMigrationDependants,
 } from '../../../scripts/lib/procedures/upkeep/drain-dependants.ts'
-import type { HostDowntimeRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
+import type { DowntimeRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
 import { formatStorages, renderGuestLab, renderStorageLab } from '../labs/guest-lab.ts'
 import { withTempFolder } from '../../tools/folders.ts'
@@ -195,7 +195,7 @@ test('a guest is not taken for the storage server that has its VMID on another s
     Promise.resolve({ exit: 0, stdout: program === 'pct' ? 'status: running' : guests, stderr: '' })
   const request = { lab: live, target: live, without: [], commands: { query }, clock: instantClock(2000) }
   const listStopped = async (node: string) =>
-    (await listDependantsToStop(request as unknown as HostDowntimeRequest, node, [100], [])).map(({ name }) => name)
+    (await listDependantsToStop(request as unknown as DowntimeRequest, node, [100], [])).map(({ name }) => name)
   assert.equal([await listStopped('pve1'), await listStopped('pve2')], [['files'], []])
 })
 

@@ -7,8 +7,8 @@ import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
 import { withholdGuests } from '../../../scripts/lib/bundle/guests/withhold-guests.ts'
 import { listEarlierGuestNames } from '../../../scripts/lib/bundle/guests/guest-renames.ts'
 import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
-import { findBundleFileByPath } from '../../../scripts/lib/hosts/state/bundle-lookup.ts'
-import { createLookupOfGuestsNeededByWrites } from '../../../scripts/lib/rollout/steps/new-guests.ts'
+import { findBundleFile } from '../../../scripts/lib/hosts/state/bundle-lookup.ts'
+import { createNeededGuestLookup } from '../../../scripts/lib/rollout/steps/new-guests.ts'
 import { guestLabFiles, renderGuestLab } from '../labs/guest-lab.ts'
 import { applyHolds } from '../../../scripts/lib/deploy/holds.ts'
 import { labValuesToSources } from '../../settings/lab-files.ts'
@@ -57,11 +57,7 @@ test('guests are ordered with the router first, and each after its storage serve
     guestOrder?.map(({ name, after = [] }) => [name, ...after].join(' ')),
     ['zrouter', 'nas', 'db nas', 'app nas db', 'films nas', 'wiki'],
   )
-  assert.equal(createLookupOfGuestsNeededByWrites(guests)([{ host: 'app', changes: [], acts: [] }]), [
-    'nas',
-    'db',
-    'app',
-  ])
+  assert.equal(createNeededGuestLookup(guests)([{ host: 'app', changes: [], acts: [] }]), ['nas', 'db', 'app'])
 })
 
 test('a cycle of "after" is an error, and a cycle through a storage is a warning', () => {
@@ -111,7 +107,7 @@ test('a withheld guest is in no HA rule, and the job for all guests excludes it'
     'services/corosync.yaml': 'cluster: guests\nlinks: [public]\n',
   })
   const bundle = withholdGuests(lab, [310]).hosts['pve1']!
-  const read = (name: string) => Object.values(findBundleFileByPath(bundle, `/etc/pve/${name}`)?.entries ?? {}).join()
+  const read = (name: string) => Object.values(findBundleFile(bundle, `/etc/pve/${name}`)?.entries ?? {}).join()
   assert.equal(
     ['ha/resources.cfg', 'ha/rules.cfg'].map((name) => read(name).match(/ct: ?\d+/g)),
     [['ct: 250'], ['ct:250']],

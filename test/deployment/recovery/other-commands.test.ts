@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { rebuildLab } from '../../../scripts/lib/procedures/restore/rebuild.ts'
 import type { RecoveryTools } from '../../../scripts/lib/procedures/restore/recovery.ts'
 import type { RestoreTestResult } from '../../../scripts/lib/procedures/restore-test/restore-test.ts'
-import { runBackupRestoreTestCommand } from '../../../scripts/commands/restore-test.ts'
+import { runRestoreTestCommand } from '../../../scripts/commands/restore-test.ts'
 import { assertFailure, assertRefused } from '../../tools/assert-refused.ts'
 import { maintenanceRecord } from '../maintenance/record.ts'
 import { withBackedUpLab } from './recovery-bench.ts'
@@ -25,7 +25,7 @@ test('no backup is restored or started on a node in maintenance', () =>
     for (const node of ['pve1', 'pve2'])
       bench.write(node, 'var/lib/quorate/maintenance', JSON.stringify({ ...maintenanceRecord, node: 'pve2' }))
     const positionals = ['shop']
-    const tested = await bench.run(runBackupRestoreTestCommand, { positionals })
+    const tested = await bench.run(runRestoreTestCommand, { positionals })
     const { guests } = tested.document as { readonly guests: readonly RestoreTestResult[] }
     assertFailure(guests[0]!.failure, 'node-in-maintenance', ['pve2'])
 

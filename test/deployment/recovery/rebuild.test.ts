@@ -1,7 +1,7 @@
 /** `quorate rebuild` on simulated hosts. */
 import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
-import { runNodeBackupCommand } from '../../../scripts/commands/keep.ts'
+import { runKeepCommand } from '../../../scripts/commands/keep.ts'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { formatDurationEstimate } from '../../../scripts/lib/review/text/duration-text.ts'
@@ -97,7 +97,7 @@ test('--from restores storages, keys and snippets, and a firewalled guest waits 
     old.sh('pve1', 'chmod 755 var/lib/vz/snippets/hook.sh')
     await old.commit({ '../.sops.yaml': `creation_rules:\n  - age: ${await identityToRecipient(identity)}\n` })
     const from = join(old.folders.repository, 'kept')
-    await old.run(runNodeBackupCommand, { to: from })
+    await old.run(runKeepCommand, { to: from })
     await withNewNodes(async (bench) => {
       await assertRefused(bench.rebuild({ from }), 'node-backup-unreadable', [], 2)
       bench.write('pve1', 'etc/pve/mapping/usb.cfg', 'new stick\n')

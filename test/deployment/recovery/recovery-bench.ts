@@ -4,7 +4,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, write
 import { dirname, join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
+import type { HostTransport } from '../../../scripts/cli/host-transport.ts'
 import type { TerminalOutput } from '../../../scripts/cli/terminal.ts'
 import { runDeployCommand } from '../../../scripts/commands/deploy.ts'
 import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
@@ -128,12 +128,12 @@ async function startBench(copyFrom: Partial<Folders>) {
   }
   write('wiki', 'root/.ssh/authorized_keys', read('pve1', 'etc/pve/priv/authorized_keys'))
   const access = { knownHosts: parseKnownHosts(hosts.knownHosts), identity: { privateKey: hosts.privateKey } }
-  const transport: HostConnectorAndClock = {
+  const transport: HostTransport = {
     clock: hosts.clock,
     connect: (routes) => Promise.resolve(createSshConnector({ ...access, routes, dial: hosts.dial })),
   }
   const run = async <Options, Document>(
-    command: (options: Options, terminal: TerminalOutput, via: HostConnectorAndClock) => Promise<number>,
+    command: (options: Options, terminal: TerminalOutput, via: HostTransport) => Promise<number>,
     given: Partial<Options>,
   ) => {
     const { printed, terminal } = recordingTerminal()

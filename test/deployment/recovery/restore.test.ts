@@ -5,7 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { formatDurationEstimate } from '../../../scripts/lib/review/text/duration-text.ts'
 import type { RestoreTestResult } from '../../../scripts/lib/procedures/restore-test/restore-test.ts'
-import { runBackupRestoreTestCommand } from '../../../scripts/commands/restore-test.ts'
+import { runRestoreTestCommand } from '../../../scripts/commands/restore-test.ts'
 import { assertFailure, assertRefused } from '../../tools/assert-refused.ts'
 import { assertRecovered, shopFile, wikiConfig, wikiFile, withBackedUpLab } from './recovery-bench.ts'
 
@@ -103,9 +103,9 @@ test('restore-test takes the backup that restore would take, also under an earli
   withBackedUpLab(async (bench) => {
     const choose = async (guest: string) => {
       const { document } = await bench.run<
-        Parameters<typeof runBackupRestoreTestCommand>[0],
+        Parameters<typeof runRestoreTestCommand>[0],
         { guests: RestoreTestResult[] }
-      >(runBackupRestoreTestCommand, { positionals: [guest], apply: false })
+      >(runRestoreTestCommand, { positionals: [guest], apply: false })
       return document.guests[0]?.failure?.code ?? document.guests[0]?.backup
     }
     const name = 'vzdump-lxc-110-moved.tar.zst'

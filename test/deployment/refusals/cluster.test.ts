@@ -13,7 +13,7 @@ import type { ClusterMembershipPlan } from '../../../scripts/lib/proxmox/cluster
 import {
   planNodeReplacement,
   prepareNodeReplacement,
-  type NodeReplacementRequest,
+  type ReplacementRequest,
 } from '../../../scripts/lib/procedures/replace-node.ts'
 import { inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
@@ -131,7 +131,7 @@ function replacing(more: ReplyScript = {}) {
   })
   const run = { owner: 'test', run: 'by hand', token: 'token', without: [], apply: true }
   const target = renderSmallLab({ body: 'one' })
-  const request: NodeReplacementRequest = { ...hosts, ...run, target, renderers, node: 'n2', isOldServerOff: true }
+  const request: ReplacementRequest = { ...hosts, ...run, target, renderers, node: 'n2', isOldServerOff: true }
   return { request, verbs: hosts.verbs }
 }
 

@@ -3,7 +3,7 @@ import { generateKeyPairSync } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
-import { createSshConnectorFromCliOptions } from '../../../scripts/lib/ssh/trust/access.ts'
+import { createConnectorFromOptions } from '../../../scripts/lib/ssh/trust/access.ts'
 import { parseHostKeyTrustRequest } from '../../../scripts/lib/ssh/trust/trust-request.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
@@ -16,34 +16,24 @@ test.before.each((context) => {
 })
 
 test('a lab without known_hosts is refused', ({ lab }) =>
-  assertRefused(
-    createSshConnectorFromCliOptions({}, { lab: join(lab, 'other') }, 'agent'),
-    'known-hosts-missing',
-    [],
-    2,
-  ))
+  assertRefused(createConnectorFromOptions({}, { lab: join(lab, 'other') }, 'agent'), 'known-hosts-missing', [], 2))
 
 test('a known_hosts file with a malformed line is refused', ({ lab }) => {
   writeFileSync(join(lab, 'known_hosts'), 'n1\n')
-  return assertRefused(createSshConnectorFromCliOptions({}, { lab }, 'agent'), 'known-hosts-malformed', ['line 1'], 2)
+  return assertRefused(createConnectorFromOptions({}, { lab }, 'agent'), 'known-hosts-malformed', ['line 1'], 2)
 })
 
 test('a known_hosts file with an unknown marker is refused', ({ lab }) => {
   writeFileSync(join(lab, 'known_hosts'), '@trusted n1 ssh-ed25519 AAAA\n')
-  return assertRefused(
-    createSshConnectorFromCliOptions({}, { lab }, 'agent'),
-    'known-hosts-malformed',
-    ['"@trusted"'],
-    2,
-  )
+  return assertRefused(createConnectorFromOptions({}, { lab }, 'agent'), 'known-hosts-malformed', ['"@trusted"'], 2)
 })
 
 test('a run with neither --identity nor an agent is refused', ({ lab }) =>
-  assertRefused(createSshConnectorFromCliOptions({}, { lab }, undefined), 'ssh-key-missing', [], 2))
+  assertRefused(createConnectorFromOptions({}, { lab }, undefined), 'ssh-key-missing', [], 2))
 
 test('an --identity that does not exist is refused', ({ lab }) =>
   assertRefused(
-    createSshConnectorFromCliOptions({}, { lab, identity: join(lab, 'id') }, 'agent'),
+    createConnectorFromOptions({}, { lab, identity: join(lab, 'id') }, 'agent'),
     'ssh-key-unreadable',
     ['ENOENT'],
     2,
@@ -52,7 +42,7 @@ test('an --identity that does not exist is refused', ({ lab }) =>
 test('a public key is refused as --identity', ({ lab }) => {
   writeFileSync(join(lab, 'id.pub'), 'ssh-ed25519 AAAA\n')
   return assertRefused(
-    createSshConnectorFromCliOptions({}, { lab, identity: join(lab, 'id.pub') }, 'agent'),
+    createConnectorFromOptions({}, { lab, identity: join(lab, 'id.pub') }, 'agent'),
     'ssh-key-invalid',
     [],
     2,
@@ -64,7 +54,7 @@ test('a private key with a passphrase is refused as --identity', ({ lab }) => {
   const encrypted = privateKey.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'secret' })
   writeFileSync(join(lab, 'id'), encrypted)
   return assertRefused(
-    createSshConnectorFromCliOptions({}, { lab, identity: join(lab, 'id') }, 'agent'),
+    createConnectorFromOptions({}, { lab, identity: join(lab, 'id') }, 'agent'),
     'ssh-key-encrypted',
     [],
     2,

@@ -6,12 +6,12 @@ import { assertRefused, assertFailure, expectFailure } from '../../tools/assert-
 import { listClusterGuests } from '../../../scripts/lib/proxmox/guests.ts'
 import { parsePveObject } from '../../../scripts/lib/proxmox/pvesh.ts'
 import { createHostCommandRunner, requireCommandSuccess } from '../../../scripts/lib/hosts/command-runner.ts'
-import { runBatchedHostCommands } from '../../../scripts/lib/hosts/probe.ts'
+import { runBatchedCommands } from '../../../scripts/lib/hosts/probe.ts'
 import { inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
 import { validateStagedFiles } from '../../../scripts/lib/engine/step/files/validate.ts'
 import { encodeBase64Text, refusalReply, createScriptedHosts, type ReplyScript } from '../scripted-hosts.ts'
 import { fakeSession, completeReply } from '../raw-calls.ts'
-import { rollBackHostFileGeneration } from '../../../scripts/lib/hosts/client/generation.ts'
+import { rollBackGeneration } from '../../../scripts/lib/hosts/client/generation.ts'
 import { removeQuorateStateFromHost } from '../../../scripts/lib/hosts/client/host-state.ts'
 import { queryAptJob } from '../../../scripts/lib/hosts/client/packages.ts'
 import { requestHaDisarm } from '../../../scripts/lib/hosts/client/proxmox-ha.ts'
@@ -58,7 +58,7 @@ test('a record that is not JSON is refused with the error of the parser', async 
 
 test('a length of output that is not a number is refused', () =>
   assertRefused(
-    runBatchedHostCommands('n1', createScriptedHosts({ probe: [['ran', '0', '0', 'many', '0']] }).session, [['true']]),
+    runBatchedCommands('n1', createScriptedHosts({ probe: [['ran', '0', '0', 'many', '0']] }).session, [['true']]),
     'malformed-reply',
     ['stdoutBytes', '"ran"', '"many"'],
   ))
@@ -71,7 +71,7 @@ test('new files are not accepted if the host refuses to check them', () => {
 
 test('a probe that the host refuses fails with the reason of the host', () => {
   const { session } = createScriptedHosts({ probe: refusalReply('no room') })
-  return assertRefused(runBatchedHostCommands('n1', session, [['true']]), 'host-refused', ['n1', 'no room'])
+  return assertRefused(runBatchedCommands('n1', session, [['true']]), 'host-refused', ['n1', 'no room'])
 })
 
 test('a command that the host refuses fails with the reason of the host', () =>
@@ -143,7 +143,7 @@ test('a greeting from the login shell is ignored', async () => {
 })
 
 test('a rollback without a result has not succeeded', () =>
-  assertRefused(rollBackHostFileGeneration(replying(), { host: 'n1', generation: 'g1' }), 'malformed-reply', ['n1']))
+  assertRefused(rollBackGeneration(replying(), { host: 'n1', generation: 'g1' }), 'malformed-reply', ['n1']))
 
 test('a release without a result has not succeeded', () =>
   assertRefused(removeQuorateStateFromHost(replying(['state']), 'n1'), 'malformed-reply', ['"released"']))
@@ -164,7 +164,7 @@ test('a file that cannot be read does not fail the inspection, and matches no ha
 
 test('a partly written journal line does not hide that a rollback has finished', async () => {
   const session = replying(['left', ''], ['reverted', 'deployer'])
-  assert.is((await rollBackHostFileGeneration(session, { host: 'n1', generation: 'g1' })).kind, 'rolled-back')
+  assert.is((await rollBackGeneration(session, { host: 'n1', generation: 'g1' })).kind, 'rolled-back')
 })
 
 test('a partly written line in the list of adopted files does not stop a release', () =>

@@ -6,11 +6,11 @@ import { renderers } from '../../../renderers/index.ts'
 import { runDeployment } from '../../../scripts/lib/deploy/deploy.ts'
 import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
 import type { TabSeparatedFields } from '../../../scripts/lib/hosts/script-call.ts'
-import { releaseHostsFromManagement } from '../../../scripts/lib/procedures/release.ts'
+import { releaseHosts } from '../../../scripts/lib/procedures/release.ts'
 import { defaultDeployOptions, type DeployRequest } from '../../../scripts/lib/engine/request.ts'
 import { recoverFromKilledDeployment } from '../../../scripts/lib/engine/after-failure/killed-run.ts'
-import { fenceOutOlderDeployRuns } from '../../../scripts/lib/hosts/lease/lease.ts'
-import { rebuildDeployedStateFromManifests } from '../../../scripts/lib/hosts/state/deployed-rendering.ts'
+import { fenceOutOlderRuns } from '../../../scripts/lib/hosts/lease/lease.ts'
+import { rebuildDeployedState } from '../../../scripts/lib/hosts/state/deployed-rendering.ts'
 import { inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
 import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { FailureError, nothingChangedMessage } from '../../../scripts/lib/failure.ts'
@@ -139,14 +139,14 @@ test('a host that belongs to another lab is refused', () => {
   const facts = ['n1', 'n2'].map((host) => {
     return { host, manifest: { ...target.hosts[host], lab: host === 'n2' ? 'other' : 'small' } } as HostFacts
   })
-  return assertRefused(() => rebuildDeployedStateFromManifests('small', facts), 'foreign-manifest', ['n2', '"other"'])
+  return assertRefused(() => rebuildDeployedState('small', facts), 'foreign-manifest', ['n2', '"other"'])
 })
 
 test('a run ends if a host refuses to raise its fence', () => {
   const { session } = createScriptedHosts({
     fence: [['refused', 'fenced', encodeBase64Text('another run has taken over')]],
   })
-  return assertRefused(fenceOutOlderDeployRuns(session, 'n1', 1, holder), 'lease-lost', ['n1'], 5)
+  return assertRefused(fenceOutOlderRuns(session, 'n1', 1, holder), 'lease-lost', ['n1'], 5)
 })
 
 test('a prepared step is neither confirmed nor rolled back without the host that decides it', async () => {
@@ -197,7 +197,7 @@ function released(
   script: ReplyScript,
   connect = createScriptedHosts({ inspect: [['fence', '1']], ...script }).connect,
 ) {
-  return releaseHostsFromManagement({ ...holder, rendering: target, hosts: ['n1'], apply: true, connect })
+  return releaseHosts({ ...holder, rendering: target, hosts: ['n1'], apply: true, connect })
 }
 
 test('a host is not released while a rollback timer is pending', () =>

@@ -10,7 +10,7 @@ import { armLockstepRollbackTimers } from '../../../scripts/lib/engine/step/lock
 import { sshEndpointsRequiredAfterStep } from '../../../scripts/lib/engine/step/access/deployer-logins.ts'
 import { UntrustedSshHostKeyError } from '../../../scripts/lib/ssh/connect-errors.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import type { LockstepSwitchoverPlan } from '../../../scripts/lib/rollout/rollout.ts'
+import type { LockstepPlan } from '../../../scripts/lib/rollout/rollout.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { readHostFile, startDeployedBench } from '../bench.ts'
 import { interceptMessages } from '../intercept-messages.ts'
@@ -20,9 +20,7 @@ import { createScriptedHosts } from '../scripted-hosts.ts'
 test('a lockstep step is refused unless all hosts are armed within the time that the service allows', async () => {
   const hosts = createScriptedHosts({})
   const armedIn = (seconds: number) =>
-    armLockstepRollbackTimers(hosts, { apartSeconds: 30 } as LockstepSwitchoverPlan, () =>
-      hosts.clock.sleep(seconds * 1000),
-    )
+    armLockstepRollbackTimers(hosts, { apartSeconds: 30 } as LockstepPlan, () => hosts.clock.sleep(seconds * 1000))
   await armedIn(30)
   await assertRefused(armedIn(31), 'timer-skew', ['31.0 s'], 3)
 })

@@ -5,7 +5,7 @@ import { assertRefused } from '../../tools/assert-refused.ts'
 import { queryUpdateStatus } from '../../../scripts/lib/procedures/upkeep/host-status.ts'
 import { requireHostCanGoDown } from '../../../scripts/lib/procedures/upkeep/health-gates.ts'
 import { drainNode, listGuestsToDrain } from '../../../scripts/lib/procedures/upkeep/drain-node.ts'
-import type { RollingUpdateRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
+import type { UpkeepRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
 import { completeHostUpdate, beginHostUpdate } from '../../../scripts/lib/procedures/upkeep/update-host.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
 import { buildBareLab, renderSmallLab } from '../labs/small-lab.ts'
@@ -13,7 +13,7 @@ import { buildBareLab, renderSmallLab } from '../labs/small-lab.ts'
 const running = 'boot 1\nkernel 1 1 kexec\ntime 0\n'
 
 /** Three healthy, read-only hosts. `look` is their status output, and `pending` lists their pending package updates. */
-function createFakeHosts(look: string, pending = '', without: readonly string[] = []): RollingUpdateRequest {
+function createFakeHosts(look: string, pending = '', without: readonly string[] = []): UpkeepRequest {
   return {
     lab: buildBareLab(['n1', 'n2', 'n3']),
     target: renderSmallLab({ body: 'one' }),
@@ -29,7 +29,7 @@ function createFakeHosts(look: string, pending = '', without: readonly string[] 
         Promise.resolve({ exit: 0, stdout: words.at(-1) === 'look' ? look : pending, stderr: '' }),
       run: () => assert.unreachable('a host was changed'),
     },
-  } as unknown as RollingUpdateRequest
+  } as unknown as UpkeepRequest
 }
 
 test('a host that does not report its boot ID and kernel is refused', () =>
@@ -71,7 +71,7 @@ test('a host is not rebooted if that takes a group below its minimum', async () 
 })
 
 /** A node whose guest 110 keeps this status. Every command exits 0. */
-function nodeWithGuest(status: string): RollingUpdateRequest {
+function nodeWithGuest(status: string): UpkeepRequest {
   const api: Record<string, unknown> = {
     '/cluster/resources': [{ vmid: 110, type: 'qemu', node: 'n1', status }],
     '/nodes/n1/tasks': [{ type: 'qmshutdown', status: 'VM quit/powerdown failed - got timeout' }],

@@ -8,7 +8,7 @@ import { openGitHistory } from '../../../scripts/cli/git-history.ts'
 import { buildDriftJsonOutput } from '../../../scripts/commands/drift.ts'
 import { renderLabOrThrow } from '../../../scripts/lib/bundle/load-lab.ts'
 import { queryLabDriftStatus } from '../../../scripts/lib/procedures/status/drift.ts'
-import { mergeOldAndNewSshRoutes } from '../../../scripts/lib/ssh/routes.ts'
+import { mergeSshRoutes } from '../../../scripts/lib/ssh/routes.ts'
 import { driftSummaryMarkdown } from '../../../scripts/lib/review/github/announce-drift.ts'
 import { formatDriftReport } from '../../../scripts/lib/review/text/lab-state-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
@@ -24,7 +24,7 @@ const labWithBanners = (first: string, second: string) =>
 
 async function stateOf({ lab, reach, repository }: GitLab) {
   const rendering = await renderLabOrThrow(lab, repository.folder, renderers, { note() {}, colour: false })
-  const connect = await reach.connect(mergeOldAndNewSshRoutes(rendering, {}), { lab })
+  const connect = await reach.connect(mergeSshRoutes(rendering, {}), { lab })
   return await queryLabDriftStatus(rendering, [], connect, await openGitHistory(lab, renderers, { note: () => {} }))
 }
 

@@ -2,7 +2,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import type { Clock } from '../../../scripts/lib/clock.ts'
-import { keepDeployLeaseAlive } from '../../../scripts/lib/hosts/lease/lease.ts'
+import { keepLeaseAlive } from '../../../scripts/lib/hosts/lease/lease.ts'
 import { completeReply, fakeSession } from '../raw-calls.ts'
 
 const holder = { owner: 'somebody', run: 'by hand', token: 't', seconds: 60 }
@@ -68,7 +68,7 @@ async function exitOf(promise: Promise<unknown>): Promise<number> {
 
 test('the lease is renewed after each third of its duration', async () => {
   const { asked, clock, session, pass } = bench()
-  keepDeployLeaseAlive(session, clock, ['n1', 'n2'], 3, holder)
+  keepLeaseAlive(session, clock, ['n1', 'n2'], 3, holder)
   await pass(61)
   assert.equal(
     asked,
@@ -79,7 +79,7 @@ test('the lease is renewed after each third of its duration', async () => {
 test('the lease on 300 nodes is renewed 32 at a time, and once for all steps that begin together', async () => {
   const { asked, clock, session, pass, slow } = bench()
   const nodes = Array.from({ length: 300 }, (_, index) => `n${index}`)
-  const kept = keepDeployLeaseAlive(session, { ...clock, after: () => () => {} }, nodes, 300, holder)
+  const kept = keepLeaseAlive(session, { ...clock, after: () => () => {} }, nodes, 300, holder)
   await pass(21)
   const answered = slow()
   const steps = Promise.all([kept.keep(), kept.keep()])
@@ -93,7 +93,7 @@ test('the lease on 300 nodes is renewed 32 at a time, and once for all steps tha
 
 test('the lease is no longer renewed after its release', async () => {
   const { asked, clock, session, pass, waiting } = bench()
-  const kept = keepDeployLeaseAlive(session, clock, ['n1'], 1, holder)
+  const kept = keepLeaseAlive(session, clock, ['n1'], 1, holder)
   await pass(25)
   await kept.release()
   await pass(100)
@@ -103,7 +103,7 @@ test('the lease is no longer renewed after its release', async () => {
 
 test('a renewal in progress finishes before the lease is released', async () => {
   const { asked, clock, session, pass, slow } = bench()
-  const kept = keepDeployLeaseAlive(session, clock, ['n1'], 1, holder)
+  const kept = keepLeaseAlive(session, clock, ['n1'], 1, holder)
   const answered = slow()
   await pass(21)
   const released = kept.release()
@@ -116,7 +116,7 @@ test('a renewal in progress finishes before the lease is released', async () => 
 
 test('a run that never reaches its next step eventually stops renewing the lease', async () => {
   const { asked, clock, session, pass, waiting } = bench()
-  keepDeployLeaseAlive(session, clock, ['n1'], 1, holder)
+  keepLeaseAlive(session, clock, ['n1'], 1, holder)
   await pass(2000)
   assert.is(asked.length, 46)
   assert.is(waiting(), 0)
@@ -124,7 +124,7 @@ test('a run that never reaches its next step eventually stops renewing the lease
 
 test('if another run has taken the lease, the next step is refused with exit 5', async () => {
   const { clock, session, pass, refuse } = bench()
-  const kept = keepDeployLeaseAlive(session, clock, ['n1'], 1, holder)
+  const kept = keepLeaseAlive(session, clock, ['n1'], 1, holder)
   assert.is(await exitOf(kept.keep()), 0)
   refuse()
   await pass(21)
@@ -133,7 +133,7 @@ test('if another run has taken the lease, the next step is refused with exit 5',
 
 test('a lease that another run has taken stays lost when the nodes stop answering', async () => {
   const { clock, session, pass, refuse, away } = bench()
-  const kept = keepDeployLeaseAlive(session, clock, ['n1'], 1, holder)
+  const kept = keepLeaseAlive(session, clock, ['n1'], 1, holder)
   refuse()
   await pass(21)
   away()
@@ -144,7 +144,7 @@ test('a slow node does not delay a step once the other nodes have renewed the le
   const { clock, pass } = bench()
   const answer = { records: completeReply('lease'), refused: null }
   const session = fakeSession((host: string) => (host === 'n3' ? new Promise(() => {}) : Promise.resolve(answer)))
-  const kept = keepDeployLeaseAlive(session, clock, ['n1', 'n2', 'n3'], 3, holder)
+  const kept = keepLeaseAlive(session, clock, ['n1', 'n2', 'n3'], 3, holder)
   for (const seconds of [15, 21, 59]) {
     await pass(seconds)
     const late = new Promise((resolve) => setTimeout(resolve, 200, 'it waits'))
@@ -154,7 +154,7 @@ test('a slow node does not delay a step once the other nodes have renewed the le
 
 test('if too few nodes renew the lease, the next step is refused with exit 4', async () => {
   const { clock, session, pass, away } = bench()
-  const kept = keepDeployLeaseAlive(session, clock, ['n1', 'n2'], 2, holder)
+  const kept = keepLeaseAlive(session, clock, ['n1', 'n2'], 2, holder)
   away()
   await pass(45)
   assert.is(await exitOf(kept.keep()), 4)

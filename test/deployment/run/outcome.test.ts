@@ -3,20 +3,20 @@ import * as assert from 'uvu/assert'
 import { collectChecks } from '../../../scripts/lib/hosts/operations/checks.ts'
 import { createOperationRunner } from '../../../scripts/lib/hosts/operations/runner.ts'
 import { buildDeploymentOutcome } from '../../../scripts/lib/deploy/outcome.ts'
-import type { DeploymentRunProgress } from '../../../scripts/lib/engine/run.ts'
+import type { RunProgress } from '../../../scripts/lib/engine/run.ts'
 import type { Rollout } from '../../../scripts/lib/rollout/rollout.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
-import type { RolloutStepResult } from '../../../scripts/lib/engine/step/step-result.ts'
+import type { StepResult } from '../../../scripts/lib/engine/step/step-result.ts'
 
 /** The outcome reported for n1, given how the two steps that write to it ended. */
 function hostAfter(ends: Readonly<Record<number, 'confirmed' | 'reverted'>>) {
   const step = (id: number) => ({ id, writes: [{ host: 'n1', changes: [{}] }] })
   const all = Object.entries(ends).map(([id, end]) => ({ id: Number(id), end }))
   const back = all.filter(({ end }) => end === 'reverted').map(({ id }) => [id, 'reverted'] as const)
-  const progress: DeploymentRunProgress = {
-    facts: new Map([['n1', {}]]) as unknown as DeploymentRunProgress['facts'],
+  const progress: RunProgress = {
+    facts: new Map([['n1', {}]]) as unknown as RunProgress['facts'],
     rollout: { digest: '0', waves: [[step(1)], [step(2)]] } as unknown as Rollout,
-    stepResults: new Map(all.map(({ id }) => [id, { kind: 'confirmed' } as unknown as RolloutStepResult])),
+    stepResults: new Map(all.map(({ id }) => [id, { kind: 'confirmed' } as unknown as StepResult])),
     rollbackResults: new Map(back),
     recorded: new Set(),
     installed: [],

@@ -1,7 +1,7 @@
 /** quorate's real entry point, connected to the simulated hosts of the parent process. See signals.test.ts. */
 import { once } from 'node:events'
 import { connect } from 'node:net'
-import { sshConnectorAndClock, type HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
+import { sshTransport, type HostTransport } from '../../../scripts/cli/host-transport.ts'
 import { wallClock, type Clock } from '../../../scripts/lib/clock.ts'
 import { createSshConnector } from '../../../scripts/lib/ssh/connector.ts'
 import { parseKnownHosts } from '../../../scripts/lib/ssh/known-hosts.ts'
@@ -24,7 +24,7 @@ async function dial(address: string) {
 }
 
 let isFirstConfirmation = true
-const connectToHosts: HostConnectorAndClock['connect'] = (routes) => {
+const connectToHosts: HostTransport['connect'] = (routes) => {
   const access = { routes, knownHosts: parseKnownHosts(knownHosts), identity: { privateKey }, dial }
   // The first step stays in progress until the parent writes a line.
   const paused = interceptMessages(createSshConnector(access), async ({ verb }, send) => {
@@ -41,6 +41,6 @@ const connectToHosts: HostConnectorAndClock['connect'] = (routes) => {
 // The hosts' time runs faster, so the lease must be renewed more often.
 const clock: Clock = { ...wallClock, after: (ms, callback) => wallClock.after(ms / 100, callback) }
 
-Object.assign(sshConnectorAndClock, { connect: connectToHosts, clock, findJumpHosts: () => Promise.resolve([]) })
+Object.assign(sshTransport, { connect: connectToHosts, clock, findJumpHosts: () => Promise.resolve([]) })
 await main()
 process.stdout.write('', () => process.exit())

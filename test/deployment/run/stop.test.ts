@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
+import type { HostTransport } from '../../../scripts/cli/host-transport.ts'
 import { runDeployCommand } from '../../../scripts/commands/deploy.ts'
 import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
 import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
@@ -17,7 +17,7 @@ import { assertFailure, assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { recordingTerminal } from '../../tools/recording-terminal.ts'
 import { buildGitLabFiles, plainDeployOptions, startGitLab, type GitLab } from '../labs/git-lab.ts'
-import { runBackupRestoreTestCommand } from '../../../scripts/commands/restore-test.ts'
+import { runRestoreTestCommand } from '../../../scripts/commands/restore-test.ts'
 import { withDeploymentRun } from '../../../scripts/lib/engine/run.ts'
 
 // A change that can lock SSH out goes to one host first, so this rollout has two steps in a row.
@@ -26,7 +26,7 @@ const files = buildGitLabFiles(['n1', 'n2'], item, { 'nodes/etc/motd.d/a': 'a\n'
 const countDeployed = (lab: GitLab) => ['n1', 'n2'].filter((host) => lab.read(host, 'etc/motd.d/a') !== null).length
 
 /** The clock jumps ahead by ten minutes as soon as `isLate` returns true. */
-function jumpingClock({ reach }: GitLab, isLate: () => boolean): HostConnectorAndClock {
+function jumpingClock({ reach }: GitLab, isLate: () => boolean): HostTransport {
   return { ...reach, clock: { ...reach.clock, now: () => reach.clock.now() + (isLate() ? 600_000 : 0) } }
 }
 
@@ -110,7 +110,7 @@ test('at the time limit, a restore test names the guests that it has not tested'
   const connect = () => Promise.resolve(() => Promise.reject(new FailureError(failure, 4)))
   let minutes = 0
   const clock = { ...instantClock(), now: () => 60_000 * minutes++ }
-  assert.is(await runBackupRestoreTestCommand(options, terminal, { connect, clock }), 4)
+  assert.is(await runRestoreTestCommand(options, terminal, { connect, clock }), 4)
   assert.match(printed.out, 'quorate restore-test dns1 --apply')
 })
 

@@ -7,7 +7,7 @@ import { runInNewContext } from 'node:vm'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { generateSingleServiceBenchmarkLab } from '../../../scripts/lib/bench/synthetic-labs.ts'
+import { generateAgentLab } from '../../../scripts/lib/bench/synthetic-labs.ts'
 import type { SshHostConnector } from '../../../scripts/lib/ssh/remote.ts'
 import { startTestBench } from '../bench.ts'
 import { interceptMessages } from '../intercept-messages.ts'
@@ -22,7 +22,7 @@ const slow = 'h0007'
 
 function rendered(edition: 0 | 1) {
   // All hosts share this machine with other tests, so they are far slower than real ones.
-  const files = generateSingleServiceBenchmarkLab(addresses, 'root', edition).map((file) =>
+  const files = generateAgentLab(addresses, 'root', edition).map((file) =>
     file.path === 'lab.yaml' ? { ...file, text: `${file.text}timeoutFactor: 10\n` } : file,
   )
   return renderLabSources(files)

@@ -18,7 +18,7 @@ import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { runDeployCommand } from '../../../scripts/commands/deploy.ts'
-import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
+import type { HostTransport } from '../../../scripts/cli/host-transport.ts'
 import type { RedactingTerminal } from '../../../scripts/cli/redacting-terminal.ts'
 import { runCliCommandWithErrorHandling } from '../../../scripts/quorate.ts'
 import type { TerminalOutput } from '../../../scripts/cli/terminal.ts'
@@ -105,7 +105,7 @@ interface Ran {
 async function runAndCapture(
   { lab, artifacts }: { lab: GitLab; artifacts: string },
   options: Partial<DeployCommandOptions> = {},
-  reach: HostConnectorAndClock = lab.reach,
+  reach: HostTransport = lab.reach,
   then: (quiet: RedactingTerminal, raw: TerminalOutput) => void = () => {},
 ): Promise<Ran> {
   const printed = { out: '', note: '', leaks: 0 }

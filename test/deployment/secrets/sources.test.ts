@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { fillSecretAndSerialPlaceholders } from '../../../scripts/lib/bundle/fill-placeholders.ts'
+import { fillPlaceholders } from '../../../scripts/lib/bundle/fill-placeholders.ts'
 import { loadSopsSecrets } from '../../../scripts/lib/secrets/sources.ts'
 import { createFakeSecrets } from '../../../scripts/lib/secrets/fake-secrets.ts'
 import { ageLines, writeSopsText, type SopsEntries } from '../../secrets/sops-writer.ts'
@@ -65,10 +65,7 @@ test('a fake certificate is valid for OpenSSL and matches its key', () => {
   assert.ok(certificate.checkPrivateKey(createPrivateKey(pem)))
   assert.ok(certificate.verify(certificate.publicKey))
   const hole = { secret: 'x', kind: 'certificate-and-key', half: 'whole' } as const
-  assert.is(
-    fillSecretAndSerialPlaceholders([hole], createFakeSecrets(new Map([['certificate-and-key x', pem]])), {}),
-    pem,
-  )
+  assert.is(fillPlaceholders([hole], createFakeSecrets(new Map([['certificate-and-key x', pem]])), {}), pem)
 })
 
 test('fake secrets are stable within a run, differ between secrets and runs, and are valid for their kinds', () => {
@@ -78,7 +75,7 @@ test('fake secrets are stable within a run, differ between secrets and runs, and
     assert.is(secrets.value('a', kind, 'whole'), value)
     assert.is.not(secrets.value('b', kind, 'whole'), value)
     assert.is.not(createFakeSecrets().value('a', kind, 'whole'), value)
-    assert.is(fillSecretAndSerialPlaceholders([{ secret: 'a', kind, half: 'whole' }], secrets, {}), value)
+    assert.is(fillPlaceholders([{ secret: 'a', kind, half: 'whole' }], secrets, {}), value)
   }
 })
 

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import type { TabSeparatedFields } from '../../../scripts/lib/hosts/script-call.ts'
 import { matchRegexWithTimeout } from '../../../scripts/lib/hosts/regex-timeout.ts'
-import { runBatchedHostCommands } from '../../../scripts/lib/hosts/probe.ts'
+import { runBatchedCommands } from '../../../scripts/lib/hosts/probe.ts'
 import { describeProbeFailure } from '../../../scripts/lib/hosts/probe-failure.ts'
 import type { Session } from '../../../scripts/lib/hosts/session.ts'
 import { createLocalHost } from '../local-host.ts'
@@ -35,7 +35,7 @@ for (const [title, records] of [
 ] as const) {
   test(`a probe reply with ${title} is reported as malformed`, async () => {
     try {
-      await runBatchedHostCommands(
+      await runBatchedCommands(
         'n1',
         fakeSession(() => Promise.resolve({ records, refused: null })),
         [['true']],
@@ -73,7 +73,7 @@ test('concurrent probes of a host share one call, each command runs once, and ea
   const { session, calls } = echo()
   const said = async (host: string, ...runs: readonly string[]) =>
     (
-      await runBatchedHostCommands(
+      await runBatchedCommands(
         host,
         session,
         runs.map((run) => run.split(' ')),
@@ -116,7 +116,7 @@ test('a failed probe quotes standard error if there is any, and otherwise the li
 test('every argument of a command arrives unchanged, even if it is empty or has several lines', () =>
   useAndClose(createLocalHost(), async (host) => {
     const words = ['', 'a\tb', 'two\nlines\n', 'base64:', 'base64:eA==', '$HOME "\'', '']
-    const [plain, odd] = await runBatchedHostCommands('host', host.session, [
+    const [plain, odd] = await runBatchedCommands('host', host.session, [
       ['printf', '<%s>', 'plain'],
       ['printf', '<%s>', ...words],
     ])

@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { waitForSshdPort, findFreePort, localSshdBinaryPath } from '../../../scripts/lib/bench/openssh-servers.ts'
-import { createSshConnectorFromCliOptions } from '../../../scripts/lib/ssh/trust/access.ts'
-import { HostRespondedButUnusableError } from '../../../scripts/lib/ssh/remote.ts'
+import { createConnectorFromOptions } from '../../../scripts/lib/ssh/trust/access.ts'
+import { UnusableHostError } from '../../../scripts/lib/ssh/remote.ts'
 import { expectFailure, assertFailure } from '../../tools/assert-refused.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { createTempFolder } from '../../tools/folders.ts'
@@ -29,7 +29,7 @@ for (const format of [[], ['-m', 'PEM'], ['-m', 'PKCS8']]) {
     const knownHosts = join(folder, 'nobody')
     writeFileSync(knownHosts, '')
     const { failure, exit } = await expectFailure(() =>
-      createSshConnectorFromCliOptions({}, { lab: folder, identity, knownHosts }, undefined),
+      createConnectorFromOptions({}, { lab: folder, identity, knownHosts }, undefined),
     )
     assert.equal([exit, failure.code], [2, 'ssh-key-encrypted'])
     assert.match(failure.next, `ssh-add ${identity}`)
@@ -49,13 +49,9 @@ real('a server that reaches MaxAuthTries counts as reachable, and the error name
     const knownHosts = join(folder, 'known')
     writeFileSync(knownHosts, `[127.0.0.1]:${port} ${readFileSync(`${host}.pub`, 'utf8')}`)
     const way = { addresses: ['127.0.0.1'], port, user: userInfo().username, via: [], carriers: [] }
-    const connect = await createSshConnectorFromCliOptions(
-      { n1: way },
-      { lab: folder, identity, knownHosts },
-      undefined,
-    )
+    const connect = await createConnectorFromOptions({ n1: way }, { lab: folder, identity, knownHosts }, undefined)
     const error = await expectFailure(() => connect('n1', way))
-    assert.instance(error, HostRespondedButUnusableError)
+    assert.instance(error, UnusableHostError)
     assertFailure(error.failure, 'ssh-too-many-keys', ['MaxAuthTries'])
     assert.match(error.failure.next, '--identity')
   } finally {

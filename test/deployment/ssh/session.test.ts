@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { SshHostConnector } from '../../../scripts/lib/ssh/remote.ts'
-import { openMultiHostSshSession } from '../../../scripts/lib/hosts/session.ts'
+import { openHostSession } from '../../../scripts/lib/hosts/session.ts'
 import { wallClock } from '../../../scripts/lib/clock.ts'
 import { rawQuery, rawWrite } from '../raw-calls.ts'
 
@@ -24,7 +24,7 @@ function bench() {
       },
     })
   }
-  return { connections, session: openMultiHostSshSession(connect, ways, 'token', wallClock) }
+  return { connections, session: openHostSession(connect, ways, 'token', wallClock) }
 }
 
 test('after a reconnect, the old connection is closed only when its calls have finished', async () => {
@@ -61,12 +61,7 @@ test('the number of idle connections is limited, except for nodes that hold the 
       close: () => void (now -= 1),
     })
   }
-  const session = openMultiHostSshSession(
-    connect,
-    Object.fromEntries(names.map((name) => [name, ways.n1])),
-    'token',
-    wallClock,
-  )
+  const session = openHostSession(connect, Object.fromEntries(names.map((name) => [name, ways.n1])), 'token', wallClock)
   for (const name of names) await rawQuery(session, name, 'probe', [], [], 1000)
   for (const name of names.slice(-60)) await rawQuery(session, name, 'probe', [], [], 1000)
   assert.is(opened, names.length, 'the most recently used connections stay open')
@@ -94,7 +89,7 @@ test('the upload connection is opened when a generation is opened, and not befor
       keys: () => Promise.resolve([]),
       close: () => {},
     })
-  const session = openMultiHostSshSession(connect, ways, 'token', wallClock)
+  const session = openHostSession(connect, ways, 'token', wallClock)
   await rawQuery(session, 'n1', 'inspect', [], [], 1000)
   await rawWrite(session, 'n1', 'open', ['g1'], [], 1000)
   await rawWrite(session, 'n1', 'stage', ['g1'], [], 1000)

@@ -16,7 +16,7 @@ import { sshKeyFingerprint, parseKnownHosts, sshKeyType } from '../../../scripts
 import { defaultDeployOptions } from '../../../scripts/lib/engine/request.ts'
 import { createFakeSecrets } from '../../../scripts/lib/secrets/fake-secrets.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { runTrustHostKeysCommand, type TrustHostKeysCommandOptions } from '../../../scripts/commands/trust.ts'
+import { runTrustCommand, type TrustCommandOptions } from '../../../scripts/commands/trust.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 import { createSshHostKeyScanner } from '../../../scripts/lib/ssh/key-scan.ts'
@@ -64,11 +64,11 @@ if (openSshSkipReason === null) {
 async function runTrust(
   { lab, folder }: Context,
   positionals: readonly string[],
-  more: Partial<TrustHostKeysCommandOptions> = {},
+  more: Partial<TrustCommandOptions> = {},
 ) {
   const { printed, terminal } = recordingTerminal()
   const options = { lab: folder, json: false, positionals, replace: [], ...more }
-  const exit = await runTrustHostKeysCommand(options, terminal, (ways, knownHosts) =>
+  const exit = await runTrustCommand(options, terminal, (ways, knownHosts) =>
     Promise.resolve(
       createSshHostKeyScanner({ routes: ways, knownHosts, identity: { privateKey: lab.privateKey }, dial: lab.dial }),
     ),

@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert'
 import { listSshRouteEndpoints } from '../../../scripts/lib/bundle/ssh-route.ts'
 import { sshKeyFingerprint } from '../../../scripts/lib/ssh/known-hosts.ts'
 import { generateSshKeyPair } from '../../../scripts/lib/simulator/ssh-server.ts'
-import { runTrustHostKeysCommand } from '../../../scripts/commands/trust.ts'
+import { runTrustCommand } from '../../../scripts/commands/trust.ts'
 import { recordingTerminal } from '../../tools/recording-terminal.ts'
 import { deviceAddress, pairLabFiles } from '../labs/quorum-device-lab.ts'
 import { createTempFolder } from '../../tools/folders.ts'
@@ -21,7 +21,7 @@ test('a quorum device needs neither SSH nor a pin, can be pinned by its address,
   for (const [path, text] of Object.entries(files)) writeFileSync(join(lab, path), text)
   const keys = new Map(['n1', 'n2'].map((node) => [node, newKey()]))
   const trust = (...positionals: readonly string[]) =>
-    runTrustHostKeysCommand({ lab, json: false, positionals, replace: [] }, recordingTerminal().terminal, () =>
+    runTrustCommand({ lab, json: false, positionals, replace: [] }, recordingTerminal().terminal, () =>
       Promise.resolve((host, route) => {
         const key = keys.get(host)
         const answer = key === undefined ? { keys: [], why: 'connection refused' } : { keys: [key], why: null }

@@ -13,7 +13,7 @@ import { findLabJumpHosts } from '../../../scripts/lib/ssh/proxy-jump.ts'
 import { dialTcp } from '../../../scripts/lib/ssh/login.ts'
 import type { SshConnectOptions } from '../../../scripts/lib/ssh/remote.ts'
 import { openUserSshConfig } from '../../../scripts/lib/ssh/user-config.ts'
-import { createSshConnectorFromCliOptions } from '../../../scripts/lib/ssh/trust/access.ts'
+import { createConnectorFromOptions } from '../../../scripts/lib/ssh/trust/access.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { openSshSkipReason, createSshSandbox, type LoopbackSshd } from './loopback-sshd.ts'
@@ -138,7 +138,7 @@ real('certificates and hardware keys are named as unsupported', async () => {
   execFileSync('ssh-keygen', ['-q', '-s', key('authority'), '-I', 'test', `${key('signed')}.pub`])
   for (const identity of [hardware, `${key('signed')}-cert.pub`]) {
     const options = { lab: box.folder, knownHosts: '/dev/null', identity }
-    await assertRefused(createSshConnectorFromCliOptions({}, options, undefined), 'ssh-key-unsupported', [], 2)
+    await assertRefused(createConnectorFromOptions({}, options, undefined), 'ssh-key-unsupported', [], 2)
   }
 })
 

@@ -6,7 +6,7 @@ import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import { buildMidRolloutHostBundle } from '../../../scripts/lib/hosts/state/mid-rollout.ts'
-import { rebuildDeployedStateFromManifests } from '../../../scripts/lib/hosts/state/deployed-rendering.ts'
+import { rebuildDeployedState } from '../../../scripts/lib/hosts/state/deployed-rendering.ts'
 import { renderSshAccessLab, oldN1Address, newN1Address } from '../labs/ssh-access-lab.ts'
 
 const bundle = (addresses: readonly string[]) => {
@@ -93,7 +93,7 @@ test('if the lab was renamed, the advice is one release command for all its host
     (host) => ({ host, manifest: { format: 1, host, lab: 'old' } }) as unknown as HostFacts,
   )
   try {
-    rebuildDeployedStateFromManifests('young', facts)
+    rebuildDeployedState('young', facts)
     assert.unreachable()
   } catch (error) {
     if (!(error instanceof FailureError)) throw error

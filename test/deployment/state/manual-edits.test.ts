@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { SecretValueProvider } from '../../../scripts/lib/bundle/fill-placeholders.ts'
-import { addEmptyBundlesForRemovedNodes } from '../../../scripts/lib/hosts/state/removals.ts'
+import { addRemovedNodes } from '../../../scripts/lib/hosts/state/removals.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/outcome-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
@@ -62,7 +62,7 @@ function freshSecretProvider(secrets: SecretValueProvider): SecretValueProvider 
 }
 
 /** n3 leaves the lab. */
-const gone = addEmptyBundlesForRemovedNodes(renderSmallLab({ body: 'one' }, {}, ['n1', 'n2']), one.hosts)
+const gone = addRemovedNodes(renderSmallLab({ body: 'one' }, {}, ['n1', 'n2']), one.hosts)
 
 deployedTest(
   'a manual edit blocks its host and is shown as a diff, and --only deploys the other hosts',

@@ -2,8 +2,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { HostRespondedButUnusableError } from '../../../scripts/lib/ssh/remote.ts'
-import { createMalformedHostReplyError, createHostRefusedCallError } from '../../../scripts/lib/hosts/call-errors.ts'
+import { UnusableHostError } from '../../../scripts/lib/ssh/remote.ts'
+import { malformedReplyError, refusedCallError } from '../../../scripts/lib/hosts/call-errors.ts'
 import { refuseHostsNotReadyToDeploy, refuseUnreachableHosts } from '../../../scripts/lib/hosts/state/readiness.ts'
 import { renderSmallLab } from '../labs/small-lab.ts'
 import { UntrustedSshHostKeyError } from '../../../scripts/lib/ssh/connect-errors.ts'
@@ -16,7 +16,7 @@ const strange = new UntrustedSshHostKeyError(
   { code: 'host-key-unpinned', what: 'the key of n1 is not pinned', where: 'n1', now: '-', next: '-' },
   4,
 )
-const full = createMalformedHostReplyError('n1', 'its files are damaged', undefined, 'on n1: rm /var/lib/quorate/files')
+const full = malformedReplyError('n1', 'its files are damaged', undefined, 'on n1: rm /var/lib/quorate/files')
 
 function adviceFor(
   error: FailureError,
@@ -24,7 +24,7 @@ function adviceFor(
   without: readonly string[] = [],
   command?: 'restore' | 'rebuild',
 ): string {
-  const answered = new Map(error instanceof HostRespondedButUnusableError ? [['n1', error] as const] : [])
+  const answered = new Map(error instanceof UnusableHostError ? [['n1', error] as const] : [])
   const away = new Map([['n1', error.failure.what]])
   try {
     refuseUnreachableHosts(
@@ -41,7 +41,7 @@ function adviceFor(
 
 test('--without is suggested only for a host that does not respond at all', () => {
   assert.match(adviceFor(lost), '--without n1')
-  for (const error of [strange, full, createHostRefusedCallError('n1', 'be inspected', { code: 'state', text: 'x' })])
+  for (const error of [strange, full, refusedCallError('n1', 'be inspected', { code: 'state', text: 'x' })])
     assert.not.match(adviceFor(error), '--without')
 })
 
@@ -59,7 +59,7 @@ test('a host that responds with an error gets the advice for that error', () => 
   assert.match(adviceFor(strange), 'quorate trust')
   assert.is(adviceFor(full), 'on n1: rm /var/lib/quorate/files; then deploy again')
   assert.match(
-    adviceFor(createHostRefusedCallError('n1', 'be inspected', { code: 'state', text: 'x' })),
+    adviceFor(refusedCallError('n1', 'be inspected', { code: 'state', text: 'x' })),
     'fix the problem reported by n1',
   )
 })

@@ -9,7 +9,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { addEmptyBundlesForRemovedNodes } from '../../../scripts/lib/hosts/state/removals.ts'
+import { addRemovedNodes } from '../../../scripts/lib/hosts/state/removals.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { renderAllServicesLab, removableServiceFiles, type LabFileOverrides } from '../labs/every-service.ts'
 import { isExhaustiveRun } from '../../tools/cases.ts'
@@ -111,7 +111,7 @@ test('a node with every service can leave the lab: it stays reachable after a re
   forgetMarks(bench, 'n2')
   // Simulates a manual edit since the deployment.
   appendFileSync(join(bench.lab.folder('n2'), 'etc/hosts'), '192.0.2.99 other\n')
-  await deploy(bench, addEmptyBundlesForRemovedNodes(renderAllServicesLab([1]), whole.hosts))
+  await deploy(bench, addRemovedNodes(renderAllServicesLab([1]), whole.hosts))
   await assertReachableAfterReboot(bench, 'n2')
   for (const check of Object.values(checksAfterRemoval)) check(hostOf(bench, 'n2'))
   assert.ok(hostOf(bench, 'n2').has('etc/sudoers.d/anna'), 'a host that leaves keeps its sudo rules')

@@ -2,9 +2,9 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { retryOnConcurrentWrite } from '../../../scripts/lib/engine/step/files/concurrent-writes.ts'
-import type { RolloutStepResult } from '../../../scripts/lib/engine/step/step-result.ts'
+import type { StepResult } from '../../../scripts/lib/engine/step/step-result.ts'
 
-const undone = (more: Partial<Extract<RolloutStepResult, { readonly kind: 'undone' }>> = {}): RolloutStepResult => ({
+const undone = (more: Partial<Extract<StepResult, { readonly kind: 'undone' }>> = {}): StepResult => ({
   kind: 'undone',
   code: 'concurrent-change',
   why: 'somebody else is changing it',
@@ -16,9 +16,7 @@ const undone = (more: Partial<Extract<RolloutStepResult, { readonly kind: 'undon
 })
 
 /** Returns the number of attempts, the elapsed seconds and the kind of result. */
-async function tried(
-  end: (before: number) => RolloutStepResult,
-): Promise<readonly [number, number, RolloutStepResult['kind']]> {
+async function tried(end: (before: number) => StepResult): Promise<readonly [number, number, StepResult['kind']]> {
   let [now, count] = [0, 0]
   const clock = { now: () => now, sleep: async (ms: number) => void (now += ms), after: () => () => {} }
   const last = await retryOnConcurrentWrite({ clock, report: () => {} }, async (before) => {
@@ -31,7 +29,7 @@ async function tried(
 }
 
 test('a step that a concurrent write has undone is retried until it succeeds', async () => {
-  const end = (before: number): RolloutStepResult => (before < 2 ? undone() : { kind: 'confirmed', generation: 'g' })
+  const end = (before: number): StepResult => (before < 2 ? undone() : { kind: 'confirmed', generation: 'g' })
   assert.equal(await tried(end), [3, 30, 'confirmed'])
 })
 

@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { describeLeftoverFiles } from '../../../scripts/lib/analysis/leftover-effects.ts'
 import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
-import { buildLineDiffsForFileChanges } from '../../../scripts/lib/bundle/diff.ts'
+import { buildFileDiffs } from '../../../scripts/lib/bundle/diff.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { queryLabDriftStatus } from '../../../scripts/lib/procedures/status/drift.ts'
 import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
@@ -158,7 +158,7 @@ test('the review says which files remain in effect, and never advises deleting a
 
 test('the review does not count a file that remains in effect as removed', () => {
   const [before, after] = [render({ one: { files: { ...page, [modprobe]: 'blacklist pcspkr\n' } } }), render({})]
-  const diffs = buildLineDiffsForFileChanges(before, after, listRenderedFileChanges(before, after))
+  const diffs = buildFileDiffs(before, after, listRenderedFileChanges(before, after))
   assert.is(summarizeFileChangeCounts(diffs), '2 files on 1 host: 1 removed, 1 no longer managed')
   assert.equal(diffs.map(summarizeFileDiff), ['no longer managed', 'removed, 1 line'])
 })

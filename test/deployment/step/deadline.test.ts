@@ -2,13 +2,13 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Probe } from '../../../renderers/renderer.ts'
 import { computeStepRollbackDeadline } from '../../../scripts/lib/engine/step/deadline.ts'
-import type { GroupHealthCheckSpec } from '../../../scripts/lib/hosts/groups/group-health.ts'
+import type { HealthCheckSpec } from '../../../scripts/lib/hosts/groups/group-health.ts'
 import { buildHostHealthCheckSpec } from '../../../scripts/lib/hosts/groups/host-health.ts'
 import type { Step } from '../../../scripts/lib/rollout/rollout.ts'
 
 const probe = (withinSeconds: number): Probe => ({ title: 'well', run: ['true'], exit: [0], withinSeconds })
 
-const view = (id: string, host: string, withinSeconds: number, soakSeconds: number): GroupHealthCheckSpec => {
+const view = (id: string, host: string, withinSeconds: number, soakSeconds: number): HealthCheckSpec => {
   const members = [{ id: `${id}@${host}`, host, votes: 1, needs: [], provides: [], up: [probe(withinSeconds)] }]
   return { group: { id, kind: 'quorum', minimum: 1, soakSeconds, members, agree: [] }, members }
 }

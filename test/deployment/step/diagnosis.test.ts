@@ -1,11 +1,11 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { diagnoseProbeFailures } from '../../../scripts/lib/hosts/groups/diagnosis.ts'
-import type { AvailabilityGroupHealth, GroupHealthCheckSpec } from '../../../scripts/lib/hosts/groups/group-health.ts'
+import type { GroupHealth, HealthCheckSpec } from '../../../scripts/lib/hosts/groups/group-health.ts'
 import { buildHostHealthCheckSpec } from '../../../scripts/lib/hosts/groups/host-health.ts'
 
 const hosts = ['a', 'b', 'c']
-const healthy: AvailabilityGroupHealth = {
+const healthy: GroupHealth = {
   down: new Map(),
   unreachable: new Map(),
   disagreements: [],
@@ -13,7 +13,7 @@ const healthy: AvailabilityGroupHealth = {
 }
 const gone = 'b cannot be reached: 192.0.2.2: no answer within 10 s'
 
-function view(id: string): GroupHealthCheckSpec {
+function view(id: string): HealthCheckSpec {
   const members = hosts.map((host) => ({ id: `${id}@${host}`, host, votes: 1, needs: [], provides: [], up: [] }))
   return { group: { id, kind: 'pool', minimum: 2, soakSeconds: 0, members, agree: [] }, members }
 }

@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { HostAction } from '../../../renderers/renderer.ts'
-import { systemdUnitActiveProbe } from '../../../renderers/shared/units/systemd.ts'
+import { unitActiveProbe } from '../../../renderers/shared/units/systemd.ts'
 import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
-import { extractValueMembersMustAgreeOn } from '../../../scripts/lib/hosts/groups/group-health.ts'
+import { extractAgreedValue } from '../../../scripts/lib/hosts/groups/group-health.ts'
 import { buildHostHealthCheckSpec } from '../../../scripts/lib/hosts/groups/host-health.ts'
 import { describeProbeFailure } from '../../../scripts/lib/hosts/probe-failure.ts'
 import { startDeployedBench, type TestBench } from '../bench.ts'
@@ -36,12 +36,9 @@ checks('a unit that was only enabled or stopped gets no health check and no soak
 })
 
 checks("a unit is not checked twice if the part's own probe already requires it to be active", () => {
-  const { group, members } = buildHostHealthCheckSpec('a', [systemdUnitActiveProbe('x.service', 10)], acts('restart'))
+  const { group, members } = buildHostHealthCheckSpec('a', [unitActiveProbe('x.service', 10)], acts('restart'))
   assert.equal([members[0]?.up.length, group.agree.length, group.soakSeconds], [1, 1, 12])
-  assert.is(
-    buildHostHealthCheckSpec('a', [systemdUnitActiveProbe('y.service', 10)], acts('restart')).members[0]?.up.length,
-    3,
-  )
+  assert.is(buildHostHealthCheckSpec('a', [unitActiveProbe('y.service', 10)], acts('restart')).members[0]?.up.length, 3)
 })
 
 checks('on an unconfigured host, a unit only has to be up, without a soak', () => {
@@ -79,7 +76,7 @@ for (const [what, exit, state, shown, isHealthy] of states) {
 checks("a unit's InvocationID is the value that must stay the same during the soak", () => {
   const [run] = buildHostHealthCheckSpec('a', [], acts('start')).group.agree
   assert.is(
-    extractValueMembersMustAgreeOn(run!, { exit: 0, stdout: unitProperties('notify', 'active'), stderr: '' }),
+    extractAgreedValue(run!, { exit: 0, stdout: unitProperties('notify', 'active'), stderr: '' }),
     'Type=notify InvocationID=1f',
   )
 })

@@ -1,9 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import {
-  requireHealthyAvailabilityGroups,
-  UnhealthyAvailabilityGroupError,
-} from '../../../scripts/lib/engine/step/quorum-gate.ts'
+import { requireHealthyAvailabilityGroups, UnhealthyGroupError } from '../../../scripts/lib/engine/step/quorum-gate.ts'
 import { fakeRingMember } from './ring-member.ts'
 
 /**
@@ -19,7 +16,7 @@ async function gated(rings: readonly string[], ...pauses: readonly number[]) {
   ).then(
     () => null,
     (error: unknown) => {
-      if (!(error instanceof UnhealthyAvailabilityGroupError)) throw error
+      if (!(error instanceof UnhealthyGroupError)) throw error
       return error.failure.what
     },
   )

@@ -3,8 +3,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { TabSeparatedFields } from '../../../scripts/lib/hosts/script-call.ts'
 import type { DeployRequest } from '../../../scripts/lib/engine/request.ts'
-import { checkFirewallClosesPortsInUse } from '../../../scripts/lib/deploy/traffic/check-closed-ports.ts'
-import type { FirewallCheckFindings } from '../../../scripts/lib/deploy/traffic/traffic-check.ts'
+import { checkClosedPorts } from '../../../scripts/lib/deploy/traffic/check-closed-ports.ts'
+import type { TrafficFindings } from '../../../scripts/lib/deploy/traffic/traffic-check.ts'
 import {
   ipAddressRecord,
   trafficCheckArguments,
@@ -27,7 +27,7 @@ interface Case {
   readonly asked?: string[]
 }
 
-async function check(given: Case): Promise<FirewallCheckFindings> {
+async function check(given: Case): Promise<TrafficFindings> {
   const answer = (host: string, verb: string): readonly TabSeparatedFields[] => {
     given.asked?.push(verb)
     if (verb === 'probe') {
@@ -51,10 +51,10 @@ async function check(given: Case): Promise<FirewallCheckFindings> {
     answer,
     request: given.request ?? {},
   }
-  return (await checkFirewallClosesPortsInUse(...trafficCheckArguments(scene))).findings
+  return (await checkClosedPorts(...trafficCheckArguments(scene))).findings
 }
 
-function verdict({ blockers, warnings }: FirewallCheckFindings): string {
+function verdict({ blockers, warnings }: TrafficFindings): string {
   return blockers.length > 0 ? 'stop' : warnings.length > 0 ? 'warning' : 'nothing'
 }
 

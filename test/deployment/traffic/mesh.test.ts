@@ -1,7 +1,7 @@
 /** The check of ports in use follows the routes between the nodes. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { checkFirewallClosesPortsInUse } from '../../../scripts/lib/deploy/traffic/check-closed-ports.ts'
+import { checkClosedPorts } from '../../../scripts/lib/deploy/traffic/check-closed-ports.ts'
 import {
   commandOutputRecord,
   firewallServiceFile,
@@ -23,7 +23,7 @@ async function check(routes: string, flows = '') {
     after: renderTrafficLab({ ...corosync, ...firewallServiceFile('', flows) }),
     answer,
   }
-  return (await checkFirewallClosesPortsInUse(...trafficCheckArguments(scenario))).findings
+  return (await checkClosedPorts(...trafficCheckArguments(scenario))).findings
 }
 
 test('a firewall is refused if it blocks a route that the lab does not describe, and the suggested flow resolves that', async () => {

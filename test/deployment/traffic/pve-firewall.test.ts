@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { TabSeparatedFields } from '../../../scripts/lib/hosts/script-call.ts'
 import type { DeployRequest } from '../../../scripts/lib/engine/request.ts'
-import type { FirewallCheckFindings } from '../../../scripts/lib/deploy/traffic/traffic-check.ts'
+import type { TrafficFindings } from '../../../scripts/lib/deploy/traffic/traffic-check.ts'
 import { checkFlowsPassPveFirewall } from '../../../scripts/lib/deploy/traffic/proxmox-firewall/check-pve-firewall.ts'
 import {
   ipAddressRecord,
@@ -36,7 +36,7 @@ function check({
   before = firewallServiceFile(),
   after = database,
   request = {},
-}: Case): Promise<FirewallCheckFindings> {
+}: Case): Promise<TrafficFindings> {
   const answer = (node: string): readonly TabSeparatedFields[] => [
     ...records,
     ipAddressRecord(node),
@@ -55,7 +55,7 @@ function check({
   )
 }
 
-function verdict({ blockers, warnings }: FirewallCheckFindings): string {
+function verdict({ blockers, warnings }: TrafficFindings): string {
   return blockers.length > 0 ? 'stop' : warnings.length > 0 ? 'warning' : 'passes'
 }
 

@@ -7,11 +7,11 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text.ts'
+import { formatWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
 import { fullHostShellScript } from '../../../scripts/lib/host-script/host-script.ts'
 import { formatHostScriptCall, type TabSeparatedFields } from '../../../scripts/lib/hosts/script-call.ts'
-import { checkFirewallClosesPortsInUse } from '../../../scripts/lib/deploy/traffic/check-closed-ports.ts'
-import type { FirewallCheckFindings } from '../../../scripts/lib/deploy/traffic/traffic-check.ts'
+import { checkClosedPorts } from '../../../scripts/lib/deploy/traffic/check-closed-ports.ts'
+import type { TrafficFindings } from '../../../scripts/lib/deploy/traffic/traffic-check.ts'
 import {
   ipAddressRecord,
   trafficCheckArguments,
@@ -21,8 +21,8 @@ import {
 } from './traffic-lab.ts'
 
 export interface RealSocketResults {
-  readonly first: FirewallCheckFindings
-  readonly second: FirewallCheckFindings
+  readonly first: TrafficFindings
+  readonly second: TrafficFindings
   /** The ports that accept a new connection with the first rules, and with the suggested flows. */
   readonly open: readonly (readonly number[])[]
 }
@@ -59,13 +59,13 @@ function answer(host: string, verb: string): readonly TabSeparatedFields[] {
   return printed.split('\n').map((line) => line.split('\t'))
 }
 
-async function check(after: LabRendering): Promise<FirewallCheckFindings> {
-  return (await checkFirewallClosesPortsInUse(...trafficCheckArguments({ before: null, after, answer }))).findings
+async function check(after: LabRendering): Promise<TrafficFindings> {
+  return (await checkClosedPorts(...trafficCheckArguments({ before: null, after, answer }))).findings
 }
 
 function openPorts({ hosts, contents }: LabRendering): readonly number[] {
   for (const { path, content } of hosts['pve1']?.parts.flatMap(({ files }) => files) ?? []) {
-    const text = formatTextWithPlaceholderNames(contents[content] ?? []).replace(
+    const text = formatWithPlaceholders(contents[content] ?? []).replace(
       'counter drop',
       'meta l4proto tcp reject with tcp reset',
     )

@@ -1,5 +1,5 @@
 /** Reads calls of the host script, and answers them in place of a simulated host. */
-import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
+import type { HostTransport } from '../../../scripts/cli/host-transport.ts'
 import { createSshConnector } from '../../../scripts/lib/ssh/connector.ts'
 import { parseKnownHosts } from '../../../scripts/lib/ssh/known-hosts.ts'
 import type { SimulatedLab } from '../../../scripts/lib/simulator/lab.ts'
@@ -12,9 +12,9 @@ type Reply = readonly (readonly string[])[] | undefined
 export function connectToHosts(
   { knownHosts, privateKey, dial, clock }: SimulatedLab,
   answer: (call: ChangingCall) => Reply | Promise<Reply> = () => undefined,
-): HostConnectorAndClock {
+): HostTransport {
   const access = { knownHosts: parseKnownHosts(knownHosts), identity: { privateKey }, dial }
-  const connect: HostConnectorAndClock['connect'] = async (routes) => {
+  const connect: HostTransport['connect'] = async (routes) => {
     const open = createSshConnector({ ...access, routes })
     return async (host, route) => {
       const remote = await open(host, route)

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { createTwoFilesPatch } from 'diff'
 import * as assert from 'uvu/assert'
-import type { HostConnectorAndClock } from '../../../scripts/cli/host-transport.ts'
+import type { HostTransport } from '../../../scripts/cli/host-transport.ts'
 import { withEnvironment } from '../../tools/environment.ts'
 import { recordChangingCalls, type ChangingCall } from '../host/changing-calls.ts'
 import { runCommandLine } from '../labs/cli-lab.ts'
@@ -12,7 +12,7 @@ import { readCommand } from './host-calls.ts'
 const isUpdating = process.env['QUORATE_UPDATE_GOLDENS'] === '1'
 
 /** `repository` is the folder that has the lab in lab/. */
-export function startTranscript(repository: string, transport: HostConnectorAndClock) {
+export function startTranscript(repository: string, transport: HostTransport) {
   const entries: string[] = []
   return {
     /**
@@ -21,7 +21,7 @@ export function startTranscript(repository: string, transport: HostConnectorAndC
      */
     async run(situation: string, line: string, expectedExit = 0): Promise<void> {
       const calls: ChangingCall[][] = []
-      const connect: HostConnectorAndClock['connect'] = async (...args) => {
+      const connect: HostTransport['connect'] = async (...args) => {
         const recording = recordChangingCalls(await transport.connect(...args))
         calls.push(recording.calls)
         return recording.connect

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
-import { updateAndRebootShellScript } from '../../../scripts/lib/procedures/upkeep/upkeep-script.ts'
+import { upkeepScript } from '../../../scripts/lib/procedures/upkeep/upkeep-script.ts'
 import { createMemoryFolder } from '../../memory-folder.ts'
 import { daemonSkipReason } from '../../renderers/daemons/namespace.ts'
 
@@ -62,6 +62,6 @@ function createAptHost(root: string) {
     },
     /** Calls upkeep.sh. */
     call: (...args: readonly string[]) =>
-      spawnSync('sh', ['-c', updateAndRebootShellScript, 'sh', ...args], { env, encoding: 'utf8' }),
+      spawnSync('sh', ['-c', upkeepScript, 'sh', ...args], { env, encoding: 'utf8' }),
   }
 }

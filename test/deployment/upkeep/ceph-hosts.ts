@@ -7,7 +7,7 @@ import type { HostCommandRunner } from '../../../scripts/lib/hosts/command-runne
 import type { CommandResult } from '../../../scripts/lib/hosts/probe-failure.ts'
 import { detectCephForUpdate } from '../../../scripts/lib/procedures/upkeep/ceph-waits.ts'
 import cephDaemons from '../../../scripts/lib/procedures/upkeep/ceph-daemons.sh'
-import type { RollingUpdateRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
+import type { UpkeepRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
 import { simulatedProgramsFolder } from '../../../scripts/lib/simulator/lab.ts'
 import { installSimulatedCeph } from '../labs/simulated-ceph.ts'
 import { askReply, createScriptedHosts } from '../scripted-hosts.ts'
@@ -90,7 +90,7 @@ export function createCephUpkeepHosts(archive: Record<string, string>, members =
     answers.clear()
     return detectCephForUpdate(session, upkeepDemoLab.rendering, facts, acceptedChecks)
   }
-  const run = async (more: Partial<RollingUpdateRequest> = {}, acceptedChecks: readonly string[] = []) => {
+  const run = async (more: Partial<UpkeepRequest> = {}, acceptedChecks: readonly string[] = []) => {
     const detected = await detect(acceptedChecks)
     const reportProgress = (host: string, detail: string) => void progress.push(`${host} ${detail}`)
     return await fake.run({ ...detected, commands, reportProgress, ...more })

@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { HostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
-import type { RollingUpdateRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
+import type { UpkeepRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
 import type { LabValues } from '../../settings/lab-files.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import { renderGuestGroupLab } from '../labs/guest-group-lab.ts'
@@ -71,13 +71,13 @@ function createCluster({
     seen.fewestUp = Math.min(seen.fewestUp, members.filter(isUp).length)
     return result
   }
-  const checkGroupHealth: RollingUpdateRequest['checkGroupHealth'] = (groups, lost) => {
+  const checkGroupHealth: UpkeepRequest['checkGroupHealth'] = (groups, lost) => {
     const probed = groups.flatMap((group) => group.members).filter(({ host }) => !lost.includes(host))
     const down = members.filter((each) => !isUp(each) && probed.some(({ endpoint }) => endpoint?.vmid === each.vmid))
     for (const { vmid } of down) booting.set(vmid, (booting.get(vmid) ?? 0) - 1)
     return Promise.resolve(down.map(({ vmid }) => `${vmid} is down`).join() || null)
   }
-  const run = (more: Partial<RollingUpdateRequest> = {}) =>
+  const run = (more: Partial<UpkeepRequest> = {}) =>
     fake.run({ lab, target: rendering, commands: { query: call, run: call }, checkGroupHealth, ...more })
   return { run, members, seen, boots: () => [1, 2, 3].map((id) => fake.hosts[`pve${id}`]?.boot) }
 }

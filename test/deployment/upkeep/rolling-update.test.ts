@@ -7,7 +7,7 @@ import type { RollingUpdateOutcome } from '../../../scripts/lib/procedures/upkee
 import { isInMaintenanceWindow } from '../../../scripts/lib/procedures/upkeep/maintenance-window.ts'
 import { createGitHubClient } from '../../../scripts/lib/review/github/github-api.ts'
 import { fetchGitHubTokenUsername } from '../../../scripts/lib/review/github/post-comment.ts'
-import { reportUpdatesInGitHubIssue } from '../../../scripts/lib/review/github/announce-upkeep.ts'
+import { updateUpkeepIssue } from '../../../scripts/lib/review/github/announce-upkeep.ts'
 import { formatHostUpdateRunOutcome } from '../../../scripts/lib/review/text/upkeep-text.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { renderVariant } from '../../analysis/variant.ts'
@@ -264,7 +264,7 @@ test('exactly one GitHub issue is open while updates are pending', () =>
       [false, 'open'],
       [true, 'closed'],
     ] as const) {
-      await reportUpdatesInGitHubIssue(await run({ apply }), null, audience)
+      await updateUpkeepIssue(await run({ apply }), null, audience)
       assert.equal(
         server.afterMerge.issues.map(({ state }) => state),
         [expected],

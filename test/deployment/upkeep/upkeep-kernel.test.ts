@@ -4,7 +4,7 @@
  */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { updateAndRebootShellScript } from '../../../scripts/lib/procedures/upkeep/upkeep-script.ts'
+import { upkeepScript } from '../../../scripts/lib/procedures/upkeep/upkeep-script.ts'
 import { testWithFakeCluster, type FakeProxmoxCluster } from '../labs/fake-cluster.ts'
 
 function hostWith({ write, on }: FakeProxmoxCluster, ...programs: readonly string[]) {
@@ -12,7 +12,7 @@ function hostWith({ write, on }: FakeProxmoxCluster, ...programs: readonly strin
   for (const path of ['boot/vmlinuz-6.9', 'boot/vmlinuz-6.10', 'var/lib/quorate/upkeep/note']) write(path, '')
   write('bin/uname', '#!/bin/sh\necho 6.9\n')
   for (const name of ['systemd-detect-virt', 'systemctl']) write(`bin/${name}`, '#!/bin/sh\nexit 1\n')
-  return (...words: readonly string[]) => on('pve1', ['sh', '-c', updateAndRebootShellScript, 'sh', ...words]).stdout
+  return (...words: readonly string[]) => on('pve1', ['sh', '-c', upkeepScript, 'sh', ...words]).stdout
 }
 
 testWithFakeCluster(

@@ -4,10 +4,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { renderLabOrThrow } from '../../../scripts/lib/bundle/load-lab.ts'
-import { releaseHostsFromManagement } from '../../../scripts/lib/procedures/release.ts'
-import { mergeOldAndNewSshRoutes } from '../../../scripts/lib/ssh/routes.ts'
+import { releaseHosts } from '../../../scripts/lib/procedures/release.ts'
+import { mergeSshRoutes } from '../../../scripts/lib/ssh/routes.ts'
 import { runStatusCommand } from '../../../scripts/commands/status.ts'
-import { runHostUpdatesCommand, type HostUpdatesCommandOptions } from '../../../scripts/commands/upkeep.ts'
+import { runUpkeepCommand, type UpkeepCommandOptions } from '../../../scripts/commands/upkeep.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { recordingTerminal } from '../../tools/recording-terminal.ts'
@@ -21,8 +21,8 @@ const banner = 'banner: { title: A banner, hosts: [nodes], layer: monitoring, fi
 const labWithBanner = (text: string) => buildGitLabFiles(['n1'], banner, { 'nodes/etc/motd.d/banner': `${text}\n` })
 
 function update({ lab, reach }: GitLab, terminal = recordingTerminal().terminal) {
-  return runHostUpdatesCommand(
-    { ...plainDeployOptions, lab, apply: true, json: true } as unknown as HostUpdatesCommandOptions,
+  return runUpkeepCommand(
+    { ...plainDeployOptions, lab, apply: true, json: true } as unknown as UpkeepCommandOptions,
     terminal,
     reach,
   )
@@ -34,9 +34,9 @@ async function release({ lab, reach, repository }: GitLab) {
     colour: false,
     warnings: false,
   })
-  const connect = await reach.connect(mergeOldAndNewSshRoutes(rendering, {}), { lab })
+  const connect = await reach.connect(mergeSshRoutes(rendering, {}), { lab })
   const who = { owner: 'test', run: 'test', token: 'token', isInHistory: () => Promise.resolve(false) }
-  return await releaseHostsFromManagement({ rendering, hosts: ['n1'], apply: true, connect, ...who })
+  return await releaseHosts({ rendering, hosts: ['n1'], apply: true, connect, ...who })
 }
 
 test("another lab's host, and a host that is ahead of the clone, are neither updated nor released", () =>

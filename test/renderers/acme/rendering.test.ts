@@ -7,7 +7,7 @@ import { renderers } from '../../../renderers/index.ts'
 import type { Json } from '../../../renderers/renderer.ts'
 import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text.ts'
+import { formatWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
 import { createFakeSecrets } from '../../../scripts/lib/secrets/fake-secrets.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { assertContract } from '../../contracts/contract.ts'
@@ -27,7 +27,7 @@ function acmeSettings(lab: LabValues): readonly AcmeSettings[] {
 function haproxyConfig(lab: LabValues): string {
   const { hosts, contents } = renderLabValues(lab)
   const file = hosts['n1']?.parts.flatMap(({ files }) => files).find(({ path }) => path.endsWith('/haproxy.cfg'))
-  return formatTextWithPlaceholderNames(contents[file?.content ?? ''] ?? [])
+  return formatWithPlaceholders(contents[file?.content ?? ''] ?? [])
 }
 
 function describeFindings(lab: LabValues): string {
@@ -41,7 +41,7 @@ test('only the hosts that order certificates get the account key, and only root 
   const holders = Object.values(rendering.hosts).flatMap(({ host, parts }) =>
     parts
       .flatMap(({ files }) => files)
-      .filter(({ content }) => formatTextWithPlaceholderNames(rendering.contents[content] ?? []).includes('(private)'))
+      .filter(({ content }) => formatWithPlaceholders(rendering.contents[content] ?? []).includes('(private)'))
       .map(({ path, mode }) => `${host} ${path} ${mode}`),
   )
   assert.equal(holders, ['n1 /etc/quorate/acme/account.pem 0600', 'n2 /etc/quorate/acme/account.pem 0600'])

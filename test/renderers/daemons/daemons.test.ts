@@ -8,8 +8,8 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { FileContent } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { ServicePartManifest, LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { runDaemonConfigCheckersLocally } from '../../../scripts/lib/deploy/daemon-checks.ts'
+import type { PartManifest, LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { runDaemonCheckers } from '../../../scripts/lib/deploy/daemon-checks.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { renderVariant } from '../../analysis/variant.ts'
 import { cachedFakeSecrets } from '../../quick-secrets.ts'
@@ -153,7 +153,7 @@ const cases: readonly Case[] = [
 ]
 
 /** Defines a test that runs the checkers of these parts. It is skipped if one of them is not installed. */
-function testWithCheckers(parts: readonly ServicePartManifest[], name: string, run: () => Promise<void>): void {
+function testWithCheckers(parts: readonly PartManifest[], name: string, run: () => Promise<void>): void {
   const packages = parts.filter(({ check }) => check.length > 0).flatMap(({ needs }) => Object.entries(needs.packages))
   const absent = packages.filter(([, path]) => !existsSync(path)).map(([each]) => each)
   const why = absent.length > 0 ? `${[...new Set(absent)].join(', ')} not installed` : daemonSkipReason('ip')
@@ -166,7 +166,7 @@ const partsIn = ({ hosts }: LabRendering) => Object.values(hosts).flatMap(({ par
 for (const name of [...Object.values(labFolders), 'lab']) {
   const { lab, rendering } = await renderVariant({}, name)
   testWithCheckers(partsIn(rendering), `every checker accepts the files of ${name}`, async () => {
-    assert.equal(await runDaemonConfigCheckersLocally(lab, rendering, true, secrets), [])
+    assert.equal(await runDaemonCheckers(lab, rendering, true, secrets), [])
   })
 }
 
@@ -182,8 +182,8 @@ for (const [turn, { lab: name, host, files }] of cases.entries()) {
         async () => {
           // Tries the checkers that name the file first, because one failing checker is enough and the alert rule tests
           // are slow.
-          const named = await runDaemonConfigCheckersLocally(lab, withCheckersOf(path, wrong), true, secrets)
-          const found = named.length > 0 ? named : await runDaemonConfigCheckersLocally(lab, wrong, true, secrets)
+          const named = await runDaemonCheckers(lab, withCheckersOf(path, wrong), true, secrets)
+          const found = named.length > 0 ? named : await runDaemonCheckers(lab, wrong, true, secrets)
           assert.ok(found.length > 0)
           assert.equal(
             found.map(({ rule }) => rule),
@@ -204,7 +204,7 @@ testWithCheckers(
     const before = process.env['TMPDIR']
     process.env['TMPDIR'] = import.meta.filename
     try {
-      const failure = await runDaemonConfigCheckersLocally(lab, rendering, true, secrets).then(
+      const failure = await runDaemonCheckers(lab, rendering, true, secrets).then(
         () => null,
         (error: unknown) => error,
       )
@@ -228,7 +228,7 @@ testWithCheckers([], 'a checker that times out is blamed on this machine, and on
     withinSeconds: 0,
   }))
   const hosts = { pve1: { ...bundle, parts: [{ ...part, needs: { ...part.needs, packages: {} }, check }] } }
-  const [slow, wrong] = await runDaemonConfigCheckersLocally(demo.lab, { ...demo.rendering, hosts }, true, secrets)
+  const [slow, wrong] = await runDaemonCheckers(demo.lab, { ...demo.rendering, hosts }, true, secrets)
   assert.match(slow?.help ?? '', 'less busy')
   assert.match(wrong?.help ?? '', 'quorate render --host pve1')
 })

@@ -5,7 +5,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { k3s } from '../../../renderers/k3s/index.ts'
-import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text.ts'
+import { formatWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
 import { testWithFakeCluster } from '../../deployment/labs/fake-cluster.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
 import { loadTestLab } from '../lab-folder.ts'
@@ -16,7 +16,7 @@ const [k2, k3] = [settings['k2']!.address, settings['k3']!.address]
 const [script = '', dropIn = ''] = k3s
   .parts('k1', settings['k1']!)
   .find(({ id }) => id === 'k3s.rejoin')!
-  .files.map(({ text }) => formatTextWithPlaceholderNames(text))
+  .files.map(({ text }) => formatWithPlaceholders(text))
 const [, path = '', addresses = ''] = /^ExecStartPre=\/bin\/sh (\S+) (.*)$/m.exec(dropIn) ?? []
 
 /** Returns the hook's exit code, followed by the options that it has written. */

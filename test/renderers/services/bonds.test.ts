@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { interfaces } from '../../../renderers/interfaces/index.ts'
 import type { Json, Lab } from '../../../renderers/renderer.ts'
-import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text.ts'
+import { formatWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
 import base from '../../../scripts/lib/definition/schema/base.schema.json' with { type: 'json' }
 import { withLabValue } from '../with-lab-value.ts'
 import { loadTestLab } from '../lab-folder.ts'
@@ -17,7 +17,7 @@ function fileWith(port: string, bond: Json): string {
   const attachment = ['hosts', 'pve1', 'addresses', 'public']
   const lab: Lab = withLabValue(withLabValue(example, [...attachment, 'port'], port), [...attachment, 'bond'], bond)
   const [part] = interfaces.parts('pve1', interfaces.settings(lab)['pve1']!)
-  return formatTextWithPlaceholderNames(part!.files[0]!.text)
+  return formatWithPlaceholders(part!.files[0]!.text)
 }
 
 const stanza = (text: string, start: string) => text.split('\n\n').find((each) => each.startsWith(start)) ?? ''

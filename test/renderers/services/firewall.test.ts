@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { Flow, Lab } from '../../../renderers/renderer.ts'
-import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text.ts'
+import { formatWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
 import { withLabValue } from '../with-lab-value.ts'
 import { loadTestLab } from '../lab-folder.ts'
 
@@ -106,7 +106,7 @@ test('the rules are loaded before networking.service, which does not wait for ne
   const service = renderers.find((one) => one.service === 'firewall')
   const files = service?.parts('gate1', service.settings(walled)['gate1'] ?? null).flatMap((part) => part.files)
   const unit = files?.find(({ path }) => path.endsWith('/quorate-firewall.service'))
-  assert.match(formatTextWithPlaceholderNames(unit?.text ?? []), /^Before=network-pre\.target networking\.service$/m)
+  assert.match(formatWithPlaceholders(unit?.text ?? []), /^Before=network-pre\.target networking\.service$/m)
 })
 
 test.run()

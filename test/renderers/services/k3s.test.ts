@@ -8,7 +8,7 @@ import { parse } from 'yaml'
 import { k3s } from '../../../renderers/k3s/index.ts'
 import type { Json, Lab, RolloutTransition } from '../../../renderers/renderer.ts'
 import { withLabValue } from '../with-lab-value.ts'
-import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text.ts'
+import { formatWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
 import type { Rollout } from '../../../scripts/lib/rollout/rollout.ts'
@@ -22,7 +22,7 @@ const own = (...path: readonly string[]) => ['services', 'k3s', ...path]
 function configs(lab: Lab): Readonly<Record<string, Record<string, Json>>> {
   const files = Object.entries(k3s.settings(lab)).map(([host, mine]) => {
     const [config] = k3s.parts(host, mine)[0]!.files
-    return [host, parse(formatTextWithPlaceholderNames(config!.text)) as Record<string, Json>] as const
+    return [host, parse(formatWithPlaceholders(config!.text)) as Record<string, Json>] as const
   })
   return Object.fromEntries(files)
 }

@@ -4,13 +4,13 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
 import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
-import { parseSharedConfigFileEntries } from '../../../scripts/lib/bundle/entries/format.ts'
+import { parseSharedEntries } from '../../../scripts/lib/bundle/entries/format.ts'
 import { emptyLabDesiredState, renderLab } from '../../../scripts/lib/bundle/render.ts'
-import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text.ts'
+import { formatWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { withLabValue } from '../with-lab-value.ts'
 import { loadTestLab } from '../lab-folder.ts'
-import { selectSharedConfigFileFormat } from '../../../scripts/lib/bundle/entries/pve-formats.ts'
+import { selectEntryFormat } from '../../../scripts/lib/bundle/entries/pve-formats.ts'
 
 const office = await loadTestLab('office')
 
@@ -26,10 +26,7 @@ function read(lab: Lab, path: string): readonly string[] {
   const file = hosts['rack1']?.parts.flatMap(({ files }) => files).find((each) => each.path === `/etc/pve/${path}`)
   if (file?.own === undefined) return []
   return [
-    ...parseSharedConfigFileEntries(
-      selectSharedConfigFileFormat(file.own),
-      formatTextWithPlaceholderNames(contents[file.content] ?? []),
-    ).keys(),
+    ...parseSharedEntries(selectEntryFormat(file.own), formatWithPlaceholders(contents[file.content] ?? [])).keys(),
   ]
 }
 

@@ -9,7 +9,7 @@ import { renderers } from '../../../renderers/index.ts'
 import type { BaseRevisionComparison } from '../../../scripts/lib/bundle/revisions/compare-with-base.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { formatManualTasksAfterRollout } from '../../../scripts/lib/review/text/rollout-text.ts'
+import { formatManualTasks } from '../../../scripts/lib/review/text/rollout-text.ts'
 import { formatReviewVerdict } from '../../../scripts/lib/review/verdict.ts'
 import { buildRehearsalRequest } from '../../../scripts/lib/rehearsal/build-request.ts'
 import { omitQuorumDevice } from '../../../scripts/lib/rehearsal/adapt-rendering.ts'
@@ -162,7 +162,7 @@ test('the plan and the comment do not ask for a manual step if the deployment ad
   const rollout = expectRollout(before!, after!, {}, renderers)
   const plan = { kind: 'rollout', rollout } as const
   assertContract('rollout', { format: 1, ...plan })
-  assert.match(formatManualTasksAfterRollout(rollout), /^before the first step, for corosync: the quorum device/)
+  assert.match(formatManualTasks(rollout), /^before the first step, for corosync: the quorum device/)
   const verdict = formatReviewVerdict({
     lab: 'duo',
     requirements: [],

@@ -8,7 +8,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderHealthCheckPart } from '../../../renderers/shared/health/health-check.ts'
 import { serviceLabPath } from '../../../renderers/renderer.ts'
-import { updateAndRebootShellScript } from '../../../scripts/lib/procedures/upkeep/upkeep-script.ts'
+import { upkeepScript } from '../../../scripts/lib/procedures/upkeep/upkeep-script.ts'
 import { testWithFakeCluster, type FakeProxmoxCluster } from '../../deployment/labs/fake-cluster.ts'
 
 const zpoolStatus = ({ scan = 'none requested', disks = '', errors = 'No known data errors' }) => `  pool: ssd
@@ -147,7 +147,7 @@ for (const [state, outputs, problem, upkeep] of cases)
         .read('var/lib/prometheus/node-exporter/quorate-health.prom')
         .matchAll(/kind="(.*)",subject="(.*)"/g)
       assert.is([...found].map(([, kind, subject]) => `${kind} ${subject}`).join(), problem)
-      const reasons = run(cluster, 'sh', '-c', updateAndRebootShellScript, 'sh', 'look').match(/^busy .*\n/gm)
+      const reasons = run(cluster, 'sh', '-c', upkeepScript, 'sh', 'look').match(/^busy .*\n/gm)
       assert.equal(reasons, upkeep === 'waits' ? [`busy storage: ${cluster.read('run/quorate-health')}`] : null)
     },
   )

@@ -6,10 +6,10 @@ import type { RunningHost } from '../../../renderers/renderer.ts'
 import { wireguard } from '../../../renderers/wireguard/index.ts'
 import { wireguardImportReader } from '../../../renderers/wireguard/read.ts'
 import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
-import { fillSecretAndSerialPlaceholders } from '../../../scripts/lib/bundle/fill-placeholders.ts'
+import { fillPlaceholders } from '../../../scripts/lib/bundle/fill-placeholders.ts'
 import { createSecretSource } from '../../../scripts/lib/secrets/sources.ts'
 import { createFakeSecrets } from '../../../scripts/lib/secrets/fake-secrets.ts'
-import { collectInitWizardAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
+import { collectInitAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
 import { generateNewLabRepositoryFiles } from '../../../scripts/lib/repository/repository-files.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { renderEdited, type LabEdit } from '../../twin/edited-lab.ts'
@@ -27,7 +27,7 @@ async function planned(...edits: readonly LabEdit[]) {
 async function textOf(host: string, path: string, ...edits: readonly LabEdit[]): Promise<string> {
   const { hosts, contents } = (await labWith(...edits)).rendering
   const file = hosts[host]?.parts.flatMap(({ files }) => files).find((each) => each.path === path)
-  return fillSecretAndSerialPlaceholders(contents[file?.content ?? ''] ?? [], createFakeSecrets(), {})
+  return fillPlaceholders(contents[file?.content ?? ''] ?? [], createFakeSecrets(), {})
 }
 
 test('the derived public key matches the test vector in RFC 7748, section 6.1', () => {
@@ -116,10 +116,7 @@ test("switching corosync's VPN from tinc to WireGuard in place is refused", asyn
 
 test("init can use WireGuard between the nodes, and keeps the guests' network on tinc", async () => {
   const given = { node: ['a=192.0.2.11/24', 'b=192.0.2.12/24', 'c=192.0.2.13/24'], carrier: 'wireguard' }
-  const files = await generateNewLabRepositoryFiles(
-    await collectInitWizardAnswers(given, 'lab', renderers, null),
-    renderers,
-  )
+  const files = await generateNewLabRepositoryFiles(await collectInitAnswers(given, 'lab', renderers, null), renderers)
   assert.match(String(files['lab/networks.yaml']), /cluster:[^]*carrier: wireguard[^]*services:[^]*carrier: tinc/)
 })
 

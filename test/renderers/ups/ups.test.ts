@@ -5,8 +5,8 @@ import { listUpsDependants } from '../../../renderers/shared/power/power-setting
 import { estimateShutdownSeconds } from '../../../renderers/shared/power/shutdown-time.ts'
 import { describeUpsEffects } from '../../../renderers/ups/index.ts'
 import { nutPasswordPlaceholder } from '../../../renderers/ups/parts.ts'
-import { fillSecretAndSerialPlaceholders } from '../../../scripts/lib/bundle/fill-placeholders.ts'
-import { formatTextWithPlaceholderNames } from '../../../scripts/lib/bundle/text.ts'
+import { fillPlaceholders } from '../../../scripts/lib/bundle/fill-placeholders.ts'
+import { formatWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
 import { formatMaintenanceReport } from '../../../scripts/lib/review/text/maintenance-text.ts'
 import { formatGenerateSecretsHelp } from '../../../scripts/lib/secrets/audit.ts'
 import type { LabValues } from '../../settings/lab-files.ts'
@@ -30,7 +30,7 @@ function listFiles(lab: LabValues, host: string) {
 
 function readFile(lab: LabValues, host: string, name: string): string | null {
   const file = listFiles(lab, host).find(({ path }) => path.endsWith(`/${name}`))
-  return file === undefined ? null : formatTextWithPlaceholderNames(file.text)
+  return file === undefined ? null : formatWithPlaceholders(file.text)
 }
 
 const readTimer = (lab: LabValues) => Number(/time-is-up (\d+)/.exec(readFile(lab, 'n2', 'upssched.conf') ?? '')?.[1])
@@ -147,11 +147,7 @@ test('only root and nut can read a password, and no password can change the mean
     '/etc/nut/upsmon.conf 0640 root:nut',
   ])
   const fill = (password: string) =>
-    fillSecretAndSerialPlaceholders(
-      [nutPasswordPlaceholder('ups.password')],
-      { usedValues: () => [], value: () => password },
-      {},
-    )
+    fillPlaceholders([nutPasswordPlaceholder('ups.password')], { usedValues: () => [], value: () => password }, {})
   assert.is(fill('ab'), 'ab')
   for (const character of '"\\# =\n') assert.throws(() => fill(`a${character}b`), /contains a/)
   assert.throws(() => fill('two words'), /"ups\.password" .* not allowed in its file: " \\ # space =/)

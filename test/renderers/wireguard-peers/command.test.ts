@@ -7,7 +7,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { createSecretSource } from '../../../scripts/lib/secrets/sources.ts'
 import { wallClock } from '../../../scripts/lib/clock.ts'
-import { runPeerProfilesCommand, type PeerProfilesCommandOptions } from '../../../scripts/commands/peer.ts'
+import { runPeerCommand, type PeerCommandOptions } from '../../../scripts/commands/peer.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { buildGitLabFiles, startGitLab, type GitLab } from '../../deployment/labs/git-lab.ts'
 import { ageLines, writeSopsText } from '../../secrets/sops-writer.ts'
@@ -26,10 +26,10 @@ const withPeer = {
 }
 const keyPath = '/etc/wireguard/wg-peers.d/key'
 
-async function runPeer(lab: Pick<GitLab, 'lab' | 'reach'>, options: Partial<PeerProfilesCommandOptions> = {}) {
+async function runPeer(lab: Pick<GitLab, 'lab' | 'reach'>, options: Partial<PeerCommandOptions> = {}) {
   const { printed, terminal } = recordingTerminal({ columns: 120 })
   const all = { lab: lab.lab, positionals: ['laptop'], host: [], json: false, ...options }
-  return { exit: await runPeerProfilesCommand(all, terminal, lab.reach), ...printed }
+  return { exit: await runPeerCommand(all, terminal, lab.reach), ...printed }
 }
 
 function nodePublicKey(lab: GitLab, node: string): string {
@@ -38,7 +38,7 @@ function nodePublicKey(lab: GitLab, node: string): string {
 
 async function checkPrivateKeyHandling(lab: GitLab, folder: string): Promise<void> {
   const [privateKey, out] = [join(folder, 'private.key'), join(folder, 'profiles')]
-  const refusal = async (options: Partial<PeerProfilesCommandOptions>) =>
+  const refusal = async (options: Partial<PeerCommandOptions>) =>
     (await expectFailure(() => runPeer(lab, options))).failure
   writeFileSync(privateKey, generateDeviceKeys().privateKey)
   assert.is((await refusal({ privateKey })).code, 'usage')

@@ -1,9 +1,6 @@
 /** The nodes' alerts on real machines. The test program makes its own assertions. */
 import * as assert from 'uvu/assert'
-import {
-  ensureRootfsImageForEachHost,
-  ensureRootfsImageWithPackages,
-} from '../../../scripts/lib/rehearsal/machines/image.ts'
+import { ensureHostImages, ensureRootfsImage } from '../../../scripts/lib/rehearsal/machines/image.ts'
 import type { LabEdit } from '../edited-lab.ts'
 import { runTwinProgram, twinTest } from './rehearse.ts'
 
@@ -21,8 +18,8 @@ twinTest('a stopped backup, a lost node and a rollback each send one message by 
   const result = await runTwinProgram('docs/examples/demo', 'alerts.ts', edits, [change], async (sides, cache) => {
     // Debian 12 has no ntfy.
     const packages = ['ntfy']
-    const ntfy = { packages, folder: await ensureRootfsImageWithPackages({ packages, debian: 13 }, cache) }
-    return { ...(await ensureRootfsImageForEachHost(sides, cache)), ntfy }
+    const ntfy = { packages, folder: await ensureRootfsImage({ packages, debian: 13 }, cache) }
+    return { ...(await ensureHostImages(sides, cache)), ntfy }
   })
   assert.is(result, 'passed')
 })

@@ -2,10 +2,10 @@
 import * as assert from 'uvu/assert'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import {
-  ensureRootfsImageWithPackages,
+  ensureRootfsImage,
   rehearsalImageAptPackages,
-  type RehearsalImageCache,
-  type RehearsalRootfsImage,
+  type ImageCache,
+  type RootfsImage,
 } from '../../../scripts/lib/rehearsal/machines/image.ts'
 import { realCephLab } from './ceph/lab-edits.ts'
 import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
@@ -19,11 +19,11 @@ const extraPackages = ['ceph-mds', 'ceph-mgr', 'ceph-mon', 'ceph-osd', 'nftables
  */
 async function ensureCephImages(
   sides: readonly Pick<LabRendering, 'hosts'>[],
-  cache: RehearsalImageCache,
-): Promise<Readonly<Record<string, RehearsalRootfsImage>>> {
+  cache: ImageCache,
+): Promise<Readonly<Record<string, RootfsImage>>> {
   const bundles = sides.flatMap(({ hosts }) => Object.values(hosts))
   const packages = [...new Set([...rehearsalImageAptPackages(bundles), ...extraPackages])].toSorted()
-  const folder = await ensureRootfsImageWithPackages({ packages, debian: 13 }, cache)
+  const folder = await ensureRootfsImage({ packages, debian: 13 }, cache)
   return Object.fromEntries(bundles.map(({ host }) => [host, { folder, packages }]))
 }
 

@@ -1,9 +1,6 @@
 /** Port forwards and Docker's published ports on real machines. The test programs make their own assertions. */
 import * as assert from 'uvu/assert'
-import {
-  ensureRootfsImageWithPackages,
-  rehearsalImageAptPackages,
-} from '../../../scripts/lib/rehearsal/machines/image.ts'
+import { ensureRootfsImage, rehearsalImageAptPackages } from '../../../scripts/lib/rehearsal/machines/image.ts'
 import type { LabEdit } from '../edited-lab.ts'
 import { runTwinProgram, twinTest } from './rehearse.ts'
 
@@ -33,7 +30,7 @@ twinTest('with "docker: true", a port that the real Docker publishes needs a flo
   ])
   const result = await runTwinProgram('test/twin/machines/acme/lab', 'docker.ts', edits, [], async (_sides, cache) => {
     const packages = [...rehearsalImageAptPackages([]), 'busybox-static', 'crun', 'docker-cli', 'docker.io', 'nftables']
-    return { n1: { packages, folder: await ensureRootfsImageWithPackages({ packages, debian: 13 }, cache) } }
+    return { n1: { packages, folder: await ensureRootfsImage({ packages, debian: 13 }, cache) } }
   })
   assert.is(result, 'passed')
 })

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { collectInitWizardAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
+import { collectInitAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
 import { generateNewLabYamlFiles } from '../../../scripts/lib/repository/lab-files.ts'
 import { repositoryRoot } from '../../conventions/source-tree.ts'
 import { withTempFolder } from '../../tools/folders.ts'
@@ -16,10 +16,7 @@ twinTest(
   () =>
     withTempFolder(async (folder) => {
       for (const [path, text] of Object.entries(
-        generateNewLabYamlFiles(
-          await collectInitWizardAnswers({ node, guests: 'none' }, 'lab', renderers, null),
-          renderers,
-        ),
+        generateNewLabYamlFiles(await collectInitAnswers({ node, guests: 'none' }, 'lab', renderers, null), renderers),
       )) {
         mkdirSync(dirname(join(folder, path)), { recursive: true })
         // Without this setting, quorate reports the missing packages. They are installed later.

@@ -1,7 +1,7 @@
 /** Services whose real Debian packages quorate installs itself. The test program makes its own assertions. */
 import * as assert from 'uvu/assert'
 import {
-  ensureRootfsImageWithPackages,
+  ensureRootfsImage,
   rehearsalImageAptPackages,
   requiredServicePackages,
 } from '../../../scripts/lib/rehearsal/machines/image.ts'
@@ -27,7 +27,7 @@ else {
       const bundles = sides.flatMap(({ hosts }) => Object.values(hosts))
       const debian = bundles[0]?.debian
       const base = [...rehearsalImageAptPackages([]), ...preinstalled].toSorted()
-      const folder = await ensureRootfsImageWithPackages({ packages: base, debian }, cache)
+      const folder = await ensureRootfsImage({ packages: base, debian }, cache)
       // The twin prepares a machine for the packages that are listed here: corosync's key, and chrony without the clock.
       const packages = requiredServicePackages(bundles)
       const archive = { packages, folder: await ensureDebianArchive(packages, debian) }

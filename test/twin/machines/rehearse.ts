@@ -9,7 +9,7 @@ import {
   runInRehearsalSandbox,
   checkRehearsalPrerequisites,
 } from '../../../scripts/lib/rehearsal/machines/sandbox.ts'
-import { ensureRootfsImageForEachHost } from '../../../scripts/lib/rehearsal/machines/image.ts'
+import { ensureHostImages } from '../../../scripts/lib/rehearsal/machines/image.ts'
 import type { RehearsalReport } from '../../../scripts/lib/rehearsal/report.ts'
 import { repositoryRoot } from '../../conventions/source-tree.ts'
 import { applyLabEdit, debianReleaseEdit, renderEdited, type LabEdit } from '../edited-lab.ts'
@@ -94,7 +94,7 @@ export async function runTwinProgram(
   program: string,
   baseEdits: readonly LabEdit[] = [],
   change: readonly LabEdit[] = [],
-  ensureImages = ensureRootfsImageForEachHost,
+  ensureImages = ensureHostImages,
 ): Promise<string> {
   const edits = [debianReleaseEdit(lab), ...baseEdits]
   const { rendering } = await renderEdited(lab, [...edits, ...change])

@@ -12,7 +12,7 @@ import {
   removePathsFromMachineRootfs,
   writeFilesIntoMachineRootfs,
 } from '../../../scripts/lib/rehearsal/machines/machine.ts'
-import { inspectPveNodeRootfsImage, pveNodeImageOverlayFiles } from '../../../scripts/lib/rehearsal/node-image/image.ts'
+import { inspectNodeImage, pveNodeImageOverlayFiles } from '../../../scripts/lib/rehearsal/node-image/image.ts'
 import {
   adaptGuestsForRealPveRehearsal,
   zfsDatasetsByStorage,
@@ -57,14 +57,14 @@ test('an unusable image is refused with exit code 2 and the reason', async ({ fo
     [imageIn(join(folder, 'whole')), ['haproxy', 'keepalived', 'tinc'], 'needs (haproxy, keepalived)'],
   ] as const
   for (const [path, packages, reason] of cases) {
-    const { exit, failure } = await failureOf(inspectPveNodeRootfsImage(path, packages))
+    const { exit, failure } = await failureOf(inspectNodeImage(path, packages))
     assert.is(exit, 2)
     assert.match(failure.what, reason)
   }
 })
 
 test('only a program that the image lacks gets a test double, and the report names it', async ({ folder }) => {
-  const image = await inspectPveNodeRootfsImage(imageIn(folder, ['sbin/qm']), ['tinc'])
+  const image = await inspectNodeImage(imageIn(folder, ['sbin/qm']), ['tinc'])
   assert.is(image.version, '9.2.11')
   const realNodes = { image, storage: '', datasets: [], files: {} }
   const paths = pveNodeImageOverlayFiles(realNodes).map(({ path }) => path)

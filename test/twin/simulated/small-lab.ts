@@ -2,12 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { rmSync } from 'node:fs'
-import type {
-  HostConfigBundle,
-  ManagedFileMetadata,
-  LabRendering,
-  SshRoute,
-} from '../../../scripts/lib/bundle/rendering.ts'
+import type { HostConfigBundle, FileManifest, LabRendering, SshRoute } from '../../../scripts/lib/bundle/rendering.ts'
 import { noEffect, type HostAction } from '../../../renderers/renderer.ts'
 import { startSimulatedLab, type SimulatedLab, type SimulatedLabOptions } from '../../../scripts/lib/simulator/lab.ts'
 import { createMemoryFolder } from '../../memory-folder.ts'
@@ -57,7 +52,7 @@ const units = [
 
 function createBundle(host: string, way: SshRoute, texts: Readonly<Record<string, string>>): HostConfigBundle {
   const acts: readonly HostAction[] = [...units, 'nftables.service'].map((unit) => ({ unit, do: 'restart' }))
-  const file = (path: string): ManagedFileMetadata => ({
+  const file = (path: string): FileManifest => ({
     path,
     mode: '0644',
     owner: 'root:root',

@@ -1,7 +1,7 @@
 /** A local apt archive with Debian's own libc6, systemd and a second kernel. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { resolveRehearsalImageAptSources } from '../../../scripts/lib/rehearsal/machines/image.ts'
+import { resolveImageSources } from '../../../scripts/lib/rehearsal/machines/image.ts'
 import { archiveIndexScript } from '../../tools/debian-archive.ts'
 import { execute } from './execute.ts'
 
@@ -9,7 +9,7 @@ import { execute } from './execute.ts'
 export const secondKernel = 'linux-image-cloud-amd64'
 
 export async function createArchive(folder: string): Promise<void> {
-  const { suite, sources } = await resolveRehearsalImageAptSources(13)
+  const { suite, sources } = await resolveImageSources(13)
   const keep = `--extract-hook=cd "$1"/var/cache/apt/archives && cp libc6_* systemd_* linux-image-* '${folder}'`
   await mkdir(folder)
   const download = ['--variant=extract', '--architectures=amd64', `--include=libc6,systemd,${secondKernel}`, keep]

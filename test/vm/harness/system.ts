@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { canonicalJson, sha256 } from '../../../scripts/lib/bundle/canonical.ts'
-import { resolveRehearsalImageAptSources } from '../../../scripts/lib/rehearsal/machines/image.ts'
+import { resolveImageSources } from '../../../scripts/lib/rehearsal/machines/image.ts'
 import { execute } from './execute.ts'
 
 const cache = '/var/cache/quorate/vm'
@@ -46,7 +46,7 @@ export type SystemKind = 'plain' | 'storage'
 /** Returns the folder of the system, which must not be changed. The first call installs it, in a few minutes. */
 export async function debianSystem(kind: SystemKind): Promise<string> {
   const recipe = kind === 'storage' ? [...plainRecipe, ...storageRecipe] : plainRecipe
-  const { suite, sources } = await resolveRehearsalImageAptSources(13)
+  const { suite, sources } = await resolveImageSources(13)
   const system = join(cache, sha256(canonicalJson({ suite, recipe })).slice(0, 16))
   if (existsSync(system)) return system
   await mkdir(cache, { recursive: true })

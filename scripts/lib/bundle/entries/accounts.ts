@@ -1,6 +1,6 @@
 /** The users and API tokens in user.cfg, by their entry names: "user anna@pve" and "token anna@pve!ci". */
-import { parseSharedConfigFileEntries, type SharedConfigFileFormat } from './format.ts'
-import { mergeIntoSharedConfigFile } from './merge.ts'
+import { parseSharedEntries, type EntryFormat } from './format.ts'
+import { mergeIntoSharedFile } from './merge.ts'
 
 export function isAccountEntryName(name: string): boolean {
   return /^(?:user|token) /.test(name)
@@ -27,14 +27,14 @@ export function listRemovedAccountIds(before: string, after: string): readonly s
  * account with the same name would inherit them. Entries in `ours` stay, because the lab still asks for them.
  */
 export function removeReferencesToRemovedAccounts(
-  format: SharedConfigFileFormat,
+  format: EntryFormat,
   before: string,
   after: string,
   ours: ReadonlyMap<string, string>,
 ): string {
   const removed = new Set(listRemovedAccountIds(before, after))
   if (removed.size === 0) return after
-  const names = [...parseSharedConfigFileEntries(format, after).keys()]
+  const names = [...parseSharedEntries(format, after).keys()]
   const references = names.filter((name) => removed.has(findReferencedAccount(name) ?? '') && !ours.has(name))
-  return mergeIntoSharedConfigFile(format, after, new Set(references), new Map())
+  return mergeIntoSharedFile(format, after, new Set(references), new Map())
 }

@@ -1,6 +1,6 @@
 /** Parses files that quorate shares with other writers. Anything that is not understood is preserved byte for byte. */
 import type { FileContent } from '../../../../renderers/renderer.ts'
-import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../fill-placeholders.ts'
+import { fillPlaceholders, type SecretValueProvider } from '../fill-placeholders.ts'
 
 /** An entry's name, and its text as written in the file. */
 export type SharedEntry = readonly [name: string, text: string]
@@ -15,7 +15,7 @@ export interface EntryChunk {
   readonly entries: readonly SharedEntry[]
 }
 
-export interface SharedConfigFileFormat {
+export interface EntryFormat {
   /** Splits a text into chunks that concatenate to the same text again. The text has one character per byte. */
   split(text: string): readonly EntryChunk[]
   /** Serializes entries in the file's syntax. */
@@ -43,7 +43,7 @@ export interface SharedConfigFileFormat {
  * Returns all entries by name. If a name occurs twice, the later entry wins, as it does for the file's consumers, unless
  * the entries are cumulative.
  */
-export function parseSharedConfigFileEntries(format: SharedConfigFileFormat, text: string): EntryTexts {
+export function parseSharedEntries(format: EntryFormat, text: string): EntryTexts {
   const byName = new Map<string, string>()
   for (const [name, entry] of format.split(text).flatMap(({ entries }) => entries)) {
     const earlier = byName.get(name)
@@ -54,7 +54,7 @@ export function parseSharedConfigFileEntries(format: SharedConfigFileFormat, tex
 }
 
 /** Whether the entry is a group or a pool without a comment. */
-export function isEmptyParent(format: SharedConfigFileFormat, text: string): boolean {
+export function isEmptyParent(format: EntryFormat, text: string): boolean {
   return format.emptyParent?.(text) === text
 }
 
@@ -141,12 +141,8 @@ export function isSecretFieldValue(value: string | undefined): boolean {
 }
 
 /** Returns the entries with their real values, one character per byte. They must never be stored or shown. */
-export function fillEntrySecrets(
-  format: SharedConfigFileFormat,
-  content: FileContent,
-  secrets: SecretValueProvider,
-): EntryTexts {
-  const text = Buffer.from(fillSecretAndSerialPlaceholders(content, secrets, {})).toString('latin1')
+export function fillEntrySecrets(format: EntryFormat, content: FileContent, secrets: SecretValueProvider): EntryTexts {
+  const text = Buffer.from(fillPlaceholders(content, secrets, {})).toString('latin1')
   return new Map(format.split(text).flatMap(({ entries }) => entries))
 }
 

@@ -3,13 +3,13 @@ import { resolveNicAliases, restoreNicAliases } from '../../../../renderers/shar
 import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import {
   isEmptyParent,
-  parseSharedConfigFileEntries,
+  parseSharedEntries,
   isSecretFieldValue,
   normalizeScalar,
   parseListItems,
   pveSectionTypeFieldName,
   type SharedEntry,
-  type SharedConfigFileFormat,
+  type EntryFormat,
   type EntryChunk,
   type ValueLayout,
   type ListLayout,
@@ -19,26 +19,26 @@ import {
 /**
  * The deployed versions of each entry, by name. There can be several, because nodes may have recorded different ones.
  */
-export type DeployedConfigEntryVersions = ReadonlyMap<string, readonly string[]>
+export type DeployedEntryVersions = ReadonlyMap<string, readonly string[]>
 
 /**
  * Merges quorate's entries (`ours`) into the text, and removes the entries that are in `names` but not in `ours`.
  * `previous` says which settings of those entries quorate managed before. Everything else is preserved byte for byte. A
  * managed setting is also left alone if only its spelling differs. The text has one character per byte.
  */
-export function mergeIntoSharedConfigFile(
-  format: SharedConfigFileFormat,
+export function mergeIntoSharedFile(
+  format: EntryFormat,
   text: string,
   names: ReadonlySet<string>,
   ours: EntryTexts,
-  previous: DeployedConfigEntryVersions = new Map(),
+  previous: DeployedEntryVersions = new Map(),
 ): string {
   const existing = format.split(text)
   const isRemoved = (name: string) => names.has(name) && !ours.has(name)
   // A removed group or pool stays for its other members, which can be on any of its lines.
   const keptChunks = existing.filter(({ entries }) => !entries.every(([name]) => isRemoved(name)))
   const staying = new Set(keptChunks.flatMap(({ entries }) => entries.map(([name]) => name)))
-  const combined = format.combine && parseSharedConfigFileEntries(format, text)
+  const combined = format.combine && parseSharedEntries(format, text)
   const placed = new Set<string>()
   const mergeExisting = ([name, current]: SharedEntry): readonly SharedEntry[] => {
     if (!ours.has(name) && !names.has(name)) return [[name, current]]
@@ -67,7 +67,7 @@ export function mergeIntoSharedConfigFile(
 }
 
 function insertNewEntries(
-  format: SharedConfigFileFormat,
+  format: EntryFormat,
   chunks: readonly EntryChunk[],
   newEntries: readonly SharedEntry[],
 ): string {
@@ -90,7 +90,7 @@ function insertNewEntries(
  * keys, options and list items are kept. Returns undefined if the entry is removed.
  */
 export function threeWayMergeConfigEntry(
-  format: SharedConfigFileFormat,
+  format: EntryFormat,
   current: string,
   previous: readonly string[],
   wanted: string | undefined,
@@ -189,13 +189,13 @@ function findStoredName(layout: ListLayout, stored: ReadonlyMap<string, unknown>
  * other members, or a line that stays for other options. Merging `ours` into those overwrites nothing, so it does not
  * matter whether the lab ever had them.
  */
-export function listLeftoverEntryNames(format: SharedConfigFileFormat, text: string, ours: EntryTexts): string[] {
+export function listLeftoverEntryNames(format: EntryFormat, text: string, ours: EntryTexts): string[] {
   if (ours.size === 0) return []
   const names = new Set(ours.keys())
   const deployed = new Map([...ours].map(([name, entry]) => [name, [entry]]))
-  const merged = mergeIntoSharedConfigFile(format, text, names, ours)
-  const removed = mergeIntoSharedConfigFile(format, merged, names, new Map(), deployed)
-  const [before, after] = [parseSharedConfigFileEntries(format, text), parseSharedConfigFileEntries(format, removed)]
+  const merged = mergeIntoSharedFile(format, text, names, ours)
+  const removed = mergeIntoSharedFile(format, merged, names, new Map(), deployed)
+  const [before, after] = [parseSharedEntries(format, text), parseSharedEntries(format, removed)]
   return [...names].filter((name) => {
     const [actual, left] = [before.get(name), after.get(name)]
     return actual !== undefined && left !== undefined && format.normalize(actual) === format.normalize(left)
@@ -203,19 +203,14 @@ export function listLeftoverEntryNames(format: SharedConfigFileFormat, text: str
 }
 
 /** Reverts the change from `before` to `after` in `text`. Later changes by other writers to other entries are kept. */
-export function revertSharedConfigFileChange(
-  format: SharedConfigFileFormat,
-  text: string,
-  before: string,
-  after: string,
-): string {
+export function revertSharedFile(format: EntryFormat, text: string, before: string, after: string): string {
   if (text === after) return before
-  const old = parseSharedConfigFileEntries(format, resolveNicAliases(before))
-  const written = parseSharedConfigFileEntries(format, resolveNicAliases(after))
+  const old = parseSharedEntries(format, resolveNicAliases(before))
+  const written = parseSharedEntries(format, resolveNicAliases(after))
   const changed = new Set([...old.keys(), ...written.keys()].filter((name) => old.get(name) !== written.get(name)))
   const restored = new Map([...old].filter(([name]) => changed.has(name)))
   const deployed = new Map([...written].map(([name, entry]) => [name, [entry]]))
-  const reverted = mergeIntoSharedConfigFile(format, resolveNicAliases(text), changed, restored, deployed)
+  const reverted = mergeIntoSharedFile(format, resolveNicAliases(text), changed, restored, deployed)
   return restoreNicAliases(reverted, before)
 }
 
@@ -224,7 +219,7 @@ export function revertSharedConfigFileChange(
  * equals any value.
  */
 export function haveSameManagedFields(
-  format: SharedConfigFileFormat,
+  format: EntryFormat,
   one: string,
   other: string,
   ours: readonly string[],
@@ -248,7 +243,7 @@ export function isSameFieldValue(layout: ValueLayout, ours: string, a?: string, 
 }
 
 /** Whether the entry has only defaults, which overwrite nothing. */
-export function isFallbackEntry(format: SharedConfigFileFormat, text: string): boolean {
+export function isFallbackEntry(format: EntryFormat, text: string): boolean {
   const fields = [...format.fields(text)]
   const isFallback = (layout: ValueLayout, value: string) => layout.kind === 'list' && value === layout.fallback?.value
   return fields.length > 0 && fields.every(([key, value]) => isFallback(format.layout(key), value))

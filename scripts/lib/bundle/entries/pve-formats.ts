@@ -13,12 +13,12 @@ import {
   scalarLayout,
   splitLinesKeepEnds,
   pveSectionTypeFieldName,
-  type SharedConfigFileFormat,
+  type EntryFormat,
   type EntryChunk,
   type ValueLayout,
 } from './format.ts'
 
-export function selectSharedConfigFileFormat(own: EntryOwnership): SharedConfigFileFormat {
+export function selectEntryFormat(own: EntryOwnership): EntryFormat {
   if (own.by === 'records') return createPveUserCfgFormat(own.kinds)
   if (own.by === 'tokens') return pveTokenCfgFormat
   return own.by === 'sections' ? pveSectionConfigFormat : pveKeyValueConfigFormat
@@ -45,7 +45,7 @@ const sectionLayouts = new Map<string, ValueLayout>([
  * retention that it will get back, and stays paused when it is edited. So a pause is neither drift nor a change of the
  * lab.
  */
-export const pveSectionConfigFormat: SharedConfigFileFormat = {
+export const pveSectionConfigFormat: EntryFormat = {
   split: (text) =>
     splitPveSectionConfig(text).map(({ raw, section }) => ({
       raw,
@@ -114,7 +114,7 @@ const keyValueLayouts = new Map<string, ValueLayout>([
  * The "key: value" format of datacenter.cfg and guest configurations. Everything from the first "[snapshot]" section on
  * is left to Proxmox VE.
  */
-export const pveKeyValueConfigFormat: SharedConfigFileFormat = {
+export const pveKeyValueConfigFormat: EntryFormat = {
   split(text) {
     const lines = splitLinesKeepEnds(text)
     const end = lines.findIndex((line) => /^[ \t]*\[/.test(line))
@@ -145,7 +145,7 @@ function parseLine(raw: string): EntryChunk {
 const tokenLine = /^(\S+) ([^\n]+)\n?$/
 
 /** The format of priv/token.cfg: one "USER@REALM!ID VALUE" per line (pve-access-control 9.1.1, TokenConfig.pm). */
-export const pveTokenCfgFormat: SharedConfigFileFormat = {
+export const pveTokenCfgFormat: EntryFormat = {
   split: (text) =>
     splitLinesKeepEnds(text).map((raw) => {
       const [, id, value] = tokenLine.exec(raw) ?? []

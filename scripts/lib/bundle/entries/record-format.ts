@@ -12,7 +12,7 @@ import {
   combineUserRecords,
 } from '../../../../renderers/shared/formats/pve-user-records.ts'
 import { splitPveListValue } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
-import { scalarLayout, splitLinesKeepEnds, type SharedEntry, type SharedConfigFileFormat } from './format.ts'
+import { scalarLayout, splitLinesKeepEnds, type SharedEntry, type EntryFormat } from './format.ts'
 
 type Kinds = Readonly<Record<string, RecordLayout>>
 type Fields = readonly string[]
@@ -28,7 +28,7 @@ const defaults: ReadonlyMap<string, string> = new Map([
 ])
 
 /** `kinds` is in the order that the file requires: a record comes before the records that refer to it. */
-export function createPveUserCfgFormat(kinds: Kinds): SharedConfigFileFormat {
+export function createPveUserCfgFormat(kinds: Kinds): EntryFormat {
   const order = Object.keys(kinds)
   const rank = (name: string) => order.indexOf(name.split(' ')[0] ?? '')
   return {

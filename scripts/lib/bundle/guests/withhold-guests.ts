@@ -1,9 +1,9 @@
 /** Takes guests out of the cluster-wide files that refer to them: backup jobs, HA, pools and permissions. Pure. */
 import { parsePveSections } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
-import { createRenderedFileContentStore } from '../content-store.ts'
+import { createContentStore } from '../content-store.ts'
 import type { SharedEntry } from '../entries/format.ts'
-import { pveSectionConfigFormat, selectSharedConfigFileFormat } from '../entries/pve-formats.ts'
-import type { LabRendering, ManagedFileMetadata, ServicePartManifest } from '../rendering.ts'
+import { pveSectionConfigFormat, selectEntryFormat } from '../entries/pve-formats.ts'
+import type { LabRendering, FileManifest, PartManifest } from '../rendering.ts'
 import { unique, mapValues } from '../../../../renderers/shared/collections.ts'
 
 /** Returns the entry's text without the guests, or null if nothing of it remains. */
@@ -75,16 +75,16 @@ function editEntries(
   paths: readonly string[],
   edit: (path: string, entries: readonly SharedEntry[]) => readonly SharedEntry[] | null,
 ): LabRendering {
-  const store = createRenderedFileContentStore({})
-  const filterFile = (part: ServicePartManifest, file: ManagedFileMetadata): readonly ManagedFileMetadata[] => {
+  const store = createContentStore({})
+  const filterFile = (part: PartManifest, file: FileManifest): readonly FileManifest[] => {
     if (file.own === undefined || !paths.includes(file.path)) return [file]
     const entries = edit(file.path, Object.entries(file.entries ?? {}))
     if (entries === null) return [file]
     if (entries.length === 0) return []
-    const text = [selectSharedConfigFileFormat(file.own).print(entries)]
+    const text = [selectEntryFormat(file.own).print(entries)]
     return store.add({ ...part, files: [{ ...file, text }] }).files
   }
-  const filterPart = (part: ServicePartManifest): readonly ServicePartManifest[] => {
+  const filterPart = (part: PartManifest): readonly PartManifest[] => {
     const files = part.files.flatMap((file) => filterFile(part, file))
     return files.length === 0 && part.files.length > 0 ? [] : [{ ...part, files }]
   }

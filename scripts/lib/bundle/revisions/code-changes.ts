@@ -32,10 +32,7 @@ export function isCodeOrBuildFilePath(path: string): boolean {
  * Lists the code and trust files that differ between a commit and the working tree. The paths are sorted and relative
  * to the repository root.
  */
-export async function listChangedSecuritySensitiveFiles(
-  labFolder: string,
-  commit: string | null,
-): Promise<readonly string[]> {
+export async function listSensitiveChanges(labFolder: string, commit: string | null): Promise<readonly string[]> {
   const git = await openGitRepository(findRepoRoot(resolve(labFolder)))
   if (git === null || commit === null) return []
   return (await git.changedAnywhere(commit))

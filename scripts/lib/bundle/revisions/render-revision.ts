@@ -6,7 +6,7 @@ import { nullForFailure } from '../../failure.ts'
 import { emptyLabDesiredState } from '../render.ts'
 import type { LabRendering } from '../rendering.ts'
 import { openGitRepository, type GitRepository } from './git.ts'
-import { renderWorktreeWithItsQuorateVersion } from './render-with-own-version.ts'
+import { renderWithOwnVersion } from './render-with-own-version.ts'
 
 export interface RevisionRenderRequest {
   /** The absolute path of the repository that contains the lab. */
@@ -68,7 +68,7 @@ export async function renderLabAtGitRevision(request: RevisionRenderRequest): Pr
     const lab = join(root, request.labPath)
     if (!existsSync(lab)) return emptyResult(request, commit, `${commit.slice(0, 7)} has no ${request.labPath}/`)
     if (unchanged) return { rendering: await request.render(lab), commit, note: null }
-    const rendering = await renderWorktreeWithItsQuorateVersion({ ...request, root, lab, commit })
+    const rendering = await renderWithOwnVersion({ ...request, root, lab, commit })
     if (rendering === null) return emptyResult(request, commit, `${commit.slice(0, 7)} does not depend on quorate`)
     return { rendering, commit, note: null }
   } finally {

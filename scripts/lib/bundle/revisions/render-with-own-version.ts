@@ -36,9 +36,7 @@ const useOtherBase = 'specify another base with --base REV'
  * Returns null if the worktree is not quorate itself and does not depend on it. Throws a FailureError (exit 1) if
  * rendering fails.
  */
-export async function renderWorktreeWithItsQuorateVersion(
-  request: WorktreeRenderRequest,
-): Promise<LabRendering | null> {
+export async function renderWithOwnVersion(request: WorktreeRenderRequest): Promise<LabRendering | null> {
   const tool = await findLauncher(request.root)
   if (tool === null) return null
   await provideNodeModules(request)

@@ -1,8 +1,8 @@
 /** The findings that belong in guest-defaults.yaml, although they come from the guests. */
 import type { Finding, LabPath } from '../../../../renderers/renderer.ts'
-import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
+import { findClosestName } from '../../../../renderers/shared/did-you-mean.ts'
 import { networksFile } from '../../../../renderers/shared/model/lab.ts'
-import { formatUntrustedValueForMessage as show } from '../display-value.ts'
+import { showValue } from '../display-value.ts'
 import type { ParsedLabFiles } from '../parse-lab-files.ts'
 import { formatYaml } from '../yaml/format-yaml.ts'
 import { asMap } from '../../../../renderers/shared/collections.ts'
@@ -38,10 +38,10 @@ export function findUnusedDefaults({ byPath, definitions }: ParsedLabFiles): rea
   const warnIfUnknown = (path: LabPath['path'], known: ReadonlySet<string>, message: string, advice: string) => {
     const name = String(path.at(-1))
     if (known.has(name)) return
-    const similar = closestNameByEditDistance(name, [...known])
+    const similar = findClosestName(name, [...known])
     const help = similar === null ? `${advice}, or remove these defaults` : `did you mean "${similar}"?`
     const at = { file: guestDefaultsFile, path }
-    findings.push(keyWarningFinding('defaults-unused', at, `${message} ${show(name)}`, help))
+    findings.push(keyWarningFinding('defaults-unused', at, `${message} ${showValue(name)}`, help))
   }
   for (const tag of byTag.keys())
     warnIfUnknown(['tags', tag], tags, 'no guest has the tag', `add  tags: ${formatYaml([tag]).trim()}  to a guest`)

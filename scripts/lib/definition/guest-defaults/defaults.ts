@@ -6,7 +6,7 @@ import { errorFinding, collectFindings } from '../../../../renderers/shared/mode
 import { isRecord, asMap, unique, filterValues, mapValues } from '../../../../renderers/shared/collections.ts'
 import type { SchemaValidator } from '../schema/schema-validator.ts'
 import { findKeySpelling, normalizePathKey } from '../../../../renderers/shared/formats/normalize-path.ts'
-import { hostOrServiceNameFromYamlPath } from '../file-kind.ts'
+import { nameFromYamlPath } from '../file-kind.ts'
 import { valueAtPath } from '../value-at-path.ts'
 import type { YamlPath } from '../yaml/format-yaml.ts'
 import type { TypedTextContext } from '../yaml/review-typed-text.ts'
@@ -184,7 +184,7 @@ function reportDisagreement(
   if (first === undefined || !isTagLayer(first)) return
   const other = rest.find((layer) => isTagLayer(layer) && !isDeepStrictEqual(select(layer), select(first)))
   if (other === undefined) return
-  const message = `${hostOrServiceNameFromYamlPath(file)} has the tags "${first.at.path[1]}" and "${other.at.path[1]}", whose defaults disagree about "${path.join('.')}"`
+  const message = `${nameFromYamlPath(file)} has the tags "${first.at.path[1]}" and "${other.at.path[1]}", whose defaults disagree about "${path.join('.')}"`
   findings.push(errorFinding('defaults-disagree', other.at, message, `set it in ${file}, or for only one of the tags`))
 }
 

@@ -4,7 +4,7 @@ import type { IpRange } from '../../../../renderers/shared/network/subnet.ts'
 import { collectFindings, type Reporter } from '../../../../renderers/shared/model/findings.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 
-export interface PartiallyResolvedLab {
+export interface LabDraft {
   /** The lab without the items that could not be resolved. */
   readonly lab: Lab
   /** All addresses of all hosts in `lab`. */

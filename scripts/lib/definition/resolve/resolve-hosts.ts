@@ -1,5 +1,5 @@
 /** Resolves the files in nodes/ and guests/ into hosts. */
-import { formatUntrustedValueForMessage as show } from '../display-value.ts'
+import { showValue } from '../display-value.ts'
 import {
   hostLabPath,
   type Host,
@@ -10,19 +10,13 @@ import {
 } from '../../../../renderers/shared/model/lab.ts'
 import { builtinHostGroups, type Finding } from '../../../../renderers/renderer.ts'
 import { errorFinding, type Reporter } from '../../../../renderers/shared/model/findings.ts'
-import {
-  hostOrServiceNameFromYamlPath,
-  hasNoErrors,
-  definesHost,
-  errorFreeEntries,
-  type DefinitionFile,
-} from '../file-kind.ts'
-import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.ts'
+import { nameFromYamlPath, hasNoErrors, definesHost, errorFreeEntries, type DefinitionFile } from '../file-kind.ts'
+import { formatDidYouMean } from '../../../../renderers/shared/did-you-mean.ts'
 import { sortKeysDeep } from '../sort-keys.ts'
 import type { RawNode, RawGuest, RawNodeAttachment, RawGuestAttachment, RawLab } from '../schema/raw-types.ts'
 import {
   asMap,
-  compareStringsByCodeUnit,
+  compareStrings,
   isRecord,
   sortedEntries,
   omitUndefined,
@@ -74,7 +68,7 @@ export function resolveHosts(
   const unresolved = new Set<string>()
   const resolved: ResolvedHost[] = []
   for (const file of files.filter(({ kind }) => definesHost(kind))) {
-    const name = hostOrServiceNameFromYamlPath(file.path)
+    const name = nameFromYamlPath(file.path)
     const kind = file.kind.defines as Host['kind']
     const raw = salvageHost(file, resolved.length)
     const context: HostInProgress = { name, kind, defaults, networks: networks.networks, addresses: [], gateways: [] }
@@ -87,7 +81,7 @@ export function resolveHosts(
     if (host === null || own.length > 0) unresolved.add(name)
     else resolved.push({ host, addresses: context.addresses, gateways: context.gateways })
   }
-  const sorted = resolved.toSorted((a, b) => compareStringsByCodeUnit(a.host.name, b.host.name))
+  const sorted = resolved.toSorted((a, b) => compareStrings(a.host.name, b.host.name))
   const nodes = new Set(sorted.filter(({ host }) => host.kind === 'node').map(({ host }) => host.name))
   const hasNodeName = ({ host }: ResolvedHost) => host.kind === 'guest' && nodes.has(host.name)
   for (const { host } of sorted.filter(hasNodeName)) {
@@ -119,7 +113,7 @@ function checkHostName(report: Reporter, name: string): void {
   const legal = (name.toLowerCase().match(/[a-z0-9]+/g) ?? []).join('-')
   const example = /^\d*$/.test(legal) ? '' : `, for example ${legal}.yaml`
   const help = `rename the file, using at most 63 lower-case letters, digits and hyphens (not only digits)${example}`
-  report.error('host-name', `${show(name)} is not a valid host name`, help)
+  report.error('host-name', `${showValue(name)} is not a valid host name`, help)
 }
 /** Unknown networks are reported even if the host has other errors. */
 function checkNetworkNames(report: Reporter, addresses: unknown, { networks, unresolved }: ResolvedNetworks): void {
@@ -127,8 +121,8 @@ function checkNetworkNames(report: Reporter, addresses: unknown, { networks, unr
   if (unresolved === null || !isRecord(addresses) || Object.values(addresses).includes(null)) return
   for (const name of Object.keys(addresses).toSorted()) {
     if (Object.hasOwn(networks, name) || unresolved.has(name) || !/^[a-z][a-z0-9_-]*$/.test(name)) continue
-    const help = formatDidYouMeanHelp(name, Object.keys(networks), 'network in networks.yaml')
-    report.at('addresses', name).keyError('unknown-network', `there is no network ${show(name)}`, help)
+    const help = formatDidYouMean(name, Object.keys(networks), 'network in networks.yaml')
+    report.at('addresses', name).keyError('unknown-network', `there is no network ${showValue(name)}`, help)
   }
 }
 /** The host's addresses in a network that could not be resolved are omitted. */

@@ -2,11 +2,11 @@
 import type { Lab, ManagementAccess } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding, Renderer } from '../../../../renderers/renderer.ts'
 import { parseIpAddress, parseIpRange } from '../../../../renderers/shared/network/subnet.ts'
-import { hostOrServiceNameFromYamlPath, hasNoErrors, errorFreeEntries, type DefinitionFile } from '../file-kind.ts'
+import { nameFromYamlPath, hasNoErrors, errorFreeEntries, type DefinitionFile } from '../file-kind.ts'
 import { sortKeysDeep } from '../sort-keys.ts'
 import { omitUndefined, filterValues, asMap } from '../../../../renderers/shared/collections.ts'
 import type { RawLab } from '../schema/raw-types.ts'
-import type { PartiallyResolvedLab } from './draft.ts'
+import type { LabDraft } from './draft.ts'
 import { resolveHosts } from './resolve-hosts.ts'
 import { resolveNetworks } from './resolve-networks.ts'
 
@@ -15,7 +15,7 @@ export function resolveLabFilesToDraft(
   files: readonly DefinitionFile[],
   texts: Pick<Lab, 'files' | 'asFound'>,
   renderers: readonly Renderer[],
-): { readonly draft: PartiallyResolvedLab; readonly findings: readonly Finding[] } {
+): { readonly draft: LabDraft; readonly findings: readonly Finding[] } {
   const settings = readLabSettings(files)
   const networks = resolveNetworks(files, renderers)
   const hosts = resolveHosts(files, settings, networks)
@@ -33,8 +33,8 @@ export function resolveLabFilesToDraft(
   }
   const strings = files.flatMap(({ value }) => collectStrings(value))
   const invalid = files.filter((file) => !hasNoErrors(file))
-  const unresolvedHosts = files.filter(({ path }) => hosts.unresolved.has(hostOrServiceNameFromYamlPath(path)))
-  const draft: PartiallyResolvedLab = {
+  const unresolvedHosts = files.filter(({ path }) => hosts.unresolved.has(nameFromYamlPath(path)))
+  const draft: LabDraft = {
     lab,
     addresses: hosts.valid.flatMap(({ addresses }) => addresses),
     gateways: hosts.valid.flatMap(({ gateways }) => gateways),

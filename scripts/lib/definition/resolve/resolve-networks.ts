@@ -8,7 +8,7 @@ import {
   type ParsedIpAddress,
 } from '../../../../renderers/shared/network/subnet.ts'
 import { errorFinding, type Reporter } from '../../../../renderers/shared/model/findings.ts'
-import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
+import { findClosestName } from '../../../../renderers/shared/did-you-mean.ts'
 import { errorFreeEntries, type DefinitionFile } from '../file-kind.ts'
 import { sortedEntries, mapValues, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 import type { RawNetwork } from '../schema/raw-types.ts'
@@ -49,7 +49,7 @@ export function resolveNetworks(files: readonly DefinitionFile[], renderers: rea
 /** A network's carrier must be a physical port or a service that the lab runs. */
 function unknownCarrierError({ name, carrier }: Network, services: string[], renderers: readonly Renderer[]): Finding {
   const capable = renderers.filter(({ carrying }) => carrying !== undefined).map(({ service }) => service)
-  const suggestion = closestNameByEditDistance(carrier, ['physical', ...services, ...capable])
+  const suggestion = findClosestName(carrier, ['physical', ...services, ...capable])
   // An interface that quorate does not set up itself counts as a physical port.
   const manualHelp =
     'for a VPN that you set up yourself, write "carrier: physical" and set "port:" on each node to the VPN interface (port: wg0)'

@@ -18,15 +18,15 @@ import {
   findContainingSubnet,
   ipFamily,
 } from '../../../../renderers/shared/network/subnet.ts'
-import type { PartiallyResolvedLab, LocatedAddress, LocatedGateway } from '../resolve/draft.ts'
+import type { LabDraft, LocatedAddress, LocatedGateway } from '../resolve/draft.ts'
 import type { Reporter } from '../../../../renderers/shared/model/findings.ts'
 import { getOrCompute } from '../../../../renderers/shared/collections.ts'
 
 /** Checks each address against its network's subnets and the reserved addresses of its family. */
-export function checkHostAddresses(report: Reporter, draft: PartiallyResolvedLab): void {
+export function checkHostAddresses(report: Reporter, draft: LabDraft): void {
   for (const located of draft.addresses) checkAddress(report.about(located.at), draft, located)
 }
-function checkAddress(report: Reporter, draft: PartiallyResolvedLab, located: LocatedAddress): void {
+function checkAddress(report: Reporter, draft: LabDraft, located: LocatedAddress): void {
   const { address } = located
   const { ip, prefix, family } = address
   const network = draft.lab.networks[located.network]!
@@ -56,7 +56,7 @@ function checkAddress(report: Reporter, draft: PartiallyResolvedLab, located: Lo
 }
 
 /** Checks that no address is used twice among hosts, virtual routers and other virtual IPs. */
-export function checkUniqueIpAddresses(report: Reporter, draft: PartiallyResolvedLab): void {
+export function checkUniqueIpAddresses(report: Reporter, draft: LabDraft): void {
   const owners = new Map<string, string>()
   const claim = (ip: string, owner: string, network: string, at: LabPath, address?: InterfaceAddress) => {
     if (!owners.has(ip)) return void owners.set(ip, owner)
@@ -73,7 +73,7 @@ export function checkUniqueIpAddresses(report: Reporter, draft: PartiallyResolve
 }
 
 /** A virtual IP must be in a subnet of its network. */
-export function checkVirtualIpsInsideSubnets(report: Reporter, draft: PartiallyResolvedLab): void {
+export function checkVirtualIpsInsideSubnets(report: Reporter, draft: LabDraft): void {
   for (const { name, network, ip, at } of draft.routers) {
     const { subnets } = draft.lab.networks[network]!
     if (subnets.length === 0) {
@@ -88,7 +88,7 @@ export function checkVirtualIpsInsideSubnets(report: Reporter, draft: PartiallyR
   }
 }
 /** Returns help text that suggests an unused address in one of the subnets, in the family of `ip`. */
-function suggestFreeIp(draft: PartiallyResolvedLab, network: string, subnets: readonly string[], ip: string): string {
+function suggestFreeIp(draft: LabDraft, network: string, subnets: readonly string[], ip: string): string {
   const family = ipFamily(ip)
   const subnet = subnets.find((candidate) => ipFamily(candidate) === family)
   if (subnet === undefined) return `add an IPv${family} subnet to the network in networks.yaml, or remove the address`
@@ -103,7 +103,7 @@ function suggestFreeIp(draft: PartiallyResolvedLab, network: string, subnets: re
   return `use a free address, for example ${free}${isNetworkSubnet ? ` (quorate next address ${network})` : ''}`
 }
 /** Cached per subnet, because thousands of errors may need the same suggestion. */
-const freeAddressCache = new WeakMap<PartiallyResolvedLab, Map<string, string | null>>()
+const freeAddressCache = new WeakMap<LabDraft, Map<string, string | null>>()
 
 /**
  * Link-local addresses are reachable on every link, regardless of its subnets (RFC 4291). Hosting providers use fe80::1
@@ -111,7 +111,7 @@ const freeAddressCache = new WeakMap<PartiallyResolvedLab, Map<string, string | 
  */
 const linkLocal = 'fe80::/10'
 /** A second default route would make outbound routing unpredictable. */
-export function checkDefaultGateways(report: Reporter, { lab, gateways }: PartiallyResolvedLab): void {
+export function checkDefaultGateways(report: Reporter, { lab, gateways }: LabDraft): void {
   const firstGateways = new Map<string, LocatedGateway>()
   for (const gateway of gateways) {
     const { host, network, ip, family, at } = gateway
@@ -149,7 +149,7 @@ function checkReachable(report: Reporter, gateway: LocatedGateway, addresses: re
 }
 
 /** A network's gateway must be in one of its subnets, and be its only default gateway of that address family. */
-export function checkNetworkGateways(report: Reporter, { lab }: PartiallyResolvedLab): void {
+export function checkNetworkGateways(report: Reporter, { lab }: LabDraft): void {
   for (const { name, gateway = [], router, subnets } of Object.values(lab.networks)) {
     const here = report.about(networkLabPath(name, 'gateway'))
     for (const [index, ip] of gateway.entries()) {
@@ -169,7 +169,7 @@ export function checkNetworkGateways(report: Reporter, { lab }: PartiallyResolve
  * An external DHCP server can only exist in a physical network. A node that uses DHCP in a network cannot have a second
  * address there. See transition.ts of the interfaces renderer.
  */
-export function checkNodeDhcp(report: Reporter, { lab }: PartiallyResolvedLab): void {
+export function checkNodeDhcp(report: Reporter, { lab }: LabDraft): void {
   for (const node of listNodes(lab)) {
     for (const { network, addresses, byDhcp } of Object.values(node.addresses)) {
       if (byDhcp === undefined) continue
@@ -184,7 +184,7 @@ export function checkNodeDhcp(report: Reporter, { lab }: PartiallyResolvedLab): 
     }
   }
 }
-export function checkGuestDhcp(report: Reporter, { lab }: PartiallyResolvedLab): void {
+export function checkGuestDhcp(report: Reporter, { lab }: LabDraft): void {
   for (const host of Object.values(lab.hosts)) {
     for (const { network, addresses, gateways, byDhcp } of Object.values(host.addresses)) {
       if (host.kind !== 'guest' || byDhcp === undefined) continue
@@ -199,7 +199,7 @@ export function checkGuestDhcp(report: Reporter, { lab }: PartiallyResolvedLab):
     }
   }
 }
-export function checkUniqueMacs(report: Reporter, { lab }: PartiallyResolvedLab): void {
+export function checkUniqueMacs(report: Reporter, { lab }: LabDraft): void {
   const owners = new Map<string, string>()
   for (const host of Object.values(lab.hosts)) {
     for (const { network, mac } of Object.values(host.addresses)) {

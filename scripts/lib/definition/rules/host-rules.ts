@@ -1,8 +1,8 @@
 /** Checks what identifies hosts, and whether the nodes can run their guests. */
-import { formatUntrustedValueForMessage as show } from '../display-value.ts'
+import { showValue } from '../display-value.ts'
 import { hostLabPath, builtinHostGroups, listNodes, type Host } from '../../../../renderers/shared/model/lab.ts'
-import { isUnresolvedNetwork, type PartiallyResolvedLab } from '../resolve/draft.ts'
-import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.ts'
+import { isUnresolvedNetwork, type LabDraft } from '../resolve/draft.ts'
+import { formatDidYouMean } from '../../../../renderers/shared/did-you-mean.ts'
 import {
   findUntaggedNetwork,
   findUplinkNetwork,
@@ -12,14 +12,14 @@ import { formatMebibytes } from '../resolve/mebibytes.ts'
 import type { Reporter } from '../../../../renderers/shared/model/findings.ts'
 import { getOrCompute, groupByKey, sumBy } from '../../../../renderers/shared/collections.ts'
 
-export function checkLabHasNodes(report: Reporter, { lab, unresolved }: PartiallyResolvedLab): void {
+export function checkLabHasNodes(report: Reporter, { lab, unresolved }: LabDraft): void {
   // An unresolved host may be a node.
   if (unresolved.hosts.size > 0 || listNodes(lab).length > 0) return
   report.error('no-nodes', 'the lab has no nodes', 'add a file for each server: nodes/NAME.yaml')
 }
 
 /** Node IDs and VMIDs must be unique. */
-export function checkUniqueHostIds(report: Reporter, { lab }: PartiallyResolvedLab): void {
+export function checkUniqueHostIds(report: Reporter, { lab }: LabDraft): void {
   const hosts = Object.values(lab.hosts)
   checkUniqueIds(report, hosts, 'id')
   checkUniqueIds(report, hosts, 'vmid')
@@ -40,7 +40,7 @@ function checkUniqueIds(report: Reporter, hosts: readonly Host[], key: 'id' | 'v
 }
 
 /** A tag must not equal a host name or a built-in group, because lists of hosts and groups would be ambiguous. */
-export function checkHostTagNameConflicts(report: Reporter, { lab, unresolved }: PartiallyResolvedLab): void {
+export function checkHostTagNameConflicts(report: Reporter, { lab, unresolved }: LabDraft): void {
   for (const host of Object.values(lab.hosts)) {
     for (const tag of host.tags) {
       const isGroup = (builtinHostGroups as readonly string[]).includes(tag)
@@ -54,7 +54,7 @@ export function checkHostTagNameConflicts(report: Reporter, { lab, unresolved }:
 }
 
 /** The guest's node must exist and have a bridge for each of the guest's networks. */
-export function checkGuestNodes(report: Reporter, draft: PartiallyResolvedLab): void {
+export function checkGuestNodes(report: Reporter, draft: LabDraft): void {
   const nodes = listNodes(draft.lab)
   for (const host of Object.values(draft.lab.hosts)) {
     if (host.guest === null) continue
@@ -62,13 +62,13 @@ export function checkGuestNodes(report: Reporter, draft: PartiallyResolvedLab): 
     const home = nodes.find(({ name }) => name === node)
     if (home !== undefined || draft.unresolved.hosts.has(node)) checkGuestNics(report, draft, host, home)
     else {
-      const help = formatDidYouMeanHelp(node, [...nodes.map(({ name }) => name), ...draft.unresolved.hosts], 'node')
-      report.about(hostLabPath(host, 'node')).error('unknown-node', `there is no node ${show(node)}`, help)
+      const help = formatDidYouMean(node, [...nodes.map(({ name }) => name), ...draft.unresolved.hosts], 'node')
+      report.about(hostLabPath(host, 'node')).error('unknown-node', `there is no node ${showValue(node)}`, help)
     }
   }
 }
 
-function checkGuestNics(report: Reporter, { lab, unresolved }: PartiallyResolvedLab, guest: Host, home?: Host): void {
+function checkGuestNics(report: Reporter, { lab, unresolved }: LabDraft, guest: Host, home?: Host): void {
   for (const [name, attachment] of Object.entries(guest.addresses)) {
     const at = hostLabPath(guest, 'addresses', name)
     if (home !== undefined && findUplinkNetwork(lab, home, name) === null && !isUnresolvedNetwork(unresolved, name)) {
@@ -84,7 +84,7 @@ function checkGuestNics(report: Reporter, { lab, unresolved }: PartiallyResolved
   }
 }
 
-export function checkMemoryOvercommit(report: Reporter, { lab }: PartiallyResolvedLab): void {
+export function checkMemoryOvercommit(report: Reporter, { lab }: LabDraft): void {
   const guestsByNode = groupByKey(Object.values(lab.hosts), ({ guest }) => guest?.node)
   for (const node of listNodes(lab)) {
     const needed = sumBy(guestsByNode.get(node.name) ?? [], ({ memoryMiB = 0 }) => memoryMiB)

@@ -1,5 +1,5 @@
 /** Checks the networks, including VLANs, and the conflicts between them. */
-import { formatUntrustedValueForMessage as show } from '../display-value.ts'
+import { showValue } from '../display-value.ts'
 import {
   networkLabPath,
   listNodes,
@@ -15,10 +15,10 @@ import {
   ipFamily,
   type IpRange,
 } from '../../../../renderers/shared/network/subnet.ts'
-import { isUnresolvedNetwork, type PartiallyResolvedLab } from '../resolve/draft.ts'
+import { isUnresolvedNetwork, type LabDraft } from '../resolve/draft.ts'
 import { findUntaggedNetwork, nodeBridgeName } from '../../../../renderers/shared/network/attachments.ts'
 import { findNodeMtu } from '../../../../renderers/shared/network/node-links.ts'
-import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.ts'
+import { formatDidYouMean } from '../../../../renderers/shared/did-you-mean.ts'
 import type { Reporter } from '../../../../renderers/shared/model/findings.ts'
 import { filterValues, getOwn, getOrCompute } from '../../../../renderers/shared/collections.ts'
 
@@ -26,7 +26,7 @@ import { filterValues, getOwn, getOrCompute } from '../../../../renderers/shared
  * The management network must be physical. If it were one of the lab's own VPNs, an error in that VPN would cut the
  * connection needed to fix it.
  */
-export function checkManagementNetwork(report: Reporter, { lab, unresolved }: PartiallyResolvedLab): void {
+export function checkManagementNetwork(report: Reporter, { lab, unresolved }: LabDraft): void {
   const name = lab.management.network
   // An empty name means that lab.yaml has an error that is already reported.
   if (name === '' || isUnresolvedNetwork(unresolved, name)) return
@@ -34,8 +34,8 @@ export function checkManagementNetwork(report: Reporter, { lab, unresolved }: Pa
   const physical = Object.keys(filterValues(lab.networks, ({ carrier }) => carrier === 'physical'))
   const network = getOwn(lab.networks, name)
   if (network === undefined) {
-    const help = formatDidYouMeanHelp(name, physical, 'physical network in networks.yaml')
-    return here.error('unknown-network', `there is no network ${show(name)}`, help)
+    const help = formatDidYouMean(name, physical, 'physical network in networks.yaml')
+    return here.error('unknown-network', `there is no network ${showValue(name)}`, help)
   }
   if (network.carrier !== 'physical') {
     const message = `the management network "${name}" runs over ${network.carrier}, so an error in that VPN would lock you out`
@@ -57,7 +57,7 @@ interface NetworkSubnet {
 }
 
 /** No address may belong to two networks, because routing would be unpredictable. */
-export function checkSubnetOverlaps(report: Reporter, { lab, addresses }: PartiallyResolvedLab): void {
+export function checkSubnetOverlaps(report: Reporter, { lab, addresses }: LabDraft): void {
   const declared: NetworkSubnet[] = []
   const findOverlap = (range: IpRange) => declared.find((each) => doIpRangesOverlap(each.range, range)) ?? null
   for (const { name: network, subnets } of Object.values(lab.networks)) {
@@ -89,7 +89,7 @@ function reportOverlap(report: Reporter, lab: Lab, network: string, subnet: stri
 }
 
 /** The names of interfaces and bridges must be unique on a node and short enough for Linux. */
-export function checkInterfaceNames(report: Reporter, { lab }: PartiallyResolvedLab): void {
+export function checkInterfaceNames(report: Reporter, { lab }: LabDraft): void {
   const owners = new Map<string, string>()
   for (const { name, carrier, interface: interfaceName, bridge, vlan } of Object.values(lab.networks)) {
     const here = report.about(networkLabPath(name))
@@ -121,7 +121,7 @@ function checkNameLengths(report: Reporter, network: string, names: readonly (st
 }
 
 /** IPv6 requires an MTU of at least 1280 bytes (RFC 8200). */
-export function checkIpv6MinimumMtu(report: Reporter, { lab }: PartiallyResolvedLab): void {
+export function checkIpv6MinimumMtu(report: Reporter, { lab }: LabDraft): void {
   for (const { name, mtu, subnets } of Object.values(lab.networks)) {
     if (mtu === null || mtu >= 1280 || !subnets.some((subnet) => ipFamily(subnet) === 6)) continue
     const message = `"${name}" has an IPv6 subnet, but an MTU of ${mtu} is too small for IPv6`
@@ -129,7 +129,7 @@ export function checkIpv6MinimumMtu(report: Reporter, { lab }: PartiallyResolved
   }
 }
 
-export function checkVlans(report: Reporter, { lab }: PartiallyResolvedLab): void {
+export function checkVlans(report: Reporter, { lab }: LabDraft): void {
   for (const network of Object.values(lab.networks))
     if (network.vlan !== undefined) checkVlan(report.about(networkLabPath(network.name)), lab, network)
 }

@@ -8,7 +8,7 @@ import {
   type Lab,
   type Attachment,
 } from '../../../../renderers/shared/model/lab.ts'
-import type { PartiallyResolvedLab } from '../resolve/draft.ts'
+import type { LabDraft } from '../resolve/draft.ts'
 import { findNodeMtu, hasHostPrefix } from '../../../../renderers/shared/network/node-links.ts'
 import type { Reporter } from '../../../../renderers/shared/model/findings.ts'
 
@@ -16,7 +16,7 @@ import type { Reporter } from '../../../../renderers/shared/model/findings.ts'
  * A node needs a `port` in each physical network, and must not use a port twice. `port` and `line` are not allowed in
  * other networks.
  */
-export function checkNodePorts(report: Reporter, { lab }: PartiallyResolvedLab): void {
+export function checkNodePorts(report: Reporter, { lab }: LabDraft): void {
   const generated = listGeneratedInterfaces(lab)
   for (const node of listNodes(lab)) {
     const owners = new Map<string, string>()
@@ -55,7 +55,7 @@ function listGeneratedInterfaces(lab: Lab): ReadonlyMap<string, string> {
   return owners
 }
 
-export function checkLoopbackNotUsedAsNic(report: Reporter, { lab }: PartiallyResolvedLab): void {
+export function checkLoopbackNotUsedAsNic(report: Reporter, { lab }: LabDraft): void {
   for (const network of Object.values(lab.networks)) {
     for (const key of ['interface', 'bridge'] as const) {
       if (network[key] !== 'lo') continue
@@ -77,7 +77,7 @@ export function checkLoopbackNotUsedAsNic(report: Reporter, { lab }: PartiallyRe
 }
 
 /** A VLAN cannot have a larger MTU than its parent port. */
-export function checkVlanMtuFitsParentPort(report: Reporter, { lab }: PartiallyResolvedLab): void {
+export function checkVlanMtuFitsParentPort(report: Reporter, { lab }: LabDraft): void {
   const mtuOf = (network: string) => lab.networks[network]?.mtu ?? 1500
   const tooSmallParents = new Map<string, string>()
   for (const node of listNodes(lab)) {
@@ -95,7 +95,7 @@ export function checkVlanMtuFitsParentPort(report: Reporter, { lab }: PartiallyR
 }
 
 /** A bond must have its own name, be in a physical network, and use ports that nothing else uses. */
-export function checkBonds(report: Reporter, { lab }: PartiallyResolvedLab): void {
+export function checkBonds(report: Reporter, { lab }: LabDraft): void {
   for (const node of listNodes(lab))
     for (const attachment of Object.values(node.addresses))
       checkBond(report.about(hostLabPath(node, 'addresses', attachment.network)), lab, node, attachment)

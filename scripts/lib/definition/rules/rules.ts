@@ -3,7 +3,7 @@
  * only give a warning.
  */
 import type { Finding } from '../../../../renderers/renderer.ts'
-import type { PartiallyResolvedLab } from '../resolve/draft.ts'
+import type { LabDraft } from '../resolve/draft.ts'
 import { labFile } from '../../../../renderers/shared/model/lab.ts'
 import { collectFindings, type Reporter } from '../../../../renderers/shared/model/findings.ts'
 import {
@@ -59,13 +59,13 @@ const rules = [
 ]
 
 /** Runs all rules and returns their findings. */
-export function runLabRules(draft: PartiallyResolvedLab): readonly Finding[] {
+export function runLabRules(draft: LabDraft): readonly Finding[] {
   return collectFindings({ file: labFile, path: [] }, (report) => {
     for (const rule of rules) rule(report, draft)
   })
 }
 
-function checkUnattendedRebootWindow(report: Reporter, { lab: { upkeep } }: PartiallyResolvedLab): void {
+function checkUnattendedRebootWindow(report: Reporter, { lab: { upkeep } }: LabDraft): void {
   if (upkeep?.restart !== 'unattended' || upkeep.window !== undefined) return
   const message = 'unattended reboots need a maintenance window, but none is set'
   report.at('upkeep', 'restart').warning('no-effect', message, 'add  window: Sun 03:00-05:00')

@@ -1,5 +1,5 @@
 /** Prevents text from the lab from injecting lines into configuration files. */
-import { formatUntrustedValueForMessage as show } from '../display-value.ts'
+import { showValue } from '../display-value.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
 import type { LabPath } from '../../../../renderers/shared/model/lab.ts'
@@ -32,5 +32,5 @@ function controlCharacterError(at: LabPath, text: string, isNote: boolean): Find
   const [found = ''] = forbiddenCharacters.exec(text.replaceAll(/[\t\n\r]/g, '')) ?? []
   const what = isNote ? `the character ${formatCodePoint(found)}` : 'a line break, a tab or another control character'
   const help = isNote ? 'remove that character' : 'write it on one line, without control characters'
-  return errorFinding('control-character', at, `${show(text)} contains ${what}`, help)
+  return errorFinding('control-character', at, `${showValue(text)} contains ${what}`, help)
 }

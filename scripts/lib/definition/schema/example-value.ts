@@ -1,6 +1,6 @@
 /** Finds a value that a schema accepts, for the help text of an error. */
 import { isRecord } from '../../../../renderers/shared/collections.ts'
-import { resolveSchemaRef, type JsonSchemaNode, type JsonSchemaDefinitions } from './schema-forms.ts'
+import { resolveSchemaRef, type JsonSchemaNode, type SchemaDefinitions } from './schema-forms.ts'
 
 /** Tried in order if the schema offers no example that matches its pattern. */
 const commonValues = [
@@ -30,7 +30,7 @@ const commonValues = [
  */
 export function findExampleValue(
   node: JsonSchemaNode,
-  defs: JsonSchemaDefinitions,
+  defs: SchemaDefinitions,
   known: readonly unknown[] = [],
 ): unknown {
   const schema = resolveSchemaRef(node, defs)

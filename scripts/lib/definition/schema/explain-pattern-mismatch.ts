@@ -1,5 +1,5 @@
 /** Finds the character, the limit or the spelling for which a text fails a schema's pattern. Pure. */
-import { formatUntrustedValueForMessage as show } from '../display-value.ts'
+import { showValue } from '../display-value.ts'
 import { nameCharacter, formatCodePoint } from '../../../../renderers/shared/formats/name-character.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { joinWithAnd, pluralize } from '../../../../renderers/shared/words.ts'
@@ -62,7 +62,7 @@ function describeLimit(text: string, atom: string | undefined, repeats: number, 
   const run = new RegExp(`${atom}{${repeats},}`, 'u').exec(text)?.[0] ?? ''
   if (excess < 0 && run !== text)
     return repeats === 0 ? null : `a part of it is ${pluralize(-excess, 'character')} too short`
-  const [subject, { length }] = [run === text ? 'it' : show(run), Array.from(run)]
+  const [subject, { length }] = [run === text ? 'it' : showValue(run), Array.from(run)]
   return `${subject} has ${pluralize(length, 'character')}, but the ${excess > 0 ? 'maximum' : 'minimum'} is ${length - excess}`
 }
 

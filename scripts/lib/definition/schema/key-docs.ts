@@ -2,7 +2,7 @@
 import { formatYaml } from '../yaml/format-yaml.ts'
 import { isRecord, unique } from '../../../../renderers/shared/collections.ts'
 import { joinWithOr } from '../../../../renderers/shared/words.ts'
-import { resolveSchemaRef, type JsonSchemaDefinitions, type JsonSchemaNode } from './schema-forms.ts'
+import { resolveSchemaRef, type SchemaDefinitions, type JsonSchemaNode } from './schema-forms.ts'
 import type { LabJsonSchema } from './schema.ts'
 import { resolveExplainCommandTopic, listExplainCommandTopics } from './explain-topics.ts'
 
@@ -26,7 +26,7 @@ export interface SchemaKeyDoc {
 
 /** Documents the whole schema, with one entry per file and service. */
 export function buildSchemaDocs(labSchema: LabJsonSchema): readonly SchemaKeyDoc[] {
-  const defs = labSchema.$defs as JsonSchemaDefinitions
+  const defs = labSchema.$defs as SchemaDefinitions
   return listExplainCommandTopics(labSchema).map((topic) => {
     const { def, file } = resolveExplainCommandTopic(topic)
     // `ancestors` are the enclosing schemas, so that a recursive schema is only documented once.
@@ -61,7 +61,7 @@ function formatDefault(value: unknown): string {
   return isRecord(value) || Array.isArray(value) ? JSON.stringify(value) : String(value)
 }
 /** Briefly describes the values that a schema allows: "text", "1–65535", "http or tcp", "list", "map by name". */
-function describeSchemaType(node: JsonSchemaNode, defs: JsonSchemaDefinitions): string {
+function describeSchemaType(node: JsonSchemaNode, defs: SchemaDefinitions): string {
   const schema = resolveSchemaRef(node, defs)
   const { anyOf = [], oneOf = [], type = 'string', items = {}, minimum, maximum } = schema
   const describeAll = (forms: JsonSchemaNode[]) => joinWithOr(forms.map((form) => describeSchemaType(form, defs)))
@@ -95,7 +95,7 @@ interface SchemaKey {
 export function listSchemaKeys(
   schema: JsonSchemaNode,
   examples: readonly unknown[],
-  defs: JsonSchemaDefinitions,
+  defs: SchemaDefinitions,
 ): readonly SchemaKey[] {
   const inlined = resolveSchemaRef(schema, defs)
   const { properties = {}, required = [], additionalProperties: others, items, anyOf = [], oneOf = [] } = inlined

@@ -1,10 +1,10 @@
 /** Turns ajv errors into readable findings. */
 import type { ErrorObject } from 'ajv/dist/2020.js'
 import { stringify } from 'yaml'
-import { formatUntrustedValueForMessage as show, sanitizeForDisplay } from '../display-value.ts'
+import { showValue, sanitizeForDisplay } from '../display-value.ts'
 import { joinWithOr, pluralize } from '../../../../renderers/shared/words.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
+import { findClosestName } from '../../../../renderers/shared/did-you-mean.ts'
 import { listOptionsNamed } from '../../../../renderers/shared/guests/option-table.ts'
 import { findYamlTypoInLine } from '../yaml/yaml-errors.ts'
 import { getOwn } from '../../../../renderers/shared/collections.ts'
@@ -13,7 +13,7 @@ import { valueAtPath } from '../value-at-path.ts'
 import { findExampleValue, valuesUnderKey } from './example-value.ts'
 import { explainPatternMismatch, suggestSizeSpelling, findOddCharacter } from './explain-pattern-mismatch.ts'
 import { findExplainTopic } from './explain-topics.ts'
-import { allowsText, resolveSchemaRef, type JsonSchemaNode, type JsonSchemaDefinitions } from './schema-forms.ts'
+import { allowsText, resolveSchemaRef, type JsonSchemaNode, type SchemaDefinitions } from './schema-forms.ts'
 
 type ErrorText = Pick<Finding, 'rule' | 'message' | 'help'>
 
@@ -26,7 +26,7 @@ export function schemaErrorToFinding(
   root: unknown,
   error: ErrorObject,
   def: string,
-  defs: JsonSchemaDefinitions,
+  defs: SchemaDefinitions,
 ): Finding {
   const path = parseJsonPointer(error.instancePath)
   const { propertyName, keyword, params } = error
@@ -61,7 +61,7 @@ interface ErrorContext {
   /** The key of the value or of its list. Undefined for a whole file, and if the value is itself a key. */
   readonly key: string | undefined
   readonly def: string
-  readonly defs: JsonSchemaDefinitions
+  readonly defs: SchemaDefinitions
 }
 
 const describersByKeyword: Readonly<Record<string, (found: ErrorContext) => ErrorText>> = {
@@ -85,13 +85,13 @@ const describersByKeyword: Readonly<Record<string, (found: ErrorContext) => Erro
   maxProperties: tooManyKeys,
   uniqueItems: ({ value, params }) => ({
     rule: 'duplicate-entry',
-    message: `${show((value as unknown[])[Number(params['i'])])} is listed twice`,
+    message: `${showValue((value as unknown[])[Number(params['i'])])} is listed twice`,
     help: 'remove one of the two',
   }),
 }
 
 function otherError(context: ErrorContext, { message: reason = 'does not match the schema' }: ErrorObject): ErrorText {
-  const message = `${show(context.value)} is not allowed here: it ${reason}`
+  const message = `${showValue(context.value)} is not allowed here: it ${reason}`
   return { rule: 'not-allowed', message, help: schemaHelp(context) }
 }
 
@@ -104,17 +104,17 @@ function unknownKey({ schema, params, where }: ErrorContext): ErrorText {
       message: `a private key must not be in the repository, but ${where} has one`,
       help: 'remove it, and set "publicKey" to the output of  wg pubkey <FILE. If it was ever committed, generate a new key',
     }
-  const suggestion = closestNameByEditDistance(key, known)
+  const suggestion = findClosestName(key, known)
   let help = `use one of these keys: ${known.toSorted().join(', ')}`
   if (where === '"create"' && listOptionsNamed('guest', key).length > 0)
     help = "move it under create.options, which takes Proxmox VE's own keys"
   else if (suggestion !== null) help = `did you mean "${suggestion}"?`
   else if (known.length === 0) help = `remove it. ${schema.description ?? ''}`.trim()
-  return { rule: 'unknown-key', message: `unknown key ${show(key)} in ${where}`, help }
+  return { rule: 'unknown-key', message: `unknown key ${showValue(key)} in ${where}`, help }
 }
 
 function patternMismatch(context: ErrorContext): ErrorText {
-  const message = `${show(context.value)} is not valid here`
+  const message = `${showValue(context.value)} is not valid here`
   const pattern = String(context.params['pattern'])
   const odd = findOddCharacter(context.value, (text) => new RegExp(pattern, 'u').test(text))
   const cause = odd?.cause ?? explainPatternMismatch(String(context.value), pattern)
@@ -141,7 +141,7 @@ function wrongType(context: ErrorContext): ErrorText {
   const lacksQuotes = (typeof value === 'number' || typeof value === 'boolean') && types.includes('string')
   // Quoting would not help if the value lacks a unit: "30" is as wrong as 30.
   if (lacksQuotes && !new RegExp(schema.pattern ?? '', 'u').test(String(value)))
-    return { rule, message: `${show(value)} is not valid here`, help: helpForPattern(context) }
+    return { rule, message: `${showValue(value)} is not valid here`, help: helpForPattern(context) }
   const typo = typeof value === 'string' && types.includes('object') ? findYamlTypoInLine(value, 0) : null
   if (typo !== null) return { rule, message: typo.message, help: typo.help }
   let help = schemaHelp(context)
@@ -149,7 +149,7 @@ function wrongType(context: ErrorContext): ErrorText {
   else if (isNeedlesslyQuoted(value, types)) help = `remove the quotes. ${help}`
   const wanted = joinWithOr(types.map((type) => typeNames[type] ?? type))
   if (value == null) return { rule, message: `${where} is empty, but must be ${wanted}`, help }
-  const message = `${typeof value === 'number' ? 'the number ' : ''}${show(value)} is not ${wanted}`
+  const message = `${typeof value === 'number' ? 'the number ' : ''}${showValue(value)} is not ${wanted}`
   return { rule, message, help: suggestMap(context) ?? help }
 }
 
@@ -182,13 +182,13 @@ const typeNames: Readonly<Record<string, string>> = {
 }
 
 function notInEnum({ value, where }: ErrorContext, allowed: readonly string[]): ErrorText {
-  const shown = show(value)
+  const shown = showValue(value)
   if (typeof value === 'string' && allowed.includes(value))
     return { rule: 'not-allowed', message: `${shown} is text, because it is in quotes`, help: 'remove the quotes' }
   const odd = findOddCharacter(value, (text) => allowed.includes(text))
   if (odd !== null)
     return { rule: 'not-allowed', message: `${shown} is not allowed here, because ${odd.cause}`, help: odd.help }
-  const suggestion = typeof value === 'string' && allowed.length > 1 ? closestNameByEditDistance(value, allowed) : null
+  const suggestion = typeof value === 'string' && allowed.length > 1 ? findClosestName(value, allowed) : null
   const choices = joinWithOr(allowed)
   const help = suggestion === null ? `write ${choices}` : `did you mean "${suggestion}"? Write ${choices}`
   const message = (value ?? '') === '' ? `${where} is empty` : `${shown} is not allowed here`
@@ -197,7 +197,7 @@ function notInEnum({ value, where }: ErrorContext, allowed: readonly string[]): 
 
 function outOfRange(context: ErrorContext, comparison: string): ErrorText {
   const { minimum, maximum } = context.schema
-  const message = `${show(context.value)} ${comparison} ${String(context.params['limit'])}`
+  const message = `${showValue(context.value)} ${comparison} ${String(context.params['limit'])}`
   const isBounded = minimum !== undefined && maximum !== undefined
   const help = isBounded ? `write a number from ${minimum} to ${maximum}` : schemaHelp(context)
   return { rule: 'out-of-range', message, help }
@@ -207,7 +207,7 @@ function wrongLength(context: ErrorContext, bound: 'minimum' | 'maximum'): Error
   const { value, params, where, key } = context
   const isText = typeof value === 'string'
   const length = isText ? Array.from(value).length : Object.keys(value as object).length
-  const subject = isText && key === undefined ? show(value) : where
+  const subject = isText && key === undefined ? showValue(value) : where
   const size = isText ? pluralize(length, 'character') : pluralize(length, 'entry', 'entries')
   const fault = length === 0 ? 'is empty' : `has ${size}, but the ${bound} is ${String(params['limit'])}`
   const lead = length === 0 && !isText && key !== undefined ? 'add an entry, or remove the key if it is optional. ' : ''
@@ -252,8 +252,8 @@ function formatExample(value: unknown): string {
 function describeContainer(path: readonly string[], root: unknown): string {
   const last = path.at(-1)
   if (last === undefined) return 'this file'
-  if (!Array.isArray(valueAtPath(root, path.slice(0, -1)))) return show(last)
-  return `entry ${Number(last) + 1} of ${path.length === 1 ? 'the list' : show(path.at(-2))}`
+  if (!Array.isArray(valueAtPath(root, path.slice(0, -1)))) return showValue(last)
+  return `entry ${Number(last) + 1} of ${path.length === 1 ? 'the list' : showValue(path.at(-2))}`
 }
 
 /** Splits a JSON Pointer (RFC 6901) such as "/servers/dns1" into its segments. */

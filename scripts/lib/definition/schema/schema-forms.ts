@@ -24,10 +24,10 @@ export interface JsonSchemaNode {
   readonly oneOf?: readonly JsonSchemaNode[]
 }
 
-export type JsonSchemaDefinitions = Readonly<Record<string, JsonSchemaNode>>
+export type SchemaDefinitions = Readonly<Record<string, JsonSchemaNode>>
 
 /** Inlines a schema's $ref. The schema's own keywords take precedence. */
-export function resolveSchemaRef(schema: JsonSchemaNode, defs: JsonSchemaDefinitions): JsonSchemaNode {
+export function resolveSchemaRef(schema: JsonSchemaNode, defs: SchemaDefinitions): JsonSchemaNode {
   const { $ref, ...local } = schema
   const target = $ref === undefined ? undefined : defs[$ref.replace('#/$defs/', '')]
   return target === undefined ? local : { ...resolveSchemaRef(target, defs), ...local }
@@ -43,7 +43,7 @@ export interface SchemaForm extends JsonSchemaNode {
 }
 
 /** Empty if the schema does not know a key of the path. */
-export function listSchemaForms(defs: JsonSchemaDefinitions, def: string, path: YamlPath): readonly SchemaForm[] {
+export function listSchemaForms(defs: SchemaDefinitions, def: string, path: YamlPath): readonly SchemaForm[] {
   let forms = expand(defs[def] ?? false, defs)
   for (const step of path) forms = forms.flatMap((form) => expand(findChild(form, step, defs), defs))
   return forms
@@ -60,7 +60,7 @@ export function allowsText(form: SchemaForm, text: string): boolean {
   return allowsType(form, 'string') && isChoice && text.length <= maxLength && new RegExp(pattern, 'u').test(text)
 }
 
-function findChild(form: SchemaForm, step: string | number, defs: JsonSchemaDefinitions): SchemaForm | boolean {
+function findChild(form: SchemaForm, step: string | number, defs: SchemaDefinitions): SchemaForm | boolean {
   if (typeof step === 'number') return allowsType(form, 'array') && (form.items ?? true)
   const { properties = {}, patternProperties = {}, propertyNames = true, additionalProperties = true } = form
   if (!allowsType(form, 'object') || !expand(propertyNames, defs).some((each) => allowsText(each, step))) return false
@@ -70,14 +70,14 @@ function findChild(form: SchemaForm, step: string | number, defs: JsonSchemaDefi
 }
 
 /** Cached, because hundreds of guests may each remove a default. */
-const formsCache = new WeakMap<JsonSchemaDefinitions, Map<SchemaForm | boolean, readonly SchemaForm[]>>()
+const formsCache = new WeakMap<SchemaDefinitions, Map<SchemaForm | boolean, readonly SchemaForm[]>>()
 
-function expand(schema: SchemaForm | boolean, defs: JsonSchemaDefinitions): readonly SchemaForm[] {
+function expand(schema: SchemaForm | boolean, defs: SchemaDefinitions): readonly SchemaForm[] {
   const cache = getOrCompute(formsCache, defs, () => new Map())
   return getOrCompute(cache, schema, () => listAlternatives(schema, defs))
 }
 
-function listAlternatives(schema: SchemaForm | boolean, defs: JsonSchemaDefinitions): readonly SchemaForm[] {
+function listAlternatives(schema: SchemaForm | boolean, defs: SchemaDefinitions): readonly SchemaForm[] {
   if (typeof schema === 'boolean') return schema ? [{}] : []
   const { $ref, allOf = [], anyOf, oneOf, ...own } = schema
   const target = $ref === undefined ? true : ((valueAtPath(defs, $ref.split('/').slice(2)) ?? true) as SchemaForm)

@@ -4,12 +4,12 @@ import type { ErrorObject, ValidateFunction } from 'ajv/dist/2020.js'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { getOrCompute, groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { valueAtPath } from '../value-at-path.ts'
-import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
+import { findClosestName } from '../../../../renderers/shared/did-you-mean.ts'
 import { schemaErrorToFinding, parseJsonPointer } from './schema-error-messages.ts'
 import { preparedChecks } from './prepared-checks.ts'
 import { findUnderIndentedKeys, underIndentedError, isCausedByIndentation } from './under-indented-keys.ts'
 import { assembleLabJsonSchema, type ServiceSchema } from './schema.ts'
-import type { JsonSchemaDefinitions, JsonSchemaNode } from './schema-forms.ts'
+import type { SchemaDefinitions, JsonSchemaNode } from './schema-forms.ts'
 
 /**
  * Validates one file's value against one entry of $defs and returns all errors. Modifies the value: a scalar that
@@ -24,10 +24,10 @@ export function getSchemaValidator(renderers: readonly ServiceSchema[]): SchemaV
   return getOrCompute(validatorCache, renderers, () => createValidator(renderers))
 }
 
-const definitionsCache = new WeakMap<object, JsonSchemaDefinitions>()
+const definitionsCache = new WeakMap<object, SchemaDefinitions>()
 
-export function getSchemaDefinitions(renderers: readonly ServiceSchema[]): JsonSchemaDefinitions {
-  const assemble = () => assembleLabJsonSchema(renderers).$defs as JsonSchemaDefinitions
+export function getSchemaDefinitions(renderers: readonly ServiceSchema[]): SchemaDefinitions {
+  const assemble = () => assembleLabJsonSchema(renderers).$defs as SchemaDefinitions
   return getOrCompute(definitionsCache, renderers, assemble)
 }
 
@@ -90,7 +90,7 @@ function errorsToFindings(
   value: unknown,
   errors: readonly ErrorObject[],
   def: string,
-  defs: JsonSchemaDefinitions,
+  defs: SchemaDefinitions,
 ): readonly Finding[] {
   const misplaced = findUnderIndentedKeys(value, defs[def]!, defs)
   const findings = new Map(misplaced.map((keys) => [JSON.stringify(keys.path), underIndentedError(file, keys)]))
@@ -110,7 +110,7 @@ function dropTypoFollowUps(errors: readonly ErrorObject[]): readonly ErrorObject
   for (const { keyword, instancePath, params, parentSchema } of errors) {
     if (keyword !== 'additionalProperties') continue
     const known = Object.keys((parentSchema as JsonSchemaNode).properties ?? {})
-    intended.add(JSON.stringify([instancePath, closestNameByEditDistance(String(params['additionalProperty']), known)]))
+    intended.add(JSON.stringify([instancePath, findClosestName(String(params['additionalProperty']), known)]))
   }
   return errors.filter(
     ({ keyword, instancePath, params }) =>

@@ -1,6 +1,6 @@
 /** Assembles lab.schema.json from the base schema and the schemas of all services. */
 import type { Renderer } from '../../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, asMap, isRecord, mapValues } from '../../../../renderers/shared/collections.ts'
+import { compareStrings, asMap, isRecord, mapValues } from '../../../../renderers/shared/collections.ts'
 import base from './base.schema.json' with { type: 'json' }
 
 type JsonObject = { readonly [key: string]: unknown }
@@ -22,7 +22,7 @@ export function assembleLabJsonSchema(renderers: readonly ServiceSchema[]): LabJ
     lab: { ...base.$defs.lab, properties: labKeys },
     'base.check': requirementCheckSchema(renderers),
   }
-  const sorted = renderers.toSorted((a, b) => compareStringsByCodeUnit(a.service, b.service))
+  const sorted = renderers.toSorted((a, b) => compareStrings(a.service, b.service))
   for (const { service, schema, isDefinedInLabFile } of sorted) {
     if (Object.hasOwn(defs, service)) {
       throw new Error(`the name "${service}" is defined twice in lab.schema.json: rename the service`)

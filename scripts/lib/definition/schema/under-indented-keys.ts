@@ -1,11 +1,11 @@
 /** Detects under-indented keys, which are siblings of the key that they should be nested in. */
 import type { ErrorObject } from 'ajv/dist/2020.js'
-import { formatUntrustedValueForMessage as show } from '../display-value.ts'
-import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
+import { showValue } from '../display-value.ts'
+import { findClosestName } from '../../../../renderers/shared/did-you-mean.ts'
 import { isRecord, getOwn } from '../../../../renderers/shared/collections.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
-import { resolveSchemaRef, type JsonSchemaDefinitions, type JsonSchemaNode } from './schema-forms.ts'
+import { resolveSchemaRef, type SchemaDefinitions, type JsonSchemaNode } from './schema-forms.ts'
 import { parseJsonPointer } from './schema-error-messages.ts'
 
 export interface UnderIndentedKeys {
@@ -21,7 +21,7 @@ export interface UnderIndentedKeys {
 export function findUnderIndentedKeys(
   value: unknown,
   schema: JsonSchemaNode,
-  defs: JsonSchemaDefinitions,
+  defs: SchemaDefinitions,
   path: readonly string[] = [],
 ): readonly UnderIndentedKeys[] {
   if (!isRecord(value)) return []
@@ -49,7 +49,7 @@ function belongsUnderOwner(
   { properties, named }: MapShape,
   [owner, ownerValue]: Entry,
   [key, item]: Entry,
-  defs: JsonSchemaDefinitions,
+  defs: SchemaDefinitions,
 ): boolean {
   const isEmpty = ownerValue === null
   if (!isEmpty && (!isRecord(ownerValue) || Object.hasOwn(ownerValue, key))) return false
@@ -60,7 +60,7 @@ function belongsUnderOwner(
     if (Object.hasOwn(ownerShape.properties, key)) return true
     // If the intended parent is empty, the key is more likely a user-chosen name than a known key with two typos. For
     // example, "services" is not a typo of "survives".
-    return isEmpty && ownerShape.named !== null && closestNameByEditDistance(key, Object.keys(properties), 1) === null
+    return isEmpty && ownerShape.named !== null && findClosestName(key, Object.keys(properties), 1) === null
   }
   // The key is in a map of user-chosen names, but also matches a property of the intended parent. It counts as that
   // property, unless its value would be a valid entry of the map.
@@ -74,7 +74,7 @@ interface MapShape {
   readonly named: JsonSchemaNode | null
 }
 
-function mapShape(schema: JsonSchemaNode, defs: JsonSchemaDefinitions): MapShape {
+function mapShape(schema: JsonSchemaNode, defs: SchemaDefinitions): MapShape {
   const { properties = {}, additionalProperties: others, anyOf = [], oneOf = [] } = resolveSchemaRef(schema, defs)
   const forms = [...anyOf, ...oneOf].map((form) => mapShape(form, defs))
   return {
@@ -83,14 +83,14 @@ function mapShape(schema: JsonSchemaNode, defs: JsonSchemaDefinitions): MapShape
   }
 }
 
-function acceptsString(schema: JsonSchemaNode, defs: JsonSchemaDefinitions): boolean {
+function acceptsString(schema: JsonSchemaNode, defs: SchemaDefinitions): boolean {
   const { type, anyOf = [], oneOf = [] } = resolveSchemaRef(schema, defs)
   return [type].flat().includes('string') || [...anyOf, ...oneOf].some((form) => acceptsString(form, defs))
 }
 
 export function underIndentedError(file: string, { path, owner, keys: [first = ''] }: UnderIndentedKeys): Finding {
-  const message = `${show(first)} belongs under ${show(owner)}, but is not indented far enough`
-  const help = `indent it two spaces further than ${show(owner)}`
+  const message = `${showValue(first)} belongs under ${showValue(owner)}, but is not indented far enough`
+  const help = `indent it two spaces further than ${showValue(owner)}`
   return keyErrorFinding('indented-too-little', { file, path: [...path, first] }, message, help)
 }
 

@@ -5,13 +5,13 @@ import {
   listSchemaForms,
   allowsText,
   allowsType,
-  type JsonSchemaDefinitions,
+  type SchemaDefinitions,
   type SchemaForm,
 } from '../schema/schema-forms.ts'
 import { valueAtPath } from '../value-at-path.ts'
 import { findScalarKind } from '../../../../renderers/shared/model/scalar-kind.ts'
-import { formatUntrustedValueForMessage as show, sanitizeForDisplay } from '../display-value.ts'
-import { closestNameByEditDistance } from '../../../../renderers/shared/did-you-mean.ts'
+import { showValue, sanitizeForDisplay } from '../display-value.ts'
+import { findClosestName } from '../../../../renderers/shared/did-you-mean.ts'
 import type { YamlPath } from './format-yaml.ts'
 import type { ParsedYaml } from './parse-yaml.ts'
 import { switchWords, type TypedScalar, type KeyWithoutValue, type SplitEntry } from './typed-text.ts'
@@ -47,7 +47,7 @@ export interface SchemaPlace {
 export function reviewTypedText(
   yaml: ParsedYaml,
   { locate, hasDefault }: TypedTextContext,
-  getDefs: () => JsonSchemaDefinitions,
+  getDefs: () => SchemaDefinitions,
 ): TypingMistakes {
   const { scalars, splitEntries, keysWithoutValue } = yaml.findTypedText()
   const findPlace = (pathInFile: YamlPath): SchemaPlace => {
@@ -113,7 +113,7 @@ export function reviewScalar(scalar: TypedScalar, place: SchemaPlace): TypingMis
   const { path, value, text } = scalar
   const kind = findScalarKind(place.def, place.path, text)
   if (typeof value === 'string' && value !== text) {
-    const message = `YAML reads ${show(text.slice(value.length).trim())} as a comment, so the value is only ${show(value)}`
+    const message = `YAML reads ${showValue(text.slice(value.length).trim())} as a comment, so the value is only ${showValue(value)}`
     const mistake = { ...describeRetyping(scalar, value, quoteText(text)), message }
     return place.listForms().some((form) => allowsText(form, text)) ? mistake : null
   }
@@ -152,7 +152,7 @@ function describeRetyping(
   alternative: string | null,
   purpose = 'to use it as typed',
 ): TypingMistake {
-  const key = show(path.findLast((step) => typeof step === 'string'))
+  const key = showValue(path.findLast((step) => typeof step === 'string'))
   const keep = `${formatEntry(path, String(result))}  to keep what the host gets`
   const help =
     alternative === null ? `write  ${keep}` : `write  ${formatEntry(path, alternative)}  ${purpose}, or  ${keep}`
@@ -183,15 +183,14 @@ export function reviewSplitEntry(entry: SplitEntry, map: SchemaPlace): TypingMis
   const keys = listKeys(map.listForms())
   // Where no spelling of the whole value is valid, an option or a misspelled key is the likelier reading.
   const isMeantAsKey = (name: string) =>
-    keys.includes(name) ||
-    (value === null && (map.listForms(name).length > 0 || closestNameByEditDistance(name, keys) !== null))
+    keys.includes(name) || (value === null && (map.listForms(name).length > 0 || findClosestName(name, keys) !== null))
   // In "{ agent: 1, numa }", the value of numa is missing.
   if (kept !== null && (/^(?:\d+|true|false), +[a-z]/.test(text) || bareKeys.slice(0, 20).some(isMeantAsKey)))
     return null
   const message =
     kept === null
-      ? `YAML reads ${show(bareKeys[0])} as one key without a value, so ${show(key)} is not set here`
-      : `YAML ends the value of ${show(key)} at the comma, so it is ${show(kept)} instead of ${show(text)}`
+      ? `YAML reads ${showValue(bareKeys[0])} as one key without a value, so ${showValue(key)} is not set here`
+      : `YAML ends the value of ${showValue(key)} at the comma, so it is ${showValue(kept)} instead of ${showValue(text)}`
   const help =
     kept !== null && value === null
       ? `write a value without a comma, or  ${formatEntry([key], kept)}  to keep what the host gets`
@@ -227,7 +226,7 @@ export function reviewKeyWithoutValue(
   hasDefault: ((path: YamlPath) => boolean) | null,
 ): TypingMistake | null {
   const rule = 'key-without-value'
-  const key = show(path.at(-1))
+  const key = showValue(path.at(-1))
   const forms = findPlace(path).listForms()
   const removesDefault = hasDefault?.(path) === true
   if (removesDefault || forms.some((form) => allowsType(form, 'null'))) {
@@ -241,9 +240,14 @@ export function reviewKeyWithoutValue(
     // A map that has only nulls is dropped as a whole, so the unknown key may be further out.
     const depth = path.findIndex((_, index) => findPlace(path.slice(0, index + 1)).listForms().length === 0)
     const known = listKeys(findPlace(path.slice(0, depth)).listForms())
-    const similar = closestNameByEditDistance(String(path[depth]), known)
+    const similar = findClosestName(String(path[depth]), known)
     const help = similar === null ? 'remove it; "quorate explain guests" lists the keys' : `did you mean "${similar}"?`
-    return { rule, path: path.slice(0, depth + 1), message: `the unknown key ${show(path[depth])} is ignored`, help }
+    return {
+      rule,
+      path: path.slice(0, depth + 1),
+      message: `the unknown key ${showValue(path[depth])} is ignored`,
+      help,
+    }
   }
   if (spelling === 'null') return null
   // Any option may be true, but only a bare one was meant as a flag.

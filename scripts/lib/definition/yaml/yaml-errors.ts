@@ -1,6 +1,6 @@
 /** The errors that make a file invalid as YAML, and the typos that usually cause them. */
 import { isMap, isScalar, isSeq, visit, type CST, type Document, type Node, type YAMLError } from 'yaml'
-import { formatUntrustedValueForMessage as show, sanitizeForDisplay } from '../display-value.ts'
+import { showValue, sanitizeForDisplay } from '../display-value.ts'
 import { spanAt, type TextSpan } from '../source-position.ts'
 import { formatCodePoint } from '../../../../renderers/shared/formats/name-character.ts'
 import { yamlNodeSpan, isYamlMergeKey, listMergeSources, type AliasTargets } from './yaml-nodes.ts'
@@ -178,7 +178,7 @@ export function findDuplicateYamlKeys(document: Document.Parsed): YamlProblem[] 
       const name = String(key.value)
       if (seen.has(name)) {
         const help = 'remove one of the two'
-        const message = `the key ${show(name)} appears twice`
+        const message = `the key ${showValue(name)} appears twice`
         errors.push({ rule: 'yaml-duplicate-key', at: yamlNodeSpan(key), message, help })
       }
       seen.add(name)

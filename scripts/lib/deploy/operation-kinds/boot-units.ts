@@ -4,7 +4,7 @@ import { typicalTime } from '../../rollout/typical-times.ts'
 import { repairUnitsOnHost } from '../../hosts/client/units.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployOperation, OperationKind, DeployContext } from '../../engine/operation-kind.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import {
   parseUnitCommands,
   describeUnitBootProblem,
@@ -65,7 +65,7 @@ async function enableDeployedUnits({ run, state }: DeployContext): ReturnType<De
     const done = state.rollout.waves.length === 0 ? run.progress.repairedUnits?.get(fact.host) : []
     const { repaired, untested } = await repairUnits(run, fact, done)
     for (const unit of untested)
-      reportDeploymentWarningsOnce(run, [
+      reportWarningsOnce(run, [
         `${fact.host}: ${unit} was not enabled, because it is not running and its configuration could lock you out at the next boot; to test it with a rollback timer, add a comment to one of its files in the lab and deploy again`,
       ])
     return repaired.length === 0 ? [] : [fact.host]
@@ -85,8 +85,7 @@ function findRepairableProblems(run: DeploymentRun, fact: HostFacts): readonly U
 function warnAboutUnrepairableUnits(run: DeploymentRun, facts: LabFacts): void {
   for (const [host, fact] of facts)
     for (const problem of findSelectedUnitBootProblems(run, fact))
-      if (problem.repairs.length === 0)
-        reportDeploymentWarningsOnce(run, [`${host}: ${describeUnitBootProblem(problem)}`])
+      if (problem.repairs.length === 0) reportWarningsOnce(run, [`${host}: ${describeUnitBootProblem(problem)}`])
 }
 
 /** A command that fails is a warning, so that it cannot block the change that would correct it. */
@@ -106,7 +105,7 @@ async function repairUnits(
   const repairs = problems.flatMap((problem) => problem.repairs)
   const { repaired, unrepaired, inactive } = await repairUnitsOnHost(run.session, host, repairs)
   for (const { command } of repaired) run.report({ kind: 'waiting', detail: `${host}: ran "${command}"` })
-  reportDeploymentWarningsOnce(run, [
+  reportWarningsOnce(run, [
     ...unrepaired.map(
       ({ command, error }) => `${host}: "${command}" ${error}; fix that and run it again before the host reboots`,
     ),

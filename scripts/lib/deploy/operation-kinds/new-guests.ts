@@ -1,7 +1,7 @@
 /** Creates each new guest just before the first step that writes to it, or after the rollout if it has no step. */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import { FailureError, nothingChangedMessage, refused, reworded, asFailure } from '../../failure.ts'
-import { createLookupOfGuestsNeededByWrites } from '../../rollout/steps/new-guests.ts'
+import { createNeededGuestLookup } from '../../rollout/steps/new-guests.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import { markCreationAsUnfinished } from '../../hosts/client/proxmox-guests.ts'
@@ -18,7 +18,7 @@ import {
   type GuestCreationCheck,
 } from '../../proxmox/guests/creation-checks.ts'
 import { formatGuestLabel } from '../../proxmox/guest-kinds.ts'
-import { reportDeploymentWarningsOnce } from '../../engine/run.ts'
+import { reportWarningsOnce } from '../../engine/run.ts'
 import { collectRecoveries } from '../../hosts/open-work/list.ts'
 import type { DeployOperation, OperationKind, PlanInput, DeployContext } from '../../engine/operation-kind.ts'
 import { hasConfirmedStepOnHost } from '../host-outcome.ts'
@@ -57,7 +57,7 @@ export const newGuests: OperationKind = {
     if (missing.length === 0) return []
     const absent = missing.filter(({ guest, exists }) => state.facts.has(guest.node) && !exists)
     const checked = await checkNewGuests(input, state, absent)
-    const findNeededGuests = createLookupOfGuestsNeededByWrites(state.target.guests ?? {})
+    const findNeededGuests = createNeededGuestLookup(state.target.guests ?? {})
     const needs = state.rollout.waves.flat().map(({ id, writes }) => ({ id, guests: findNeededGuests(writes) }))
     const retries = planPackageRetries(input)
     const positions = new Map(state.target.guestOrder?.map(({ name }, index) => [name, index]))
@@ -179,7 +179,7 @@ function protectEarlierBackups(state: RolloutState, newGuest: NewGuest, creation
       const { run } = context
       const isHeld = run.progress.heldVmids?.includes(guest.vmid) === true
       const earlier = collectRecoveries(state.facts).get(guest.vmid)?.record
-      reportDeploymentWarningsOnce(run, await prepareEmptyGuest(run, host, guest, { ...earlier, isHeld }))
+      reportWarningsOnce(run, await prepareEmptyGuest(run, host, guest, { ...earlier, isHeld }))
       passPointOfNoReturn()
       return await creation.run(context, passPointOfNoReturn)
     },

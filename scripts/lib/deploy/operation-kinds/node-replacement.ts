@@ -6,7 +6,7 @@ import { exportQdeviceCertificates, importQdeviceCertificates } from '../../host
 import type { Operation } from '../../hosts/operations/operation.ts'
 import type { ReplacedNodeMembership } from '../../proxmox/cluster/check-node-replacement.ts'
 import { removeDeadNodeFromCluster } from '../../proxmox/cluster/change-membership.ts'
-import { rescueGuestsFromDeadNode, type DeadNodeGuestRescuePlan } from '../../proxmox/cluster/rescue-guests.ts'
+import { rescueGuestsFromDeadNode, type RescuePlan } from '../../proxmox/cluster/rescue-guests.ts'
 import { waitForStableQuorum } from '../../proxmox/cluster/quorum.ts'
 import type { LockedContext } from '../../engine/operation-kind.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
@@ -16,7 +16,7 @@ const quorumTimeoutMs = 120_000
 
 export function planReplacementOperations(
   membership: ReplacedNodeMembership,
-  guests: DeadNodeGuestRescuePlan['guests'],
+  guests: RescuePlan['guests'],
 ): readonly Operation<LockedContext>[] {
   if (membership.state === 'joined') return []
   const { node, onlineNodes } = membership

@@ -6,7 +6,7 @@ import { adviseOnRemovingPackages } from '../../hosts/packages/install-errors.ts
 import { finishInterruptedInstallation, installMissingPackages } from '../../hosts/packages/install-packages.ts'
 import { buildPackageInstallQueues } from '../../hosts/packages/install-queues.ts'
 import type { OperationKind, DeployOperation, DeployContext, PlanInput } from '../../engine/operation-kind.ts'
-import { reportDeploymentWarningsOnce, type LockedDeploymentRun, type DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type LockedRun, type DeploymentRun } from '../../engine/run.ts'
 import { packagesToInstall, refuseHostsNotReadyToDeploy } from '../../hosts/state/readiness.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { setProxmoxRepository, updateUnitsDisabledUntilDeployed } from '../../hosts/client/packages.ts'
@@ -99,17 +99,17 @@ function queueSelectedHosts(run: DeploymentRun, hosts: string[], rollout?: Rollo
   return queues.flatMap((queue) => queue.map((host) => ({ host, queue: `packages of ${queue[0]}` })))
 }
 
-async function finishInstallation(run: LockedDeploymentRun, host: string): Promise<'nothing-to-do' | void> {
+async function finishInstallation(run: LockedRun, host: string): Promise<'nothing-to-do' | void> {
   const { installed, unconfigured } = await finishInterruptedInstallation(run, run.target, host)
   if (unconfigured.length > 0)
-    reportDeploymentWarningsOnce(run, [
+    reportWarningsOnce(run, [
       `apt cannot install anything on ${host}, because it cannot configure ${unconfigured.join(', ')}, which the lab does not need; ${adviseOnRemovingPackages(host, unconfigured)}`,
     ])
   if (installed === null) return 'nothing-to-do'
   run.progress.installed.push(installed)
 }
 
-async function install(run: LockedDeploymentRun, host: string): Promise<'nothing-to-do' | void> {
+async function install(run: LockedRun, host: string): Promise<'nothing-to-do' | void> {
   const installed = await installMissingPackages(run, run.target, host)
   if (installed === null) return 'nothing-to-do'
   run.progress.installed.push(installed)

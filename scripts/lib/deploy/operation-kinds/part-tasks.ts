@@ -6,7 +6,7 @@ import { variableTime } from '../../rollout/typical-times.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import type { CommandResult } from '../../hosts/probe-failure.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { describeTaskResult, queryPartTasks, toFailedResult, type PartTaskStatus } from '../../hosts/task-status.ts'
 import { defineOperation } from './define.ts'
 
@@ -45,8 +45,7 @@ function listBundlesWithTasks(run: DeploymentRun): readonly HostConfigBundle[] {
 }
 
 function reportTaskProblems(run: DeploymentRun, statuses: readonly PartTaskStatus[]): void {
-  for (const { host, problem } of statuses)
-    if (problem !== null) reportDeploymentWarningsOnce(run, [`${host}: ${problem}`])
+  for (const { host, problem } of statuses) if (problem !== null) reportWarningsOnce(run, [`${host}: ${problem}`])
 }
 
 async function runPartTasks(run: DeploymentRun, bundles: readonly HostConfigBundle[]): Promise<'nothing-to-do' | void> {

@@ -14,7 +14,7 @@ import {
   type PruningPlan,
 } from '../../proxmox/cluster/config/prune-check.ts'
 import type { DeployOperation, OperationKind, PlanInput } from '../../engine/operation-kind.ts'
-import { reportDeploymentWarningsOnce } from '../../engine/run.ts'
+import { reportWarningsOnce } from '../../engine/run.ts'
 import { describePausedPruning } from '../../proxmox/cluster/config/backup-coverage.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { defineBookkeeping } from './define.ts'
@@ -94,7 +94,7 @@ function resumePausedJobs(input: PlanInput, { node, nodes }: PruningPlan, check:
 function warnAboutPause(run: PlanInput['run'], jobs: readonly string[], { id }: PruneCheck, error: string): void {
   const next = 'bring the storage online or correct it, and deploy again'
   const warnings = jobs.map((job) => `${describePausedPruning({ job, storage: id })}: ${error}; ${next}`)
-  reportDeploymentWarningsOnce(run, warnings)
+  reportWarningsOnce(run, warnings)
 }
 
 /** A rollback takes a job back to its place, but does not end its pause. */

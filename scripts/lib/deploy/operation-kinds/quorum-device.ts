@@ -11,7 +11,7 @@ import {
   type QuorumDeviceSetup,
 } from '../../proxmox/cluster/quorum-device.ts'
 import type { LockedContext, OperationKind, ResumeInput, DeployOperation } from '../../engine/operation-kind.ts'
-import type { LockedDeploymentRun } from '../../engine/run.ts'
+import type { LockedRun } from '../../engine/run.ts'
 import { defineResumption, defineOperation } from './define.ts'
 
 export const quorumDevice: OperationKind = {
@@ -75,7 +75,7 @@ async function checkSetup(run: ResumeInput['run'], setup: QuorumDeviceSetup): Pr
   if (setup.isAddition) await refuseIncompleteCluster(run, setup.device)
 }
 
-async function setUpQuorumDevice(run: LockedDeploymentRun, setup: QuorumDeviceSetup): Promise<void> {
+async function setUpQuorumDevice(run: LockedRun, setup: QuorumDeviceSetup): Promise<void> {
   const { device, isAddition } = setup
   if (isAddition) await refuseIncompleteCluster(run, device)
   await run.keepLease()

@@ -3,8 +3,8 @@ import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { variableTime } from '../../rollout/typical-times.ts'
 import { selectDueRealmSyncJobs, syncRealm } from '../../proxmox/cluster/config/realms.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
-import { reportDeploymentWarningsOnce } from '../../engine/run.ts'
-import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
+import { reportWarningsOnce } from '../../engine/run.ts'
+import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
 import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { listPlannedChanges } from '../step-writes.ts'
@@ -23,7 +23,7 @@ export const realmSync: OperationKind = {
           run.report({ kind: 'waiting', detail: `synchronising the realm "${job.get('realm')}" on ${host}` })
           const warning = await syncRealm(run.commands, host, job)
           if (warning === null) return
-          reportDeploymentWarningsOnce(run, [warning])
+          reportWarningsOnce(run, [warning])
           return { done: 'tried to synchronise the realm' }
         },
       }),
@@ -36,7 +36,7 @@ function listDueJobs(state: RolloutState) {
   const changes = listPlannedChanges(state.rollout).filter(({ path }) => written.includes(path))
   const writers = changes.flatMap(({ host }) => state.facts.get(host) ?? [])
   const entries = (bundle: HostConfigBundle | null | undefined, file: string) =>
-    (bundle && findBundleFileByPath(bundle, `/etc/pve/${file}`))?.entries ?? {}
+    (bundle && findBundleFile(bundle, `/etc/pve/${file}`))?.entries ?? {}
   const oneWriterPerCluster = new Map(writers.map((fact) => [pmxcfsInstanceId(fact), fact])).values()
   return [...oneWriterPerCluster].flatMap(({ host, manifest }) => {
     const target = state.target.hosts[host]

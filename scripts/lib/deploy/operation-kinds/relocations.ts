@@ -5,13 +5,13 @@
 import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { refused } from '../../failure.ts'
-import { runBatchedHostCommands } from '../../hosts/probe.ts'
+import { runBatchedCommands } from '../../hosts/probe.ts'
 import { estimateRelocation } from '../../hosts/operations/durations.ts'
 import type { OperationEffect } from '../../hosts/operations/operation.ts'
-import { findClusterGuestByVmid } from '../../proxmox/guests.ts'
+import { findClusterGuest } from '../../proxmox/guests.ts'
 import { adviseToStart } from '../../proxmox/guests/stopped-guests.ts'
 import { migrateOrRenameGuest, describeRelocation, type Relocation } from '../relocation/migrate-and-rename.ts'
-import { planGuestMigrationsAndRenames, refuseObstacles } from '../relocation/plan-relocations.ts'
+import { planRelocations, refuseObstacles } from '../relocation/plan-relocations.ts'
 import { addLiveStorageUsers } from '../../proxmox/storage-users.ts'
 import type { DeployContext, DeployOperation, OperationKind } from '../../engine/operation-kind.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
@@ -30,7 +30,7 @@ import { defineOperation, defineBookkeeping } from './define.ts'
 export const relocations: OperationKind = {
   async plan({ run: requested, facts, state, checks }) {
     const run = { ...requested, target: await addUsersOfRelocatedGuests(requested, facts) }
-    const planned = await planGuestMigrationsAndRenames(run, facts, state?.rollout, checks)
+    const planned = await planRelocations(run, facts, state?.rollout, checks)
     for (const { host, guest, needsRename } of planned)
       if (needsRename && guest.tool === 'qm' && guest.unmanaged !== true && !facts.has(host))
         // The rename logs in to keep the VM's host keys.
@@ -52,7 +52,7 @@ async function addUsersOfRelocatedGuests({ commands, target }: DeploymentRun, fa
 
 async function requireLoginForRename({ session, progress }: DeploymentRun, host: string): Promise<void> {
   const stopped = progress.stoppedGuests?.get(host)
-  if (stopped === undefined) return void (await runBatchedHostCommands(host, session, [['true']]))
+  if (stopped === undefined) return void (await runBatchedCommands(host, session, [['true']]))
   throw refused('guest-rename-refused', host, {
     what: `${host} is stopped, and under a new name cloud-init would replace its SSH host keys at its next start`,
     next: `${adviseToStart(host, stopped)} and deploy again, or undo the rename`,
@@ -101,7 +101,7 @@ async function checkAgainAndMigrate(
   facts: LabFacts,
   planned: Relocation,
 ): Promise<OperationEffect<DeployContext> | void> {
-  const live = (await findClusterGuestByVmid(run.commands, planned.node, planned.guest.vmid)) ?? planned.live
+  const live = (await findClusterGuest(run.commands, planned.node, planned.guest.vmid)) ?? planned.live
   if (live.node === planned.guest.node) return 'nothing-to-do'
   const move = { ...planned, live, node: live.node }
   await refuseObstacles(run, move, [], [move])

@@ -10,17 +10,17 @@ import {
   type PveAccountChange,
 } from '../../proxmox/cluster/config/review-accounts.ts'
 import { hasValuesForAllFileSecrets } from '../../hosts/state/assess.ts'
-import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
+import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
 import {
-  currentCoManagedFileOnHost,
+  liveCoManagedFile,
   isCoManagedFile,
   listKeptEntryNames,
-  mergeEntriesIntoCoManagedFile,
+  mergeCoManagedFile,
 } from '../../hosts/state/shared-entries.ts'
 import type { HostComparison } from '../compare-with-hosts.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 
 const userCfg = '/etc/pve/user.cfg'
 const tokenCfg = '/etc/pve/priv/token.cfg'
@@ -42,12 +42,12 @@ export async function refusePveAccountConflicts(run: DeploymentRun, comparison: 
       const next = `${problems.map(({ fix }) => fix).join('; ')}; then deploy again`
       throw refused('account-conflict', `${node}:${userCfg}`, { what, next })
     }
-    reportDeploymentWarningsOnce(run, listPveAccountWarnings(change))
+    reportWarningsOnce(run, listPveAccountWarnings(change))
   }
 }
 
 function findSharedFile(bundle: HostConfigBundle | undefined, path: string) {
-  const file = bundle === undefined ? null : findBundleFileByPath(bundle, path)
+  const file = bundle === undefined ? null : findBundleFile(bundle, path)
   return file !== null && isCoManagedFile(file) ? file : null
 }
 
@@ -60,7 +60,7 @@ async function planAccountChange(
   const wanted = findSharedFile(target.hosts[node], userCfg)
   const file = wanted ?? findSharedFile(before.hosts[node], userCfg)
   if (file === null) return null
-  const live = currentCoManagedFileOnHost(facts, node, file)
+  const live = liveCoManagedFile(facts, node, file)
   const created = [...live.names].filter((name) => isAccountEntryName(name) && live.keptNames?.has(name) !== true)
   const isRemoved = allChanges.some(({ host, path, stays }) => host === node && path === userCfg && stays !== true)
   if (wanted === null && (![...live.names].some(isAccountEntryName) || !isRemoved)) return null
@@ -70,7 +70,7 @@ async function planAccountChange(
   if (text === undefined) return null
   return {
     before: text,
-    after: mergeEntriesIntoCoManagedFile(file, { ...live, text }, wanted === null ? 'remove' : null).toString('latin1'),
+    after: mergeCoManagedFile(file, { ...live, text }, wanted === null ? 'remove' : null).toString('latin1'),
     labEntries: new Map(Object.entries(wanted?.entries ?? {})),
     existing: new Set(wanted === null ? [] : listKeptEntryNames(wanted)),
     previouslyExisting: [...(live.keptNames ?? [])],

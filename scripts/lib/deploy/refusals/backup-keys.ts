@@ -1,11 +1,11 @@
 /** Finds the encryption keys that a change of the cluster's configuration would drop while backups need them. */
 import { describeBackupPlace, parsePveStorageCfg } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import type { PveConfigProblem, PveConfigChange } from '../../proxmox/cluster/config/config-files.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { backupKeyPath, parseBackupKeyPath, replacedBackupKeyPath } from '../../../../renderers/shared/model/backups.ts'
 import { abbreviateFingerprint, fingerprintLabKey, queryBackupKeys, readsBackup } from '../../proxmox/backup-keys.ts'
 import { listBackupsOnStorage } from '../../proxmox/backups.ts'
-import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
+import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 import type { Hosts } from '../../hosts/hosts.ts'
 import type { PlannedConfigChange } from './config-changes.ts'
@@ -24,14 +24,14 @@ export async function checkBackupKeys(run: DeploymentRun, change: PlannedConfigC
   const keys = await queryBackupKeys(run.commands, node)
   const unknown = written.flatMap(([id, key]) => (key === null ? [`"${id}"`] : []))
   const isInLab = (id: string) =>
-    Object.values(run.target.hosts).some((bundle) => findBundleFileByPath(bundle, backupKeyPath(id)) !== null)
+    Object.values(run.target.hosts).some((bundle) => findBundleFile(bundle, backupKeyPath(id)) !== null)
   if (unknown.length > 0 && keys.size > 0)
-    reportDeploymentWarningsOnce(run, [
+    reportWarningsOnce(run, [
       `without the secrets, quorate cannot tell whether the key of ${unknown.join(', ')} replaces one that backups need`,
     ])
   for (const { id } of servers)
     if (managedEntries['storage.cfg']?.includes(id) === true && keys.has(id) && !isInLab(id))
-      reportDeploymentWarningsOnce(run, [
+      reportWarningsOnce(run, [
         `backups on "${id}" are encrypted with ${backupKeyPath(id)}, which a rebuild would not install; write  encrypted: true  and keep that key as the secret proxmox.storage.${id}.key`,
       ])
   if (unknown.length > 0) return []

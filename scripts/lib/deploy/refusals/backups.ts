@@ -31,7 +31,7 @@ import { adviseOnLostGuests } from '../../proxmox/guests/missing-guests.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
 import { isStorageOnRootFileSystem } from '../../proxmox/storages.ts'
 import { listVmidsInState } from '../../hosts/open-work/list.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import type { PlannedConfigChange } from './config-changes.ts'
 
 export function isLossAccepted({ acceptLoss = [] }: DeploymentRun, id: string | undefined): boolean {
@@ -126,7 +126,7 @@ async function checkPlace(
   const pausedJobs = jobs.filter(({ pausedAt }) => pausedAt !== null).map((job) => job.id)
   const canWait = ({ job }: BackupRetentionChange) => newJobs.includes(job) || pausedJobs.includes(job)
   const unchecked = unique(changes.filter((each) => !canWait(each)).map(({ vmid }) => vmid))
-  const warn = (warning: string) => reportDeploymentWarningsOnce(run, [warning])
+  const warn = (warning: string) => reportWarningsOnce(run, [warning])
   for (const { job } of changes)
     if (!isLabJob(job))
       warn(`the job ${job} is not in the lab, so it will prune ${place} even if quorate cannot list the backups there`)
@@ -174,7 +174,7 @@ export async function warnAboutUnmountedFolders(run: DeploymentRun, change: Plan
     const found = await mapConcurrently(nodes, (node) => isStorageOnRootFileSystem(run.commands, node, storage))
     const affected = nodes.filter((_, index) => found[index]).join(', ')
     if (affected !== '')
-      reportDeploymentWarningsOnce(run, [
+      reportWarningsOnce(run, [
         `the storage "${id}" is on the root file system of ${affected}; mount a share or disk at ${storage.value('path')}, and write  mountpoint: true  for it in services/proxmox.yaml`,
       ])
   }

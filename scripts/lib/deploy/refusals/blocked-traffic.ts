@@ -5,10 +5,10 @@
 import { refused, type ExitCode } from '../../failure.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
-import { checkFirewallClosesPortsInUse, type PortCheck } from '../traffic/check-closed-ports.ts'
-import type { FirewallCheckFindings } from '../traffic/traffic-check.ts'
+import { checkClosedPorts, type PortCheck } from '../traffic/check-closed-ports.ts'
+import type { TrafficFindings } from '../traffic/traffic-check.ts'
 import { checkFlowsPassPveFirewall } from '../traffic/proxmox-firewall/check-pve-firewall.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 
 const portChecks = new WeakMap<RolloutState, PortCheck>()
@@ -18,7 +18,7 @@ const portChecks = new WeakMap<RolloutState, PortCheck>()
  * of the lab uses, or introduces a flow that Proxmox VE's firewall drops.
  */
 export async function refuseFirewallBlockingLabTraffic(run: DeploymentRun, state: RolloutState): Promise<void> {
-  const ports = await checkFirewallClosesPortsInUse(run, state)
+  const ports = await checkClosedPorts(run, state)
   portChecks.set(state, ports)
   refuseFindings(run, [ports.findings, await checkFlowsPassPveFirewall(run, state)], 4)
 }
@@ -37,10 +37,10 @@ export async function refuseStepClosingUsedPorts(
   if (findings !== undefined) refuseFindings(run, [findings], 3)
 }
 
-function refuseFindings(run: DeploymentRun, all: readonly FirewallCheckFindings[], exit: ExitCode): void {
+function refuseFindings(run: DeploymentRun, all: readonly TrafficFindings[], exit: ExitCode): void {
   const { progress } = run
   for (const { warnings, snippets } of all) {
-    reportDeploymentWarningsOnce(run, warnings)
+    reportWarningsOnce(run, warnings)
     const byFile = new Map([...(progress.notices?.snippets ?? []), ...snippets].map((each) => [each.file, each]))
     if (byFile.size > 0) progress.notices = { ...progress.notices, snippets: [...byFile.values()] }
   }

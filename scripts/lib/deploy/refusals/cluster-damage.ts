@@ -10,20 +10,16 @@ import {
 import {
   checkNewCephStorages,
   checkStoragePoolsExist,
-  findGuestsAndJobsLosingStorage,
+  findStorageLosses,
   listGuestVolumes,
 } from '../../proxmox/cluster/config/storage-changes.ts'
 import { findPveConfigConflicts, checkWithPveParsers } from '../../proxmox/cluster/config/conflicts.ts'
-import type { PveConfigReadBackCheck } from '../../proxmox/cluster/config/api-read-back.ts'
+import type { ReadBackCheck } from '../../proxmox/cluster/config/api-read-back.ts'
 import { findRenamedRealmUsers } from '../../proxmox/cluster/config/realms.ts'
 import { parsePveStorageCfg } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
-import {
-  planSettingsKeptOnClusterJoin,
-  readPveNodeSettings,
-  type SettingsKeptOnClusterJoin,
-} from '../../proxmox/cluster/join-settings.ts'
+import { planJoinSettings, readPveNodeSettings, type JoinSettings } from '../../proxmox/cluster/join-settings.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { findDeployedPveConfigConflicts, planPveConfigChanges, type PlannedConfigChange } from './config-changes.ts'
 import { checkBackupKeys } from './backup-keys.ts'
@@ -31,7 +27,7 @@ import { checkBackups, isLossAccepted, warnAboutUnmountedFolders } from './backu
 
 interface ConfigCheckResult {
   readonly objections: readonly PveConfigProblem[]
-  readonly readBacks: readonly PveConfigReadBackCheck[]
+  readonly readBacks: readonly ReadBackCheck[]
 }
 
 /**
@@ -51,7 +47,7 @@ export async function refuseClusterDamage(run: DeploymentRun, state: RolloutStat
     ...(joins?.objections ?? []),
   ]
   const unaccepted = all.filter(({ accept }) => !isLossAccepted(run, accept))
-  reportDeploymentWarningsOnce(run, [
+  reportWarningsOnce(run, [
     ...findDeployedPveConfigConflicts(state).map(({ what, fix }) => `${what}; ${fix}`),
     ...all.filter((item) => !unaccepted.includes(item)).map(({ what }) => `${what} (accepted with --accept-loss)`),
   ])
@@ -84,11 +80,9 @@ async function checkChange(run: DeploymentRun, change: PlannedConfigChange): Pro
   const parsed = conflicts.length > 0 ? null : await checkWithPveParsers(session, change, members)
   const verdicts = parsed === null ? [] : [parsed, await checkStoragePoolsExist(session, change, nodes)]
   verdicts.push(await checkNewCephStorages(session, change, change.joined))
-  for (const { warnings } of verdicts) reportDeploymentWarningsOnce(run, warnings)
+  for (const { warnings } of verdicts) reportWarningsOnce(run, warnings)
   const objections = [...conflicts, ...findRenamedRealmUsers(change), ...verdicts.flatMap((each) => each.objections)]
-  const cutOff = changesStorages(change)
-    ? findGuestsAndJobsLosingStorage(change, await listGuestVolumes(session, node))
-    : []
+  const cutOff = changesStorages(change) ? findStorageLosses(change, await listGuestVolumes(session, node)) : []
   await warnAboutUnmountedFolders(run, change)
   const readBacks = changed.map((file) => ({ file, names: parsed === null ? [] : (managedEntries[file] ?? []) }))
   return { objections: [...objections, ...cutOff], readBacks }
@@ -104,13 +98,13 @@ async function checkJoins(
   run: DeploymentRun,
   { membershipPlan }: RolloutState,
   changes: readonly PveConfigChange[],
-): Promise<SettingsKeptOnClusterJoin | null> {
+): Promise<JoinSettings | null> {
   if (membershipPlan === null || membershipPlan.joiningNodes.length === 0) return null
   const read = (node: string) => readPveNodeSettings(run.session, node)
   const cluster = await read(membershipPlan.peer.host)
   const config = changes.find(({ node }) => node === cluster.node)?.after ?? cluster.config
   const joining = await mapConcurrently(membershipPlan.joiningNodes, ({ host }) => read(host))
-  const plan = planSettingsKeptOnClusterJoin({ ...cluster, config }, joining)
+  const plan = planJoinSettings({ ...cluster, config }, joining)
   for (const [node, storages] of plan.addedStorages) {
     const detail = `${node} keeps its storage ${storages.map(({ id }) => id).join(', ')} in the cluster, restricted to the nodes that have it`
     if (storages.length > 0) run.report({ kind: 'waiting', detail })

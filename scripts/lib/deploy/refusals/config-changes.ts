@@ -1,5 +1,5 @@
 /** How a run would change Proxmox VE's cluster-wide configuration files. */
-import type { ManagedFileMetadata } from '../../bundle/rendering.ts'
+import type { FileManifest } from '../../bundle/rendering.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import {
   pveConfigFileNameFromPath,
@@ -11,11 +11,7 @@ import {
 } from '../../proxmox/cluster/config/config-files.ts'
 import { findPveConfigConflicts } from '../../proxmox/cluster/config/conflicts.ts'
 import type { Session } from '../../hosts/session.ts'
-import {
-  mergeEntriesIntoCoManagedFile,
-  isCoManagedFile,
-  currentCoManagedFileOnHost,
-} from '../../hosts/state/shared-entries.ts'
+import { mergeCoManagedFile, isCoManagedFile, liveCoManagedFile } from '../../hosts/state/shared-entries.ts'
 import { hostsSharingPmxcfs, pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
 import { listPausedJobs } from '../../proxmox/cluster/config/backup-coverage.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
@@ -33,7 +29,7 @@ export interface PlannedConfigChange extends PveConfigChange {
   /** The backup jobs that the lab has deployed so far. */
   readonly previousJobs: readonly string[]
   /** The passwords and keys of storages that the run writes. */
-  readonly storageSecrets: readonly ManagedFileMetadata[]
+  readonly storageSecrets: readonly FileManifest[]
 }
 
 /** Returns one change for each cluster or standalone node whose files the run writes, or whose pruning is paused. */
@@ -53,15 +49,15 @@ export function planPveConfigChanges(session: Session, state: RolloutState): Pro
     const before = await readPveConfigFiles(session, node)
     const after = { ...before }
     let previousJobs: readonly string[] = []
-    const storageSecrets: ManagedFileMetadata[] = []
+    const storageSecrets: FileManifest[] = []
     for (const change of changes.filter(({ host }) => nodes.includes(host))) {
       const name = pveConfigFileNameFromPath(change.path)
       const file = manifestOfChangedFile(state, change)
       const isRemoved = change.kind === 'removed'
       if (isStorageSecret(change.path) && !isRemoved) storageSecrets.push(file)
       if (name === undefined || !isCoManagedFile(file) || change.stays === true) continue
-      const live = { ...currentCoManagedFileOnHost(facts, change.host, file), text: before[name] }
-      after[name] = mergeEntriesIntoCoManagedFile(file, live, isRemoved ? 'remove' : null).toString('latin1')
+      const live = { ...liveCoManagedFile(facts, change.host, file), text: before[name] }
+      after[name] = mergeCoManagedFile(file, live, isRemoved ? 'remove' : null).toString('latin1')
       if (name === 'jobs.cfg') previousJobs = [...live.names]
     }
     const members = unique([...nodes, ...sharingNodes.flatMap(({ pve }) => pve?.nodes ?? [])])

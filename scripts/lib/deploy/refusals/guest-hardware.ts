@@ -25,11 +25,11 @@ import type { GuestLines } from '../../../../renderers/shared/guests/kind.ts'
 import { unpinnedMachineKey } from '../../../../renderers/shared/guests/settings.ts'
 import { formatSubOptionKey } from '../../../../renderers/shared/guests/sub-options.ts'
 import { findOtherOwner } from '../../../../renderers/shared/formats/parse-guest-config.ts'
-import { isConfigOfGuest, wildcardNodeInGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { isConfigOfGuest, withWildcardNode } from '../../../../renderers/shared/guests/config-path.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import { describeLentVolume } from '../../proxmox/storage-users.ts'
 import type { HostComparison } from '../compare-with-hosts.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { PerHost, GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
@@ -41,10 +41,10 @@ import { findBalloonFault, findOptionFault } from '../../../../renderers/shared/
  */
 export function refuseDiskProblems(run: DeploymentRun, { facts, target, assessment }: HostComparison): void {
   const drifted = assessment.drifted.filter(({ host }) => isHostSelectedByOnlyOption(run, host))
-  const changing = new Set([...assessment.changes, ...drifted].map(({ path }) => wildcardNodeInGuestConfigPath(path)))
+  const changing = new Set([...assessment.changes, ...drifted].map(({ path }) => withWildcardNode(path)))
   const guests = listGuestHardwareStates(facts, target)
   const problems = findDiskProblems(guests)
-  const inRun = problems.filter(({ guest }) => changing.has(wildcardNodeInGuestConfigPath(guest.path)))
+  const inRun = problems.filter(({ guest }) => changing.has(withWildcardNode(guest.path)))
   const blocking = inRun.filter(({ isBlocking }) => isBlocking === true)
   const settled = [...blocking, ...inRun.filter(({ repair }) => repair !== undefined && run.override.length > 0)]
   const isLeaving = (owner: number) =>
@@ -57,7 +57,7 @@ export function refuseDiskProblems(run: DeploymentRun, { facts, target, assessme
       if (owner !== undefined && isLeaving(owner))
         warnings.push(describeLentVolume(name, disk.source, `guest ${owner}`))
     }
-  reportDeploymentWarningsOnce(run, warnings)
+  reportWarningsOnce(run, warnings)
   if (blocking.length === 0) return
   throw refused('hardware-conflict', unique(blocking.map(({ guest }) => guest.name)).join(', '), {
     what: blocking.map(({ what }) => what).join('; '),

@@ -1,16 +1,16 @@
 /** Refuses a change that would lock quorate out of a host, by removing its SSH key or turning off SSH or the network. */
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { refused } from '../../failure.ts'
-import type { Rollout, StepChangesOnHost } from '../../rollout/rollout.ts'
+import type { Rollout, HostWrite } from '../../rollout/rollout.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
-import { runBatchedHostCommands } from '../../hosts/probe.ts'
+import { runBatchedCommands } from '../../hosts/probe.ts'
 import type { Session } from '../../hosts/session.ts'
 import { unique, groupByKey } from '../../../../renderers/shared/collections.ts'
 import { accessProvidedByUnit, accessProviderUnits } from '../../../../renderers/shared/boot/essential-units.ts'
 import { listSystemctlCalls, type SystemctlCall } from '../../../../renderers/shared/boot/systemctl-calls.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { listPlannedChanges } from '../step-writes.ts'
 import script from './access-units.sh'
 
@@ -65,7 +65,7 @@ async function findFileLosingKey(
   planned: PlannedContents,
 ): Promise<string | null> {
   const keys = await session.loginKeys(host)
-  const [sshdConfig, account] = await runBatchedHostCommands(host, session, [
+  const [sshdConfig, account] = await runBatchedCommands(host, session, [
     ['sshd', '-T', '-C', `user=${user},host=localhost,addr=127.0.0.1`],
     ['getent', 'passwd', user],
   ])
@@ -124,21 +124,21 @@ export async function refuseLockoutAtNextBoot(run: DeploymentRun, { rollout, fac
     })
   }
   const all = results.flatMap(({ host, warnings }) => warnings.map((warning) => `${host}: ${warning}`))
-  reportDeploymentWarningsOnce(run, all)
+  reportWarningsOnce(run, all)
 }
 
 function isTurningOff({ verb }: SystemctlCall): boolean {
   return verb === 'disable' || verb === 'mask'
 }
 
-function listProviderCalls({ acts }: StepChangesOnHost): readonly SystemctlCall[] {
+function listProviderCalls({ acts }: HostWrite): readonly SystemctlCall[] {
   return listSystemctlCalls(acts).filter(({ unit }) => accessProvidedByUnit(unit) !== null)
 }
 
 /** If systemd does not answer, the units that the change turns off count as the only enabled ones. */
 async function queryProviders(session: Session, host: string, calls: Calls): Promise<readonly ProviderState[]> {
   const units = Object.values(accessProviderUnits).flat()
-  const [result] = await runBatchedHostCommands(host, session, [['sh', '-c', script.text, 'sh', ...units]])
+  const [result] = await runBatchedCommands(host, session, [['sh', '-c', script.text, 'sh', ...units]])
   const rows = (result?.stdout.split('\n') ?? []).map((line) => line.split(' '))
   return units.map((unit) => {
     const assumed = calls.some((call) => call.unit === unit && isTurningOff(call)) ? 'enabled' : 'disabled'
@@ -159,7 +159,7 @@ const configurationPaths: Readonly<Record<string, RegExp>> = {
   'systemd-networkd.service': /^\/etc\/(?:systemd\/network\/.*\.network$|netplan\/)/,
 }
 
-function predictState(state: ProviderState, calls: Calls, writes: readonly StepChangesOnHost[]): ProviderState {
+function predictState(state: ProviderState, calls: Calls, writes: readonly HostWrite[]): ProviderState {
   const endsWith = (on: string, off: string, initial: boolean) => {
     const last = calls.findLast(({ unit, verb }) => unit === state.unit && (verb === on || verb === off))
     return last === undefined ? initial : last.verb === on

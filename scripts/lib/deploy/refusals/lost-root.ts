@@ -9,12 +9,12 @@ import type { FileChange } from '../../bundle/compare.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { refused } from '../../failure.ts'
 import { groupByKey } from '../../../../renderers/shared/collections.ts'
-import { runBatchedHostCommands } from '../../hosts/probe.ts'
+import { runBatchedCommands } from '../../hosts/probe.ts'
 import type { Session } from '../../hosts/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { listPlannedChanges } from '../step-writes.ts'
 
 type TextsByPath = Readonly<Record<string, string>>
@@ -51,14 +51,12 @@ export async function refuseLostRootParameter(run: DeploymentRun, state: Rollout
   }
   for (const { host, path, before, after } of found) {
     const change = after === null ? `removes ${before}` : `replaces ${before} with ${after}`
-    reportDeploymentWarningsOnce(run, [`${host}: ${path} ${change}; check the root device before you reboot`])
+    reportWarningsOnce(run, [`${host}: ${path} ${change}; check the root device before you reboot`])
   }
 }
 
 async function readLiveTexts(session: Session, host: string): Promise<TextsByPath> {
-  const [listing] = await runBatchedHostCommands(host, session, [
-    ['sh', '-c', 'ls "${QUORATE_ROOT-}/etc/default/grub.d"'],
-  ])
+  const [listing] = await runBatchedCommands(host, session, [['sh', '-c', 'ls "${QUORATE_ROOT-}/etc/default/grub.d"']])
   const dropIns = (listing?.stdout.split('\n') ?? []).map((name) => `/etc/default/grub.d/${name}`)
   const paths = [kernelCommandLinePath, '/etc/default/grub', ...dropIns.filter(isGrubDefaultsPath)]
   return (await inspectFilesOnHost(host, session, [], paths)).texts

@@ -1,7 +1,7 @@
 /** Checks that the nodes have the bridges, folders and devices that their guests need. */
 import { isBridgeAdded, isBridgeDefined, isBridgeGenerated } from '../../bundle/guests/guest-bridges.ts'
 import { refused, type ExitCode } from '../../failure.ts'
-import { runBatchedHostCommands } from '../../hosts/probe.ts'
+import { runBatchedCommands } from '../../hosts/probe.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { isConfigOfGuest, isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
@@ -10,7 +10,7 @@ import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import { listGuestHardwareStates } from '../../proxmox/guests/hardware-state.ts'
 import { findPathProblems, type PathProblem } from '../../proxmox/guests/passthrough/missing-paths.ts'
 import { isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import {
   queryNodeDevices,
   findPassthroughProblems,
@@ -43,7 +43,7 @@ export async function refuseMissingGuestBridges({ session }: DeploymentRun, stat
     (bridge) => bridge.isCreatedOnDemand === undefined && !isBridgeAdded(before, target.hosts, bridge),
   )
   const results = await Promise.all(
-    required.map(({ node, name }) => runBatchedHostCommands(node, session, [['ip', 'link', 'show', 'dev', name]])),
+    required.map(({ node, name }) => runBatchedCommands(node, session, [['ip', 'link', 'show', 'dev', name]])),
   )
   const missing = required.find((_, index) => results[index]?.[0]?.exit !== 0)
   if (missing === undefined) return
@@ -105,7 +105,7 @@ async function findBlockingProblems(
   const isStarted = step === undefined || step.restarts?.includes(name) === true
   const needed = paths.filter(({ key }) => isStarted || guest?.actual.get(key) !== guest?.wanted.get(key))
   const warn = ({ what, next }: PathProblem, when: string) =>
-    reportDeploymentWarningsOnce(run, [`${name} cannot start ${when} while ${what}; ${next}`])
+    reportWarningsOnce(run, [`${name} cannot start ${when} while ${what}; ${next}`])
   const shared = includesFailover ? needed.filter(({ sharedWith }) => sharedWith.length > 0) : []
   for (const other of shared[0]?.sharedWith.filter((each) => each !== node && facts.has(each)) ?? [])
     for (const problem of await findPathProblems(commands, other, shared)) warn(problem, `on ${other}`)

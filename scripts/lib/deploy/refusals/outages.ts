@@ -3,7 +3,7 @@ import { listServicePartRisks } from '../../bundle/risks.ts'
 import { failed, refused } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
-import { runBatchedHostCommands } from '../../hosts/probe.ts'
+import { runBatchedCommands } from '../../hosts/probe.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import { omitNewGuestsFromGroup } from '../../rollout/groups.ts'
 import { findGroupsAtRiskOnAnyNode, isProbedMemberInterrupted } from '../../hosts/groups/moved-members.ts'
@@ -18,7 +18,7 @@ export async function refuseUnacceptedOutageRisks(run: DeploymentRun, comparison
   const accepted = new Set([...acceptOutage, ...listServicePartRisks(deployed).map(({ id }) => id)])
   const newRisks = listServicePartRisks(target).filter(({ id, host }) => !accepted.has(id) && !without.includes(host))
   await mapConcurrently(newRisks, async ({ id, host, what, unless }) => {
-    const [answer] = await runBatchedHostCommands(host, session, [unless.run])
+    const [answer] = await runBatchedCommands(host, session, [unless.run])
     const why = describeProbeFailure(unless, answer as CommandResult, 'the check')
     if (why === null) return
     throw failed('risk-not-accepted', host, {

@@ -3,14 +3,14 @@
  * interrupt the same service again. Repeating a step is safe, so in doubt nothing is held.
  */
 import { canonicalJson } from '../../bundle/canonical.ts'
-import type { LabRendering, ServicePartManifest } from '../../bundle/rendering.ts'
+import type { LabRendering, PartManifest } from '../../bundle/rendering.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { refused } from '../../failure.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { abbreviateFileList, findRepeatedChanges } from '../../engine/after-failure/failed-files.ts'
 import { findLastFailedDeployment } from '../../hosts/open-work/list.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { listChangesOfStep } from '../step-writes.ts'
 import { formatHostPath } from '../../hosts/host-path.ts'
 
@@ -37,7 +37,7 @@ export async function refuseRepeatedFailure(run: DeploymentRun, state: RolloutSt
   const files = abbreviateFileList(repeated.flatMap(({ names }) => names))
   const what = `the deployment of ${record.commit.slice(0, 7)} failed, and this commit would repeat its failed step unchanged (${files})`
   if (!run.apply && run.removedNode === undefined)
-    return reportDeploymentWarningsOnce(run, [`with --apply, this deployment would be refused: ${what}`])
+    return reportWarningsOnce(run, [`with --apply, this deployment would be refused: ${what}`])
   const held = { unfinished: record.commit, deployed: hold.deployed, carries: hold.carries }
   if (progress.checks.refusals.length === 0) progress.notices = { ...progress.notices, held }
   const next = `correct or revert that change, commit, and deploy again; if the cause was elsewhere and is fixed, run "quorate deploy --apply --at ${commit.slice(0, 7)}"`
@@ -98,7 +98,7 @@ function hasAmendedEarlierStep(steps: readonly Step[], state: RolloutState, { fa
   return false
 }
 
-function findPart({ hosts }: Pick<LabRendering, 'hosts'>, host: string, part: string): ServicePartManifest | undefined {
+function findPart({ hosts }: Pick<LabRendering, 'hosts'>, host: string, part: string): PartManifest | undefined {
   return Object.hasOwn(hosts, host) ? hosts[host]?.parts.find(({ id }) => id === part) : undefined
 }
 

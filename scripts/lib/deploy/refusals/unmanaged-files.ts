@@ -15,7 +15,7 @@ import type { HostComparison } from '../compare-with-hosts.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
 import type { DeployRequest } from '../../engine/request.ts'
-import { findUnmanagedRunningServiceParts } from '../../hosts/state/assumed-state.ts'
+import { findRunningParts } from '../../hosts/state/assumed-state.ts'
 import type { Session } from '../../hosts/session.ts'
 import {
   areEditsKept,
@@ -186,7 +186,7 @@ async function suggestUnblockedHosts(run: DeploymentRun, comparison: HostCompari
  */
 async function findIdleHosts(session: Session, facts: LabFacts, target: LabRendering): Promise<readonly string[]> {
   const neverDeployed = new Map([...facts].filter(([, { manifest }]) => manifest === null))
-  const running = await findUnmanagedRunningServiceParts(session, neverDeployed, target)
+  const running = await findRunningParts(session, neverDeployed, target)
   return [...neverDeployed.keys()].filter(
     (host) => (running.get(host)?.size ?? 0) < (target.hosts[host]?.parts.length ?? 0),
   )

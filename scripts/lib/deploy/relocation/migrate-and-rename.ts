@@ -1,6 +1,6 @@
 /** Renames and migrates guests. These changes run without a rollback timer and are never rolled back. */
 import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
-import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
+import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
@@ -12,7 +12,7 @@ import { disableHostKeyRegeneration } from '../../proxmox/guests/prepare-system.
 import { waitForLogin } from '../../hosts/wait-for-login.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import type { GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
-import { rebuildDeployedStateFromManifests } from '../../hosts/state/deployed-rendering.ts'
+import { rebuildDeployedState } from '../../hosts/state/deployed-rendering.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { withDependantsStopped } from '../../engine/storage-dependants.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
@@ -35,7 +35,7 @@ export async function migrateOrRenameGuest(run: DeploymentRun, facts: LabFacts, 
   const { host, guest, node, needsMove, needsRename, restarts, live } = relocation
   if (!needsMove && !needsRename) return
   const touched = new Set(listGroupMargins(run, facts, relocation).map(({ group }) => group))
-  const groups = listRenderedAvailabilityGroups(deployedLab(run, facts)).filter(
+  const groups = listRenderedGroups(deployedLab(run, facts)).filter(
     ({ id }) => touched.has(id) && !run.acceptOutage.includes(id),
   )
   // A VM that is paused stays so when it migrates, and does not answer.
@@ -70,13 +70,13 @@ async function renameAndMigrate(run: DeploymentRun, relocation: Relocation): Pro
 }
 
 export function deployedLab({ target }: DeploymentRun, facts: LabFacts) {
-  return rebuildDeployedStateFromManifests(target.lab, facts.values())
+  return rebuildDeployedState(target.lab, facts.values())
 }
 
 export function listGroupMargins(run: DeploymentRun, facts: LabFacts, { host, node, restarts }: Relocation) {
   // The guests that use its storage do not notice a live migration.
   const guestOrder = restarts ? listStorageUsers(run.target) : []
-  const groups = listRenderedAvailabilityGroups({ ...deployedLab(run, facts), guestOrder })
+  const groups = listRenderedGroups({ ...deployedLab(run, facts), guestOrder })
   return createHostDowntimeModel(groups, { [host]: node }, run.without)(host).groups
 }
 

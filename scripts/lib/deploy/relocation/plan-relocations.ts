@@ -5,8 +5,8 @@ import { findGuestRenameRefusals } from '../../rollout/relocation-refusals.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import { uncollectedChecks, type Checks } from '../../hosts/operations/checks.ts'
 import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
-import { findClusterGuestByVmid, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
-import { reportDeploymentWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import { findClusterGuest, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import {
   findRenamedOrMovedGuests,
   collectGuestRenames,
@@ -25,7 +25,7 @@ import { deployedLab, listGroupMargins, isRunningUnderOldName, type Relocation }
  * Changes nothing. Refuses (exit 4) each migration or rename that is not safe. `rollout` may remove obstacles, such as
  * a missing bridge.
  */
-export async function planGuestMigrationsAndRenames(
+export async function planRelocations(
   run: ResumeInput['run'],
   facts: LabFacts,
   rollout: Pick<Rollout, 'waves'> = { waves: [] },
@@ -45,7 +45,7 @@ export async function planGuestMigrationsAndRenames(
   const planRelocation = async (edit: GuestRenameOrMove): Promise<Relocation> => {
     const { host, guest, node } = edit
     const hasNodes = facts.has(node) && facts.has(guest.node)
-    const live = hasNodes ? await findClusterGuestByVmid(run.commands, node, guest.vmid) : undefined
+    const live = hasNodes ? await findClusterGuest(run.commands, node, guest.vmid) : undefined
     if (live === undefined)
       throw refused('node-excluded', host, {
         what: `${host} cannot be migrated or renamed without ${node} and ${guest.node}`,
@@ -107,7 +107,7 @@ function applyRestartPolicy(run: DeploymentRun, edit: GuestRenameOrMove, live: P
   const what = guest.tool === 'pct' ? `stays on ${node}` : 'keeps its old host name'
   const postponed = (run.progress.postponedRelocations ??= new Map())
   postponed.set(host, `${what}, because its restart is held back`)
-  reportDeploymentWarningsOnce(run, [
+  reportWarningsOnce(run, [
     `${host} will not be restarted, so it ${what}. At a convenient time, ${first}run on ${node}: ${command}`,
   ])
   return { ...edit, live, restarts: false, needsMove: edit.needsMove && guest.tool === 'qm' }

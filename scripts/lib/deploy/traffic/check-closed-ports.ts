@@ -1,9 +1,9 @@
 /** Finds connections that could not reconnect after a rollout's firewall steps. */
 import pLimit from 'p-limit'
 import type { Renderer, FlowSnippet, SuggestedFlow } from '../../../../renderers/renderer.ts'
-import type { StepChangesOnHost } from '../../rollout/rollout.ts'
+import type { HostWrite } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import { runProbesAndListFailures } from '../../hosts/probe.ts'
+import { listProbeFailures } from '../../hosts/probe.ts'
 import { maxConcurrentHosts } from '../../hosts/state/survey.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import type { ServiceNetworkFlow } from '../../bundle/lab-traffic.ts'
@@ -18,7 +18,7 @@ import {
   formatSortedShortList,
   numbersAndIpsInServiceSettings,
   renderDeployedFlows,
-  type FirewallCheckFindings,
+  type TrafficFindings,
   type TrafficRun,
 } from './traffic-check.ts'
 import { readHostNetworks, type HostNetwork, type HostQueryResults } from './read-network.ts'
@@ -26,9 +26,9 @@ import { containsPorts } from './ranges.ts'
 import { cephPorts } from './connections.ts'
 
 export interface PortCheck {
-  readonly findings: FirewallCheckFindings
+  readonly findings: TrafficFindings
   /** Repeats the check just before a step. Queries only the hosts on which the step's `writes` close ports. */
-  repeat(writes: readonly StepChangesOnHost[]): Promise<FirewallCheckFindings>
+  repeat(writes: readonly HostWrite[]): Promise<TrafficFindings>
 }
 
 /** The rollout layers of VPNs and network interfaces. */
@@ -42,7 +42,7 @@ interface CheckContext {
 }
 
 /** Queries no host unless the rollout changes a packet filter. */
-export async function checkFirewallClosesPortsInUse(run: TrafficRun, state: RolloutState): Promise<PortCheck> {
+export async function checkClosedPorts(run: TrafficRun, state: RolloutState): Promise<PortCheck> {
   const renderer = run.renderers.find(({ packetFilter }) => packetFilter !== undefined)
   const closingHosts = renderer === undefined ? [] : await findClosingHosts({ run, state, renderer })
   if (renderer === undefined || closingHosts.length === 0)
@@ -65,7 +65,7 @@ export async function checkFirewallClosesPortsInUse(run: TrafficRun, state: Roll
 }
 
 /** If the packet filter is installed but stopped, its first step closes the ports, because that starts the filter. */
-function closesPorts(write: StepChangesOnHost, { host, before, after, isEnforced, parts }: ClosingHost): boolean {
+function closesPorts(write: HostWrite, { host, before, after, isEnforced, parts }: ClosingHost): boolean {
   const closingPart = before !== null && !isEnforced ? (parts[0] ?? after.closingPart) : after.closingPart
   return write.host === host && write.changes.some(({ part }) => part === closingPart)
 }
@@ -78,8 +78,7 @@ async function findClosingHosts({ run, state, renderer }: CheckContext): Promise
   const all = await mapConcurrently(findPacketFilterChanges(state, renderer), async (change): Promise<ClosingHost> => {
     const { host, before } = change
     const canProbe = before !== null && state.facts.has(host)
-    const isEnforced =
-      canProbe && (await limit(runProbesAndListFailures, host, run.session, [before.isEnforced])).length === 0
+    const isEnforced = canProbe && (await limit(listProbeFailures, host, run.session, [before.isEnforced])).length === 0
     const routes = [state.before[host]?.way, state.target.hosts[host]?.way].flatMap((route) => route ?? [])
     const sshPorts = routes.flatMap(({ port, otherPorts = [] }) => [port, ...otherPorts])
     const deployerHosts = [...(run.deployerHosts ?? []), ...routes.flatMap(({ via }) => via)]
@@ -92,7 +91,7 @@ async function buildFindings(
   context: CheckContext,
   closingHosts: readonly ClosingHost[],
   { answers, unreadable }: HostQueryResults<HostNetwork>,
-): Promise<FirewallCheckFindings> {
+): Promise<TrafficFindings> {
   const { target, acceptOutage } = context.run
   const book = buildAddressBook(target, answers)
   const closed = closingHosts.flatMap((host) => findClosedConnections(host, answers, book))
@@ -147,7 +146,7 @@ function outageId(host: string): string {
   return `ports@${host}`
 }
 
-function judgeConnections(context: CheckContext, closed: readonly ClosedConnection[]): FirewallCheckFindings {
+function judgeConnections(context: CheckContext, closed: readonly ClosedConnection[]): TrafficFindings {
   const inLab = closed.filter(({ client, isIntended }) => client !== null && !isIntended)
   const isAccepted = ({ host }: ClosedConnection) => context.run.acceptOutage.includes(outageId(host))
   const blocking = inLab.filter((connection) => !isAccepted(connection))

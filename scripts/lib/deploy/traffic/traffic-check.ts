@@ -11,7 +11,7 @@ export type TrafficRun = Pick<
   'target' | 'renderers' | 'renderCommit' | 'acceptOutage' | 'deployerHosts' | 'session'
 >
 
-export interface FirewallCheckFindings {
+export interface TrafficFindings {
   /** The findings that stop the run. */
   readonly blockers: readonly BlockingFirewallFinding[]
   readonly warnings: readonly string[]
@@ -26,7 +26,7 @@ export interface BlockingFirewallFinding {
   readonly ids: readonly string[]
 }
 
-export const noTrafficFindings: FirewallCheckFindings = { blockers: [], warnings: [], snippets: [] }
+export const noTrafficFindings: TrafficFindings = { blockers: [], warnings: [], snippets: [] }
 
 /** Sorts and deduplicates the items, and formats them like "a, b, c and 4 more". */
 export function formatSortedShortList(items: readonly string[], maximum = 6): string {

@@ -1,11 +1,11 @@
 /** Records a deployment's failed steps on their hosts, so that a later run from any machine does not repeat them. */
 import { canonicalJson } from '../../bundle/canonical.ts'
 import type { FileChange } from '../../bundle/compare.ts'
-import { mergeSameHostStepsInWave, type MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
+import { mergeSameHostStepsInWave, type MergedStep } from '../../rollout/steps/merge-steps.ts'
 import { storeFailedRunOnHost } from '../../hosts/client/host-state.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployOutcome } from '../outcome.ts'
-import type { RolloutStepResult, FailedStepResult } from '../step/step-result.ts'
+import type { StepResult, FailedStepResult } from '../step/step-result.ts'
 import type { DeploymentRun } from '../run.ts'
 import type { FailedDeploymentRecord } from '../../hosts/open-work/records.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
@@ -55,14 +55,14 @@ export function hasStartedStep({ steps }: Pick<DeployOutcome, 'steps'>): boolean
 }
 
 /** Merged steps fail together. If the reason names files, only the parts that have those files are suspected. */
-function listSuspectChanges({ writes }: MergedRolloutStep, why: string): readonly FileChange[] {
+function listSuspectChanges({ writes }: MergedStep, why: string): readonly FileChange[] {
   const changes = writes.flatMap((write) => write.changes)
   const mentionedParts = new Set(changes.filter(({ path }) => why.includes(path)).map(({ part }) => part))
   return mentionedParts.size === 0 ? changes : changes.filter(({ part }) => mentionedParts.has(part))
 }
 
 /** A step that did not start for another reason, such as an unhealthy group, did not fail because of its files. */
-function isCausedByFiles(result: RolloutStepResult | undefined): result is FailedStepResult {
+function isCausedByFiles(result: StepResult | undefined): result is FailedStepResult {
   return result?.kind === 'undone' || (result?.kind === 'not-started' && result.exit === 3)
 }
 

@@ -3,19 +3,19 @@ import { failed, FailureError, nothingChangedMessage } from '../../failure.ts'
 import { rearmHaAfterKilledRun } from '../step/proxmox-ha/rearm.ts'
 import type { HostFacts, HostConfigGeneration, ConfigGenerationState, LabFacts } from '../../hosts/state/facts.ts'
 import { describeActionFailure, describeIncompleteRollback } from '../step/roll-back-step.ts'
-import type { RolloutStepContext } from '../step/context.ts'
+import type { StepContext } from '../step/context.ts'
 import {
   stuckRollbackRemedy,
   describeHostWithStuckRollback,
   describeRollbackRetries,
 } from '../../hosts/state/unfinished-steps.ts'
 import {
-  confirmDeployedGeneration,
-  discardStagedGeneration,
-  rollBackHostFileGeneration,
+  confirmGeneration,
+  discardGeneration,
+  rollBackGeneration,
   finishInterruptedConfirmation,
   type RollbackResult,
-  type HostFileGenerationRef,
+  type GenerationRef,
 } from '../../hosts/client/generation.ts'
 import type { Session } from '../../hosts/session.ts'
 import { HostRefusedCallError } from '../../hosts/call-errors.ts'
@@ -72,7 +72,7 @@ type RecoveryAction = (typeof recoveryActions)[keyof typeof recoveryActions] | '
  * Returns whether anything was pending. Throws a FailureError if it cannot be resolved.
  */
 export async function recoverFromKilledDeployment(
-  run: RolloutStepContext,
+  run: StepContext,
   facts: readonly HostFacts[],
   warn: (warning: string) => void = (detail) => run.report({ kind: 'warning', detail }),
 ): Promise<boolean> {
@@ -109,7 +109,7 @@ function decidePreparedGeneration(host: string, name: string, states: ConfigGene
 }
 
 async function recoverGeneration(
-  { session, report, warn }: RolloutStepContext & { readonly warn: (warning: string) => void },
+  { session, report, warn }: StepContext & { readonly warn: (warning: string) => void },
   host: string,
   { name, state }: HostConfigGeneration,
   action: RecoveryAction,
@@ -131,9 +131,9 @@ async function recoverGeneration(
 }
 
 /** The host is busy while its own timer makes an attempt, which outlasts one wait if a command hangs. */
-async function finishRollback(session: Session, ref: HostFileGenerationRef, tries = 3): Promise<RollbackResult> {
+async function finishRollback(session: Session, ref: GenerationRef, tries = 3): Promise<RollbackResult> {
   try {
-    return await rollBackHostFileGeneration(session, ref, { isFinal: true })
+    return await rollBackGeneration(session, ref, { isFinal: true })
   } catch (error) {
     if (!(error instanceof HostRefusedCallError) || error.reason !== 'busy') throw error
     if (tries > 1) return await finishRollback(session, ref, tries - 1)
@@ -144,14 +144,14 @@ async function finishRollback(session: Session, ref: HostFileGenerationRef, trie
 /** Returns the rollback's result, or null if the recovery action is not a rollback. */
 async function runRecoveryAction(
   session: Session,
-  ref: HostFileGenerationRef,
+  ref: GenerationRef,
   action: RecoveryAction,
 ): Promise<RollbackResult | null> {
   if (action === 'revert') return await finishRollback(session, ref)
   // The host may still be busy with the killed run's last call.
   const limit = { timeoutMs: 120_000 }
-  if (action === 'discard') await discardStagedGeneration(session, ref, limit)
-  else if (action === 'confirm') await confirmDeployedGeneration(session, ref, limit)
+  if (action === 'discard') await discardGeneration(session, ref, limit)
+  else if (action === 'confirm') await confirmGeneration(session, ref, limit)
   else await finishInterruptedConfirmation(session, ref)
   return null
 }

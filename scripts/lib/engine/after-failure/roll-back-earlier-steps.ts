@@ -22,7 +22,7 @@ import { observeHosts, planRolloutOnHosts } from '../plan-or-refuse.ts'
 import type { StepWrapper } from '../storage-dependants.ts'
 import { findStopReason, isStop } from '../../hosts/stop.ts'
 import { executeRollout } from '../waves.ts'
-import type { LockedDeploymentRun, DeploymentRun } from '../run.ts'
+import type { LockedRun, DeploymentRun } from '../run.ts'
 import { overwrittenUnmanagedFiles } from '../../hosts/state/adopted.ts'
 import { buildGroupSpecs } from '../step/group-specs.ts'
 import { addAssumedServiceParts } from '../../hosts/state/assumed-state.ts'
@@ -31,21 +31,21 @@ import type { ConfigGenerationState } from '../../hosts/state/facts.ts'
 import { inspectHostsConcurrently } from '../../hosts/state/survey.ts'
 import { discardStagedFiles } from '../step/files/stage-step.ts'
 import { markRolloutStepConfirmed, createBundleLookup, type RolloutState } from '../step/rollout-state.ts'
-import type { RolloutStepResult, HostRollbackOutcome, StepResults } from '../step/step-result.ts'
-import type { RunFailureWithExitCode } from '../outcome.ts'
+import type { StepResult, HostRollbackOutcome, StepResults } from '../step/step-result.ts'
+import type { RunFailure } from '../outcome.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { unique, mapValues } from '../../../../renderers/shared/collections.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
-import type { RolloutStepContext } from '../step/context.ts'
+import type { StepContext } from '../step/context.ts'
 import { formatHostPath } from '../../hosts/host-path.ts'
 
 /** Returns exit code 3 if everything is as before, or 4 if changes remain that an administrator must check. */
 export async function rollBackConfirmedSteps(
-  run: LockedDeploymentRun,
+  run: LockedRun,
   state: RolloutState,
   failed: RolloutFailure,
   wrapStep: StepWrapper,
-): Promise<RunFailureWithExitCode> {
+): Promise<RunFailure> {
   const { progress } = run
   const confirmed = state.rollout.waves.flat().filter(({ id }) => progress.stepResults.get(id)?.kind === 'confirmed')
   const { runFailure, rollbackBlocker } = failed
@@ -114,10 +114,7 @@ export async function rollBackConfirmedSteps(
 }
 
 /** Adds the commands that failed while the confirmed steps were rolled back. One that used to work causes exit code 4. */
-function addRollbackActionFailures(
-  { failure, exit }: RunFailureWithExitCode,
-  ends: StepResults,
-): RunFailureWithExitCode {
+function addRollbackActionFailures({ failure, exit }: RunFailure, ends: StepResults): RunFailure {
   const failures = unique(ends.values()).flatMap((end) => (end.kind === 'confirmed' ? (end.failures ?? []) : []))
   const toCheck = unique(failures.filter(({ usedToWork }) => usedToWork).map(({ host }) => host))
   const now = [failure.now, ...failures.map((each) => `${each.host}: ${describeActionFailure(each)}`)].join('; ')
@@ -125,7 +122,7 @@ function addRollbackActionFailures(
   return { failure: { ...failure, now, next }, exit: toCheck.length > 0 ? 4 : exit }
 }
 
-function needsCheck(result: RolloutStepResult): boolean {
+function needsCheck(result: StepResult): boolean {
   if (result.kind === 'undone') return Object.values(result.hosts).some((host) => host.needsCheck === true)
   return result.kind === 'confirmed' && result.failures?.some(({ usedToWork }) => usedToWork) === true
 }
@@ -134,7 +131,7 @@ function needsCheck(result: RolloutStepResult): boolean {
  * Whether a host may still have the step's changes. A guest does not count if its rollback is only waiting for one of
  * the `confirmed` steps to be rolled back.
  */
-function mayStillBeApplied(result: RolloutStepResult, confirmed: readonly Step[] = []): boolean {
+function mayStillBeApplied(result: StepResult, confirmed: readonly Step[] = []): boolean {
   if (result.kind !== 'undone') return false
   const hosts = Object.entries(result.hosts)
   return hosts.some(([host, outcome]) => outcome.state !== 'reverted' && !awaitsOldAddress(confirmed, host, outcome))
@@ -150,7 +147,7 @@ function awaitsOldAddress(confirmed: readonly Step[], host: string, outcome: Hos
  * or null.
  */
 function waitForHealthyGroups(
-  run: RolloutStepContext,
+  run: StepContext,
   state: RolloutState,
   confirmed: readonly Step[],
 ): Promise<GroupHealthCheckFailure | null> {
@@ -264,7 +261,7 @@ function isFullyRolledBack(step: Step, { rollout }: RolloutState, ends: StepResu
 
 /** Whether any of the step's files may have been restored. If none was, the step remains confirmed. */
 function mayBePartlyRolledBack(step: Step, { rollout }: RolloutState, ends: StepResults): boolean {
-  const mayHaveRun = (result: RolloutStepResult | undefined) =>
+  const mayHaveRun = (result: StepResult | undefined) =>
     result !== undefined && (result.kind === 'confirmed' || mayStillBeApplied(result))
   const possiblyChanged = new Set(listChangedFiles(rollout.waves.flat().filter(({ id }) => mayHaveRun(ends.get(id)))))
   return listChangedFiles([step]).some((file) => possiblyChanged.has(file))

@@ -6,14 +6,14 @@ import { macKind, nicKind } from '../../../../renderers/shared/guests/nics.ts'
 import { listSshRouteEndpoints, type SshEndpoint } from '../../bundle/ssh-route.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { nullForFailure } from '../../failure.ts'
-import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
-import { disableHostKeyRegeneration, saveVmSshHostKeysOnNode } from '../../proxmox/guests/prepare-system.ts'
-import { runBatchedHostCommands } from '../../hosts/probe.ts'
+import type { MergedStep } from '../../rollout/steps/merge-steps.ts'
+import { disableHostKeyRegeneration, saveVmHostKeys } from '../../proxmox/guests/prepare-system.ts'
+import { runBatchedCommands } from '../../hosts/probe.ts'
 import type { Session } from '../../hosts/session.ts'
 import { runChangingHostCommand } from '../../hosts/client/commands.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { guestsLosingAddress } from '../../rollout/rollout.ts'
-import type { RolloutStepContext } from './context.ts'
+import type { StepContext } from './context.ts'
 import type { RolloutState } from './rollout-state.ts'
 import type { CoManagedFileWrite } from './step-result.ts'
 
@@ -29,7 +29,7 @@ export interface ChangedGuest {
   readonly units: readonly string[]
 }
 
-export function findChangedGuests({ target, facts }: RolloutState, step: MergedRolloutStep): readonly ChangedGuest[] {
+export function findChangedGuests({ target, facts }: RolloutState, step: MergedStep): readonly ChangedGuest[] {
   const { restarts = [], readdresses = [] } = step
   const guests: ChangedGuest[] = []
   for (const host of unique([...restarts, ...readdresses.map(({ guest }) => guest)])) {
@@ -68,7 +68,7 @@ export async function restartFailedGuestUnits(
  * The group members on guests that lose an address. They may already be down because of that address, and the step
  * interrupts them anyway.
  */
-export function groupMembersOnReaddressedGuests(step: MergedRolloutStep): readonly Id[] {
+export function groupMembersOnReaddressedGuests(step: MergedStep): readonly Id[] {
   return guestsLosingAddress(step).flatMap((guest) => step.interrupts.filter((id) => id.endsWith(`@${guest}`)))
 }
 
@@ -107,15 +107,12 @@ export function findVmsWithChangedNics(state: RolloutState, files: readonly CoMa
  * An unreachable VM is skipped so that it does not block the step. The VM may be powered off, or the step may be fixing
  * its wrong address.
  */
-export async function preserveVmSshHostKeys(
-  { session, report }: RolloutStepContext,
-  vm: VmWithChangedNics,
-): Promise<void> {
-  const reply = await runBatchedHostCommands(vm.host, session, [['true']]).catch(() => null)
+export async function preserveVmSshHostKeys({ session, report }: StepContext, vm: VmWithChangedNics): Promise<void> {
+  const reply = await runBatchedCommands(vm.host, session, [['true']]).catch(() => null)
   if (reply === null) {
     const detail = `${vm.host} does not answer, so cloud-init may replace its SSH host keys at its next start; unless it has a guest agent, you then have to pin the new key with "quorate trust"`
     return report({ kind: 'warning', detail })
   }
   await disableHostKeyRegeneration(session, vm.host)
-  await saveVmSshHostKeysOnNode(session, vm.host, vm)
+  await saveVmHostKeys(session, vm.host, vm)
 }

@@ -4,7 +4,7 @@ import type { CephStepGuard } from '../../proxmox/ceph/step-guard.ts'
 import type { Clock } from '../../clock.ts'
 import type { DeployEventListener } from '../../hosts/event.ts'
 
-export interface RolloutStepContext {
+export interface StepContext {
   readonly session: Session
   readonly clock: Clock
   readonly report: DeployEventListener

@@ -1,14 +1,14 @@
 /** Computes how long a step may stay unconfirmed before its hosts roll it back, and advises if that was too short. */
 import type { Probe } from '../../../../renderers/renderer.ts'
 import type { Step } from '../../rollout/rollout.ts'
-import type { GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
+import type { HealthCheckSpec } from '../../hosts/groups/group-health.ts'
 import { disarmAnyHaVersionAdvice } from '../../proxmox/disarm-advice.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { Session } from '../../hosts/session.ts'
 import { replaceTimeoutAdvice, timeoutAdvice } from '../../ssh/too-slow.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
-import type { PreparedRolloutStep } from './job.ts'
+import type { StepJob } from './job.ts'
 
 /**
  * The maximum deadline while HA is armed. pve-ha's watchdog resets a node about 60 s after quorum is lost, and its last
@@ -43,7 +43,7 @@ export type StepRollbackDeadline =
 
 export interface DeadlineOptions {
   /** The health checks of the changed hosts and of the groups. */
-  readonly healthChecks: readonly GroupHealthCheckSpec[]
+  readonly healthChecks: readonly HealthCheckSpec[]
   /** The hosts whose watchdog may reset them if quorum is lost. */
   readonly watchdogHosts: readonly string[]
   /** The speed factor of the clock. */
@@ -98,7 +98,7 @@ function quorumsAtRisk({ groups, layer }: TimedStep): Step['groups'] {
   )
 }
 
-function awaitedProbes(step: TimedStep, specs: readonly GroupHealthCheckSpec[]): readonly Probe[] {
+function awaitedProbes(step: TimedStep, specs: readonly HealthCheckSpec[]): readonly Probe[] {
   const written = new Set([...step.writes.map(({ host }) => host), ...(step.restarts ?? [])])
   return specs.flatMap(({ group, members }) =>
     members
@@ -108,7 +108,7 @@ function awaitedProbes(step: TimedStep, specs: readonly GroupHealthCheckSpec[]):
 }
 
 /** The highest factor of the hosts that the step changes or probes. */
-export function stepTimeoutFactor(session: Session, job: PreparedRolloutStep): number {
+export function stepTimeoutFactor(session: Session, job: StepJob): number {
   const members = [...job.hostHealthChecks, ...job.verifyHealthChecks].flatMap((spec) => spec.members)
   return timeoutFactor(session, ...[...job.stages, ...members].map(({ host }) => host))
 }

@@ -1,10 +1,10 @@
 /** Decides which members of a group are probed, and how, at the current point of a rollout. */
 import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
 import { buildGroupHealthCheckSpec } from '../../hosts/groups/rollout-checks.ts'
-import type { GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
+import type { HealthCheckSpec } from '../../hosts/groups/group-health.ts'
 import { isServicePartOfGroupMember } from '../../hosts/state/mid-rollout.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
-import { findBundleServicePartById } from '../../hosts/state/bundle-lookup.ts'
+import { findBundlePart } from '../../hosts/state/bundle-lookup.ts'
 import { hasGuestSshAddressBeenRemoved } from '../../bundle/ssh-route.ts'
 import { guestsLosingAddress } from '../../rollout/rollout.ts'
 import { currentRolloutPosition, isStepConfirmed, type RolloutState } from './rollout-state.ts'
@@ -14,7 +14,7 @@ export function buildGroupSpecs(
   state: RolloutState,
   ids: readonly Id[],
   missing: (group: Id) => readonly Id[] = () => [],
-): readonly GroupHealthCheckSpec[] {
+): readonly HealthCheckSpec[] {
   const position = currentRolloutPosition(state)
   const removedMembers = findRemovedGroupMembers(state)
   return ids
@@ -43,7 +43,7 @@ function findRemovedGroupMembers(state: RolloutState): readonly RemovedGroupMemb
       if (!interrupts.includes(id)) return false
       // If one of several routers is removed, the service part that runs them remains on the host.
       if (isServicePartOfGroupMember(part, id) || writes.every((write) => write.host !== host)) return true
-      return findBundleServicePartById(target.hosts[host], part) === undefined
+      return findBundlePart(target.hosts[host], part) === undefined
     })
   return listMembers(assumed).filter((member) => !remaining.has(memberKey(member)) && isShutDown(member))
 }
@@ -53,7 +53,7 @@ function findRemovedGroupMembers(state: RolloutState): readonly RemovedGroupMemb
  * quorum has no majority.
  */
 export function isAvailabilityGroupDissolved(
-  { group: { id, kind, minimum }, members }: GroupHealthCheckSpec,
+  { group: { id, kind, minimum }, members }: HealthCheckSpec,
   { target }: RolloutState,
   removed: readonly RemovedGroupMember[],
 ): boolean {
@@ -79,7 +79,7 @@ export interface AbsentGroupMembers {
  * Omits missing and removed members, and the other members' probes that depend on them. Members on lost hosts stay in
  * the check and count as down.
  */
-export function omitAbsentGroupMembers(spec: GroupHealthCheckSpec, absent: AbsentGroupMembers): GroupHealthCheckSpec {
+export function omitAbsentGroupMembers(spec: HealthCheckSpec, absent: AbsentGroupMembers): HealthCheckSpec {
   const { missing, removedMembers, lost } = absent
   const removed = removedMembers.filter(({ group }) => group === spec.group.id)
   const all = [...spec.group.members, ...spec.members, ...removed]
@@ -101,7 +101,7 @@ function omitPeerProbes(member: GroupMember, isAbsent: (peer: string) => boolean
  * Omits the probes that depend on a guest whose address changes, until both that guest and the member have their new
  * files.
  */
-export function omitProbesOfReaddressedGuests(spec: GroupHealthCheckSpec, state: RolloutState): GroupHealthCheckSpec {
+export function omitProbesOfReaddressedGuests(spec: HealthCheckSpec, state: RolloutState): HealthCheckSpec {
   const { before, target, previousRoutes = {}, rollout } = state
   const planned = rollout.waves.flat().flatMap(guestsLosingAddress)
   const hasMoved = (guest: string) =>

@@ -1,14 +1,14 @@
 /** Completes a step's actions on one host, and tells the host what to do if one of them fails. Pure. */
 import type { HostAction } from '../../../../renderers/renderer.ts'
-import type { HostConfigBundle, ServicePartManifest } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, PartManifest } from '../../bundle/rendering.ts'
 import { isFileOfUnit, parseUnitCommands, findUnitBootProblems } from '../../hosts/state/boot-units.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { isCustomPart, layers } from '../../../../renderers/shared/model/part.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
-import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
+import type { MergedStep } from '../../rollout/steps/merge-steps.ts'
 import type { ActionNotes } from '../../hosts/client/stage.ts'
-import { findBundleServicePartById } from '../../hosts/state/bundle-lookup.ts'
+import { findBundlePart } from '../../hosts/state/bundle-lookup.ts'
 import type { RolloutState } from './rollout-state.ts'
 
 type Actions = readonly HostAction[]
@@ -51,21 +51,21 @@ export function addBootUnitActions(actions: Actions, facts?: HostFacts, target?:
 /** A part of the step, in the commit that the host has and in the one that it gets. */
 interface PartVersions {
   readonly isCustom: boolean
-  readonly old: ServicePartManifest | undefined
-  readonly next: ServicePartManifest | undefined
+  readonly old: PartManifest | undefined
+  readonly next: PartManifest | undefined
 }
 
 /** Compares the actions with those of the two commits, which decides what happens if one of them fails. */
 export function buildActionNotes(
   { before, target, rollbackSources }: RolloutState,
-  { parts, layer }: MergedRolloutStep,
+  { parts, layer }: MergedStep,
   host: string,
   actions: Actions,
 ): ActionNotes {
   const versions = parts.map((id) => ({
     isCustom: isCustomPart(id),
-    old: findBundleServicePartById(before[host], id),
-    next: findBundleServicePartById(target.hosts[host], id),
+    old: findBundlePart(before[host], id),
+    next: findBundlePart(target.hosts[host], id),
   }))
   const select = (isWanted: (action: HostAction) => boolean) =>
     actions.flatMap((action, index) => (isWanted(action) ? [index] : []))
@@ -107,12 +107,12 @@ function listReplacedCommands(part: PartVersions, actions: Actions, added: reado
     .map((action) => ({ after, action }))
 }
 
-function has(part: ServicePartManifest | undefined, action: HostAction): boolean {
+function has(part: PartManifest | undefined, action: HostAction): boolean {
   return part?.files.some(({ onChange }) => includes(onChange.acts, action)) === true
 }
 
 /** All files of a custom item have the same actions. */
-function listChangeActions({ files }: ServicePartManifest): Actions {
+function listChangeActions({ files }: PartManifest): Actions {
   return files[0]?.onChange.acts ?? []
 }
 

@@ -1,19 +1,19 @@
 /** Prepares a rollout step for execution by collecting its file contents, preconditions, probes and groups. */
 import type { Id, Probe, GroupMember } from '../../../../renderers/renderer.ts'
-import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
-import { writtenHosts, guestsLosingAddress, type StepChangesOnHost } from '../../rollout/rollout.ts'
+import type { MergedStep } from '../../rollout/steps/merge-steps.ts'
+import { writtenHosts, guestsLosingAddress, type HostWrite } from '../../rollout/rollout.ts'
 import { findStorageWriter, type PruneCheck } from '../../proxmox/cluster/config/prune-check.ts'
-import type { PveConfigReadBackCheck } from '../../proxmox/cluster/config/api-read-back.ts'
+import type { ReadBackCheck } from '../../proxmox/cluster/config/api-read-back.ts'
 import { nodesSharingPmxcfs } from '../../proxmox/cluster/quorum.ts'
 import { buildGroupHealthCheckSpec } from '../../hosts/groups/rollout-checks.ts'
-import type { GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
+import type { HealthCheckSpec } from '../../hosts/groups/group-health.ts'
 import { findGroupsAtRiskOnAnyNode, probedMembersOnGuests } from '../../hosts/groups/moved-members.ts'
 import { buildHostHealthCheckSpec, buildRestartedGuestHealthCheck } from '../../hosts/groups/host-health.ts'
 import type { Session } from '../../hosts/session.ts'
 import type { FileStagingRequest, StagedFile } from '../../hosts/client/stage.ts'
-import { findBundleServicePartById } from '../../hosts/state/bundle-lookup.ts'
+import { findBundlePart } from '../../hosts/state/bundle-lookup.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import type { ServicePartManifest } from '../../bundle/rendering.ts'
+import type { PartManifest } from '../../bundle/rendering.ts'
 import {
   findChangedGuests,
   groupMembersOnReaddressedGuests,
@@ -37,8 +37,8 @@ import { listSharedFileWrites, buildStagingRequest } from './files/staged-files.
 import { buildGroupSpecs } from './group-specs.ts'
 
 /** A step with everything it needs, so that nothing has to be looked up while it runs. */
-export interface PreparedRolloutStep {
-  readonly step: MergedRolloutStep
+export interface StepJob {
+  readonly step: MergedStep
   /** The total number of steps in the rollout. */
   readonly steps: number
   readonly isRollback: boolean
@@ -51,16 +51,16 @@ export interface PreparedRolloutStep {
   /** The nodes that must still accept root's login from their peers. */
   readonly nodesWithPeers: readonly NodeWithPeers[]
   /** The health checks of each host written to. */
-  readonly hostHealthChecks: readonly GroupHealthCheckSpec[]
-  readonly gateHealthChecks: readonly GroupHealthCheckSpec[]
-  readonly verifyHealthChecks: readonly GroupHealthCheckSpec[]
+  readonly hostHealthChecks: readonly HealthCheckSpec[]
+  readonly gateHealthChecks: readonly HealthCheckSpec[]
+  readonly verifyHealthChecks: readonly HealthCheckSpec[]
   /** The hosts that are considered down. */
   readonly lost: ReadonlySet<string>
   /** The hosts with an HA resource manager. Whether HA is armed is checked again before the step. */
   readonly haHosts: readonly string[]
   /** The files in /etc/pve that the step writes and that other programs also write. */
   readonly sharedWrites: readonly CoManagedFileWrite[]
-  readonly readBacks: readonly (PveConfigReadBackCheck & { readonly host: string })[]
+  readonly readBacks: readonly (ReadBackCheck & { readonly host: string })[]
   /** The places to list once the step has written a storage, its password or the jobs. */
   readonly pruneChecks?: readonly PruneCheck[]
   /** The nodes that receive what the step writes to /etc/pve. */
@@ -76,9 +76,9 @@ export interface PreparedRolloutStep {
 export async function prepareRolloutStep(
   session: Session,
   state: RolloutState,
-  step: MergedRolloutStep,
+  step: MergedStep,
   previousAttempts = 0,
-): Promise<PreparedRolloutStep> {
+): Promise<StepJob> {
   const isRollback = state.rollbackSources !== null
   const generation = formatGenerationName(session.fence, step.id, isRollback, previousAttempts)
   const writes = step.writes
@@ -127,7 +127,7 @@ export async function prepareRolloutStep(
 }
 
 /** A probed guest may be on any node. Groups that the plan already covers are left to the plan. */
-function listUnplannedGroups({ target, rollout }: RolloutState, step: MergedRolloutStep): readonly Id[] {
+function listUnplannedGroups({ target, rollout }: RolloutState, step: MergedStep): readonly Id[] {
   const exists = ({ host }: GroupMember) => rollout.makes?.some((newGuest) => newGuest.host === host) !== true
   return findGroupsAtRiskOnAnyNode(target, step.interrupts)
     .filter(({ id, members }) => members.some(exists) && !step.groups.some(({ group }) => group === id))
@@ -135,7 +135,7 @@ function listUnplannedGroups({ target, rollout }: RolloutState, step: MergedRoll
 }
 
 /** If a rollback only records a part's files again, they are not written, so the part is not checked or probed. */
-function listWrittenParts(state: RolloutState, step: MergedRolloutStep, host: string): readonly ServicePartManifest[] {
+function listWrittenParts(state: RolloutState, step: MergedStep, host: string): readonly PartManifest[] {
   const { unmanagedBySteps, target } = state
   const isOnlyManagedAgain = (part: string) => {
     if (unmanagedBySteps === undefined) return false
@@ -143,22 +143,22 @@ function listWrittenParts(state: RolloutState, step: MergedRolloutStep, host: st
     return own.length > 0 && own.every(({ path }) => unmanagedBySteps.has(`${host}:${path}`))
   }
   const parts = step.parts.filter((part) => !isOnlyManagedAgain(part))
-  return parts.flatMap((part) => findBundleServicePartById(target.hosts[host], part) ?? [])
+  return parts.flatMap((part) => findBundlePart(target.hosts[host], part) ?? [])
 }
 
-function buildHostCheck(state: RolloutState, step: MergedRolloutStep, write: StepChangesOnHost): GroupHealthCheckSpec {
+function buildHostCheck(state: RolloutState, step: MergedStep, write: HostWrite): HealthCheckSpec {
   const { host, acts } = write
   // After an interrupted update, the gate does not require the daemon to be running.
   const reloaded = state.facts.get(host)?.isUpkeepOpen === true ? [] : step.reloaded
   const probes = listWrittenParts(state, step, host).flatMap(({ probe }) => probe)
   // If nothing was ever deployed to the host and none of the parts runs there, there is nothing to roll back to.
-  const isRunning = (part: string) => findBundleServicePartById(state.assumed[host], part) !== undefined
+  const isRunning = (part: string) => findBundlePart(state.assumed[host], part) !== undefined
   const isFresh = state.before[host] === undefined && !step.parts.some(isRunning)
   return buildHostHealthCheckSpec(host, probes, acts, isFresh, reloaded)
 }
 
-function listGuestChecks(state: RolloutState, step: MergedRolloutStep): readonly GroupHealthCheckSpec[] {
-  const checks: GroupHealthCheckSpec[] = []
+function listGuestChecks(state: RolloutState, step: MergedStep): readonly HealthCheckSpec[] {
+  const checks: HealthCheckSpec[] = []
   for (const guest of step.restarts ?? []) {
     const target = state.target.hosts[guest]
     // For a guest without files, it is enough that its node has seen it start.
@@ -171,7 +171,7 @@ function listGuestChecks(state: RolloutState, step: MergedRolloutStep): readonly
 }
 
 /** A rollback gets only the declared checks, because it must also restore a file that was invalid. */
-function listChecks(state: RolloutState, step: MergedRolloutStep, write: StepChangesOnHost): readonly Probe[] {
+function listChecks(state: RolloutState, step: MergedStep, write: HostWrite): readonly Probe[] {
   const { rollbackSources, rollout, target } = state
   const declared = listWrittenParts(state, step, write.host).flatMap(({ check }) => check)
   if (rollbackSources !== null) return declared
@@ -201,7 +201,7 @@ function isWrittenForAll({ store, op }: StagedFile): boolean {
   return store === 'pmxcfs' && (op === 'put' || op === 'remove')
 }
 
-function listPruneChecks({ pruning = [] }: RolloutState, writes: readonly StepChangesOnHost[]): readonly PruneCheck[] {
+function listPruneChecks({ pruning = [] }: RolloutState, writes: readonly HostWrite[]): readonly PruneCheck[] {
   const plans = pruning.filter((plan) => findStorageWriter(plan, writes) !== undefined)
   return plans.flatMap(({ checks }) => checks.filter(({ needsListing }) => needsListing))
 }

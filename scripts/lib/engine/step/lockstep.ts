@@ -3,14 +3,14 @@
  * The followers are either stopped while the leader changes, or receive what the leader needs beforehand.
  */
 import { FailureError, failed } from '../../failure.ts'
-import type { LockstepSwitchoverPlan } from '../../rollout/rollout.ts'
+import type { LockstepPlan } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { FileStagingRequest } from '../../hosts/client/stage.ts'
 import {
-  activateStagedGeneration,
+  activateGeneration,
   runLockstepPreActions,
   prepareLockstepCommit,
-  confirmDeployedGeneration,
+  confirmGeneration,
   stopUnitsBeforeLockstepRollback,
 } from '../../hosts/client/generation.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
@@ -19,8 +19,8 @@ import { HostRefusedCallError } from '../../hosts/call-errors.ts'
 import { whileWaiting } from '../../waits.ts'
 import type { PerHost } from '../../../../renderers/shared/model/lab.ts'
 import { confirmStepOnHost } from './confirm.ts'
-import type { PreparedRolloutStep } from './job.ts'
-import type { RolloutStepContext } from './context.ts'
+import type { StepJob } from './job.ts'
+import type { StepContext } from './context.ts'
 import { rollBackStepOnAllHosts, readConfigGenerationState, rolledBackByTimer } from './roll-back-step.ts'
 import type { HostRollbackOutcome } from './step-result.ts'
 
@@ -35,10 +35,7 @@ export interface LockstepHosts {
 }
 
 /** If the step writes nothing to the active host, the last host is the leader. */
-export function chooseLockstepLeader(
-  { stages }: PreparedRolloutStep,
-  { inCharge, isLast = false }: LockstepSwitchoverPlan,
-): LockstepHosts {
+export function chooseLockstepLeader({ stages }: StepJob, { inCharge, isLast = false }: LockstepPlan): LockstepHosts {
   const leader = stages.find(({ host }) => host === inCharge) ?? stages.at(-1)
   if (leader === undefined) throw new Error('a step that writes nothing has no leader')
   return { leader, followers: stages.filter((stage) => stage !== leader), isLast }
@@ -50,8 +47,8 @@ export function chooseLockstepLeader(
  * limited time.
  */
 export async function armLockstepRollbackTimers(
-  { clock, session }: RolloutStepContext,
-  { apartSeconds }: LockstepSwitchoverPlan,
+  { clock, session }: StepContext,
+  { apartSeconds }: LockstepPlan,
   arm: () => Promise<void>,
 ): Promise<void> {
   const startedAt = clock.now()
@@ -69,14 +66,14 @@ export async function armLockstepRollbackTimers(
 
 /** Throws if a connection breaks, because that host's state is then unknown and no other host may continue. */
 export async function activateLockstepChange(
-  { session }: RolloutStepContext,
+  { session }: StepContext,
   { leader, followers, isLast }: LockstepHosts,
   seconds: number,
 ): Promise<void> {
   const withPreActions = [leader, ...followers].filter(({ lockstep }) => (lockstep?.preActions.length ?? 0) > 0)
   await mapConcurrently(withPreActions, (stage) => runLockstepPreActions(session, stage, { seconds }))
   for (const stages of isLast ? [followers, [leader]] : [[leader], followers]) {
-    await mapConcurrently(stages, (stage) => activateStagedGeneration(session, stage, { seconds }))
+    await mapConcurrently(stages, (stage) => activateGeneration(session, stage, { seconds }))
   }
 }
 
@@ -85,10 +82,7 @@ export async function activateLockstepChange(
  * and stop their units if none arrives. If the run is killed, the next run checks whether the leader was confirmed and
  * brings the followers to the same state.
  */
-export async function confirmLockstepChange(
-  context: RolloutStepContext,
-  { leader, followers }: LockstepHosts,
-): Promise<void> {
+export async function confirmLockstepChange(context: StepContext, { leader, followers }: LockstepHosts): Promise<void> {
   const { session } = context
   await mapConcurrently(followers, (stage) => prepareLockstepCommit(session, stage))
   await confirmStepOnHost(context, leader)
@@ -107,9 +101,9 @@ export async function confirmLockstepChange(
  * `until`. If the leader turns out to be confirmed, the followers are confirmed too.
  */
 export async function rollBackLockstepChange(
-  context: RolloutStepContext,
-  job: PreparedRolloutStep,
-  lockstep: LockstepSwitchoverPlan,
+  context: StepContext,
+  job: StepJob,
+  lockstep: LockstepPlan,
   until: number,
 ): Promise<PerHost<HostRollbackOutcome>> {
   const { leader, followers } = chooseLockstepLeader(job, lockstep)
@@ -133,7 +127,7 @@ export async function rollBackLockstepChange(
 }
 
 /** Returns whether the host's units are stopped or it has already rolled back. */
-async function stopFollowerUnits({ session }: RolloutStepContext, stage: FileStagingRequest): Promise<boolean> {
+async function stopFollowerUnits({ session }: StepContext, stage: FileStagingRequest): Promise<boolean> {
   try {
     await stopUnitsBeforeLockstepRollback(session, stage)
     return true
@@ -144,7 +138,7 @@ async function stopFollowerUnits({ session }: RolloutStepContext, stage: FileSta
   }
 }
 
-async function waitForRollbackTimers({ clock, report }: RolloutStepContext, at: number): Promise<void> {
+async function waitForRollbackTimers({ clock, report }: StepContext, at: number): Promise<void> {
   const wait = Math.max(0, at - clock.now())
   const seconds = Math.ceil(wait / 1000)
   const detail = `some hosts are unreachable, and no host may roll back alone; their rollback timers will roll the step back together within ${seconds} s`
@@ -153,12 +147,12 @@ async function waitForRollbackTimers({ clock, report }: RolloutStepContext, at: 
 }
 
 async function confirmFollower(
-  { session }: RolloutStepContext,
+  { session }: StepContext,
   stage: FileStagingRequest,
   leader: string,
 ): Promise<HostRollbackOutcome> {
   try {
-    await confirmDeployedGeneration(session, stage)
+    await confirmGeneration(session, stage)
     return { state: 'confirmed', detail: `confirmed, because ${leader} is confirmed` }
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
@@ -167,7 +161,7 @@ async function confirmFollower(
 }
 
 async function checkFollower(
-  context: RolloutStepContext,
+  context: StepContext,
   stage: FileStagingRequest,
   leader: string,
 ): Promise<HostRollbackOutcome> {

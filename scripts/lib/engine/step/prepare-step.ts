@@ -5,12 +5,12 @@ import { preserveVmSshHostKeys } from './changed-guests.ts'
 import { isConcurrentWriteError } from './files/concurrent-writes.ts'
 import { findWorkingPeerLogins, type PeerLogin } from './access/peer-logins.ts'
 import { computeDeadlineDisarmingHaIfNeeded, type HaDisarmWindow, type StepTimer } from './proxmox-ha/disarm.ts'
-import { assertStepSafeToStart, UnhealthyAvailabilityGroupError } from './quorum-gate.ts'
+import { assertStepSafeToStart, UnhealthyGroupError } from './quorum-gate.ts'
 import { discardStagedFiles, stageStepFiles, validateStepFiles } from './files/stage-step.ts'
 import { sshEndpointsRequiredAfterStep, type RequiredSshEndpoints } from './access/deployer-logins.ts'
-import type { RolloutStepContext } from './context.ts'
-import type { PreparedRolloutStep } from './job.ts'
-import { toNotStarted, type RolloutStepResult } from './step-result.ts'
+import type { StepContext } from './context.ts'
+import type { StepJob } from './job.ts'
+import { toNotStarted, type StepResult } from './step-result.ts'
 import {
   describeGateHealth,
   formatFileCount,
@@ -24,11 +24,7 @@ export interface PreparedStep extends StepTimer {
   readonly peerLogins: readonly PeerLogin[]
 }
 
-export async function prepareStep(
-  context: RolloutStepContext,
-  job: PreparedRolloutStep,
-  ha: HaDisarmWindow,
-): Promise<PreparedStep> {
+export async function prepareStep(context: StepContext, job: StepJob, ha: HaDisarmWindow): Promise<PreparedStep> {
   const { session } = context
   if (job.validation === undefined) await stageStepFiles(session, job)
   reportPhase(context, job, 'staged', formatFileCount(job))
@@ -57,14 +53,10 @@ export async function prepareStep(
   return { ...time, endpoints, peerLogins }
 }
 
-export async function abortBeforeActivation(
-  context: RolloutStepContext,
-  job: PreparedRolloutStep,
-  error: unknown,
-): Promise<RolloutStepResult> {
+export async function abortBeforeActivation(context: StepContext, job: StepJob, error: unknown): Promise<StepResult> {
   const why = error instanceof FailureError ? error.failure.what : `quorate failed: ${String(error)}`
   reportStepFailure(context, job, why)
   await discardStagedFiles(context.session, job.stages)
-  const faults = error instanceof UnhealthyAvailabilityGroupError ? error.faults : []
+  const faults = error instanceof UnhealthyGroupError ? error.faults : []
   return { ...toNotStarted(asFailure(error)), faults, hadConcurrentWrite: isConcurrentWriteError(error) }
 }

@@ -8,21 +8,21 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import { findReadOnlyPmxcfsNodes } from '../../proxmox/cluster/quorum.ts'
 import { diagnoseProbeFailures, type ProbeFailureDiagnosis } from '../../hosts/groups/diagnosis.ts'
 import {
-  checkGroupKeepsMinimumMembers,
-  probeAvailabilityGroupHealth,
+  checkGroupMinimum,
+  probeGroupHealth,
   describeUnhealthyGroup,
-  type AvailabilityGroupHealth,
-  type GroupHealthCheckSpec,
+  type GroupHealth,
+  type HealthCheckSpec,
 } from '../../hosts/groups/group-health.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { pollUntil } from '../../hosts/poll-until.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
-import type { PreparedRolloutStep } from './job.ts'
-import type { RolloutStepContext } from './context.ts'
+import type { StepJob } from './job.ts'
+import type { StepContext } from './context.ts'
 import { notStartedError } from './step-result.ts'
 
 /** Thrown if a step cannot start because a group is unhealthy. */
-export class UnhealthyAvailabilityGroupError extends FailureError {
+export class UnhealthyGroupError extends FailureError {
   /** One message for each failed probe, and one for each unhealthy group. */
   readonly faults: readonly string[]
 
@@ -34,7 +34,7 @@ export class UnhealthyAvailabilityGroupError extends FailureError {
 }
 
 /** Probes every member now. Throws a FailureError if the step must not start. */
-export async function assertStepSafeToStart(context: RolloutStepContext, job: PreparedRolloutStep): Promise<void> {
+export async function assertStepSafeToStart(context: StepContext, job: StepJob): Promise<void> {
   const results = await requireHealthyAvailabilityGroups(context, job)
   await refuseReadOnly(context, job)
   const belowMinimum = results.flatMap((result) => recheckMinimum(result, job) ?? [])
@@ -42,18 +42,18 @@ export async function assertStepSafeToStart(context: RolloutStepContext, job: Pr
   if (belowMinimum.length > 0) throw notStartedError('group-below-minimum', 'gate', belowMinimum.join('; '), next)
 }
 
-type GroupResults = readonly (readonly [GroupHealthCheckSpec, AvailabilityGroupHealth])[]
+type GroupResults = readonly (readonly [HealthCheckSpec, GroupHealth])[]
 
 /** The interval between checks while waiting for a transient failure to clear. */
 const pollIntervalMs = 1000
 
 /**
- * Returns the groups' results once all are healthy, or throws an UnhealthyAvailabilityGroupError. Waits only for
+ * Returns the groups' results once all are healthy, or throws an UnhealthyGroupError. Waits only for
  * failures that may be transient, such as the loss of one of two links.
  */
 export async function requireHealthyAvailabilityGroups(
-  { session, clock, report }: RolloutStepContext,
-  { gateHealthChecks, lost }: Pick<PreparedRolloutStep, 'gateHealthChecks' | 'lost'>,
+  { session, clock, report }: StepContext,
+  { gateHealthChecks, lost }: Pick<StepJob, 'gateHealthChecks' | 'lost'>,
 ): Promise<GroupResults> {
   const toleratedSeconds = (results: GroupResults): number => {
     const unhealthy = results.filter(([spec, health]) => describeUnhealthyGroup(spec, health, lost) !== null)
@@ -67,7 +67,7 @@ export async function requireHealthyAvailabilityGroups(
     async poll() {
       const results = await mapConcurrently(
         gateHealthChecks,
-        async (spec) => [spec, await probeAvailabilityGroupHealth(spec, session, lost)] as const,
+        async (spec) => [spec, await probeGroupHealth(spec, session, lost)] as const,
       )
       return { results, problem: diagnoseProbeFailures([], results, lost) }
     },
@@ -81,11 +81,11 @@ export async function requireHealthyAvailabilityGroups(
       isReported = true
     },
   })
-  if (last.problem !== null) throw new UnhealthyAvailabilityGroupError(last.problem)
+  if (last.problem !== null) throw new UnhealthyGroupError(last.problem)
   return last.results
 }
 
-async function refuseReadOnly(context: RolloutStepContext, { nodes }: PreparedRolloutStep): Promise<void> {
+async function refuseReadOnly(context: StepContext, { nodes }: StepJob): Promise<void> {
   const faults = await findReadOnlyPmxcfsNodes(context, nodes)
   if (faults.size === 0) return
   const names = [...faults.keys()]
@@ -95,10 +95,10 @@ async function refuseReadOnly(context: RolloutStepContext, { nodes }: PreparedRo
 }
 
 /** If members are missing, repeats the planner's minimum check with the members that are actually up. */
-function recheckMinimum([spec, health]: GroupResults[number], { lost, step }: PreparedRolloutStep): string | null {
+function recheckMinimum([spec, health]: GroupResults[number], { lost, step }: StepJob): string | null {
   const accepted = step.groups.some(({ group, during, needs }) => group === spec.group.id && during < needs)
   // The preflight checks cover a group of probed guests that the plan does not expect the step to affect.
   const isUnplanned = isProbedGuestGroup(spec.group) && !step.groups.some(({ group }) => group === spec.group.id)
   if (accepted || isUnplanned || (lost.size === 0 && step.missing.length === 0)) return null
-  return checkGroupKeepsMinimumMembers(spec, health, step.interrupts)
+  return checkGroupMinimum(spec, health, step.interrupts)
 }

@@ -1,48 +1,43 @@
 /** Describes a step's phases for the progress output. */
 import type { RolloutStepPhase } from '../../hosts/event.ts'
-import type { GroupHealthCheckSpec } from '../../hosts/groups/group-health.ts'
+import type { HealthCheckSpec } from '../../hosts/groups/group-health.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
-import type { RolloutStepContext } from './context.ts'
-import type { PreparedRolloutStep } from './job.ts'
+import type { StepContext } from './context.ts'
+import type { StepJob } from './job.ts'
 
-export function reportPhase(
-  context: RolloutStepContext,
-  job: PreparedRolloutStep,
-  phase: RolloutStepPhase,
-  detail: string,
-): void {
+export function reportPhase(context: StepContext, job: StepJob, phase: RolloutStepPhase, detail: string): void {
   const hosts = job.stages.map(({ host }) => host)
   context.report({ kind: 'phase', ...stepNumbers(job), hosts, phase, detail, isRollback: job.isRollback })
 }
 
-export function reportStepFailure(context: RolloutStepContext, job: PreparedRolloutStep, why: string): void {
+export function reportStepFailure(context: StepContext, job: StepJob, why: string): void {
   context.report({ kind: 'failed', ...stepNumbers(job), hosts: job.stages.map(({ host }) => host), why })
 }
 
-export function formatFileCount(job: PreparedRolloutStep): string {
+export function formatFileCount(job: StepJob): string {
   const written = job.stages.flatMap(({ files }) => files).filter(({ op }) => op !== 'keep' && op !== 'copy')
   return pluralize(written.length, 'file')
 }
 
-export function describeActions(job: PreparedRolloutStep): string {
+export function describeActions(job: StepJob): string {
   const actions = job.stages
     .flatMap(({ actions: stageActions, lockstep }) => [...(lockstep?.preActions ?? []), ...stageActions])
     .map((action) => ('run' in action ? action.run.join(' ') : `${action.do} ${action.unit}`))
   return actions.length === 0 ? 'files installed' : unique(actions).join(', ')
 }
 
-export function formatGroupNames(specs: readonly GroupHealthCheckSpec[]): string {
+export function formatGroupNames(specs: readonly HealthCheckSpec[]): string {
   return specs.map(({ group }) => group.id).join(', ')
 }
 
-export function describeGateHealth({ step }: PreparedRolloutStep): string {
+export function describeGateHealth({ step }: StepJob): string {
   const health = step.missing.length === 0 ? 'healthy' : `healthy except for ${step.missing.join(', ')}`
   return step.beside === undefined ? health : `${health}, in a batch with ${step.beside.join(', ')}`
 }
 
 /** The step's ids and the total number of steps, as reported in events. */
-export function stepNumbers({ step: { ids }, steps }: Pick<PreparedRolloutStep, 'step' | 'steps'>) {
+export function stepNumbers({ step: { ids }, steps }: Pick<StepJob, 'step' | 'steps'>) {
   const [step = 0, ...mergedSteps] = ids
   return { step, ...(mergedSteps.length === 0 ? {} : { mergedSteps }), steps }
 }

@@ -10,9 +10,9 @@ import {
   describeRollbackRetries,
 } from '../../hosts/state/unfinished-steps.ts'
 import {
-  rollBackHostFileGeneration,
+  rollBackGeneration,
   type ActionFailure,
-  type HostFileGenerationRef,
+  type GenerationRef,
   type CompletedRollback,
   type StuckRollback,
 } from '../../hosts/client/generation.ts'
@@ -22,12 +22,12 @@ import { inflect } from '../../../../renderers/shared/words.ts'
 import type { PerHost } from '../../../../renderers/shared/model/lab.ts'
 import { mapValues } from '../../../../renderers/shared/collections.ts'
 import { stepNumbers } from './report-phase.ts'
-import type { PreparedRolloutStep } from './job.ts'
-import type { RolloutStepContext } from './context.ts'
+import type { StepJob } from './job.ts'
+import type { StepContext } from './context.ts'
 import type { HostRollbackOutcome } from './step-result.ts'
 
 /** How long a timer's rollback may take, including its unit actions, before the host's state counts as unknown. */
-function graceSeconds({ session, timer }: RolloutStepContext, host: string): number {
+function graceSeconds({ session, timer }: StepContext, host: string): number {
   return Math.max(30, (timer?.actionSeconds ?? 0) + 15) * timeoutFactor(session, host)
 }
 
@@ -39,8 +39,8 @@ export const rolledBackByTimer = { state: 'reverted', detail: 'rolled back by it
  * that.
  */
 export async function rollBackStepOnAllHosts(
-  context: RolloutStepContext,
-  job: PreparedRolloutStep,
+  context: StepContext,
+  job: StepJob,
   until: number,
 ): Promise<PerHost<HostRollbackOutcome>> {
   const outcomes = await mapConcurrently(job.stages, async (stage) => {
@@ -61,8 +61,8 @@ export async function rollBackStepOnAllHosts(
 
 /** `until` is when the host's rollback timer fires. Without `isFinal`, a step whose units do not come back stays open. */
 export async function rollBackStepOnHost(
-  context: RolloutStepContext,
-  stage: HostFileGenerationRef,
+  context: StepContext,
+  stage: GenerationRef,
   until: number,
   isFinal = true,
 ): Promise<HostRollbackOutcome> {
@@ -97,8 +97,8 @@ export async function rollBackStepOnHost(
 
 /** Waits while the host retries on its own. The obstacle, such as another ifreload or a lost quorum, may clear soon. */
 async function waitForHostRetries(
-  context: RolloutStepContext,
-  stage: HostFileGenerationRef,
+  context: StepContext,
+  stage: GenerationRef,
   stuck: StuckRollback,
   isFinal: boolean,
 ): Promise<HostRollbackOutcome> {
@@ -121,7 +121,7 @@ async function waitForHostRetries(
   return stuckOutcome(stage, last?.why ?? stuck)
 }
 
-function stuckOutcome({ host, generation }: HostFileGenerationRef, why: StuckRollback): HostRollbackOutcome {
+function stuckOutcome({ host, generation }: GenerationRef, why: StuckRollback): HostRollbackOutcome {
   const detail = `cannot be rolled back yet: ${why.problem}; ${describeHostWithStuckRollback(why)}; ${describeRollbackRetries(host, why)}. ${stuckRollbackRemedy(host, why)}`
   return { state: 'unknown', stuckGeneration: generation, detail }
 }
@@ -134,15 +134,15 @@ interface StuckResponse {
 
 /** Returns null if the host is unreachable. */
 async function requestRollback(
-  context: RolloutStepContext,
-  stage: HostFileGenerationRef,
+  context: StepContext,
+  stage: GenerationRef,
   isFinal = false,
 ): Promise<HostRollbackOutcome | StuckResponse | null> {
   const { host } = stage
   for (let attempt = 0; attempt < 2; attempt += 1) {
     try {
       const options = { timerSeconds: context.timer?.seconds, isFinal }
-      const result = await rollBackHostFileGeneration(context.session, stage, options)
+      const result = await rollBackGeneration(context.session, stage, options)
       if (result.kind === 'stuck') return { state: 'stuck', why: result }
       const exceptions = describeIncompleteRollback(host, result)
       const failures = result.failures.map((failure) => `, but ${describeActionFailure(failure)}`).join('')
@@ -188,8 +188,8 @@ export function describeIncompleteRollback(host: string, rollback: CompletedRoll
  * files.
  */
 async function outcomeFromGenerationState(
-  context: RolloutStepContext,
-  stage: HostFileGenerationRef,
+  context: StepContext,
+  stage: GenerationRef,
   refusal: FailureError,
 ): Promise<HostRollbackOutcome | StuckResponse> {
   const state = await readConfigGenerationState(context, stage)
@@ -204,8 +204,8 @@ async function outcomeFromGenerationState(
 
 /** Returns null if the host is unreachable. */
 export async function readConfigGenerationState(
-  { session }: RolloutStepContext,
-  { host, generation }: HostFileGenerationRef,
+  { session }: StepContext,
+  { host, generation }: GenerationRef,
 ): Promise<ConfigGenerationState | null> {
   try {
     const facts = await inspectHost(host, session)

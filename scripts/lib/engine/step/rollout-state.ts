@@ -1,13 +1,13 @@
 /** The state of one pass through a rollout, either forward or as a rollback. */
-import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
+import type { MergedStep } from '../../rollout/steps/merge-steps.ts'
 import type { Rollout, Step } from '../../rollout/rollout.ts'
 import type { StepSequence } from '../../rollout/ordering/step-sequences.ts'
 import type { PruningPlan } from '../../proxmox/cluster/config/prune-check.ts'
-import type { PveConfigReadBackCheck } from '../../proxmox/cluster/config/api-read-back.ts'
+import type { ReadBackCheck } from '../../proxmox/cluster/config/api-read-back.ts'
 import type { ClusterMembershipPlan } from '../../proxmox/cluster/plan-membership.ts'
 import type { PerHost, Id } from '../../../../renderers/shared/model/lab.ts'
 import type { HostConfigBundle, LabRendering, SshRoute } from '../../bundle/rendering.ts'
-import type { RunningServicePartsByHost } from '../../hosts/state/assumed-state.ts'
+import type { RunningParts } from '../../hosts/state/assumed-state.ts'
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import type { FileSerialNumber, DesiredFile } from '../../hosts/state/desired-file.ts'
 import type { DeployedCommitRecord, LabFacts } from '../../hosts/state/facts.ts'
@@ -35,7 +35,7 @@ export interface RolloutState {
   readonly assumed: PerHost<HostConfigBundle>
   /** The SSH routes at the last deployed commit, including those of guests without files. */
   readonly previousRoutes?: PerHost<SshRoute>
-  readonly running: RunningServicePartsByHost
+  readonly running: RunningParts
   readonly target: LabRendering
   readonly secrets: SecretValueProvider
   /** The serial numbers that are currently live, by id. */
@@ -56,7 +56,7 @@ export interface RolloutState {
   /** In a rollback, what the confirmed steps wrote to shared files, in order. */
   readonly sharedWrites?: readonly CoManagedFileWrite[]
   /** The checks to run through Proxmox VE's API after a step has written one of its files. */
-  readonly readBacks?: readonly PveConfigReadBackCheck[]
+  readonly readBacks?: readonly ReadBackCheck[]
   /** One for each cluster whose backup jobs or storages the run changes, or whose pruning is paused. */
   readonly pruning?: readonly PruningPlan[]
   readonly commit: string | null
@@ -79,7 +79,7 @@ export function buildDeployedRecord(state: RolloutState, host: string, isComplet
 
 export function markRolloutStepConfirmed(
   state: RolloutState,
-  { writes, parts }: Pick<MergedRolloutStep, 'writes' | 'parts'>,
+  { writes, parts }: Pick<MergedStep, 'writes' | 'parts'>,
 ): RolloutState {
   const confirmedParts = new Map(state.confirmedParts)
   for (const { host } of writes) confirmedParts.set(host, new Set([...(confirmedParts.get(host) ?? []), ...parts]))

@@ -1,9 +1,5 @@
 /** Waits until groups are healthy, and then verifies that they stay healthy for the soak time. */
-import {
-  probeAvailabilityGroupHealth,
-  describeUnhealthyGroup,
-  type GroupHealthCheckSpec,
-} from '../../hosts/groups/group-health.ts'
+import { probeGroupHealth, describeUnhealthyGroup, type HealthCheckSpec } from '../../hosts/groups/group-health.ts'
 import type { Session } from '../../hosts/session.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
@@ -11,10 +7,10 @@ import { doublingPauses, pollUntil } from '../../hosts/poll-until.ts'
 import type { Group } from '../../../../renderers/renderer.ts'
 import type { Clock } from '../../clock.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import type { RolloutStepContext } from './context.ts'
+import type { StepContext } from './context.ts'
 
 export interface HealthSoakRequest {
-  readonly groups: readonly GroupHealthCheckSpec[]
+  readonly groups: readonly HealthCheckSpec[]
   readonly lost: ReadonlySet<string>
   /** The deadline on the run's clock, in milliseconds since the epoch. */
   readonly until: number
@@ -49,7 +45,7 @@ const soakPauseMs = 5000
  * wait restarts whenever a value that the members must agree on changes, but not past `request.until`.
  */
 export async function waitUntilGroupsStayHealthy(
-  { session, clock, onSoakStart }: Omit<RolloutStepContext, 'report'>,
+  { session, clock, onSoakStart }: Omit<StepContext, 'report'>,
   request: HealthSoakRequest,
 ): Promise<GroupHealthCheckFailure | null> {
   const limits = request.groups.flatMap(({ members }) =>
@@ -129,17 +125,17 @@ interface HealthSnapshot {
   /** The values that all members must agree on and that must stay stable, keyed by their description. */
   readonly agreedValues: ReadonlyMap<string, string>
   /** The health checks that need no further monitoring. */
-  readonly finished: ReadonlySet<GroupHealthCheckSpec>
+  readonly finished: ReadonlySet<HealthCheckSpec>
 }
 
 /** Checks all groups concurrently, so that each host is called only once. */
 async function checkAllGroups(session: Session, { groups, lost }: HealthSoakRequest): Promise<HealthSnapshot> {
   const results = await Promise.all(
-    groups.map(async (spec) => ({ spec, health: await probeAvailabilityGroupHealth(spec, session, lost) })),
+    groups.map(async (spec) => ({ spec, health: await probeGroupHealth(spec, session, lost) })),
   )
   const reasons: string[] = []
   const agreedValues = new Map<string, string>()
-  const finished = new Set<GroupHealthCheckSpec>()
+  const finished = new Set<HealthCheckSpec>()
   let toleratedSeconds = Infinity
   for (const { spec, health } of results) {
     for (const [title, picked] of health.agreedValues) agreedValues.set(`${title} of ${spec.group.id}`, picked)

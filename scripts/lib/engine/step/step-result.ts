@@ -3,14 +3,14 @@ import { failed, type ExitCode, type Failure, type FailureError } from '../../fa
 import type { FailureCode } from '../../failure-codes.ts'
 import type { ActionFailure, GuestChangeAwaitingRestart } from '../../hosts/client/generation.ts'
 import type { EntryOwnership } from '../../../../renderers/renderer.ts'
-import type { DeployedConfigEntryVersions } from '../../bundle/entries/merge.ts'
+import type { DeployedEntryVersions } from '../../bundle/entries/merge.ts'
 import type { PerHost } from '../../../../renderers/shared/model/lab.ts'
 
-export type RolloutStepResult = ConfirmedStep | FailedStepResult
+export type StepResult = ConfirmedStep | FailedStepResult
 export type FailedStepResult = NotStartedStep | UndoneStep
 
 /** By step id. */
-export type StepResults = Map<number, RolloutStepResult>
+export type StepResults = Map<number, StepResult>
 
 interface StepEnd {
   /** Whether HA was rearmed, if it was disarmed for the step. */
@@ -81,7 +81,7 @@ export interface CoManagedFileWrite {
   readonly ownership: EntryOwnership
   /** The names of the entries that the step sets or removes. */
   readonly names: readonly string[]
-  readonly entryVersions: DeployedConfigEntryVersions
+  readonly entryVersions: DeployedEntryVersions
   /** The whole file before the step. */
   readonly before: string
   /** The whole file as the step writes it. */

@@ -11,11 +11,7 @@ import { verifyConfigThroughPveApi } from '../../proxmox/cluster/config/api-read
 import { adviseOnPveConfigProblems } from '../../proxmox/cluster/config/config-files.ts'
 import { findLossesToPruning } from '../../proxmox/cluster/config/prune-check.ts'
 import { HostRefusedCallError } from '../../hosts/call-errors.ts'
-import {
-  activateStagedGeneration,
-  armRollbackTimer,
-  type GuestChangeAwaitingRestart,
-} from '../../hosts/client/generation.ts'
+import { activateGeneration, armRollbackTimer, type GuestChangeAwaitingRestart } from '../../hosts/client/generation.ts'
 import { describeGuestChangeNeedingRestart } from '../../hosts/state/guest-options.ts'
 import { diagnoseProbeFailures, recordGroupHealth, type ProbeFailureDiagnosis } from '../../hosts/groups/diagnosis.ts'
 import { restartFailedGuestUnits } from './changed-guests.ts'
@@ -31,9 +27,9 @@ import {
   armLockstepRollbackTimers,
 } from './lockstep.ts'
 import { rollBackStepOnAllHosts } from './roll-back-step.ts'
-import type { RolloutStepContext } from './context.ts'
-import type { PreparedRolloutStep } from './job.ts'
-import type { HostActionFailure, RolloutStepResult, UndoneStep } from './step-result.ts'
+import type { StepContext } from './context.ts'
+import type { StepJob } from './job.ts'
+import type { HostActionFailure, StepResult, UndoneStep } from './step-result.ts'
 import { describeActions, formatGroupNames, reportPhase, reportStepFailure } from './report-phase.ts'
 import { abortBeforeActivation, prepareStep, type PreparedStep } from './prepare-step.ts'
 import { describeFailedPeerLogins, type PeerLogin } from './access/peer-logins.ts'
@@ -44,15 +40,11 @@ import { describeUnreachableSshEndpoints, type RequiredSshEndpoints } from './ac
  * Applies a step completely or leaves no trace of it. Host failures never throw. An internal error is rethrown only
  * after the step has been rolled back.
  */
-export function executeRolloutStep(context: RolloutStepContext, job: PreparedRolloutStep): Promise<RolloutStepResult> {
+export function executeRolloutStep(context: StepContext, job: StepJob): Promise<StepResult> {
   return withHaDisarmWindow(context, job, (ha) => runPhases(context, job, ha))
 }
 
-async function runPhases(
-  context: RolloutStepContext,
-  job: PreparedRolloutStep,
-  ha: HaDisarmWindow,
-): Promise<RolloutStepResult> {
+async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow): Promise<StepResult> {
   const { session, clock } = context
   const { lockstep } = job.step
   let ready: PreparedStep
@@ -96,7 +88,7 @@ async function runPhases(
     throw error
   }
 
-  async function runArmedPhases(): Promise<RolloutStepResult> {
+  async function runArmedPhases(): Promise<StepResult> {
     await armStepRollbackTimers(context, job, seconds)
     reportPhase(context, job, 'armed', `${seconds} s`)
     phase = 'activating'
@@ -164,11 +156,7 @@ async function runPhases(
 }
 
 /** `seconds` is the time until the timers fire. Throws a FailureError if a host fails to arm its timer. */
-export async function armStepRollbackTimers(
-  context: RolloutStepContext,
-  job: PreparedRolloutStep,
-  seconds: number,
-): Promise<void> {
+export async function armStepRollbackTimers(context: StepContext, job: StepJob, seconds: number): Promise<void> {
   const armAll = async () => {
     await mapConcurrently(job.stages, (stage) => armRollbackTimer(context.session, stage, { seconds }))
   }
@@ -176,7 +164,7 @@ export async function armStepRollbackTimers(
 }
 
 /** The SSH endpoints that this step opens on the host. */
-function listOpenedEndpoints({ step }: PreparedRolloutStep, host: string): readonly SshEndpoint[] {
+function listOpenedEndpoints({ step }: StepJob, host: string): readonly SshEndpoint[] {
   return step.ways.flatMap((change) => (change.host === host ? change.opens : []))
 }
 
@@ -193,11 +181,7 @@ interface ActivationResult {
 }
 
 /** Activates the hosts without unit actions first. */
-async function activateStep(
-  context: RolloutStepContext,
-  job: PreparedRolloutStep,
-  seconds: number,
-): Promise<ActivationResult> {
+async function activateStep(context: StepContext, job: StepJob, seconds: number): Promise<ActivationResult> {
   const disconnected: string[] = []
   const stopped: string[] = []
   const failures: HostActionFailure[] = []
@@ -209,7 +193,7 @@ async function activateStep(
   }
   for (const { host, generation, actions, actionNotes } of job.stages) {
     try {
-      const result = await activateStagedGeneration(context.session, { host, generation }, { seconds })
+      const result = await activateGeneration(context.session, { host, generation }, { seconds })
       for (const guest of job.guests) if (result.stoppedGuests.includes(guest.vmid)) stopped.push(guest.host)
       for (const { index, problem } of result.tolerated)
         failures.push({ host, problem, usedToWork: actionNotes?.restored.includes(index) === true })
@@ -241,8 +225,8 @@ interface StepFault extends ProbeFailureDiagnosis {
  * timers fire.
  */
 export async function verifyHealth(
-  context: RolloutStepContext,
-  job: PreparedRolloutStep,
+  context: StepContext,
+  job: StepJob,
   until: number,
   soak: number,
 ): Promise<StepFault | null> {
@@ -271,7 +255,7 @@ export async function verifyHealth(
 
 /** Returns null if the deployer can log in at every required endpoint, and the other nodes can log in too. */
 export async function detectLockout(
-  context: RolloutStepContext,
+  context: StepContext,
   endpoints: RequiredSshEndpoints,
   until: number,
   peerLogins: readonly PeerLogin[] = [],

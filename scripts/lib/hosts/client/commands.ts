@@ -1,12 +1,12 @@
 /** Runs commands on a host. */
-import { createMalformedHostReplyError } from '../call-errors.ts'
+import { malformedReplyError } from '../call-errors.ts'
 import { hasTimedOut, probeTimeoutSeconds, type CommandResult } from '../probe-failure.ts'
-import { callHostScriptVerb } from '../protocol/call.ts'
+import { callVerb } from '../protocol/call.ts'
 import type { VerbReply } from '../protocol/verbs.ts'
 import type { Session } from '../session.ts'
-import { encodeArgvAsTabSeparatedFields } from '../encode-command.ts'
+import { encodeArgv } from '../encode-command.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import type { HostFileGenerationRef } from './generation.ts'
+import type { GenerationRef } from './generation.ts'
 
 type Argv = readonly string[]
 
@@ -38,7 +38,7 @@ export async function runProbeCommands(
   return await runWithRetry(commands, { seconds, retry }, async (batch) => {
     const timeoutMs = batchTimeoutMs(batch.length)
     const options = { args: [seconds], input: batch.map(runLine), timeoutMs, isReadOnly: retry }
-    return splitOutput(host, await callHostScriptVerb(session, host, 'probe', options), batch.length)
+    return splitOutput(host, await callVerb(session, host, 'probe', options), batch.length)
   })
 }
 
@@ -48,7 +48,7 @@ export async function runProbeCommands(
  */
 export async function runConfigCheckersOnStagedFiles(
   session: Session,
-  { host, generation }: HostFileGenerationRef,
+  { host, generation }: GenerationRef,
   commands: readonly Argv[],
 ): Promise<{ readonly results: readonly CommandResult[]; readonly atRealPaths: boolean }> {
   const seconds = checkerSeconds * timeoutFactor(session, host)
@@ -56,7 +56,7 @@ export async function runConfigCheckersOnStagedFiles(
   const results = await runWithRetry(commands, { seconds, retry: true }, async (batch) => {
     const timeoutMs = 2 * batchTimeoutMs(batch.length)
     const options = { args: [generation, seconds], input: batch.map(runLine), timeoutMs }
-    const reply = await callHostScriptVerb(session, host, 'validate', options)
+    const reply = await callVerb(session, host, 'validate', options)
     atRealPaths &&= reply.checked.on === 'real'
     return splitOutput(host, reply, batch.length)
   })
@@ -98,7 +98,7 @@ async function runHostCommand(
     activity: `finish ${describeCommand(command)}`,
   }
   const [result] = await runWithRetry([command], { seconds, retry }, async () => [
-    (await callHostScriptVerb(session, host, 'ask', options)).ended,
+    (await callVerb(session, host, 'ask', options)).ended,
   ])
   return result as CommandResult
 }
@@ -125,19 +125,19 @@ async function runWithRetry(
 
 /** Starts a command in a systemd unit that outlives the connection. A host runs one task at a time. */
 export async function startHostTask(session: Session, host: string, name: string, command: Argv): Promise<void> {
-  await callHostScriptVerb(session, host, 'task', { args: [name], input: [runLine(command)], timeoutMs: 30_000 })
+  await callVerb(session, host, 'task', { args: [name], input: [runLine(command)], timeoutMs: 30_000 })
 }
 
 /** The status is "running" while any task runs, whatever its name. */
-export async function queryHostBackgroundTask(session: Session, host: string, name: string): Promise<HostTaskStatus> {
-  const { running, ended } = await callHostScriptVerb(session, host, 'tasked', { args: [name], timeoutMs: 30_000 })
+export async function queryHostTask(session: Session, host: string, name: string): Promise<HostTaskStatus> {
+  const { running, ended } = await callVerb(session, host, 'tasked', { args: [name], timeoutMs: 30_000 })
   if (running !== undefined) return { kind: 'running', log: running.log }
   if (ended === undefined) return { kind: 'unknown' }
   return { kind: 'ended', result: { exit: ended.exit, stdout: ended.output, stderr: '' } }
 }
 
 function runLine(command: Argv): Argv {
-  return ['run', ...encodeArgvAsTabSeparatedFields(command)]
+  return ['run', ...encodeArgv(command)]
 }
 
 function batchTimeoutMs(count: number): number {
@@ -154,15 +154,9 @@ function splitOutput(host: string, { ran, said }: VerbReply<'probe'>, count: num
     stderr: take(stderrBytes),
   }))
   if (results.length !== count)
-    throw createMalformedHostReplyError(
-      host,
-      `${count} commands were sent, but ${results.length} results were returned`,
-    )
+    throw malformedReplyError(host, `${count} commands were sent, but ${results.length} results were returned`)
   // The lengths do not add up if a background process kept writing output. The output then cannot be split by command.
   if (offset !== output.length)
-    throw createMalformedHostReplyError(
-      host,
-      `expected ${offset} bytes of command output, but received ${output.length}`,
-    )
+    throw malformedReplyError(host, `expected ${offset} bytes of command output, but received ${output.length}`)
   return results
 }

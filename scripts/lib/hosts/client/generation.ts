@@ -2,14 +2,14 @@
  * Moves a generation (one version of a host's files) through the phases of a rollout step. A lockstep is a step that
  * changes several hosts together.
  */
-import { createMalformedHostReplyError } from '../call-errors.ts'
-import { callHostScriptVerb } from '../protocol/call.ts'
+import { malformedReplyError } from '../call-errors.ts'
+import { callVerb } from '../protocol/call.ts'
 import type { VerbReply, VerbName } from '../protocol/verbs.ts'
 import type { Session } from '../session.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 
 /** Identifies a generation, which is one deployed version of a host's files. */
-export interface HostFileGenerationRef {
+export interface GenerationRef {
   readonly host: string
   readonly generation: string
 }
@@ -75,11 +75,11 @@ interface Timer {
 
 function callPhase<Verb extends VerbName>(
   session: Session,
-  { host, generation }: HostFileGenerationRef,
+  { host, generation }: GenerationRef,
   verb: Verb,
   timeoutMs = 30_000,
 ): Promise<VerbReply<Verb>> {
-  return callHostScriptVerb(session, host, verb, { args: [generation], timeoutMs })
+  return callVerb(session, host, verb, { args: [generation], timeoutMs })
 }
 
 /** A rollback timer already includes the factor by which the connection multiplies a call's limit. */
@@ -88,34 +88,22 @@ function timerCallMs(session: Session, host: string, seconds: number): number {
 }
 
 /** Deletes uploaded files whose rollback timer was never started. */
-export async function discardStagedGeneration(
-  session: Session,
-  ref: HostFileGenerationRef,
-  limit?: TimeLimit,
-): Promise<void> {
+export async function discardGeneration(session: Session, ref: GenerationRef, limit?: TimeLimit): Promise<void> {
   await callPhase(session, ref, 'discard', limit?.timeoutMs)
 }
 
 /** Starts the timer that restores the host's previous files unless the change is confirmed within `seconds`. */
-export async function armRollbackTimer(
-  session: Session,
-  ref: HostFileGenerationRef,
-  { seconds }: Timer,
-): Promise<void> {
-  await callHostScriptVerb(session, ref.host, 'arm', { args: [ref.generation, seconds], timeoutMs: 30_000 })
+export async function armRollbackTimer(session: Session, ref: GenerationRef, { seconds }: Timer): Promise<void> {
+  await callVerb(session, ref.host, 'arm', { args: [ref.generation, seconds], timeoutMs: 30_000 })
 }
 
 /** In a lockstep, runs the actions that come before any host's files change. */
-export async function runLockstepPreActions(session: Session, ref: HostFileGenerationRef, timer: Timer): Promise<void> {
+export async function runLockstepPreActions(session: Session, ref: GenerationRef, timer: Timer): Promise<void> {
   await callPhase(session, ref, 'begin', timerCallMs(session, ref.host, timer.seconds))
 }
 
 /** Moves the staged files into place and runs the systemd unit actions. */
-export async function activateStagedGeneration(
-  session: Session,
-  ref: HostFileGenerationRef,
-  timer: Timer,
-): Promise<HostActivation> {
+export async function activateGeneration(session: Session, ref: GenerationRef, timer: Timer): Promise<HostActivation> {
   const timeoutMs = timerCallMs(session, ref.host, timer.seconds)
   const { off, waits, skipped, tolerated } = await callPhase(session, ref, 'activate', timeoutMs)
   const stoppedGuests = off.map(({ vmid }) => vmid)
@@ -126,19 +114,19 @@ export async function activateStagedGeneration(
  * In a lockstep, makes this host wait for the leading host's outcome. From now on, this host's rollback timer stops the
  * units instead of rolling back.
  */
-export async function prepareLockstepCommit(session: Session, ref: HostFileGenerationRef): Promise<void> {
+export async function prepareLockstepCommit(session: Session, ref: GenerationRef): Promise<void> {
   await callPhase(session, ref, 'prepare')
 }
 
 /** In a lockstep, stops this host's affected units before the leading host rolls back. */
-export async function stopUnitsBeforeLockstepRollback(session: Session, ref: HostFileGenerationRef): Promise<void> {
+export async function stopUnitsBeforeLockstepRollback(session: Session, ref: GenerationRef): Promise<void> {
   await callPhase(session, ref, 'hold', 60_000)
 }
 
 /** Stops the rollback timer and records the new files. Returns the replaced files that quorate had not written, and where each is saved. */
-export async function confirmDeployedGeneration(
+export async function confirmGeneration(
   session: Session,
-  ref: HostFileGenerationRef,
+  ref: GenerationRef,
   limit?: TimeLimit,
 ): Promise<VerbReply<'confirm'>['kept']> {
   return (await callPhase(session, ref, 'confirm', limit?.timeoutMs)).kept
@@ -148,7 +136,7 @@ export async function confirmDeployedGeneration(
  * Finishes a change that an earlier run confirmed just before it was killed. Stops the rollback timer and records the
  * new files as deployed.
  */
-export async function finishInterruptedConfirmation(session: Session, ref: HostFileGenerationRef): Promise<void> {
+export async function finishInterruptedConfirmation(session: Session, ref: GenerationRef): Promise<void> {
   await callPhase(session, ref, 'settle', 120_000)
 }
 
@@ -157,19 +145,18 @@ export async function finishInterruptedConfirmation(session: Session, ref: HostF
  * running, and then need as long itself. The default is for a step of an earlier run. With `isFinal`, the host
  * stops retrying and closes the step, unless files, SSH access, the network or corosync are not restored.
  */
-export async function rollBackHostFileGeneration(
+export async function rollBackGeneration(
   session: Session,
-  { host, generation }: HostFileGenerationRef,
+  { host, generation }: GenerationRef,
   { timerSeconds = 660 * timeoutFactor(session, host), isFinal = false }: RollbackOptions = {},
 ): Promise<RollbackResult> {
-  const { reverted, stuck, left, lost, unrestored } = await callHostScriptVerb(session, host, 'revert', {
+  const { reverted, stuck, left, lost, unrestored } = await callVerb(session, host, 'revert', {
     args: isFinal ? [generation, 'final'] : [generation],
     timeoutMs: 120_000 + 3 * Math.max(0, timerCallMs(session, host, timerSeconds) - 60_000),
   })
   if (stuck !== undefined)
     return { kind: 'stuck', problem: stuck.problem.trim(), failedPart: stuck.on, retrySeconds: stuck.retrySeconds }
-  if (reverted === undefined)
-    throw createMalformedHostReplyError(host, 'it reports neither a finished nor a stuck rollback')
+  if (reverted === undefined) throw malformedReplyError(host, 'it reports neither a finished nor a stuck rollback')
   return {
     kind: 'rolled-back',
     wasAlreadyDone: reverted.by === 'already',
@@ -180,15 +167,15 @@ export async function rollBackHostFileGeneration(
 }
 
 /** Records a staged generation as deployed. No rollout step is needed, because no file changes. */
-export async function recordUnchangedGeneration(session: Session, ref: HostFileGenerationRef): Promise<void> {
+export async function recordUnchangedGeneration(session: Session, ref: GenerationRef): Promise<void> {
   await callPhase(session, ref, 'record', 60_000)
 }
 
 /** Deletes the host's finished generations (saved versions of its files), except those in `keep`. */
-export async function pruneOldFileGenerations(
+export async function pruneGenerations(
   session: Session,
   host: string,
   { keep }: { readonly keep: readonly string[] },
 ): Promise<void> {
-  await callHostScriptVerb(session, host, 'prune', { input: keep.map((name) => ['keep', name]), timeoutMs: 60_000 })
+  await callVerb(session, host, 'prune', { input: keep.map((name) => ['keep', name]), timeoutMs: 60_000 })
 }

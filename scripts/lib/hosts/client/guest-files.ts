@@ -1,5 +1,5 @@
 /** Writes the records of the guests' files and volumes in /etc/pve/quorate. */
-import { callHostScriptVerb } from '../protocol/call.ts'
+import { callVerb } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 import { canonicalJson, sha256OfCanonicalJson } from '../../bundle/canonical.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
@@ -70,5 +70,5 @@ export async function writeGuestFiles(
     const header = [computeShortDigest(files), ...(missed ? [missed.commit, missed.digest, missed.at] : [])]
     return ['write', String(vmid), header.join(' '), canonicalJson(files).replaceAll('\u007f', String.raw`\u007f`)]
   })
-  await callHostScriptVerb(session, node, 'guestfiles', { input, timeoutMs: 60_000 + 200 * input.length })
+  await callVerb(session, node, 'guestfiles', { input, timeoutMs: 60_000 + 200 * input.length })
 }

@@ -1,7 +1,7 @@
 /** Manages quorate's own state in /var/lib/quorate, except the saved versions of deployed files. */
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
-import { createMalformedHostReplyError } from '../call-errors.ts'
-import { callHostScriptVerb, encodeBase64 } from '../protocol/call.ts'
+import { malformedReplyError } from '../call-errors.ts'
+import { callVerb, encodeBase64 } from '../protocol/call.ts'
 import type { VerbReply } from '../protocol/verbs.ts'
 import type { Session } from '../session.ts'
 
@@ -24,12 +24,12 @@ export async function generateKeyPairsOnHost(
     const kind = algorithm === 'x25519' ? 'x25519' : 'key'
     return adoptFrom === null ? [kind, id] : [kind, id, adoptFrom]
   })
-  return (await callHostScriptVerb(session, host, 'keys', { input, timeoutMs: 30_000 * keys.length })).key
+  return (await callVerb(session, host, 'keys', { input, timeoutMs: 30_000 * keys.length })).key
 }
 
 /** Stores a description of a failed run. The next successful run deletes it. */
 export async function storeFailedRunOnHost(session: Session, host: string, json: string): Promise<void> {
-  await callHostScriptVerb(session, host, 'failed', { input: [['failed', encodeBase64(json)]], timeoutMs: 30_000 })
+  await callVerb(session, host, 'failed', { input: [['failed', encodeBase64(json)]], timeoutMs: 30_000 })
 }
 
 /**
@@ -42,12 +42,12 @@ export async function previewHostStateRemoval(
 ): Promise<{ readonly hasState: boolean; readonly kept: VerbReply<'release'>['kept'] }> {
   const overrides = { isFenced: false, purpose: 'list the files that would remain' }
   const options = { args: ['look'], isReadOnly: true, timeoutMs: 30_000, overrides }
-  const { state, kept } = await callHostScriptVerb(session, host, 'release', options)
+  const { state, kept } = await callVerb(session, host, 'release', options)
   return { hasState: state !== undefined, kept }
 }
 
 /** Deletes the state, except generated keys and the saved copies of adopted files. Deployed files and units stay. */
 export async function removeQuorateStateFromHost(session: Session, host: string): Promise<void> {
-  const { released } = await callHostScriptVerb(session, host, 'release', { args: ['apply'], timeoutMs: 60_000 })
-  if (released === undefined) throw createMalformedHostReplyError(host, 'the "released" record is missing')
+  const { released } = await callVerb(session, host, 'release', { args: ['apply'], timeoutMs: 60_000 })
+  if (released === undefined) throw malformedReplyError(host, 'the "released" record is missing')
 }

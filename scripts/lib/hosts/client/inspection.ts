@@ -1,6 +1,6 @@
 /** Read-only queries about a host, its files, and the connections that a firewall could cut off. */
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
-import { callHostScriptVerb } from '../protocol/call.ts'
+import { callVerb } from '../protocol/call.ts'
 import type { VerbReply } from '../protocol/verbs.ts'
 import type { Session } from '../session.ts'
 
@@ -34,16 +34,16 @@ export interface HostStatusQuery extends HostFileStatusQuery {
 const timeoutMs = 30_000
 
 export function queryHostStatus(session: Session, host: string, query: HostStatusQuery): Promise<HostStatusReply> {
-  return callHostScriptVerb(session, host, 'inspect', { input: queryLines(query), timeoutMs })
+  return callVerb(session, host, 'inspect', { input: queryLines(query), timeoutMs })
 }
 
 export function queryFileStatus(session: Session, host: string, query: HostFileStatusQuery): Promise<FileStatusReply> {
-  return callHostScriptVerb(session, host, 'look', { input: queryLines(query), timeoutMs })
+  return callVerb(session, host, 'look', { input: queryLines(query), timeoutMs })
 }
 
 export function queryHaStatus(session: Session, host: string): Promise<VerbReply<'fencing'>> {
   // The host tries "ha-manager status" for 15 s, and then for 30 s.
-  return callHostScriptVerb(session, host, 'fencing', { timeoutMs: 2 * timeoutMs })
+  return callVerb(session, host, 'fencing', { timeoutMs: 2 * timeoutMs })
 }
 
 /** Returns each file as it is now (`live`) and as it was last deployed (`written`). Files above 64 KiB are left out. */
@@ -53,7 +53,7 @@ export function readLiveAndDeployedFiles(
   files: readonly { readonly path: string; readonly withContent: boolean }[],
 ): Promise<VerbReply<'show'>> {
   const input = files.map(({ path, withContent }) => [withContent ? 'path' : 'access', path])
-  return callHostScriptVerb(session, host, 'show', { input, timeoutMs })
+  return callVerb(session, host, 'show', { input, timeoutMs })
 }
 
 function queryLines(query: HostStatusQuery): readonly (readonly string[])[] {
@@ -76,7 +76,7 @@ export type NamedCommandOutputs = VerbReply<'pvefirewall'>['output']
 export type HostSocketListReply = VerbReply<'sockets'>
 
 export function queryHostNetworkSockets(session: Session, host: string): Promise<HostSocketListReply> {
-  return callHostScriptVerb(session, host, 'sockets', { timeoutMs })
+  return callVerb(session, host, 'sockets', { timeoutMs })
 }
 
 /** Reads the configuration of Proxmox VE's own firewall for the cluster, this node and these guests. */
@@ -86,5 +86,5 @@ export async function queryPveFirewall(
   vmids: readonly number[],
 ): Promise<NamedCommandOutputs> {
   const input = [['node', node], ...vmids.map((vmid) => ['guest', String(vmid)])]
-  return (await callHostScriptVerb(session, node, 'pvefirewall', { input, timeoutMs })).output
+  return (await callVerb(session, node, 'pvefirewall', { input, timeoutMs })).output
 }

@@ -1,6 +1,6 @@
 /** Manages one host's deployment lease (a lock that expires) and its fencing number, which locks out older runs. */
 import type { HostRefusedCallError } from '../call-errors.ts'
-import { callHostScriptVerb, tryVerb, encodeBase64, type VerbCallOptions } from '../protocol/call.ts'
+import { callVerb, tryVerb, encodeBase64, type VerbCallOptions } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 
 export interface LeaseHolder {
@@ -34,11 +34,11 @@ export async function takeLeaseOnHost(session: Session, host: string, holder: Le
 
 export async function renewLeaseOnHost(session: Session, host: string, holder: LeaseHolder): Promise<void> {
   const overrides = { purpose: 'renew the lock' }
-  await callHostScriptVerb(session, host, 'lease', { ...leaseCall('renew', holder), overrides })
+  await callVerb(session, host, 'lease', { ...leaseCall('renew', holder), overrides })
 }
 
 export async function dropLeaseOnHost(session: Session, host: string, holder: LeaseHolder): Promise<void> {
-  await callHostScriptVerb(session, host, 'lease', leaseCall('drop', holder))
+  await callVerb(session, host, 'lease', leaseCall('drop', holder))
 }
 
 function leaseCall(action: 'take' | 'renew' | 'drop', { seconds, token, owner, run }: LeaseHolder): VerbCallOptions {

@@ -1,6 +1,6 @@
 /** Runs apt on a host, in a systemd unit that outlives the connection, and disables new units until they are deployed. */
-import { createMalformedHostReplyError } from '../call-errors.ts'
-import { callHostScriptVerb, scriptUploadLine } from '../protocol/call.ts'
+import { malformedReplyError } from '../call-errors.ts'
+import { callVerb, scriptUploadLine } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 
@@ -36,7 +36,7 @@ export async function startAptJob(session: Session, host: string, job: AptJob): 
     ...paths.map((path) => ['path', path]),
     scriptUploadLine(session, host),
   ]
-  await callHostScriptVerb(session, host, 'packages', { args: [action], input, timeoutMs: 60_000 })
+  await callVerb(session, host, 'packages', { args: [action], input, timeoutMs: 60_000 })
 }
 
 /** Returns up to 64 KiB of the log after `skipLines`. `result` is null while the job runs. */
@@ -45,12 +45,12 @@ export async function queryAptJob(
   host: string,
   { skipLines }: { readonly skipLines: number },
 ): Promise<{ readonly log: string; readonly result: AptJobResult | null }> {
-  const reply = await callHostScriptVerb(session, host, 'installing', { args: [skipLines], timeoutMs: 30_000 })
+  const reply = await callVerb(session, host, 'installing', { args: [skipLines], timeoutMs: 30_000 })
   const { state } = reply.installing
   const log = reply.log?.text ?? ''
   if (state === 'running') return { log, result: null }
   const exit = state === 'lost' ? 1 : reply.installing.exit
-  if (exit === null) throw createMalformedHostReplyError(host, 'exit in the "installing" record is missing')
+  if (exit === null) throw malformedReplyError(host, 'exit in the "installing" record is missing')
   const running = reply.running.map(({ name }) => name)
   const heldBack = unique(reply.held.map(({ unit }) => unit))
   return { log, result: { exit, plan: reply.plan?.text ?? '', running, room: reply.room ?? null, heldBack } }
@@ -65,10 +65,10 @@ export async function updateUnitsDisabledUntilDeployed(
   host: string,
   { disable }: { readonly disable: readonly string[] },
 ): Promise<void> {
-  await callHostScriptVerb(session, host, 'held', { input: disable.map((unit) => ['off', unit]), timeoutMs: 60_000 })
+  await callVerb(session, host, 'held', { input: disable.map((unit) => ['off', unit]), timeoutMs: 60_000 })
 }
 
 /** Switches apt to Proxmox's "enterprise" or "no-subscription" repositories. */
 export async function setProxmoxRepository(session: Session, host: string, repository: string): Promise<void> {
-  await callHostScriptVerb(session, host, 'repository', { args: [repository], timeoutMs: 60_000 })
+  await callVerb(session, host, 'repository', { args: [repository], timeoutMs: 60_000 })
 }

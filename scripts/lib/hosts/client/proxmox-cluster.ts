@@ -1,5 +1,5 @@
 /** Creates, joins and leaves a Proxmox VE cluster. */
-import { callHostScriptVerb, scriptUploadLine, encodeBase64 } from '../protocol/call.ts'
+import { callVerb, scriptUploadLine, encodeBase64 } from '../protocol/call.ts'
 import type { VerbReply } from '../protocol/verbs.ts'
 import type { Session } from '../session.ts'
 
@@ -13,11 +13,11 @@ export async function startPvecmCreateOrJoin(
   command: readonly string[],
 ): Promise<void> {
   const input = [scriptUploadLine(session, node), ['run', ...command]]
-  await callHostScriptVerb(session, node, 'cluster-move', { input, timeoutMs: 60_000 })
+  await callVerb(session, node, 'cluster-move', { input, timeoutMs: 60_000 })
 }
 
 export async function queryPvecmCreateOrJoin(session: Session, node: string): Promise<PvecmCreateOrJoinStatus> {
-  return (await callHostScriptVerb(session, node, 'cluster-moved', { timeoutMs: 30_000 })).move
+  return (await callVerb(session, node, 'cluster-moved', { timeoutMs: 30_000 })).move
 }
 
 /**
@@ -25,12 +25,12 @@ export async function queryPvecmCreateOrJoin(session: Session, node: string): Pr
  * quorate, and deletes the record of the running job.
  */
 export async function finalizePvecmCreateOrJoin(session: Session, node: string): Promise<void> {
-  await callHostScriptVerb(session, node, 'cluster-settled', { timeoutMs: 120_000 })
+  await callVerb(session, node, 'cluster-settled', { timeoutMs: 120_000 })
 }
 
 /** Restarts corosync and pve-cluster, which is the last thing that "pvecm create" does. */
 export async function restartCorosyncAndPveCluster(session: Session, node: string): Promise<void> {
-  await callHostScriptVerb(session, node, 'cluster-restart', { timeoutMs: 120_000 })
+  await callVerb(session, node, 'cluster-restart', { timeoutMs: 120_000 })
 }
 
 /** Only for pvecm commands that end within a minute. */
@@ -39,8 +39,7 @@ export async function runPvecm(
   node: string,
   args: readonly string[],
 ): Promise<VerbReply<'cluster-tell'>['told']> {
-  return (await callHostScriptVerb(session, node, 'cluster-tell', { input: [['run', ...args]], timeoutMs: 90_000 }))
-    .told
+  return (await callVerb(session, node, 'cluster-tell', { input: [['run', ...args]], timeoutMs: 90_000 })).told
 }
 
 /**
@@ -50,17 +49,17 @@ export async function runPvecm(
  */
 export async function preserveDeployerSshAccess(session: Session, node: string): Promise<void> {
   const input = (await session.loginKeys(node)).map((key) => ['key', key])
-  await callHostScriptVerb(session, node, 'cluster-enter', { input, timeoutMs: 30_000 })
+  await callVerb(session, node, 'cluster-enter', { input, timeoutMs: 30_000 })
 }
 
 /** Returns root's public SSH key, and generates it if there is none. */
 export async function ensureRootSshKey(session: Session, node: string): Promise<string> {
-  return (await callHostScriptVerb(session, node, 'cluster-key', { timeoutMs: 120_000 })).key.line.trim()
+  return (await callVerb(session, node, 'cluster-key', { timeoutMs: 120_000 })).key.line.trim()
 }
 
 /** Adds a line to root's authorized_keys. */
 export async function authorizeRootSshKey(session: Session, node: string, line: string): Promise<void> {
-  await callHostScriptVerb(session, node, 'cluster-let', { input: [['let', encodeBase64(line)]], timeoutMs: 30_000 })
+  await callVerb(session, node, 'cluster-let', { input: [['let', encodeBase64(line)]], timeoutMs: 30_000 })
 }
 
 /** Replaces the entries in root's known_hosts that are only needed for a join. */
@@ -70,7 +69,7 @@ export async function setKnownHostsForClusterJoin(
   keys: readonly { readonly address: string; readonly type: string; readonly key: string }[],
 ): Promise<void> {
   const input = keys.map(({ address, type, key }) => ['known', address, type, key])
-  await callHostScriptVerb(session, node, 'cluster-known', { input, timeoutMs: 30_000 })
+  await callVerb(session, node, 'cluster-known', { input, timeoutMs: 30_000 })
 }
 
 /**
@@ -83,7 +82,7 @@ export async function saveEtcPveOnJoiningNode(
   storages: readonly { readonly id: string; readonly text: string }[],
 ): Promise<void> {
   const input = storages.map(({ id, text }) => ['carry', id, encodeBase64(text, 'latin1')])
-  await callHostScriptVerb(session, node, 'cluster-save', { input, timeoutMs: 60_000 })
+  await callVerb(session, node, 'cluster-save', { input, timeoutMs: 60_000 })
 }
 
 /** Stops corosync and makes the node standalone. A regular member refuses while it has guests. */
@@ -93,7 +92,7 @@ export async function makeClusterNodeStandalone(
   { afterFailedJoin }: { readonly afterFailedJoin: boolean },
 ): Promise<void> {
   const input = [[afterFailedJoin ? 'joined' : 'node', node]]
-  await callHostScriptVerb(session, node, 'cluster-leave', { input, timeoutMs: 600_000 })
+  await callVerb(session, node, 'cluster-leave', { input, timeoutMs: 600_000 })
 }
 
 /** On `member`, removes the root key of `node` from the cluster's authorized_keys. The deployer's keys stay. */
@@ -104,7 +103,7 @@ export async function revokeNodeRootSshKey(
 ): Promise<void> {
   const input = [['server', node], ...(await deployerKeyLines(session, member))]
   if (rootKey !== null) input.push(['key', rootKey])
-  await callHostScriptVerb(session, member, 'cluster-revoke', { input, timeoutMs: 120_000 })
+  await callVerb(session, member, 'cluster-revoke', { input, timeoutMs: 120_000 })
 }
 
 interface GuestRescue {
@@ -128,7 +127,7 @@ export async function moveGuestConfigsOffDeadNode(
     ...notes.map((line) => ['left', line]),
     ...moves.map(({ from, to }) => ['definition', from, to]),
   ]
-  await callHostScriptVerb(session, member, 'cluster-rescue', { input, timeoutMs: 90_000 + moves.length * 5000 })
+  await callVerb(session, member, 'cluster-rescue', { input, timeoutMs: 90_000 + moves.length * 5000 })
 }
 
 async function deployerKeyLines(session: Session, host: string): Promise<readonly (readonly string[])[]> {

@@ -1,7 +1,7 @@
 /** Creates and stops guests on a Proxmox VE node, and keeps records of them. */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import type { GuestFileDownload } from '../../../../renderers/shared/model/guest-source-plan.ts'
-import { callHostScriptVerb, scriptUploadLine, encodeBase64 } from '../protocol/call.ts'
+import { callVerb, scriptUploadLine, encodeBase64 } from '../protocol/call.ts'
 import type { VerbReply } from '../protocol/verbs.ts'
 import type { Session } from '../session.ts'
 
@@ -26,7 +26,7 @@ export async function startGuestCreation(session: Session, name: string, guest: 
   for (const command of commands) input.push(['run', ...command])
   if (guest.idMap !== undefined) input.push(['idmap', ...guest.idMap])
   if (settings !== undefined) input.push(['set', ...settings])
-  await callHostScriptVerb(session, node, 'make', { args: [vmid], input, timeoutMs: 60_000 })
+  await callVerb(session, node, 'make', { args: [vmid], input, timeoutMs: 60_000 })
 }
 
 function formatDownloadLine({ content, storage, algorithm, checksum, url, diskGiB = 0 }: GuestFileDownload) {
@@ -41,7 +41,7 @@ export async function writeVendorFiles(
   files: readonly { readonly vmid: number; readonly volume: string; readonly text: string }[],
 ): Promise<void> {
   const input = files.map(({ vmid, volume, text }) => [kind, String(vmid), volume, encodeBase64(text)])
-  await callHostScriptVerb(session, node, 'vendor', { input, timeoutMs: 30_000 * (files.length + 1) })
+  await callVerb(session, node, 'vendor', { input, timeoutMs: 30_000 * (files.length + 1) })
 }
 
 /**
@@ -51,7 +51,7 @@ export async function queryGuestCreation(
   session: Session,
   { node, vmid }: Pick<GuestCreationPlan, 'node' | 'vmid'>,
 ): Promise<VerbReply<'made'>['making'] & { readonly guest: GuestCreationRecord | undefined }> {
-  const { making, guest } = await callHostScriptVerb(session, node, 'made', { args: [vmid], timeoutMs: 30_000 })
+  const { making, guest } = await callVerb(session, node, 'made', { args: [vmid], timeoutMs: 30_000 })
   return { ...making, guest: guest[0] }
 }
 
@@ -62,13 +62,13 @@ export async function markGuestsAsCreated(
   guests: readonly (readonly [vmid: number, name: string])[],
 ): Promise<void> {
   const input = guests.map(([vmid, name]) => ['seen', String(vmid), name])
-  await callHostScriptVerb(session, node, 'seen', { input, timeoutMs: 60_000 })
+  await callVerb(session, node, 'seen', { input, timeoutMs: 60_000 })
 }
 
 /** Lets the next run continue the creation, with the settings that the lab has by then. */
 export async function markCreationAsUnfinished(session: Session, name: string, plan: GuestCreationPlan): Promise<void> {
   const input = [['unfinished', String(plan.vmid), name]]
-  await callHostScriptVerb(session, plan.node, 'seen', { input, timeoutMs: 60_000 })
+  await callVerb(session, plan.node, 'seen', { input, timeoutMs: 60_000 })
 }
 
 /** A migration or rename that a run has begun. It stays recorded until a deployment is complete. */
@@ -81,16 +81,16 @@ export interface StartedRelocation {
 
 export async function recordStartedRelocation(session: Session, node: string, begun: StartedRelocation): Promise<void> {
   const input = [['begun', String(begun.vmid), begun.isMove ? 'move' : 'stay', begun.names.join(',') || '-']]
-  await callHostScriptVerb(session, node, 'relocations', { input, timeoutMs: 60_000 })
+  await callVerb(session, node, 'relocations', { input, timeoutMs: 60_000 })
 }
 
 export async function removeRelocationRecords(session: Session, node: string, vmids: readonly number[]): Promise<void> {
   const input = vmids.map((vmid) => ['finished', String(vmid)])
-  await callHostScriptVerb(session, node, 'relocations', { input, timeoutMs: 60_000 })
+  await callVerb(session, node, 'relocations', { input, timeoutMs: 60_000 })
 }
 
 /** Shuts down a guest that this run created, and records that the next run may start it. */
 export async function shutDownNewGuest(session: Session, name: string, plan: GuestCreationPlan): Promise<void> {
   const { node, tool, vmid } = plan
-  await callHostScriptVerb(session, node, 'stop', { args: [tool, vmid], input: [['name', name]], timeoutMs: 120_000 })
+  await callVerb(session, node, 'stop', { args: [tool, vmid], input: [['name', name]], timeoutMs: 120_000 })
 }

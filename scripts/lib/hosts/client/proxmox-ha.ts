@@ -1,6 +1,6 @@
 /** Disarms Proxmox VE's HA for a step, and arms it again. */
-import { createMalformedHostReplyError } from '../call-errors.ts'
-import { callHostScriptVerb, scriptUploadLine } from '../protocol/call.ts'
+import { malformedReplyError } from '../call-errors.ts'
+import { callVerb, scriptUploadLine } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 
 const timeoutMs = 90_000
@@ -15,7 +15,7 @@ export async function scheduleHaRearm(
   { step, seconds }: { readonly step: string; readonly seconds: number },
 ): Promise<void> {
   const input = [scriptUploadLine(session, node)]
-  await callHostScriptVerb(session, node, 'note-ha', { args: [step, seconds], input, timeoutMs })
+  await callVerb(session, node, 'note-ha', { args: [step, seconds], input, timeoutMs })
 }
 
 /**
@@ -28,21 +28,21 @@ export async function requestHaDisarm(
   { step, neededSeconds }: { readonly step: string; readonly neededSeconds: number },
 ): Promise<string | null> {
   const args = [step, neededSeconds]
-  const { told, failed } = await callHostScriptVerb(session, node, 'disarm-ha', { args, timeoutMs })
+  const { told, failed } = await callVerb(session, node, 'disarm-ha', { args, timeoutMs })
   if (failed !== undefined) return failed.reason
-  if (told === undefined) throw createMalformedHostReplyError(node, 'the "told" record is missing')
+  if (told === undefined) throw malformedReplyError(node, 'the "told" record is missing')
   return null
 }
 
 export async function requestHaArm(session: Session, node: string, step: string): Promise<void> {
-  await callHostScriptVerb(session, node, 'arm-ha', { args: [step], timeoutMs })
+  await callVerb(session, node, 'arm-ha', { args: [step], timeoutMs })
 }
 
 /**
  * Removes the marker file and the timer that would re-arm HA. The node refuses unless it has quorum and sees HA armed.
  */
 export async function completeHaRearm(session: Session, node: string, step: string): Promise<void> {
-  await callHostScriptVerb(session, node, 'drop-ha', { args: [step], timeoutMs })
+  await callVerb(session, node, 'drop-ha', { args: [step], timeoutMs })
 }
 
 /**
@@ -50,5 +50,5 @@ export async function completeHaRearm(session: Session, node: string, step: stri
  * requested to disarm HA.
  */
 export async function cancelHaRearm(session: Session, node: string, step: string): Promise<void> {
-  await callHostScriptVerb(session, node, 'forget-ha', { args: [step], timeoutMs })
+  await callVerb(session, node, 'forget-ha', { args: [step], timeoutMs })
 }

@@ -1,5 +1,5 @@
 /** Sets up a quorum device, on the device itself and on the nodes. */
-import { callHostScriptVerb } from '../protocol/call.ts'
+import { callVerb } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 
 export interface QdeviceCertificateRequest {
@@ -14,7 +14,7 @@ export async function createQdeviceCertificateRequest(
   cluster: string,
 ): Promise<QdeviceCertificateRequest & { readonly signed: Buffer | null }> {
   const options = { input: [['cluster', cluster]], timeoutMs: 120_000 }
-  const { request, signed } = await callHostScriptVerb(session, node, 'cluster-request', options)
+  const { request, signed } = await callVerb(session, node, 'cluster-request', options)
   return { cluster, request: request.content, signed: signed?.archive ?? null }
 }
 
@@ -25,7 +25,7 @@ export async function importSignedQdeviceCertificate(
   signed: Buffer,
 ): Promise<void> {
   const input = [['signed', cluster, signed.toString('base64')]]
-  await callHostScriptVerb(session, node, 'cluster-accept', { input, timeoutMs: 60_000 })
+  await callVerb(session, node, 'cluster-accept', { input, timeoutMs: 60_000 })
 }
 
 /** Makes sure that corosync-qnetd runs. If there is a request, returns an archive with the CA and the certificate. */
@@ -35,7 +35,7 @@ export async function prepareQnetd(
   mayInstall: boolean,
   wanted: QdeviceCertificateRequest | null,
 ): Promise<Buffer | null> {
-  const { signed } = await callHostScriptVerb(session, device, 'qnetd', {
+  const { signed } = await callVerb(session, device, 'qnetd', {
     args: [mayInstall ? 'install' : 'keep'],
     input: wanted === null ? [] : [['request', wanted.cluster, wanted.request.toString('base64')]],
     timeoutMs: 840_000,
@@ -51,18 +51,18 @@ export async function controlQdeviceOnNode(
   section: readonly string[] = [],
 ): Promise<{ readonly isConfigured: boolean; readonly isRunning: boolean }> {
   const options = { input: [[action, ...section]], timeoutMs: 120_000 }
-  const { configured, running } = await callHostScriptVerb(session, node, 'cluster-device', options)
+  const { configured, running } = await callVerb(session, node, 'cluster-device', options)
   return { isConfigured: configured !== undefined, isRunning: running !== undefined }
 }
 
 /** An archive of the node's certificates for the quorum device, or null if it has none. */
 export async function exportQdeviceCertificates(session: Session, node: string): Promise<Buffer | null> {
-  const { certificates } = await callHostScriptVerb(session, node, 'cluster-certificates', { timeoutMs: 30_000 })
+  const { certificates } = await callVerb(session, node, 'cluster-certificates', { timeoutMs: 30_000 })
   return certificates?.archive ?? null
 }
 
 /** A node that has certificates keeps them. */
 export async function importQdeviceCertificates(session: Session, node: string, archive: Buffer): Promise<void> {
   const input = [['certificates', archive.toString('base64')]]
-  await callHostScriptVerb(session, node, 'cluster-certify', { input, timeoutMs: 30_000 })
+  await callVerb(session, node, 'cluster-certify', { input, timeoutMs: 30_000 })
 }

@@ -1,6 +1,6 @@
 /** Records the recovery of lost guests, configures restored ones, and restores the files that they need. */
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
-import { callHostScriptVerb, encodeBase64 } from '../protocol/call.ts'
+import { callVerb, encodeBase64 } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 
 export const recoveryStates = ['missing', 'restoring', 'stopped', 'started', 'empty', 'done'] as const
@@ -29,7 +29,7 @@ export async function writeRecoveryRecords(
   records: readonly (readonly [vmid: number, RecoveryRecord])[],
 ): Promise<void> {
   const input = records.map(([vmid, record]) => ['guest', String(vmid), JSON.stringify(record)])
-  await callHostScriptVerb(session, node, 'recovery', { input, timeoutMs: 60_000 })
+  await callVerb(session, node, 'recovery', { input, timeoutMs: 60_000 })
 }
 
 /** `settings` are "key: value" lines. The guest must be stopped. Growing its disks may take minutes. */
@@ -40,7 +40,7 @@ export async function configureRestoredGuest(
   movedNics: readonly string[],
 ): Promise<void> {
   const input = [settings, movedNics].map((lines) => ['set', ...lines])
-  await callHostScriptVerb(session, node, 'configure', { args: [tool, vmid], input, timeoutMs: 1_000_000 })
+  await callVerb(session, node, 'configure', { args: [tool, vmid], input, timeoutMs: 1_000_000 })
 }
 
 export interface ArchivedFile {
@@ -61,6 +61,6 @@ export async function addMissingNodeFiles(
     ...files.map(({ path, mode, content }) => ['file', path, mode, content.toString('base64') || '-']),
     ...storages.map(({ id, text }) => ['storage', id, '-', encodeBase64(text, 'latin1')]),
   ]
-  const { added } = await callHostScriptVerb(session, node, 'unarchive', { input, timeoutMs: 300_000 })
+  const { added } = await callVerb(session, node, 'unarchive', { input, timeoutMs: 300_000 })
   return added.map(({ kind, name }) => (kind === 'file' ? name : `the storage ${name}`))
 }

@@ -6,16 +6,16 @@ import { join } from 'node:path/posix'
 import type { HostAction, RollbackScope } from '../../../../renderers/renderer.ts'
 import { setScriptTimeoutFactor, fullHostShellScript } from '../../host-script/host-script.ts'
 import type { TabSeparatedFields } from '../script-call.ts'
-import { callHostScriptVerb } from '../protocol/call.ts'
+import { callVerb } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
-import { encodeArgvAsTabSeparatedFields } from '../encode-command.ts'
+import { encodeArgv } from '../encode-command.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import type { SftpFileUpload } from '../../ssh/remote.ts'
 import { sha256 } from '../../bundle/canonical.ts'
-import type { HostFileGenerationRef } from './generation.ts'
+import type { GenerationRef } from './generation.ts'
 
 /** The files and actions to upload to one host for one step. */
-export interface FileStagingRequest extends HostFileGenerationRef {
+export interface FileStagingRequest extends GenerationRef {
   readonly files: readonly StagedFile[]
   readonly actions: readonly HostAction[]
   readonly actionNotes?: ActionNotes
@@ -126,7 +126,7 @@ const stageTimeoutMs = 60_000
 export async function uploadAndStageHostFiles(session: Session, request: FileStagingRequest): Promise<void> {
   const { host, generation, record } = request
   const options = { args: [generation], timeoutMs: stageTimeoutMs }
-  const folder = (await callHostScriptVerb(session, host, 'open', options)).folder.path
+  const folder = (await callVerb(session, host, 'open', options)).folder.path
   const isGenerationFolder = folder.endsWith(`/var/lib/quorate/generations/${generation}`)
   if (!isGenerationFolder && folder !== `/run/quorate-upload-${generation}`)
     throw new Error(`${host} returned the unexpected folder "${folder}" for generation ${generation}`)
@@ -144,7 +144,7 @@ export async function uploadAndStageHostFiles(session: Session, request: FileSta
   }
   await session.put(host, uploads, stageTimeoutMs)
   const sums = ownFiles.map(([name, text]) => ['sum', name, sha256(text)])
-  await callHostScriptVerb(session, host, 'stage', { ...options, input: [...planLines(request), ...sums] })
+  await callVerb(session, host, 'stage', { ...options, input: [...planLines(request), ...sums] })
 }
 
 function planLines(request: FileStagingRequest): readonly TabSeparatedFields[] {
@@ -165,9 +165,7 @@ function planLines(request: FileStagingRequest): readonly TabSeparatedFields[] {
 
 /** An action as the argument vector that the host runs. */
 function actionLine(kind: 'act' | 'copied' | 'first', action: HostAction): TabSeparatedFields {
-  return 'run' in action
-    ? [kind, ...encodeArgvAsTabSeparatedFields(action.run)]
-    : [kind, 'systemctl', action.do, action.unit]
+  return 'run' in action ? [kind, ...encodeArgv(action.run)] : [kind, 'systemctl', action.do, action.unit]
 }
 
 function actionNoteLines(notes: ActionNotes): readonly TabSeparatedFields[] {

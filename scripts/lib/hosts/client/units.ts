@@ -1,5 +1,5 @@
 /** Makes units start at boot. */
-import { callHostScriptVerb } from '../protocol/call.ts'
+import { callVerb } from '../protocol/call.ts'
 import type { VerbReply } from '../protocol/verbs.ts'
 import type { Session } from '../session.ts'
 
@@ -19,5 +19,5 @@ export function repairUnitsOnHost(
   repairs: readonly UnitRepair[],
 ): Promise<VerbReply<'enable'>> {
   const input = [...new Map(repairs.map(({ command, unit }) => [`${command} ${unit}`, [command, unit]])).values()]
-  return callHostScriptVerb(session, host, 'enable', { input, timeoutMs: 30_000 + 32_000 * input.length })
+  return callVerb(session, host, 'enable', { input, timeoutMs: 30_000 + 32_000 * input.length })
 }

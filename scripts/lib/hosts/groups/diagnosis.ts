@@ -2,22 +2,22 @@
 import type { Id } from '../../../../renderers/renderer.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
-import type { AvailabilityGroupHealth, GroupHealthCheckSpec } from './group-health.ts'
+import type { GroupHealth, HealthCheckSpec } from './group-health.ts'
 
-type GroupResult = readonly [GroupHealthCheckSpec, AvailabilityGroupHealth]
+type GroupResult = readonly [HealthCheckSpec, GroupHealth]
 
 export interface GroupHealthRecorder {
-  readonly specs: readonly GroupHealthCheckSpec[]
+  readonly specs: readonly HealthCheckSpec[]
   /** The latest result of each selected group. Groups that were never checked are omitted. */
-  lastResults(selected: readonly GroupHealthCheckSpec[]): readonly GroupResult[]
+  lastResults(selected: readonly HealthCheckSpec[]): readonly GroupResult[]
 }
 
 /** `onResult` is called with each result as it arrives. */
 export function recordGroupHealth(
-  specs: readonly GroupHealthCheckSpec[],
-  onResult: (health: AvailabilityGroupHealth) => void,
+  specs: readonly HealthCheckSpec[],
+  onResult: (health: GroupHealth) => void,
 ): GroupHealthRecorder {
-  const lastResults = new Map<GroupHealthCheckSpec, AvailabilityGroupHealth>()
+  const lastResults = new Map<HealthCheckSpec, GroupHealth>()
   return {
     specs: specs.map((spec) => ({
       ...spec,

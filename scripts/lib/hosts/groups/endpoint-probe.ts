@@ -5,9 +5,9 @@
 import type { GuestEndpoint, Probe, Id } from '../../../../renderers/renderer.ts'
 import { asFailure, FailureError } from '../../failure.ts'
 import { describeProbeFailure, type CommandResult } from '../probe-failure.ts'
-import { runBatchedHostCommands } from '../probe.ts'
+import { runBatchedCommands } from '../probe.ts'
 import type { Session } from '../session.ts'
-import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
+import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { isProbedGuestGroup } from '../../rollout/groups.ts'
 
@@ -92,7 +92,7 @@ export async function probeGuestEndpoints(
     queriedNodes.add(node)
     const probes = endpoints.map((endpoint) => buildGuestEndpointProbe(endpoint, node))
     const commands = probes.map(({ run }) => run)
-    const results = await runBatchedHostCommands(node, session, commands).catch(asFailure)
+    const results = await runBatchedCommands(node, session, commands).catch(asFailure)
     if (results instanceof FailureError) {
       health = { node, fault: results.failure.what }
       continue
@@ -124,7 +124,7 @@ export async function queryGuestGroupStatus(
   rendering: LabRendering,
   unreachable: ReadonlySet<string>,
 ): Promise<Readonly<Record<Id, GuestGroupStatus>>> {
-  const groups = listRenderedAvailabilityGroups(rendering).filter(isProbedGuestGroup)
+  const groups = listRenderedGroups(rendering).filter(isProbedGuestGroup)
   const all = groups.map(async ({ id, minimum, members }) => {
     const results = members.map(
       async ({ host, endpoint }) => [host, await probeGuestEndpoints(session, [endpoint!], unreachable)] as const,

@@ -10,13 +10,13 @@ import type {
 } from '../../../../renderers/renderer.ts'
 import { asFailure, FailureError } from '../../failure.ts'
 import { matchRegexWithTimeout } from '../regex-timeout.ts'
-import { runBatchedHostCommands } from '../probe.ts'
+import { runBatchedCommands } from '../probe.ts'
 import { describeProbeFailure, isProbeFailureFinal, type CommandResult } from '../probe-failure.ts'
 import type { Session } from '../session.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
 import { probeGuestEndpoints } from './endpoint-probe.ts'
 
-export interface GroupHealthCheckSpec {
+export interface HealthCheckSpec {
   readonly group: Group
   readonly members: readonly GroupMember[]
   /**
@@ -32,12 +32,12 @@ export interface GroupHealthCheckSpec {
    * Whether the values that the members report show that nothing is still running that could fail. The group then needs
    * no further monitoring.
    */
-  isFinished?(common: AvailabilityGroupHealth['agreedValues'], passed?: ReadonlySet<string>): boolean
+  isFinished?(common: GroupHealth['agreedValues'], passed?: ReadonlySet<string>): boolean
   /** Called with each result as it arrives. */
-  onResult?(health: AvailabilityGroupHealth): void
+  onResult?(health: GroupHealth): void
 }
 
-export interface AvailabilityGroupHealth {
+export interface GroupHealth {
   /** Unhealthy members, with the reason. */
   readonly down: ReadonlyMap<Id, string>
   /** The probed guests in `down` whose node is known to be down. Absent if there are none. */
@@ -63,11 +63,11 @@ export interface AvailabilityGroupHealth {
  * Runs the probes and agreement checks of every member. Members on an unreachable host count as down, and hosts in
  * `lost` are not contacted. A member on an unmanaged host is covered by the other members' probes.
  */
-export async function probeAvailabilityGroupHealth(
-  spec: GroupHealthCheckSpec,
+export async function probeGroupHealth(
+  spec: HealthCheckSpec,
   session: Session,
   lost: ReadonlySet<string>,
-): Promise<AvailabilityGroupHealth> {
+): Promise<GroupHealth> {
   // A proxy must be deployable while all servers of one of its backends have yet to be restored.
   const isLostServer = (peer: string) => lost.has(peer) && spec.group.members.every(({ host }) => host !== peer)
   const canPass = ({ peers = [] }: Probe) => peers.length === 0 || !peers.every(isLostServer)
@@ -96,7 +96,7 @@ interface MemberResult {
 }
 
 async function probeMember(
-  spec: GroupHealthCheckSpec,
+  spec: HealthCheckSpec,
   session: Session,
   lost: ReadonlySet<string>,
   member: GroupMember,
@@ -112,7 +112,7 @@ async function probeMember(
   const agreements = agreementChecks(spec, member)
   const checks = [...up, ...agreements, ...optionalProbes]
   const commands = checks.map(({ run }) => run)
-  const outputs = await runBatchedHostCommands(host, session, commands).catch(asFailure)
+  const outputs = await runBatchedCommands(host, session, commands).catch(asFailure)
   if (outputs instanceof FailureError) return { member, fault: outputs.failure.what, isUnreachable: true }
   const outputOf = (check: Probe | AgreementCheck) => outputs[checks.indexOf(check)] as CommandResult
   const failures = up
@@ -122,17 +122,17 @@ async function probeMember(
     member,
     fault: failures.length > 0 ? failures.map(({ reason }) => reason).join('; ') : null,
     isFinal: failures.some(({ probe }) => isProbeFailureFinal(probe, outputOf(probe))),
-    values: new Map(agreements.map((check) => [check.title, extractValueMembersMustAgreeOn(check, outputOf(check))])),
+    values: new Map(agreements.map((check) => [check.title, extractAgreedValue(check, outputOf(check))])),
     pauses: failures.map(({ probe }) => probe.pausesSeconds ?? 0),
     passed: optionalProbes.filter((probe) => describeProbeFailure(probe, outputOf(probe)) === null),
   }
 }
 
-function agreementChecks(spec: GroupHealthCheckSpec, { host }: GroupMember): readonly AgreementCheck[] {
+function agreementChecks(spec: HealthCheckSpec, { host }: GroupMember): readonly AgreementCheck[] {
   return spec.oldAgreementChecks?.[host] ?? spec.group.agree
 }
 
-function summarizeHealth(spec: GroupHealthCheckSpec, results: readonly MemberResult[]): AvailabilityGroupHealth {
+function summarizeHealth(spec: HealthCheckSpec, results: readonly MemberResult[]): GroupHealth {
   const down = new Map<Id, string>()
   const unreachable = new Map<string, string>()
   const onLostNodes = new Set<Id>()
@@ -172,8 +172,8 @@ function summarizeHealth(spec: GroupHealthCheckSpec, results: readonly MemberRes
 
 /** Returns why the group is unhealthy, or null if it is healthy. Members on lost hosts are ignored. */
 export function describeUnhealthyGroup(
-  spec: GroupHealthCheckSpec,
-  health: AvailabilityGroupHealth,
+  spec: HealthCheckSpec,
+  health: GroupHealth,
   lost: ReadonlySet<string>,
 ): string | null {
   const down = spec.members.filter(
@@ -184,9 +184,9 @@ export function describeUnhealthyGroup(
 }
 
 /** Returns a message if the group would fall below its minimum without the `interrupted` members, otherwise null. */
-export function checkGroupKeepsMinimumMembers(
-  spec: GroupHealthCheckSpec,
-  health: AvailabilityGroupHealth,
+export function checkGroupMinimum(
+  spec: HealthCheckSpec,
+  health: GroupHealth,
   interrupted: readonly Id[],
 ): string | null {
   const remaining = spec.members.filter((member) => !health.down.has(member.id) && !interrupted.includes(member.id))
@@ -196,7 +196,7 @@ export function checkGroupKeepsMinimumMembers(
 }
 
 /** Returns an empty string if the pattern does not match or times out. */
-export function extractValueMembersMustAgreeOn(agreement: AgreementCheck, result: CommandResult): string {
+export function extractAgreedValue(agreement: AgreementCheck, result: CommandResult): string {
   const found = (expression: RegExp, text: string) =>
     [...text.matchAll(expression)].map((match) => match[1] ?? match[0]).join(' ')
   return matchRegexWithTimeout(agreement.pick, 'gm', result.stdout, found) ?? ''

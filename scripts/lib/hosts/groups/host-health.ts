@@ -7,7 +7,7 @@ import { systemdUnitMinUptimeSeconds } from '../../rollout/duration.ts'
 import type { ReloadedUnit } from '../../rollout/rollout.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import type { GroupHealthCheckSpec } from './group-health.ts'
+import type { HealthCheckSpec } from './group-health.ts'
 
 /**
  * Models the host as a group with one member. A unit that was started, restarted or reloaded must be up, and must not
@@ -21,7 +21,7 @@ export function buildHostHealthCheckSpec(
   actions: readonly HostAction[] = [],
   isFreshHost = false,
   reloaded: readonly ReloadedUnit[] = [],
-): GroupHealthCheckSpec {
+): HealthCheckSpec {
   const units = startedOrReloadedUnits(actions)
   const up = [...probes]
   for (const unit of units)
@@ -53,13 +53,13 @@ export function buildRestartedGuestHealthCheck(
   guest: string,
   tool: 'pct' | 'qm',
   deployed: HostConfigBundle | null,
-): GroupHealthCheckSpec {
+): HealthCheckSpec {
   const reachableProbe = { title: `${guest} is reachable`, run: ['true'], exit: [0], withinSeconds: bootSeconds[tool] }
   return buildHostHealthCheckSpec(guest, [reachableProbe, ...(deployed?.parts.flatMap(({ probe }) => probe) ?? [])])
 }
 
 /** Removes what `buildHostHealthCheckSpec` has added for these units. The service's own probes stay. */
-export function omitUnitChecks(spec: GroupHealthCheckSpec, units: readonly string[]): GroupHealthCheckSpec {
+export function omitUnitChecks(spec: HealthCheckSpec, units: readonly string[]): HealthCheckSpec {
   if (units.length === 0) return spec
   const titles = [unitNotFailedProbe, unitNotExitedProbe, sameInvocationCheck].flatMap((build) =>
     units.map((unit) => build(unit).title),

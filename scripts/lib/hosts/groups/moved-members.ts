@@ -3,7 +3,7 @@
  * an administrator has moved. Pure.
  */
 import { networkAttachmentId, type Group, type Id, type GroupMember } from '../../../../renderers/renderer.ts'
-import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
+import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 
 function isCutOffOnNode({ endpoint }: GroupMember, node: string, interrupts: readonly Id[]): boolean {
@@ -13,7 +13,7 @@ function isCutOffOnNode({ endpoint }: GroupMember, node: string, interrupts: rea
 /** Returns the groups that lose a member if that member is on a node whose network the step interrupts. */
 export function findGroupsAtRiskOnAnyNode(target: LabRendering, interrupts: readonly Id[]): readonly Group[] {
   if (!interrupts.some((id) => id.startsWith('net:'))) return []
-  return listRenderedAvailabilityGroups(target).filter(({ members }) =>
+  return listRenderedGroups(target).filter(({ members }) =>
     members.some((member) => member.endpoint?.nodes.some((node) => isCutOffOnNode(member, node, interrupts))),
   )
 }
@@ -29,6 +29,6 @@ export function isProbedMemberInterrupted(
 
 export function probedMembersOnGuests(target: LabRendering, guests: readonly string[]): readonly Id[] {
   if (guests.length === 0) return []
-  const members = listRenderedAvailabilityGroups(target).flatMap((group) => group.members)
+  const members = listRenderedGroups(target).flatMap((group) => group.members)
   return members.flatMap(({ id, host, endpoint }) => (endpoint !== undefined && guests.includes(host) ? [id] : []))
 }

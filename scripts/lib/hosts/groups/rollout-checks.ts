@@ -11,7 +11,7 @@ import type {
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { isGroupWithoutFiles, omitNewGuestsFromGroup } from '../../rollout/groups.ts'
 import { buildMidRolloutGroupMember } from '../state/mid-rollout.ts'
-import type { GroupHealthCheckSpec } from './group-health.ts'
+import type { HealthCheckSpec } from './group-health.ts'
 
 /** How far a rollout has progressed between the old and the new state of the lab. */
 export interface RolloutProgressLookup {
@@ -38,7 +38,7 @@ export interface RolloutProgressLookup {
  * A probe that only one host's manifest defines runs on that host alone, so that one host cannot make another run a
  * command.
  */
-export function buildGroupHealthCheckSpec(id: Id, position: RolloutProgressLookup): GroupHealthCheckSpec | null {
+export function buildGroupHealthCheckSpec(id: Id, position: RolloutProgressLookup): HealthCheckSpec | null {
   const next = findGroup(position.after, id)
   const old = findGroup(position.before, id)
   const group = next ?? old
@@ -71,7 +71,7 @@ export function buildGroupHealthCheckSpec(id: Id, position: RolloutProgressLooku
   return { group, members, oldAgreementChecks }
 }
 
-function buildProbedGuestGroupSpec(group: Group, old: Group | null): GroupHealthCheckSpec {
+function buildProbedGuestGroupSpec(group: Group, old: Group | null): HealthCheckSpec {
   const target = (endpoint?: GuestEndpoint) => `${endpoint?.address} ${endpoint?.port}`
   const oldEndpoints = new Map<Id, GuestEndpoint>()
   for (const { id, endpoint } of old?.members ?? []) {

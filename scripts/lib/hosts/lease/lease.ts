@@ -32,7 +32,7 @@ export type LeaseAttempt =
  * any node has seen. Throws a FailureError with exit 5 if another run holds the lease, or exit 4 if too few nodes
  * respond.
  */
-export async function takeDeployLeaseOnMajority(
+export async function takeLeaseOnMajority(
   session: Session,
   nodes: readonly string[],
   holder: LeaseHolder,
@@ -62,12 +62,12 @@ export async function takeDeployLeaseOnMajority(
   const [firstRefusal] = refusals
   if (firstRefusal !== undefined) {
     const { node, denial } = firstRefusal
-    await releaseDeployLeaseOnNodes(session, lockedNodes, holder)
+    await releaseLeaseOnNodes(session, lockedNodes, holder)
     if (denial.kind === 'timer-pending') return { kind: 'wait', host: node, seconds: denial.seconds }
     throw denialError(node, denial)
   }
   if (lockedNodes.length >= needed) return { kind: 'held', hosts: lockedNodes.toSorted(), fence: fence + 1 }
-  await releaseDeployLeaseOnNodes(session, lockedNodes, holder)
+  await releaseLeaseOnNodes(session, lockedNodes, holder)
   throw refused('lease-no-majority', 'lock', {
     what: `the lock was acquired on only ${lockedNodes.length} of ${sorted.length} nodes, but ${needed} are needed (${unreachable.join('; ')})`,
     next: 'bring the nodes back online first, because without a majority two deployments could run at the same time',
@@ -78,7 +78,7 @@ export async function takeDeployLeaseOnMajority(
  * Raises a host's fencing number, so that it rejects any further calls from earlier runs. Throws a FailureError (exit
  * 5) if another run holds the host's lease.
  */
-export async function fenceOutOlderDeployRuns(
+export async function fenceOutOlderRuns(
   session: Session,
   host: string,
   fence: number,
@@ -125,7 +125,7 @@ const maxStepSeconds = 900
 const minRenewalIntervalSeconds = 5
 
 /** `leaseHosts` are the nodes that granted the lease. A majority of `nodeCount` must renew it before each step. */
-export function keepDeployLeaseAlive(
+export function keepLeaseAlive(
   session: Session,
   clock: Clock,
   leaseHosts: readonly string[],
@@ -145,7 +145,7 @@ export function keepDeployLeaseAlive(
 
   const needed = nodeCount === 0 ? 0 : majorityCount(nodeCount)
   const renew = () => {
-    const { renewalCount, allSettled } = renewDeployLeaseOnNodes(session, [...renewing], holder, needed)
+    const { renewalCount, allSettled } = renewLeaseOnNodes(session, [...renewing], holder, needed)
     inFlight = Promise.all([inFlight, allSettled])
     return renewalCount
   }
@@ -187,7 +187,7 @@ export function keepDeployLeaseAlive(
       cancel()
       // Waits for pending renewals, because one that arrives after the release would take the lease again.
       await inFlight
-      await releaseDeployLeaseOnNodes(session, [...held], holder)
+      await releaseLeaseOnNodes(session, [...held], holder)
     },
   }
 }
@@ -208,7 +208,7 @@ export interface PendingRenewal {
 }
 
 /** Extends the lease. An unreachable node is not retried, and is not waited for if enough others respond. */
-export function renewDeployLeaseOnNodes(
+export function renewLeaseOnNodes(
   session: Session,
   hosts: readonly string[],
   holder: LeaseHolder,
@@ -235,7 +235,7 @@ export function renewDeployLeaseOnNodes(
 }
 
 /** Releases the lease. On a node where that fails, the lease simply expires. */
-export async function releaseDeployLeaseOnNodes(
+export async function releaseLeaseOnNodes(
   session: Session,
   hosts: readonly string[],
   holder: LeaseHolder,

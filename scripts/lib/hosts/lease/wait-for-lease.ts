@@ -11,7 +11,7 @@ import { inspectHost } from '../state/inspect.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { maxConcurrentHosts } from '../state/survey.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { LeaseHeldError, releaseDeployLeaseOnNodes, takeDeployLeaseOnMajority, type LeaseAttempt } from './lease.ts'
+import { LeaseHeldError, releaseLeaseOnNodes, takeLeaseOnMajority, type LeaseAttempt } from './lease.ts'
 
 type WaitingRun = Hosts & StopConditions
 
@@ -24,10 +24,10 @@ const pollMs = 3000
 const toleranceMs = 2000
 
 /**
- * Like `takeDeployLeaseOnMajority`, but throws exit 5 only once the holder has proved to be alive. Nothing on a host says
+ * Like `takeLeaseOnMajority`, but throws exit 5 only once the holder has proved to be alive. Nothing on a host says
  * whether it is, but a live holder renews its lease, or releases it, long before it expires.
  */
-export async function takeDeployLeaseOnceExpired(
+export async function takeLeaseOnceExpired(
   run: WaitingRun,
   nodes: readonly string[],
   holder: LeaseHolder,
@@ -38,7 +38,7 @@ export async function takeDeployLeaseOnceExpired(
   const attempt = async (): Promise<LeaseAttempt | null> => {
     const askedAt = clock.now()
     try {
-      return await takeDeployLeaseOnMajority(session, nodes, holder)
+      return await takeLeaseOnMajority(session, nodes, holder)
     } catch (error) {
       if (!(error instanceof LeaseHeldError) || isRenewed(error.node, error.lease.leftSeconds, askedAt)) throw error
       const { owner, leftSeconds } = error.lease
@@ -58,7 +58,7 @@ export async function takeDeployLeaseOnceExpired(
   })) as LeaseAttempt
   if (last === undefined || clock.now() >= last.earliestExpiry) return result
   // The other run has just changed the hosts, so this run may no longer be wanted.
-  if (result.kind === 'held') await releaseDeployLeaseOnNodes(session, result.hosts, holder)
+  if (result.kind === 'held') await releaseLeaseOnNodes(session, result.hosts, holder)
   const { node, lease } = last.held
   const what = `${lease.owner} held the lock on ${node} when this run started (${lease.run}), and has just released it`
   throw refused('lease-held', node, { what, next: 'run again', exit: 5 })

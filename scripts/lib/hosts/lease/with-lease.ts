@@ -12,9 +12,9 @@ import { inspectHost } from '../state/inspect.ts'
 import { describeKilledRunLeftovers } from '../state/unfinished-steps.ts'
 import { maxConcurrentHosts } from '../state/survey.ts'
 import { refuseIfStopped, type StopConditions } from '../stop.ts'
-import { keepDeployLeaseAlive, fenceOutOlderDeployRuns, type LeaseRenewer } from './lease.ts'
+import { keepLeaseAlive, fenceOutOlderRuns, type LeaseRenewer } from './lease.ts'
 import {
-  takeDeployLeaseOnceExpired,
+  takeLeaseOnceExpired,
   waitForRollbacksOfKilledRun,
   waitForRollbackTimer,
   waitForTasksOfKilledRun,
@@ -70,9 +70,9 @@ export async function withLease<Found extends { readonly facts: LabFacts }, T>(
   // A restored guest may bring a higher number from an earlier cluster.
   const fence = Math.max(lease.fence, ...[...known.values()].map((fact) => fact.fence + 1))
   session.setFence(fence)
-  const { keep, release, leaveNode } = keepDeployLeaseAlive(session, clock, leasedNodes, nodes.length, holder)
+  const { keep, release, leaveNode } = keepLeaseAlive(session, clock, leasedNodes, nodes.length, holder)
   const keepLease = options.toleratesNoMajority === true ? async () => void (await keep().catch(reasonOf)) : keep
-  const raiseFence = (host: string) => fenceOutOlderDeployRuns(session, host, fence, holder)
+  const raiseFence = (host: string) => fenceOutOlderRuns(session, host, fence, holder)
   const commands = createHostCommandRunner(session, clock, keepLease)
   let hosts: LeasedHosts = { session, commands, clock, report, keepLease, raiseFence, leaveNode, leasedNodes }
   try {
@@ -98,7 +98,7 @@ async function takeLease(
 ): Promise<{ readonly hosts: readonly string[]; readonly fence: number }> {
   for (;;) {
     if (ifTimerPending === 'wait') refuseIfStopped(run, 'lock', nothingChangedMessage)
-    const result = await takeDeployLeaseOnceExpired(run, nodes, holder)
+    const result = await takeLeaseOnceExpired(run, nodes, holder)
     if (result.kind === 'held') return result
     if (ifTimerPending !== 'wait') throw ifTimerPending(result.host, result.seconds)
     await waitForRollbackTimer(run, result.host, result.seconds)

@@ -1,5 +1,5 @@
 /** Decodes the records of open work that an inspection returns. Older releases have written them too. Pure. */
-import { createMalformedHostReplyError, MalformedHostReplyError } from '../call-errors.ts'
+import { malformedReplyError, MalformedHostReplyError } from '../call-errors.ts'
 import type { HostStatusReply } from '../client/inspection.ts'
 import { recoveryStates, type RecoveryRecord } from '../client/recovery.ts'
 import type { Sha256 } from '../../bundle/rendering.ts'
@@ -57,7 +57,7 @@ export function parseMaintenanceRecord(host: string, text: string): MaintenanceR
     return record
   } catch (error) {
     const next = `replace the file on ${host} with its copy from another node, or remove it if no node is in maintenance`
-    const { failure, exit } = createMalformedHostReplyError(host, `${maintenanceRecordPath} is damaged`, error, next)
+    const { failure, exit } = malformedReplyError(host, `${maintenanceRecordPath} is damaged`, error, next)
     throw new DamagedMaintenanceError(failure, exit, { cause: error })
   }
 }

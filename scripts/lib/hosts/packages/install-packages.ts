@@ -2,7 +2,7 @@
  * Installs the packages that a host's services need. If that is not safe, reports the reason and the command to run by
  * hand.
  */
-import type { HostConfigBundle, LabRendering, ServicePartManifest } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, LabRendering, PartManifest } from '../../bundle/rendering.ts'
 import { packagesToInstall } from '../state/readiness.ts'
 import { queryFileStatus } from '../client/inspection.ts'
 import { queryAptJob, startAptJob, type AptJob, type AptJobResult } from '../client/packages.ts'
@@ -114,7 +114,7 @@ async function planAndInstall(
 
 /** Returns the old packages that the requested packages replace. */
 function replacedPackages({ parts }: HostConfigBundle, wanted: readonly string[]): readonly string[] {
-  const isWanted = ({ needs }: ServicePartManifest) => Object.keys(needs.packages).some((name) => wanted.includes(name))
+  const isWanted = ({ needs }: PartManifest) => Object.keys(needs.packages).some((name) => wanted.includes(name))
   return parts.filter(isWanted).flatMap(({ needs }) => needs.replaces ?? [])
 }
 

@@ -2,7 +2,7 @@
 import type { TabSeparatedFields, HostScriptResponse } from '../script-call.ts'
 import { timeoutFactor, type TimeoutFactors } from '../../bundle/timeout-factors.ts'
 import { setScriptTimeoutFactor, fullHostShellScript } from '../../host-script/host-script.ts'
-import { createHostRefusedCallError, type HostRefusedCallError } from '../call-errors.ts'
+import { refusedCallError, type HostRefusedCallError } from '../call-errors.ts'
 import { whileWaiting } from '../../waits.ts'
 import { retryIfTooSlow } from '../../ssh/too-slow.ts'
 import { mapValues } from '../../../../renderers/shared/collections.ts'
@@ -50,7 +50,7 @@ export interface VerbCallOptions {
 }
 
 /** Throws a HostRefusedCallError if the host refuses, and another FailureError if the outcome is unknown. */
-export async function callHostScriptVerb<Verb extends VerbName>(
+export async function callVerb<Verb extends VerbName>(
   session: RawCallSender,
   host: string,
   verb: Verb,
@@ -66,7 +66,7 @@ type CallResult<Reply> =
   /** The records that the host printed before it refused. */
   | { readonly refusal: HostRefusedCallError; readonly reply: Partial<Reply> }
 
-/** Like `callHostScriptVerb`, but returns a refusal instead of throwing it. */
+/** Like `callVerb`, but returns a refusal instead of throwing it. */
 export async function tryVerb<Verb extends VerbName>(
   session: RawCallSender,
   host: string,
@@ -82,7 +82,7 @@ export async function tryVerb<Verb extends VerbName>(
   const { records, refused } = await whileWaiting(kind, awaited, () => (isReadOnly ? retryIfTooSlow(send) : send()))
   const layout = refused === null ? reply : mapValues(reply, makeOptional)
   const decoded = decodeHostScriptReply(host, layout, records) as VerbReply<Verb>
-  return { refusal: refused === null ? null : createHostRefusedCallError(host, purpose, refused), reply: decoded }
+  return { refusal: refused === null ? null : refusedCallError(host, purpose, refused), reply: decoded }
 }
 
 function makeOptional(layout: ReplyRecordLayout): ReplyRecordLayout {

@@ -1,5 +1,5 @@
 /** Decodes the records of a reply into named fields. A missing or malformed record is an error. */
-import { createMalformedHostReplyError } from '../call-errors.ts'
+import { malformedReplyError } from '../call-errors.ts'
 import type { TabSeparatedFields } from '../script-call.ts'
 import { mapValues } from '../../../../renderers/shared/collections.ts'
 
@@ -50,9 +50,8 @@ export function decodeHostScriptReply<Reply extends HostReplyLayout>(
   return mapValues(layouts, (layout, kind) => {
     const found = records.filter((record) => record[0] === kind).map((record) => decodeRecord(host, layout, record))
     if (layout.count === 'many') return found
-    if (found.length > 1) throw createMalformedHostReplyError(host, `it has ${found.length} "${kind}" records`)
-    if (found.length === 0 && layout.count === 'one')
-      throw createMalformedHostReplyError(host, `the "${kind}" record is missing`)
+    if (found.length > 1) throw malformedReplyError(host, `it has ${found.length} "${kind}" records`)
+    if (found.length === 0 && layout.count === 'one') throw malformedReplyError(host, `the "${kind}" record is missing`)
     return found[0]
   }) as DecodedHostReply<Reply>
 }
@@ -63,14 +62,11 @@ function decodeRecord(host: string, { fields, endsInText }: ReplyRecordLayout, r
   const last = decoders.length - 1
   const values = endsInText === true ? [...given.slice(0, last), given.slice(last).join('\t')] : given
   if (values.length > decoders.length)
-    throw createMalformedHostReplyError(
-      host,
-      `the "${kind}" record has ${values.length} fields instead of ${decoders.length}`,
-    )
+    throw malformedReplyError(host, `the "${kind}" record has ${values.length} fields instead of ${decoders.length}`)
   const decoded = decoders.map(([name, decode], index) => {
     const value = decode(values[index])
     if (value === undefined)
-      throw createMalformedHostReplyError(host, `${name} in the "${kind}" record is ${describeField(values[index])}`)
+      throw malformedReplyError(host, `${name} in the "${kind}" record is ${describeField(values[index])}`)
     return [name, value] as const
   })
   return Object.fromEntries(decoded)

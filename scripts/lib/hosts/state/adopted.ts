@@ -1,24 +1,24 @@
 /** Finds the files whose content quorate did not write, and which it adopts unchanged or overwrites. */
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import { isEquivalentConfig } from '../../bundle/equivalent-config.ts'
-import type { ManagedFileMetadata, LabRendering, HostConfigBundle } from '../../bundle/rendering.ts'
+import type { FileManifest, LabRendering, HostConfigBundle } from '../../bundle/rendering.ts'
 import type { Session } from '../session.ts'
 import { unique, groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { HostEffect, PerHost, Id } from '../../../../renderers/renderer.ts'
 import { refused } from '../../failure.ts'
 import type { Rollout, Step } from '../../rollout/rollout.ts'
-import { runBatchedHostCommands } from '../probe.ts'
+import { runBatchedCommands } from '../probe.ts'
 import { formatHostPath, type PathOnHost } from '../host-path.ts'
-import { isCoManagedFile, currentCoManagedFileOnHost } from './shared-entries.ts'
+import { isCoManagedFile, liveCoManagedFile } from './shared-entries.ts'
 import {
   wouldOverwriteUnmanagedFile,
   hasValuesForAllFileSecrets,
   emptySecretSource,
   findDriftedFiles,
-  type PendingFileChangeAssessment,
+  type ChangeAssessment,
 } from './assess.ts'
 import type { LabFacts, InspectedPathState } from './facts.ts'
-import { findBundleFileByPath, filesOfBundle } from './bundle-lookup.ts'
+import { findBundleFile, filesOfBundle } from './bundle-lookup.ts'
 import { inspectFilesOnHost } from './inspect.ts'
 import { buildDesiredFile, type DesiredFile } from './desired-file.ts'
 import { hostsSharingPmxcfs } from './pmxcfs-sharing.ts'
@@ -31,7 +31,7 @@ export interface AdoptedExistingFile extends PathOnHost {
 /** Returns the existing files that quorate never wrote and does not need to write. */
 export function findExistingFilesToAdopt(
   facts: LabFacts,
-  { upToDateFiles }: Pick<PendingFileChangeAssessment, 'upToDateFiles'>,
+  { upToDateFiles }: Pick<ChangeAssessment, 'upToDateFiles'>,
 ): readonly AdoptedExistingFile[] {
   const adopted: AdoptedExistingFile[] = []
   for (const [host, files] of Object.entries(upToDateFiles)) {
@@ -59,10 +59,10 @@ export async function keepEquivalentHandWrittenFiles(
   session: Session,
   facts: LabFacts,
   target: LabRendering,
-  assessment: PendingFileChangeAssessment,
+  assessment: ChangeAssessment,
   secrets: SecretValueProvider | null,
   serials: Readonly<Record<Id, number>>,
-): Promise<PendingFileChangeAssessment> {
+): Promise<ChangeAssessment> {
   const candidates = listCandidates(facts, target, assessment.changes, secrets, serials)
   const equivalent = await filterEquivalent(session, candidates)
   if (equivalent.length === 0) return assessment
@@ -90,12 +90,12 @@ function listCandidates(
 ): readonly Candidate[] {
   const candidates: Candidate[] = []
   for (const { host, path } of changes) {
-    const file = findBundleFileByPath(target.hosts[host], path)
+    const file = findBundleFile(target.hosts[host], path)
     const onDisk = facts.get(host)?.paths[path]
     if (file === null || isCoManagedFile(file) || onDisk?.kind !== 'file') continue
     // If quorate wrote the file itself, a difference means that the lab changed.
     if (!isHandWritten(facts, file, host) || !hasValuesForAllFileSecrets(file, secrets)) continue
-    const live = currentCoManagedFileOnHost(facts, host, file)
+    const live = liveCoManagedFile(facts, host, file)
     const wanted = buildDesiredFile(target, file, secrets ?? emptySecretSource, serials, live)
     if (typeof wanted.source !== 'string') candidates.push({ host, path, wanted, bytes: wanted.source, onDisk })
   }
@@ -103,7 +103,7 @@ function listCandidates(
 }
 
 /** Includes files that were adopted by a run that ended before it wrote the manifest. */
-function isHandWritten(facts: LabFacts, file: ManagedFileMetadata, host: string): boolean {
+function isHandWritten(facts: LabFacts, file: FileManifest, host: string): boolean {
   const record = facts.get(host)?.managed.find(({ path }) => path === file.path)
   if (record === undefined) return wouldOverwriteUnmanagedFile(facts, file, host)
   return record.intact === 'edited' || (record.intact === 'yes' && record.renderHash === file.renderHash)
@@ -129,7 +129,7 @@ async function filterEquivalent(session: Session, candidates: readonly Candidate
  * The file must grant others no more access than ours would, and its owner must have the same read and execute rights.
  * Stricter permissions are fine, because the file's readers have worked with them so far.
  */
-function hasSafePermissions({ mode, owner }: Candidate['onDisk'], file: ManagedFileMetadata): boolean {
+function hasSafePermissions({ mode, owner }: Candidate['onDisk'], file: FileManifest): boolean {
   if (file.store === 'pmxcfs') return true
   const [actual, wanted] = [Number.parseInt(mode, 8), Number.parseInt(file.mode, 8)]
   return owner === file.owner && (actual & ~wanted & 0o7077) === 0 && (actual & 0o500) === (wanted & 0o500)
@@ -167,7 +167,7 @@ export async function refuseDisabledAdoptedUnits(
     const enabledByRollout = enabledUnits(writes.filter((write) => write.host === host))
     const units = [...wanted].filter((unit) => !enabledByRollout.has(unit)).toSorted()
     const commands = units.map((unit) => ['systemctl', 'is-enabled', unit])
-    const results = await runBatchedHostCommands(host, session, commands)
+    const results = await runBatchedCommands(host, session, commands)
     return units.filter((_, index) => results[index]?.exit !== 0).map((unit) => ({ host, unit }))
   })
   const disabled = (await Promise.all(queries)).flat()
@@ -203,7 +203,7 @@ export function overwrittenUnmanagedFiles(
 
 /** A file on pmxcfs is managed if any node that shares it has it on record. */
 function isAdopted(facts: LabFacts, target: PerHost<HostConfigBundle>, { host, path }: PathOnHost): boolean {
-  const file = findBundleFileByPath(target[host], path)
+  const file = findBundleFile(target[host], path)
   if (file !== null && isCoManagedFile(file)) return wouldOverwriteUnmanagedFile(facts, file, host)
   const pathKind = facts.get(host)?.paths[path]?.kind ?? 'absent'
   const managed = hostsSharingPmxcfs(facts, host).flatMap((fact) =>

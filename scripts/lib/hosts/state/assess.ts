@@ -2,25 +2,20 @@
 import type { Id } from '../../../../renderers/renderer.ts'
 import { listRenderedFileChanges, type FileChange } from '../../bundle/compare.ts'
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
-import type {
-  ManagedFileMetadata,
-  ServicePartManifest,
-  LabRendering,
-  HostConfigBundle,
-} from '../../bundle/rendering.ts'
+import type { FileManifest, PartManifest, LabRendering, HostConfigBundle } from '../../bundle/rendering.ts'
 import { formatHostPath, type PathOnHost } from '../host-path.ts'
 import {
   findConflictingUnmanagedEntries,
   isCoManagedFile,
-  currentCoManagedFileOnHost,
+  liveCoManagedFile,
   isFileCreatedByOtherProgram,
 } from './shared-entries.ts'
-import { findBundleFileByPath } from './bundle-lookup.ts'
+import { findBundleFile } from './bundle-lookup.ts'
 import { hostsSharingPmxcfs, pmxcfsInstanceId } from './pmxcfs-sharing.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
 import { buildDesiredFile, type DesiredFile } from './desired-file.ts'
 
-export interface PendingFileChangeAssessment {
+export interface ChangeAssessment {
   /** The files to write or remove. */
   readonly changes: readonly FileChange[]
   /** By host, the files that are already up to date on disk and only need to be recorded. */
@@ -51,7 +46,7 @@ export function checkChangesAgainstHostState(
   secrets: SecretValueProvider | null,
   serials: Readonly<Record<Id, number>>,
   override: readonly string[],
-): PendingFileChangeAssessment {
+): ChangeAssessment {
   const drifted = findDriftedFiles(facts)
   const upToDateFiles: Record<string, DesiredFile[]> = {}
   const foreign: string[] = []
@@ -65,11 +60,11 @@ export function checkChangesAgainstHostState(
     const { host, path } = change
     const fact = facts.get(host)
     if (fact === undefined) continue
-    const file = findBundleFileByPath(target.hosts[host], path)
+    const file = findBundleFile(target.hosts[host], path)
     const isAbsent = fact.paths[path]?.kind === 'absent'
     if (isAbsent && isFileCreatedByOtherProgram(file)) continue
     if (file !== null) {
-      const live = currentCoManagedFileOnHost(facts, host, file)
+      const live = liveCoManagedFile(facts, host, file)
       const wanted = hasValuesForAllFileSecrets(file, secrets)
         ? buildDesiredFile(target, file, secrets ?? emptySecretSource, serials, live)
         : null
@@ -96,7 +91,7 @@ function overrideChanges(facts: LabFacts, target: LabRendering, drifted: readonl
   })
 }
 
-function findOwningPart({ hosts }: LabRendering, host: string, path: string): ServicePartManifest | undefined {
+function findOwningPart({ hosts }: LabRendering, host: string, path: string): PartManifest | undefined {
   return hosts[host]?.parts.find(({ files }) => files.some((file) => file.path === path))
 }
 
@@ -118,7 +113,7 @@ function newlyCreatedFileChanges(facts: LabFacts, target: LabRendering, changed:
 }
 
 /** A change that writes a file again although its rendering is unchanged. */
-function rewriteChange(host: string, part: ServicePartManifest, file: ManagedFileMetadata, before: string): FileChange {
+function rewriteChange(host: string, part: PartManifest, file: FileManifest, before: string): FileChange {
   const hashes = { before, after: file.renderHash, contentBefore: file.content, contentAfter: file.content }
   return { host, path: file.path, service: part.service, part: part.id, kind: 'changed', ...hashes }
 }
@@ -135,7 +130,7 @@ export const emptySecretSource: SecretValueProvider = {
 }
 
 /** Whether every secret in the file has a value. */
-export function hasValuesForAllFileSecrets(file: ManagedFileMetadata, secrets: SecretValueProvider | null): boolean {
+export function hasValuesForAllFileSecrets(file: FileManifest, secrets: SecretValueProvider | null): boolean {
   return Object.keys(file.secrets).every((id) => secrets !== null && secrets.has?.(id) !== false)
 }
 
@@ -146,18 +141,18 @@ export function isFileUpToDate(host: HostFacts, wanted: DesiredFile): boolean {
   return wanted.file.store === 'pmxcfs' || (fact.mode === wanted.file.mode && fact.owner === wanted.file.owner)
 }
 
-function isReportedUpToDate({ managed }: HostFacts, { path, renderHash }: ManagedFileMetadata): boolean {
+function isReportedUpToDate({ managed }: HostFacts, { path, renderHash }: FileManifest): boolean {
   return managed.some((item) => item.path === path && item.renderHash === renderHash && item.intact === 'yes')
 }
 
 /** Whether writing the file would overwrite content that quorate does not manage. */
-export function wouldOverwriteUnmanagedFile(facts: LabFacts, file: ManagedFileMetadata, host: string): boolean {
+export function wouldOverwriteUnmanagedFile(facts: LabFacts, file: FileManifest, host: string): boolean {
   if (isCoManagedFile(file))
-    return findConflictingUnmanagedEntries(file, currentCoManagedFileOnHost(facts, host, file)).length > 0
+    return findConflictingUnmanagedEntries(file, liveCoManagedFile(facts, host, file)).length > 0
   return !isManaged(facts, file, host)
 }
 
-function isManaged(facts: LabFacts, { path, store }: ManagedFileMetadata, host: string): boolean {
+function isManaged(facts: LabFacts, { path, store }: FileManifest, host: string): boolean {
   const hasRecord = (fact?: HostFacts) => fact?.managed.some((item) => item.path === path) === true
   if (store !== 'pmxcfs') return hasRecord(facts.get(host))
   return isWrittenByPvecm(facts, host, path) || hostsSharingPmxcfs(facts, host).some(hasRecord)

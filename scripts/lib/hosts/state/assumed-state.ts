@@ -2,27 +2,23 @@
  * Adds state that no manifest records: the service parts that already ran on a host before quorate managed it, which a
  * change could interrupt, and those of hosts that were declared lost.
  */
-import type { ServicePartManifest, LabRendering, HostConfigBundle } from '../../bundle/rendering.ts'
-import { runProbesAndListFailures } from '../probe.ts'
+import type { PartManifest, LabRendering, HostConfigBundle } from '../../bundle/rendering.ts'
+import { listProbeFailures } from '../probe.ts'
 import type { Session } from '../session.ts'
 import { sortedEntries, mapValues } from '../../../../renderers/shared/collections.ts'
 import type { Group } from '../../../../renderers/renderer.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
-import type { PendingFileChangeAssessment } from './assess.ts'
+import type { ChangeAssessment } from './assess.ts'
 import { mapBundleFiles } from './bundle-lookup.ts'
 
 /** By host, the IDs of parts that are not in its manifest but pass the target's probes. */
-export type RunningServicePartsByHost = ReadonlyMap<string, ReadonlySet<string>>
+export type RunningParts = ReadonlyMap<string, ReadonlySet<string>>
 
 /**
  * Runs the parts' probes on each reachable host and writes nothing. A part without probes counts as running if any of
  * its files exists.
  */
-export async function findUnmanagedRunningServiceParts(
-  session: Session,
-  facts: LabFacts,
-  target: LabRendering,
-): Promise<RunningServicePartsByHost> {
+export async function findRunningParts(session: Session, facts: LabFacts, target: LabRendering): Promise<RunningParts> {
   const existing = [...facts.values()].filter(({ isUncreated }) => isUncreated !== true)
   const queries = existing.map(async (fact) => {
     const deployed = new Set(fact.manifest?.parts.map(({ id }) => id))
@@ -37,9 +33,9 @@ export async function findUnmanagedRunningServiceParts(
   return new Map(await Promise.all(queries))
 }
 
-async function isRunning(session: Session, fact: HostFacts, { files, probe }: ServicePartManifest): Promise<boolean> {
+async function isRunning(session: Session, fact: HostFacts, { files, probe }: PartManifest): Promise<boolean> {
   if (probe.length === 0) return files.some(({ path }) => fact.paths[path]?.kind === 'file')
-  return (await runProbesAndListFailures(fact.host, session, probe)).length === 0
+  return (await listProbeFailures(fact.host, session, probe)).length === 0
 }
 
 /** "corosync" and "corosync.unit" form one member, so neither counts as running without the other. */
@@ -55,7 +51,7 @@ function isSameMember(a: string, b: string): boolean {
 export function addAssumedServiceParts(
   deployed: LabRendering,
   target: LabRendering,
-  running: RunningServicePartsByHost,
+  running: RunningParts,
   lost: readonly string[],
 ): LabRendering {
   const hosts = { ...deployed.hosts }
@@ -116,7 +112,7 @@ function groupMemberParts({ host, parts, groups }: HostConfigBundle, group: stri
  */
 export function markKeptFileSecretsUpToDate(
   deployed: LabRendering,
-  upToDateFiles: PendingFileChangeAssessment['upToDateFiles'],
+  upToDateFiles: ChangeAssessment['upToDateFiles'],
 ): LabRendering {
   const hosts = mapValues(deployed.hosts, (bundle, host) => {
     const secretsByPath = new Map((upToDateFiles[host] ?? []).map(({ file }) => [file.path, file.secrets]))

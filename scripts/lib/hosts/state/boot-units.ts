@@ -1,7 +1,7 @@
 /** Finds the lab's units that would not start at the next boot, and how to repair them. Pure. */
 import type { HostAction } from '../../../../renderers/renderer.ts'
 import { listSystemctlCalls } from '../../../../renderers/shared/boot/systemctl-calls.ts'
-import type { HostConfigBundle, ServicePartManifest } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, PartManifest } from '../../bundle/rendering.ts'
 import { isHostSelectedByOnlyOption, type HostSelection } from '../host-selection.ts'
 import type { UnitRepair } from '../client/units.ts'
 import type { HostFacts, UnitGraph } from './facts.ts'
@@ -42,7 +42,7 @@ function collectUnits({ parts }: HostConfigBundle): LabUnits {
   return new Map(units.toSorted(([, a], [, b]) => intents.indexOf(a) - intents.indexOf(b)))
 }
 
-function listPartUnits(part: ServicePartManifest): LabUnits {
+function listPartUnits(part: PartManifest): LabUnits {
   const started = new Set<string>()
   const isEnabled = new Map<string, boolean>()
   const effects = new Set(part.files.map(({ onChange }) => onChange))
@@ -59,7 +59,7 @@ function listPartUnits(part: ServicePartManifest): LabUnits {
   return new Map([...started, ...isEnabled.keys()].map((unit) => [unit, findIntent(unit)]))
 }
 
-function isDaemonOfPart({ probe, needs, files }: ServicePartManifest, unit: string): boolean {
+function isDaemonOfPart({ probe, needs, files }: PartManifest, unit: string): boolean {
   const probed = listSystemctlCalls(probe.filter(({ exit }) => exit.every((code) => code === 0)))
   if (probed.some((call) => call.verb === 'is-active' && call.unit === unit)) return true
   return Object.keys(needs.packages).length > 0 && !files.some(({ path }) => isFileOfUnit(path, unit))

@@ -7,7 +7,7 @@ import { parsePveSections } from '../../../../renderers/shared/formats/parse-pve
 import { sha256 } from '../../bundle/canonical.ts'
 import { pveSectionConfigFormat } from '../../bundle/entries/pve-formats.ts'
 import { haResourcesPath } from '../../bundle/guests/withhold-guests.ts'
-import type { ManagedFileMetadata, ServicePartManifest } from '../../bundle/rendering.ts'
+import type { FileManifest, PartManifest } from '../../bundle/rendering.ts'
 import type { HostFacts } from './facts.ts'
 
 export const haGroupsPath = '/etc/pve/ha/groups.cfg'
@@ -20,7 +20,7 @@ export function isHaFile({ path }: { readonly path: string }): boolean {
   return [haGroupsPath, haRulesPath, haResourcesPath].includes(path)
 }
 
-export function isHaPart({ files }: ServicePartManifest): boolean {
+export function isHaPart({ files }: PartManifest): boolean {
   return files.some(isHaFile)
 }
 
@@ -46,16 +46,15 @@ export function applyHaGroupConversionToFacts(fact: HostFacts): HostFacts {
   return { ...converted, managed }
 }
 
-function listConvertedFiles({ manifest }: HostFacts): readonly ManagedFileMetadata[] {
+function listConvertedFiles({ manifest }: HostFacts): readonly FileManifest[] {
   return manifest?.parts.find(isHaPart)?.files.filter(({ renderHash }) => renderHash === convertedHash) ?? []
 }
 
-function convertPart(part: ServicePartManifest): ServicePartManifest {
+function convertPart(part: PartManifest): PartManifest {
   const groups = part.files.find(({ path }) => path === haGroupsPath)
   const resources = part.files.find(({ path }) => path === haResourcesPath)
   if (groups === undefined || resources === undefined) return part
-  const parse = ({ entries = {} }: ManagedFileMetadata) =>
-    Object.values(entries).flatMap((text) => parsePveSections(text))
+  const parse = ({ entries = {} }: FileManifest) => Object.values(entries).flatMap((text) => parsePveSections(text))
   const sections = parse(resources)
   const rules: Record<string, string> = {}
   for (const { id, value, isSet } of parse(groups)) {

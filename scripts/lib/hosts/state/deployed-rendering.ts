@@ -6,7 +6,7 @@ import { unique } from '../../../../renderers/shared/collections.ts'
 import type { HostFacts } from './facts.ts'
 
 /** Hosts that were never deployed are omitted. `contents` is empty, because manifests do not include file contents. */
-export function rebuildDeployedStateFromManifests(lab: string, facts: Iterable<HostFacts>): LabRendering {
+export function rebuildDeployedState(lab: string, facts: Iterable<HostFacts>): LabRendering {
   const manifests = new Map<string, HostConfigBundle>()
   for (const { host, manifest } of facts) if (manifest !== null) manifests.set(host, manifest)
   refuseOtherLabName(lab, manifests)

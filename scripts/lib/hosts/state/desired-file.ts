@@ -1,14 +1,14 @@
 /** Builds the desired content of a bundle's files by filling their placeholders, in memory only. */
 import type { Id, SerialPlaceholder, FileContent } from '../../../../renderers/renderer.ts'
 import { fillEntrySecrets } from '../../bundle/entries/format.ts'
-import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../../bundle/fill-placeholders.ts'
+import { fillPlaceholders, type SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import { findHostGeneratedKeyPairId } from '../../bundle/host-generated-keys.ts'
-import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
-import { selectSharedConfigFileFormat } from '../../bundle/entries/pve-formats.ts'
-import { mergeEntriesIntoCoManagedFile, isCoManagedFile, sha256Hex, type LiveSharedFile } from './shared-entries.ts'
+import type { FileManifest, LabRendering } from '../../bundle/rendering.ts'
+import { selectEntryFormat } from '../../bundle/entries/pve-formats.ts'
+import { mergeCoManagedFile, isCoManagedFile, sha256Hex, type LiveCoManagedFile } from './shared-entries.ts'
 
 export interface DesiredFile {
-  readonly file: ManagedFileMetadata
+  readonly file: FileManifest
   /** The content, or its location on the host ("keys/ID.pem"). */
   readonly source: Buffer | string
   /** SHA-256 of the content. It is stored only on the host, because a short secret could be guessed from it. */
@@ -34,27 +34,27 @@ export interface FileSerialNumber {
  */
 export function buildDesiredFile(
   rendering: Pick<LabRendering, 'contents'>,
-  file: ManagedFileMetadata,
+  file: FileManifest,
   secrets: SecretValueProvider,
   serials: Readonly<Record<Id, number>>,
-  live: LiveSharedFile,
+  live: LiveCoManagedFile,
 ): DesiredFile {
   if (isCoManagedFile(file)) {
     const hasSecrets = Object.keys(file.secrets).length > 0
-    const format = selectSharedConfigFileFormat(file.own)
+    const format = selectEntryFormat(file.own)
     const entries = hasSecrets ? fillEntrySecrets(format, requireContent(rendering, file), secrets) : undefined
-    const merged = mergeEntriesIntoCoManagedFile(file, live, null, entries)
+    const merged = mergeCoManagedFile(file, live, null, entries)
     return { file, source: merged, hash: sha256Hex(merged), serial: null }
   }
   const content = requireContent(rendering, file)
   const key = findHostGeneratedKeyPairId(content)
   if (key !== null && secrets.hashOnHost !== undefined)
     return { file, source: `keys/${key}.pem`, hash: secrets.hashOnHost(key), serial: null }
-  const bytes = Buffer.from(fillSecretAndSerialPlaceholders(content, secrets, serials))
+  const bytes = Buffer.from(fillPlaceholders(content, secrets, serials))
   return { file, source: bytes, hash: sha256Hex(bytes), serial: findFileSerialNumber(content) }
 }
 
-function requireContent({ contents }: Pick<LabRendering, 'contents'>, file: ManagedFileMetadata): FileContent {
+function requireContent({ contents }: Pick<LabRendering, 'contents'>, file: FileManifest): FileContent {
   const content = contents[file.content]
   if (content === undefined) throw new Error(`the rendering has no content for ${file.path}`)
   return content

@@ -1,10 +1,10 @@
 /** Corrects a host's facts, so that expected changes to co-managed files do not count as drift. */
-import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
+import { parseSharedEntries } from '../../bundle/entries/format.ts'
 import { haveSameManagedFields } from '../../bundle/entries/merge.ts'
-import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
+import type { FileManifest, LabRendering } from '../../bundle/rendering.ts'
 import type { Session } from '../session.ts'
 import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
-import { selectSharedConfigFileFormat } from '../../bundle/entries/pve-formats.ts'
+import { selectEntryFormat } from '../../bundle/entries/pve-formats.ts'
 import {
   haResourcesPath,
   backupJobsPath,
@@ -13,7 +13,7 @@ import {
 } from '../../bundle/guests/withhold-guests.ts'
 import { listVmidsInState, unfinishedStates, listIgnoredHaGuests } from '../open-work/list.ts'
 import { listVolumeRecordPaths } from './volume-record.ts'
-import { findBundleFileByPath, mapBundleFiles } from './bundle-lookup.ts'
+import { findBundleFile, mapBundleFiles } from './bundle-lookup.ts'
 import { inspectFilesOnHost } from './inspect.ts'
 import type { HostFacts, ManagedFileStatus, LabFacts } from './facts.ts'
 import { listDriftedSettings } from './setting-drift.ts'
@@ -24,7 +24,7 @@ import {
   formatManagedConfigEntries,
   deployedAndDesiredEntryTexts,
   haveSameConfigFileEntries,
-  type CoManagedFileManifest,
+  type CoManagedFile,
 } from './shared-entries.ts'
 
 /**
@@ -37,10 +37,10 @@ export async function recheckDriftInCoManagedFiles(session: Session, facts: Host
   if (manifest === null) return facts
   const current = facts.managed.filter(({ path, store, intact }) => {
     if (store !== 'pmxcfs') return true
-    const file = findBundleFileByPath(manifest, path)
+    const file = findBundleFile(manifest, path)
     return file !== null && !(intact === 'missing' && isFileCreatedByOtherProgram(file))
   })
-  const edited = new Map<ManagedFileStatus, CoManagedFileManifest>()
+  const edited = new Map<ManagedFileStatus, CoManagedFile>()
   for (const item of current) {
     const file = item.intact === 'edited' ? findCoManagedFile(manifest, item.path) : null
     if (file !== null) edited.set(item, file)
@@ -64,7 +64,7 @@ export async function recheckDriftInCoManagedFiles(session: Session, facts: Host
   return { ...facts, texts, managed }
 }
 
-function findDeployedCopy({ own }: CoManagedFileManifest): string | undefined {
+function findDeployedCopy({ own }: CoManagedFile): string | undefined {
   return 'deployedCopy' in own ? own.deployedCopy : undefined
 }
 
@@ -89,9 +89,9 @@ export function excuseIgnoredHaGuests(fact: HostFacts, all: LabFacts): HostFacts
 export function releaseDepartedGuests(fact: HostFacts, { guestOrder }: Pick<LabRendering, 'guestOrder'>): HostFacts {
   const { manifest } = fact
   if (manifest === null || guestOrder === undefined) return fact
-  const changed = new Map<ManagedFileMetadata, ManagedFileMetadata>()
+  const changed = new Map<FileManifest, FileManifest>()
   for (const path of ['/etc/pve/user.cfg', backupJobsPath]) {
-    const file = findBundleFileByPath(manifest, path)
+    const file = findBundleFile(manifest, path)
     if (file === null) continue
     const vmids = new Set(guestOrder.map(({ vmid }) => vmid))
     const all = Object.entries(file.entries ?? {})
@@ -117,13 +117,13 @@ export function applyRecoveriesToFacts(fact: HostFacts, recreated: readonly numb
   if (recovering.length === 0) return fact
   const { manifest, texts } = fact
   const exemptPaths = filesThatNameGuests.filter((path) => {
-    const file = findBundleFileByPath(manifest, path)
+    const file = findBundleFile(manifest, path)
     const isEdited = fact.managed.some((item) => item.path === path && item.intact === 'edited')
     return isEdited && file !== null && differsOnlyInGuests(file, texts[path] ?? '', recovering)
   })
   const hidden = Object.keys(fact.paths).filter((path) => isConfigOf(unfinished, path))
   // With another hash, the file is planned like one that the lab has changed.
-  const markOutdated = <File extends Pick<ManagedFileMetadata, 'path' | 'renderHash'>>(file: File): File =>
+  const markOutdated = <File extends Pick<FileManifest, 'path' | 'renderHash'>>(file: File): File =>
     exemptPaths.includes(file.path) ? { ...file, renderHash: sha256Hex(Buffer.from(file.renderHash)) } : file
   return {
     ...fact,
@@ -140,11 +140,11 @@ function isConfigOf(vmids: readonly number[], path: string): boolean {
   return vmids.includes(parseGuestConfigPath(path)?.vmid ?? NaN)
 }
 
-function differsOnlyInGuests(file: ManagedFileMetadata, text: string, vmids: readonly number[]): boolean {
+function differsOnlyInGuests(file: FileManifest, text: string, vmids: readonly number[]): boolean {
   const { path, own, entries = {} } = file
   if (own === undefined) return false
-  const format = selectSharedConfigFileFormat(own)
-  const live = new Map(removeGuestsFromEntries(path, parseSharedConfigFileEntries(format, text), vmids))
+  const format = selectEntryFormat(own)
+  const live = new Map(removeGuestsFromEntries(path, parseSharedEntries(format, text), vmids))
   return removeGuestsFromEntries(path, Object.entries(entries), vmids).every(([name, deployed]) => {
     const actual = live.get(name)
     return actual !== undefined && haveSameManagedFields(format, actual, deployed, [deployed])

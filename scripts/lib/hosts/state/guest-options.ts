@@ -8,17 +8,13 @@ import { listReplicaNodes } from '../../../../renderers/shared/guests/settings.t
 import type { GuestChangeAwaitingRestart } from '../client/generation.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
 import { removeManagedNicAliases } from '../../../../renderers/shared/guests/view.ts'
-import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
+import { parseSharedEntries } from '../../bundle/entries/format.ts'
 import { haveSameManagedFields } from '../../bundle/entries/merge.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { selectSharedConfigFileFormat } from '../../bundle/entries/pve-formats.ts'
+import { selectEntryFormat } from '../../bundle/entries/pve-formats.ts'
 import { findFileInHostBundle, type FileChange } from '../../bundle/compare.ts'
 import type { LabFacts } from './facts.ts'
-import {
-  currentCoManagedFileOnHost,
-  deployedAndDesiredEntryTexts,
-  isFileCreatedByOtherProgram,
-} from './shared-entries.ts'
+import { liveCoManagedFile, deployedAndDesiredEntryTexts, isFileCreatedByOtherProgram } from './shared-entries.ts'
 
 /** A file as a step writes it, with the names of the entries that the step sets or removes. */
 interface WrittenFile {
@@ -63,11 +59,11 @@ export function readLiveGuestSettings(
   for (const { host, path } of changes) {
     const file = isGuestConfigPath(path) ? findFileInHostBundle(hosts[host], path)?.file : undefined
     if (file?.own === undefined || !isFileCreatedByOtherProgram(file)) continue
-    const live = currentCoManagedFileOnHost(facts, host, file)
+    const live = liveCoManagedFile(facts, host, file)
     if (live.text === '') continue
-    const format = selectSharedConfigFileFormat(file.own)
+    const format = selectEntryFormat(file.own)
     const versions = deployedAndDesiredEntryTexts(file, live)
-    const entries = parseSharedConfigFileEntries(format, removeManagedNicAliases(live.text, new Set(versions.keys())))
+    const entries = parseSharedEntries(format, removeManagedNicAliases(live.text, new Set(versions.keys())))
     configs[path] = [...entries].map(([key, line]) => {
       const wanted = file.entries?.[key]
       const isSame = wanted !== undefined && haveSameManagedFields(format, line, wanted, versions.get(key) ?? [])

@@ -10,7 +10,7 @@ import {
 } from '../client/inspection.ts'
 import { parseGuestFilesHeader } from '../client/guest-files.ts'
 import type { GuestCreationRecord } from '../client/proxmox-guests.ts'
-import { createMalformedHostReplyError } from '../call-errors.ts'
+import { malformedReplyError } from '../call-errors.ts'
 import type { Session } from '../session.ts'
 import { parseMaintenanceRecord, toGuestRecovery, parseRecordedGuests } from '../open-work/records.ts'
 import { timeoutAdvice } from '../../ssh/too-slow.ts'
@@ -148,8 +148,7 @@ function toFileFacts(host: string, status: FileStatusReply): InspectedHostFiles 
 
 function toPathFact(host: string, { path, content, mode, owner }: FileStatusReply['path'][number]): InspectedPathState {
   if (content === 'absent' || content === 'other') return { kind: content }
-  if (mode === null || owner === null)
-    throw createMalformedHostReplyError(host, `the mode or owner of ${path} is missing`)
+  if (mode === null || owner === null) throw malformedReplyError(host, `the mode or owner of ${path} is missing`)
   return { kind: 'file', content, mode, owner }
 }
 
@@ -177,7 +176,7 @@ export function parseHostKeyPairRecords(host: string, records: HostGeneratedKeyP
   const keys = existing.map(({ id, hash, publicHalf }) => {
     if (publicHalf !== null && (isX25519Key(publicHalf) || isRsa(publicHalf))) return [id, { hash, publicHalf }]
     const what = `its key "${id}" is not an X25519 key or an RSA key of at least 2048 bits`
-    throw createMalformedHostReplyError(host, what)
+    throw malformedReplyError(host, what)
   })
   return Object.fromEntries(keys)
 }
@@ -202,10 +201,10 @@ function parseHostStateJsonFile<T>(host: string, name: string, json: string): T 
   try {
     value = JSON.parse(json)
   } catch (error) {
-    throw createMalformedHostReplyError(host, what, error, next)
+    throw malformedReplyError(host, what, error, next)
   }
   if (typeof value === 'object') return value as T | null
-  throw createMalformedHostReplyError(host, what, undefined, next)
+  throw malformedReplyError(host, what, undefined, next)
 }
 
 /** Always removes the manifest, because a deployment records the commit again only if the manifest changes. */
@@ -227,7 +226,7 @@ export function parseHostManifest(host: string, json: string, vmid?: number): Ho
     'its /var/lib/quorate/manifest.json was deployed under another host name, or has a format that this version of quorate cannot read'
   const otherHost = isThisHost ? undefined : value?.host
   const next = typeof otherHost === 'string' ? otherHostHint(host, otherHost) : removalHint(host, 'manifest.json')
-  throw createMalformedHostReplyError(host, what, undefined, next)
+  throw malformedReplyError(host, what, undefined, next)
 }
 
 /**

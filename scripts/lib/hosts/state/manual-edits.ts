@@ -4,8 +4,8 @@
  */
 import { unifiedDiff } from '../../bundle/diff.ts'
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
-import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
-import { listSecretPlaceholders, formatTextWithPlaceholderNames } from '../../bundle/text.ts'
+import type { FileManifest, LabRendering } from '../../bundle/rendering.ts'
+import { listSecretPlaceholders, formatWithPlaceholders } from '../../bundle/text.ts'
 import { nullForFailure } from '../../failure.ts'
 import { maskSecrets } from '../../secrets/mask.ts'
 import type { Session } from '../session.ts'
@@ -14,14 +14,14 @@ import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { VerbReply } from '../protocol/verbs.ts'
 import type { PathOnHost } from '../host-path.ts'
 import {
-  mergeEntriesIntoCoManagedFile,
+  mergeCoManagedFile,
   isCoManagedFile,
-  currentCoManagedFileOnHost,
+  liveCoManagedFile,
   managedAndReplacedEntryNames,
   formatRedactedConfigEntries,
 } from './shared-entries.ts'
 import type { FileDrift } from './assess.ts'
-import { findBundleFileByPath } from './bundle-lookup.ts'
+import { findBundleFile } from './bundle-lookup.ts'
 import type { LabFacts } from './facts.ts'
 
 export interface ManualFileEditDiff {
@@ -52,8 +52,8 @@ export type ManuallyEditedFile = Pick<ManualFileEditDiff, 'host' | 'path' | 'kin
 /** The versions of a file. A text is null if it is unavailable. */
 interface FileSides {
   /** From the host's manifest. */
-  readonly deployed: ManagedFileMetadata | null
-  readonly wanted: ManagedFileMetadata | null
+  readonly deployed: FileManifest | null
+  readonly wanted: FileManifest | null
   readonly hasSecrets: boolean
   readonly deployedText: string | null
   /** With placeholders. */
@@ -89,11 +89,11 @@ export async function diffManualEdits(
 }
 
 function findKnownSides(facts: LabFacts, target: LabRendering, { host, path }: PathOnHost): FileSides {
-  const wanted = findBundleFileByPath(target.hosts[host], path)
-  const deployed = findBundleFileByPath(facts.get(host)?.manifest, path)
+  const wanted = findBundleFile(target.hosts[host], path)
+  const deployed = findBundleFile(facts.get(host)?.manifest, path)
   const hasSecrets = [deployed, wanted].some((file) => file !== null && Object.keys(file.secrets).length > 0)
   const content = wanted === null ? undefined : target.contents[wanted.content]
-  const wantedText = content === undefined ? null : formatTextWithPlaceholderNames(content)
+  const wantedText = content === undefined ? null : formatWithPlaceholders(content)
   const deployedText = deployed?.content === wanted?.content ? wantedText : null
   return { deployed, wanted, hasSecrets, deployedText, wantedText }
 }
@@ -116,9 +116,9 @@ function narrowToManagedEntries(facts: LabFacts, edit: ManuallyEditedFile, sides
   const onHost = facts.get(edit.host)?.texts[edit.path]
   if (own === undefined || onHost === undefined) return sides
   const names = new Set(files.flatMap(managedAndReplacedEntryNames))
-  const managedText = (file: ManagedFileMetadata | null) => {
+  const managedText = (file: FileManifest | null) => {
     if (file === null || !isCoManagedFile(file)) return null
-    const merged = mergeEntriesIntoCoManagedFile(file, currentCoManagedFileOnHost(facts, edit.host, file))
+    const merged = mergeCoManagedFile(file, liveCoManagedFile(facts, edit.host, file))
     return formatRedactedConfigEntries(own, merged.toString('latin1'), names)
   }
   const live = { mode: '', owner: '', ...sides.live, text: formatRedactedConfigEntries(own, onHost, names) }

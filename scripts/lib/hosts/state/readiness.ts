@@ -2,14 +2,14 @@
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { refused, type FailureError, type Failure } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { HostRespondedButUnusableError } from '../../ssh/remote.ts'
+import { UnusableHostError } from '../../ssh/remote.ts'
 import { HostRefusedCallError } from '../call-errors.ts'
 import { canLockWithout } from '../lease/majority.ts'
 import { UntrustedSshHostKeyError, pinHostKeysHint } from '../../ssh/connect-errors.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
-import type { HostInspectionResults } from './survey.ts'
+import type { LabInspection } from './survey.ts'
 
 /** With less free space, a generation (one deployed version of the host's files) might not fit. */
 const minFreeKib = 16 * 1024
@@ -21,7 +21,7 @@ interface HostProblem {
 
 /** Throws a FailureError if any host is not ready for a deployment. The error covers all affected hosts at once. */
 export function refuseHostsNotReadyToDeploy(
-  inspection: HostInspectionResults,
+  inspection: LabInspection,
   target: LabRendering,
   without: readonly string[],
 ): void {
@@ -37,7 +37,7 @@ export const hostReadinessChecks: readonly ((facts: LabFacts, target: LabRenderi
 ]
 
 export function refuseUnreachableHosts(
-  { unreachable, reachableErrors, remedies }: HostInspectionResults,
+  { unreachable, reachableErrors, remedies }: LabInspection,
   target: LabRendering,
   without: readonly string[],
   command: 'deploy' | 'restore' | 'rebuild' | 'replace' = 'deploy',
@@ -58,7 +58,7 @@ export function refuseUnreachableHosts(
 }
 
 /** How to regain access to hosts that responded with an error. */
-function reachableHostRemedies(errors: readonly HostRespondedButUnusableError[]): readonly string[] {
+function reachableHostRemedies(errors: readonly UnusableHostError[]): readonly string[] {
   const remedies: string[] = []
   const refusing = errors.filter((error) => error instanceof HostRefusedCallError).map(({ failure }) => failure.where)
   if (refusing.length > 0) remedies.push(`fix the ${inflect(refusing, 'problem')} reported by ${refusing.join(', ')}`)

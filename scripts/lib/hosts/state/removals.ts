@@ -1,13 +1,13 @@
 /** Prepares the removal of the parts and nodes that have left the lab. */
 import type { Renderer, PerHost } from '../../../../renderers/renderer.ts'
-import type { HostConfigBundle, LabRendering, ServicePartManifest } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, LabRendering, PartManifest } from '../../bundle/rendering.ts'
 import { mapValues } from '../../../../renderers/shared/collections.ts'
 
 /**
  * For each deployed part that loses files in `target`, takes the removal actions and the files to keep from the current
  * renderer, using the deployed settings. A manifest from an earlier version may not say which files the host still needs.
  */
-export function refreshServicePartRemovalRules(
+export function refreshRemovalRules(
   deployed: LabRendering,
   target: LabRendering,
   renderers: readonly Renderer[],
@@ -26,7 +26,7 @@ export function refreshServicePartRemovalRules(
   return { ...deployed, hosts }
 }
 
-function mayLoseEssentialFiles({ files }: ServicePartManifest, next: ServicePartManifest | undefined): boolean {
+function mayLoseEssentialFiles({ files }: PartManifest, next: PartManifest | undefined): boolean {
   if (next === undefined) return true
   const essential = files.filter(({ stays }) => stays !== undefined)
   const remaining = new Set(essential.length === 0 ? [] : next.files.map(({ path }) => path))
@@ -46,7 +46,7 @@ function renderCurrentParts({ host, services }: HostConfigBundle, renderer: Rend
   }
 }
 
-function applyRemovalRules(part: ServicePartManifest, current: CurrentPart | undefined): ServicePartManifest {
+function applyRemovalRules(part: PartManifest, current: CurrentPart | undefined): PartManifest {
   if (current === undefined) return part
   const currentFiles = new Map(current.files.map((file) => [file.path, file]))
   const files = part.files.map((file) => {
@@ -68,10 +68,7 @@ export function listHostsWithManagedFiles(previous: PerHost<HostConfigBundle>): 
  * last time. If such a node is unreachable it must be declared lost (--without), because the other nodes' files may
  * still count its votes. Removed guests are not contacted, and their owner has to destroy them.
  */
-export function addEmptyBundlesForRemovedNodes(
-  target: LabRendering,
-  previous: PerHost<HostConfigBundle>,
-): LabRendering {
+export function addRemovedNodes(target: LabRendering, previous: PerHost<HostConfigBundle>): LabRendering {
   const departing = Object.values(previous)
     .filter(({ host, kind }) => kind === 'node' && !Object.hasOwn(target.hosts, host))
     .map((bundle) => [bundle.host, { ...bundle, leaves: true, services: {}, parts: [], groups: [] } as const] as const)

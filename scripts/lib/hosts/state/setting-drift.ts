@@ -1,18 +1,13 @@
 /** Compares the lab's entries in Proxmox VE's files with the cluster's. Pure. */
-import { isGuestConfigPath, wildcardNodeInGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { isGuestConfigPath, withWildcardNode } from '../../../../renderers/shared/guests/config-path.ts'
 import { keepUnreadAddresses, removeManagedNicAliases } from '../../../../renderers/shared/guests/view.ts'
-import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
+import { parseSharedEntries } from '../../bundle/entries/format.ts'
 import { isSameFieldValue } from '../../bundle/entries/merge.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { selectSharedConfigFileFormat } from '../../bundle/entries/pve-formats.ts'
+import { selectEntryFormat } from '../../bundle/entries/pve-formats.ts'
 import type { FileDrift } from './assess.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
-import {
-  currentCoManagedFileOnHost,
-  isCoManagedFile,
-  mergeEntriesIntoCoManagedFile,
-  type CoManagedFileManifest,
-} from './shared-entries.ts'
+import { liveCoManagedFile, isCoManagedFile, mergeCoManagedFile, type CoManagedFile } from './shared-entries.ts'
 import { filesOfBundle } from './bundle-lookup.ts'
 
 export interface SettingDifference {
@@ -24,10 +19,10 @@ export interface SettingDifference {
   readonly actual: string | undefined
 }
 
-export function listSettingDifferences(file: CoManagedFileManifest, text: string): readonly SettingDifference[] {
+export function listSettingDifferences(file: CoManagedFile, text: string): readonly SettingDifference[] {
   const { own, entries = {} } = file
-  const format = selectSharedConfigFileFormat(own)
-  const live = parseSharedConfigFileEntries(format, removeManagedNicAliases(text, new Set(Object.keys(entries))))
+  const format = selectEntryFormat(own)
+  const live = parseSharedEntries(format, removeManagedNicAliases(text, new Set(Object.keys(entries))))
   const differences: SettingDifference[] = []
   for (const [entry, labText] of keepUnreadAddresses(new Map(Object.entries(entries)), text)) {
     if (!live.has(entry) && own.by !== 'keys') {
@@ -46,13 +41,13 @@ export function listSettingDifferences(file: CoManagedFileManifest, text: string
 }
 
 /** By path, with "*" for the node of a guest. */
-export function indexCoManagedFiles(bundles: readonly HostConfigBundle[]): ReadonlyMap<string, CoManagedFileManifest> {
+export function indexCoManagedFiles(bundles: readonly HostConfigBundle[]): ReadonlyMap<string, CoManagedFile> {
   const files = bundles.flatMap(filesOfBundle).filter(isCoManagedFile)
-  return new Map(files.map((file) => [wildcardNodeInGuestConfigPath(file.path), file]))
+  return new Map(files.map((file) => [withWildcardNode(file.path), file]))
 }
 
-function findDeployedFile(fact: HostFacts | undefined, path: string): CoManagedFileManifest | undefined {
-  return fact?.manifest ? indexCoManagedFiles([fact.manifest]).get(wildcardNodeInGuestConfigPath(path)) : undefined
+function findDeployedFile(fact: HostFacts | undefined, path: string): CoManagedFile | undefined {
+  return fact?.manifest ? indexCoManagedFiles([fact.manifest]).get(withWildcardNode(path)) : undefined
 }
 
 /** Empty for a file that quorate owns as a whole. */
@@ -70,9 +65,9 @@ export interface DriftedSetting extends SettingDifference {
 export function compareDriftWithLab(
   fact: HostFacts | undefined,
   path: string,
-  labFiles: ReadonlyMap<string, CoManagedFileManifest>,
+  labFiles: ReadonlyMap<string, CoManagedFile>,
 ): readonly DriftedSetting[] {
-  const file = labFiles.get(wildcardNodeInGuestConfigPath(path))
+  const file = labFiles.get(withWildcardNode(path))
   const differences = file === undefined ? [] : listSettingDifferences(file, fact?.texts[path] ?? '')
   const values = new Map(differences.map(({ entry, field, wanted }) => [`${entry} ${field}`, wanted]))
   return listDriftedSettings(fact, path).map((each) => ({ ...each, inLab: values.get(`${each.entry} ${each.field}`) }))
@@ -83,9 +78,9 @@ export function areEditsKept(facts: LabFacts, { hosts }: LabRendering, { host, p
   const [deployed, drifted] = [findDeployedFile(facts.get(host), path), listDriftedSettings(facts.get(host), path)]
   // An edit of a secret would not be among the drifted settings.
   if (deployed === undefined || drifted.length === 0 || Object.keys(deployed.secrets).length > 0) return false
-  const wanted = indexCoManagedFiles(Object.values(hosts)).get(wildcardNodeInGuestConfigPath(path))
-  const live = currentCoManagedFileOnHost(facts, host, { ...(wanted ?? deployed), path })
-  const merged = mergeEntriesIntoCoManagedFile(wanted ?? deployed, live, wanted === undefined ? 'remove' : null)
+  const wanted = indexCoManagedFiles(Object.values(hosts)).get(withWildcardNode(path))
+  const live = liveCoManagedFile(facts, host, { ...(wanted ?? deployed), path })
+  const merged = mergeCoManagedFile(wanted ?? deployed, live, wanted === undefined ? 'remove' : null)
   const differences = listSettingDifferences(deployed, merged.toString('latin1'))
   const remaining = new Set(differences.map((each) => JSON.stringify(each)))
   return drifted.every((each) => remaining.has(JSON.stringify(each)))

@@ -2,51 +2,51 @@
 import { createHash } from 'node:crypto'
 import {
   listLeftoverEntryNames,
-  mergeIntoSharedConfigFile,
+  mergeIntoSharedFile,
   haveSameManagedFields,
   isFallbackEntry,
-  type DeployedConfigEntryVersions,
+  type DeployedEntryVersions,
 } from '../../bundle/entries/merge.ts'
 import type { EntryOwnership } from '../../../../renderers/renderer.ts'
 import { removeReferencesToRemovedAccounts } from '../../bundle/entries/accounts.ts'
-import { isSecretFieldValue, parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
+import { isSecretFieldValue, parseSharedEntries } from '../../bundle/entries/format.ts'
 import { keepLargerDisks } from '../../bundle/guests/guest-disks.ts'
-import type { HostConfigBundle, ManagedFileMetadata } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, FileManifest } from '../../bundle/rendering.ts'
 import { isSamePathIgnoringGuestNode } from '../../../../renderers/shared/guests/config-path.ts'
 import { parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
 import { keepUnreadAddresses, removeManagedNicAliases } from '../../../../renderers/shared/guests/view.ts'
 import { isPermanentSubOption } from '../../../../renderers/shared/guests/sub-options.ts'
-import { selectSharedConfigFileFormat, pveSectionConfigFormat } from '../../bundle/entries/pve-formats.ts'
+import { selectEntryFormat, pveSectionConfigFormat } from '../../bundle/entries/pve-formats.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { hostsSharingPmxcfs } from './pmxcfs-sharing.ts'
-import { findBundleFileByPath } from './bundle-lookup.ts'
+import { findBundleFile } from './bundle-lookup.ts'
 import type { LabFacts } from './facts.ts'
 
-export type CoManagedFileManifest = ManagedFileMetadata & { readonly own: EntryOwnership }
+export type CoManagedFile = FileManifest & { readonly own: EntryOwnership }
 
 /** A file that other programs also write, as it currently is on a host. */
-export interface LiveSharedFile {
+export interface LiveCoManagedFile {
   /** One character per byte. Empty if the file does not exist. */
   readonly text: string
   /** The names of the entries that were deployed to this file earlier. */
   readonly names: ReadonlySet<string>
   /** The text of each entry that was deployed to this file earlier. */
-  readonly previous?: DeployedConfigEntryVersions
+  readonly previous?: DeployedEntryVersions
   /** The deployed entries that others created, and that quorate must not remove. */
   readonly keptNames?: ReadonlySet<string>
 }
 
-export function isCoManagedFile(file: ManagedFileMetadata): file is CoManagedFileManifest {
+export function isCoManagedFile(file: FileManifest): file is CoManagedFile {
   return file.own !== undefined
 }
 
-export function findCoManagedFile(bundle: HostConfigBundle | null, path: string): CoManagedFileManifest | null {
-  const file = findBundleFileByPath(bundle, path)
+export function findCoManagedFile(bundle: HostConfigBundle | null, path: string): CoManagedFile | null {
+  const file = findBundleFile(bundle, path)
   return file !== null && isCoManagedFile(file) ? file : null
 }
 
 /** Whether the file is created by another program. Until it exists, it is neither written nor reported as missing. */
-export function isFileCreatedByOtherProgram(file: ManagedFileMetadata | null): boolean {
+export function isFileCreatedByOtherProgram(file: FileManifest | null): boolean {
   return file?.own?.by === 'keys' && file.own.waits === true
 }
 
@@ -54,9 +54,9 @@ export function isFileCreatedByOtherProgram(file: ManagedFileMetadata | null): b
  * Returns the desired content of the whole file. If `removal` is set, quorate's entries are removed instead of merged
  * in. `entries` has their secrets filled in. Without it, the result keeps the secret values that the file has.
  */
-export function mergeEntriesIntoCoManagedFile(
-  file: CoManagedFileManifest,
-  current: LiveSharedFile,
+export function mergeCoManagedFile(
+  file: CoManagedFile,
+  current: LiveCoManagedFile,
   removal: 'remove' | null = null,
   entries = fileEntries(file),
 ): Buffer {
@@ -67,11 +67,11 @@ export function mergeEntriesIntoCoManagedFile(
   for (const name of [...(live.keptNames ?? []), ...listKeptEntryNames(file)]) names.delete(name)
   const previous = removal === null ? live.previous : deployedAndDesiredEntryTexts(file, live)
   const text = file.own.by === 'keys' ? removeManagedNicAliases(live.text, names) : live.text
-  const format = selectSharedConfigFileFormat(file.own)
+  const format = selectEntryFormat(file.own)
   const wanted = isFileCreatedByOtherProgram(file)
     ? keepLargerDisks(labEntries, text, [...(live.previous?.values() ?? [])].flat().join(''))
     : labEntries
-  let merged = mergeIntoSharedConfigFile(format, text, names, keepUnreadAddresses(wanted, text), previous)
+  let merged = mergeIntoSharedFile(format, text, names, keepUnreadAddresses(wanted, text), previous)
   if (file.own.by === 'records') merged = removeReferencesToRemovedAccounts(format, text, merged, labEntries)
   return Buffer.from(merged === text ? live.text : merged, 'latin1')
 }
@@ -80,10 +80,10 @@ export function mergeEntriesIntoCoManagedFile(
  * Gives the rules that Proxmox VE converted from quorate's HA groups the names that they have in the lab. Unlike
  * replacing a rule, this keeps the guests, nodes and comment that an administrator added to the group.
  */
-function renameConvertedHaRules({ own }: CoManagedFileManifest, live: LiveSharedFile): LiveSharedFile {
+function renameConvertedHaRules({ own }: CoManagedFile, live: LiveCoManagedFile): LiveCoManagedFile {
   const converted = Object.keys(replacedSections(own)).filter((name) => live.names.has(name))
   if (converted.length === 0) return live
-  const existing = parseSharedConfigFileEntries(pveSectionConfigFormat, live.text)
+  const existing = parseSharedEntries(pveSectionConfigFormat, live.text)
   const previous = new Map(live.previous)
   const rename = (text: string) => text.replace(/^(node-affinity:\s*)ha-group-/m, '$1')
   const chunks = pveSectionConfigFormat.split(live.text).map(({ raw, entries: [[name] = ['']] }) => {
@@ -95,7 +95,7 @@ function renameConvertedHaRules({ own }: CoManagedFileManifest, live: LiveShared
   return { ...live, text: chunks.join(''), previous }
 }
 
-export function currentCoManagedFileOnHost(facts: LabFacts, host: string, file: ManagedFileMetadata): LiveSharedFile {
+export function liveCoManagedFile(facts: LabFacts, host: string, file: FileManifest): LiveCoManagedFile {
   const { path, store } = file
   const hosts = store === 'pmxcfs' ? hostsSharingPmxcfs(facts, host) : [facts.get(host)]
   const written = hosts.filter((fact) => fact?.managed.some((item) => isSamePathIgnoringGuestNode(item.path, path)))
@@ -120,25 +120,25 @@ export function currentCoManagedFileOnHost(facts: LabFacts, host: string, file: 
   return { text: facts.get(host)?.texts[path] ?? '', names: new Set(previous.keys()), previous, keptNames }
 }
 
-export function listKeptEntryNames({ own }: ManagedFileMetadata): readonly string[] {
+export function listKeptEntryNames({ own }: FileManifest): readonly string[] {
   return own?.by === 'records' ? (own.keeps ?? []) : []
 }
 
-function removedKeyPrefixes({ own }: ManagedFileMetadata): readonly string[] | undefined {
+function removedKeyPrefixes({ own }: FileManifest): readonly string[] | undefined {
   return own?.by === 'keys' ? own.goes : undefined
 }
 
 /** Returns the texts of quorate's entries by name: the deployed versions, followed by the version in `file`. */
 export function deployedAndDesiredEntryTexts(
-  file: ManagedFileMetadata,
-  { previous = new Map() }: Pick<LiveSharedFile, 'previous'>,
-): DeployedConfigEntryVersions {
+  file: FileManifest,
+  { previous = new Map() }: Pick<LiveCoManagedFile, 'previous'>,
+): DeployedEntryVersions {
   const current = [...fileEntries(file)].map(([name, text]) => [name, [...(previous.get(name) ?? []), text]] as const)
   return new Map([...previous, ...current])
 }
 
 /** The names of quorate's entries and of the existing entries that they replace. */
-export function managedAndReplacedEntryNames(file: CoManagedFileManifest): readonly string[] {
+export function managedAndReplacedEntryNames(file: CoManagedFile): readonly string[] {
   return [...fileEntries(file).keys(), ...Object.keys(replacedSections(file.own))]
 }
 
@@ -148,12 +148,12 @@ export function managedAndReplacedEntryNames(file: CoManagedFileManifest): reado
  *   remains of that entry after it left the lab
  * - entries that a managed entry would replace, although they list additional items
  */
-export function findConflictingUnmanagedEntries(file: CoManagedFileManifest, live: LiveSharedFile): readonly string[] {
+export function findConflictingUnmanagedEntries(file: CoManagedFile, live: LiveCoManagedFile): readonly string[] {
   const { text, names } = live
   if (file.own.by === 'keys' && file.own.goes !== undefined) return []
-  const format = selectSharedConfigFileFormat(file.own)
+  const format = selectEntryFormat(file.own)
   const labEntries = fileEntries(file)
-  const existing = parseSharedConfigFileEntries(format, text)
+  const existing = parseSharedEntries(format, text)
   const differing = [...labEntries].filter(([name, wanted]) => {
     const actual = existing.get(name)
     if (actual === undefined || names.has(name) || isFallbackEntry(format, wanted)) return false
@@ -190,12 +190,12 @@ export function haveSameConfigFileEntries(
   textA: string,
   textB: string,
   names: Iterable<string>,
-  labEntries: DeployedConfigEntryVersions,
+  labEntries: DeployedEntryVersions,
 ): boolean {
-  const format = selectSharedConfigFileFormat(ownership)
+  const format = selectEntryFormat(ownership)
   const managed = new Set(names)
   const parse = (text: string) =>
-    parseSharedConfigFileEntries(format, ownership.by === 'keys' ? removeManagedNicAliases(text, managed) : text)
+    parseSharedEntries(format, ownership.by === 'keys' ? removeManagedNicAliases(text, managed) : text)
   const [a, b] = [parse(textA), keepUnreadAddresses(parse(textB), textA)]
   return [...managed].every((name) => {
     const [first, second] = [a.get(name), b.get(name)]
@@ -205,8 +205,8 @@ export function haveSameConfigFileEntries(
 }
 
 /** Formats our entries in the file's own syntax. */
-export function formatManagedConfigEntries(file: CoManagedFileManifest): string {
-  return selectSharedConfigFileFormat(file.own).print([...fileEntries(file)])
+export function formatManagedConfigEntries(file: CoManagedFile): string {
+  return selectEntryFormat(file.own).print([...fileEntries(file)])
 }
 
 /**
@@ -214,8 +214,8 @@ export function formatManagedConfigEntries(file: CoManagedFileManifest): string 
  * "token" or "client-key". It also hides a guest's notes, in which people keep passwords.
  */
 export function formatRedactedConfigEntries(own: EntryOwnership, text: string, names: ReadonlySet<string>): string {
-  const format = selectSharedConfigFileFormat(own)
-  const entries = [...parseSharedConfigFileEntries(format, text)].filter(([name]) => names.has(name))
+  const format = selectEntryFormat(own)
+  const entries = [...parseSharedEntries(format, text)].filter(([name]) => names.has(name))
   const shown = format.print(entries.toSorted(([a], [b]) => (a < b ? -1 : 1)))
   // The last field of a user may hold the key of a second factor.
   if (own.by === 'records') return shown.replaceAll(/^(user(?::[^:\n]*){7}:)[^:\n]+/gm, '$1<not shown>')
@@ -227,6 +227,6 @@ export function sha256Hex(bytes: Buffer): string {
   return createHash('sha256').update(bytes).digest('hex')
 }
 
-function fileEntries({ entries = {} }: ManagedFileMetadata): ReadonlyMap<string, string> {
+function fileEntries({ entries = {} }: FileManifest): ReadonlyMap<string, string> {
   return new Map(Object.entries(entries))
 }

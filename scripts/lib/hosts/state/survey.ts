@@ -2,7 +2,7 @@
 import pLimit from 'p-limit'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { reasonOf } from '../../failure.ts'
-import { HostRespondedButUnusableError } from '../../ssh/remote.ts'
+import { UnusableHostError } from '../../ssh/remote.ts'
 import type { Session } from '../session.ts'
 import { unique, omitUndefined } from '../../../../renderers/shared/collections.ts'
 import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints } from '../../bundle/ssh-route.ts'
@@ -24,7 +24,7 @@ import { findFileSerialNumber, type FileSerialNumber } from './desired-file.ts'
 import { collectGuestFilesHeaders, listGuestsWithRecordedFiles, listGuestVmids, readGuestFiles } from './guest-files.ts'
 import { filesOfBundle } from './bundle-lookup.ts'
 
-export interface HostInspectionResults {
+export interface LabInspection {
   readonly facts: LabFacts
   /** Hosts that could not be inspected, with the reason. */
   readonly unreachable: ReadonlyMap<string, string>
@@ -32,7 +32,7 @@ export interface HostInspectionResults {
    * The hosts in `unreachable` that did respond, with an error that says how to regain access. They must not be treated
    * as lost.
    */
-  readonly reachableErrors: ReadonlyMap<string, HostRespondedButUnusableError>
+  readonly reachableErrors: ReadonlyMap<string, UnusableHostError>
   /** What to do about the hosts in `unreachable` for which the nodes know the cause. */
   readonly remedies?: ReadonlyMap<string, string>
 }
@@ -45,11 +45,11 @@ export async function inspectHostsConcurrently(
   target: LabRendering,
   hosts: readonly string[],
   buildQuery = (host: string): HostInspectionQuery => buildInspectionQuery(target, host),
-): Promise<HostInspectionResults> {
+): Promise<LabInspection> {
   const limit = pLimit(maxConcurrentHosts)
   const facts = new Map<string, HostFacts>()
   const unreachable = new Map<string, string>()
-  const reachableErrors = new Map<string, HostRespondedButUnusableError>()
+  const reachableErrors = new Map<string, UnusableHostError>()
   const inspect = async (host: string) => {
     try {
       const inspected = applyHaGroupConversionToFacts(await inspectHost(host, session, buildQuery(host)))
@@ -57,7 +57,7 @@ export async function inspectHostsConcurrently(
       facts.set(host, await recheckDriftInCoManagedFiles(session, fact))
     } catch (error) {
       unreachable.set(host, reasonOf(error))
-      if (error instanceof HostRespondedButUnusableError) reachableErrors.set(host, error)
+      if (error instanceof UnusableHostError) reachableErrors.set(host, error)
     }
   }
   await Promise.all(hosts.map((host) => limit(inspect, host)))
@@ -113,9 +113,9 @@ export async function inspectLabHosts(
   session: Session,
   target: LabRendering,
   hosts: readonly string[],
-  inspect: (hosts: readonly string[]) => Promise<HostInspectionResults>,
+  inspect: (hosts: readonly string[]) => Promise<LabInspection>,
   isIncluded: (guest: string) => boolean = () => false,
-): Promise<HostInspectionResults> {
+): Promise<LabInspection> {
   let results = await inspect(hosts)
   const inspectMore = async (guests: readonly string[]) => {
     if (guests.length > 0) results = mergeResults(results, await inspect(guests), target)
@@ -131,7 +131,7 @@ export async function inspectLabHosts(
 async function preferRecordedEndpoints(
   session: Session,
   target: LabRendering,
-  { facts, unreachable }: HostInspectionResults,
+  { facts, unreachable }: LabInspection,
 ): Promise<readonly string[]> {
   const records = await readGuestFiles(session, target, facts, [...unreachable.keys()])
   const guests: string[] = []
@@ -150,11 +150,7 @@ async function preferRecordedEndpoints(
   return guests
 }
 
-function mergeResults(
-  first: HostInspectionResults,
-  second: HostInspectionResults,
-  target: LabRendering,
-): HostInspectionResults {
+function mergeResults(first: LabInspection, second: LabInspection, target: LabRendering): LabInspection {
   const merge = <T>(one: ReadonlyMap<string, T>, other: ReadonlyMap<string, T>) =>
     new Map([...one, ...other].filter(([host]) => !second.facts.has(host)))
   const facts = new Map([...first.facts, ...second.facts].toSorted(([a], [b]) => (a < b ? -1 : 1)))

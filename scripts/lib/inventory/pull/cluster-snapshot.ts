@@ -2,18 +2,18 @@
 import type { ImportReader, EntryOwnership } from '../../../../renderers/renderer.ts'
 import { parseGuestConfig, type ParsedGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
-import { wildcardNodeInGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { withWildcardNode } from '../../../../renderers/shared/guests/config-path.ts'
 import { normalizePendingGuestConfig } from '../../../../renderers/shared/guests/view.ts'
 import { restoreTestTagPrefix } from '../../procedures/restore-test/test-guest.ts'
 import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
 import { indexCoManagedFiles, listSettingDifferences, type SettingDifference } from '../../hosts/state/setting-drift.ts'
-import type { CoManagedFileManifest } from '../../hosts/state/shared-entries.ts'
+import type { CoManagedFile } from '../../hosts/state/shared-entries.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import type { ScannedHost } from '../scan-hosts.ts'
 import type { GuestFact } from '../import-guests.ts'
-import { parseSharedConfigFileEntries } from '../../bundle/entries/format.ts'
+import { parseSharedEntries } from '../../bundle/entries/format.ts'
 import { isSameFieldValue } from '../../bundle/entries/merge.ts'
-import { selectSharedConfigFileFormat } from '../../bundle/entries/pve-formats.ts'
+import { selectEntryFormat } from '../../bundle/entries/pve-formats.ts'
 
 export const userCfgPath = '/etc/pve/user.cfg'
 export const storageCfgPath = '/etc/pve/storage.cfg'
@@ -38,7 +38,7 @@ export interface ClusterGuest {
 
 export interface ClusterSnapshot {
   readonly guests: readonly ClusterGuest[]
-  readonly deployed: ReadonlyMap<string, CoManagedFileManifest>
+  readonly deployed: ReadonlyMap<string, CoManagedFile>
   /** The views of the guests, and user.cfg and storage.cfg if all nodes have the same. */
   readonly texts: ReadonlyMap<string, string>
   /** The files that have not been edited since they were deployed. What the lab lacks of them is not new. */
@@ -62,7 +62,7 @@ export function takeClusterSnapshot({ reader, nodes, facts }: ClusterScan): Clus
     return {
       fact,
       config,
-      path: wildcardNodeInGuestConfigPath(fact.at.path),
+      path: withWildcardNode(fact.at.path),
       whyTemporary: reasons.find((reason) => reason !== false) ?? null,
       isUnderHa: parsePveSectionsById(read(fact.at.host, '/etc/pve/ha/resources.cfg')).has(String(fact.vmid)),
       wasManaged: statuses.some(({ vmid, recordedName }) => vmid === fact.vmid && recordedName !== null),
@@ -80,13 +80,13 @@ export function takeClusterSnapshot({ reader, nodes, facts }: ClusterScan): Clus
   const deployed = indexCoManagedFiles(byAge.flatMap(({ manifest }) => manifest ?? []))
   const untouched = new Set<string>()
   for (const { path, intact, hasOtherEdits } of byAge.flatMap(({ managed }) => managed))
-    if (intact === 'yes' && hasOtherEdits !== true) untouched.add(wildcardNodeInGuestConfigPath(path))
+    if (intact === 'yes' && hasOtherEdits !== true) untouched.add(withWildcardNode(path))
   return { guests, untouched, deployed, texts }
 }
 
 export interface FileVersions {
-  readonly deployed: CoManagedFileManifest | undefined
-  readonly working: CoManagedFileManifest | undefined
+  readonly deployed: CoManagedFile | undefined
+  readonly working: CoManagedFile | undefined
   /** What the cluster has. For a guest, this is its view. */
   readonly text: string
 }
@@ -97,10 +97,10 @@ export interface FileVersions {
  */
 export function listChangedSettings(own: EntryOwnership, versions: FileVersions): readonly SettingDifference[] {
   const { deployed, text } = versions
-  const format = selectSharedConfigFileFormat(own)
+  const format = selectEntryFormat(own)
   const changes = new Map<string, SettingDifference>()
   const add = (change: SettingDifference) => changes.set(`${change.entry} ${change.field}`, change)
-  for (const [entry, live] of parseSharedConfigFileEntries(format, text)) {
+  for (const [entry, live] of parseSharedEntries(format, text)) {
     const old = deployed?.entries?.[entry]
     if (own.by !== 'keys' && old === undefined) {
       add({ entry, field: null, wanted: undefined, actual: '' })
@@ -119,6 +119,6 @@ export function hasUndeployedEdit(own: EntryOwnership, versions: FileVersions, c
   const before = versions.deployed?.entries?.[change.entry]
   const now = versions.working?.entries?.[change.entry]
   if (change.field === null || before === undefined || now === undefined) return before !== now
-  const format = selectSharedConfigFileFormat(own)
+  const format = selectEntryFormat(own)
   return format.fields(before).get(change.field) !== format.fields(now).get(change.field)
 }

@@ -1,6 +1,6 @@
 /** Works out how the lab's files must change to say what the cluster has. Pure. */
-import { formatDidYouMeanHelp } from '../../../../renderers/shared/did-you-mean.ts'
-import { isConfigOfGuest, wildcardNodeInGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { formatDidYouMean } from '../../../../renderers/shared/did-you-mean.ts'
+import { isConfigOfGuest, withWildcardNode } from '../../../../renderers/shared/guests/config-path.ts'
 import { describeDiskDrift } from '../../proxmox/guests/disk-problems.ts'
 import { findDriftedFiles } from '../../hosts/state/assess.ts'
 import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
@@ -52,7 +52,7 @@ function findVmids({ lab }: WorkingTree, { guests }: ClusterSnapshot, word: stri
   const vmids = all.filter(({ name, vmid }) => name === word || String(vmid) === word).map(({ vmid }) => vmid)
   if (vmids.length > 0) return vmids
   const what = `neither the lab nor its nodes have a guest "${word}"`
-  const next = formatDidYouMeanHelp(word, unique(all.map(({ name }) => name)), 'guest')
+  const next = formatDidYouMean(word, unique(all.map(({ name }) => name)), 'guest')
   throw usageError('unknown-host', 'quorate pull', { what, next })
 }
 
@@ -77,7 +77,7 @@ function reportRemainingDrift(state: PullState, start: WorkingTree): readonly st
   for (const drift of dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts))) {
     const { host, path } = drift
     if (!isSelected(path) || areEditsKept(facts, rendering, drift)) continue
-    const key = wildcardNodeInGuestConfigPath(path)
+    const key = withWildcardNode(path)
     const file = after.get(key)
     const text = facts.get(host)?.texts[path] ?? ''
     const drifted = new Set(listDriftedSettings(facts.get(host), path).map(({ entry, field }) => `${entry} ${field}`))

@@ -10,7 +10,7 @@ import { parseYaml } from '../../definition/yaml/parse-yaml.ts'
 import { patchYaml } from '../../definition/yaml/patch-yaml.ts'
 import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
 import { indexCoManagedFiles, listSettingDifferences } from '../../hosts/state/setting-drift.ts'
-import type { CoManagedFileManifest } from '../../hosts/state/shared-entries.ts'
+import type { CoManagedFile } from '../../hosts/state/shared-entries.ts'
 import type { LabEdit, PullChange } from './lab-edit.ts'
 import type { ClusterScan, ClusterSnapshot } from './cluster-snapshot.ts'
 
@@ -115,6 +115,6 @@ function findSideEffect({ cluster: { texts }, tree: before }: PullState, after: 
   return null
 }
 
-export function indexWorkingFiles({ rendering }: WorkingTree): ReadonlyMap<string, CoManagedFileManifest> {
+export function indexWorkingFiles({ rendering }: WorkingTree): ReadonlyMap<string, CoManagedFile> {
   return indexCoManagedFiles(Object.values(rendering.hosts))
 }

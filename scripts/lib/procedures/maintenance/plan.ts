@@ -1,6 +1,6 @@
 /** What the plans for the start and the end of a maintenance are made of. Each of their operations is idempotent. */
 import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
-import type { HostDowntimeRequest } from '../upkeep/request.ts'
+import type { DowntimeRequest } from '../upkeep/request.ts'
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import { maintenanceRecordPath, type MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import type { GuestOperation } from '../upkeep/guest-operations.ts'
@@ -11,7 +11,7 @@ import { typicalTime, type typicalSeconds } from '../../rollout/typical-times.ts
 import { nameOsd } from '../upkeep/ceph-noout.ts'
 import script from './maintenance.sh'
 
-export interface MaintenanceRequest extends HostDowntimeRequest {
+export interface MaintenanceRequest extends DowntimeRequest {
   readonly node: string
   /** Those of the hosts that have answered. */
   readonly facts: LabFacts
@@ -68,7 +68,7 @@ const actionTitles = {
 }
 
 export async function runMaintenanceAction(
-  { commands }: HostDowntimeRequest,
+  { commands }: DowntimeRequest,
   host: string,
   action: keyof typeof actionTitles,
   ...args: readonly string[]

@@ -1,6 +1,6 @@
 /** Finds the units that hold virtual IPs on a node, and waits until another host has taken those over. */
 import type { Group, GroupMember } from '../../../../renderers/renderer.ts'
-import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
+import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import { waitOrAbort } from '../upkeep/health-gates.ts'
 import { runMaintenanceAction, type MaintenanceRequest } from './plan.ts'
 
@@ -27,7 +27,7 @@ export async function handOverRouter(request: MaintenanceRequest, units: readonl
 
 /** The groups in which one member has an address, and another host could take it from the node. */
 function listRouterGroups({ target, node, without }: MaintenanceRequest): readonly Group[] {
-  return listRenderedAvailabilityGroups(target).filter(
+  return listRenderedGroups(target).filter(
     ({ members, agree, offers = [] }) =>
       agree.some(({ across }) => across === 'one') &&
       offers.some(({ kind }) => kind === 'address') &&

@@ -7,7 +7,7 @@ import {
   listClusterGuests,
   formatPingCommand,
   runInGuest,
-  findClusterGuestByVmid,
+  findClusterGuest,
   type PveClusterGuestSummary,
 } from '../../proxmox/guests.ts'
 import type { OpenWork } from '../../hosts/open-work/list.ts'
@@ -186,7 +186,7 @@ async function requireRestoredGuestKeepsRunning(hosts: HostCommands, guest: Test
   const awaited = `the restored ${name} to run for ${runSeconds} s`
   await whileWaiting('condition', awaited, () => hosts.clock.sleep(runSeconds * 1000))
   const findProblem = async () => {
-    const listed = await findClusterGuestByVmid(hosts.commands, node, vmid)
+    const listed = await findClusterGuest(hosts.commands, node, vmid)
     if (listed?.runState !== undefined) return `QEMU halted guest ${vmid} after its start (${listed.runState})`
     return listed?.isRunning === true ? null : `guest ${vmid} stopped after its start`
   }

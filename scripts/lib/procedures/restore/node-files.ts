@@ -6,7 +6,7 @@ import { typicalTime } from '../../rollout/typical-times.ts'
 import { addMissingNodeFiles, type ArchivedFile } from '../../hosts/client/recovery.ts'
 import type { Operation } from '../../hosts/operations/operation.ts'
 import { fingerprintBackupKey } from '../../proxmox/backup-keys.ts'
-import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
+import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
 import type { RestoreContext } from './request.ts'
 
 export interface NodeArchive {
@@ -31,7 +31,7 @@ const neededPaths = [
 export function planNodeFiles(target: LabRendering, archives: readonly NodeArchive[]): readonly NodeFileOperation[] {
   return archives.map(({ node, name, files: all }) => {
     const bundle = target.hosts[node]
-    const findManaged = (path: string) => (bundle === undefined ? null : findBundleFileByPath(bundle, path))
+    const findManaged = (path: string) => (bundle === undefined ? null : findBundleFile(bundle, path))
     const storageConfig = all.find(({ path }) => path === '/etc/pve/storage.cfg')
     const sections = parsePveSections(storageConfig?.content.toString('latin1') ?? '')
     const storages = sections.filter(({ id }) => findManaged('/etc/pve/storage.cfg')?.entries?.[id] === undefined)

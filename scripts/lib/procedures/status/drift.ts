@@ -11,7 +11,7 @@ import { findHostsOnOlderCommit, type DeployedCommitHistory } from '../../hosts/
 import { queryRemovedGuests } from '../../proxmox/guests/removed-guests.ts'
 import { holdHaFiles } from '../../proxmox/cluster/major-upgrade-hold.ts'
 import { findDriftedFiles } from '../../hosts/state/assess.ts'
-import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
+import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import type { SshHostConnector } from '../../ssh/remote.ts'
@@ -19,7 +19,7 @@ import type { Session } from '../../hosts/session.ts'
 import { buildUnitInspectionQuery, inspectHostsConcurrently, inspectLabHosts } from '../../hosts/state/survey.ts'
 import { queryPartTasks } from '../../hosts/task-status.ts'
 import { queryOtherGuestStatus, type OtherGuestStatus } from '../../proxmox/guests/other-guest-status.ts'
-import { mergeOldAndNewSshRoutes } from '../../ssh/routes.ts'
+import { mergeSshRoutes } from '../../ssh/routes.ts'
 import {
   listPendingChanges,
   toStoppedGuestsKey,
@@ -108,7 +108,7 @@ export async function queryLabDriftStatus(
   renderers: readonly Renderer[] = [],
   readSecrets?: SecretsReader,
 ): Promise<LabDriftStatus> {
-  return await withHosts(mergeOldAndNewSshRoutes(rendering, {}), { connect }, async ({ session, commands, clock }) => {
+  return await withHosts(mergeSshRoutes(rendering, {}), { connect }, async ({ session, commands, clock }) => {
     const isOther = (host: string) => rendering.hosts[host]?.os === 'other'
     const others = (only.length > 0 ? only.toSorted() : Object.keys(rendering.hosts)).filter(isOther)
     const selected = only.length > 0 ? only.filter((host) => !isOther(host)) : null
@@ -178,7 +178,7 @@ async function inspectSelectedHosts(
   selected: readonly string[] | null,
 ): Promise<InspectionWithStoppedGuests> {
   const vmids = Object.values(rendering.guests ?? {}).map(({ vmid }) => vmid)
-  const hasJobs = (bundle?: HostConfigBundle) => bundle && findBundleFileByPath(bundle, backupJobsPath) !== null
+  const hasJobs = (bundle?: HostConfigBundle) => bundle && findBundleFile(bundle, backupJobsPath) !== null
   const inspect = (hosts: readonly string[]) =>
     inspectHostsConcurrently(session, { ...rendering, hosts: {} }, hosts, (host) => ({
       ...buildUnitInspectionQuery(rendering, host),

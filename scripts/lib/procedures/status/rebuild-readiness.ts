@@ -1,8 +1,5 @@
 /** Rates the guests' backups, and finds what would be lost together with all nodes. Changes nothing. */
-import {
-  parsePveSectionsById,
-  type PveConfigFileSection,
-} from '../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { parsePveSectionsById, type PveSection } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { describeBackupPlace, isSharedStorageSection } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { backupKeyPath } from '../../../../renderers/shared/model/backups.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
@@ -13,7 +10,7 @@ import { fingerprintLabKey, queryBackupKeys, readsBackup } from '../../proxmox/b
 import { findUnlistedStorages, listBackups, type StoredBackup, type UnlistedStorage } from '../../proxmox/backups.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 import { readStorageConfig, isStorageOnRootFileSystem } from '../../proxmox/storages.ts'
-import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
+import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import type { LiveGuest } from '../../hosts/state/host-problems.ts'
 import { unique, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
@@ -69,7 +66,7 @@ export type SecretsReader = () => Promise<SecretValueProvider | null>
 type KeyLookup = BackupEvidence['hasKey']
 type Locations = BackupEvidence['locations']
 type Fingerprints = ReadonlyMap<string, string>
-type Storages = ReadonlyMap<string, PveConfigFileSection>
+type Storages = ReadonlyMap<string, PveSection>
 
 export async function queryBackupEvidence(query: EvidenceQuery): Promise<BackupEvidence> {
   const { commands, target, facts, absentNodes } = query
@@ -88,7 +85,7 @@ export async function queryBackupEvidence(query: EvidenceQuery): Promise<BackupE
     const hasServer = [...storages.values()].some(({ type }) => type === 'pbs')
     const nodeKeys = hasServer ? await queryBackupKeys(commands, bundle.host) : new Map<string, string>()
     // A storage that is not deployed yet may have an earlier key.
-    const entries = Object.values(findBundleFileByPath(bundle, '/etc/pve/storage.cfg')?.entries ?? {})
+    const entries = Object.values(findBundleFile(bundle, '/etc/pve/storage.cfg')?.entries ?? {})
     const known = new Map([...parsePveSectionsById(entries.join('\n')), ...storages])
     const labKeys = await findLabKeys(query, known, nodeKeys)
     const hasKey = createKeyLookup(known, labKeys)
@@ -96,7 +93,7 @@ export async function queryBackupEvidence(query: EvidenceQuery): Promise<BackupE
     for (const storage of unique(target.guestOrder?.flatMap(({ backup }) => backup?.storage ?? [])))
       if (!storages.has(storage)) unlisted.push({ storage, why: `"${storage}" is not defined on the nodes` })
     const locations = await locateStorages(query, bundle.host, storages)
-    const lacksLabKey = ({ id, type, get }: PveConfigFileSection) => {
+    const lacksLabKey = ({ id, type, get }: PveSection) => {
       const key = nodeKeys.get(id)
       if (key === undefined) return get('encryption-key') !== undefined && !labKeys.has(id)
       return type === 'pbs' && !hasKey({ storage: id, keyFingerprint: key })
@@ -137,7 +134,7 @@ async function findLabKeys(query: EvidenceQuery, storages: Storages, nodeKeys: F
   const deployed = facts.flatMap(({ managed }) => managed).filter(({ intact }) => intact === 'yes')
   const keys = new Map<string, string>()
   for (const id of storages.keys()) {
-    const file = bundle === undefined ? null : findBundleFileByPath(bundle, backupKeyPath(id))
+    const file = bundle === undefined ? null : findBundleFile(bundle, backupKeyPath(id))
     if (file === null) continue
     const isDeployed = deployed.some(({ path, renderHash }) => path === file.path && renderHash === file.renderHash)
     const key = isDeployed ? nodeKeys.get(id) : fingerprintLabKey(target, file, (await readSecrets?.()) ?? null)

@@ -5,7 +5,7 @@
 import { asFailure } from '../../failure.ts'
 import type { CephReading } from '../../proxmox/ceph/read-cluster.ts'
 import type { CephDaemon } from '../../proxmox/ceph/report.ts'
-import { isCephMember, listReachableCephMembers, type RollingUpdateRequest } from './request.ts'
+import { isCephMember, listReachableCephMembers, type UpkeepRequest } from './request.ts'
 import { readCephFromMember, waitForCephDaemons } from './ceph-waits.ts'
 import { queryUpdateStatus, runUpkeepAction, type UpdateStatus } from './host-status.ts'
 
@@ -23,7 +23,7 @@ export function nameOsd({ id }: CephDaemon): string {
 }
 
 /** `reading` must be fresh. */
-export async function setNooutOnNode(request: RollingUpdateRequest, host: string, reading: CephReading): Promise<void> {
+export async function setNooutOnNode(request: UpkeepRequest, host: string, reading: CephReading): Promise<void> {
   if (reading.kind === 'no-answer') request.reportProgress(host, `continuing without noout: ${reading.why}`)
   const names = chooseOsdsForNoout(reading, host)
   if (reading.kind !== 'answered' || names.length === 0) return
@@ -43,7 +43,7 @@ interface NooutChange {
 }
 
 /** Uses a single command if possible, because that finishes even if the run is killed. */
-async function changeNoout(request: RollingUpdateRequest, action: 'set' | 'unset', change: NooutChange): Promise<void> {
+async function changeNoout(request: UpkeepRequest, action: 'set' | 'unset', change: NooutChange): Promise<void> {
   const { host, queriedNode, unchanged, names } = change
   const before = unchanged.join(' ')
   const changed = names.join(' ')
@@ -54,7 +54,7 @@ async function changeNoout(request: RollingUpdateRequest, action: 'set' | 'unset
 }
 
 /** Removes quorate's flags from the node's OSDs, except from those that are down and still hold data. */
-export async function removeNooutFromNode(request: RollingUpdateRequest, host: string): Promise<void> {
+export async function removeNooutFromNode(request: UpkeepRequest, host: string): Promise<void> {
   if (!isCephMember(request, host)) return
   const { nooutOsds } = await queryUpdateStatus(request, host)
   if (nooutOsds.length === 0) return
@@ -73,7 +73,7 @@ export async function removeNooutFromNode(request: RollingUpdateRequest, host: s
 }
 
 /** An interrupted change needs no further attention once the OSD has no flag. */
-async function forgetClearedNoout(request: RollingUpdateRequest, host: string, status: UpdateStatus): Promise<void> {
+async function forgetClearedNoout(request: UpkeepRequest, host: string, status: UpdateStatus): Promise<void> {
   if (status.unconfirmedNooutOsds.length === 0) return
   const reading = await readCephFromMember(request, host)
   if (reading.kind !== 'answered') return
@@ -83,7 +83,7 @@ async function forgetClearedNoout(request: RollingUpdateRequest, host: string, s
 }
 
 /** Removes the flags that a killed or failed run left on any node, including nodes that --only excludes. */
-export async function removeLeftoverNoout(request: RollingUpdateRequest): Promise<void> {
+export async function removeLeftoverNoout(request: UpkeepRequest): Promise<void> {
   for (const host of listReachableCephMembers(request)) {
     const status = await queryUpdateStatus(request, host)
     await forgetClearedNoout(request, host, status)
@@ -94,7 +94,7 @@ export async function removeLeftoverNoout(request: RollingUpdateRequest): Promis
 }
 
 /** Never hides the failure that ended the run. A flag that cannot be removed now stays recorded for the next run. */
-export async function removeNooutAfterFailure(request: RollingUpdateRequest): Promise<void> {
+export async function removeNooutAfterFailure(request: UpkeepRequest): Promise<void> {
   for (const host of listReachableCephMembers(request))
     await removeNooutFromNode(request, host).catch((error: unknown) => {
       const { what } = asFailure(error).failure

@@ -1,6 +1,6 @@
 /** What new Ceph packages mean for a node's update: the notes of its plan, its refusals, and its daemons' restarts. */
 import { unique } from '../../../../renderers/shared/collections.ts'
-import { describeCephCommandFailure, runCephOnAnyHost } from '../../proxmox/ceph/read-cluster.ts'
+import { describeCephFailure, runCephOnAnyHost } from '../../proxmox/ceph/read-cluster.ts'
 import { isCephOutageAccepted } from '../../proxmox/ceph/may-stop.ts'
 import { runOrFail } from '../../hosts/command-runner.ts'
 import {
@@ -10,7 +10,7 @@ import {
   requireCephDaemonsUp,
   waitUntilCephCanSpareNode,
 } from './ceph-waits.ts'
-import { isCephMember, listReachableCephMembers, isSelectedForUpdate, type RollingUpdateRequest } from './request.ts'
+import { isCephMember, listReachableCephMembers, isSelectedForUpdate, type UpkeepRequest } from './request.ts'
 import { queryUpdateStatus, type UpdateStatus } from './host-status.ts'
 import type { HostUpdatePlan } from './plan-updates.ts'
 import type { UpdateSurvey } from './survey-updates.ts'
@@ -27,7 +27,7 @@ const daemonPackage = /^ceph(?:-(?:base|common|mon|mgr|osd|mds))?(?::|$)/
 /** Ceph lists a stopped manager or metadata server for this long, which would hide a failed restart. */
 const beaconGraceMs = 35_000
 
-export async function addCephFindings(request: RollingUpdateRequest, survey: UpdateSurvey): Promise<UpdateSurvey> {
+export async function addCephFindings(request: UpkeepRequest, survey: UpdateSurvey): Promise<UpdateSurvey> {
   const { ceph, apply } = request
   const { host } = survey
   if (ceph === undefined || !isCephMember(request, host)) return survey
@@ -45,11 +45,7 @@ export function listCephPackageUpdates({ packages }: AptUpdates): readonly Packa
 }
 
 /** A client may use any release, so only members have risks. */
-export function findCephPackageRisks(
-  request: RollingUpdateRequest,
-  host: string,
-  pending: AptUpdates,
-): readonly string[] {
+export function findCephPackageRisks(request: UpkeepRequest, host: string, pending: AptUpdates): readonly string[] {
   if (!isCephMember(request, host)) return []
   const removals = pending.removed.filter((name) => daemonPackage.test(name)).map(describeAptRemoval)
   for (const { name, from, to } of listCephPackageUpdates(pending))
@@ -59,7 +55,7 @@ export function findCephPackageRisks(
 }
 
 /** Says why the node's daemons must not restart, if a person has installed another release but not started it yet. */
-async function findCephReleaseChange(request: RollingUpdateRequest, status: UpdateStatus): Promise<string | null> {
+async function findCephReleaseChange(request: UpkeepRequest, status: UpdateStatus): Promise<string | null> {
   const { host, outdatedCephDaemons, installedCephVersion } = status
   const { ceph, acceptOutage } = request
   if (ceph === undefined || !isCephMember(request, host) || outdatedCephDaemons.length === 0) return null
@@ -69,7 +65,7 @@ async function findCephReleaseChange(request: RollingUpdateRequest, status: Upda
   if (running.length === 0)
     return isCephOutageAccepted('ceph', acceptOutage)
       ? null
-      : `the running release of Ceph is unknown, because ${describeCephCommandFailure(result)}; to continue anyway, add --accept-outage ceph`
+      : `the running release of Ceph is unknown, because ${describeCephFailure(result)}; to continue anyway, add --accept-outage ceph`
   const other = running.find((version) => parseMajorVersion(version) !== parseMajorVersion(installedCephVersion))
   if (other === undefined) return null
   return `Ceph ${installedCephVersion} is installed but ${other} is running, so a restart would be an upgrade to a new major release, ${manualUpgrade}`
@@ -80,11 +76,7 @@ function parseMajorVersion(version: string): string | undefined {
 }
 
 /** A node whose daemons run an old version is not up to date, even if apt has nothing to install. */
-export function addCephNotesToPlan(
-  request: RollingUpdateRequest,
-  plan: HostUpdatePlan,
-  status: UpdateStatus,
-): HostUpdatePlan {
+export function addCephNotesToPlan(request: UpkeepRequest, plan: HostUpdatePlan, status: UpdateStatus): HostUpdatePlan {
   const { outdatedCephDaemons: outdated, nooutOsds, unconfirmedNooutOsds: unconfirmed } = status
   const isSelected = isSelectedForUpdate(request, plan.host)
   const notes = [
@@ -101,7 +93,7 @@ export function addCephNotesToPlan(
   return isSelected && !request.apply ? { ...noted, state: 'pending', seconds: 60 } : { ...noted, state: 'waiting' }
 }
 
-function describeRestarts(request: RollingUpdateRequest, plan: HostUpdatePlan, status: UpdateStatus): string | null {
+function describeRestarts(request: UpkeepRequest, plan: HostUpdatePlan, status: UpdateStatus): string | null {
   const { outdatedCephDaemons, cephadmDaemons } = status
   if (cephadmDaemons.length > 0 && plan.packages.some(({ name }) => name.startsWith('ceph')))
     return `not restarted with a new version, because cephadm runs them in containers: ${cephadmDaemons.join(', ')}; update them with "ceph orch upgrade start"`
@@ -113,10 +105,7 @@ function describeRestarts(request: RollingUpdateRequest, plan: HostUpdatePlan, s
 }
 
 /** A reboot would start the node's new OSDs before the monitors of other nodes run the new version. */
-export function mustRestartCephFirst(
-  request: RollingUpdateRequest,
-  { host, outdatedCephDaemons }: UpdateStatus,
-): boolean {
+export function mustRestartCephFirst(request: UpkeepRequest, { host, outdatedCephDaemons }: UpdateStatus): boolean {
   return isCephMember(request, host) && request.ceph?.hasRestartedDaemons !== true && outdatedCephDaemons.length > 0
 }
 
@@ -124,10 +113,7 @@ export function mustRestartCephFirst(
  * `notUpdated` lists the nodes that have not installed their Ceph packages yet. A type of daemon is restarted only if
  * the types before it are new on all nodes. Returns the nodes on which a daemon was restarted.
  */
-export async function restartCephDaemons(
-  request: RollingUpdateRequest,
-  notUpdated: readonly string[],
-): Promise<Set<string>> {
+export async function restartCephDaemons(request: UpkeepRequest, notUpdated: readonly string[]): Promise<Set<string>> {
   const statuses: UpdateStatus[] = []
   for (const host of listReachableCephMembers(request)) statuses.push(await queryUpdateStatus(request, host))
   const oldNodes = request.ceph?.nodes.filter(({ host }) => notUpdated.includes(host)) ?? []
@@ -147,7 +133,7 @@ export async function restartCephDaemons(
 }
 
 /** Returns false if the run has to end. */
-async function restartDaemons(request: RollingUpdateRequest, status: UpdateStatus, type: string): Promise<boolean> {
+async function restartDaemons(request: UpkeepRequest, status: UpdateStatus, type: string): Promise<boolean> {
   const { host } = status
   const names = status.outdatedCephDaemons.filter((name) => name.startsWith(`${type}.`))
   const reading = await waitUntilCephCanSpareNode(request, host, { type, endsWithRun: true })

@@ -2,7 +2,7 @@
 import { failed } from '../../failure.ts'
 import {
   adviseOnCephObstacles,
-  findObstaclesToStoppingCephNodes,
+  findCephObstacles,
   isCephOutageAccepted,
   type CephObstacle,
 } from '../../proxmox/ceph/may-stop.ts'
@@ -22,7 +22,7 @@ import type { Session } from '../../hosts/session.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { describeEndOfRun } from './maintenance-window.ts'
-import { isCephMember, type HostDowntimeRequest, type CephUpdateAccess } from './request.ts'
+import { isCephMember, type DowntimeRequest, type CephUpdateAccess } from './request.ts'
 
 /** In the order in which Ceph's upgrade guides restart them. */
 export const cephDaemonTypes = [
@@ -72,7 +72,7 @@ export async function detectCephForUpdate(
   return { ceph: { session, nodes, members, firstReading, acceptedChecks } }
 }
 
-export async function readCephFromMember({ ceph }: HostDowntimeRequest, host: string): Promise<CephReading> {
+export async function readCephFromMember({ ceph }: DowntimeRequest, host: string): Promise<CephReading> {
   return ceph?.members.includes(host) ? await readCephCluster(ceph.session, ceph.nodes, host) : { kind: 'none' }
 }
 
@@ -85,7 +85,7 @@ export function listRunningCephDaemons(reading: CephReading, host: string): read
 }
 
 export async function findCephObstaclesToUpdate(
-  { ceph, acceptOutage }: HostDowntimeRequest,
+  { ceph, acceptOutage }: DowntimeRequest,
   reading: CephReading,
   host: string,
   { type, isRepair = false }: CephGateOptions = {},
@@ -95,12 +95,12 @@ export async function findCephObstaclesToUpdate(
   const isOnlyHostDown = isRepair && stopped.length > 0 && stopped.every(({ node }) => node === host)
   const acceptedChecks = [...ceph.acceptedChecks, ...(isOnlyHostDown ? checksOfStoppedNode : [])]
   const relevant = type === undefined ? reading : detachOtherDaemonTypes(reading, type)
-  return await findObstaclesToStoppingCephNodes(ceph.session, relevant, [host], { acceptOutage, acceptedChecks })
+  return await findCephObstacles(ceph.session, relevant, [host], { acceptOutage, acceptedChecks })
 }
 
 /** Returns the last reading. Throws a FailureError if Ceph keeps refusing, or if its recovery stands still. */
 export async function waitUntilCephCanSpareNode(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   host: string,
   options: CephGateOptions = {},
 ): Promise<CephReading> {
@@ -148,7 +148,7 @@ export async function waitUntilCephCanSpareNode(
  * yet that they stopped.
  */
 export async function waitForCephDaemons(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   host: string,
   names: readonly string[],
   seconds: number,
@@ -180,7 +180,7 @@ export async function waitForCephDaemons(
 
 /** Throws a FailureError if a daemon stays down, unless the outage of its group is accepted. */
 export async function requireCephDaemonsUp(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   host: string,
   names: readonly string[],
 ): Promise<void> {

@@ -18,17 +18,17 @@ import { migrateGuest } from '../../proxmox/migrate-guest.ts'
 import type { DeployEvent } from '../../hosts/event.ts'
 import { startRecordedDependants, withDependantsStopped } from '../../engine/storage-dependants.ts'
 import { isSettled, waitForNoGuest, toVmids, type GuestOperation } from './guest-operations.ts'
-import { hostRunsProxmox, isAvailableNode, listAvailableNodes, type HostDowntimeRequest } from './request.ts'
+import { hostRunsProxmox, isAvailableNode, listAvailableNodes, type DowntimeRequest } from './request.ts'
 
 /** Returns the request with the users of each storage as the nodes have them now. */
-export async function refreshStorageUsers<Request extends HostDowntimeRequest>(request: Request): Promise<Request> {
+export async function refreshStorageUsers<Request extends DowntimeRequest>(request: Request): Promise<Request> {
   const { commands, target, without } = request
   return { ...request, target: await addLiveStorageUsers(commands, target, (node) => !without.includes(node)) }
 }
 
 /** Returns the guests that lose a storage while `guest` migrates. A VM keeps running, so it has none. */
 export function listMigrationDependants(
-  { target }: Pick<HostDowntimeRequest, 'target'>,
+  { target }: Pick<DowntimeRequest, 'target'>,
   { type, vmid }: Pick<PveClusterGuestSummary, 'type' | 'vmid'>,
 ): readonly string[] {
   const server = type === 'lxc' ? listStorageUsers(target).find((guest) => guest.vmid === vmid) : undefined
@@ -43,7 +43,7 @@ export interface DependantsRecord {
 
 /** Returns the recorded dependants and the running ones, in the order in which they start. */
 export async function listDependantsToStop(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   host: string,
   stayingVmids: readonly number[],
   recorded: readonly Dependant[],
@@ -93,7 +93,7 @@ export function planDependantStart(node: string, dependants: readonly Dependant[
 }
 
 /** The server may be a guest, or a node without Proxmox VE. */
-function findClusterNode(request: HostDowntimeRequest, host: string): string {
+function findClusterNode(request: DowntimeRequest, host: string): string {
   return isAvailableNode(request, host) ? host : (listAvailableNodes(request)[0] ?? host)
 }
 
@@ -106,7 +106,7 @@ function joinNames(dependants: readonly Dependant[]): string {
  * storage are shut down meanwhile. The drained node records those, as it does for a deployment.
  */
 export async function migrateDrainedGuest(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   node: string,
   guest: PveClusterGuestSummary,
   to: string,
@@ -123,7 +123,7 @@ export async function migrateDrainedGuest(
 
 /** Returns `migration` with the guests that it shuts down in its description. */
 export function addDependantsToMigration(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   guest: PveClusterGuestSummary,
   migration: GuestOperation,
 ): GuestOperation {
@@ -135,7 +135,7 @@ export function addDependantsToMigration(
 }
 
 /** Run this before anything else, because those guests would count as unhealthy, or as stopped on purpose. */
-export async function planLeftDependantStart(request: HostDowntimeRequest, node: string): Promise<GuestOperation[]> {
+export async function planLeftDependantStart(request: DowntimeRequest, node: string): Promise<GuestOperation[]> {
   const hasClients = listStorageUsers(request.target).some(({ uses }) => uses !== undefined)
   if (!hasClients || !hostRunsProxmox(request, node)) return []
   const leftStopped = await readStoppedDependants(request.commands, node)
@@ -157,11 +157,7 @@ export async function planLeftDependantStart(request: HostDowntimeRequest, node:
  * If a deployment has left the dependants, the drain may have shut down their server since. Only the rest of this run
  * starts that server, so they stay recorded for the next deployment.
  */
-async function hasStoppedServer(
-  request: HostDowntimeRequest,
-  node: string,
-  left: readonly Dependant[],
-): Promise<boolean> {
+async function hasStoppedServer(request: DowntimeRequest, node: string, left: readonly Dependant[]): Promise<boolean> {
   const needed = new Set(left.flatMap(({ storages }) => storages))
   const servers = listStorageUsers(request.target).filter(({ serves = [] }) => serves.some((id) => needed.has(id)))
   const vmids = toVmids(servers).filter((vmid) => left.every((each) => each.vmid !== vmid))
@@ -171,14 +167,14 @@ async function hasStoppedServer(
 }
 
 /** The following operations read the cluster's list, which can be ten seconds old. */
-function waitUntilListed(request: HostDowntimeRequest, node: string, started: readonly Dependant[]): Promise<void> {
+function waitUntilListed(request: DowntimeRequest, node: string, started: readonly Dependant[]): Promise<void> {
   const vmids = toVmids(started.filter((dependant) => dependant.node === undefined))
   const isLate = (guest: PveClusterGuestSummary) =>
     vmids.includes(guest.vmid) && !isSettled(guest) && !doesHaKeepStopped(guest)
   return waitForNoGuest(request, node, 'guests are not running again', 120, isLate)
 }
 
-function toContext(request: HostDowntimeRequest): Parameters<typeof withDependantsStopped>[0] {
+function toContext(request: DowntimeRequest): Parameters<typeof withDependantsStopped>[0] {
   const report = (event: DeployEvent) => {
     if (event.kind === 'guest') request.reportProgress(event.host, event.detail)
   }

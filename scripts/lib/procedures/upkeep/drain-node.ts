@@ -35,14 +35,14 @@ import {
 } from './guest-operations.ts'
 import { findMigrationTarget, findUnmovableHaGuests } from './migration-targets.ts'
 import type { DrainedGuests } from './update-progress-record.ts'
-import type { HostDowntimeRequest } from './request.ts'
+import type { DowntimeRequest } from './request.ts'
 
 /**
  * Waits until no guest on the node is being backed up or migrated, and returns the running guests. Without `goesDown`,
  * only packages are expected to be installed.
  */
 export async function listGuestsToDrain(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   node: string,
   goesDown = true,
 ): Promise<DrainedGuests> {
@@ -82,7 +82,7 @@ function refuseStuckVms(guests: GuestList): void {
  * HA migrates a guest regardless of the state of its replicas. Without a healthy replica, the migration copies all
  * disks or fails.
  */
-async function waitForReplication(request: HostDowntimeRequest, node: string, vmids: readonly number[]): Promise<void> {
+async function waitForReplication(request: DowntimeRequest, node: string, vmids: readonly number[]): Promise<void> {
   if (vmids.length === 0) return
   await waitOrAbort(request, `the HA guests on ${node} cannot be migrated`, 600, async () => {
     const jobs = (await listReplicationJobs(request.commands, node)).filter(({ vmid }) => vmids.includes(vmid))
@@ -177,7 +177,7 @@ function evacuateHaGuests(node: string, vmids: readonly number[], title?: string
  * other guests are shut down in their configured order, never by force.
  */
 export async function drainNode(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   node: string,
   { guests, unmovable = [], dependants = [] }: DrainedGuests,
   saveDependants: DependantsRecord['save'] = () => Promise.resolve(),
@@ -202,7 +202,7 @@ export async function drainNode(
  * on them whether the guests on their storage can keep running.
  */
 export function listMigrationCandidates(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   guests: GuestList,
   released: readonly string[],
 ): GuestList {

@@ -9,17 +9,17 @@ import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { nullForFailure } from '../../failure.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
 import { adviseToRunAgain, upkeepError, waitOrAbort } from './health-gates.ts'
-import type { HostDowntimeRequest } from './request.ts'
+import type { DowntimeRequest } from './request.ts'
 import type { DrainedGuests } from './update-progress-record.ts'
 
 export type GuestList = readonly PveClusterGuestSummary[]
-export type GuestOperation = Omit<Operation<HostDowntimeRequest>, 'hosts' | 'queue'>
+export type GuestOperation = Omit<Operation<DowntimeRequest>, 'hosts' | 'queue'>
 
 const maxDescribedGuests = 3
 
 /** Runs them one at a time, because each migration changes the memory that the other nodes have to spare. */
 export async function runGuestOperations(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   operations: readonly GuestOperation[],
   runner = createOperationRunner(),
 ): Promise<void> {
@@ -44,7 +44,7 @@ export function isSettled(guest: PveClusterGuestSummary): boolean {
  * Ends at once if `findFailure` says why a blocking guest will not get there.
  */
 export async function waitForNoGuest(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   node: string,
   what: string,
   seconds: number,
@@ -72,7 +72,7 @@ export async function waitForNoGuest(
  * Returns Proxmox VE's error for each of the first few guests whose last task failed. Skips a guest whose tasks cannot
  * be read.
  */
-async function describeFailedTasks({ commands }: HostDowntimeRequest, guests: GuestList): Promise<readonly string[]> {
+async function describeFailedTasks({ commands }: DowntimeRequest, guests: GuestList): Promise<readonly string[]> {
   const errors: string[] = []
   for (const guest of guests.slice(0, maxDescribedGuests)) {
     const task = await queryNewestGuestTask(commands, guest).catch(nullForFailure)
@@ -82,7 +82,7 @@ async function describeFailedTasks({ commands }: HostDowntimeRequest, guests: Gu
   return errors
 }
 
-export function waitForKnownGuestStatus(request: HostDowntimeRequest, node: string): Promise<void> {
+export function waitForKnownGuestStatus(request: DowntimeRequest, node: string): Promise<void> {
   const what = `Proxmox VE does not know whether the guests on ${node} are running (on ${node}: systemctl restart pvestatd)`
   const findUnknown = async () => {
     const guests = await listClusterGuests(request.commands, node)
@@ -95,7 +95,7 @@ export function waitForKnownGuestStatus(request: HostDowntimeRequest, node: stri
  * Returns the VMIDs of the guests that are not stopped. Asks the node about each one, because the cluster's list can be
  * ten seconds old. That takes a second per guest, so it reads the list again afterwards.
  */
-export async function queryRunningVmids({ commands }: HostDowntimeRequest, node: string): Promise<readonly number[]> {
+export async function queryRunningVmids({ commands }: DowntimeRequest, node: string): Promise<readonly number[]> {
   const running = new Set<number>()
   for (const guest of await listClusterGuests(commands, node))
     if (guest.node === node && !isStopped(await queryGuestPower(commands, guest))) running.add(guest.vmid)

@@ -1,6 +1,6 @@
 /** What a host's downtime affects, and the health checks that must pass before its update may continue. */
 import type { Group, PerHost } from '../../../../renderers/renderer.ts'
-import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
+import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createHostDowntimeModel, type HostDowntimeImpact } from '../../rollout/safety/host-downtime.ts'
@@ -13,7 +13,7 @@ import { unique } from '../../../../renderers/shared/collections.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
 import { isGroupOutageAccepted } from '../../rollout/groups.ts'
 import { queryUpdateStatus, type UpdateStatus } from './host-status.ts'
-import { hostRunsProxmox, listAvailableNodes, type HostDowntimeRequest } from './request.ts'
+import { hostRunsProxmox, listAvailableNodes, type DowntimeRequest } from './request.ts'
 
 /** Rented servers test their memory and controllers before they boot. */
 export const bootTimeoutSeconds = 900
@@ -22,9 +22,9 @@ export const bootTimeoutSeconds = 900
  * Requires that all availability groups would keep working right now without the host and the guests that go down with
  * it, whether or not those are healthy.
  */
-export async function requireHostCanGoDown(request: HostDowntimeRequest, host: string): Promise<void> {
+export async function requireHostCanGoDown(request: DowntimeRequest, host: string): Promise<void> {
   const guestNodes = await locateLabGuests(request)
-  const groups = listRenderedAvailabilityGroups(request.target)
+  const groups = listRenderedGroups(request.target)
   const impact = createHostDowntimeModel(groups, guestNodes, request.without)(host)
   const violations = describeUnacceptedGroupOutages(request, impact)
   if (violations.length > 0) throw upkeepError('group-below-minimum', violations.join('; '), adviseToRunAgain(request))
@@ -33,7 +33,7 @@ export async function requireHostCanGoDown(request: HostDowntimeRequest, host: s
 }
 
 /** Returns the node of each guest as the cluster reports it, falling back to the node in the lab. */
-export async function locateLabGuests(request: HostDowntimeRequest): Promise<PerHost<string>> {
+export async function locateLabGuests(request: DowntimeRequest): Promise<PerHost<string>> {
   const [queriedNode] = listAvailableNodes(request)
   const listed = queriedNode === undefined ? [] : await listClusterGuests(request.commands, queriedNode)
   const live = new Map(listed.map(({ vmid, node }) => [vmid, node]))
@@ -53,7 +53,7 @@ export function listGuestsDownWithHost(target: LabRendering, guestNodes: PerHost
 }
 
 export function describeUnacceptedGroupOutages(
-  { acceptOutage }: Pick<HostDowntimeRequest, 'acceptOutage'>,
+  { acceptOutage }: Pick<DowntimeRequest, 'acceptOutage'>,
   { groups }: HostDowntimeImpact,
 ): readonly string[] {
   const outages: string[] = []
@@ -70,13 +70,13 @@ export function describeUnacceptedGroupOutages(
  * be down.
  */
 export async function requireHostAndGroupsHealthy(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   host: string,
   what: string,
   absent: readonly string[] = [],
 ): Promise<void> {
   const { target, without } = request
-  const allGroups = listRenderedAvailabilityGroups(target)
+  const allGroups = listRenderedGroups(target)
   const impact = createHostDowntimeModel(allGroups, await locateLabGuests(request), without)(host)
   const touched = new Set(impact.groups.map(({ group }) => group))
   const up = (target.hosts[host]?.parts ?? []).flatMap(({ probe }) => probe)
@@ -89,7 +89,7 @@ export async function requireHostAndGroupsHealthy(
 }
 
 /** Waits until the host has booted, its pools are healthy and /etc/pve is writable. */
-export async function waitUntilHostIsReady(request: HostDowntimeRequest, host: string, what: string): Promise<void> {
+export async function waitUntilHostIsReady(request: DowntimeRequest, host: string, what: string): Promise<void> {
   const writeTest =
     'cd "${QUORATE_ROOT-}/etc/pve" && test -e .version && mkdir -p quorate-upkeep && rmdir quorate-upkeep'
   await waitOrAbort(request, what, bootTimeoutSeconds, async () => {
@@ -100,10 +100,7 @@ export async function waitUntilHostIsReady(request: HostDowntimeRequest, host: s
 }
 
 /** Some pools cannot be repaired soon, or only with an update, so --accept-outage HOST skips them. */
-export function listReasonsToWait(
-  { acceptOutage, command }: HostDowntimeRequest,
-  status: UpdateStatus,
-): readonly string[] {
+export function listReasonsToWait({ acceptOutage, command }: DowntimeRequest, status: UpdateStatus): readonly string[] {
   const { host, busy, poolProblems } = status
   if (poolProblems.length === 0 || acceptOutage.includes(host)) return busy
   // "maintenance end" names the option itself, because there it skips more than the pools.
@@ -116,7 +113,7 @@ export function listReasonsToWait(
  * example "pve2 has not come back".
  */
 export async function waitOrAbort(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   what: string,
   timeoutSeconds: number,
   obstacle: (onFinalFailure: () => void) => Promise<string | null>,
@@ -135,6 +132,6 @@ export function upkeepError(code: FailureCode, what: string, next = adviseToRunA
   return failed(code, 'upkeep', { what, now: 'the run stopped at this point', next })
 }
 
-export function adviseToRunAgain({ command = 'upkeep' }: Pick<HostDowntimeRequest, 'command'> = {}): string {
+export function adviseToRunAgain({ command = 'upkeep' }: Pick<DowntimeRequest, 'command'> = {}): string {
   return `fix the problem and run "quorate ${command} --apply" again`
 }

@@ -1,7 +1,7 @@
 /** Runs upkeep.sh on a host to query its update and kernel status, and to carry out upkeep actions. */
 import { FailureError } from '../../failure.ts'
 import { queryOrFail, requireCommandSuccess } from '../../hosts/command-runner.ts'
-import { createMalformedHostReplyError } from '../../hosts/call-errors.ts'
+import { malformedReplyError } from '../../hosts/call-errors.ts'
 import type { CommandResult } from '../../hosts/probe-failure.ts'
 import { describeAptSourceErrors } from '../../hosts/packages/install-errors.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
@@ -12,8 +12,8 @@ import { inspectHost } from '../../hosts/state/inspect.ts'
 import { buildUnitInspectionQuery } from '../../hosts/state/survey.ts'
 import { parseUpdateProgress, type UpdateProgress } from './update-progress-record.ts'
 import { parsePendingAptUpdates, type AptUpdates } from './pending-updates.ts'
-import type { RollingUpdateRequest } from './request.ts'
-import { updateAndRebootShellScript } from './upkeep-script.ts'
+import type { UpkeepRequest } from './request.ts'
+import { upkeepScript } from './upkeep-script.ts'
 
 export interface UpdateStatus {
   readonly host: string
@@ -66,7 +66,7 @@ export interface UpdateStatus {
   readonly skewSeconds: number
 }
 
-const scriptCommand = (...args: readonly string[]) => ['sh', '-c', updateAndRebootShellScript, 'sh', ...args]
+const scriptCommand = (...args: readonly string[]) => ['sh', '-c', upkeepScript, 'sh', ...args]
 
 /** With `retryKernel`, a kernel that failed to boot counts as untried. */
 export async function queryUpdateStatus(
@@ -80,7 +80,7 @@ export async function queryUpdateStatus(
   const [time] = valuesOfKind('time')
   const [runningKernel = '', newest = '', trialBootMethod] = valuesOfKind('kernel')[0]?.split(' ') ?? []
   if (boot === undefined || time === undefined || trialBootMethod === undefined)
-    throw createMalformedHostReplyError(host, 'the boot ID, kernel or time is missing')
+    throw malformedReplyError(host, 'the boot ID, kernel or time is missing')
   const stored = parseUpdateProgress(host, valuesOfKind('note')[0] ?? '{}')
   const progress = retryKernel === true ? { ...stored, badKernel: undefined } : stored
   const [owner, method = 'none'] = valuesOfKind('pin')[0]?.split(' ') ?? []
@@ -116,16 +116,13 @@ export async function queryUpdateStatus(
 }
 
 /** For every decision about a reboot. It asks the host each time, because an update may disable a unit. */
-export async function queryStatusWithUnitObstacles(request: RollingUpdateRequest, host: string): Promise<UpdateStatus> {
+export async function queryStatusWithUnitObstacles(request: UpkeepRequest, host: string): Promise<UpdateStatus> {
   const status = await queryUpdateStatus(request, host)
   return { ...status, obstacles: [...status.obstacles, ...(await request.findUnitObstacles(host))] }
 }
 
 /** A host is not rebooted while a unit of the lab would not start again. */
-export function createUnitObstacleCheck(
-  session: Session,
-  target: LabRendering,
-): RollingUpdateRequest['findUnitObstacles'] {
+export function createUnitObstacleCheck(session: Session, target: LabRendering): UpkeepRequest['findUnitObstacles'] {
   return async (host) => {
     const facts = await inspectHost(host, session, buildUnitInspectionQuery(target, host))
     const problems = findUnitBootProblems(facts, target.hosts[host])

@@ -1,6 +1,6 @@
 /** The weekly maintenance window in which unattended updates may run. Pure. */
 import { findStopReason } from '../../hosts/stop.ts'
-import type { HostDowntimeRequest } from './request.ts'
+import type { DowntimeRequest } from './request.ts'
 
 const weekdays = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat']
 const minutesPerDay = 24 * 60
@@ -35,7 +35,7 @@ export function isInMaintenanceWindow(window: string | undefined, now: number): 
 }
 
 /** Why no further host may be updated, or null. */
-export function describeEndOfRun(request: HostDowntimeRequest, now: number): string | null {
+export function describeEndOfRun(request: DowntimeRequest, now: number): string | null {
   const { lab, unattended } = request
   if (unattended && !isInMaintenanceWindow(lab.upkeep?.window, now)) return 'the maintenance window has ended'
   return findStopReason({ ...request, clock: { now: () => now } })?.what ?? null

@@ -19,7 +19,7 @@ import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { listMigrationDependants } from './drain-dependants.ts'
-import { isAvailableNode, listAvailableNodes, type HostDowntimeRequest } from './request.ts'
+import { isAvailableNode, listAvailableNodes, type DowntimeRequest } from './request.ts'
 import type { GuestList } from './guest-operations.ts'
 
 export type PlannedMove = Pick<GuestMigration, 'guest' | 'to'>
@@ -27,7 +27,7 @@ export type PlannedMove = Pick<GuestMigration, 'guest' | 'to'>
 type Kinds = readonly MigrationObstacleKind[]
 
 interface TargetSearch {
-  readonly request: HostDowntimeRequest
+  readonly request: DowntimeRequest
   readonly check: GuestMigrationCheck
 }
 
@@ -44,7 +44,7 @@ const withoutMemory: Kinds = [...handledByDrain, 'memory']
  * are the migrations that are planned before this one. A storage server that HA has released goes where HA will leave it.
  */
 export async function findMigrationTarget(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   guest: PveClusterGuestSummary,
   earlier: readonly PlannedMove[] = [],
 ): Promise<string | null> {
@@ -65,14 +65,14 @@ export async function findMigrationTarget(
 }
 
 /** An HA guest does not return to a node from which its rules would take it away again. */
-export async function canReturnToNode(request: HostDowntimeRequest, move: PlannedMove): Promise<boolean> {
+export async function canReturnToNode(request: DowntimeRequest, move: PlannedMove): Promise<boolean> {
   const ignored = withoutMemory.filter((kind) => kind !== 'ha-rule')
   return await canMigrate(await startTargetSearch(request, move.guest.node, [move.guest]), move, ignored)
 }
 
 /** HA chooses the target itself, so a guest is left to HA only if every possible target is safe. */
 export async function findUnmovableHaGuests(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   node: string,
   guests: GuestList,
 ): Promise<GuestList> {
@@ -91,7 +91,7 @@ export async function findUnmovableHaGuests(
 }
 
 export async function startTargetSearch(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   node: string,
   guests: GuestList,
   earlier: readonly PlannedMove[] = [],
@@ -114,7 +114,7 @@ async function findObstacle(search: TargetSearch, { guest, to }: PlannedMove, ig
 }
 
 /** Whether `to` is known to run an older major version than `from`. Proxmox does not support such a migration. */
-export function isOlderTarget({ releases = {} }: HostDowntimeRequest, from: string, to: string): boolean {
+export function isOlderTarget({ releases = {} }: DowntimeRequest, from: string, to: string): boolean {
   return (releases[to] ?? Infinity) < (releases[from] ?? 0)
 }
 
@@ -134,7 +134,7 @@ function hasOnlySharedDisks({ files }: GuestMigrationCheck, guest: PveClusterGue
 
 /** Whether its node serves one of its storages, or a guest that stays there. It then has to stop on any node. */
 async function willLoseStorage(
-  { commands, target }: HostDowntimeRequest,
+  { commands, target }: DowntimeRequest,
   { node, vmid }: PveClusterGuestSummary,
   earlier: readonly PlannedMove[],
 ): Promise<boolean> {

@@ -2,19 +2,19 @@
 import { runOrFail, queryOrFail } from '../../hosts/command-runner.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import script from './nic-names.sh'
-import type { RollingUpdateRequest } from './request.ts'
+import type { UpkeepRequest } from './request.ts'
 
 /**
  * Returns a node's ports in the lab, with and without VLAN suffixes. Guests have none, because Proxmox VE or cloud-init
  * names their NICs.
  */
-function listPorts({ lab }: RollingUpdateRequest, host: string): readonly string[] {
+function listPorts({ lab }: UpkeepRequest, host: string): readonly string[] {
   const attachments = lab.hosts[host]?.kind === 'node' ? Object.values(lab.hosts[host].addresses) : []
   return unique(attachments.flatMap(({ port }) => (port === null ? [] : [port, port.replace(/\.\d+$/, '')])))
 }
 
 /** Returns warnings about NICs whose names cannot be pinned. Changes nothing. */
-export async function checkNicNames(request: RollingUpdateRequest, host: string): Promise<readonly string[]> {
+export async function checkNicNames(request: UpkeepRequest, host: string): Promise<readonly string[]> {
   const ports = listPorts(request, host)
   if (ports.length === 0) return []
   const argv = ['sh', '-c', script.text, 'sh', 'check', ...ports]
@@ -22,7 +22,7 @@ export async function checkNicNames(request: RollingUpdateRequest, host: string)
   return output.match(/(?<=^warning ).*/gm) ?? []
 }
 
-export async function pinNicNames(request: RollingUpdateRequest, host: string): Promise<void> {
+export async function pinNicNames(request: UpkeepRequest, host: string): Promise<void> {
   const ports = listPorts(request, host)
   if (ports.length === 0) return
   const argv = ['sh', '-c', script.text, 'sh', 'pin', ...ports]

@@ -4,7 +4,7 @@
  */
 import { listGuestNodeTies, runsProxmox, type PerHost, type Group } from '../../../../renderers/renderer.ts'
 import { findRestartBlocker, findStorageDependants, listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
-import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
+import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import {
   createHostDowntimeModel,
   sortStandbyHostsFirst,
@@ -26,7 +26,7 @@ import {
   type AptUpdates,
   type PackageUpdate,
 } from './pending-updates.ts'
-import { isCephMember, isSelectedForUpdate, type RollingUpdateRequest } from './request.ts'
+import { isCephMember, isSelectedForUpdate, type UpkeepRequest } from './request.ts'
 import type { UpdateSurvey } from './survey-updates.ts'
 import { describeEndOfRun } from './maintenance-window.ts'
 import { listGuestsDownWithHost, describeUnacceptedGroupOutages } from './health-gates.ts'
@@ -51,7 +51,7 @@ export interface HostUpdatePlan extends AptUpdates, HostDowntimeImpact, Duration
 }
 
 /** The request, with the state of the lab for which a plan is made. */
-interface Planning extends RollingUpdateRequest {
+interface Planning extends UpkeepRequest {
   readonly surveys: readonly UpdateSurvey[]
   /** Maps each guest to its node. */
   readonly guestNodes: PerHost<string>
@@ -66,10 +66,10 @@ const noTrialBootWarning = 'a power cycle would not restore the old kernel'
  * Puts guests before nodes, standby hosts before active ones, and the hosts that this run depends on last. If a program
  * that is not installed from a package requires an update order, its hosts follow that order.
  */
-export function orderHostsForUpdate(request: RollingUpdateRequest, hosts: readonly string[]): readonly string[] {
+export function orderHostsForUpdate(request: UpkeepRequest, hosts: readonly string[]): readonly string[] {
   const { target, deployerHosts, programs } = request
   const rank = (host: string) => Number(target.hosts[host]?.kind === 'node') + 2 * Number(deployerHosts.includes(host))
-  let order = sortStandbyHostsFirst(hosts, listRenderedAvailabilityGroups(target)).toSorted((a, b) => rank(a) - rank(b))
+  let order = sortStandbyHostsFirst(hosts, listRenderedGroups(target)).toSorted((a, b) => rank(a) - rank(b))
   for (const program of programs) {
     const programHosts = program.hosts.filter((host) => hosts.includes(host))
     order = order.map((host) => (program.hosts.includes(host) ? programHosts.shift()! : host))
@@ -103,7 +103,7 @@ export function planHostUpdate(planning: Planning, found: UpdateSurvey): HostUpd
   if (packages.length + restart.length === 0 && progress.turn === undefined)
     return { ...idle, state: caveats.length === 0 ? 'up-to-date' : 'waiting' }
 
-  const groups = listRenderedAvailabilityGroups(target)
+  const groups = listRenderedGroups(target)
   const impact = createHostDowntimeModel(groups, guestNodes, without)(host)
   const affected = groups.filter(({ id }) => impact.groups.some(({ group }) => group === id))
   const plan = { ...idle, ...impact, ...estimateUpdate(planning, expected, affected) }
@@ -178,17 +178,17 @@ function describeReboot(planning: Planning, survey: UpdateSurvey): readonly stri
   return notes
 }
 
-export function willReboot(request: RollingUpdateRequest, status: UpdateStatus): boolean {
+export function willReboot(request: UpkeepRequest, status: UpdateStatus): boolean {
   return status.restart.length > 0 && findRebootObstacle(request, status) === null
 }
 
 /** Null if the host needs no reboot, or may reboot now. */
-export function describePostponedReboot(request: RollingUpdateRequest, status: UpdateStatus): string | null {
+export function describePostponedReboot(request: UpkeepRequest, status: UpdateStatus): string | null {
   const obstacle = status.restart.length === 0 ? null : findRebootObstacle(request, status)
   return obstacle === null ? null : `reboot postponed: ${obstacle}`
 }
 
-function findRebootObstacle(request: RollingUpdateRequest, status: UpdateStatus): string | null {
+function findRebootObstacle(request: UpkeepRequest, status: UpdateStatus): string | null {
   const { lab, unattended, deployerHosts } = request
   const { host, obstacles, newKernel, trialBootMethod, skewSeconds } = status
   const isGuest = lab.hosts[host]?.kind === 'guest'
@@ -210,7 +210,7 @@ function findRebootObstacle(request: RollingUpdateRequest, status: UpdateStatus)
 }
 
 /** Returns the guests that use a storage of the host, or of a guest on it. */
-function listDependants({ target }: RollingUpdateRequest, host: string): readonly string[] {
+function listDependants({ target }: UpkeepRequest, host: string): readonly string[] {
   const guests = listStorageUsers(target).filter(({ node }) => node === host)
   return findStorageDependants(target, [host, ...guests.map(({ name }) => name)]).map(({ name }) => name)
 }

@@ -9,7 +9,7 @@ import type { CephReading } from '../../proxmox/ceph/read-cluster.ts'
 import type { Session } from '../../hosts/session.ts'
 
 /** What it takes to drain a host and to bring it back, for an update or for maintenance. */
-export interface HostDowntimeRequest extends HostCommands, StopConditions {
+export interface DowntimeRequest extends HostCommands, StopConditions {
   readonly lab: Lab
   readonly target: LabRendering
   /** The command that errors say to run again, such as "maintenance end pve2". The default is "upkeep". */
@@ -30,7 +30,7 @@ export interface HostDowntimeRequest extends HostCommands, StopConditions {
   reportProgress(host: string, detail: string): void
 }
 
-export interface RollingUpdateRequest extends HostDowntimeRequest {
+export interface UpkeepRequest extends DowntimeRequest {
   readonly programs: readonly UpgradableProgram[]
   /** The hosts to update. Empty means all hosts. */
   readonly only: readonly string[]
@@ -56,26 +56,26 @@ export interface CephUpdateAccess {
   readonly hasRestartedDaemons?: true
 }
 
-export function hostRunsProxmox({ lab }: HostDowntimeRequest, host: string): boolean {
+export function hostRunsProxmox({ lab }: DowntimeRequest, host: string): boolean {
   return runsProxmox(lab.hosts[host])
 }
 
-export function isAvailableNode(request: HostDowntimeRequest, node: string): boolean {
+export function isAvailableNode(request: DowntimeRequest, node: string): boolean {
   return hostRunsProxmox(request, node) && !request.without.includes(node)
 }
 
-export function listAvailableNodes(request: HostDowntimeRequest): readonly string[] {
+export function listAvailableNodes(request: DowntimeRequest): readonly string[] {
   return Object.keys(request.lab.hosts).filter((host) => isAvailableNode(request, host))
 }
 
-export function isSelectedForUpdate({ only }: RollingUpdateRequest, host: string): boolean {
+export function isSelectedForUpdate({ only }: UpkeepRequest, host: string): boolean {
   return only.length === 0 || only.includes(host)
 }
 
-export function isCephMember({ ceph }: HostDowntimeRequest, host: string): boolean {
+export function isCephMember({ ceph }: DowntimeRequest, host: string): boolean {
   return ceph?.members.includes(host) === true
 }
 
-export function listReachableCephMembers({ ceph, without }: RollingUpdateRequest): readonly string[] {
+export function listReachableCephMembers({ ceph, without }: UpkeepRequest): readonly string[] {
   return ceph?.members.filter((host) => !without.includes(host)) ?? []
 }

@@ -4,7 +4,7 @@ import { addDurations, typicalTime, variableTime } from '../../rollout/typical-t
 import { estimateMigration } from '../../hosts/operations/durations.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { isStopped, isStuck } from '../../proxmox/guest-power.ts'
-import { findClusterGuestByVmid, listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { findClusterGuest, listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
 import { describeHaError, doesHaKeepStopped, formatHaResourceId, parseHaResourceVmid } from '../../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import { migrationTimeoutSeconds } from '../../proxmox/migrate-guest.ts'
@@ -23,11 +23,11 @@ import { planDependantStart, addDependantsToMigration, migrateDrainedGuest } fro
 import { releaseFromHa } from './drain-node.ts'
 import { waitOrAbort } from './health-gates.ts'
 import { canReturnToNode } from './migration-targets.ts'
-import { isAvailableNode, listAvailableNodes, type HostDowntimeRequest } from './request.ts'
+import { isAvailableNode, listAvailableNodes, type DowntimeRequest } from './request.ts'
 import type { DrainedGuests } from './update-progress-record.ts'
 
 export async function returnGuestsToNode(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   node: string,
   drained: DrainedGuests,
 ): Promise<void> {
@@ -40,7 +40,7 @@ export async function returnGuestsToNode(
 
 /** `all` are the cluster's guests. The HA guests in `returning` are migrated back if HA does not do so itself. */
 export function planGuestReturn(
-  request: HostDowntimeRequest,
+  request: DowntimeRequest,
   node: string,
   drained: DrainedGuests,
   all: GuestList,
@@ -116,7 +116,7 @@ function migrateBack(node: string, { vmid, type, node: from }: PveClusterGuestSu
     duration: estimateMigration(String(vmid), type === 'lxc'),
     async run(request) {
       await waitForKnownGuestStatus(request, from)
-      const guest = await findClusterGuestByVmid(request.commands, node, vmid)
+      const guest = await findClusterGuest(request.commands, node, vmid)
       if (guest?.node !== from || !(await canReturnToNode(request, { guest, to: node }))) return 'nothing-to-do'
       return await migrateDrainedGuest(request, node, guest, node)
     },
@@ -139,7 +139,7 @@ function returnHaGuest(node: string, guest: PveClusterGuestSummary): GuestOperat
         each.vmid === vmid && !doesHaKeepStopped(each) && !isSettled(each)
       const problem = `guests of ${node} are not running again`
       await waitForNoGuest(request, node, problem, migrationTimeoutSeconds, isBusy, describeHaError)
-      const now = await findClusterGuestByVmid(request.commands, node, vmid)
+      const now = await findClusterGuest(request.commands, node, vmid)
       return now?.node === node ? undefined : await migration.run(request, passPointOfNoReturn)
     },
   }
@@ -162,11 +162,7 @@ function leaveHaMaintenance(node: string, unmovable: readonly string[]): GuestOp
   }
 }
 
-async function waitUntilGuestsAreBack(
-  request: HostDowntimeRequest,
-  node: string,
-  drained: DrainedGuests,
-): Promise<void> {
+async function waitUntilGuestsAreBack(request: DowntimeRequest, node: string, drained: DrainedGuests): Promise<void> {
   const { guests, managed, isCleared, leftStopped = [] } = drained
   // Only after a reboot can the update be the reason why QEMU has halted a VM.
   const isExcused = (guest: PveClusterGuestSummary) =>

@@ -13,7 +13,7 @@ import {
   restartCephDaemons,
 } from './ceph-updates.ts'
 import { removeLeftoverNoout, removeNooutAfterFailure, removeNooutFromNode } from './ceph-noout.ts'
-import { isCephMember, isSelectedForUpdate, type RollingUpdateRequest } from './request.ts'
+import { isCephMember, isSelectedForUpdate, type UpkeepRequest } from './request.ts'
 import { listRunningCephDaemons, waitUntilCephCanSpareNode } from './ceph-waits.ts'
 import {
   queryUpdateStatus,
@@ -51,7 +51,7 @@ export interface RollingUpdateOutcome {
 }
 
 /** The request, with what the run knows about each host so far, in update order. */
-interface UpkeepRun extends RollingUpdateRequest {
+interface UpkeepRun extends UpkeepRequest {
   readonly plans: Map<string, HostUpdatePlan>
   readonly surveys: Map<string, UpdateSurvey>
 }
@@ -61,7 +61,7 @@ interface UpkeepRun extends RollingUpdateRequest {
  * one of `hostsBeingUpdated` has shut down, because this run starts and checks them.
  */
 export async function updateWithoutStoppedGuests(
-  request: RollingUpdateRequest,
+  request: UpkeepRequest,
   stopped: ReadonlyMap<string, StoppedGuest>,
   hostsBeingUpdated: readonly string[],
 ): Promise<RollingUpdateOutcome> {
@@ -72,13 +72,13 @@ export async function updateWithoutStoppedGuests(
   }
   const skipped = [...stopped].filter(([, { vmid }]) => !drained.includes(vmid))
   const without = [...request.without, ...skipped.map(([name]) => name)]
-  const outcome = await runRollingHostUpdate({ ...request, without })
+  const outcome = await runUpkeep({ ...request, without })
   if (skipped.length === 0) return outcome
   return { ...outcome, stoppedGuests: Object.fromEntries(skipped.map(([name, { node }]) => [name, { node }])) }
 }
 
 /** Failures on hosts are returned in the outcome, not thrown. Changes nothing without `apply`. */
-export async function runRollingHostUpdate(request: RollingUpdateRequest): Promise<RollingUpdateOutcome> {
+export async function runUpkeep(request: UpkeepRequest): Promise<RollingUpdateOutcome> {
   const { target, without, apply } = request
   const run: UpkeepRun = { ...request, plans: new Map(), surveys: new Map() }
   const hosts = hostsToInspect(target).filter((host) => !without.includes(host))

@@ -14,7 +14,7 @@ import {
 } from './host-status.ts'
 import { checkNicNames } from './nic-names.ts'
 import { updatesMayRenameNics, noAptUpdates, type AptUpdates } from './pending-updates.ts'
-import type { RollingUpdateRequest } from './request.ts'
+import type { UpkeepRequest } from './request.ts'
 
 export interface UpdateSurvey extends UpdateStatus, AptUpdates {
   /** By name, the installed versions of programs that are not installed from a package. */
@@ -33,7 +33,7 @@ const maxConcurrentHosts = 4
  * Otherwise a new one starts, and with `apply` all hosts download their packages.
  */
 export async function surveyUpdates(
-  request: RollingUpdateRequest,
+  request: UpkeepRequest,
   hosts: readonly string[],
 ): Promise<readonly UpdateSurvey[]> {
   const limit = pLimit(maxConcurrentHosts)
@@ -61,11 +61,7 @@ export async function surveyUpdates(
 
 type Download = AptUpdates & Pick<UpdateStatus, 'progress'>
 
-async function downloadUpdates(
-  request: RollingUpdateRequest,
-  status: UpdateStatus,
-  startedAt: number,
-): Promise<Download> {
+async function downloadUpdates(request: UpkeepRequest, status: UpdateStatus, startedAt: number): Promise<Download> {
   const { host, progress: earlier } = status
   // Forget the previous download first, so that a partial new download is not mistaken for the complete old one.
   if (earlier.kept !== undefined) await saveProgress(request, host, { ...earlier, kept: undefined })
@@ -84,10 +80,7 @@ export function lacksImportantUpdates({ caveats }: UpdateStatus, held: AptUpdate
   return caveats.length > 0 || held.some(({ security }) => security)
 }
 
-export async function queryProgramVersions(
-  request: RollingUpdateRequest,
-  host: string,
-): Promise<UpdateSurvey['versions']> {
+export async function queryProgramVersions(request: UpkeepRequest, host: string): Promise<UpdateSurvey['versions']> {
   const programs = request.programs.filter(({ hosts }) => hosts.includes(host))
   const versions = await mapConcurrently(programs, async ({ name, ask }) => {
     const output = await queryOrFail(request.commands, host, ask, `querying the version of ${name}`)

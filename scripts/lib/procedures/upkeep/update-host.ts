@@ -50,14 +50,14 @@ import {
   findPackageUpgradeRisks,
   packagesToUpgradeFirst,
 } from './pending-updates.ts'
-import { hostRunsProxmox, type RollingUpdateRequest } from './request.ts'
+import { hostRunsProxmox, type UpkeepRequest } from './request.ts'
 import { lacksImportantUpdates, queryProgramVersions } from './survey-updates.ts'
 import { isInMaintenanceWindow } from './maintenance-window.ts'
 import { willReboot } from './plan-updates.ts'
 
 /** The update of one host. `turn` gains the guests that a reboot stops. */
 interface HostUpdate {
-  readonly request: RollingUpdateRequest
+  readonly request: UpkeepRequest
   readonly host: string
   turn: UnfinishedUpdate
 }
@@ -69,7 +69,7 @@ const maxDrainAttempts = 3
  * update's progress.
  */
 export async function beginHostUpdate(
-  request: RollingUpdateRequest,
+  request: UpkeepRequest,
   host: string,
   cephDaemons: readonly string[] = [],
   reboots = true,
@@ -96,7 +96,7 @@ export async function beginHostUpdate(
 }
 
 /** Adds the guests that were started on the node, or migrated to it, since the run that began its update. */
-export async function recordNewGuests(request: RollingUpdateRequest, host: string): Promise<void> {
+export async function recordNewGuests(request: UpkeepRequest, host: string): Promise<void> {
   if (!hostRunsProxmox(request, host)) return
   const { progress, boot } = await queryUpdateStatus(request, host)
   if (progress.turn === undefined || hasRebootedForUpdate(progress.turn, boot)) return
@@ -112,7 +112,7 @@ function hasRebootedForUpdate(turn: UnfinishedUpdate, boot: string): boolean {
  * Returns the host's status after the update. Throws a FailureError if the host is not healthy; the update then stays
  * marked as unfinished.
  */
-export async function completeHostUpdate(request: RollingUpdateRequest, host: string): Promise<UpdateStatus> {
+export async function completeHostUpdate(request: UpkeepRequest, host: string): Promise<UpdateStatus> {
   const { progress, boot } = await queryUpdateStatus(request, host)
   if (progress.turn === undefined)
     throw upkeepError('upkeep-state-lost', `/var/lib/quorate/upkeep/note is missing on ${host}`)
@@ -260,7 +260,7 @@ async function requireHealthyAfterChange({ request, host, turn }: HostUpdate, wh
   })
 }
 
-async function recordUpdateResult(request: RollingUpdateRequest, host: string): Promise<UpdateStatus> {
+async function recordUpdateResult(request: UpkeepRequest, host: string): Promise<UpdateStatus> {
   const status = await queryStatusWithUnitObstacles(request, host)
   const { turn, kept, ...rest } = status.progress
   const at = request.clock.now()

@@ -2,7 +2,7 @@
  * The update state that a host stores in /var/lib/quorate/upkeep/note. It has everything that another run needs to
  * resume.
  */
-import { createMalformedHostReplyError } from '../../hosts/call-errors.ts'
+import { malformedReplyError } from '../../hosts/call-errors.ts'
 import type { Dependant } from '../../proxmox/guests/dependants.ts'
 import type { HeldPackageUpdate } from './pending-updates.ts'
 
@@ -78,6 +78,6 @@ export function parseUpdateProgress(host: string, text: string): UpdateProgress 
     return note
   } catch (error) {
     const next = `check that ${host} is not in maintenance mode and that its guests are running, then remove the file`
-    throw createMalformedHostReplyError(host, '/var/lib/quorate/upkeep/note is damaged', error, next)
+    throw malformedReplyError(host, '/var/lib/quorate/upkeep/note is damaged', error, next)
   }
 }

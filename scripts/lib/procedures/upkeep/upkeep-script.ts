@@ -5,4 +5,4 @@ import kernelTrialBoot from './kernel-trial-boot.sh'
 import upkeep from './upkeep.sh'
 
 /** The shell script for updates and reboots. upkeep.sh comes last, because it runs the requested action. */
-export const updateAndRebootShellScript = `${kernelTrialBoot.text}${cephDaemons.text}storage_health=${quoteShellWord(storageHealth.text)}\n${upkeep.text}`
+export const upkeepScript = `${kernelTrialBoot.text}${cephDaemons.text}storage_health=${quoteShellWord(storageHealth.text)}\n${upkeep.text}`

@@ -1,6 +1,6 @@
 /** Asks Ceph whether it can spare a set of nodes. */
 import type { Session } from '../../hosts/session.ts'
-import { describeCephCommandFailure, runCeph, type CephReading } from './read-cluster.ts'
+import { describeCephFailure, runCeph, type CephReading } from './read-cluster.ts'
 import {
   listCephMemberNodes,
   selectCephDaemonsOnNodes,
@@ -32,7 +32,7 @@ export interface CephAcceptance {
  * Returns why the nodes must not stop together, or an empty list if they may. The reading must be fresh. If Ceph does
  * not answer, that is an obstacle for any node, so the caller should pass only nodes that may be members.
  */
-export async function findObstaclesToStoppingCephNodes(
+export async function findCephObstacles(
   session: Session,
   reading: CephReading,
   nodes: readonly string[],
@@ -88,7 +88,7 @@ async function askOkToStop(
   // Only the answer for OSDs has a document. The others are a sentence on stderr.
   if (result.exit === 0 && (type !== 'osd' || /^\s*\{.*"ok_to_stop":\s*true\b/s.test(result.stdout))) return []
   const names = daemons.map(({ id }) => `${type}.${id}`).join(', ')
-  return [{ why: `Ceph cannot spare ${names}: ${describeCephCommandFailure(result)}`, outage }]
+  return [{ why: `Ceph cannot spare ${names}: ${describeCephFailure(result)}`, outage }]
 }
 
 function managerObstacles({ managers }: CephReport, nodes: readonly string[]): readonly CephObstacle[] {

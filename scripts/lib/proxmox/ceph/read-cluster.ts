@@ -56,7 +56,7 @@ export async function readCephCluster(
 }
 
 function noAnswer(result: CephCommandResult): CephReading {
-  return { kind: 'no-answer', why: `Ceph does not answer: ${describeCephCommandFailure(result)}` }
+  return { kind: 'no-answer', why: `Ceph does not answer: ${describeCephFailure(result)}` }
 }
 
 /** The hosts on which `ceph` is worth running, those with daemons first. Empty in a lab without Ceph. */
@@ -115,7 +115,7 @@ export async function runCephOnAnyHost(
   return results.find(({ exit }) => exit === 0) ?? result
 }
 
-export function describeCephCommandFailure(result: CephCommandResult): string {
+export function describeCephFailure(result: CephCommandResult): string {
   const subject = `"${result.command}" on ${result.host}`
   if (hasTimedOut(result)) return `${subject} ${describeTimeout(result)}`
   if (result.exit === 0) return `${subject} printed unexpected output`

@@ -5,16 +5,16 @@ import type { DeployEventListener } from '../../hosts/event.ts'
 import type { Session } from '../../hosts/session.ts'
 import { pollUntil } from '../../hosts/poll-until.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import { runBatchedHostCommands } from '../../hosts/probe.ts'
+import { runBatchedCommands } from '../../hosts/probe.ts'
 import {
   adviseOnCephObstacles,
-  findObstaclesToStoppingCephNodes,
+  findCephObstacles,
   formatCephCheck,
   listBlockingCephChecks,
   type CephAcceptance,
   type CephObstacle,
 } from './may-stop.ts'
-import { listHostsWithCeph, readCephCluster, describeCephCommandFailure, runCeph } from './read-cluster.ts'
+import { listHostsWithCeph, readCephCluster, describeCephFailure, runCeph } from './read-cluster.ts'
 import {
   listCephMemberNodes,
   type CephCandidate,
@@ -57,8 +57,7 @@ export function createCephStepGuard(
   const read = () => readCephCluster(session, nodes, untouched)
   const readObstacles = async () => {
     const reading = await read()
-    const obstacles =
-      waitSeconds === null ? [] : await findObstaclesToStoppingCephNodes(session, reading, touched, context)
+    const obstacles = waitSeconds === null ? [] : await findCephObstacles(session, reading, touched, context)
     return { reading, obstacles }
   }
   const listFaultsSince = async (snapshot: CephSnapshot): Promise<readonly string[]> => {
@@ -150,7 +149,7 @@ async function takeSnapshot(
     ...peers.filter((host) => !lost.includes(host)).map((host) => connectFrom(session, host, listTargets(host))),
     ...touched.map(async (node): Promise<Connection[]> => {
       const result = await runCeph(session, node, ['quorum_status'])
-      return [[`${node} client`, result.exit === 0 ? null : describeCephCommandFailure(result)]]
+      return [[`${node} client`, result.exit === 0 ? null : describeCephFailure(result)]]
     }),
   ])
   return { report, connections: new Map(results.flat()) }
@@ -183,7 +182,7 @@ async function connectFrom(session: Session, source: string, listeners: CephList
   if (listeners.length === 0) return []
   const target = ({ ip, port }: CephEndpoint) => `${ip}/${port}`
   const command = ['python3', '-I', '-c', connectProgram, ...new Set(listeners.map(target))]
-  const results = await runBatchedHostCommands(source, session, [command]).catch(nullForFailure)
+  const results = await runBatchedCommands(source, session, [command]).catch(nullForFailure)
   const open = new Set(results?.[0]?.stdout.split(/\s+/))
   return listeners.map((listener) => {
     const fault = `${source} cannot connect to ${listener.daemon} (${listener.ip} port ${listener.port})`

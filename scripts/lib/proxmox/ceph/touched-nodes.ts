@@ -1,8 +1,8 @@
 /** Finds the Ceph members whose network or firewall a step changes, whatever the lab says about Ceph. Pure. */
 import type { Renderer } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import type { StepChangesOnHost } from '../../rollout/rollout.ts'
-import type { MergedRolloutStep } from '../../rollout/steps/merge-steps.ts'
+import type { HostWrite } from '../../rollout/rollout.ts'
+import type { MergedStep } from '../../rollout/steps/merge-steps.ts'
 import { isIpAddressOrCidr, subnetsOverlap } from '../../../../renderers/shared/network/subnet.ts'
 import { unique, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 import { listHostsWithCeph, listHostsWithCephDaemons, type CephReading } from './read-cluster.ts'
@@ -44,7 +44,7 @@ function findLabNetworks({ traffic }: LabRendering, addresses: readonly string[]
 }
 
 export function findCephNodesTouchedByStep(
-  step: Pick<MergedRolloutStep, 'interrupts' | 'writes' | 'parts'>,
+  step: Pick<MergedStep, 'interrupts' | 'writes' | 'parts'>,
   { members, networks }: CephFootprint,
   { target, renderers }: { readonly target: LabRendering; readonly renderers: readonly Renderer[] },
 ): readonly string[] {
@@ -74,7 +74,7 @@ const networkPrograms = /(^|\/)(ifreload|ifup|ifdown|nft|ip6?tables-restore|ufw|
 const cephUnits = /^ceph(-(mon|osd|mgr|mds)\b|\.target$)/
 
 /** Custom services need not declare what they interrupt, and Ceph may use NICs that the lab does not describe. */
-function reloadsNetworking({ acts }: StepChangesOnHost): boolean {
+function reloadsNetworking({ acts }: HostWrite): boolean {
   return acts.some((action) =>
     'run' in action
       ? networkPrograms.test(action.run[0] ?? '')

@@ -28,7 +28,7 @@ import { afterAttempts, pollUntil } from '../../hosts/poll-until.ts'
 import { runReadOnlyHostCommand } from '../../hosts/client/commands.ts'
 import { describeTimeout } from '../../hosts/probe-failure.ts'
 import type { ClusterMembershipPlan } from './plan-membership.ts'
-import { saveSettingsBeforeClusterJoin } from './join-settings.ts'
+import { saveJoinSettings } from './join-settings.ts'
 import { findReadOnlyPmxcfsNodes, waitForStableQuorum } from './quorum.ts'
 
 type Member = ProxmoxClusterMember
@@ -63,7 +63,7 @@ export async function formProxmoxCluster(
   const otherNodeCount = Math.max(0, cluster.nodes.length - joiningNodes.length - members.length)
   for (const node of joiningNodes) {
     say(`${node.host} is joining ${members.join(', ')} in the cluster "${cluster.name}"`)
-    if (joinPlan !== undefined) await saveSettingsBeforeClusterJoin(session, node.host, joinPlan)
+    if (joinPlan !== undefined) await saveJoinSettings(session, node.host, joinPlan)
     await joinProxmoxCluster(tools, node, peer, members)
     members.push(node.host)
     await requireStableQuorum(tools, members, otherNodeCount)
@@ -81,7 +81,7 @@ async function createCluster(tools: HostJobContext, name: string, founder: Membe
   const { session, clock, keepLease } = tools
   const { host } = founder
   await startPvecmCreateOrJoin(session, host, ['pvecm', 'create', name, ...pvecmNodeArgs(founder, 'create')])
-  const { status, output } = await waitForPvecmCreateOrJoin(session, clock, host, keepLease)
+  const { status, output } = await waitForPvecm(session, clock, host, keepLease)
   // Check the result, because pvecm exits with 0 even if its task failed.
   if ((await inspectHost(host, session)).pve?.cluster == null)
     throw failed('cluster-create-failed', host, {
@@ -115,7 +115,7 @@ async function requireStableQuorum(tools: HostJobContext, members: readonly stri
 }
 
 /** Returns the state `running` if the job has not ended after five minutes, times the timeout factor. */
-export async function waitForPvecmCreateOrJoin(
+export async function waitForPvecm(
   session: Session,
   clock: Clock,
   host: string,
@@ -148,7 +148,7 @@ export async function joinProxmoxCluster(
   await setUpRootLogin(tools, node.host, peer.host, address)
   const argv = ['pvecm', 'add', address, '--use_ssh', '1', ...pvecmNodeArgs(node, 'add')]
   await startPvecmCreateOrJoin(session, node.host, argv)
-  const { status, output } = await waitForPvecmCreateOrJoin(session, clock, node.host, keepLease)
+  const { status, output } = await waitForPvecm(session, clock, node.host, keepLease)
   if (status === 'running')
     throw failed('cluster-join-timeout', node.host, {
       what: `${node.host} has not finished joining the cluster of ${peer.host} in time`,
@@ -301,7 +301,7 @@ export async function recoverInterruptedClusterJoins(tools: Reporting, facts: re
 /** Returns what was done. */
 async function recoverNode(tools: HostJobContext, host: string, facts: readonly HostFacts[]): Promise<string | null> {
   const { session, clock, keepLease } = tools
-  const { status, output } = await waitForPvecmCreateOrJoin(session, clock, host, keepLease)
+  const { status, output } = await waitForPvecm(session, clock, host, keepLease)
   if (status === 'running')
     throw failed('host-busy', host, {
       what: `${host} is still creating or joining a cluster for an earlier run`,

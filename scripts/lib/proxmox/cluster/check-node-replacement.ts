@@ -3,7 +3,7 @@ import { refused } from '../../failure.ts'
 import type { LabFacts, PveNodeClusterFacts } from '../../hosts/state/facts.ts'
 import { inflect, formatNamesWithHasOrHave } from '../../../../renderers/shared/words.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
-import { runBatchedHostCommands } from '../../hosts/probe.ts'
+import { runBatchedCommands } from '../../hosts/probe.ts'
 import type { CommandResult } from '../../hosts/probe-failure.ts'
 import type { Session } from '../../hosts/session.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
@@ -116,7 +116,7 @@ export async function refuseIfReplacedNodeStillRuns(
   const addresses = oldAddresses.filter((address) => !newServerAddresses.includes(address))
   const attempts = onlineNodes.map(async (peer) => {
     const logins = addresses.map((address) => nodeSshLoginCommand(node, address, timeoutFactor(session, peer)))
-    const results = await runBatchedHostCommands(peer, session, logins)
+    const results = await runBatchedCommands(peer, session, logins)
     return addresses.flatMap((address, index) => (hasReachedServer(results[index]) ? [{ peer, address }] : []))
   })
   const [first] = (await Promise.all(attempts)).flat()

@@ -5,7 +5,7 @@
 import {
   parsePveSectionsById,
   splitPveListValue,
-  type PveConfigFileSection,
+  type PveSection,
 } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import {
   parsePveStorageCfg,
@@ -35,9 +35,9 @@ export interface PveNodeSettings {
   readonly files: readonly string[]
 }
 
-export interface SettingsKeptOnClusterJoin {
+export interface JoinSettings {
   /** By node, the storages that it adds to the cluster after joining, with their new storage.cfg sections. */
-  readonly addedStorages: ReadonlyMap<string, readonly Pick<PveConfigFileSection, 'id' | 'text'>[]>
+  readonly addedStorages: ReadonlyMap<string, readonly Pick<PveSection, 'id' | 'text'>[]>
   readonly objections: readonly PveConfigProblem[]
 }
 
@@ -63,12 +63,9 @@ function parseKeyBlob(line: string): string {
 }
 
 /** `cluster` has the cluster's settings, including the changes that the lab is about to write. Pure. */
-export function planSettingsKeptOnClusterJoin(
-  cluster: PveNodeSettings,
-  joining: readonly PveNodeSettings[],
-): SettingsKeptOnClusterJoin {
+export function planJoinSettings(cluster: PveNodeSettings, joining: readonly PveNodeSettings[]): JoinSettings {
   const clusterStorages = new Map(parsePveStorageCfg(cluster.config['storage.cfg']))
-  const addedStorages = new Map<string, readonly Pick<PveConfigFileSection, 'id' | 'text'>[]>()
+  const addedStorages = new Map<string, readonly Pick<PveSection, 'id' | 'text'>[]>()
   const objections = joining.flatMap((settings): readonly PveConfigProblem[] => {
     const { node } = settings
     const storages = nodeStorages(settings)
@@ -91,7 +88,7 @@ export function planSettingsKeptOnClusterJoin(
   return { addedStorages, objections }
 }
 
-function nodeStorages({ node, config }: PveNodeSettings): readonly PveConfigFileSection[] {
+function nodeStorages({ node, config }: PveNodeSettings): readonly PveSection[] {
   return [...parsePveSectionsById(config['storage.cfg']).values()].filter((storage) => isStorageOnNode(storage, node))
 }
 
@@ -99,18 +96,18 @@ function nodeStorages({ node, config }: PveNodeSettings): readonly PveConfigFile
  * Restricts a storage to the joining nodes that have the same definition under its ID. Servers set up by the same
  * installer have such identical definitions.
  */
-function restrictToNodes(storage: PveConfigFileSection, joining: readonly PveNodeSettings[]): PveConfigFileSection {
+function restrictToNodes(storage: PveSection, joining: readonly PveNodeSettings[]): PveSection {
   const nodes = joining.filter((settings) => nodeStorages(settings).some((other) => isSameStorage(other, storage)))
   const fields = new Map([['nodes', nodes.map(({ node }) => node).join(',')]])
   return parsePveSectionsById(pveSectionConfigFormat.withFields(storage.text, fields)).get(storage.id) ?? storage
 }
 
-function isSameStorage(one: PveConfigFileSection, other: PveConfigFileSection): boolean {
+function isSameStorage(one: PveSection, other: PveSection): boolean {
   const hasSameData = storageDataLocationKey(one) === storageDataLocationKey(other)
   return one.id === other.id && hasSameData && one.get('server') === other.get('server')
 }
 
-function describeLostStorage(storage: PveConfigFileSection, clusterStorages: StorageConfig, node: string): string[] {
+function describeLostStorage(storage: PveSection, clusterStorages: StorageConfig, node: string): string[] {
   const inCluster = clusterStorages.get(storage.id)
   if (inCluster === undefined) return []
   const prefix = `the storage "${storage.id}" (${storageDataLocationKey(storage)}; in the cluster this ID is`
@@ -138,10 +135,6 @@ function describeKey(line: string): string {
 }
 
 /** Makes the node back up its /etc/pve and record the storages that it will add to the cluster once it is a member. */
-export async function saveSettingsBeforeClusterJoin(
-  session: Session,
-  node: string,
-  { addedStorages }: SettingsKeptOnClusterJoin,
-): Promise<void> {
+export async function saveJoinSettings(session: Session, node: string, { addedStorages }: JoinSettings): Promise<void> {
   await saveEtcPveOnJoiningNode(session, node, addedStorages.get(node) ?? [])
 }

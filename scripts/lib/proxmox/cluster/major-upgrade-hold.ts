@@ -1,6 +1,6 @@
 /** Keeps a run from writing HA files during a major upgrade of Proxmox VE, because 8 reads groups and 9 reads rules. Pure. */
-import type { HostConfigBundle, LabRendering, ServicePartManifest } from '../../bundle/rendering.ts'
-import { findBundleFileByPath } from '../../hosts/state/bundle-lookup.ts'
+import type { HostConfigBundle, LabRendering, PartManifest } from '../../bundle/rendering.ts'
+import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
 import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
 import {
@@ -50,7 +50,7 @@ function findHoldReason(target: LabRendering, cluster: readonly HostFacts[], abs
   if (![...bundles, ...cluster.map(({ manifest }) => manifest)].some((bundle) => findHaPart(bundle))) return null
   const old = cluster.filter(({ pveVersion }) => pveVersion === 8).map(({ host }) => host)
   const upgraded = cluster.filter(({ pveVersion }) => pveVersion === 9).map(({ host }) => host)
-  const isInLab = (path: string) => bundles.some((bundle) => findBundleFileByPath(bundle, path) !== null)
+  const isInLab = (path: string) => bundles.some((bundle) => findBundleFile(bundle, path) !== null)
   if (old.length > 0 && upgraded.length > 0)
     return `Proxmox VE is at version 8 on ${old.join(', ')} and at 9 on ${upgraded.join(', ')}; upgrade the remaining nodes (see quorate's docs/major-upgrade.md)`
   if (upgraded.length > 0 && cluster.some(({ hasHaGroups }) => hasHaGroups === true))
@@ -69,12 +69,12 @@ function findHoldReason(target: LabRendering, cluster: readonly HostFacts[], abs
   return `${unknown.join(', ')} may run another version of Proxmox VE; deploy again when all nodes are back`
 }
 
-function findHaPart(bundle: HostConfigBundle | null | undefined): ServicePartManifest | undefined {
+function findHaPart(bundle: HostConfigBundle | null | undefined): PartManifest | undefined {
   return bundle?.parts.find(isHaPart)
 }
 
 function isHaUpToDate(bundle: HostConfigBundle | undefined, { manifest, managed }: HostFacts): boolean {
-  const hashes = (part: ServicePartManifest | undefined) => part?.files.map(({ renderHash }) => renderHash).join()
+  const hashes = (part: PartManifest | undefined) => part?.files.map(({ renderHash }) => renderHash).join()
   const isDeployed = hashes(findHaPart(bundle)) === hashes(findHaPart(manifest))
   return isDeployed && managed.every((file) => !isHaFile(file) || file.intact === 'yes')
 }

@@ -9,7 +9,7 @@ import { refused, type FailureError } from '../../failure.ts'
 import type { PveNodeClusterFacts, LabFacts } from '../../hosts/state/facts.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { sumBy, filterValues, mapValues } from '../../../../renderers/shared/collections.ts'
-import type { SettingsKeptOnClusterJoin } from './join-settings.ts'
+import type { JoinSettings } from './join-settings.ts'
 
 export interface ClusterMembershipPlan {
   /** The service whose files define the cluster's membership. */
@@ -26,7 +26,7 @@ export interface ClusterMembershipPlan {
   /** The members that the lab has removed from the cluster, in the order in which they leave. */
   readonly leavingNodes: readonly string[]
   /** The settings that the joining nodes carry over. Absent until their settings have been read. */
-  readonly joinPlan?: SettingsKeptOnClusterJoin
+  readonly joinPlan?: JoinSettings
 }
 
 /** A cluster member of the lab, with the state that the node reports. */
@@ -267,7 +267,7 @@ function isEqualSet(one: readonly string[], other: readonly string[]): boolean {
 }
 
 /** For a rollout that is planned before the cluster is formed. A joining node gets the cluster's /etc/pve. */
-export function predictHostFactsAfterClusterJoin(facts: LabFacts, plan: ClusterMembershipPlan | null): LabFacts {
+export function predictFactsAfterJoin(facts: LabFacts, plan: ClusterMembershipPlan | null): LabFacts {
   const peer = plan && facts.get(plan.peer.host)
   if (plan === null || peer?.pve == null) return facts
   const cluster = peer.pve.cluster ?? 'to be formed'

@@ -15,7 +15,7 @@ import {
   type QdeviceCertificateRequest,
 } from '../../hosts/client/quorum-device.ts'
 import { HostRefusedCallError } from '../../hosts/call-errors.ts'
-import { runBatchedHostCommands } from '../../hosts/probe.ts'
+import { runBatchedCommands } from '../../hosts/probe.ts'
 import type { Session } from '../../hosts/session.ts'
 import { addTimeoutFactor } from '../../ssh/routes.ts'
 import type { SshHostConnector } from '../../ssh/remote.ts'
@@ -83,7 +83,7 @@ function withCertificates(fact: HostFacts): HostFacts {
 
 /** Returns why quorate cannot run commands as root on the device, or null if it can. Changes nothing. */
 export async function testQuorumDeviceLogin(run: Run, { device }: QuorumDeviceSetup): Promise<string | null> {
-  const result = await tryOnDevice(run, device, (session) => runBatchedHostCommands(device.host, session, [['true']]))
+  const result = await tryOnDevice(run, device, (session) => runBatchedCommands(device.host, session, [['true']]))
   return result instanceof FailureError ? result.failure.what : null
 }
 
@@ -269,6 +269,6 @@ function waitForOutput(run: Run, nodes: readonly string[], argv: string[], patte
 }
 
 async function findMismatches(run: Run, nodes: readonly string[], argv: string[], pattern: RegExp): Promise<string[]> {
-  const results = await mapConcurrently(nodes, (node) => runBatchedHostCommands(node, run.session, [argv]))
+  const results = await mapConcurrently(nodes, (node) => runBatchedCommands(node, run.session, [argv]))
   return nodes.filter((_, index) => !pattern.test(results[index]?.[0]?.stdout ?? ''))
 }

@@ -1,7 +1,7 @@
 /** Whether nodes have quorum and can write to /etc/pve. A node without quorum keeps its files but rejects all writes. */
 import type { Clock } from '../../clock.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
-import { runBatchedHostCommands } from '../../hosts/probe.ts'
+import { runBatchedCommands } from '../../hosts/probe.ts'
 import type { Session } from '../../hosts/session.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { pollUntil } from '../../hosts/poll-until.ts'
@@ -62,7 +62,7 @@ interface QuorumStatus {
 /** Parses the output of "corosync-quorumtool -s" (version 3.1). */
 async function queryQuorumStatus(session: Session, host: string): Promise<QuorumStatus> {
   const [[result], { paths }] = await Promise.all([
-    runBatchedHostCommands(host, session, [['corosync-quorumtool', '-s']]),
+    runBatchedCommands(host, session, [['corosync-quorumtool', '-s']]),
     inspectFilesOnHost(host, session, corosyncConfPaths),
   ])
   const text = result?.stdout ?? ''

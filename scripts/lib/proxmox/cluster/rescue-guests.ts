@@ -23,10 +23,10 @@ export interface GuestOnDeadNode {
   readonly kind: 'lxc' | 'qemu-server'
   /** Empty if the configuration has no name. */
   readonly name: string
-  readonly recoverability: DeadNodeGuestRecoverability
+  readonly recoverability: Recoverability
 }
 
-export type DeadNodeGuestRecoverability =
+export type Recoverability =
   /** The guest's disks were lost with the node. `storage` is the storage of the first local disk. */
   | { readonly kind: 'lost'; readonly storage: string | null }
   /** Another node has a replica of the guest's disks. */
@@ -36,7 +36,7 @@ export type DeadNodeGuestRecoverability =
   /** HA manages the guest, so its configuration file must stay where it is. */
   | { readonly kind: 'managed' }
 
-export interface StrandedGuestConfigMove extends GuestOnDeadNode {
+export interface StrandedGuest extends GuestOnDeadNode {
   /** The current path of the guest's configuration file, relative to /etc/pve. */
   readonly from: string
   /** The path that the file must be moved to. Equal to `from` if the file stays. */
@@ -52,13 +52,13 @@ export interface GuestBackupLocation {
   readonly node: string | null
 }
 
-export interface DeadNodeGuestRescuePlan {
-  readonly guests: readonly StrandedGuestConfigMove[]
+export interface RescuePlan {
+  readonly guests: readonly StrandedGuest[]
   /** The nodes and storages whose backups could not be listed, each with the reason. */
   readonly queryErrors: readonly string[]
 }
 
-type GuestConfigMove = Omit<StrandedGuestConfigMove, 'backup'>
+type GuestConfigMove = Omit<StrandedGuest, 'backup'>
 type ListedGuest = Pick<GuestOnDeadNode, 'id' | 'kind'> & { readonly node: string }
 
 /** The contents of storage.cfg, replication.cfg and ha/resources.cfg, one character per byte. Empty for a missing file. */
@@ -68,12 +68,12 @@ type PveClusterConfigTexts = Readonly<Record<'storages' | 'jobs' | 'resources', 
  * Finds the dead node's guests by querying the online nodes. Includes guests whose configuration an earlier run
  * archived, until those guests exist again.
  */
-export async function planDeadNodeGuestRescue(
+export async function planGuestRescue(
   session: Session,
   { node, onlineNodes, state }: ReplacedNodeMembership,
   archivedPaths: readonly string[],
   lab: GuestNameHistory & { readonly target: LabRendering },
-): Promise<DeadNodeGuestRescuePlan> {
+): Promise<RescuePlan> {
   const peer = onlineNodes[0] ?? ''
   const notesFile = `replaced/${node}/guests`
   const sharedFiles = ['.vmlist', notesFile, 'storage.cfg', 'replication.cfg', 'ha/resources.cfg']
@@ -97,7 +97,7 @@ export async function planDeadNodeGuestRescue(
   const configFiles = stranded.map(({ from }) => from)
   const configOf = await readPveFiles(session, peer, configFiles)
   const found = stranded.map(({ from, ...listed }) => {
-    const guest = classifyDeadNodeGuestRecovery(listed, configOf(from), clusterFiles, onlineNodes)
+    const guest = classifyStrandedGuest(listed, configOf(from), clusterFiles, onlineNodes)
     return { ...guest, from, to: targetConfigPath(guest, node, from) }
   })
   const others = recorded.filter(({ id }) => !found.some((guest) => guest.id === id))
@@ -129,7 +129,7 @@ async function readPveFiles(
 export async function rescueGuestsFromDeadNode(
   session: Session,
   { node, onlineNodes }: ReplacedNodeMembership,
-  guests: readonly StrandedGuestConfigMove[],
+  guests: readonly StrandedGuest[],
 ): Promise<void> {
   const moves = guests.filter(({ from, to }) => from !== to)
   const notes: string[] = []
@@ -146,7 +146,7 @@ function parseNotes(text: string, all: readonly ListedGuest[], running: Readonly
     const [id = '', name = '', kind = '', replicaNode = ''] = line.split(' ')
     const guest = all.find((each) => each.id === id)
     if (guest === undefined || running.has(id)) return []
-    const recoverability: DeadNodeGuestRecoverability =
+    const recoverability: Recoverability =
       kind === 'copied' ? { kind, node: replicaNode } : { kind: kind === 'managed' ? kind : 'whole' }
     const from = `nodes/${guest.node}/${guest.kind}/${id}.conf`
     return { id, kind: guest.kind, name: name === '-' ? '' : name, recoverability, from, to: from }
@@ -173,7 +173,7 @@ function parseVmlist(text: string): readonly ListedGuest[] {
 }
 
 /** `text` is the guest's configuration file. */
-export function classifyDeadNodeGuestRecovery(
+export function classifyStrandedGuest(
   guest: Pick<GuestOnDeadNode, 'id' | 'kind'>,
   text: string,
   clusterFiles: PveClusterConfigTexts,
@@ -181,7 +181,7 @@ export function classifyDeadNodeGuestRecovery(
 ): GuestOnDeadNode {
   const { current } = parseGuestConfig(text)
   const name = current.find(({ key }) => key === 'hostname' || key === 'name')?.value ?? ''
-  const classify = (recoverability: DeadNodeGuestRecoverability) => ({ ...guest, name, recoverability })
+  const classify = (recoverability: Recoverability) => ({ ...guest, name, recoverability })
   if (parsePveSectionsById(clusterFiles.resources).has(guest.id)) return classify({ kind: 'managed' })
   const shared = [...parsePveStorageCfg(clusterFiles.storages).values()].filter(isSharedStorageSection)
   const local = listConfiguredVolumes(current).filter(({ key, source, storage, properties }) => {

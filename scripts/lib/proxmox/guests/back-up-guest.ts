@@ -4,7 +4,7 @@ import { runOrFail, requireCommandSuccess, type HostCommandRunner } from '../../
 import { backupJobStorage, coversGuest } from '../cluster/config/backup-coverage.ts'
 import { queryPveBwlimitArgs } from '../limits.ts'
 import { listBackupJobs } from '../jobs.ts'
-import { findClusterGuestByVmid } from '../guests.ts'
+import { findClusterGuest } from '../guests.ts'
 
 /** Uses the storage of the guest's regular backup job, and prunes no backups. `node` is any node of the cluster. */
 export async function backUpGuest(commands: HostCommandRunner, node: string, vmid: number): Promise<void> {
@@ -20,7 +20,7 @@ export async function backUpGuest(commands: HostCommandRunner, node: string, vmi
 
 /** Prefers the lab's own jobs. Throws a FailureError if no job covers the guest. */
 export async function findBackupJob(commands: HostCommandRunner, node: string, vmid: number) {
-  const guest = await findClusterGuestByVmid(commands, node, vmid)
+  const guest = await findClusterGuest(commands, node, vmid)
   const jobs = await listBackupJobs(commands, node)
   const covering = guest === undefined ? [] : jobs.filter((each) => coversGuest(each, guest))
   const job = covering.find(({ id }) => id.startsWith('quorate-')) ?? covering[0]

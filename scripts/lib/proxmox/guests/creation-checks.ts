@@ -19,7 +19,7 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { refused } from '../../failure.ts'
 import { isBackupVolume } from '../backups.ts'
 import { pmxcfsGuestPath, kindOf } from '../guest-kinds.ts'
-import { findClusterGuestByVmid } from '../guests.ts'
+import { findClusterGuest } from '../guests.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 import { formatTruncatedList } from '../../../../renderers/shared/words.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
@@ -150,7 +150,7 @@ async function refuseLargeImage({ commands, host, guest: { node, image } }: NewG
 async function refuseLargeTemplate({ commands, host, guest }: NewGuest): Promise<void> {
   const { node, tool, clone, settings = [] } = guest
   if (clone === undefined || ![...parseGuestLines(settings.join('\n')).keys()].some(isDiskKey)) return
-  const template = await findClusterGuestByVmid(commands, node, clone.source)
+  const template = await findClusterGuest(commands, node, clone.source)
   if (template?.type !== kindOf({ tool }).type) return
   const [config = ''] = (await readPmxcfsFiles(commands, node, [pmxcfsGuestPath(template)])).values()
   const [disk] = findLargerDisks(`${settings.join('\n')}\n`, normalizeGuestConfig(config))

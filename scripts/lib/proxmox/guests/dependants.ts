@@ -6,19 +6,14 @@ import { findStorageDependants, listStorageUsers, type StorageUsers } from '../.
 import { failed, reasonOf } from '../../failure.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
 import { isStopped, isStuck, queryGuestPower, type GuestPower } from '../guest-power.ts'
-import {
-  findClusterGuestByVmid,
-  listClusterGuests,
-  queryNewestGuestTask,
-  type PveClusterGuestSummary,
-} from '../guests.ts'
+import { findClusterGuest, listClusterGuests, queryNewestGuestTask, type PveClusterGuestSummary } from '../guests.ts'
 import { describeHaError, doesHaKeepStopped, doesHaLetRun } from '../ha-states.ts'
 import { listNodeStorages } from '../storages.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { Cluster } from '../cluster.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
 import { runOrFail, queryOrFail, type HostCommandRunner } from '../../hosts/command-runner.ts'
-import { createMalformedHostReplyError } from '../../hosts/call-errors.ts'
+import { malformedReplyError } from '../../hosts/call-errors.ts'
 import type { PveQueryRunner } from '../pvesh.ts'
 
 /** Plain data, which can be stored as JSON. */
@@ -67,7 +62,7 @@ export async function listRunningDependants(
     for (const { name, vmid, uses = {}, node: home, clusterNodes = [node] } of wanted) {
       const isRemote = !clusterNodes.includes(node)
       const guest = isRemote
-        ? await findClusterGuestByVmid(tools.commands, home, vmid)
+        ? await findClusterGuest(tools.commands, home, vmid)
         : guests.find((each) => each.vmid === vmid)
       if (guest === undefined || absentNodes.includes(guest.node)) continue
       const power = await queryGuestPower(tools.commands, guest)
@@ -127,7 +122,7 @@ async function stopDependant(tools: DependantTools, node: string, dependant: Dep
   const { commands } = tools
   const { name, vmid, isHa } = dependant
   const cluster = new Cluster(tools, node)
-  let guest = await findClusterGuestByVmid(commands, node, vmid)
+  let guest = await findClusterGuest(commands, node, vmid)
   if (guest === undefined) return null
   if (isHa) {
     await cluster.setHaState(vmid, 'ignored')
@@ -214,7 +209,7 @@ export async function readStoppedDependants(commands: PveQueryRunner, node: stri
     })
   } catch (error) {
     const next = 'start the guests that should be running, check that HA does not ignore them, and remove the file'
-    throw createMalformedHostReplyError(node, `${recordPath} is damaged`, error, next)
+    throw malformedReplyError(node, `${recordPath} is damaged`, error, next)
   }
 }
 

@@ -5,7 +5,7 @@ import type { LabRendering, SshRoute } from '../../bundle/rendering.ts'
 import { refused, type FailureError } from '../../failure.ts'
 import type { GuestCreationStatus, HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
-import type { HostInspectionResults } from '../../hosts/state/survey.ts'
+import type { LabInspection } from '../../hosts/state/survey.ts'
 import { unique, filterValues, groupByKey } from '../../../../renderers/shared/collections.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { formatGuestLabel, isNamedAs } from '../guest-kinds.ts'
@@ -18,7 +18,7 @@ interface DeclaredGuest {
   readonly fact: GuestCreationStatus | null
 }
 
-export interface GuestExistenceCheckInput {
+export interface ExistenceInput {
   readonly target: LabRendering
   /** The hosts that are excluded from the run. */
   readonly without: readonly string[]
@@ -36,10 +36,7 @@ export interface GuestExistenceCheckInput {
  * - a guest's VMID belongs to another guest
  * - a guest is half created, or its existence is unknown
  */
-export function addUncreatedGuestsToHostSurvey(
-  survey: HostInspectionResults,
-  input: GuestExistenceCheckInput,
-): HostInspectionResults {
+export function addUncreatedGuests(survey: LabInspection, input: ExistenceInput): LabInspection {
   const declared = declaredGuests(survey.facts, input)
   const undetermined = declared.filter(
     ({ host, guest, fact }) => fact === null && survey.facts.has(guest.node) && !survey.facts.has(host),
@@ -77,7 +74,7 @@ export function listExistingGuests(facts: LabFacts, { guests = {} }: LabRenderin
   return Object.keys(filterValues(guests, ({ vmid }) => vmids.has(vmid)))
 }
 
-function declaredGuests(facts: LabFacts, { target, without }: GuestExistenceCheckInput): readonly DeclaredGuest[] {
+function declaredGuests(facts: LabFacts, { target, without }: ExistenceInput): readonly DeclaredGuest[] {
   const reported = groupByKey(listReportedGuests(facts), ({ vmid }) => vmid)
   const included = Object.entries(target.guests ?? {}).filter(([host]) => !without.includes(host))
   return included.map(([host, guest]) => {
@@ -111,7 +108,7 @@ function existenceUnknownError(undetermined: readonly DeclaredGuest[]): FailureE
 }
 
 /** Whether the lab changes the guest's VMID or type. Either change would create a second guest next to the old one. */
-function hasChangedIdentity(declared: DeclaredGuest, facts: LabFacts, input: GuestExistenceCheckInput): boolean {
+function hasChangedIdentity(declared: DeclaredGuest, facts: LabFacts, input: ExistenceInput): boolean {
   const { host, guest, fact } = declared
   if (fact?.tool != null && fact.recordedState !== null && fact.tool !== guest.tool) return true
   const previous = input.previousRoutes[host]?.guest
@@ -138,7 +135,7 @@ function identityChangedError(changed: readonly DeclaredGuest[], previousRoutes:
  * A missing guest is lost if it once existed. Either the cluster or git has a record of it, or the previous lab listed it
  * as a guest that was created by hand, or its file says that it exists.
  */
-function isLost(declared: DeclaredGuest, input: GuestExistenceCheckInput, existedBefore: ReadonlySet<number>): boolean {
+function isLost(declared: DeclaredGuest, input: ExistenceInput, existedBefore: ReadonlySet<number>): boolean {
   const { host, guest, fact } = declared
   if (fact === null || fact.node !== null) return false
   if (guest.existing === true) return true

@@ -5,7 +5,7 @@ import { runChangingHostCommand } from '../../hosts/client/commands.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { doublingPauses, pollUntil } from '../../hosts/poll-until.ts'
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
-import { runBatchedHostCommands } from '../../hosts/probe.ts'
+import { runBatchedCommands } from '../../hosts/probe.ts'
 import type { HostJobContext } from '../../hosts/wait-for-job.ts'
 
 /** Sessions survive the restart. A drop-in is left alone, because it may set the port that quorate connects to. */
@@ -90,13 +90,13 @@ const saveKeysScript =
   'file=${QUORATE_ROOT-}/etc/pve/quorate/guests/$1.keys; shift; mkdir -p "${file%/*}"; printf "%s\\n" "$@" >"$file.new"; mv -f "$file.new" "$file"'
 
 /** Saves the VM's public host keys on its node, because a manually pinned key is tied to the old address. */
-export async function saveVmSshHostKeysOnNode(
+export async function saveVmHostKeys(
   session: Session,
   vm: string,
   { node, vmid }: Pick<GuestCreationPlan, 'node' | 'vmid'>,
 ): Promise<void> {
   const printKeys = ['sh', '-c', 'cat "${QUORATE_ROOT-}"/etc/ssh/ssh_host_*_key.pub']
-  const [read] = await runBatchedHostCommands(vm, session, [printKeys])
+  const [read] = await runBatchedCommands(vm, session, [printKeys])
   const keys = read?.stdout.match(/^(?:ssh|ecdsa)-[\w-]+ [\w+/=]+/gm) ?? []
   if (keys.length === 0) return
   const result = await runChangingHostCommand(session, node, ['sh', '-ec', saveKeysScript, 'sh', String(vmid), ...keys])

@@ -4,7 +4,7 @@
  */
 import pLimit from 'p-limit'
 import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
-import { listRenderedAvailabilityGroups } from '../../bundle/list-groups.ts'
+import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { reasonOf } from '../../failure.ts'
 import { isProbedGuestGroup } from '../../rollout/groups.ts'
@@ -12,12 +12,12 @@ import type { Session } from '../../hosts/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { adviseOnHaltedVm, isStopped, queryGuestPower } from '../guest-power.ts'
 import { describeHaError, formatHaResourceId } from '../ha-states.ts'
-import { findClusterGuestByVmid, type PveClusterGuestSummary } from '../guests.ts'
+import { findClusterGuest, type PveClusterGuestSummary } from '../guests.ts'
 import { kindOf } from '../guest-kinds.ts'
 import { cacheQueries, type PveQueryRunner } from '../pvesh.ts'
 import { findMaintenance, listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
 import { findNodeWithGuestConfig, listGuestVmids } from '../../hosts/state/guest-files.ts'
-import type { HostInspectionResults } from '../../hosts/state/survey.ts'
+import type { LabInspection } from '../../hosts/state/survey.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 import { createQueryRunner } from '../../hosts/command-runner.ts'
@@ -31,7 +31,7 @@ export interface StoppedGuest {
   readonly tool: 'pct' | 'qm'
 }
 
-export interface InspectionWithStoppedGuests extends HostInspectionResults {
+export interface InspectionWithStoppedGuests extends LabInspection {
   /** Sorted by name. These guests are not in `unreachable`. */
   readonly stopped: ReadonlyMap<string, StoppedGuest>
 }
@@ -61,7 +61,7 @@ const maxConcurrentQueries = 4
 export async function findStoppedGuests(
   session: Session,
   target: LabRendering,
-  inspection: HostInspectionResults,
+  inspection: LabInspection,
   uninspected: readonly string[] = [],
 ): Promise<InspectionWithStoppedGuests> {
   const { facts, reachableErrors } = inspection
@@ -100,10 +100,10 @@ export async function findStoppedGuests(
 /** The members of probed groups that were not inspected, because quorate manages no file on them. */
 export function listUninspectedGroupMembers(
   target: LabRendering,
-  { facts }: HostInspectionResults,
+  { facts }: LabInspection,
   without: readonly string[],
 ): readonly string[] {
-  const groups = listRenderedAvailabilityGroups(target).filter(isProbedGuestGroup)
+  const groups = listRenderedGroups(target).filter(isProbedGuestGroup)
   const hosts = groups.flatMap(({ members }) => members.map(({ host }) => host))
   return hosts.filter((host) => !facts.has(host) && !without.includes(host))
 }
@@ -123,7 +123,7 @@ async function examineGuest(lab: InspectedLab, name: string, vmid: number, node:
   const { commands, facts } = lab
   let queried = node
   try {
-    const guest = await findClusterGuestByVmid(commands, node, vmid)
+    const guest = await findClusterGuest(commands, node, vmid)
     if (guest === undefined) return null
     const { tool } = kindOf(guest)
     if (!facts.has(guest.node))

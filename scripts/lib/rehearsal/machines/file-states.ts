@@ -2,9 +2,9 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { listRenderedFileChanges } from '../../bundle/compare.ts'
-import { fillSecretAndSerialPlaceholders, type SecretValueProvider } from '../../bundle/fill-placeholders.ts'
+import { fillPlaceholders, type SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import { isEquivalentConfig } from '../../bundle/equivalent-config.ts'
-import type { ManagedFileMetadata, LabRendering } from '../../bundle/rendering.ts'
+import type { FileManifest, LabRendering } from '../../bundle/rendering.ts'
 import type { RehearsalEnvironment } from '../twin.ts'
 import type { FileContent } from '../../../../renderers/renderer.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
@@ -19,7 +19,7 @@ type Revisions = Readonly<Record<'before' | 'after', RenderedLabWithSecrets>>
 /** A file as one revision has it. */
 interface ExpectedFile {
   readonly text: FileContent
-  readonly syntax: ManagedFileMetadata['syntax']
+  readonly syntax: FileManifest['syntax']
   readonly secrets: SecretValueProvider
 }
 
@@ -91,8 +91,8 @@ function expectedPattern({ text, secrets }: ExpectedFile): RegExp {
     if ('serial' in piece) return String.raw`\d+`
     if (piece.madeOn !== undefined) return piece.kind === 'x25519-key-pair' ? '[A-Za-z0-9+/]{43}=' : anyRsaKeyPattern
     const next = text[index + 1]
-    if (typeof next !== 'string') return quote(fillSecretAndSerialPlaceholders([piece], secrets, {}))
-    return quote(fillSecretAndSerialPlaceholders([piece, next], secrets, {}).slice(0, -next.length))
+    if (typeof next !== 'string') return quote(fillPlaceholders([piece], secrets, {}))
+    return quote(fillPlaceholders([piece, next], secrets, {}).slice(0, -next.length))
   })
   return new RegExp(`^${pieces.join('')}$`)
 }
@@ -102,5 +102,5 @@ function isEquivalent(file: ExpectedFile | undefined, content: string | null): b
   if (file?.syntax === undefined || content === null) return false
   const { text, syntax, secrets } = file
   if (text.some((piece) => typeof piece !== 'string' && ('serial' in piece || piece.madeOn !== undefined))) return false
-  return isEquivalentConfig(syntax, fillSecretAndSerialPlaceholders(text, secrets, {}), content)
+  return isEquivalentConfig(syntax, fillPlaceholders(text, secrets, {}), content)
 }

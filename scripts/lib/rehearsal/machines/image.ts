@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { compareStringsByCodeUnit, unique } from '../../../../renderers/shared/collections.ts'
+import { compareStrings, unique } from '../../../../renderers/shared/collections.ts'
 import { canonicalJson, sha256 } from '../../bundle/canonical.ts'
 import { runProcessOrThrow } from '../run-process.ts'
 import { defaultDebianRelease, type DebianRelease } from '../../../../renderers/shared/model/lab.ts'
@@ -15,12 +15,12 @@ import { failed } from '../../failure.ts'
 import { isProxmoxNodeBundle } from '../../simulator/bundles.ts'
 
 /** The root file system that a machine boots from. */
-export interface RehearsalRootfsImage {
+export interface RootfsImage {
   readonly folder: string
   readonly packages: readonly string[]
 }
 
-export interface RehearsalImageCache {
+export interface ImageCache {
   /** The cache folder, which is created if missing. */
   readonly folder: string
   /** Called before an image is built, which takes a minute or more. */
@@ -43,16 +43,16 @@ const pmxcfsDoublePackages = ['python3-fusepy']
  * Returns an image for each host of the given revisions. If a host is in several revisions, the last one applies. Hosts
  * of the same kind and Debian release share an image. Throws a FailureError if an image cannot be built.
  */
-export async function ensureRootfsImageForEachHost(
+export async function ensureHostImages(
   renderings: readonly Pick<LabRendering, 'hosts'>[],
-  cache: RehearsalImageCache,
-): Promise<Readonly<Record<string, RehearsalRootfsImage>>> {
+  cache: ImageCache,
+): Promise<Readonly<Record<string, RootfsImage>>> {
   const bundles = renderings.flatMap(({ hosts }) => Object.values(hosts))
   const latest = new Map(bundles.map((bundle) => [bundle.host, bundle]))
-  const shared = new Map<string, Promise<RehearsalRootfsImage>>()
-  const build = async ({ kind, debian }: HostConfigBundle): Promise<RehearsalRootfsImage> => {
+  const shared = new Map<string, Promise<RootfsImage>>()
+  const build = async ({ kind, debian }: HostConfigBundle): Promise<RootfsImage> => {
     const packages = rehearsalImageAptPackages(bundles.filter((bundle) => bundle.kind === kind))
-    return { packages, folder: await ensureRootfsImageWithPackages({ packages, debian }, cache) }
+    return { packages, folder: await ensureRootfsImage({ packages, debian }, cache) }
   }
   const all = [...latest].map(async ([host, bundle]) => {
     const key = `${bundle.kind} ${bundle.debian ?? ''}`
@@ -83,11 +83,11 @@ export function requiredServicePackages(bundles: readonly HostConfigBundle[]): r
  * Returns the folder of an image with these packages, building it from this machine's apt sources if needed. Throws a
  * FailureError if the build fails.
  */
-export async function ensureRootfsImageWithPackages(
+export async function ensureRootfsImage(
   { packages, debian }: { readonly packages: readonly string[]; readonly debian: HostConfigBundle['debian'] },
-  { folder, onBuild }: RehearsalImageCache,
+  { folder, onBuild }: ImageCache,
 ): Promise<string> {
-  const { suite, sources } = await resolveRehearsalImageAptSources(debian)
+  const { suite, sources } = await resolveImageSources(debian)
   const inputs = { recipe: recipeVersion, suite, architecture: process.arch, packages }
   const name = sha256(canonicalJson(inputs)).slice(0, 16)
   const image = join(folder, name)
@@ -140,11 +140,11 @@ async function removeUnusedImages(folder: string): Promise<void> {
 export async function buildLxcTemplateArchive(
   packages: readonly string[],
   debian: DebianRelease | undefined,
-  images: RehearsalImageCache,
+  images: ImageCache,
 ): Promise<string> {
   // pct writes /etc/network/interfaces, which needs ifupdown2. Proxmox VE's own Debian template has it too.
   const all = unique([...packages, 'ifupdown2']).toSorted()
-  const image = await ensureRootfsImageWithPackages({ packages: all, debian }, images)
+  const image = await ensureRootfsImage({ packages: all, debian }, images)
   const archive = `${image}.tar.gz`
   const isCached = await utimes(archive, new Date(), new Date()).then(
     () => true,
@@ -173,10 +173,7 @@ const keyring = 'usr/share/keyrings/debian-archive-keyring.gpg'
  * `debian` is the release set in the lab. If it is undefined, an Ubuntu machine uses its own packages. `root` is this
  * machine's root directory. Throws a FailureError if Debian's archive keyring is needed but missing.
  */
-export async function resolveRehearsalImageAptSources(
-  debian: DebianRelease | undefined,
-  root = '/',
-): Promise<ImageSources> {
+export async function resolveImageSources(debian: DebianRelease | undefined, root = '/'): Promise<ImageSources> {
   const release = await readFile(join(root, 'etc/os-release'), 'utf8')
   const isDebian = /^ID=debian$/m.test(release)
   const localSuite = /^VERSION_CODENAME=(\S+)$/m.exec(release)?.[1] ?? 'stable'
@@ -260,7 +257,7 @@ function splitWords(text: string): readonly string[] {
 async function readSourceFiles(root: string): Promise<ReadonlyMap<string, string>> {
   const folder = join(root, 'etc/apt/sources.list.d')
   const names = await readdir(folder).catch(() => [])
-  const paths = names.toSorted(compareStringsByCodeUnit).map((name) => join(folder, name))
+  const paths = names.toSorted(compareStrings).map((name) => join(folder, name))
   const files = new Map<string, string>()
   for (const path of [join(root, 'etc/apt/sources.list'), ...paths]) {
     if (!/\.(list|sources)$/.test(path)) continue

@@ -7,7 +7,7 @@ import type { RehearsalMachine } from './machine.ts'
 
 /** Waits for systemd to finish booting, because sshd starts long before the Proxmox VE daemons. */
 export async function waitForMachineBoot(machine: RehearsalMachine, ms: number): Promise<void> {
-  await pollRehearsalConditionOrThrow(`${machine.name} to finish booting`, ms, async () => {
+  await waitInRehearsal(`${machine.name} to finish booting`, ms, async () => {
     const { stdout } = await machine.exec(['timeout', '5', 'systemctl', 'is-system-running', '--wait'])
     return /^(running|degraded)/.test(stdout)
   })
@@ -15,7 +15,7 @@ export async function waitForMachineBoot(machine: RehearsalMachine, ms: number):
 
 export async function waitForSshBanner(name: string, route: SshRoute | undefined, ms: number): Promise<void> {
   const { addresses = [], port = 22 } = route ?? {}
-  await pollRehearsalConditionOrThrow(`sshd on ${name}`, ms, async () => {
+  await waitInRehearsal(`sshd on ${name}`, ms, async () => {
     const answers = await Promise.all(addresses.map((host) => probeTcpPort({ host, port, timeout: 1000 }, 'data')))
     return answers.includes(true)
   })
@@ -35,11 +35,7 @@ export function probeTcpPort(options: TcpNetConnectOpts, event: 'connect' | 'dat
   })
 }
 
-export async function pollRehearsalConditionOrThrow(
-  what: string,
-  ms: number,
-  check: () => Promise<boolean>,
-): Promise<void> {
+export async function waitInRehearsal(what: string, ms: number, check: () => Promise<boolean>): Promise<void> {
   const deadline = performance.now() + ms
   while (!(await check())) {
     if (performance.now() > deadline) {

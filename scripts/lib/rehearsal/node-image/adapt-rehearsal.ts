@@ -1,12 +1,12 @@
 /** Adapts a rehearsal so that its Proxmox VE nodes boot from a node image instead of using test doubles. */
-import type { HostConfigBundle, LabRendering, ManagedFileMetadata } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, LabRendering, FileManifest } from '../../bundle/rendering.ts'
 import { failed } from '../../failure.ts'
 import {
-  ensureRootfsImageForEachHost,
+  ensureHostImages,
   rehearsalImageAptPackages,
   requiredServicePackages,
   buildLxcTemplateArchive,
-  type RehearsalImageCache,
+  type ImageCache,
 } from '../machines/image.ts'
 import type { RehearsalRequest } from '../request.ts'
 import { unique, filterValues, omitUndefined } from '../../../../renderers/shared/collections.ts'
@@ -15,7 +15,7 @@ import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config
 import { mountKind, rootDiskKind, storageKind } from '../../../../renderers/shared/guests/disks.ts'
 import { deviceKinds, isProxmoxKeyOfKind, parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
 import { isProxmoxNodeBundle, mapHostBundles } from '../../simulator/bundles.ts'
-import { inspectPveNodeRootfsImage, rehearsalSharedStoragePath } from './image.ts'
+import { inspectNodeImage, rehearsalSharedStoragePath } from './image.ts'
 
 /**
  * A directory storage that all nodes share. It replaces the storages that a rehearsal cannot provide: LVM, NFS, Ceph
@@ -33,7 +33,7 @@ type Machines = Pick<RehearsalRequest, 'before' | 'after' | 'topology'>
 export async function usePveNodeImageInRehearsal(
   path: string,
   machines: Machines,
-  cache: RehearsalImageCache,
+  cache: ImageCache,
 ): Promise<Machines & Pick<RehearsalRequest, 'images' | 'realNodes' | 'uncreatedVms'>> {
   const bundles = [machines.before, machines.after].flatMap(({ hosts }) => Object.values(hosts))
   const nodes = bundles.filter(isProxmoxNodeBundle)
@@ -44,7 +44,7 @@ export async function usePveNodeImageInRehearsal(
       next: 'omit --node-image',
       exit: 2,
     })
-  const image = await inspectPveNodeRootfsImage(path, requiredServicePackages(nodes))
+  const image = await inspectNodeImage(path, requiredServicePackages(nodes))
   const before = adaptGuestsForRealPveRehearsal(machines.before, image.missing)
   const after = adaptGuestsForRealPveRehearsal(machines.after, image.missing)
   const created = { ...before.guests, ...after.guests }
@@ -70,7 +70,7 @@ export async function usePveNodeImageInRehearsal(
     after,
     topology: { ...machines.topology, guests, containers },
     images: {
-      ...(await ensureRootfsImageForEachHost([otherHosts(before), otherHosts(after)], cache)),
+      ...(await ensureHostImages([otherHosts(before), otherHosts(after)], cache)),
       ...Object.fromEntries(nodes.map(({ host }) => [host, image])),
     },
     realNodes: { image, storage: rehearsalStorageConfig, datasets, files },
@@ -125,7 +125,7 @@ function isNodeDevice(line: string): boolean {
 }
 
 function withoutDeviceEntries(bundle: HostConfigBundle): HostConfigBundle {
-  const adapt = (file: ManagedFileMetadata): ManagedFileMetadata => {
+  const adapt = (file: FileManifest): FileManifest => {
     if (file.entries === undefined || parseGuestConfigPath(file.path)?.type !== 'lxc') return file
     return { ...file, entries: filterValues(file.entries, (_, key) => !isNodeDevice(key)) }
   }
@@ -148,6 +148,6 @@ function withoutVms(bundle: HostConfigBundle, vms: ReadonlyMap<string, GuestCrea
   const { guest: _, ...way } = bundle.way
   if (vms.has(bundle.host)) return { ...bundle, way }
   const vmids = new Set<number | undefined>([...vms.values()].map(({ vmid }) => vmid))
-  const isVmConfig = ({ path }: ManagedFileMetadata) => vmids.has(parseGuestConfigPath(path)?.vmid)
+  const isVmConfig = ({ path }: FileManifest) => vmids.has(parseGuestConfigPath(path)?.vmid)
   return { ...bundle, parts: bundle.parts.filter(({ files }) => !files.some(isVmConfig)) }
 }

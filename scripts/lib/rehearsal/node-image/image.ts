@@ -5,7 +5,7 @@
 import { lstat, readFile, realpath, mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { failed } from '../../failure.ts'
-import type { RehearsalRootfsImage } from '../machines/image.ts'
+import type { RootfsImage } from '../machines/image.ts'
 import { machineFile, type MachineFile } from '../machines/initial-files.ts'
 import { proxmoxTestDoubleFiles } from '../machines/proxmox-doubles.ts'
 import watchdogMux from '../proxmox/watchdog_mux.py'
@@ -13,7 +13,7 @@ import zfs from '../proxmox/zfs.py'
 import { runProcessOrThrow } from '../run-process.ts'
 import type { HypervisorSettings } from '../machines/machine.ts'
 
-export interface PveNodeRootfsImage extends RehearsalRootfsImage {
+export interface PveNodeRootfsImage extends RootfsImage {
   /** The pve-manager version, such as "9.2.11". Null if it cannot be determined. */
   readonly version: string | null
   /** Programs that the image lacks and that test doubles replace, such as "qm". */
@@ -27,10 +27,7 @@ const replaceablePrograms = ['pct', 'pveam', 'pvesh', 'qm']
  * `packages` are those that the lab needs on its nodes. Does not modify the folder. Throws a FailureError (exit 2) if
  * nodes cannot boot from the image.
  */
-export async function inspectPveNodeRootfsImage(
-  path: string,
-  packages: readonly string[],
-): Promise<PveNodeRootfsImage> {
+export async function inspectNodeImage(path: string, packages: readonly string[]): Promise<PveNodeRootfsImage> {
   const unusable = (reason: string, next: string) => {
     const what = `the node image ${path} ${reason}`
     return failed('node-image-invalid', '--node-image', { what, now: 'nothing was built', next, exit: 2 })

@@ -51,7 +51,7 @@ export function longestCorosyncStall(journal: string): { readonly ms: number; re
 }
 
 /** If the machine was overloaded, marks the findings as inconclusive and puts an explanation in front of them. */
-export function addCpuOverloadCaveatToFindings(
+export function addOverloadCaveat(
   findings: readonly string[],
   starvation: string | null | undefined,
 ): readonly string[] {

@@ -1,7 +1,7 @@
 /** Checks the health of a lab's groups by running probes directly on the rehearsal machines. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Group } from '../../../../renderers/renderer.ts'
-import { describeDisagreement, extractValueMembersMustAgreeOn } from '../../hosts/groups/group-health.ts'
+import { describeDisagreement, extractAgreedValue } from '../../hosts/groups/group-health.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
 import type { RehearsalMachine } from '../machines/machine.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
@@ -14,7 +14,7 @@ const machineOffResult: CommandResult = { exit: 255, stdout: '', stderr: 'the re
  * Waits until all groups are healthy at the same time and returns null. After `ms`, returns the failures from the last
  * check.
  */
-export async function waitForHealthyRehearsalGroups(
+export async function waitForTwinHealth(
   labGroups: readonly Group[],
   machine: (host: string) => ProbedMachine,
   ms: number,
@@ -48,7 +48,7 @@ async function findUnhealthyGroups(
     for (const { host, up } of group.members)
       for (const probe of up) failures.push(describeProbeFailure(probe, resultOf(host, probe.run)))
     for (const agreement of group.agree) {
-      const readValue = (host: string) => extractValueMembersMustAgreeOn(agreement, resultOf(host, agreement.run))
+      const readValue = (host: string) => extractAgreedValue(agreement, resultOf(host, agreement.run))
       const values = group.members.map(({ host }) => ({ host, value: readValue(host) }))
       failures.push(describeDisagreement(agreement, values))
     }

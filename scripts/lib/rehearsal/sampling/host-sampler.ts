@@ -6,12 +6,12 @@ import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { once } from 'node:events'
 import type { AgreementCheck, Group, Probe } from '../../../../renderers/renderer.ts'
-import { extractValueMembersMustAgreeOn } from '../../hosts/groups/group-health.ts'
+import { extractAgreedValue } from '../../hosts/groups/group-health.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
 import type { RehearsalMachine } from '../machines/machine.ts'
 import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import script from './host-sampler.sh'
-import type { AvailabilitySample, AvailabilityTimeSeries } from './series.ts'
+import type { AvailabilitySample, SampleSeries } from './series.ts'
 
 /** The health probes and agreement checks to sample on one machine. */
 export interface SamplingPlan {
@@ -32,7 +32,7 @@ export interface AgreementHistory {
 }
 
 export interface RehearsalSamples {
-  readonly series: readonly AvailabilityTimeSeries[]
+  readonly series: readonly SampleSeries[]
   readonly agreementHistories: readonly AgreementHistory[]
 }
 
@@ -146,7 +146,7 @@ export function parseSamplerOutput(text: string, plan: SamplingPlan, offset: num
       latest.set(key, result)
       for (const [position, { agreement }] of plan.agreements.entries())
         if (commandKey(agreement.run) === key)
-          agreementHistories[position]?.readings.push({ at, value: extractValueMembersMustAgreeOn(agreement, result) })
+          agreementHistories[position]?.readings.push({ at, value: extractAgreedValue(agreement, result) })
     }
     if (Number(index) !== calls.length - 1) continue
     for (const { id, probes } of plan.members) {

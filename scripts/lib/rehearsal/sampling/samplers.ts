@@ -16,7 +16,7 @@ import {
   type AgreementHistory,
   type RehearsalSamples,
 } from './host-sampler.ts'
-import type { AvailabilityTimeSeries, AvailabilitySample } from './series.ts'
+import type { SampleSeries, AvailabilitySample } from './series.ts'
 import { spawnRehearsalTestClient, type RequestedOffer, type RehearsalTestClientProcess } from './test-client.ts'
 
 export interface RehearsalSampler {
@@ -34,7 +34,7 @@ export interface RehearsalSamplerOptions {
   readonly clientCommand: readonly string[]
 }
 
-export function startRehearsalAvailabilitySampler(options: RehearsalSamplerOptions): RehearsalSampler {
+export function startRehearsalSampler(options: RehearsalSamplerOptions): RehearsalSampler {
   const { twin, topology, groups, clientCommand } = options
   const hosts: HostHealthSampler[] = []
   const plans = planHostHealthSampling(groups)
@@ -43,7 +43,7 @@ export function startRehearsalAvailabilitySampler(options: RehearsalSamplerOptio
   }
   for (const { host } of plans) if (twin.machine(host).isOn) resume(host)
 
-  const pings: { id: string; kind: AvailabilityTimeSeries['kind']; ping: PingSampler }[] = []
+  const pings: { id: string; kind: SampleSeries['kind']; ping: PingSampler }[] = []
   for (const target of topology.attachments) pings.push({ id: target.id, kind: 'attachment', ping: pingNode(target) })
   const offers = groups.flatMap((group) => group.offers ?? [])
   const clients: RehearsalTestClientProcess[] = []
@@ -95,7 +95,7 @@ function mergePingSamples(all: readonly (readonly AvailabilitySample[])[]): read
 }
 
 /** Joins a machine's series from before and after a power cycle. */
-function joinSeries(series: readonly AvailabilityTimeSeries[]): readonly AvailabilityTimeSeries[] {
+function joinSeries(series: readonly SampleSeries[]): readonly SampleSeries[] {
   const byId = groupByKey(series, ({ id }) => id)
   return [...byId.values()].map((parts) => ({ ...parts[0]!, samples: parts.flatMap(({ samples }) => samples) }))
 }

@@ -7,7 +7,7 @@ export interface AvailabilitySample {
   readonly isUp: boolean
 }
 
-export interface AvailabilityTimeSeries {
+export interface SampleSeries {
   /** An ID such as "net:cluster@pve1" or "corosync@pve1", or the title of a client-facing service. */
   readonly id: string
   readonly kind: 'attachment' | 'member' | 'offer'
@@ -42,7 +42,7 @@ export type MissingSamplePolicy = 'unknown' | 'down'
 
 /** Returns all periods without a successful check between `from` and `to`. */
 export function findAvailabilityGaps(
-  { samples, intervalMs }: Pick<AvailabilityTimeSeries, 'samples' | 'intervalMs'>,
+  { samples, intervalMs }: Pick<SampleSeries, 'samples' | 'intervalMs'>,
   from: number,
   to: number,
   missingSamples: MissingSamplePolicy = 'unknown',
@@ -71,8 +71,8 @@ export function findAvailabilityGaps(
 }
 
 /** Counts all checks (`asked`) and the failed ones (`lost`) between `from` and `to`. */
-export function countFailedAvailabilityChecks(
-  { samples }: Pick<AvailabilityTimeSeries, 'samples'>,
+export function countFailedChecks(
+  { samples }: Pick<SampleSeries, 'samples'>,
   from: number,
   to: number,
 ): { readonly asked: number; readonly lost: number } {
@@ -81,6 +81,6 @@ export function countFailedAvailabilityChecks(
 }
 
 /** Returns 0 if there are no gaps. */
-export function longestAvailabilityGapSeconds(gaps: readonly AvailabilityGap[]): number {
+export function longestGapSeconds(gaps: readonly AvailabilityGap[]): number {
   return Math.max(0, ...gaps.map(({ seconds }) => seconds))
 }

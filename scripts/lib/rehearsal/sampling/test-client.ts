@@ -10,13 +10,13 @@ import type { ClientFacingService } from '../../../../renderers/renderer.ts'
 import { recordUntilStopped } from '../run-process.ts'
 import { probeTcpPort } from '../machines/wait.ts'
 import { createDhcpClient, type DhcpLease } from './dhcp-client.ts'
-import type { AvailabilitySample, AvailabilityTimeSeries } from './series.ts'
+import type { AvailabilitySample, SampleSeries } from './series.ts'
 
 /** The client-facing services that the test client checks with a request. Plain addresses are pinged instead. */
 export type RequestedOffer = Extract<ClientFacingService, { readonly kind: 'names' | 'leases' | 'port' }>
 
 export interface RehearsalTestClientProcess {
-  stop(): Promise<readonly AvailabilityTimeSeries[]>
+  stop(): Promise<readonly SampleSeries[]>
 }
 
 /** The MAC address for DHCP requests. Nothing else in the rehearsal uses it. */

@@ -20,12 +20,12 @@ import { rootShellCommand, type SshHostConnector } from '../../ssh/remote.ts'
 import { openUserSshConfig, type UserSshConfig } from '../../ssh/user-config.ts'
 import {
   createKeyScannerFromCliOptions,
-  createSshConnectorFromCliOptions,
+  createConnectorFromOptions,
   parseKnownHostsFile,
 } from '../../ssh/trust/access.ts'
 import { usageError } from '../../failure.ts'
 import { queryWithoutLab } from '../../ssh/too-slow.ts'
-import { formatUntrustedValueForMessage } from '../../definition/display-value.ts'
+import { showValue } from '../../definition/display-value.ts'
 import { parseIpAddress } from '../../../../renderers/shared/network/subnet.ts'
 import { parseServerReport, type ServerFacts } from './parse-report.ts'
 import script from './report-facts.sh'
@@ -90,7 +90,7 @@ export async function readServerFacts(request: ServerFactsRequest): Promise<read
       verified.push({ ...server, key: await verifyServerHostKey(server, presented, verifiers) })
     }
     await writeFile(join(access.lab, 'known_hosts'), pins())
-    const connect = await createSshConnectorFromCliOptions(routes, access, request.agent)
+    const connect = await createConnectorFromOptions(routes, access, request.agent)
     const results: VerifiedServer[] = []
     for (const server of verified) results.push(await queryWithoutLab(() => readServer(server, connect)))
     refuseDuplicates(results)
@@ -108,7 +108,7 @@ export function parseServerArgument(text: string): ServerArgument {
   const isAddress = ip?.prefix === null || /^(?![\d.]*$)[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?$/.test(host)
   if (!isAddress || !/^[a-z_][a-z0-9._-]{0,31}$/.test(user) || port < 1 || port > 65_535)
     throw usageError('usage', '--server', {
-      what: `${formatUntrustedValueForMessage(label)} is not a valid server`,
+      what: `${showValue(label)} is not a valid server`,
       next: 'write [USER@]ADDRESS[:PORT], for example 198.51.100.11 or admin@[2001:db8::11]:2222',
     })
   return {

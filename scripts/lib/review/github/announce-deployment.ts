@@ -4,20 +4,20 @@ import {
   classifyDeploymentResult,
   isDeploymentSuccessful,
   type DeploymentStatus,
-  type DeploymentExitInfo,
+  type DeploymentExit,
 } from '../text/deployment-status.ts'
 import { codeSpan } from '../markdown/markdown.ts'
 import { deployOutcomeMarkdownBlocks } from '../markdown/outcome-markdown.ts'
 import { shortHash } from '../text/deployed-commit-text.ts'
-import { findCommentIndexByMarker, buildMarker, safeLabNamePattern } from './comment-marker.ts'
-import { createOrUpdateGitHubComment } from './post-comment.ts'
+import { findByMarker, buildMarker, safeLabNamePattern } from './comment-marker.ts'
+import { upsertComment } from './post-comment.ts'
 import { getNested } from './github-api.ts'
 import { findMergedPullRequest } from './pull-request.ts'
 import { isAdviceReplaced, nextStepsMarkdown, type RecoveryContext } from './next-steps.ts'
-import { updateTrackingIssue, runArtifactHint, joinSummary, type GitHubReportTarget } from './tracking-issue.ts'
+import { updateTrackingIssue, runArtifactHint, joinSummary, type ReportTarget } from './tracking-issue.ts'
 
 /** Links to the workflow run, and the recovery options that it prepared. */
-export interface DeploymentReportContext extends RecoveryContext {
+export interface ReportContext extends RecoveryContext {
   /** URL of the workflow run, safe to use as a link. */
   readonly run: string | null
 }
@@ -28,9 +28,9 @@ export interface DeploymentReportContext extends RecoveryContext {
  * of their pull requests gets the report.
  */
 export async function reportDeploymentToGitHub(
-  result: DeploymentExitInfo,
-  context: DeploymentReportContext,
-  target: GitHubReportTarget,
+  result: DeploymentExit,
+  context: ReportContext,
+  target: ReportTarget,
   log: (line: string) => void,
   queuedCommits: readonly string[] = [],
 ): Promise<void> {
@@ -66,10 +66,10 @@ export async function reportDeploymentToGitHub(
   if (failures[0] !== undefined) throw failures[0]
 }
 
-interface Announcement extends GitHubReportTarget {
-  readonly result: DeploymentExitInfo
+interface Announcement extends ReportTarget {
+  readonly result: DeploymentExit
   readonly status: DeploymentStatus
-  readonly context: DeploymentReportContext
+  readonly context: ReportContext
 }
 
 /** All unresolved deployments share one issue, on which a held commit is only a comment. */
@@ -88,10 +88,10 @@ async function updateIssue({ result, status, context, ...target }: Announcement)
 /** Only a failure creates a comment. An existing comment is also updated after a success. */
 async function commentOnPullRequest(announcement: Announcement, number: number): Promise<string | null> {
   const { github, repository, author, result, status, context } = announcement
-  const find = (bodies: readonly string[]) => findCommentIndexByMarker(bodies, deploymentLabName(result), 'deployment')
+  const find = (bodies: readonly string[]) => findByMarker(bodies, deploymentLabName(result), 'deployment')
   const buildBody = (before: string | null) =>
     before === null && isDeploymentSuccessful(status) ? null : deploymentReportBody(result, context, before)
-  const { action } = await createOrUpdateGitHubComment(github, { repository, number, author, find }, buildBody)
+  const { action } = await upsertComment(github, { repository, number, author, find }, buildBody)
   return action === 'unchanged' ? null : `the comment on pull request ${number} was ${action}`
 }
 
@@ -136,7 +136,7 @@ async function recordDeployment(announcement: Announcement, commit: string): Pro
   return `deployment ${String(id)} to ${environment} was recorded as ${state}`
 }
 
-function environmentName(result: DeploymentExitInfo): string {
+function environmentName(result: DeploymentExit): string {
   return `quorate/${deploymentLabName(result) ?? 'lab'}`.slice(0, 100)
 }
 
@@ -153,16 +153,12 @@ const statusIcons: Readonly<Record<DeploymentStatus['kind'], string>> = {
 }
 
 /** The body of a comment or issue: the marker, then the job summary. At most about 60,000 characters. */
-export function deploymentReportBody(
-  result: DeploymentExitInfo,
-  context: DeploymentReportContext,
-  before: string | null,
-): string {
+export function deploymentReportBody(result: DeploymentExit, context: ReportContext, before: string | null): string {
   return `${buildMarker(deploymentLabName(result), before, 'deployment')}\n${deploymentSummaryMarkdown(result, context)}`
 }
 
 /** GitHub-flavoured Markdown, ending with a newline. */
-export function deploymentSummaryMarkdown(result: DeploymentExitInfo, context: DeploymentReportContext): string {
+export function deploymentSummaryMarkdown(result: DeploymentExit, context: ReportContext): string {
   const status = classifyDeploymentResult(result)
   const { outcome } = result
   const isSuperseded = status.kind === 'superseded'
@@ -176,12 +172,12 @@ export function deploymentSummaryMarkdown(result: DeploymentExitInfo, context: D
   return joinSummary(blocks, context.run)
 }
 
-export function deploymentIssueTitle(result: DeploymentExitInfo): string {
+export function deploymentIssueTitle(result: DeploymentExit): string {
   const suffix = result.commit === null ? '' : ` of ${shortHash(result.commit)}`
   return `The deployment${suffix} to ${deploymentLabName(result) ?? 'the hosts'} needs manual action`
 }
 
-export function deploymentIssueClosingComment({ outcome, commit, head }: DeploymentExitInfo): string {
+export function deploymentIssueClosingComment({ outcome, commit, head }: DeploymentExit): string {
   const subject = commit === null ? 'The lab' : codeSpan(shortHash(commit))
   const hosts = Object.values(outcome?.hosts ?? {})
   const isComplete = hosts.every((host) => host.outcome !== 'unknown' && host.behind !== true)
@@ -195,6 +191,6 @@ export function commitStatusDescription(status: DeploymentStatus): string {
 }
 
 /** Returns the lab name from the outcome, or null if it is missing or invalid. */
-export function deploymentLabName({ outcome }: DeploymentExitInfo): string | null {
+export function deploymentLabName({ outcome }: DeploymentExit): string | null {
   return outcome !== null && safeLabNamePattern.test(outcome.lab) ? outcome.lab : null
 }

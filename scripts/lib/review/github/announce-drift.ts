@@ -8,7 +8,7 @@ import type { DriftDetails } from '../../procedures/status/drift.ts'
 import { truncatedTable } from '../markdown/size-limits.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
 import { safeLabNamePattern } from './comment-marker.ts'
-import { updateTrackingIssue, runArtifactHint, joinSummary, type GitHubReportTarget } from './tracking-issue.ts'
+import { updateTrackingIssue, runArtifactHint, joinSummary, type ReportTarget } from './tracking-issue.ts'
 
 /** The fields of the `drift --json` output that are used here. */
 export interface DriftJsonOutput extends DriftDetails {
@@ -30,10 +30,10 @@ interface DriftedHost {
  * Opens, updates or closes the issue, and returns a line that says which. An unreachable host does not open an issue,
  * but keeps an existing one open.
  */
-export async function reportDriftInGitHubIssue(
+export async function updateDriftIssue(
   document: DriftJsonOutput,
   run: string | null,
-  target: GitHubReportTarget,
+  target: ReportTarget,
 ): Promise<string> {
   const { lab, missingGuests, disks } = document
   const hosts = listRunningHosts(document).map(([, state]) => state)

@@ -5,7 +5,7 @@ import { truncatedSpan } from '../markdown/markdown.ts'
 import { truncatedTable } from '../markdown/size-limits.ts'
 import { summarizeHostPackageUpdate, formatPackageUpdates, formatHostUpdateNotes } from '../text/upkeep-text.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
-import { joinSummary, updateTrackingIssue, type GitHubReportTarget } from './tracking-issue.ts'
+import { joinSummary, updateTrackingIssue, type ReportTarget } from './tracking-issue.ts'
 
 /** GitHub-flavoured Markdown, ending with a newline. `run` is the URL of the workflow run, and must be safe to link. */
 export function rollingUpdateSummaryMarkdown({ hosts, failure }: RollingUpdateOutcome, run: string | null): string {
@@ -25,10 +25,10 @@ export function rollingUpdateSummaryMarkdown({ hosts, failure }: RollingUpdateOu
 }
 
 /** Opens, updates or closes the issue, and returns a line that says which. */
-export async function reportUpdatesInGitHubIssue(
+export async function updateUpkeepIssue(
   outcome: RollingUpdateOutcome,
   run: string | null,
-  target: GitHubReportTarget,
+  target: ReportTarget,
 ): Promise<string> {
   const { lab, hosts, failure } = outcome
   if (hosts.length === 0 && failure === null) return 'no host was checked'

@@ -41,11 +41,7 @@ function parseMarker(body: string, topic: MarkerTopic): string | null {
  * Returns the index of the comment or issue body to replace, or -1. A marker with the lab's name wins over one without
  * a name. If the lab's name is unknown, any marked body matches, provided that there is only one.
  */
-export function findCommentIndexByMarker(
-  bodies: readonly string[],
-  lab: string | null,
-  topic: MarkerTopic = 'review',
-): number {
+export function findByMarker(bodies: readonly string[], lab: string | null, topic: MarkerTopic = 'review'): number {
   const markers = bodies.map((body) => parseMarker(body, topic))
   const exactMatch = markers.indexOf(formatMarker(lab, topic))
   if (exactMatch !== -1) return exactMatch

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { failed, FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { truncateTextWithOmittedCount } from '../markdown/markdown.ts'
+import { truncateWithCount } from '../markdown/markdown.ts'
 
 export interface GitHubClient {
   /**
@@ -70,8 +70,7 @@ export function createGitHubClient(
   let waited = 0
   const requestOnce: ApiRequest = async (method, address, body, ignoredStatus) => {
     const where = sanitizeForDisplay(address.slice(baseUrl.length).replace(/\?.*$/, ''))
-    const redact = (text: string) =>
-      truncateTextWithOmittedCount(sanitizeForDisplay(text.replaceAll(token, '***')), 300)
+    const redact = (text: string) => truncateWithCount(sanitizeForDisplay(text.replaceAll(token, '***')), 300)
     const response = await sendRequest(method, address, token, body).catch((error: unknown) => {
       const message = error instanceof Error ? (error.cause instanceof Error ? error.cause.message : error.message) : ''
       // Do not attach the error as the cause, because it may contain the request and --debug would print it.

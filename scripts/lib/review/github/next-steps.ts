@@ -3,10 +3,10 @@ import type { DeployOutcome } from '../../engine/outcome.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { Failure } from '../../failure.ts'
 import { codeSpan, truncatedSpan } from '../markdown/markdown.ts'
-import type { DeploymentExitInfo } from '../text/deployment-status.ts'
+import type { DeploymentExit } from '../text/deployment-status.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { findAnsweringInputs, manualRunMarkdown, mergeManualRunInputs, type ManualRunInputs } from './manual-run.ts'
-import { revertCommitInstructionsMarkdown, type RevertBranchState } from './revert-branch.ts'
+import { revertInstructions, type RevertBranchState } from './revert-branch.ts'
 
 /** What the workflow run offers for a recovery. */
 export interface RecoveryContext {
@@ -82,12 +82,12 @@ export function doesRevertHelp(outcome: DeployOutcome | null): boolean {
 }
 
 /** A paragraph on what happens to later commits, and a list of the steps that can work. */
-export function nextStepsMarkdown(result: DeploymentExitInfo, context: RecoveryContext): string {
+export function nextStepsMarkdown(result: DeploymentExit, context: RecoveryContext): string {
   const { outcome, commit } = result
   const failures = listFailures(outcome)
   const steps = [...listManualRunSteps(result, context), ...listFixSteps(result, context)]
   if (commit !== null && doesRevertHelp(outcome))
-    steps.push(...revertCommitInstructionsMarkdown(commit, context.revert, context.repository))
+    steps.push(...revertInstructions(commit, context.revert, context.repository))
   steps.push(...listRetrySteps(result, failures), ...listWorkstationSteps(failures))
   const all = failures.length > 1 ? ' Every refusal must be resolved.' : ''
   return [`**What now?** ${describeLaterCommits(result)}${all}`, '', ...steps.map((step) => `- ${step}`)].join('\n')
@@ -97,7 +97,7 @@ function listFailures(outcome: DeployOutcome | null): readonly Failure[] {
   return outcome?.refusals ?? (outcome?.failure == null ? [] : [outcome.failure])
 }
 
-function describeLaterCommits({ outcome, exit }: DeploymentExitInfo): string {
+function describeLaterCommits({ outcome, exit }: DeploymentExit): string {
   if (outcome?.failedFiles !== undefined || outcome?.held !== undefined)
     return 'A later commit is held only if it would repeat the failed step unchanged.'
   if (outcome === null && !['1', '2', 'skipped'].includes(exit ?? ''))
@@ -105,7 +105,7 @@ function describeLaterCommits({ outcome, exit }: DeploymentExitInfo): string {
   return 'Later commits are not held, but they fail in the same way as long as the cause remains.'
 }
 
-function listManualRunSteps({ outcome, commit, head }: DeploymentExitInfo, context: RecoveryContext): string[] {
+function listManualRunSteps({ outcome, commit, head }: DeploymentExit, context: RecoveryContext): string[] {
   const { inputs: before = {}, isWorkflowOutdated = false } = context
   const failures = listFailures(outcome)
   if (outcome === null || commit === null || outcome.exit === 2) return []
@@ -132,7 +132,7 @@ function listManualRunSteps({ outcome, commit, head }: DeploymentExitInfo, conte
   ]
 }
 
-function listFixSteps({ outcome, exit }: DeploymentExitInfo, { inputs = {} }: RecoveryContext): readonly string[] {
+function listFixSteps({ outcome, exit }: DeploymentExit, { inputs = {} }: RecoveryContext): readonly string[] {
   const failures = listFailures(outcome)
   if (outcome === null) return exit === '1' || exit === '2' ? ['Fix: correct the error that the log shows'] : []
   if (failures.some(({ code }) => code === 'nothing-to-override') && inputs.override !== undefined)
@@ -148,7 +148,7 @@ function listFixSteps({ outcome, exit }: DeploymentExitInfo, { inputs = {} }: Re
   return unique(fixes).map((fix) => `Fix: ${fix}`)
 }
 
-function listRetrySteps({ outcome, exit, head }: DeploymentExitInfo, failures: readonly Failure[]): readonly string[] {
+function listRetrySteps({ outcome, exit, head }: DeploymentExit, failures: readonly Failure[]): readonly string[] {
   // Earlier workflows do not say where main is.
   if (head == null && failures.some(({ code }) => code === 'hosts-ahead'))
     return ['Close this issue: if the hosts have a later commit of main, nothing needs to be done']

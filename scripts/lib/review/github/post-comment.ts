@@ -36,7 +36,7 @@ export async function fetchGitHubTokenUsername(github: GitHubClient): Promise<st
  * If it returns the same body or null, nothing is sent. Comments by other authors are never touched, even if they have
  * the marker.
  */
-export async function createOrUpdateGitHubComment(
+export async function upsertComment(
   github: GitHubClient,
   target: {
     readonly repository: string

@@ -12,7 +12,7 @@ export type RevertBranchState = (typeof revertBranchStates)[number]
  * Returns Markdown list items. `commit` is a full hash. `repository` is "https://github.com/owner/name", and must be
  * safe to link.
  */
-export function revertCommitInstructionsMarkdown(
+export function revertInstructions(
   commit: string,
   revert: RevertBranchState | null,
   repository: string | null,

@@ -12,9 +12,9 @@ import { failed, type FailureError } from '../../failure.ts'
 import type { RolloutPlan } from '../../rollout/rollout.ts'
 import type { RehearsalReport } from '../../rehearsal/report.ts'
 import { findJsonOutputSchemaViolation, type JsonOutputSchemaName } from '../validate-document.ts'
-import { truncateTextWithOmittedCount } from '../markdown/markdown.ts'
-import type { AvailabilityRequirementReport } from '../text/requirements-text.ts'
-import type { PullRequestReviewCommentData } from '../review-data.ts'
+import { truncateWithCount } from '../markdown/markdown.ts'
+import type { RequirementReport } from '../text/requirements-text.ts'
+import type { ReviewData } from '../review-data.ts'
 
 /** A lab of two thousand hosts produces about 10 MB. */
 const maxFileBytes = 64 * 1024 * 1024
@@ -22,10 +22,10 @@ const maxFileBytes = 64 * 1024 * 1024
 interface ProblemsDocument {
   readonly lab: string | null
   readonly problems: readonly Problem[]
-  readonly requirements?: readonly AvailabilityRequirementReport[] | null
+  readonly requirements?: readonly RequirementReport[] | null
 }
 
-type ChangesDocument = Omit<NonNullable<PullRequestReviewCommentData['changes']>, 'base'> & {
+type ChangesDocument = Omit<NonNullable<ReviewData['changes']>, 'base'> & {
   readonly lab: string
   readonly code: readonly string[]
   readonly base: { readonly commit: string | null }
@@ -36,9 +36,7 @@ type ChangesDocument = Omit<NonNullable<PullRequestReviewCommentData['changes']>
  * Reads problems.json, changes.json, rollout.json and rehearsal.json. A missing or empty file counts as not produced.
  * Throws a FailureError (exit 4) for an invalid one.
  */
-export async function readPullRequestReviewJsonFiles(
-  folder: string,
-): Promise<Omit<PullRequestReviewCommentData, 'head' | 'artifact'>> {
+export async function readReviewFolder(folder: string): Promise<Omit<ReviewData, 'head' | 'artifact'>> {
   const [problems, changes, plan, rehearsal] = await Promise.all([
     readDocument<ProblemsDocument>(folder, 'problems'),
     readDocument<ChangesDocument>(folder, 'changes'),
@@ -67,7 +65,7 @@ async function readDocument<Document>(folder: string, name: JsonOutputSchemaName
     throw unreadableError(file, 'the file is not valid JSON', error)
   }
   const violation = findJsonOutputSchemaViolation(name, document)
-  if (violation !== null) throw unreadableError(file, truncateTextWithOmittedCount(sanitizeForDisplay(violation), 300))
+  if (violation !== null) throw unreadableError(file, truncateWithCount(sanitizeForDisplay(violation), 300))
   return document as Document
 }
 

@@ -2,11 +2,11 @@
 import { asMap } from '../../../../renderers/shared/collections.ts'
 import { joinBlocks } from '../markdown/markdown.ts'
 import { getNested, type GitHubClient } from './github-api.ts'
-import { buildMarker, findCommentIndexByMarker, type MarkerTopic } from './comment-marker.ts'
-import { createGitHubComment, createOrUpdateGitHubComment } from './post-comment.ts'
+import { buildMarker, findByMarker, type MarkerTopic } from './comment-marker.ts'
+import { createGitHubComment, upsertComment } from './post-comment.ts'
 
 /** The repository to report to, and the account that reports. */
-export interface GitHubReportTarget {
+export interface ReportTarget {
   readonly github: GitHubClient
   /** "owner/name". */
   readonly repository: string
@@ -30,7 +30,7 @@ interface IssueReport {
 }
 
 /** Returns a line that says what was done, or null if no issue was open and none is needed. */
-export async function updateTrackingIssue(target: GitHubReportTarget, report: IssueReport): Promise<string | null> {
+export async function updateTrackingIssue(target: ReportTarget, report: IssueReport): Promise<string | null> {
   const { github, repository } = target
   const { lab, topic, state, title, summary } = report
   const issue = await findOpenIssue(target, report)
@@ -51,9 +51,9 @@ export async function updateTrackingIssue(target: GitHubReportTarget, report: Is
     return `issue ${number} was closed`
   }
   if (state === 'waiting') {
-    const find = (bodies: readonly string[]) => findCommentIndexByMarker(bodies, lab, 'waiting')
+    const find = (bodies: readonly string[]) => findByMarker(bodies, lab, 'waiting')
     const buildBody = (before: string | null) => `${buildMarker(lab, before, 'waiting')}\n${summary}`
-    const { action } = await createOrUpdateGitHubComment(github, { ...target, number, find }, buildBody)
+    const { action } = await upsertComment(github, { ...target, number, find }, buildBody)
     return `the comment about blocked commits on issue ${number} was ${action}`
   }
   if (issue.title === title && issue.body.trimEnd() === body.trimEnd()) return `issue ${number} was unchanged`
@@ -68,15 +68,15 @@ interface Issue {
 }
 
 /** Issues by other authors are ignored, even if they have the marker. */
-async function findOpenIssue(target: GitHubReportTarget, { lab, topic }: IssueReport): Promise<Issue | undefined> {
+async function findOpenIssue(target: ReportTarget, { lab, topic }: IssueReport): Promise<Issue | undefined> {
   const isOwnIssue = (item: unknown) =>
     getNested(item, 'user', 'login') === target.author && getNested(item, 'pull_request') === undefined
   const issues = (await listOpenIssues(target)).filter(isOwnIssue).flatMap((item) => parseIssue(item) ?? [])
   const bodies = issues.map(({ body }) => body)
-  return issues[findCommentIndexByMarker(bodies, lab, topic)]
+  return issues[findByMarker(bodies, lab, topic)]
 }
 
-async function listOpenIssues({ github, repository }: GitHubReportTarget): Promise<readonly unknown[]> {
+async function listOpenIssues({ github, repository }: ReportTarget): Promise<readonly unknown[]> {
   return await github.list(`/repos/${repository}/issues?state=open&sort=created&direction=asc&per_page=100`)
 }
 

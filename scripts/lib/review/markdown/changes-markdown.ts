@@ -18,7 +18,7 @@ import { limitList } from '../lists.ts'
 import {
   codeSpan,
   markdownCodeBlock,
-  formatTrustedTextAsMarkdown,
+  trustedMarkdown,
   formatThousands,
   truncatedSpan,
   joinBlocks,
@@ -58,7 +58,7 @@ function hostsMarkdown(hosts: readonly string[]): string {
 export function diffHeaderMarkdown(diff: FileDiff, suffixes = { hosts: '', part: '' }): string {
   const hosts = `${hostsMarkdown(diff.hosts)}${suffixes.hosts}`
   const head = `${hosts} &nbsp; ${codeSpan(diff.path)} ${summarizeFileDiff(diff)} (${codeSpan(diff.part)})${suffixes.part}`
-  return [head, ...diff.notes.map((note) => `⚠️ ${formatTrustedTextAsMarkdown(note, 400)}`)].join('\n\n')
+  return [head, ...diff.notes.map((note) => `⚠️ ${trustedMarkdown(note, 400)}`)].join('\n\n')
 }
 
 /** Returns the diff in a code block, or the reason why it cannot be shown. Empty if the content is unchanged. */
@@ -119,7 +119,7 @@ function omittedFilesNote(diffs: readonly FileDiff[], artifactHint: string): str
 }
 
 function diffHeader(diff: FileDiff, risk: FileChangeRisk): string {
-  const reasons = risk.reasons.map((reason) => formatTrustedTextAsMarkdown(reason, 160))
+  const reasons = risk.reasons.map((reason) => trustedMarkdown(reason, 160))
   const warning = reasons.length === 0 ? '' : ` ⚠️ ${limitList(reasons, 4).join(', ')}`
   const notes = diff.notes.map((note) => escapeAndTruncate(note, maxLineChars))
   const shown = {
@@ -176,7 +176,7 @@ export function changedSecretsSection(diffs: readonly FileDiff[], maxChars: numb
   )
   const lines = [...groupByKey(changes, ({ note }) => note)].map(([note, same]) => {
     const hosts = unique(same.flatMap((change) => change.hosts))
-    return `- ${formatTrustedTextAsMarkdown(note, maxLineChars)}, on ${formatHosts(hosts)}`
+    return `- ${trustedMarkdown(note, maxLineChars)}, on ${formatHosts(hosts)}`
   })
   const head = '#### Secrets\n\n'
   return lines.length === 0 ? '' : `${head}${truncatedLines(lines, maxChars - head.length, 'secret', artifactHint)}`

@@ -23,14 +23,14 @@ export function truncatedSpan(text: string, maxChars: number): string {
 
 /** Escapes only invisible characters, so the result still needs a code span or a code block. */
 export function escapeAndTruncate(text: string, maxChars: number): string {
-  return truncateTextWithOmittedCount(escapeInvisibleChars(text), maxChars)
+  return truncateWithCount(escapeInvisibleChars(text), maxChars)
 }
 
 /**
  * Formats one of quorate's own sentences, truncated to `maxChars`. The words that GitHub would interpret, quoted phrases
  * and suggested YAML become code spans. Never use it for untrusted text, which would look like quorate's own words.
  */
-export function formatTrustedTextAsMarkdown(text: string, maxChars: number): string {
+export function trustedMarkdown(text: string, maxChars: number): string {
   const truncated = escapeAndTruncate(text, maxChars)
   let spans = 0
   const formatted = truncated.replaceAll(phrasePattern, (phrase, offset: number) => {
@@ -68,7 +68,7 @@ export function markdownTable(head: readonly string[], rows: readonly (readonly 
 /**
  * Keeps at most `maxChars` characters without splitting a surrogate pair, and appends the number of omitted characters.
  */
-export function truncateTextWithOmittedCount(text: string, maxChars: number): string {
+export function truncateWithCount(text: string, maxChars: number): string {
   if (text.length <= maxChars) return text
   const start = text.slice(0, maxChars).replace(/[\uD800-\uDBFF]$/, '')
   return `${start}… and ${formatThousands(text.length - start.length)} more characters`

@@ -9,7 +9,7 @@ import {
   describeOperationTiming,
   listNotableOperations,
   describeInstallState,
-  formatPasteableConfigSnippets,
+  formatConfigSnippets,
 } from '../text/outcome-text.ts'
 import { formatPendingChanges } from '../text/stopped-guests-text.ts'
 import { formatCommitList } from '../text/deployed-commit-text.ts'
@@ -60,7 +60,7 @@ export function deployOutcomeMarkdownBlocks(
     failureBlock(outcome, artifactHint, isAdviceReplaced),
     furtherRefusalsBlock(outcome, artifactHint, isAdviceReplaced),
     warnings.length === 0 ? '' : `Warnings:\n\n${codeBlock('warnings', warnings.join('\n'))}`,
-    snippets.length === 0 ? '' : codeBlock('snippets', formatPasteableConfigSnippets(snippets).trim()),
+    snippets.length === 0 ? '' : codeBlock('snippets', formatConfigSnippets(snippets).trim()),
     commits.length === 0 ? '' : `${commitsHead}\n\n${codeBlock('carries', formatCommitList(commits))}`,
     pending.length === 0 ? '' : `${pendingHead}\n\n${codeBlock('pending', pending.join('\n'))}`,
     hostsBlock(outcome, artifactHint),

@@ -1,8 +1,8 @@
 /** Formats a rehearsal report for a pull request or job summary. */
 import {
   formatOutageSeconds,
-  type MeasuredClientServiceAvailability,
-  type RehearsalStepMeasurement,
+  type MeasuredOffer,
+  type MeasuredStep,
   type RehearsalReport,
 } from '../../rehearsal/report.ts'
 import {
@@ -11,7 +11,7 @@ import {
   describeRehearsalNodeImage,
   formatRehearsalVerdict,
 } from '../text/rehearsal-text.ts'
-import { codeSpan, formatTrustedTextAsMarkdown, markdownTable, withHeading } from './markdown.ts'
+import { codeSpan, trustedMarkdown, markdownTable, withHeading } from './markdown.ts'
 
 /** GitHub-flavoured Markdown with the verdict, the violations and the measurements, ending with a newline. */
 export function rehearsalReportMarkdown(report: RehearsalReport): string {
@@ -22,12 +22,12 @@ export function rehearsalReportMarkdown(report: RehearsalReport): string {
 export function rehearsalReportMarkdownBlocks(report: RehearsalReport): readonly string[] {
   const { well, steps, offers, faults, violations, standIns, notRehearsed } = report
   const blocks = [
-    `${well ? '✅' : '❌'} **${formatTrustedTextAsMarkdown(formatRehearsalVerdict(report), 800)}**`,
+    `${well ? '✅' : '❌'} **${trustedMarkdown(formatRehearsalVerdict(report), 800)}**`,
     titledList('Problems', violations),
     tableOrEmpty(['step', 'host', 'part', 'when', 'predicted', 'measured'], steps.map(stepRow)),
     tableOrEmpty(['impact on users', 'requests', 'lost', 'longest outage'], offers.map(offerRow)),
     ...faults.map((fault) =>
-      titledList(formatTrustedTextAsMarkdown(formatInjectedFaultTitle(fault), 200), describeInjectedFaultImpact(fault)),
+      titledList(trustedMarkdown(formatInjectedFaultTitle(fault), 200), describeInjectedFaultImpact(fault)),
     ),
     titledList('Ran on', describeRehearsalNodeImage(report)),
     titledList('Simulated', standIns),
@@ -36,7 +36,7 @@ export function rehearsalReportMarkdownBlocks(report: RehearsalReport): readonly
   return blocks.filter((block) => block !== '')
 }
 
-function stepRow({ id, hosts, part, from, to, predicted, measured }: RehearsalStepMeasurement): readonly string[] {
+function stepRow({ id, hosts, part, from, to, predicted, measured }: MeasuredStep): readonly string[] {
   const { interrupts, maxSeconds } = predicted
   return [
     String(id),
@@ -48,13 +48,13 @@ function stepRow({ id, hosts, part, from, to, predicted, measured }: RehearsalSt
   ]
 }
 
-function offerRow({ title, asked, lost, longestSeconds }: MeasuredClientServiceAvailability): readonly string[] {
+function offerRow({ title, asked, lost, longestSeconds }: MeasuredOffer): readonly string[] {
   const longest = longestSeconds === 0 ? '–' : `${formatOutageSeconds(longestSeconds)} s`
   return [codeSpan(title), String(asked), String(lost), longest]
 }
 
 function titledList(title: string, lines: readonly string[]): string {
-  return withHeading(`**${title}**`, lines.map((line) => `- ${formatTrustedTextAsMarkdown(line, 800)}`).join('\n'))
+  return withHeading(`**${title}**`, lines.map((line) => `- ${trustedMarkdown(line, 800)}`).join('\n'))
 }
 
 function tableOrEmpty(head: readonly string[], rows: readonly (readonly string[])[]): string {

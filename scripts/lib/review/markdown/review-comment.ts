@@ -6,14 +6,14 @@ import { createHash } from 'node:crypto'
 import type { AllowedTrafficDiff } from '../../analysis/reachability.ts'
 import type { FileDiff } from '../../bundle/diff.ts'
 import { parseReviewedChangesMarker, buildMarker, formatReviewedChangesMarker } from '../github/comment-marker.ts'
-import { createChangedLineCountLookup } from '../rollout-rows.ts'
+import { createLineCountLookup } from '../rollout-rows.ts'
 import { summarizeFileChangeCounts, isQuorateOwnFile, mergeDiffsIgnoringHashes } from '../changes-summary.ts'
 import { createFileDiffRiskLookup } from '../risk.ts'
 import { formatNetworkReachabilityDiff } from '../text/reachability-text.ts'
 import { formatUndeployedBase, shortHash } from '../text/deployed-commit-text.ts'
 import { formatReviewVerdict } from '../verdict.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
-import { splitProblemsByAge, getUndeployedBase, type PullRequestReviewCommentData } from '../review-data.ts'
+import { splitProblemsByAge, getUndeployedBase, type ReviewData } from '../review-data.ts'
 import { unique, sumBy } from '../../../../renderers/shared/collections.ts'
 import { describeLabChangeEffect, mergeSimilarEffects } from '../headline.ts'
 import { isKnownHostsOrSopsConfig } from '../../bundle/revisions/code-changes.ts'
@@ -36,7 +36,7 @@ import {
 } from './size-limits.ts'
 import type { TopologyDiff } from './topology-diff.ts'
 import { labMermaidDiagram } from './mermaid.ts'
-import { truncatedSpan, formatTrustedTextAsMarkdown, collapsedSection, joinBlocks, withHeading } from './markdown.ts'
+import { truncatedSpan, trustedMarkdown, collapsedSection, joinBlocks, withHeading } from './markdown.ts'
 import { rehearsalReportMarkdownBlocks } from './rehearsal-markdown.ts'
 import { formatRolloutAsMarkdown } from './rollout-markdown.ts'
 
@@ -64,12 +64,12 @@ const maxEffects = 8
 const maxPathChars = 200
 
 /** The first line is the hidden marker. `before` is the body of the comment that is being replaced. */
-export function reviewCommentBody(review: PullRequestReviewCommentData, before: string | null): string {
+export function reviewCommentBody(review: ReviewData, before: string | null): string {
   const { changes, plan } = review
   const artifactHint = formatArtifactHint(review.artifact)
   const diffs = changes?.diffs ?? []
   const lookUpRisk = createFileDiffRiskLookup(plan)
-  const lineCounts = createChangedLineCountLookup(diffs)
+  const lineCounts = createLineCountLookup(diffs)
   const above = [
     formatHead(review, before),
     codeChangeWarning(review, artifactHint),
@@ -103,7 +103,7 @@ function formatArtifactHint(url: string | null, name = 'review'): string {
 }
 
 /** The hidden markers, the verdict and the commits. */
-function formatHead(review: PullRequestReviewCommentData, before: string | null): string {
+function formatHead(review: ReviewData, before: string | null): string {
   const { lab, changes, head } = review
   const state = hashHostChanges(review)
   const previous = before === null ? null : parseReviewedChangesMarker(before)
@@ -119,7 +119,7 @@ function formatHead(review: PullRequestReviewCommentData, before: string | null)
 }
 
 /** Hashes what the hosts would receive, independently of the commit. */
-function hashHostChanges({ changes, plan, code }: PullRequestReviewCommentData): string | null {
+function hashHostChanges({ changes, plan, code }: ReviewData): string | null {
   // Return no hash if code changes, because identical host files may then be deployed differently.
   if (changes === null || code.length > 0) return null
   const effects = plan?.kind === 'rollout' ? (plan.effects ?? []) : []
@@ -133,7 +133,7 @@ const warnings = {
 }
 
 /** The reader has to know if code or trusted keys change, because that code produced the rest of the review. */
-function codeChangeWarning({ code }: PullRequestReviewCommentData, artifactHint: string): string {
+function codeChangeWarning({ code }: ReviewData, artifactHint: string): string {
   const maxChars = maxSectionChars.code
   const trust = warningBlock(warnings.trust, code.filter(isKnownHostsOrSopsConfig), maxChars / 2, artifactHint)
   const others = code.filter((path) => !isKnownHostsOrSopsConfig(path))
@@ -156,7 +156,7 @@ function warningBlock(warning: string, paths: readonly string[], maxChars: numbe
 }
 
 /** Always visible, so it is short enough for a phone: at most 6,000 characters. */
-function effectsSection({ plan, changes }: PullRequestReviewCommentData, artifactHint: string): string {
+function effectsSection({ plan, changes }: ReviewData, artifactHint: string): string {
   const all = plan?.kind === 'rollout' ? (plan.effects ?? []) : []
   // Ports have their own section.
   const effects = mergeSimilarEffects(
@@ -164,7 +164,7 @@ function effectsSection({ plan, changes }: PullRequestReviewCommentData, artifac
   )
   const lines = effects.slice(0, maxEffects).map((effect) => {
     const [text = '', command] = describeLabChangeEffect(effect).split(/(?<=\b[Rr]un:) (.*)/s)
-    const line = `- ${effect.severity === 'info' ? '' : '⚠️ '}${formatTrustedTextAsMarkdown(text, 450)}`
+    const line = `- ${effect.severity === 'info' ? '' : '⚠️ '}${trustedMarkdown(text, 450)}`
     return command === undefined ? line : `${line} ${truncatedSpan(command, 200)}`
   })
   const more = effects.length - maxEffects
@@ -173,7 +173,7 @@ function effectsSection({ plan, changes }: PullRequestReviewCommentData, artifac
 }
 
 /** Older warnings are folded. Each problem also appears as an annotation on its line. */
-function problemsSection({ problems, changes }: PullRequestReviewCommentData, artifactHint: string): string {
+function problemsSection({ problems, changes }: ReviewData, artifactHint: string): string {
   const { introduced, older } = splitProblemsByAge(problems ?? [], changes?.baseWarnings)
   const list = (shown: readonly Problem[], limit: number) =>
     truncatedLines(shown.map(formatProblem), limit, 'problem', artifactHint)
@@ -189,7 +189,7 @@ function formatProblem({ severity, rule, file, line: number, message, help }: Pr
   const icon = severity === 'error' ? '❌' : '⚠️'
   const where = truncatedSpan(`${file}:${number}`, 200)
   // Messages repeat the file's name without quotes, so the words of an odd name would look like quorate's own.
-  const format = /^[\w./-]+$/.test(file) ? formatTrustedTextAsMarkdown : truncatedSpan
+  const format = /^[\w./-]+$/.test(file) ? trustedMarkdown : truncatedSpan
   return `- ${icon} ${where} ${format(message, 400)} (${truncatedSpan(rule, 80)})<br>help: ${format(help, 400)}`
 }
 
@@ -199,7 +199,7 @@ function reachabilitySection(reach: AllowedTrafficDiff | undefined, artifactHint
 }
 
 /** Shows how many "must" requirements hold, and lists the unmet ones. The reasons appear under the problems. */
-function requirementsSection(review: PullRequestReviewCommentData, artifactHint: string): string {
+function requirementsSection(review: ReviewData, artifactHint: string): string {
   const reports = review.requirements ?? []
   if (reports.length === 0) return ''
   const labels = { must: '❌ must', should: '⚠️ should', wont: "⚠️ won't" }
@@ -210,7 +210,7 @@ function requirementsSection(review: PullRequestReviewCommentData, artifactHint:
   return joinWithinLimit(blocks, maxSectionChars.requirements, describeOmitted, ' · ')
 }
 
-function undeployedSection({ changes }: PullRequestReviewCommentData, artifactHint: string): string {
+function undeployedSection({ changes }: ReviewData, artifactHint: string): string {
   const base = getUndeployedBase({ changes })
   const text = formatUndeployedBase(base, changes?.sinceDeployed?.deployed ?? null)
   const title = base.missing.length > 0 ? 'Deployed but not merged' : 'Merged but not deployed'
@@ -220,7 +220,7 @@ function undeployedSection({ changes }: PullRequestReviewCommentData, artifactHi
 }
 
 /** Violations are always visible, and the measurements are collapsed. */
-function rehearsalSection({ rehearsal, rehearsalJob, artifact }: PullRequestReviewCommentData): string {
+function rehearsalSection({ rehearsal, rehearsalJob, artifact }: ReviewData): string {
   if (rehearsal === null) return ''
   const maxChars = maxSectionChars.rehearsal
   const where = formatArtifactHint(rehearsalJob?.url ?? artifact, 'rehearsal')
@@ -232,7 +232,7 @@ function rehearsalSection({ rehearsal, rehearsalJob, artifact }: PullRequestRevi
   return joinBlocks([above, collapsedSection('Measurements', figures)])
 }
 
-function failedRehearsalJobNote({ rehearsal, rehearsalJob, plan, artifact }: PullRequestReviewCommentData): string {
+function failedRehearsalJobNote({ rehearsal, rehearsalJob, plan, artifact }: ReviewData): string {
   if (rehearsalJob?.state !== 'failed' || rehearsal?.well === false || plan?.kind !== 'rollout') return ''
   const url = rehearsalJob.url ?? artifact
   const log = url === null ? "its workflow's log" : `[its log](${url})`
@@ -258,7 +258,7 @@ function quorateFilesSection(diffs: readonly FileDiff[], artifactHint: string): 
   return paths.length === 0 ? '' : collapsedSection("quorate's own files", list)
 }
 
-function footer({ changes, plan }: PullRequestReviewCommentData, artifactHint: string): string {
+function footer({ changes, plan }: ReviewData, artifactHint: string): string {
   if (plan === null || changes === null) return `All available details are ${artifactHint}.`
   const details = `The full diff, files and plan are ${artifactHint}`
   if (changes.base === null) return details

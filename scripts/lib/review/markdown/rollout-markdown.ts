@@ -11,16 +11,16 @@ import {
   buildRolloutTableRows,
   quorumsLosingVotes,
   formatExternalGroupCounts,
-  type ChangedLineCountLookup,
+  type LineCountLookup,
   type RolloutTableRow,
 } from '../rollout-rows.ts'
 import { formatDurationLines } from '../text/duration-text.ts'
-import { formatRolloutNotes, formatManualTasksAfterRollout, formatRolloutSizeSummary } from '../text/rollout-text.ts'
+import { formatRolloutNotes, formatManualTasks, formatRolloutSizeSummary } from '../text/rollout-text.ts'
 import { buildRolloutStepTable } from '../text/steps-text.ts'
 import { formatStepNumberRanges } from '../step-numbers.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { joinWithinLimit, truncatedBulletList, maxTruncationNoteChars, truncationNote } from './size-limits.ts'
-import { formatTrustedTextAsMarkdown, truncatedSpan, markdownTable, collapsedSection } from './markdown.ts'
+import { trustedMarkdown, truncatedSpan, markdownTable, collapsedSection } from './markdown.ts'
 import { rolloutMermaidDiagram } from './mermaid.ts'
 
 /** A larger diagram is unreadable. GitHub's own limit is 50,000 characters. */
@@ -39,14 +39,14 @@ const codeColumns = [2, 3]
  */
 export function formatRolloutAsMarkdown(
   plan: RolloutPlan,
-  lines: ChangedLineCountLookup,
+  lines: LineCountLookup,
   maxChars: number,
   artifactHint: string,
 ): string {
   if (plan.kind === 'refused')
     return `#### No safe rollout\n\n${truncatedBulletList(formatRolloutRefusals(plan.refusals), maxChars - 50, artifactHint)}`
   const { rollout, estimate } = plan
-  const manualList = truncatedBulletList(formatManualTasksAfterRollout(rollout), maxNotesChars, artifactHint)
+  const manualList = truncatedBulletList(formatManualTasks(rollout), maxNotesChars, artifactHint)
   if (rollout.waves.length === 0) {
     const manual = manualList === '' ? [] : [`#### ${hasManualTask(rollout) ? 'Manual steps' : 'Steps'}`, manualList]
     return [...manual, ...formatDurationLines(estimate).map((line) => line.replace(/^e/, 'E'))].join('\n\n')
@@ -60,12 +60,12 @@ export function formatRolloutAsMarkdown(
   return `${head}\n\n${collapsedSection(title, `${steps}\n\n${below}`)}`
 }
 
-function stepTable(rollout: Rollout, lines: ChangedLineCountLookup, maxChars: number, artifactHint: string): string {
+function stepTable(rollout: Rollout, lines: LineCountLookup, maxChars: number, artifactHint: string): string {
   const { headers, rows } = buildRolloutStepTable(rollout, lines)
   const columns = fixedColumnCount + maxQuorumColumns
   const shown = headers
     .slice(0, columns)
-    .map((head, index) => (index < fixedColumnCount ? head : formatTrustedTextAsMarkdown(head, 80)))
+    .map((head, index) => (index < fixedColumnCount ? head : trustedMarkdown(head, 80)))
   const cells = rows.map((row) => row.slice(0, columns).map(formatCell))
   const [title = '', rule = '', ...body] = markdownTable(shown, cells).split('\n')
   const stepsHint = `all ${rollout.waves.flat().length} steps are ${artifactHint}`
@@ -86,7 +86,7 @@ function formatCell(texts: readonly string[], column: number): string {
   const shown = texts.slice(0, maxCellLines).map((text) => {
     const plain = text.replaceAll(nonBreakingSpace, ' ')
     if (isTrusted || plain === '–') return plain
-    return codeColumns.includes(column) ? truncatedSpan(plain, 160) : formatTrustedTextAsMarkdown(plain, 160)
+    return codeColumns.includes(column) ? truncatedSpan(plain, 160) : trustedMarkdown(plain, 160)
   })
   const more = texts.length > maxCellLines ? [`and ${texts.length - maxCellLines} more`] : []
   return [...shown, ...more].join('<br>')
@@ -120,12 +120,12 @@ function describeSteps(rows: readonly RolloutTableRow[]): string {
   const lost = steps.flatMap(quorumsLosingVotes).find(({ external }) => external === undefined)
   const externalCounts = new Set(steps.flatMap(({ groups }) => formatExternalGroupCounts(groups)))
   const texts = [
-    formatTrustedTextAsMarkdown(`${part} on ${formatHostList(hosts)}${isRolling ? ', one at a time' : ''}`, 120),
+    trustedMarkdown(`${part} on ${formatHostList(hosts)}${isRolling ? ', one at a time' : ''}`, 120),
     ...actions.slice(0, 2).map((act) => truncatedSpan(act, 80)),
     ...(lost === undefined
       ? []
-      : [formatTrustedTextAsMarkdown(`${lost.group} ${lost.before} → ${lost.during} votes, needs ${lost.needs}`, 80)]),
-    ...[...externalCounts].slice(0, 4).map((text) => formatTrustedTextAsMarkdown(text, 60)),
+      : [trustedMarkdown(`${lost.group} ${lost.before} → ${lost.during} votes, needs ${lost.needs}`, 80)]),
+    ...[...externalCounts].slice(0, 4).map((text) => trustedMarkdown(text, 60)),
   ]
   const numbers = formatStepNumberRanges(steps.map(({ id }) => id))
   return `- **${numbers.length > 20 ? `${steps.length} steps` : numbers}** ${texts.join(' · ')}`

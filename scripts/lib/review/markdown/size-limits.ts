@@ -3,13 +3,7 @@
  * the omitted ones.
  */
 import { inflect } from '../../../../renderers/shared/words.ts'
-import {
-  markdownCodeBlock,
-  formatThousands,
-  formatTrustedTextAsMarkdown,
-  markdownTable,
-  escapeAndTruncate,
-} from './markdown.ts'
+import { markdownCodeBlock, formatThousands, trustedMarkdown, markdownTable, escapeAndTruncate } from './markdown.ts'
 
 /** Longer lines are truncated. The limit is high enough for the commands that a user has to run. */
 const maxLineChars = 1000
@@ -69,7 +63,7 @@ export function truncatedLines(lines: readonly string[], maxChars: number, noun:
 export function truncatedBulletList(text: string, maxChars: number, artifactHint: string): string {
   const lines = text.split('\n').filter((line) => line.trim() !== '')
   const items = lines.map(
-    (line) => `${line.startsWith(' ') ? '  ' : ''}- ${formatTrustedTextAsMarkdown(line.trim(), maxLineChars)}`,
+    (line) => `${line.startsWith(' ') ? '  ' : ''}- ${trustedMarkdown(line.trim(), maxLineChars)}`,
   )
   return truncatedLines(items, maxChars, 'line', artifactHint)
 }

@@ -2,7 +2,7 @@
  * The lab's hosts and networks, each marked with how a change affects it. Plain data, because it is part of the
  * `quorate diff --json` output.
  */
-import { compareStringsByCodeUnit, unique, groupByKey } from '../../../../renderers/shared/collections.ts'
+import { compareStrings, unique, groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { FileChange } from '../../bundle/compare.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { collectAvailabilityGroups } from '../../rollout/groups.ts'
@@ -73,7 +73,7 @@ function networksByHost(rendering: LabRendering): ReadonlyMap<string, ReadonlySe
 }
 
 function sortedUnion(a: readonly string[], b: readonly string[]): readonly string[] {
-  return unique([...a, ...b]).toSorted(compareStringsByCodeUnit)
+  return unique([...a, ...b]).toSorted(compareStrings)
 }
 
 function getOwn<T>(map: Readonly<Record<string, T>>, key: string): T | undefined {

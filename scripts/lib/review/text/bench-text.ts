@@ -1,5 +1,5 @@
 /** Formats a benchmark report for a terminal. */
-import type { BenchReport, BenchmarkBaselineComparison } from '../../bench/report.ts'
+import type { BenchReport, BaselineComparison } from '../../bench/report.ts'
 import type { RolloutFigures } from '../../bench/rollout-times.ts'
 import type { TimingStats } from '../../bench/timing.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
@@ -69,7 +69,7 @@ function hostBenchRows({ unchanged, againstNode, changed, delayed }: HostFigures
   ]
 }
 
-function comparisonRow(name: string, { quorate, floor, ratio }: BenchmarkBaselineComparison): string[] {
+function comparisonRow(name: string, { quorate, floor, ratio }: BaselineComparison): string[] {
   return [name, formatTiming(quorate), formatTiming(floor), `${ratio.toFixed(2)} ×`]
 }
 

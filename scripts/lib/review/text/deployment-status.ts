@@ -3,7 +3,7 @@ import type { DeployOutcome } from '../../engine/outcome.ts'
 import { deploymentFailureHeading, formatNothingToDeploy, formatHostDeployResultCounts } from './outcome-text.ts'
 
 /** The available evidence about a finished deployment. */
-export interface DeploymentExitInfo {
+export interface DeploymentExit {
   /** Null if the run wrote no outcome, because it was aborted or was refused before contacting a host. */
   readonly outcome: DeployOutcome | null
   /** The command's exit code, "skipped" if it was not run, or any other string. Null if unknown. */
@@ -35,7 +35,7 @@ export function isDeploymentSuccessful({ kind }: DeploymentStatus): boolean {
 }
 
 /** A run without an outcome counts as unknown, unless it is certain that no host was touched. */
-export function classifyDeploymentResult({ outcome, exit, commit, head }: DeploymentExitInfo): DeploymentStatus {
+export function classifyDeploymentResult({ outcome, exit, commit, head }: DeploymentExit): DeploymentStatus {
   if (outcome === null) return classifyByExitCode(exit)
   const isBehindHosts = [outcome.failure, ...(outcome.refusals ?? [])].some((each) => each?.code === 'hosts-ahead')
   if (isBehindHosts && (head ?? commit) !== commit)

@@ -1,7 +1,7 @@
 /** Formats the failure analysis for a terminal. */
 import { joinWithOr, pluralize } from '../../../../renderers/shared/words.ts'
 import type { Problem } from '../../definition/problem.ts'
-import { failureScenarioDisplayName, maxNodesForFullPairFailureAnalysis } from '../../analysis/failure-scenario.ts'
+import { failureScenarioDisplayName, maxNodesForAllPairs } from '../../analysis/failure-scenario.ts'
 import type { FaultToleranceSuggestions, FailureImpact } from '../../analysis/analyze-failures.ts'
 import { recoversAfterFailover, type GroupCapacity } from '../../analysis/group-capacity.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
@@ -138,8 +138,8 @@ function impactKey(failure: FailureImpact): string {
 }
 
 function describeOmittedPairs(all: readonly FailureImpact[], harmlessPairs: number): string | null {
-  if (all.filter(({ kind }) => kind === 'node').length > maxNodesForFullPairFailureAnalysis) {
-    return `with more than ${maxNodesForFullPairFailureAnalysis} nodes, a pair of nodes is analysed only if losing both could cause an outage that losing one does not`
+  if (all.filter(({ kind }) => kind === 'node').length > maxNodesForAllPairs) {
+    return `with more than ${maxNodesForAllPairs} nodes, a pair of nodes is analysed only if losing both could cause an outage that losing one does not`
   }
   return harmlessPairs === 0
     ? null

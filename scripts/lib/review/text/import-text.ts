@@ -3,7 +3,7 @@
  * lab matches the hosts, and then everything else that the user should know.
  */
 import type { ImportConflict, HostFileLocation } from '../../../../renderers/renderer.ts'
-import { formatLabProblemsForTerminal, type Problem } from '../../definition/problem.ts'
+import { formatLabProblems, type Problem } from '../../definition/problem.ts'
 import type { ImportFileComparison } from '../../inventory/compare-files.ts'
 import type { LabImportResult } from '../../inventory/inventory.ts'
 import type { SecretImportResult } from '../../inventory/encrypt-secrets.ts'
@@ -87,7 +87,7 @@ export function formatLabImportReport(report: ImportJsonOutput, colour: boolean)
   const unmanaged = left.map(({ host, path, why }) => ({ host, path, text: why ?? '' }))
   const parts = [
     `imported a lab of ${pluralize(written.length, 'file')} into ${folder}; nothing was changed on any host\n`,
-    formatLabProblemsForTerminal({ problems: otherProblems, files: written.length }, { colour }),
+    formatLabProblems({ problems: otherProblems, files: written.length }, { colour }),
     report.lab === null ? fixErrorsFirstNote : formatComparison(files),
     textSection('Settings that differ between hosts (the lab uses the first value):', differences),
     textSection('Could not be imported:', mergeAcrossHosts(skipped)),

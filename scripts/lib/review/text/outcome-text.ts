@@ -29,7 +29,7 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
     ...formatPendingChanges(outcome.stoppedGuests).map((line) => `${line}\n`),
     formatNoLongerManagedFiles(outcome.left ?? []),
     textSection('packages:', alignPairs(packages.map((entry) => [entry.host, describeInstallState(entry, apply)]))),
-    formatPasteableConfigSnippets(outcome.snippets ?? []),
+    formatConfigSnippets(outcome.snippets ?? []),
   ].join('')
   if (failure === null) return `${apply ? formatHostDeployResultCounts(outcome) : formatDryRun(outcome)}\n${details}`
   const headline = `error: ${deploymentFailureHeading(outcome)} (exit ${exit})`
@@ -167,7 +167,7 @@ export function describeInstallState({ state, packages, off = [] }: HostPackageI
  * Shows lines to paste, each block under the name of its file. They keep their original indentation, so that they can
  * be copied unchanged.
  */
-export function formatPasteableConfigSnippets(snippets: readonly ConfigSnippet[]): string {
+export function formatConfigSnippets(snippets: readonly ConfigSnippet[]): string {
   const blocks = snippets.flatMap(({ file, position, lines }) => [`Add to ${file}, ${position}:`, '', ...lines, ''])
   return blocks.length === 0 ? '' : ['', ...blocks].map((line) => `${sanitizeForDisplay(line)}\n`).join('')
 }

@@ -1,5 +1,5 @@
 /** Formats a rehearsal report for a terminal. */
-import { formatOutageSeconds, type MeasuredInjectedFaultImpact, type RehearsalReport } from '../../rehearsal/report.ts'
+import { formatOutageSeconds, type MeasuredFault, type RehearsalReport } from '../../rehearsal/report.ts'
 import { textSection } from '../lists.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 import { formatTextTable } from './text-table.ts'
@@ -49,11 +49,11 @@ function stepTable({ steps }: RehearsalReport, columns: number): string {
   return formatTextTable(['step', 'host', 'part', 'when', 'predicted', 'measured'], rows, columns)
 }
 
-export function formatInjectedFaultTitle({ name, host, when }: MeasuredInjectedFaultImpact): string {
+export function formatInjectedFaultTitle({ name, host, when }: MeasuredFault): string {
   return `${name}${host === null ? '' : ` (${host})`}, ${when}`
 }
 
-export function describeInjectedFaultImpact(fault: MeasuredInjectedFaultImpact): readonly string[] {
+export function describeInjectedFaultImpact(fault: MeasuredFault): readonly string[] {
   const lines = fault.rollout === null ? [] : [`the rollout ${fault.rollout}`]
   for (const { id, seconds, open } of fault.away)
     lines.push(`${id} down for ${formatOutageSeconds(seconds)} s${open ? ', and did not recover' : ''}`)

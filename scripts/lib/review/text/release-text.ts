@@ -1,9 +1,9 @@
 /** Formats the result of `quorate release` for a terminal. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import type { UnmanagedHostResult, UnmanageHostsOutcome } from '../../procedures/release.ts'
+import type { ReleasedHost, ReleaseOutcome } from '../../procedures/release.ts'
 import { inflect, pluralize } from '../../../../renderers/shared/words.ts'
 
-const outcomeLabels: Readonly<Record<UnmanagedHostResult['outcome'], string>> = {
+const outcomeLabels: Readonly<Record<ReleasedHost['outcome'], string>> = {
   held: 'would be released',
   released: 'released',
   nothing: 'has no quorate files',
@@ -11,10 +11,7 @@ const outcomeLabels: Readonly<Record<UnmanagedHostResult['outcome'], string>> = 
 }
 
 /** Shows each host with the files that remain on it, then the next steps. `nodes` names the hosts that are nodes. */
-export function formatHostsReleasedFromManagement(
-  { hosts }: Pick<UnmanageHostsOutcome, 'hosts'>,
-  nodes: readonly string[],
-): string {
+export function formatReleasedHosts({ hosts }: Pick<ReleaseOutcome, 'hosts'>, nodes: readonly string[]): string {
   const all = Object.entries(hosts)
   const lines = all.flatMap(([host, { outcome, files, kept }]) => [
     `${host}  ${outcomeLabels[outcome]}${outcome === 'nothing' ? '' : `: ${describeRemainingFiles(files.length)}`}`,

@@ -3,8 +3,8 @@
  * old one's guests.
  */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import type { NodeReplacementPlan } from '../../procedures/replace-node.ts'
-import type { StrandedGuestConfigMove } from '../../proxmox/cluster/rescue-guests.ts'
+import type { ReplacementPlan } from '../../procedures/replace-node.ts'
+import type { StrandedGuest } from '../../proxmox/cluster/rescue-guests.ts'
 import type { ExitCode } from '../../failure.ts'
 import type { DurationEstimate } from '../../rollout/typical-times.ts'
 import { formatDurationLines } from './duration-text.ts'
@@ -12,7 +12,7 @@ import { formatDurationLines } from './duration-text.ts'
 /** Builds the --json output. `deployment` is the exit code of the subsequent deployment, or null for a dry run. */
 export function buildNodeReplacementJsonOutput(
   lab: string,
-  { membership, guests, queryErrors, without, labGuests }: NodeReplacementPlan,
+  { membership, guests, queryErrors, without, labGuests }: ReplacementPlan,
   deployment: ExitCode | null,
   estimate?: DurationEstimate,
 ) {
@@ -71,7 +71,7 @@ export function formatNodeReplacementReport(document: ReturnType<typeof buildNod
 
 /** Tells the user how to recover a guest. The values that come from hosts are restricted to safe characters. */
 function recoveryInstructions(
-  { id, kind, recoverability, backup, to }: StrandedGuestConfigMove,
+  { id, kind, recoverability, backup, to }: StrandedGuest,
   node: string,
   labName: string | undefined,
   mayHaveBackups: boolean,

@@ -4,7 +4,7 @@ import type { EvaluatedLabRequirement } from '../../analysis/evaluate-requiremen
 import type { Problem } from '../../definition/problem.ts'
 
 /** One requirement in the output of `check --json`. */
-export interface AvailabilityRequirementReport extends Pick<
+export interface RequirementReport extends Pick<
   EvaluatedLabRequirement,
   'priority' | 'text' | 'check' | 'kept' | 'found'
 > {
@@ -16,7 +16,7 @@ export interface AvailabilityRequirementReport extends Pick<
 export function buildLabRequirementReports(
   evaluated: readonly EvaluatedLabRequirement[],
   located: (finding: Finding) => Problem,
-): readonly AvailabilityRequirementReport[] {
+): readonly RequirementReport[] {
   return evaluated.map(({ priority, text, check, kept, found, at }) => {
     const { file, line } = located(warningFinding('requirement', at, found, ''))
     return { priority, text, check, kept, found, file, line }
@@ -27,7 +27,7 @@ export function buildLabRequirementReports(
  * Shows how many "must" requirements are met, and lists the unmet "could" requirements. Other violations are reported
  * as problems. Empty if there are no requirements.
  */
-export function formatLabRequirementsStatus(reports: readonly AvailabilityRequirementReport[]): string {
+export function formatLabRequirementsStatus(reports: readonly RequirementReport[]): string {
   if (reports.length === 0) return ''
   const unmetOptional = reports.filter(({ priority, kept }) => priority === 'could' && !kept)
   const lines = unmetOptional.map(({ text, found }) => `  optional, not met: ${text.replace(/\.$/, '')} (${found})\n`)
@@ -35,7 +35,7 @@ export function formatLabRequirementsStatus(reports: readonly AvailabilityRequir
 }
 
 /** For example "6 of 6 mandatory met". */
-export function formatMandatoryRequirementsMet(reports: readonly AvailabilityRequirementReport[]): string {
+export function formatMandatoryRequirementsMet(reports: readonly RequirementReport[]): string {
   const mandatory = reports.filter(({ priority }) => priority === 'must')
   return `${mandatory.filter(({ kept }) => kept).length} of ${mandatory.length} mandatory met`
 }

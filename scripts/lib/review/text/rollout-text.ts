@@ -5,7 +5,7 @@ import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { estimateRunDuration } from '../../hosts/operations/durations.ts'
 import { groupByKey, sumBy } from '../../../../renderers/shared/collections.ts'
 import type { RolloutPlan, Rollout } from '../../rollout/rollout.ts'
-import { formatHostList, type ChangedLineCountLookup } from '../rollout-rows.ts'
+import { formatHostList, type LineCountLookup } from '../rollout-rows.ts'
 import { describeLabChangeEffect, formatLabChangeHeadline, mergeSimilarEffects } from '../headline.ts'
 import { wrapLines } from '../../wrap-lines.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
@@ -23,7 +23,7 @@ export interface RolloutTextOptions {
   /** Labels of the two revisions, such as "a1b2c3d" and "9e8d7c6". Null if a side has none. */
   readonly from: string | null
   readonly to: string | null
-  readonly lines: ChangedLineCountLookup
+  readonly lines: LineCountLookup
   readonly effects?: readonly LabEffect[]
   readonly edits?: readonly LabEdit[] | undefined
 }
@@ -44,7 +44,7 @@ export function formatRolloutPlan(plan: RolloutPlan, options: RolloutTextOptions
 function formatSteps(plan: RolloutPlan & { kind: 'rollout' }, options: RolloutTextOptions, paint: Paint): string {
   const { rollout, estimate } = plan
   const steps = rollout.waves.flat()
-  const others = `${formatNewGuests(rollout, paint)}${formatManualTasksAfterRollout(rollout, paint)}`
+  const others = `${formatNewGuests(rollout, paint)}${formatManualTasks(rollout, paint)}`
   const lead = (options.effects ?? []).length === 0 ? 'nothing to roll out: ' : ''
   const time = [...formatDurationLines(estimate), ''].join('\n')
   if (steps.length === 0) return `${others === '' ? `${lead}no files change on any host\n` : others}${time}`
@@ -62,7 +62,7 @@ function formatSteps(plan: RolloutPlan & { kind: 'rollout' }, options: RolloutTe
 export function formatRolloutNotes(rollout: Rollout, paint: Paint = noPaint): string {
   const steps = rollout.waves.flat()
   const safe = steps.length === 0 ? '' : `${formatSafety(steps, paint)}\n`
-  return `${formatPackages(rollout)}${safe}${formatNewGuests(rollout, paint)}${formatManualTasksAfterRollout(rollout, paint)}`
+  return `${formatPackages(rollout)}${safe}${formatNewGuests(rollout, paint)}${formatManualTasks(rollout, paint)}`
 }
 
 /** One line per set of packages, with the hosts that newly need it. */
@@ -84,7 +84,7 @@ function formatNewGuests({ makes: all = [], waves }: Rollout, paint: Paint): str
 }
 
 /** Lists what the operator has to do after the rollout, and what the deployment does for the operator before it. */
-export function formatManualTasksAfterRollout({ byHand: all = [] }: Rollout, paint: Paint = noPaint): string {
+export function formatManualTasks({ byHand: all = [] }: Rollout, paint: Paint = noPaint): string {
   let text = ''
   for (const { service, why, manual, automatic } of all) {
     const when = automatic === true ? 'before the first step' : 'manual step afterwards'

@@ -2,7 +2,7 @@
 import { formatStepNumbersAsProse } from '../step-numbers.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
-import type { GroupFailureMargin, Step, SshAccessChange, RolloutPlanRefusal } from '../../rollout/rollout.ts'
+import type { GroupFailureMargin, Step, SshAccessChange, PlanRefusal } from '../../rollout/rollout.ts'
 import { formatHostList, isClusterQuorum } from '../rollout-rows.ts'
 import { listIrreversibleChanges } from '../../rollout/steps/rollback.ts'
 import { formatSshEndpoints } from '../../bundle/ssh-route.ts'
@@ -107,7 +107,7 @@ function describeAccess({ host, keeps, opens, closes, carriers }: SshAccessChang
 }
 
 /** A reason that applies to several hosts is shown once. Ends with a newline. */
-export function formatRolloutRefusals(refusals: readonly RolloutPlanRefusal[], paint: Paint = noPaint): string {
+export function formatRolloutRefusals(refusals: readonly PlanRefusal[], paint: Paint = noPaint): string {
   const groups = groupByKey(refusals, ({ service, part, group }) => JSON.stringify([service, part, group]))
   const blocks = [...groups.values()].map((group) => formatRefusalGroup(group, paint))
   const combinedHint = acceptAllOutagesHint(refusals)
@@ -115,7 +115,7 @@ export function formatRolloutRefusals(refusals: readonly RolloutPlanRefusal[], p
   return blocks.join('\n')
 }
 
-function formatRefusalGroup(refusals: readonly RolloutPlanRefusal[], paint: Paint): string {
+function formatRefusalGroup(refusals: readonly PlanRefusal[], paint: Paint): string {
   const { why, waysOut } = refusals[0]!
   const lines = [paint('red', `not safe: ${sanitizeForDisplay(why)}`)]
   const otherHosts = unique(refusals.map(({ host }) => host)).slice(1)

@@ -8,7 +8,7 @@ import {
   isClusterQuorum,
   quorumsLosingVotes,
   type RolloutTableRow,
-  type ChangedLineCountLookup,
+  type LineCountLookup,
 } from '../rollout-rows.ts'
 import { formatStepNumberRanges } from '../step-numbers.ts'
 import type { GroupFailureMargin, Rollout, Step } from '../../rollout/rollout.ts'
@@ -36,7 +36,7 @@ const timeColumn = 5
 const labelWidth = '  interrupts  '.length
 
 /** The table has six fixed columns, plus one for each affected quorum and one for all external groups. */
-export function buildRolloutStepTable(rollout: Rollout, lines: ChangedLineCountLookup): RolloutStepTextTable {
+export function buildRolloutStepTable(rollout: Rollout, lines: LineCountLookup): RolloutStepTextTable {
   const sources = condenseRolloutTableRows(buildRolloutTableRows(rollout, lines))
   const margins = rollout.waves.flat().flatMap(({ groups }) => groups)
   const quorums = listQuorums(margins)

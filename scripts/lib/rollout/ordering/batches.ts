@@ -5,7 +5,7 @@
 import type { Id } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { unique, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
-import { findRenderedHostBundle, hasDeployedFiles, type PlannerModel } from '../planner-model.ts'
+import { findHostBundle, hasDeployedFiles, type PlannerModel } from '../planner-model.ts'
 import type { PlannerOptions } from '../planner-options.ts'
 import { createBatchGroupRules, type BatchGroupRules } from '../safety/batch-groups.ts'
 import { groupsAffectedByStep, stepAffectedHosts, type LockLookup } from '../safety/claims.ts'
@@ -86,7 +86,7 @@ function createBatchableTest(model: PlannerModel, last: readonly string[]): (dra
   return (draft) => {
     const host = firstHost(draft)
     return (
-      findRenderedHostBundle(after.rendering, host)?.kind === 'guest' &&
+      findHostBundle(after.rendering, host)?.kind === 'guest' &&
       hasDeployedFiles(model, host) &&
       !excluded.has(host) &&
       draft.reach === 'host' &&

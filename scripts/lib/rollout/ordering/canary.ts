@@ -1,5 +1,5 @@
 /** A change that could lock quorate out of several hosts is applied to one of them first, the canary. */
-import { findRenderedHostBundle, type PlannerModel } from '../planner-model.ts'
+import { findHostBundle, type PlannerModel } from '../planner-model.ts'
 import type { AccessChangesByStep } from '../safety/ssh-access.ts'
 import { exclusiveMode, type LockLookup } from '../safety/claims.ts'
 import type { DraftStep } from '../steps/draft.ts'
@@ -29,7 +29,7 @@ export function canaryOrderingLocks(model: PlannerModel, accessChanges: AccessCh
  */
 function canaryLockName({ before, after }: PlannerModel, draft: DraftStep): string {
   const host = firstHost(draft)
-  const bundle = findRenderedHostBundle(after.rendering, host) ?? findRenderedHostBundle(before.rendering, host)
+  const bundle = findHostBundle(after.rendering, host) ?? findHostBundle(before.rendering, host)
   return `canary of ${draft.part}, ${bundle?.kind}`
 }
 

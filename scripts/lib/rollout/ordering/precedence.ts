@@ -3,7 +3,7 @@ import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { stepRiskRank } from '../safety/step-risk.ts'
 import type { DraftStep } from '../steps/draft.ts'
-import { groupByKey, compareStringsByCodeUnit } from '../../../../renderers/shared/collections.ts'
+import { groupByKey, compareStrings } from '../../../../renderers/shared/collections.ts'
 import { findFailoverGroupMasters, membersOfGroups, type PlannerModel } from '../planner-model.ts'
 import { createNewGuestPrerequisiteLookup } from '../steps/new-guests.ts'
 import { restartedGuestNames } from '../steps/guest-restarts.ts'
@@ -50,8 +50,7 @@ export interface StepOrderingRules {
  */
 export function sortStepsByOrderingRules({ batches, waitsFor, compare }: StepOrderingRules): readonly DraftStep[] {
   const remaining = batches.toSorted(
-    (a, b) =>
-      a.layer - b.layer || compareStringsByCodeUnit(a.name, b.name) || Number(a.isRemoval) - Number(b.isRemoval),
+    (a, b) => a.layer - b.layer || compareStrings(a.name, b.name) || Number(a.isRemoval) - Number(b.isRemoval),
   )
   const done: PartBatch[] = []
   while (remaining.length > 0) {
@@ -60,7 +59,7 @@ export function sortStepsByOrderingRules({ batches, waitsFor, compare }: StepOrd
     done.push(...remaining.splice(Math.max(readyIndex, 0), 1))
   }
   return done.flatMap(({ drafts }) =>
-    drafts.toSorted((a, b) => compare(a, b) || compareStringsByCodeUnit(firstHost(a), firstHost(b))),
+    drafts.toSorted((a, b) => compare(a, b) || compareStrings(firstHost(a), firstHost(b))),
   )
 }
 

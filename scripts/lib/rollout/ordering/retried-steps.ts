@@ -5,7 +5,7 @@
 import type { PlannerModel } from '../planner-model.ts'
 import type { PlannerOptions } from '../planner-options.ts'
 import type { DraftStep } from '../steps/draft.ts'
-import { createLookupOfGuestsNeededByWrites } from '../steps/new-guests.ts'
+import { createNeededGuestLookup } from '../steps/new-guests.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
 import type { StepOrderingRules } from './precedence.ts'
 
@@ -21,7 +21,7 @@ export function assignRetryPhases(
 ): ReadonlyMap<DraftStep, number> {
   const phaseByStep = new Map<DraftStep, number>()
   if (failedParts.length + unfinishedGuests.length + partsAwaitingPackages.size === 0) return phaseByStep
-  const findNeededGuests = createLookupOfGuestsNeededByWrites(after.rendering.guests ?? {})
+  const findNeededGuests = createNeededGuestLookup(after.rendering.guests ?? {})
   // Steps that may be merged with a failed one, such as those of a node's guests, stay with it.
   const mergeKey = ({ service, layer, writes }: DraftStep) => `${service} ${layer} ${writes[0]?.host}`
   const failed = new Set(ordered.filter(({ part }) => failedParts.includes(part)).map(mergeKey))

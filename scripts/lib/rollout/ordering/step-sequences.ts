@@ -4,11 +4,11 @@
  */
 import { exclusiveMode, joinNewGroupLockMode, type StepLocks } from '../safety/claims.ts'
 import { findConnectedComponents } from '../connected-components.ts'
-import { groupByKey, unique, compareStringsByCodeUnit } from '../../../../renderers/shared/collections.ts'
+import { groupByKey, unique, compareStrings } from '../../../../renderers/shared/collections.ts'
 import { writtenHosts, type Rollout, type Step } from '../rollout.ts'
 import type { Id, PerHost } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { buildRolloutPlannerModel } from '../planner-model.ts'
+import { buildPlannerModel } from '../planner-model.ts'
 import { computeIndependentHostCells } from './cells.ts'
 
 /** The waves of a chain of steps that depend on each other, in order. */
@@ -18,10 +18,7 @@ export type StepSequence = Rollout['waves']
  * Steps belong to one sequence if they conflict, write to the same host or probe the same group, directly or through
  * other steps. `claims` has each step's claims, in wave order.
  */
-export function splitIntoIndependentStepSequences(
-  waves: Rollout['waves'],
-  claims: readonly StepLocks[],
-): StepSequence[] {
+export function splitIntoSequences(waves: Rollout['waves'], claims: readonly StepLocks[]): StepSequence[] {
   const steps = waves.flat()
   const first = findConnectedComponents(steps, [
     ...conflictingSteps(steps, claims),
@@ -65,7 +62,7 @@ export function partitionHostsForSeparateDeploys(
   after: LabRendering,
   sequences: readonly StepSequence[],
 ): Readonly<Record<string, readonly string[]>> {
-  const model = buildRolloutPlannerModel({ ...after, hosts: before }, after)
+  const model = buildPlannerModel({ ...after, hosts: before }, after)
   const bundles = [...Object.values(before), ...Object.values(after.hosts)]
   const routeHosts = bundles.map(({ host, way }) => [host, ...way.via])
   const groupHosts = (group: Id) =>
@@ -74,5 +71,5 @@ export function partitionHostsForSeparateDeploys(
   const sequenceHosts = sequences.map((sequence) => sequence.flat().flatMap(stepHosts))
   const hosts = unique(bundles.map(({ host }) => host)).toSorted()
   const byCell = groupByKey(hosts, computeIndependentHostCells(model, [...routeHosts, ...sequenceHosts]).findCell)
-  return Object.fromEntries([...byCell].toSorted(([a], [b]) => compareStringsByCodeUnit(a, b)))
+  return Object.fromEntries([...byCell].toSorted(([a], [b]) => compareStrings(a, b)))
 }

@@ -9,12 +9,7 @@ import {
 } from '../safety/claims.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import { groupByKey } from '../../../../renderers/shared/collections.ts'
-import {
-  isNewAvailabilityGroup,
-  hasDeployedFiles,
-  findRenderedHostBundle,
-  type PlannerModel,
-} from '../planner-model.ts'
+import { isNewAvailabilityGroup, hasDeployedFiles, findHostBundle, type PlannerModel } from '../planner-model.ts'
 import { isLowRiskStep } from '../safety/step-risk.ts'
 import type { PlannerOptions } from '../planner-options.ts'
 import { findSshAccessChanges } from '../safety/ssh-access.ts'
@@ -151,7 +146,7 @@ function relatedGuestOrderingLocks(model: PlannerModel): LockLookup {
  */
 function jumpHostOrderingLocks({ before, after }: PlannerModel, changes: readonly SshAccessChange[]): StepLocks {
   const jumpHosts = ({ host }: SshAccessChange) =>
-    [before, after].flatMap(({ rendering }) => findRenderedHostBundle(rendering, host)?.way.via ?? [])
+    [before, after].flatMap(({ rendering }) => findHostBundle(rendering, host)?.way.via ?? [])
   const locks = new Map(changes.flatMap(jumpHosts).map((node) => [`jump host ${node}`, 'behind it']))
   for (const { host } of changes) locks.set(`jump host ${host}`, exclusiveMode)
   return locks

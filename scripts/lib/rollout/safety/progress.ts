@@ -1,7 +1,7 @@
 /** The state at one point of a rollout: which members are deployed, and what each group requires. */
 import type { Group, Id, GroupMember } from '../../../../renderers/renderer.ts'
 import type { DraftStep } from '../steps/draft.ts'
-import { findRenderedHostBundle, membersOfGroups, type PlannerModel, type PlannerRevision } from '../planner-model.ts'
+import { findHostBundle, membersOfGroups, type PlannerModel, type PlannerRevision } from '../planner-model.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { hasGuestSshAddressBeenRemoved } from '../../bundle/ssh-route.ts'
@@ -119,8 +119,8 @@ function sum(weights: ReadonlyMap<Id, number>): number {
 export function guestsWithChangedIpAddress({ before, after }: PlannerModel, all: readonly DraftStep[]): Set<string> {
   const earlier = Object.keys(after.rendering.guests ?? {}).filter((guest) =>
     hasGuestSshAddressBeenRemoved(
-      findRenderedHostBundle(before.rendering, guest)?.way,
-      findRenderedHostBundle(after.rendering, guest)?.way,
+      findHostBundle(before.rendering, guest)?.way,
+      findHostBundle(after.rendering, guest)?.way,
     ),
   )
   return new Set([...earlier, ...all.flatMap(guestsLosingAddress)])

@@ -10,8 +10,8 @@ import {
   type SshEndpoint,
 } from '../../bundle/ssh-route.ts'
 import type { DraftStep } from '../steps/draft.ts'
-import type { RolloutPlanRefusal, SshAccessChange } from '../rollout.ts'
-import { findRenderedHostBundle, type PlannerModel } from '../planner-model.ts'
+import type { PlanRefusal, SshAccessChange } from '../rollout.ts'
+import { findHostBundle, type PlannerModel } from '../planner-model.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { SshRoute } from '../../bundle/rendering.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
@@ -48,8 +48,8 @@ function hostsWithAccessRisk(model: PlannerModel, draft: DraftStep): readonly st
 
 /** A new host is reached by its new route from the start, and a removed host by its old route. */
 function oldAndNewRoutes(model: PlannerModel, host: string) {
-  const before = findRenderedHostBundle(model.before.rendering, host)?.way
-  const after = findRenderedHostBundle(model.after.rendering, host)?.way
+  const before = findHostBundle(model.before.rendering, host)?.way
+  const after = findHostBundle(model.after.rendering, host)?.way
   return [before ?? after, after ?? before].filter((route) => route !== undefined)
 }
 
@@ -81,13 +81,13 @@ export function sshAccessOutageId(host: string): Id {
  * Refuses changes in which a host's old and new definitions share no SSH endpoint, because no endpoint would then work
  * throughout the change.
  */
-export function findSshLockoutRefusals(byStep: AccessChangesByStep, acceptOutage: readonly Id[]): RolloutPlanRefusal[] {
+export function findSshLockoutRefusals(byStep: AccessChangesByStep, acceptOutage: readonly Id[]): PlanRefusal[] {
   const isLockout = ({ host, keeps, opens }: SshAccessChange) =>
     keeps.length === 0 && opens.length > 0 && !acceptOutage.includes(sshAccessOutageId(host))
   return [...byStep].flatMap(([draft, changes]) => changes.filter(isLockout).map((each) => lockoutRefusal(draft, each)))
 }
 
-function lockoutRefusal({ service, part }: DraftStep, change: SshAccessChange): RolloutPlanRefusal {
+function lockoutRefusal({ service, part }: DraftStep, change: SshAccessChange): PlanRefusal {
   const { host, opens, closes } = change
   const group = sshAccessOutageId(host)
   const why = `quorate connects to ${host} at ${formatSshEndpoints(closes)}, but the changed lab has only ${formatSshEndpoints(opens)}, so the old and the new connection would never work at the same time`

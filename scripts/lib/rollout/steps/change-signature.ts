@@ -1,7 +1,7 @@
 /** Tells which steps make the same change on different hosts, so that one of them can be the canary for the others. */
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { sortedEntries, isRecord } from '../../../../renderers/shared/collections.ts'
-import { findRenderedHostBundle, type PlannerModel } from '../planner-model.ts'
+import { findHostBundle, type PlannerModel } from '../planner-model.ts'
 import type { DraftStep } from './draft.ts'
 import { requireChangedFileManifest } from './host-changes.ts'
 
@@ -11,7 +11,7 @@ import { requireChangedFileManifest } from './host-changes.ts'
  */
 export function computeChangeSignature(model: PlannerModel, { service, part, writes }: DraftStep): string {
   const host = writes[0]?.host ?? ''
-  const bundles = [model.before, model.after].map(({ rendering }) => findRenderedHostBundle(rendering, host))
+  const bundles = [model.before, model.after].map(({ rendering }) => findHostBundle(rendering, host))
   const [before, after] = bundles.map((bundle) => bundle?.services[service]?.settings)
   const changed = listDifferences(before ?? {}, after ?? {})
   const files = writes.flatMap(({ changes }) =>

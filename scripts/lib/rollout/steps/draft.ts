@@ -12,9 +12,9 @@ import type {
 import { groupByKey, unique, sumBy, mapValues } from '../../../../renderers/shared/collections.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import type { FileChange } from '../../bundle/compare.ts'
-import type { ServicePartManifest } from '../../bundle/rendering.ts'
+import type { PartManifest } from '../../bundle/rendering.ts'
 import type { PlannerOptions } from '../planner-options.ts'
-import { guestsLosingAddress, type Step, type StepChangesOnHost } from '../rollout.ts'
+import { guestsLosingAddress, type Step, type HostWrite } from '../rollout.ts'
 import { partMemberIds, type PlannerModel } from '../planner-model.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
 import { mergeSystemdUnitActions } from './merge-steps.ts'
@@ -33,10 +33,10 @@ export interface DraftStep {
   readonly service: string
   readonly part: string
   readonly layer: RolloutLayer
-  readonly reach: ServicePartManifest['reach']
+  readonly reach: PartManifest['reach']
   /** Whether the part is added to, changed on or removed from its hosts. */
   readonly kind: PartChange['kind']
-  readonly writes: readonly StepChangesOnHost[]
+  readonly writes: readonly HostWrite[]
   /** The group members that the written parts define, before or after the change. */
   readonly ownMembers: readonly Id[]
   /** Everything that is down during the step, including dependent members, under the old or the new definition. */
@@ -157,7 +157,7 @@ function masterFirst(hostChanges: readonly PartChange[], move: LockstepMove | nu
   return [...hostChanges.filter(isMaster), ...hostChanges.filter((hostChange) => !isMaster(hostChange))]
 }
 
-function toHostWrite({ host, changes, effects }: PartChange): StepChangesOnHost {
+function toHostWrite({ host, changes, effects }: PartChange): HostWrite {
   return { host, changes, acts: mergeSystemdUnitActions(effects.map(({ acts }) => acts)) }
 }
 
@@ -165,7 +165,7 @@ function toHostWrite({ host, changes, effects }: PartChange): StepChangesOnHost 
  * The first host that keeps the part writes the shared files and runs the actions. A host that already has the part is
  * preferred to a new one, on which nothing runs yet. The other hosts write only their local files.
  */
-function clusterWrites({ model, options }: ServiceContext, all: readonly PartChange[]): readonly StepChangesOnHost[] {
+function clusterWrites({ model, options }: ServiceContext, all: readonly PartChange[]): readonly HostWrite[] {
   const { pmxcfsByHost = {} } = options
   const first = all.find(({ kind }) => kind === 'changed') ?? all.find(({ kind }) => kind === 'new') ?? all[0]!
   const taken = new Set<string>()

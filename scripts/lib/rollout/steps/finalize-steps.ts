@@ -26,7 +26,7 @@ import {
 } from '../safety/progress.ts'
 import { explainStepOrder } from '../ordering/reasons.ts'
 import { groupOutageRefusal, type MarginWithTotal } from '../refusals.ts'
-import type { GroupFailureMargin, LockstepSwitchoverPlan, RolloutPlanRefusal, Step } from '../rollout.ts'
+import type { GroupFailureMargin, LockstepPlan, PlanRefusal, Step } from '../rollout.ts'
 import { allAvailabilityGroupIds, type PlannerModel } from '../planner-model.ts'
 import type { DraftWaves } from '../ordering/waves.ts'
 import type { DraftStep } from './draft.ts'
@@ -35,7 +35,7 @@ import { findReloadChecks } from './reload-checks.ts'
 
 export interface FinalizedRolloutWaves {
   readonly waves: readonly (readonly Step[])[]
-  readonly refusals: readonly RolloutPlanRefusal[]
+  readonly refusals: readonly PlanRefusal[]
 }
 
 export function finalizeDraftRolloutSteps(
@@ -103,7 +103,7 @@ export function finalizeDraftRolloutSteps(
 }
 
 /** A host with nothing to write is not stopped. */
-function buildLockstep({ lockstep, writes }: DraftStep): LockstepSwitchoverPlan | undefined {
+function buildLockstep({ lockstep, writes }: DraftStep): LockstepPlan | undefined {
   if (lockstep === null) return undefined
   const { inCharge, isLast, apartSeconds } = lockstep
   const stop = filterValues(lockstep.stop, (_, host) => writes.some((write) => write.host === host))

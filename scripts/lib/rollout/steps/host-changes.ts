@@ -1,8 +1,8 @@
 /** Splits a part's changes by host and works out the effects on each. */
 import type { HostEffect, PerHost } from '../../../../renderers/renderer.ts'
-import { compareStringsByCodeUnit, groupByKey } from '../../../../renderers/shared/collections.ts'
+import { compareStrings, groupByKey } from '../../../../renderers/shared/collections.ts'
 import { findFileInHostBundle, type FileChange } from '../../bundle/compare.ts'
-import type { ManagedFileMetadata, ServicePartManifest } from '../../bundle/rendering.ts'
+import type { FileManifest, PartManifest } from '../../bundle/rendering.ts'
 import { findServicePartOnHost, type PlannerModel } from '../planner-model.ts'
 import { isSshdPath, isSshdUnitAction } from '../../../../renderers/shared/access-paths.ts'
 
@@ -31,7 +31,7 @@ export function splitFileChangesByHost(
   overrides: EffectOverrides,
 ): readonly PartChange[] {
   const hosts = [...groupByKey(changes, (change) => change.host)].toSorted(
-    ([a], [b]) => Number(last.includes(a)) - Number(last.includes(b)) || compareStringsByCodeUnit(a, b),
+    ([a], [b]) => Number(last.includes(a)) - Number(last.includes(b)) || compareStrings(a, b),
   )
   return hosts.map(([, hostChanges]) => buildHostChange(model, hostChanges, overrides))
 }
@@ -40,7 +40,7 @@ function buildHostChange(model: PlannerModel, changes: readonly FileChange[], ov
   const { host, part } = changes[0]!
   const old = findServicePartOnHost(model.before.rendering, host, part)
   const next = findServicePartOnHost(model.after.rendering, host, part)
-  const sorted = changes.toSorted((a, b) => compareStringsByCodeUnit(a.path, b.path))
+  const sorted = changes.toSorted((a, b) => compareStrings(a.path, b.path))
   if (next === undefined) {
     const { onRemove } = requireServicePartManifest(model, host, part)
     const effects = removalLeavesAllFilesOnHost(changes) ? [] : addSshdReload(changes, [onRemove])
@@ -72,7 +72,7 @@ export function removalLeavesAllFilesOnHost(changes: readonly FileChange[]): boo
 }
 
 /** The part's new manifest, or its old one if the part is removed. Throws if neither revision has the part. */
-export function requireServicePartManifest(model: PlannerModel, host: string, part: string): ServicePartManifest {
+export function requireServicePartManifest(model: PlannerModel, host: string, part: string): PartManifest {
   const manifest =
     findServicePartOnHost(model.after.rendering, host, part) ??
     findServicePartOnHost(model.before.rendering, host, part)
@@ -81,7 +81,7 @@ export function requireServicePartManifest(model: PlannerModel, host: string, pa
 }
 
 /** The file's new manifest, or its old one if the file is removed. Throws if the file is not in the rendering. */
-export function requireChangedFileManifest(model: PlannerModel, change: FileChange): ManagedFileMetadata {
+export function requireChangedFileManifest(model: PlannerModel, change: FileChange): FileManifest {
   const side = change.kind === 'removed' ? model.before : model.after
   const file = findFileInHostBundle(side.rendering.hosts[change.host], change.path)?.file
   if (file === undefined) throw new Error(`a change refers to ${change.path} on ${change.host}, which was not rendered`)

@@ -4,7 +4,7 @@
  */
 import type { Id, HostAction } from '../../../../renderers/renderer.ts'
 import {
-  compareStringsByCodeUnit,
+  compareStrings,
   groupByKey,
   unique,
   sumBy,
@@ -19,14 +19,14 @@ import { mergeRollbackScopes } from './rollback.ts'
  * One change to a host, or to several hosts together, that is applied, tested and then confirmed or rolled back as a
  * whole.
  */
-export interface MergedRolloutStep extends Omit<Step, 'service' | 'part'> {
+export interface MergedStep extends Omit<Step, 'service' | 'part'> {
   /** The ids of the merged steps, in order. `id` is the first. */
   readonly ids: readonly number[]
   readonly parts: readonly string[]
 }
 
 /** Merges the steps of a wave that write to the same single host. All other steps stay separate. */
-export function mergeSameHostStepsInWave(wave: readonly Step[]): readonly MergedRolloutStep[] {
+export function mergeSameHostStepsInWave(wave: readonly Step[]): readonly MergedStep[] {
   const byHost = groupByKey(wave, ({ id, writes }) => (writes.length === 1 ? writes[0]?.host : id))
   return [...byHost.values()].map(mergeSteps)
 }
@@ -37,7 +37,7 @@ export function listMergedStepIds({ waves }: Pick<Rollout, 'waves'>): readonly (
 }
 
 /** The planner merges steps only if they interrupt the same things, so each step's margins hold for the merged step. */
-function mergeSteps(steps: readonly Step[]): MergedRolloutStep {
+function mergeSteps(steps: readonly Step[]): MergedStep {
   const { service: _, part, ...single } = steps[0] as Step
   if (steps.length === 1) return { ...single, ids: [single.id], parts: [part] }
   const { reloaded: _reloaded, ...first } = single
@@ -82,7 +82,7 @@ function mergeSteps(steps: readonly Step[]): MergedRolloutStep {
 }
 
 function smallestMargins(margins: readonly GroupFailureMargin[]): readonly GroupFailureMargin[] {
-  const sorted = margins.toSorted((a, b) => compareStringsByCodeUnit(a.group, b.group) || a.margin - b.margin)
+  const sorted = margins.toSorted((a, b) => compareStrings(a.group, b.group) || a.margin - b.margin)
   return [...groupByKey(sorted, ({ group }) => group).values()].map(([smallest]) => smallest as GroupFailureMargin)
 }
 

@@ -5,7 +5,7 @@ import { interfacesMemberId } from '../../../../renderers/shared/network/option-
 import type { FileChange } from '../../bundle/compare.ts'
 import { isBridgeAdded } from '../../bundle/guests/guest-bridges.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import type { StepChangesOnHost } from '../rollout.ts'
+import type { HostWrite } from '../rollout.ts'
 import type { PlannerModel } from '../planner-model.ts'
 import { unique, filterValues } from '../../../../renderers/shared/collections.ts'
 import type { DraftStep } from './draft.ts'
@@ -30,9 +30,9 @@ export function isNewGuestConfig({ path, kind }: FileChange, guests: PerHost<Gue
  * Returns a function that lists the `guests` that must exist before the given writes. A guest must exist before a write
  * to the guest itself, or to a file that refers to it. So must the guests that it needs.
  */
-export function createLookupOfGuestsNeededByWrites(
+export function createNeededGuestLookup(
   guests: PerHost<GuestCreationPlan>,
-): (writes: readonly StepChangesOnHost[]) => readonly string[] {
+): (writes: readonly HostWrite[]) => readonly string[] {
   const guestsByFile = new Map<string, string[]>()
   for (const [name, { namedIn = [] }] of Object.entries(guests))
     for (const file of namedIn) guestsByFile.set(file, [...(guestsByFile.get(file) ?? []), name])
@@ -66,7 +66,7 @@ export function createNewGuestPrerequisiteLookup(model: PlannerModel): (draft: D
       return [name, new Set([...attachments, ...needs, ...(newBridges.get(node) ?? [])])] as const
     }),
   )
-  const requiredGuests = createLookupOfGuestsNeededByWrites(newGuests)
+  const requiredGuests = createNeededGuestLookup(newGuests)
   return ({ writes }) => {
     const changed = newBridges.size === 0 ? [] : writes.flatMap(({ changes }) => changes)
     const [first = none, ...more] = [

@@ -9,7 +9,7 @@ import {
   type RolloutLayer,
 } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import type { Step, StepChangesOnHost, Rollout } from '../rollout.ts'
+import type { Step, HostWrite, Rollout } from '../rollout.ts'
 import { unique, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 import type { FileChange } from '../../bundle/compare.ts'
 
@@ -17,7 +17,7 @@ type Sides = { readonly before: LabRendering; readonly after: LabRendering }
 
 export function addRollbackScopes(waves: Rollout['waves'], sides: Sides, renderers: readonly Renderer[]): Step[][] {
   const byService = new Map(renderers.map((renderer) => [renderer.service, renderer]))
-  const annotate = ({ service, layer }: Step, write: StepChangesOnHost): StepChangesOnHost => {
+  const annotate = ({ service, layer }: Step, write: HostWrite): HostWrite => {
     const renderer = byService.get(service)
     const activation = describePartActivation(sides, renderer, layer, write)
     return { ...write, ...mergeRollbackScopes([renderer?.rollback?.(activation) ?? inferRollbackScope(activation)]) }
@@ -28,7 +28,7 @@ export function addRollbackScopes(waves: Rollout['waves'], sides: Sides, rendere
 /**
  * Merges rollbacks into the `rollback` field of one write. Omits empty lists, and the field itself if nothing remains.
  */
-export function mergeRollbackScopes(all: readonly RollbackScope[]): Pick<StepChangesOnHost, 'rollback'> {
+export function mergeRollbackScopes(all: readonly RollbackScope[]): Pick<HostWrite, 'rollback'> {
   const rollback: RollbackScope = omitUndefined({
     state: unlessEmpty(unique(all.flatMap(({ state = [] }) => state)).toSorted()),
     created: unlessEmpty(all.flatMap(({ created = [] }) => created)),
@@ -49,7 +49,7 @@ export function describePartActivation(
   { before, after }: Sides,
   renderer: Renderer | undefined,
   layer: RolloutLayer,
-  { host, acts, changes }: StepChangesOnHost,
+  { host, acts, changes }: HostWrite,
 ): PartActivation<Json> {
   const files = changes.map((change) => changedFile(change, after))
   const settings = ({ hosts }: LabRendering) => {

@@ -5,7 +5,7 @@
 import type { Id, LockstepMove } from '../../../../renderers/renderer.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import type { RolloutPlanRefusal } from '../rollout.ts'
+import type { PlanRefusal } from '../rollout.ts'
 import { unsafeChangeRefusal } from '../refusals.ts'
 
 interface SecretUse {
@@ -26,7 +26,7 @@ export function findMultiHostSecretChangeRefusal(
   after: LabRendering,
   service: string,
   moves: readonly LockstepMove[],
-): RolloutPlanRefusal | null {
+): PlanRefusal | null {
   for (const { id, firstUse, all } of findChangedSecrets(before, after, service)) {
     // A certificate can change one host at a time, because hosts present it only to clients and not to each other.
     if (after.secrets[id]?.kind === 'certificate-and-key') continue

@@ -1,12 +1,12 @@
 /** Adapts the effects of a rollback to what the steps that it undoes really did. */
 import { noEffect, type HostEffect } from '../../../../renderers/renderer.ts'
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
-import type { Step, StepChangesOnHost } from '../rollout.ts'
+import type { Step, HostWrite } from '../rollout.ts'
 import { removalLeavesAllFilesOnHost, type PartChange } from './host-changes.ts'
 
 /** Adapts the effects of a rollback to what the part's confirmed steps, `undone`, really did. */
 export function matchEffectsToUndoneSteps(hostChange: PartChange, undone: readonly Step[]): PartChange {
-  const isOnHost = ({ host }: StepChangesOnHost) => host === hostChange.host
+  const isOnHost = ({ host }: HostWrite) => host === hostChange.host
   const step = undone.find(({ writes }) => writes.some(isOnHost))
   const write = step?.writes.find(isOnHost)
   if (step === undefined || write === undefined) return hostChange
@@ -25,7 +25,7 @@ export function matchEffectsToUndoneSteps(hostChange: PartChange, undone: readon
  * The previous commit may lack the actions that loaded the files, such as a reload or update-grub. They run again,
  * unless that commit has its own way to restore the same thing.
  */
-function repeatCustomActions(hostChange: PartChange, step: Step, write: StepChangesOnHost): PartChange {
+function repeatCustomActions(hostChange: PartChange, step: Step, write: HostWrite): PartChange {
   const planned = hostChange.effects.flatMap((effect) => effect.acts)
   const removedUnits = hostChange.changes.flatMap(({ kind, path }) =>
     kind === 'removed' ? (/^\/etc\/systemd\/system\/([^/]+)$/.exec(path)?.[1] ?? []) : [],
@@ -51,7 +51,7 @@ function renameGuest({ restarts, readdresses, ...effect }: HostEffect, guest: st
   }
 }
 
-function repeatRestart({ restarts = [], maxSeconds }: Step, { acts }: StepChangesOnHost): readonly HostEffect[] {
+function repeatRestart({ restarts = [], maxSeconds }: Step, { acts }: HostWrite): readonly HostEffect[] {
   const command = acts.flatMap((act) => ('run' in act ? act.run : [])).join(' ')
   const brings = 'its settings'
   return restarts.map((guest) => ({ ...noEffect, acts, maxSeconds, restarts: { guest, brings, command } }))

@@ -3,7 +3,7 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import type { FileChange } from '../../bundle/compare.ts'
 import type { Group } from '../../../../renderers/renderer.ts'
 import { mapValues } from '../../../../renderers/shared/collections.ts'
-import { findRenderedHostBundle } from '../planner-model.ts'
+import { findHostBundle } from '../planner-model.ts'
 
 /** Returns `after`, with the parts, settings and groups of `services` taken from `before`. */
 export function keepServicesAtOldRevision(
@@ -16,7 +16,7 @@ export function keepServicesAtOldRevision(
   // A group's id starts with its service's name, as in "corosync" or "tinc.cluster".
   const isHeldGroup = ({ id }: Group) => services.some((service) => id === service || id.startsWith(`${service}.`))
   const hosts = mapValues(after.hosts, (bundle, host) => {
-    const old = findRenderedHostBundle(before, host)
+    const old = findHostBundle(before, host)
     const parts = keepOld(old?.parts ?? [], bundle.parts, ({ service }) => isHeld(service))
     const settings = keepOld(Object.entries(old?.services ?? {}), Object.entries(bundle.services), ([id]) => isHeld(id))
     return {

@@ -22,7 +22,7 @@ export interface SshAccessOptions {
 }
 
 /** `agent` is the socket of an ssh-agent, if there is one. Throws a FailureError (exit 2) if a file cannot be read. */
-export async function createSshConnectorFromCliOptions(
+export async function createConnectorFromOptions(
   routes: PerHost<SshRoute>,
   options: SshAccessOptions,
   agent: string | undefined,

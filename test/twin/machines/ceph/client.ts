@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { simulatedWanNetnsName } from '../../../../scripts/lib/rehearsal/machines/network-commands.ts'
-import { pollRehearsalConditionOrThrow } from '../../../../scripts/lib/rehearsal/machines/wait.ts'
+import { waitInRehearsal } from '../../../../scripts/lib/rehearsal/machines/wait.ts'
 import { runProcessOrThrow } from '../../../../scripts/lib/rehearsal/run-process.ts'
 
 export interface RadosClientOptions {
@@ -52,9 +52,7 @@ export async function startRadosClient({ image, segment, address, ...settings }:
   })
   const waitForWrites = (count: number) => {
     const wanted = durations.length + count
-    return pollRehearsalConditionOrThrow('the librados client to write', 120_000, () =>
-      Promise.resolve(durations.length >= wanted),
-    )
+    return waitInRehearsal('the librados client to write', 120_000, () => Promise.resolve(durations.length >= wanted))
   }
   await waitForWrites(1)
   return {

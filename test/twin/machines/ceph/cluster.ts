@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto'
 import { dirname } from 'node:path'
-import { pollRehearsalConditionOrThrow } from '../../../../scripts/lib/rehearsal/machines/wait.ts'
+import { waitInRehearsal } from '../../../../scripts/lib/rehearsal/machines/wait.ts'
 import { runProcessOrThrow } from '../../../../scripts/lib/rehearsal/run-process.ts'
 import type { RehearsalEnvironment } from '../../../../scripts/lib/rehearsal/twin.ts'
 
@@ -142,7 +142,7 @@ interface StatusReply {
 /** Waits for HEALTH_OK with all placement groups active and clean. */
 export async function waitForCleanCeph({ sh }: RealCephHosts, node: string): Promise<void> {
   let last = ''
-  await pollRehearsalConditionOrThrow('Ceph to become healthy', 300_000, async () => {
+  await waitInRehearsal('Ceph to become healthy', 300_000, async () => {
     last = await sh(node, 'sleep 2; timeout 60 ceph status -f json')
     const { health, pgmap } = JSON.parse(last) as StatusReply
     const states = pgmap.pgs_by_state?.map(({ state_name: name }) => name)

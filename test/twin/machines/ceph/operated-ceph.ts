@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import type { DeployOutcome } from '../../../../scripts/lib/engine/outcome.ts'
 import { buildRehearsalNetworkTopology } from '../../../../scripts/lib/rehearsal/machines/topology.ts'
-import { stepThresholdToShortenAllSoaks } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
+import { afterAllSteps } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
 import { applyLabEdit, type LabEdit } from '../../edited-lab.ts'
 import { startOperatedTwin } from '../inside/operator.ts'
 import type { TwinProgramInput } from '../inside/test-twin.ts'
@@ -29,7 +29,7 @@ export async function startOperatedCeph() {
     /** Deploys these edits on top of all that succeeded before. `events` is the progress output, as JSON lines. */
     async change(edits: readonly LabEdit[]): Promise<DeployOutcome & { readonly events: string }> {
       const target = await operated.changed([...deployed, ...edits])
-      const options = { previous, adopt: true, without: [], fullSoaksFrom: stepThresholdToShortenAllSoaks }
+      const options = { previous, adopt: true, without: [], fullSoaksFrom: afterAllSteps }
       let events = ''
       const outcome = await context.deploy(operated.sideOf(target), options, (event) => {
         events += `${JSON.stringify(event)}\n`

@@ -6,7 +6,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import * as assert from 'uvu/assert'
 import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
 import { simulatedWanNetnsName } from '../../../../scripts/lib/rehearsal/machines/network-commands.ts'
-import { stepThresholdToShortenAllSoaks } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
+import { afterAllSteps } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
 import { withFailingProbe } from '../../../deployment/labs/small-lab.ts'
 import { cloudflareToken, tsigSecret } from '../../../renderers/acme-dns/name-servers.ts'
 import type { LabEdit } from '../../edited-lab.ts'
@@ -156,7 +156,7 @@ wiki.kill()
 await operator.pass()
 
 async function deploy(target: LabRendering) {
-  const options = { previous, adopt: true, without: [], fullSoaksFrom: stepThresholdToShortenAllSoaks }
+  const options = { previous, adopt: true, without: [], fullSoaksFrom: afterAllSteps }
   const outcome = await context.deploy(operator.sideOf(target), options, context.reportEvent).outcome
   assert.ok(outcome !== null)
   if (outcome.exit !== 3) previous = target

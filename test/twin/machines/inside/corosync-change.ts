@@ -9,7 +9,7 @@ import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
 import type { RolloutStepPhase } from '../../../../scripts/lib/hosts/event.ts'
 import { waitForRollbackTimers } from '../../../../scripts/lib/rehearsal/inject-fault.ts'
 import { rehearsalHealthTimeoutMs } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
-import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/rehearsal/sampling/group-health.ts'
+import { waitForTwinHealth } from '../../../../scripts/lib/rehearsal/sampling/group-health.ts'
 import { openTestTwin } from './test-twin.ts'
 
 export interface CorosyncChangeResult {
@@ -109,7 +109,7 @@ async function tryChange(
   const outcome = await deployer.outcome
   await happened
   if (interruption !== null) await waitForRollbackTimers(twin)
-  const unwell = await waitForHealthyRehearsalGroups(groups, twin.machine, rehearsalHealthTimeoutMs)
+  const unwell = await waitForTwinHealth(groups, twin.machine, rehearsalHealthTimeoutMs)
   watching.on = false
   await watch
   const since = (moment: number) => (moment === 0 ? null : Math.round((moment - watching.activated) / 100) / 10)
@@ -158,7 +158,7 @@ async function deployTarget(target: LabRendering, adopt: boolean) {
 }
 
 async function waitUntilHealthy(): Promise<void> {
-  const unwell = await waitForHealthyRehearsalGroups(groups, twin.machine, rehearsalHealthTimeoutMs)
+  const unwell = await waitForTwinHealth(groups, twin.machine, rehearsalHealthTimeoutMs)
   if (unwell !== null) throw new Error(unwell)
 }
 

@@ -5,7 +5,7 @@
 import * as assert from 'uvu/assert'
 import { haFailoverPolicy } from '../../../../renderers/proxmox/ha/failover.ts'
 import { predictGuestFailovers } from '../../../../scripts/lib/analysis/guest-failover.ts'
-import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/rehearsal/sampling/group-health.ts'
+import { waitForTwinHealth } from '../../../../scripts/lib/rehearsal/sampling/group-health.ts'
 import { renderEdited, type LabEdit } from '../../edited-lab.ts'
 import { startOperatedTwin } from './operator.ts'
 import { waitUntil } from './wait-until.ts'
@@ -52,7 +52,7 @@ assert.is(
   'copied',
 )
 await twin.powerOn('pve1')
-assert.is(await waitForHealthyRehearsalGroups(context.groups, twin.machine, 120_000), null)
+assert.is(await waitForTwinHealth(context.groups, twin.machine, 120_000), null)
 const unitTimestamp = async (unit: string, what: string) =>
   Number(await sh('pve1', `systemctl show --value -p ExecMain${what}TimestampMonotonic ${unit}`))
 const held = await unitTimestamp('quorate-hold', 'Exit')

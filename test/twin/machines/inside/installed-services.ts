@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert'
 import { describeProbeFailure } from '../../../../scripts/lib/hosts/probe-failure.ts'
 import { simulatedWanNetnsName } from '../../../../scripts/lib/rehearsal/machines/network-commands.ts'
 import { runProcessOrThrow } from '../../../../scripts/lib/rehearsal/run-process.ts'
-import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/rehearsal/sampling/group-health.ts'
+import { waitForTwinHealth } from '../../../../scripts/lib/rehearsal/sampling/group-health.ts'
 import { useOnlyArchiveScript } from '../../../tools/debian-archive.ts'
 import { applyLabEdit } from '../../edited-lab.ts'
 import { requestVerified } from '../acme/https-client.ts'
@@ -74,7 +74,7 @@ async function assertCertificateIsServed(): Promise<void> {
 }
 
 async function assertEverythingWorks(): Promise<void> {
-  assert.is(await waitForHealthyRehearsalGroups(context.groups, twin.machine, 180_000), null)
+  assert.is(await waitForTwinHealth(context.groups, twin.machine, 180_000), null)
   for (const node of nodes) {
     // The assertion says more than the timeout.
     await waitUntil(async () => (await findFailedProbes(node)).length === 0).catch(() => {})

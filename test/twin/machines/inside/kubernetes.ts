@@ -12,12 +12,12 @@ import * as assert from 'uvu/assert'
 import { k3sSettingsByHost } from '../../../../renderers/k3s/settings.ts'
 import {
   findAvailabilityGaps,
-  longestAvailabilityGapSeconds,
-  countFailedAvailabilityChecks,
+  longestGapSeconds,
+  countFailedChecks,
   type AvailabilitySample,
 } from '../../../../scripts/lib/rehearsal/sampling/series.ts'
 import { testClientNetnsName } from '../../../../scripts/lib/rehearsal/machines/network-commands.ts'
-import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/rehearsal/sampling/group-health.ts'
+import { waitForTwinHealth } from '../../../../scripts/lib/rehearsal/sampling/group-health.ts'
 import { renderEdited, type LabEdit } from '../../edited-lab.ts'
 import { startOperatedTwin } from './operator.ts'
 import { nodeTypeScriptArgs } from '../../../tools/typescript.ts'
@@ -65,11 +65,11 @@ async function measureOutage(title: string, act: () => Promise<unknown>): Promis
   await act()
   await waitUntilServing(`after ${title}`)
   const [to, samples] = [Date.now(), responses.toSorted((a, b) => a.at - b.at)]
-  const { asked, lost } = countFailedAvailabilityChecks({ samples }, from, to)
+  const { asked, lost } = countFailedChecks({ samples }, from, to)
   const gaps = findAvailabilityGaps({ samples, intervalMs: 100 }, from, to)
   const span = ((gaps.at(-1)?.to ?? 0) - (gaps[0]?.from ?? 0)) / 1000
   process.stderr.write(
-    `client, ${title}: ${lost} of ${asked} failed, within ${span.toFixed(0)} s; none went through for ${longestAvailabilityGapSeconds(gaps).toFixed(1)} s\n`,
+    `client, ${title}: ${lost} of ${asked} failed, within ${span.toFixed(0)} s; none went through for ${longestGapSeconds(gaps).toFixed(1)} s\n`,
   )
 }
 
@@ -85,7 +85,7 @@ for (const node of nodes) {
   await measureOutage(`the death of ${node}`, () => twin.powerOff(node))
   await measureOutage(`the return of ${node}`, async () => {
     await twin.powerOn(node)
-    assert.is(await waitForHealthyRehearsalGroups(context.groups, twin.machine, 120_000), null)
+    assert.is(await waitForTwinHealth(context.groups, twin.machine, 120_000), null)
   })
 }
 assert.equal(

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { rehearsalHealthTimeoutMs } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
-import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/rehearsal/sampling/group-health.ts'
+import { waitForTwinHealth } from '../../../../scripts/lib/rehearsal/sampling/group-health.ts'
 import { openTestTwin } from './test-twin.ts'
 
 export interface MonitoringResult {
@@ -31,7 +31,7 @@ const outcome = await context.deploy(
 ).outcome
 if (outcome?.exit !== 0) throw new Error(JSON.stringify(outcome?.failure))
 const nodeGroups = groups.filter(({ members }) => members.every(({ host }) => nodes.includes(host)))
-const unhealthy = await waitForHealthyRehearsalGroups(nodeGroups, twin.machine, rehearsalHealthTimeoutMs)
+const unhealthy = await waitForTwinHealth(nodeGroups, twin.machine, rehearsalHealthTimeoutMs)
 if (unhealthy !== null) throw new Error(unhealthy)
 
 const up = async () => {

@@ -1,7 +1,7 @@
 /** A program for `runTwinProgram`. Deploys changes for the next boot to one node, and reboots it. */
 import * as assert from 'uvu/assert'
 import type { LabDriftStatus } from '../../../../scripts/lib/procedures/status/drift.ts'
-import { stepThresholdToShortenAllSoaks } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
+import { afterAllSteps } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
 import { command } from '../../../deployment/next-boot/boot-lab.ts'
 import type { LabEdit } from '../../edited-lab.ts'
 import { startOperatedTwin } from './operator.ts'
@@ -22,7 +22,7 @@ function item(name: string, files: Readonly<Record<string, string>>, keys: objec
 /** Returns the run's warnings and its failure. */
 async function deploy(edits: readonly LabEdit[], exit: number): Promise<string> {
   const lines: string[] = []
-  const options = { previous: lab.base, adopt: true, without: [], fullSoaksFrom: stepThresholdToShortenAllSoaks }
+  const options = { previous: lab.base, adopt: true, without: [], fullSoaksFrom: afterAllSteps }
   const outcome = await lab.context.deploy(lab.sideOf(await lab.changed(edits)), options, (event) => {
     if (event.kind === 'warning') lines.push(event.detail)
   }).outcome

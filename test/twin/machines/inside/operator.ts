@@ -8,11 +8,8 @@ import { cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import * as assert from 'uvu/assert'
-import {
-  deployRehearsalBaseline,
-  stepThresholdToShortenAllSoaks,
-} from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
-import { startRehearsalAvailabilitySampler } from '../../../../scripts/lib/rehearsal/sampling/samplers.ts'
+import { deployRehearsalBaseline, afterAllSteps } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
+import { startRehearsalSampler } from '../../../../scripts/lib/rehearsal/sampling/samplers.ts'
 import { buildRehearsalNetworkTopology } from '../../../../scripts/lib/rehearsal/machines/topology.ts'
 import { withFailingProbe } from '../../../deployment/labs/small-lab.ts'
 import { fakeProxmoxPrograms } from '../../../deployment/labs/fake-cluster.ts'
@@ -76,7 +73,7 @@ export async function startOperatedTwin(prepare?: (stage: TestTwin) => Promise<v
     /** Deploys the initial lab with these edits. */
     async deploy(edits: readonly LabEdit[], acceptKey: readonly string[] = [], exit = 0) {
       const target = await stage.changed(edits)
-      const options = { previous, acceptKey, adopt: true, without: [], fullSoaksFrom: stepThresholdToShortenAllSoaks }
+      const options = { previous, acceptKey, adopt: true, without: [], fullSoaksFrom: afterAllSteps }
       const outcome = await context.deploy(stage.sideOf(target), options, context.reportEvent).outcome
       assert.is(outcome?.exit, exit, JSON.stringify(outcome?.failure))
       if (exit === 0) previous = target
@@ -84,13 +81,13 @@ export async function startOperatedTwin(prepare?: (stage: TestTwin) => Promise<v
     /** Deploys these edits with a failing probe in one service or part, and expects a complete rollback. */
     async rollBack(edits: readonly LabEdit[], failing: string) {
       const side = stage.sideOf(withFailingProbe(await stage.changed(edits), failing))
-      const options = { previous, adopt: true, without: [], fullSoaksFrom: stepThresholdToShortenAllSoaks }
+      const options = { previous, adopt: true, without: [], fullSoaksFrom: afterAllSteps }
       const outcome = await context.deploy(side, options, context.reportEvent).outcome
       assert.is(outcome?.exit, 3, JSON.stringify(outcome?.failure))
       assert.match(outcome?.failure?.what ?? '', 'a probe that always fails')
     },
     sample: () =>
-      startRehearsalAvailabilitySampler({
+      startRehearsalSampler({
         twin,
         groups,
         topology: buildRehearsalNetworkTopology([stage.lab]),

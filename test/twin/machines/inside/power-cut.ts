@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
-import { stepThresholdToShortenAllSoaks } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
+import { afterAllSteps } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
 import type { LabEdit } from '../../edited-lab.ts'
 import type { TestTwin } from './test-twin.ts'
 
@@ -60,11 +60,7 @@ export async function cutPowerInStep(
   const options = { previous: deployed, adopt: false, without: [] }
   await shell('n3', units)
   const old = sideOf(await changed([...edits, ...switched('net.ipv4.tcp_syncookies', '')]))
-  const outcome = await context.deploy(
-    old,
-    { ...options, fullSoaksFrom: stepThresholdToShortenAllSoaks },
-    context.reportEvent,
-  ).outcome
+  const outcome = await context.deploy(old, { ...options, fullSoaksFrom: afterAllSteps }, context.reportEvent).outcome
   if (outcome?.exit !== 0) throw new Error(JSON.stringify(outcome?.failure))
 
   const next = sideOf(await changed([...edits, ...switched('net.ipv4.tcp_mtu_probing', swap)]))

@@ -9,10 +9,10 @@ import type { DeployEvent } from '../../../../scripts/lib/hosts/event.ts'
 import {
   deployRehearsalBaseline,
   rehearsalHealthTimeoutMs,
-  stepThresholdToShortenAllSoaks,
+  afterAllSteps,
 } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
-import { listRenderedAvailabilityGroups } from '../../../../scripts/lib/bundle/list-groups.ts'
-import { waitForHealthyRehearsalGroups } from '../../../../scripts/lib/rehearsal/sampling/group-health.ts'
+import { listRenderedGroups } from '../../../../scripts/lib/bundle/list-groups.ts'
+import { waitForTwinHealth } from '../../../../scripts/lib/rehearsal/sampling/group-health.ts'
 import { withFailingProbe } from '../../../deployment/labs/small-lab.ts'
 import { addedCases, everyAddition, rollbackCases } from '../rollback-cases.ts'
 import { cutPowerInStep, type AfterPowerCut } from './power-cut.ts'
@@ -73,7 +73,7 @@ process.stdout.write(JSON.stringify({ attempts, powerCut } satisfies RollbackRes
 function deploy(target: LabRendering, report: (event: DeployEvent) => void) {
   return context.deploy(
     sideOf(target),
-    { previous: deployed, adopt: true, without: [], fullSoaksFrom: stepThresholdToShortenAllSoaks },
+    { previous: deployed, adopt: true, without: [], fullSoaksFrom: afterAllSteps },
     report,
   ).outcome
 }
@@ -87,8 +87,8 @@ async function deployAll(): Promise<void> {
 
 async function attempt(name: string, target: LabRendering): Promise<void> {
   context.reportStage(name)
-  const unhealthy = await waitForHealthyRehearsalGroups(
-    listRenderedAvailabilityGroups(deployed),
+  const unhealthy = await waitForTwinHealth(
+    listRenderedGroups(deployed),
     context.twin.machine,
     rehearsalHealthTimeoutMs,
   )

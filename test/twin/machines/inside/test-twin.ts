@@ -6,10 +6,10 @@ import { join } from 'node:path'
 import type { Lab } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../../../scripts/lib/bundle/rendering.ts'
 import { createFakeSecrets } from '../../../../scripts/lib/secrets/fake-secrets.ts'
-import type { RehearsalRootfsImage } from '../../../../scripts/lib/rehearsal/machines/image.ts'
+import type { RootfsImage } from '../../../../scripts/lib/rehearsal/machines/image.ts'
 import {
   createRehearsalContext,
-  type RehearsalRevisionWithSecrets,
+  type RehearsalRevision,
   type RehearsalContext,
 } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
 import { buildRehearsalNetworkTopology } from '../../../../scripts/lib/rehearsal/machines/topology.ts'
@@ -26,7 +26,7 @@ export interface TwinProgramInput {
   readonly change: readonly LabEdit[]
   readonly folder: string
   readonly cgroup: string
-  readonly images: Readonly<Record<string, RehearsalRootfsImage>>
+  readonly images: Readonly<Record<string, RootfsImage>>
 }
 
 export interface TestTwin {
@@ -38,7 +38,7 @@ export interface TestTwin {
   /** Renders the lab with these edits in addition to the initial ones. */
   changed(edits: readonly LabEdit[]): Promise<LabRendering>
   /** Combines a rendering with the secrets that the machines have. */
-  sideOf(rendering: LabRendering): RehearsalRevisionWithSecrets
+  sideOf(rendering: LabRendering): RehearsalRevision
   /** Sets the value of a secret for later deployments. */
   setSecret(kind: string, id: string, value: string): void
 }

@@ -6,9 +6,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
 import {
   findAvailabilityGaps,
-  longestAvailabilityGapSeconds,
+  longestGapSeconds,
   type AvailabilityGap,
-  type AvailabilityTimeSeries,
+  type SampleSeries,
 } from '../../../../scripts/lib/rehearsal/sampling/series.ts'
 import { startOperatedTwin } from './operator.ts'
 import { sampleArchiveScript } from './sample-package.ts'
@@ -102,7 +102,7 @@ for (const log of await onAll(nodes, quorumLog)) {
   assert.ok(new Set(log.match(/corosync\[\d+\]/g)).size >= 2, log)
   assert.not.match(log, 'non-primary', log)
 }
-const isGone = ({ id, samples }: AvailabilityTimeSeries, { from, to }: AvailabilityGap) =>
+const isGone = ({ id, samples }: SampleSeries, { from, to }: AvailabilityGap) =>
   [...samples.filter(({ isUp }) => !isUp), ...switchedOff.filter((one) => one.id === id)].some(
     ({ at }) => at > from && at < to,
   )
@@ -121,10 +121,7 @@ assert.equal(
 )
 const offers = series
   .filter(({ kind }) => kind === 'offer')
-  .map(
-    (oneSeries) =>
-      [oneSeries.id, longestAvailabilityGapSeconds(findAvailabilityGaps(oneSeries, startedAt, ended))] as const,
-  )
+  .map((oneSeries) => [oneSeries.id, longestGapSeconds(findAvailabilityGaps(oneSeries, startedAt, ended))] as const)
 for (const [id, seconds] of offers) process.stderr.write(`${id}: away for at most ${seconds.toFixed(1)} s\n`)
 const vpn = base.hosts['pve1']?.parts.find(({ id }) => id === 'tinc.services')
 const declared = Math.max(...(vpn?.files ?? []).map(({ onChange }) => onChange.maxSeconds))

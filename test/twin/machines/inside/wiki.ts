@@ -5,12 +5,12 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { DeployEvent } from '../../../../scripts/lib/hosts/event.ts'
-import type { RehearsalDeploySubprocess } from '../../../../scripts/lib/rehearsal/deployer-process.ts'
+import type { DeployerProcess } from '../../../../scripts/lib/rehearsal/deployer-process.ts'
 import { classifyHostFilesAsOldOrNew } from '../../../../scripts/lib/rehearsal/machines/file-states.ts'
 import {
   deployRehearsalBaseline,
   type RehearsalContext,
-  bootCachedRehearsalBaseline,
+  bootCachedBase,
 } from '../../../../scripts/lib/rehearsal/rehearsal-context.ts'
 import { openTestTwin } from './test-twin.ts'
 
@@ -28,7 +28,7 @@ interface BaseStartResult {
 async function startBase(context: RehearsalContext): Promise<BaseStartResult> {
   const { twin, revisions, nodes } = context
   await twin.startNodes(nodes)
-  await (context.hasCachedBase ? bootCachedRehearsalBaseline(context) : deployRehearsalBaseline(context))
+  await (context.hasCachedBase ? bootCachedBase(context) : deployRehearsalBaseline(context))
   const options = { previous: revisions.before.rendering, adopt: false, without: [] }
   const outcome = await context.deploy(revisions.before, options, context.reportEvent).outcome
   const votes = nodes.map(async (node) => {
@@ -75,7 +75,7 @@ const sh = async (host: string, script: string) => {
 const guestEvents: string[] = []
 const deploy = (shouldKill: (event: DeployEvent) => boolean = () => false) => {
   const options = { previous: revisions.before.rendering, adopt: true, without: [] }
-  const run: RehearsalDeploySubprocess = context.deploy(revisions.after, options, (event) => {
+  const run: DeployerProcess = context.deploy(revisions.after, options, (event) => {
     context.reportEvent(event)
     if (event.kind === 'guest') guestEvents.push(event.detail)
     if (shouldKill(event)) run.kill()

@@ -5,10 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
 import { pingIntervalMs, startPingSampler } from '../../../../scripts/lib/rehearsal/sampling/samplers.ts'
-import {
-  findAvailabilityGaps,
-  longestAvailabilityGapSeconds,
-} from '../../../../scripts/lib/rehearsal/sampling/series.ts'
+import { findAvailabilityGaps, longestGapSeconds } from '../../../../scripts/lib/rehearsal/sampling/series.ts'
 import {
   otherAddress,
   otherPort,
@@ -32,7 +29,7 @@ async function countLostPings(title: string, from: number, to: number, act: () =
   await sleep(1500)
   const samples = await ping.stop()
   process.stderr.write(
-    `silence, ${title}: ${longestAvailabilityGapSeconds(findAvailabilityGaps({ samples, intervalMs: pingIntervalMs }, startedAt, ended)).toFixed(1)} s\n`,
+    `silence, ${title}: ${longestGapSeconds(findAvailabilityGaps({ samples, intervalMs: pingIntervalMs }, startedAt, ended)).toFixed(1)} s\n`,
   )
   return samples.filter(({ isUp, at }) => !isUp && at > startedAt && at < ended).length
 }

@@ -4,7 +4,7 @@ import {
   numbersAndIpsInServiceSettings,
   noTrafficFindings,
   renderDeployedFlows,
-  type FirewallCheckFindings,
+  type TrafficFindings,
   type TrafficRun,
 } from '../traffic-check.ts'
 import { queryEachHost } from '../read-network.ts'
@@ -19,7 +19,7 @@ import { findDroppedFlows, type Drop } from './dropped-flows.ts'
 import { clusterFirewallPath, listFilteredHosts } from './filtered-hosts.ts'
 
 /** Queries only the nodes on which the Proxmox VE firewall is enabled. */
-export async function checkFlowsPassPveFirewall(run: TrafficRun, state: RolloutState): Promise<FirewallCheckFindings> {
+export async function checkFlowsPassPveFirewall(run: TrafficRun, state: RolloutState): Promise<TrafficFindings> {
   const { session, acceptOutage, target } = run
   const { traffic } = target
   const nodes = [...state.facts.values()]

@@ -1,6 +1,6 @@
 /** Turns dropped flows into blockers, warnings and firewall rules to paste. Pure. */
 import { groupByKey, unique } from '../../../../../renderers/shared/collections.ts'
-import { formatSortedShortList, type FirewallCheckFindings } from '../traffic-check.ts'
+import { formatSortedShortList, type TrafficFindings } from '../traffic-check.ts'
 import { mergePortRanges, parseIpOrSubnet } from '../ranges.ts'
 import type { ConfigSnippet } from '../../../../../renderers/renderer.ts'
 import type { Drop } from './dropped-flows.ts'
@@ -16,7 +16,7 @@ export function judgeDroppedFlows(
   introduced: ReadonlySet<Drop>,
   nodes: readonly string[],
   accepted: readonly string[],
-): FirewallCheckFindings {
+): TrafficFindings {
   const isBlocking = (drop: Drop): boolean =>
     introduced.has(drop) && !accepted.includes(outageId(drop.filteringHost.host))
   const blocking = drops.filter(isBlocking)

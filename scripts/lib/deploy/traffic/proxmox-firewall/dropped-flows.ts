@@ -1,9 +1,5 @@
 /** Finds the parts of the lab's flows that the Proxmox VE firewall drops. Pure. */
-import type {
-  LabIpAddressAssignment,
-  LabAddressesAndNetworkFlows,
-  ServiceNetworkFlow,
-} from '../../../bundle/lab-traffic.ts'
+import type { LabIpAddressAssignment, LabTraffic, ServiceNetworkFlow } from '../../../bundle/lab-traffic.ts'
 import {
   parseIpOrSubnet,
   toPortRange,
@@ -59,7 +55,7 @@ interface FlowSource {
 type FlowPath = Pick<Drop, 'flow' | 'filteringHost' | 'direction' | 'client' | 'to'>
 type TrafficCase = FlowPath & Pick<Drop, 'protocol' | 'ports'>
 
-interface AddressIndex extends Pick<LabAddressesAndNetworkFlows, 'networks'> {
+interface AddressIndex extends Pick<LabTraffic, 'networks'> {
   readonly byIp: ReadonlyMap<string, LabIpAddressAssignment>
   /** The virtual IPs are under null. */
   readonly byHost: ReadonlyMap<string | null, readonly LabIpAddressAssignment[]>
@@ -79,7 +75,7 @@ interface SourceResult {
 
 const accepted: FirewallVerdict = { kind: 'accepted' }
 
-export function findDroppedFlows(traffic: LabAddressesAndNetworkFlows, hosts: readonly FilteredHost[]): Drop[] {
+export function findDroppedFlows(traffic: LabTraffic, hosts: readonly FilteredHost[]): Drop[] {
   const byIp = new Map(traffic.addresses.map((address) => [ipKey(address.ip), address]))
   const index = { networks: traffic.networks, byIp, byHost: groupByKey(traffic.addresses, ({ host }) => host) }
   const filtered = new Map(hosts.map((host) => [host.host, host]))

@@ -1,7 +1,7 @@
 /** Builds the firewall rulesets of a node and its guests from the node's response. Pure. */
 import { parseGuestConfig } from '../../../../../renderers/shared/formats/parse-guest-config.ts'
 import { isProxmoxNicKey } from '../../../../../renderers/shared/guests/nics.ts'
-import type { LabIpAddressAssignment, LabAddressesAndNetworkFlows } from '../../../bundle/lab-traffic.ts'
+import type { LabIpAddressAssignment, LabTraffic } from '../../../bundle/lab-traffic.ts'
 import { optionalCommandOutput, parseInterfaceAddresses, type LiveInterfaceAddress } from '../read-network.ts'
 import { isWithinSubnet, isSameIp } from '../ranges.ts'
 import type { NamedCommandOutputs } from '../../../hosts/client/inspection.ts'
@@ -26,7 +26,7 @@ export interface FilteredHost {
 export function listFilteredHosts(
   node: string,
   outputs: NamedCommandOutputs,
-  traffic: LabAddressesAndNetworkFlows,
+  traffic: LabTraffic,
   planned: (path: string) => string | null,
 ): readonly FilteredHost[] {
   const read = (path: string): PveFirewallFile =>
@@ -66,7 +66,7 @@ function findLocalNetwork(
   node: string,
   outputs: NamedCommandOutputs,
   addresses: readonly LiveInterfaceAddress[],
-  traffic: LabAddressesAndNetworkFlows,
+  traffic: LabTraffic,
 ): string | null {
   const lookup = outputs.find(({ name }) => name === 'resolved')
   const resolved = lookup?.exit === 0 ? (lookup.stdout.match(/^\S+/gm) ?? []) : []

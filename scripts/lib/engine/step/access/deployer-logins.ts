@@ -9,15 +9,15 @@ import {
 } from '../../../bundle/ssh-route.ts'
 import { failed, refused, type FailureError } from '../../../failure.ts'
 import type { FailureCode } from '../../../failure-codes.ts'
-import type { Rollout, Step, SshAccessChange, StepChangesOnHost } from '../../../rollout/rollout.ts'
+import type { Rollout, Step, SshAccessChange, HostWrite } from '../../../rollout/rollout.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
 import type { Session } from '../../../hosts/session.ts'
 import { UntrustedSshHostKeyError } from '../../../ssh/connect-errors.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 import { pollUntil } from '../../../hosts/poll-until.ts'
 import { unique } from '../../../../../renderers/shared/collections.ts'
-import type { RolloutStepContext } from '../context.ts'
-import { runBatchedHostCommands } from '../../../hosts/probe.ts'
+import type { StepContext } from '../context.ts'
+import { runBatchedCommands } from '../../../hosts/probe.ts'
 import { compareSshRoutes } from '../../../rollout/safety/ssh-access.ts'
 
 /** The endpoints at which each host must accept the deployer after the step. */
@@ -55,7 +55,7 @@ export async function sshEndpointsRequiredAfterStep(
  * `until`.
  */
 export async function describeUnreachableSshEndpoints(
-  { session, clock }: RolloutStepContext,
+  { session, clock }: StepContext,
   required: RequiredSshEndpoints,
   until: number,
 ): Promise<readonly string[]> {
@@ -209,7 +209,7 @@ export async function refuseLoginsThatSshdWouldReject(
   })
 }
 
-function changesSshd({ changes }: StepChangesOnHost): boolean {
+function changesSshd({ changes }: HostWrite): boolean {
   return changes.some(({ path, stays }) => stays !== true && sshdPathPattern.test(path))
 }
 
@@ -220,7 +220,7 @@ async function checkNewPorts(session: Session, bundle: HostConfigBundle, old: Ss
   const oldPorts = listPorts(old)
   const newPorts = listPorts(way).filter((port) => !oldPorts.includes(port))
   const queries = newPorts.map((port) => ['ss', '-Hltn', `sport = :${port}`])
-  const results = await runBatchedHostCommands(host, session, queries)
+  const results = await runBatchedCommands(host, session, queries)
   const closed = newPorts.filter((_, index) => results[index]?.exit === 0 && results[index].stdout.trim() === '')
   if (closed.length === 0) return []
   const lines = [...oldPorts, ...newPorts].map((port) => String.raw`Port ${port}\n`).join('')

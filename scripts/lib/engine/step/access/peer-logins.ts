@@ -3,13 +3,13 @@ import { isIP } from 'node:net'
 import { isSshdPath } from '../../../../../renderers/shared/access-paths.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 import { asFailure } from '../../../failure.ts'
-import type { StepChangesOnHost } from '../../../rollout/rollout.ts'
-import { runBatchedHostCommands } from '../../../hosts/probe.ts'
+import type { HostWrite } from '../../../rollout/rollout.ts'
+import { runBatchedCommands } from '../../../hosts/probe.ts'
 import type { Session } from '../../../hosts/session.ts'
 import { truncateOutput } from '../../../hosts/truncate-output.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
 import { nodeSshLoginCommand } from '../../../proxmox/cluster/check-node-replacement.ts'
-import type { RolloutStepContext } from '../context.ts'
+import type { StepContext } from '../context.ts'
 import { manifestOfChangedFile } from '../files/staged-files.ts'
 import type { RolloutState } from '../rollout-state.ts'
 import { pollUntil } from '../../../hosts/poll-until.ts'
@@ -41,7 +41,7 @@ sed -n "s/^ *\"$1\": .*\"ip\": \"\([^\"]*\)\".*/inet \1/p" .members
 for subnet in $(sed -nE 's/^(migration|replication):.*network=([^, ]*).*/\2/p' datacenter.cfg); do ip -o addr show to "$subnet"; done`
 
 /** Empty unless the write changes a user's sshd file on a node that has peers. */
-export function findNodeWithPeers(state: RolloutState, { host, changes }: StepChangesOnHost): readonly NodeWithPeers[] {
+export function findNodeWithPeers(state: RolloutState, { host, changes }: HostWrite): readonly NodeWithPeers[] {
   const { hosts } = state.target
   const bundle = hosts[host]
   const isUserSshdFile = (change: FileChange) =>
@@ -62,7 +62,7 @@ export function findNodeWithPeers(state: RolloutState, { host, changes }: StepCh
 export async function findWorkingPeerLogins(session: Session, nodes: readonly NodeWithPeers[]): Promise<PeerLogin[]> {
   const logins = (await mapConcurrently(nodes, (node) => listPeerLogins(session, node))).flat()
   const tested = await mapConcurrently(logins, async (login) => {
-    const results = await runBatchedHostCommands(login.peer, session, login.commands)
+    const results = await runBatchedCommands(login.peer, session, login.commands)
     return { ...login, commands: login.commands.filter((_, index) => results[index]?.exit === 0) }
   })
   return tested.filter(({ commands }) => commands.length > 0)
@@ -70,7 +70,7 @@ export async function findWorkingPeerLogins(session: Session, nodes: readonly No
 
 /** Returns a message for each login that fails. Retries for a while, but not past `until`. */
 export async function describeFailedPeerLogins(
-  { session, clock }: RolloutStepContext,
+  { session, clock }: StepContext,
   logins: readonly PeerLogin[],
   until: number,
 ): Promise<readonly string[]> {
@@ -93,7 +93,7 @@ async function listPeerLogins(session: Session, { host, isProxmox, peers }: Node
   const query = isProxmox
     ? ['sh', '-c', proxmoxAddressScript, 'sh', host]
     : ['ip', '-o', 'addr', 'show', 'scope', 'global']
-  const [result] = await runBatchedHostCommands(host, session, [query])
+  const [result] = await runBatchedCommands(host, session, [query])
   const addresses = unique(result?.stdout.match(/(?<=\binet6? )[^\s/]+/g)).filter((text) => isIP(text) !== 0)
   const alternatives = (factor: number) =>
     isProxmox
@@ -114,7 +114,7 @@ function plainLoginCommand(address: string, factor: number): Argv {
 /** Returns why the login fails, or null if it works. */
 async function testPeerLogin(session: Session, { peer, commands }: PeerLogin): Promise<string | null> {
   try {
-    const results = await runBatchedHostCommands(peer, session, commands)
+    const results = await runBatchedCommands(peer, session, commands)
     if (results.some(({ exit }) => exit === 0)) return null
     return truncateOutput(results[0]?.stderr.trim().split('\n').at(-1) || `ssh exited with ${results[0]?.exit}`, 200)
   } catch (error) {

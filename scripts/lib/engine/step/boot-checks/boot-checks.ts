@@ -11,14 +11,14 @@ import { isGrubDefaultsPath } from '../../../../../renderers/shared/boot/kernel-
 import { unitOfFile } from '../../../../../renderers/shared/boot/systemctl-calls.ts'
 import { findFileInHostBundle } from '../../../bundle/compare.ts'
 import type { LabRendering } from '../../../bundle/rendering.ts'
-import type { StepChangesOnHost } from '../../../rollout/rollout.ts'
+import type { HostWrite } from '../../../rollout/rollout.ts'
 import { unique } from '../../../../../renderers/shared/collections.ts'
 import verifyMounts from './verify-mounts.sh'
 import verifyUnits from './verify-units.sh'
 
 const comparative = { exit: [0], withinSeconds: 0, complaints: String.raw`^((?:error|missing|warning): [^\t\n]*).*` }
 
-export function listBootChecks(target: LabRendering, { host, changes }: StepChangesOnHost): readonly Probe[] {
+export function listBootChecks(target: LabRendering, { host, changes }: HostWrite): readonly Probe[] {
   const paths = changes.filter(({ stays }) => stays !== true).map(({ path }) => path)
   const tables = paths.filter((path) => path === '/etc/fstab' || path === '/etc/crypttab')
   // The units and drop-ins of built-in services are all named after quorate, and are booted in its own tests.

@@ -4,8 +4,8 @@ import { haveSameConfigFileEntries } from '../../../hosts/state/shared-entries.t
 import { inspectFilesOnHost } from '../../../hosts/state/inspect.ts'
 import { HostRefusedCallError } from '../../../hosts/call-errors.ts'
 import type { Session } from '../../../hosts/session.ts'
-import type { RolloutStepResult, CoManagedFileWrite, FailedStepResult } from '../step-result.ts'
-import type { RolloutStepContext } from '../context.ts'
+import type { StepResult, CoManagedFileWrite, FailedStepResult } from '../step-result.ts'
+import type { StepContext } from '../context.ts'
 import { groupByKey } from '../../../../../renderers/shared/collections.ts'
 
 /** Slightly longer than any process can hold the lock on such a file (pve-cluster 9.1.6, memdb.c). */
@@ -27,9 +27,9 @@ export function isConcurrentWriteError(error: unknown): boolean {
  * writer's changes. `attempt` receives the number of previous attempts.
  */
 export async function retryOnConcurrentWrite(
-  { clock, report }: Omit<RolloutStepContext, 'session'>,
-  attempt: (previousAttempts: number) => Promise<RolloutStepResult>,
-): Promise<RolloutStepResult> {
+  { clock, report }: Omit<StepContext, 'session'>,
+  attempt: (previousAttempts: number) => Promise<StepResult>,
+): Promise<StepResult> {
   const until = clock.now() + retryTimeoutMs
   for (let previousAttempts = 0; ; previousAttempts += 1) {
     const result = await attempt(previousAttempts)
@@ -39,7 +39,7 @@ export async function retryOnConcurrentWrite(
   }
 }
 
-function canRetry(result: RolloutStepResult): result is FailedStepResult {
+function canRetry(result: StepResult): result is FailedStepResult {
   if (result.kind === 'confirmed' || result.hadConcurrentWrite !== true || result.ha?.kind === 'disarmed') return false
   return result.kind === 'not-started' || Object.values(result.hosts).every(({ state }) => state === 'reverted')
 }

@@ -9,7 +9,7 @@ import {
   publicKeyFromFingerprint,
   findHostGeneratedKeyPairId,
 } from '../../../bundle/host-generated-keys.ts'
-import type { HostConfigBundle, LabRendering, ManagedFileMetadata } from '../../../bundle/rendering.ts'
+import type { HostConfigBundle, LabRendering, FileManifest } from '../../../bundle/rendering.ts'
 import { refused } from '../../../failure.ts'
 import { isHostSelectedByOnlyOption } from '../../../hosts/host-selection.ts'
 import { emptySecretSource } from '../../../hosts/state/assess.ts'
@@ -17,7 +17,7 @@ import { parseHostKeyPairRecords } from '../../../hosts/state/inspect.ts'
 import type { HostFacts, KeyPairGeneratedOnHost, LabFacts } from '../../../hosts/state/facts.ts'
 import { sshKeyFingerprint } from '../../../ssh/known-hosts.ts'
 import type { DeployRequest } from '../../request.ts'
-import type { RolloutStepContext } from '../context.ts'
+import type { StepContext } from '../context.ts'
 import { generateKeyPairsOnHost, type KeyPairGenerationRequest } from '../../../hosts/client/host-state.ts'
 import { mapValues } from '../../../../../renderers/shared/collections.ts'
 import { mapBundleFiles } from '../../../hosts/state/bundle-lookup.ts'
@@ -103,7 +103,7 @@ function existingKey({ id, host, found, deployed }: RequiredKeyPair, facts: LabF
 }
 
 export async function generateMissingKeys(
-  { session, report, target }: Pick<DeployRequest, 'target'> & Pick<RolloutStepContext, 'session' | 'report'>,
+  { session, report, target }: Pick<DeployRequest, 'target'> & Pick<StepContext, 'session' | 'report'>,
   host: string,
   missing: readonly RequiredKeyPair[],
   facts: LabFacts,
@@ -137,7 +137,7 @@ function findAdoptableKeyFile(id: Id, fact: HostFacts | undefined, { hosts, cont
 /** Records in each file's manifest the public keys that the file refers to. */
 function pinPublicKeys(target: LabRendering, keys: KeyPairs): LabRendering {
   const pins = new Map([...keys].map(([id, { publicHalf }]) => [id, publicKeyToFingerprint(publicHalf)]))
-  const pin = (file: ManagedFileMetadata) => ({
+  const pin = (file: FileManifest) => ({
     ...file,
     secrets: mapValues(file.secrets, (fingerprint, id) => pins.get(id) ?? fingerprint),
   })

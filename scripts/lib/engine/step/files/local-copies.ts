@@ -3,7 +3,7 @@
  * of a file that pmxcfs distributes.
  */
 import type { NodeLocalCopy } from '../../../../../renderers/renderer.ts'
-import { findBundleFileByPath } from '../../../hosts/state/bundle-lookup.ts'
+import { findBundleFile } from '../../../hosts/state/bundle-lookup.ts'
 import { inspectFilesOnHost } from '../../../hosts/state/inspect.ts'
 import type { Session } from '../../../hosts/session.ts'
 import type { FileStagingRequest, StagedFile } from '../../../hosts/client/stage.ts'
@@ -55,7 +55,7 @@ function findReplicatedFile(state: RolloutState, file: StagedFile): ReplicatedFi
   // A node that has left the cluster no longer has a copy.
   const members = [...state.facts.values()].filter(({ host, pve }) => !state.lost.has(host) && pve?.cluster !== null)
   const copies = new Map<string, NodeLocalCopy>()
-  const findCopy = (bundle?: HostConfigBundle) => bundle && findBundleFileByPath(bundle, file.path)?.copy
+  const findCopy = (bundle?: HostConfigBundle) => bundle && findBundleFile(bundle, file.path)?.copy
   for (const { host } of members) {
     const copy = findCopy(state.target.hosts[host]) ?? findCopy(state.before[host])
     if (copy !== undefined) copies.set(host, copy)

@@ -9,37 +9,37 @@ import {
   changedServicePartsByHost,
   type RolloutState,
 } from '../rollout-state.ts'
-import type { MergedRolloutStep } from '../../../rollout/steps/merge-steps.ts'
-import type { StepChangesOnHost } from '../../../rollout/rollout.ts'
+import type { MergedStep } from '../../../rollout/steps/merge-steps.ts'
+import type { HostWrite } from '../../../rollout/rollout.ts'
 import { stagedText, type FileStagingRequest, type StagedFile, type FileOrigin } from '../../../hosts/client/stage.ts'
 import {
   isCoManagedFile,
-  currentCoManagedFileOnHost,
+  liveCoManagedFile,
   formatManagedConfigEntries,
   deployedAndDesiredEntryTexts,
   haveSameConfigFileEntries,
-  mergeEntriesIntoCoManagedFile,
+  mergeCoManagedFile,
   sha256Hex,
   isFileCreatedByOtherProgram,
   managedAndReplacedEntryNames,
-  type CoManagedFileManifest,
+  type CoManagedFile,
 } from '../../../hosts/state/shared-entries.ts'
 import { inspectFilesOnHost, type InspectedHostFiles } from '../../../hosts/state/inspect.ts'
 import { buildMidRolloutHostBundle } from '../../../hosts/state/mid-rollout.ts'
 import { findDriftedFiles, wouldOverwriteUnmanagedFile } from '../../../hosts/state/assess.ts'
 import { canonicalJson } from '../../../bundle/canonical.ts'
-import { revertSharedConfigFileChange } from '../../../bundle/entries/merge.ts'
+import { revertSharedFile } from '../../../bundle/entries/merge.ts'
 import type { FileChange } from '../../../bundle/compare.ts'
 import { backupJobsPath } from '../../../bundle/guests/withhold-guests.ts'
 import { pauseNewJobs } from '../../../proxmox/cluster/config/prune-check.ts'
 import { keepGuestDisks } from '../../../bundle/guests/guest-disks.ts'
 import { buildDesiredFile, type DesiredFile } from '../../../hosts/state/desired-file.ts'
-import type { ManagedFileMetadata } from '../../../bundle/rendering.ts'
-import { findBundleFileByPath, findBundleServicePartById } from '../../../hosts/state/bundle-lookup.ts'
+import type { FileManifest } from '../../../bundle/rendering.ts'
+import { findBundleFile, findBundlePart } from '../../../hosts/state/bundle-lookup.ts'
 import { isPmxcfsPath } from '../../../proxmox/cluster/plan-membership.ts'
 import type { FailureError } from '../../../failure.ts'
 import { buildActionNotes, addBootUnitActions, addFirstStartUnitActions } from '../host-actions.ts'
-import { selectSharedConfigFileFormat } from '../../../bundle/entries/pve-formats.ts'
+import { selectEntryFormat } from '../../../bundle/entries/pve-formats.ts'
 import { unique, mapValues } from '../../../../../renderers/shared/collections.ts'
 import { notStartedError, type CoManagedFileWrite } from '../step-result.ts'
 import { layers } from '../../../../../renderers/shared/model/part.ts'
@@ -48,8 +48,8 @@ import { stageUserLoginFiles, listPreviousLoginTexts } from './user-logins.ts'
 export async function buildStagingRequest(
   session: Session,
   state: RolloutState,
-  step: MergedRolloutStep,
-  write: StepChangesOnHost,
+  step: MergedStep,
+  write: HostWrite,
   generation: string,
 ): Promise<FileStagingRequest> {
   const { host, changes, acts } = write
@@ -77,8 +77,7 @@ export async function buildStagingRequest(
       ? addBootUnitActions(addFirstStartUnitActions(acts, facts?.heldBack ?? []), facts, target)
       : acts
   const loginFiles = await stageUserLoginFiles(session, state, host, files)
-  const findPart = (id: string) =>
-    findBundleServicePartById(target, id) ?? findBundleServicePartById(state.before[host], id)
+  const findPart = (id: string) => findBundlePart(target, id) ?? findBundlePart(state.before[host], id)
   return {
     host,
     generation,
@@ -106,9 +105,9 @@ export async function buildStagingRequest(
 }
 
 /** The manifest of the file after the change, or before it if the file is removed. */
-export function manifestOfChangedFile(state: RolloutState, { host, path, kind }: FileChange): ManagedFileMetadata {
+export function manifestOfChangedFile(state: RolloutState, { host, path, kind }: FileChange): FileManifest {
   const bundle = kind === 'removed' ? state.before[host] : state.target.hosts[host]
-  const file = bundle === undefined ? null : findBundleFileByPath(bundle, path)
+  const file = bundle === undefined ? null : findBundleFile(bundle, path)
   if (file === null) throw new Error(`the rollout changes ${host}:${path}, which is in neither rendering`)
   return file
 }
@@ -136,7 +135,7 @@ export function listAdoptedFilePaths(upToDateFiles: readonly DesiredFile[]): rea
  * for cluster membership (layer 8), because its daemon may only be started or stopped by a step that the planner has
  * checked.
  */
-function undoneGenerations({ rollbackSources }: RolloutState, layer: number, write: StepChangesOnHost): string[] {
+function undoneGenerations({ rollbackSources }: RolloutState, layer: number, write: HostWrite): string[] {
   if (rollbackSources === null || layer === layers.clusterMembership) return []
   const sources = write.changes.flatMap(({ path }) => rollbackSources.get(`${write.host}:${path}`) ?? [])
   return unique(sources.map((source) => source.split('/')[0]!)).toSorted()
@@ -177,7 +176,7 @@ function buildStagedFile(state: RolloutState, change: FileChange, fresh: Inspect
     return { ...base, op: 'put', hash: '-', renderHash: file.renderHash, source, serial }
   }
   const next = mapValues(state.serials, (live) => live + 1)
-  const current = currentCoManagedFileOnHost(state.facts, host, file)
+  const current = liveCoManagedFile(state.facts, host, file)
   const wanted = buildDesiredFile(state.target, file, state.secrets, next, current)
   const serial = wanted.serial && { prefix: wanted.serial.prefix, onRevert: (state.serials[wanted.serial.id] ?? 0) + 2 }
   return { ...base, op: 'put', hash: wanted.hash, renderHash: file.renderHash, source: wanted.source, serial }
@@ -187,7 +186,7 @@ function buildStagedFile(state: RolloutState, change: FileChange, fresh: Inspect
  * Rolls back a step that only stopped managing the file. The file is recorded as it was before that step and is not
  * written, so that a manual edit is drift again.
  */
-function stageManagedAgain(state: RolloutState, { host, path }: FileChange, file: ManagedFileMetadata): StagedFile {
+function stageManagedAgain(state: RolloutState, { host, path }: FileChange, file: FileManifest): StagedFile {
   const { mode, owner, store, renderHash } = file
   const [recordedBefore = ''] = state.rollbackSources?.get(`${host}:${path}`)?.split('/') ?? []
   return { path, mode, owner, store, expectedHash: '-', op: 'keep', hash: '-', renderHash, recordedBefore }
@@ -220,11 +219,11 @@ function concurrentChangeError(host: string, path: string): FailureError {
 function buildStagedSharedFile(
   state: RolloutState,
   { host, path, kind, stays }: FileChange,
-  file: CoManagedFileManifest,
+  file: CoManagedFile,
   fresh: InspectedHostFiles,
 ): StagedFile {
   const text = fresh.texts[path] ?? ''
-  const live = { ...currentCoManagedFileOnHost(state.facts, host, file), text }
+  const live = { ...liveCoManagedFile(state.facts, host, file), text }
   const removal = kind === 'removed' ? 'remove' : null
   const planned =
     state.facts.get(host)?.texts[path] ?? (existedAtPlanning(state, host, path) ? formatManagedConfigEntries(file) : '')
@@ -234,7 +233,7 @@ function buildStagedSharedFile(
     throw concurrentChangeError(host, path)
   const unmerged = isLeftInPlace ? text : undoSharedWrites(state, host, file, text)
   const merge = () => {
-    if (removal !== null || state.rollbackSources !== null) return mergeEntriesIntoCoManagedFile(file, live, removal)
+    if (removal !== null || state.rollbackSources !== null) return mergeCoManagedFile(file, live, removal)
     const { source } = buildDesiredFile(state.target, file, state.secrets, {}, live)
     return pauseStagedJobs(state, host, path, Buffer.from(source))
   }
@@ -260,14 +259,14 @@ function pauseStagedJobs(state: RolloutState, host: string, path: string, bytes:
  * In a rollback, returns the file's text without the run's changes. A removed storage gets back even the keys that the
  * lab never set, and an entry that existed before quorate managed it remains. Returns null in a forward rollout.
  */
-function undoSharedWrites(state: RolloutState, host: string, file: CoManagedFileManifest, text: string): string | null {
+function undoSharedWrites(state: RolloutState, host: string, file: CoManagedFile, text: string): string | null {
   const writes = (state.sharedWrites ?? []).filter((write) => write.host === host && write.path === file.path)
   if (writes.length === 0) return null
   const isGuestConfig = isFileCreatedByOtherProgram(file)
   if (isGuestConfig && text === '') return text
   let reverted = text
   for (const write of writes.toReversed())
-    reverted = revertSharedConfigFileChange(selectSharedConfigFileFormat(file.own), reverted, write.before, write.text)
+    reverted = revertSharedFile(selectEntryFormat(file.own), reverted, write.before, write.text)
   return isGuestConfig ? keepGuestDisks(reverted, text) : reverted
 }
 
@@ -282,7 +281,7 @@ function existedAtPlanning({ facts }: RolloutState, host: string, path: string):
 /** The files in /etc/pve that the step writes on this host and that other programs also write. */
 export function listSharedFileWrites(
   state: RolloutState,
-  { host, changes }: StepChangesOnHost,
+  { host, changes }: HostWrite,
   { files }: FileStagingRequest,
 ): readonly CoManagedFileWrite[] {
   const logins = listPreviousLoginTexts(files)
@@ -291,7 +290,7 @@ export function listSharedFileWrites(
     const file = manifestOfChangedFile(state, change)
     const staged = files.find(({ path }) => path === change.path)
     if (!isCoManagedFile(file) || file.store !== 'pmxcfs' || staged === undefined || staged.op === 'keep') continue
-    const live = currentCoManagedFileOnHost(state.facts, host, file)
+    const live = liveCoManagedFile(state.facts, host, file)
     const names = [...live.names, ...managedAndReplacedEntryNames(file)]
     const entryVersions = deployedAndDesiredEntryTexts(file, live)
     const before = staged.before ?? ''

@@ -7,14 +7,14 @@ import { FailureError, nullForFailure, asFailure } from '../../../failure.ts'
 import type { FailureCode } from '../../../failure-codes.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
 import { pruneCheckSeconds } from '../../../proxmox/cluster/config/prune-check.ts'
-import { estimatePveApiReadBackSeconds } from '../../../proxmox/cluster/config/api-read-back.ts'
+import { estimateReadBackSeconds } from '../../../proxmox/cluster/config/api-read-back.ts'
 import { estimateGuestReconfigureSeconds } from '../../../hosts/state/guest-options.ts'
 import { haDeadlineSeconds, computeStepRollbackDeadline, isQuorumAtRisk, stepTimeoutFactor } from '../deadline.ts'
 import { HostRefusedCallError } from '../../../hosts/call-errors.ts'
 import { stepNumbers } from '../report-phase.ts'
-import type { PreparedRolloutStep } from '../job.ts'
-import { notStartedError, type RolloutStepResult, type HaRearmResult } from '../step-result.ts'
-import type { RolloutStepContext } from '../context.ts'
+import type { StepJob } from '../job.ts'
+import { notStartedError, type StepResult, type HaRearmResult } from '../step-result.ts'
+import type { StepContext } from '../context.ts'
 import { cancelHaRearm, requestHaDisarm, scheduleHaRearm } from '../../../hosts/client/proxmox-ha.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 import { ifOnlyTooSlow, raiseTimeoutFactor } from '../../../ssh/too-slow.ts'
@@ -63,12 +63,12 @@ const pollIntervalMs = 2000
 
 /** Runs a step, and rearms HA if the step disarmed it, even if the step throws. */
 export async function withHaDisarmWindow(
-  context: RolloutStepContext,
-  job: PreparedRolloutStep,
-  execute: (ha: HaDisarmWindow) => Promise<RolloutStepResult>,
-): Promise<RolloutStepResult> {
+  context: StepContext,
+  job: StepJob,
+  execute: (ha: HaDisarmWindow) => Promise<StepResult>,
+): Promise<StepResult> {
   const window = createDisarmWindow(context, job)
-  let result: RolloutStepResult
+  let result: StepResult
   try {
     result = await execute(window)
   } catch (error) {
@@ -83,8 +83,8 @@ export async function withHaDisarmWindow(
  * Returns the step's deadline and soak time. If the step is too long only because HA is armed, HA is disarmed for it.
  */
 export async function computeDeadlineDisarmingHaIfNeeded(
-  { session, clock, ceph }: RolloutStepContext,
-  job: PreparedRolloutStep,
+  { session, clock, ceph }: StepContext,
+  job: StepJob,
   ha: HaDisarmWindow,
 ): Promise<StepTimer> {
   const facts = isQuorumAtRisk(job.step) ? await readCurrentHaStates(session, job.haHosts) : []
@@ -94,7 +94,7 @@ export async function computeDeadlineDisarmingHaIfNeeded(
     factor: stepTimeoutFactor(session, job),
     guestSeconds:
       estimateGuestReconfigureSeconds(job.sharedWrites) +
-      estimatePveApiReadBackSeconds(job.readBacks) +
+      estimateReadBackSeconds(job.readBacks) +
       pruneCheckSeconds * (job.pruneChecks?.length ?? 0),
     cephSeconds: ceph === undefined ? 0 : cephReturnSeconds,
     hasOptionalActions: job.stages.some(
@@ -144,7 +144,7 @@ function refuseUnknownHaState(facts: readonly HostHaState[]): void {
   throw notStartedError('ha-state-unknown', 'gate', what, next)
 }
 
-function createDisarmWindow(context: RolloutStepContext, job: PreparedRolloutStep) {
+function createDisarmWindow(context: StepContext, job: StepJob) {
   const { session, clock, report } = context
   const { step, haHosts } = job
   const name = job.stages[0]?.generation ?? ''

@@ -2,7 +2,7 @@
 import { asFailure, failed, type FailureError } from '../../../failure.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
 import type { HostFacts } from '../../../hosts/state/facts.ts'
-import type { RolloutStepContext } from '../context.ts'
+import type { StepContext } from '../context.ts'
 import { completeHaRearm, requestHaArm } from '../../../hosts/client/proxmox-ha.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 import { pollUntil } from '../../../hosts/poll-until.ts'
@@ -19,7 +19,7 @@ const pollIntervalMs = 2000
  * which `hosts` have scheduled the automatic rearm. A host whose rearm is still scheduled keeps trying on its own.
  */
 export async function rearmHa(
-  { session, clock }: RolloutStepContext,
+  { session, clock }: StepContext,
   step: string,
   hosts: readonly string[],
 ): Promise<string | null> {
@@ -75,10 +75,7 @@ export function haStillDisarmedError(reason: string, hosts: readonly string[], s
  * Rearms HA if a killed run left it disarmed, and returns whether that was the case. Throws a FailureError if it cannot
  * be armed.
  */
-export async function rearmHaAfterKilledRun(
-  context: RolloutStepContext,
-  facts: readonly HostFacts[],
-): Promise<boolean> {
+export async function rearmHaAfterKilledRun(context: StepContext, facts: readonly HostFacts[]): Promise<boolean> {
   const scheduled = facts.flatMap(({ host, rearm }) => (rearm === undefined ? [] : [{ host, ...rearm }]))
   for (const [step, stepEntries] of groupByKey(scheduled, (entry) => entry.step)) {
     const hosts = stepEntries.map(({ host }) => host)

@@ -6,7 +6,7 @@ import { sumBy } from '../../../../../renderers/shared/collections.ts'
 import type { PveConfigFileName } from './config-files.ts'
 
 /** The checks to run after a file has been written. */
-export interface PveConfigReadBackCheck {
+export interface ReadBackCheck {
   readonly file: PveConfigFileName
   /** The entries that the API must list. Empty if the node has no real API. */
   readonly names: readonly string[]
@@ -18,11 +18,11 @@ const apiCallSeconds = 15
 /** `name` is as in the entry's file. `errors` says why Proxmox VE ignores the entry, and is empty if it does not. */
 type Entry = readonly [name: string, errors: string]
 
-export function estimatePveApiReadBackSeconds(checks: readonly PveConfigReadBackCheck[]): number {
+export function estimateReadBackSeconds(checks: readonly ReadBackCheck[]): number {
   return apiCallSeconds * sumBy(checks, countApiCalls)
 }
 
-function countApiCalls({ file, names }: PveConfigReadBackCheck): number {
+function countApiCalls({ file, names }: ReadBackCheck): number {
   if (names.length === 0) return 0
   if (file === 'user.cfg') return hasUsers(names) ? 4 : 3
   return file === 'jobs.cfg' && names.some((name) => !/^quorate-(?:daily|weekly)$/.test(name)) ? 2 : 1
@@ -32,7 +32,7 @@ function countApiCalls({ file, names }: PveConfigReadBackCheck): number {
 export async function verifyConfigThroughPveApi(
   session: Session,
   node: string,
-  { file, names }: PveConfigReadBackCheck,
+  { file, names }: ReadBackCheck,
 ): Promise<readonly string[]> {
   if (names.length === 0) return []
   const listed = new Map(await listEntries(createQueryRunner(session), node, { file, names }))
@@ -49,7 +49,7 @@ function hasUsers(names: readonly string[]): boolean {
   return names.some((name) => name.startsWith('user '))
 }
 
-function listEntries(commands: PveQueryRunner, node: string, check: PveConfigReadBackCheck): Promise<Entry[]> {
+function listEntries(commands: PveQueryRunner, node: string, check: ReadBackCheck): Promise<Entry[]> {
   const { file, names } = check
   const list = async (path: string, idKey: string, prefix = '') => {
     const rows = await queryPveList(commands, node, path)

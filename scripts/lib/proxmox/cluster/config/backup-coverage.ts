@@ -2,11 +2,11 @@
 import {
   parsePveSections,
   splitPveListValue,
-  type PveConfigFileSection,
+  type PveSection,
 } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import type { PveBackupJob } from '../../jobs.ts'
 import type { LabRendering } from '../../../bundle/rendering.ts'
-import { findBundleFileByPath } from '../../../hosts/state/bundle-lookup.ts'
+import { findBundleFile } from '../../../hosts/state/bundle-lookup.ts'
 import { backupJobsPath } from '../../../bundle/guests/withhold-guests.ts'
 import { readPauseTime } from '../../../../../renderers/shared/formats/paused-pruning.ts'
 import { pmxcfsInstanceId } from '../../../hosts/state/pmxcfs-sharing.ts'
@@ -42,7 +42,7 @@ export function backupJobStorage({ value }: PveBackupJob): string {
   return value('storage') || 'local'
 }
 
-export function parseBackupJobs(text: string): readonly PveConfigFileSection[] {
+export function parseBackupJobs(text: string): readonly PveSection[] {
   return parsePveSections(text).filter(({ type }) => type === 'vzdump')
 }
 
@@ -58,13 +58,13 @@ export function mapGuestPools(config: PveConfigFiles): ReadonlyMap<string, strin
   return pools
 }
 
-export function listJobsCoveringGuest(config: PveConfigFiles, vmid: string, node?: string): PveConfigFileSection[] {
+export function listJobsCoveringGuest(config: PveConfigFiles, vmid: string, node?: string): PveSection[] {
   const guest = { vmid, node, pool: mapGuestPools(config).get(vmid) }
   return parseBackupJobs(config['jobs.cfg']).filter((job) => coversGuest(job, guest))
 }
 
-export function isLabBackupJob({ hosts }: Pick<LabRendering, 'hosts'>, { id }: PveConfigFileSection): boolean {
-  const files = Object.values(hosts).map((bundle) => findBundleFileByPath(bundle, backupJobsPath))
+export function isLabBackupJob({ hosts }: Pick<LabRendering, 'hosts'>, { id }: PveSection): boolean {
+  const files = Object.values(hosts).map((bundle) => findBundleFile(bundle, backupJobsPath))
   return files.some((file) => file?.entries?.[id] !== undefined) || /^quorate-(?:daily|weekly)$/.test(id)
 }
 
@@ -99,7 +99,7 @@ export function listPausedJobs(facts: LabFacts): readonly PausedJob[] {
     for (const job of parseBackupJobs(texts[backupJobsPath] ?? '')) {
       const key = `${pmxcfsInstanceId(fact)} ${job.id}`
       if (readPauseTime(job.text) === null || manifest === null || found.has(key)) continue
-      if (findBundleFileByPath(manifest, backupJobsPath)?.entries?.[job.id] !== undefined)
+      if (findBundleFile(manifest, backupJobsPath)?.entries?.[job.id] !== undefined)
         found.set(key, { host, job: job.id, storage: backupJobStorage(job) })
     }
   }

@@ -3,10 +3,7 @@
  * retention to all backups of the guest in the same place, no matter what created them (pve-manager 9.2.11, VZDump.pm).
  * Pure.
  */
-import {
-  parsePveSections,
-  type PveConfigFileSection,
-} from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { parsePveSections, type PveSection } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import {
   describeBackupPlace,
   isSamePlaceOnAnyServer,
@@ -30,7 +27,7 @@ import {
 /** A backup job, and what it prunes. */
 export interface PruningJob {
   readonly id: string
-  readonly section: PveConfigFileSection
+  readonly section: PveSection
   readonly storage: string
   readonly place: string
   /** While the job is paused, the retention that it will get back. */

@@ -1,8 +1,5 @@
 /** Finds the entries of the merged files that Proxmox VE would reject or ignore, before any file is written. */
-import {
-  parsePveSectionsById,
-  type PveConfigFileSection,
-} from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { parsePveSectionsById, type PveSection } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { truncateOutput } from '../../../hosts/truncate-output.ts'
 import type { Session } from '../../../hosts/session.ts'
 import { runPveConfigParsersOnNode } from '../../../hosts/client/proxmox-config.ts'
@@ -43,8 +40,8 @@ function findRuleConflicts(config: PveConfigFiles, managed: readonly string[] = 
 
 /** A rule of the lab, an unmanaged rule, and the resources that are in both. */
 interface RuleOverlap {
-  readonly rule: PveConfigFileSection
-  readonly other: PveConfigFileSection
+  readonly rule: PveSection
+  readonly other: PveSection
   readonly common: readonly string[]
 }
 

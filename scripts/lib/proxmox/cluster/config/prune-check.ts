@@ -2,12 +2,9 @@
  * Checks the backups in a place that could not be listed when the run was planned. The lab's jobs are paused before they
  * get such a place, because a job may start at any moment.
  */
-import {
-  splitPveSectionConfig,
-  type PveConfigFileSection,
-} from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { splitPveSectionConfig, type PveSection } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { pausePruning, resumePruning } from '../../../../../renderers/shared/formats/paused-pruning.ts'
-import type { StepChangesOnHost } from '../../../rollout/rollout.ts'
+import type { HostWrite } from '../../../rollout/rollout.ts'
 import { replaceJobsFile } from '../../../hosts/client/proxmox-config.ts'
 import type { Session } from '../../../hosts/session.ts'
 import { listBackupsOnStorage } from '../../backups.ts'
@@ -39,7 +36,7 @@ export interface PruneCheck {
   /** The storage's ID. */
   readonly id: string
   /** As it is after the run. Undefined if the lab only refers to a storage that the nodes do not have. */
-  readonly storage: PveConfigFileSection | undefined
+  readonly storage: PveSection | undefined
   readonly nodes: readonly string[]
   /** Without those whose loss is accepted. */
   readonly changes: readonly BackupRetentionChange[]
@@ -61,7 +58,7 @@ export const pruneCheckSeconds = 30
 export async function listUnprotectedBackups(
   session: Session,
   nodes: readonly string[],
-  storage: PveConfigFileSection,
+  storage: PveSection,
 ): Promise<readonly ExistingBackup[] | string> {
   const volumes = await listBackupsOnStorage(createQueryRunner(session), nodes, storage)
   if (typeof volumes === 'string') return volumes
@@ -82,7 +79,7 @@ export async function findLossesToPruning(
 }
 
 /** Returns the node on which the step writes a storage, its password or the jobs. */
-export function findStorageWriter({ nodes }: PruningPlan, writes: readonly StepChangesOnHost[]): string | undefined {
+export function findStorageWriter({ nodes }: PruningPlan, writes: readonly HostWrite[]): string | undefined {
   const pattern = /^\/etc\/pve\/(?:jobs\.cfg|storage\.cfg|priv\/storage\/)/
   return writes.find(({ host, changes }) => nodes.includes(host) && changes.some(({ path }) => pattern.test(path)))
     ?.host

@@ -1,9 +1,6 @@
 /** Checks changes to realms, and synchronises LDAP realms after a deployment. */
 import { describeUsernameSource } from '../../../../../renderers/shared/formats/realm-usernames.ts'
-import {
-  parsePveSectionsById,
-  type PveConfigFileSection,
-} from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { parsePveSectionsById, type PveSection } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { asFailure } from '../../../failure.ts'
 import type { HostCommandRunner } from '../../../hosts/command-runner.ts'
 import { truncateOutput } from '../../../hosts/truncate-output.ts'
@@ -12,7 +9,7 @@ import type { PveConfigChange, PveConfigProblem } from './config-files.ts'
 /** The API refuses these changes too (pve-access-control 9.1.1, Auth/OpenId.pm). */
 export function findRenamedRealmUsers(change: Pick<PveConfigChange, 'before' | 'after'>): PveConfigProblem[] {
   const previous = parsePveSectionsById(change.before['domains.cfg'])
-  const source = ({ type, get }: PveConfigFileSection) => describeUsernameSource(type, get('username-claim'))
+  const source = ({ type, get }: PveSection) => describeUsernameSource(type, get('username-claim'))
   return [...parsePveSectionsById(change.after['domains.cfg'])].flatMap(([id, realm]) => {
     const old = previous.get(id)
     if (old === undefined || source(old) === source(realm)) return []
@@ -25,7 +22,7 @@ export function findRenamedRealmUsers(change: Pick<PveConfigChange, 'before' | '
 type EntriesOfFile = (file: 'domains.cfg' | 'jobs.cfg' | 'user.cfg') => Readonly<Record<string, string>>
 
 /** Returns the enabled sync jobs that changed, whose realm changed, or whose users or groups got new permissions. */
-export function selectDueRealmSyncJobs(before: EntriesOfFile, after: EntriesOfFile): readonly PveConfigFileSection[] {
+export function selectDueRealmSyncJobs(before: EntriesOfFile, after: EntriesOfFile): readonly PveSection[] {
   const newRecords = Object.keys(after('user.cfg')).filter((name) => !Object.hasOwn(before('user.cfg'), name))
   const words = newRecords.flatMap((name) => name.split(' '))
   return [...parsePveSectionsById(Object.values(after('jobs.cfg')).join('\n')).values()].filter(({ id, type, get }) => {
@@ -46,7 +43,7 @@ export function selectDueRealmSyncJobs(before: EntriesOfFile, after: EntriesOfFi
 export async function syncRealm(
   commands: HostCommandRunner,
   node: string,
-  { get }: PveConfigFileSection,
+  { get }: PveSection,
 ): Promise<string | null> {
   const [realm = '', scope = 'both', enableNew = '1'] = [get('realm'), get('scope'), get('enable-new')]
   const argv = [

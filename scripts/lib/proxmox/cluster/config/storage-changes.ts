@@ -1,8 +1,5 @@
 /** Checks a change to storage.cfg: no guest or backup job may lose its storage, and a new storage's pool must exist. */
-import {
-  parsePveSectionsById,
-  type PveConfigFileSection,
-} from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
+import { parsePveSectionsById, type PveSection } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import {
   parsePveStorageCfg,
   isStorageOnNode,
@@ -12,15 +9,15 @@ import type { Session } from '../../../hosts/session.ts'
 import { readGuestStorageUses } from '../../storage-users.ts'
 import { createQueryRunner } from '../../../hosts/command-runner.ts'
 import { unique } from '../../../../../renderers/shared/collections.ts'
-import { runBatchedHostCommands } from '../../../hosts/probe.ts'
+import { runBatchedCommands } from '../../../hosts/probe.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
-import { describeCephCommandFailure, runCephOnAnyHost } from '../../ceph/read-cluster.ts'
+import { describeCephFailure, runCephOnAnyHost } from '../../ceph/read-cluster.ts'
 import { runReadOnlyHostCommand } from '../../../hosts/client/commands.ts'
 import { kindOf } from '../../guest-kinds.ts'
 import { formatTruncatedList } from '../../../../../renderers/shared/words.ts'
 import type { PveConfigChange, PveConfigProblem, PveConfigCheckResult } from './config-files.ts'
 
-type Storage = PveConfigFileSection
+type Storage = PveSection
 
 type Nodes = readonly [string, ...string[]]
 
@@ -46,7 +43,7 @@ export async function listGuestVolumes(session: Session, node: string): Promise<
   )
 }
 
-export function findGuestsAndJobsLosingStorage(
+export function findStorageLosses(
   change: PveConfigChange,
   volumes: readonly GuestVolume[],
 ): readonly PveConfigProblem[] {
@@ -97,7 +94,7 @@ export async function checkStoragePoolsExist(
     const command = poolLookupCommand(storage)
     if (command === null) return []
     const storageNodes = nodes.filter((node) => isStorageOnNode(storage, node))
-    const results = await mapConcurrently(storageNodes, (node) => runBatchedHostCommands(node, session, [command]))
+    const results = await mapConcurrently(storageNodes, (node) => runBatchedCommands(node, session, [command]))
     const missingOn = storageNodes.filter((_, index) => results[index]?.[0]?.exit !== 0)
     const what = `the storage "${storage.id}" uses ${command.at(-1)}, which "${command.join(' ')}" does not find on ${missingOn.join(', ')}`
     return missingOn.length === 0 ? [] : [{ what, isNowhere: missingOn.length === storageNodes.length }]
@@ -118,7 +115,7 @@ function listNewStorages({ before, after }: PveConfigChange, locateData: (storag
   return [...parsePveStorageCfg(after['storage.cfg']).values()].filter(isNew)
 }
 
-function poolLookupCommand({ type, get }: PveConfigFileSection): readonly string[] | null {
+function poolLookupCommand({ type, get }: PveSection): readonly string[] | null {
   if (type === 'zfspool') return ['zfs', 'list', '-H', '-o', 'name', get('pool') ?? '']
   if (type === 'lvm') return ['vgs', get('vgname') ?? '']
   return type === 'lvmthin' ? ['lvs', `${get('vgname')}/${get('thinpool')}`] : null
@@ -162,7 +159,7 @@ async function findMissingPools(session: Session, nodes: Nodes, storage: Storage
   const result = await runCephOnAnyHost(session, nodes, isPool ? ['osd', 'pool', 'ls'] : ['fs', 'ls'])
   const names = result.exit === 0 ? parseNames(result.stdout) : null
   if (names === null) {
-    const what = `the ${kind} of the storage "${id}" cannot be looked up, because ${describeCephCommandFailure(result)}`
+    const what = `the ${kind} of the storage "${id}" cannot be looked up, because ${describeCephFailure(result)}`
     return [{ what, fix: 'check "ceph status" on the nodes, or set "monitors" if the Ceph cluster is external' }]
   }
   const wanted = (isPool ? [get('pool'), get('data-pool')] : [get('fs-name')]).filter((name) => name !== undefined)

@@ -2,11 +2,11 @@
 import {
   parsePveSections,
   parsePveSectionsById,
-  type PveConfigFileSection,
+  type PveSection,
 } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 
 /** Returns the enabled HA rules that name the guest, followed by its HA group. `files` are those of /etc/pve. */
-export function listHaRulesOfGuest(files: ReadonlyMap<string, string>, vmid: number): readonly PveConfigFileSection[] {
+export function listHaRulesOfGuest(files: ReadonlyMap<string, string>, vmid: number): readonly PveSection[] {
   const sections = (path: string) => parsePveSections(files.get(path) ?? '')
   const resource = sections('ha/resources.cfg').find(({ id }) => id === String(vmid))
   const enabled = sections('ha/rules.cfg').filter(({ isSet }) => !isSet('disable'))

@@ -15,7 +15,7 @@ import { isProxmoxNicKey } from '../../../../../renderers/shared/guests/nics.ts'
 import { isStuck } from '../../guest-power.ts'
 import type { PveClusterGuestSummary } from '../../guests.ts'
 import { unique, sumBy } from '../../../../../renderers/shared/collections.ts'
-import type { PveReplicationJobStatus } from '../../jobs.ts'
+import type { ReplicationStatus } from '../../jobs.ts'
 import {
   parsePveStorageCfg,
   isSharedStorageSection,
@@ -46,13 +46,13 @@ export interface MigrationObstacle {
 }
 
 /** What the source and target nodes report right before the migration. */
-export interface GuestMigrationPrecheckFacts {
+export interface MigrationFacts {
   readonly guest: PveClusterGuestSummary
   readonly config: ParsedGuestConfig
   /** The contents of files in /etc/pve, by relative path. */
   readonly files: ReadonlyMap<string, string>
   /** The replication jobs of the source node. */
-  readonly jobs: readonly PveReplicationJobStatus[]
+  readonly jobs: readonly ReplicationStatus[]
   /** Set if HA manages the guest, and would migrate it without a bandwidth limit. */
   readonly lacksBandwidthLimit?: boolean
   /** Set if the guest is running with the source node's processor model, and the target's processor differs. */
@@ -68,7 +68,7 @@ export interface GuestMigrationPrecheckFacts {
   }
 }
 
-type Facts = GuestMigrationPrecheckFacts
+type Facts = MigrationFacts
 
 type LocalVolume = ReturnType<typeof listLocalVolumes>[number]
 
@@ -155,7 +155,7 @@ function checkSnapshots(add: AddObstacle, facts: Facts): void {
   }
 }
 
-function listJobsToTarget({ guest, jobs, target }: Facts): readonly PveReplicationJobStatus[] {
+function listJobsToTarget({ guest, jobs, target }: Facts): readonly ReplicationStatus[] {
   return jobs.filter((job) => job.vmid === guest.vmid && job.target === target.name)
 }
 
@@ -176,7 +176,7 @@ export function listConfiguredBridges({ current }: ParsedGuestConfig): readonly 
   return unique(nics.flatMap(({ value }) => parsePvePropertyString(value).get('bridge') ?? []))
 }
 
-function listConflictingHaRules({ guest, files, target }: GuestMigrationPrecheckFacts): readonly string[] {
+function listConflictingHaRules({ guest, files, target }: MigrationFacts): readonly string[] {
   if (guest.ha === '') return []
   const conflicting = listHaRulesOfGuest(files, guest.vmid).filter(({ list, get }) => {
     if (get('affinity') === 'positive') return true
