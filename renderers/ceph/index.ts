@@ -25,7 +25,7 @@ const described = defineEffect('ceph-described', 'info', 'Describes', 'service')
 const unlisted = defineEffect('ceph-unmanaged', 'notice', 'Stops planning for', 'service')
 
 /** No file changes on a host, so the review would otherwise report that the edit does nothing. */
-export function describeCephChange(before: Lab, after: Lab): readonly LabEffect[] {
+function describeCephChange(before: Lab, after: Lab): readonly LabEffect[] {
   const [old, next] = [before, after].map((lab) => serviceDefinition<CephService>(lab, 'ceph'))
   if (isDeepStrictEqual(old, next)) return []
   if (next === null)

@@ -45,7 +45,7 @@ const linkPorts = [5405, 5412] as const
 const devicePort = 5403
 
 /** The nodes connect to each other in the network of every link, and to the quorum device if it is a lab host. */
-export function corosyncNetworkFlows(lab: Lab): readonly Flow[] {
+function corosyncNetworkFlows(lab: Lab): readonly Flow[] {
   const service = serviceDefinition<CorosyncService>(lab, 'corosync')
   if (service === null) return []
   const nodes = corosyncNodes(lab, service)
@@ -64,7 +64,7 @@ export function corosyncNetworkFlows(lab: Lab): readonly Flow[] {
  * Returns the Proxmox VE cluster that the nodes must form. Null on other platforms, where corosync.conf alone defines
  * the cluster.
  */
-export function desiredProxmoxCluster(all: PerHost<CorosyncSettings>): ProxmoxCluster | null {
+function desiredProxmoxCluster(all: PerHost<CorosyncSettings>): ProxmoxCluster | null {
   const [settings] = Object.values(all)
   if (settings === undefined || settings.platform !== 'proxmox') return null
   const { name, nodes, numbers, priorities } = settings.cluster
@@ -77,7 +77,7 @@ export function desiredProxmoxCluster(all: PerHost<CorosyncSettings>): ProxmoxCl
   return { name, nodes: members }
 }
 
-export function describeQuorumDevice(lab: Lab): QuorumDevice | null {
+function describeQuorumDevice(lab: Lab): QuorumDevice | null {
   const definition = serviceDefinition<CorosyncService>(lab, 'corosync')?.device
   if (definition === undefined) return null
   const cluster = Object.values(corosyncSettingsByHost(lab))[0]?.cluster
@@ -97,7 +97,7 @@ export function describeQuorumDevice(lab: Lab): QuorumDevice | null {
 }
 
 /** Two nodes get two_node instead, so that the cluster still survives the loss of one. */
-export function settingsWithoutQuorumDevice(settings: CorosyncSettings): CorosyncSettings | null {
+function settingsWithoutQuorumDevice(settings: CorosyncSettings): CorosyncSettings | null {
   const { cluster } = settings
   if (cluster.device === null) return null
   return { ...settings, cluster: { ...cluster, device: null, twoNode: cluster.nodes.length === 2 } }

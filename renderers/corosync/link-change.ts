@@ -64,7 +64,7 @@ function refuseWithoutStableLink({ old, next, moved, removed }: LinkChanges): Co
  * Returns instructions for moving link 0 if no other link stays unchanged. They cover the whole procedure, so that the
  * user does not discover each step through another refused deployment.
  */
-export function temporaryLinkInstructions(old: CorosyncSettings, next: CorosyncSettings): string {
+function temporaryLinkInstructions(old: CorosyncSettings, next: CorosyncSettings): string {
   const from = linkNetwork(0, old)
   const to = linkNetwork(0, next)
   const remainingSteps = 'quorate applies what it can and prints the commands that you have to run'
@@ -189,11 +189,11 @@ function addressOnLink(number: number, { cluster }: CorosyncSettings, name: stri
   return cluster.nodes.find((node) => node.name === name)?.addresses[cluster.numbers.indexOf(number)] ?? null
 }
 
-export function linkNetwork(number: number, { cluster, links }: CorosyncSettings): string {
+function linkNetwork(number: number, { cluster, links }: CorosyncSettings): string {
   return links[cluster.numbers.indexOf(number)] ?? ''
 }
 
 /** Returns the lowest unused link number above 0, or null. corosync supports links 0–7. */
-export function findFreeLinkNumber({ cluster }: CorosyncSettings): number | null {
+function findFreeLinkNumber({ cluster }: CorosyncSettings): number | null {
   return [1, 2, 3, 4, 5, 6, 7].find((number) => !cluster.numbers.includes(number)) ?? null
 }

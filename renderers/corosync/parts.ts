@@ -21,6 +21,7 @@ export function renderCorosyncParts(_host: string, settings: CorosyncSettings): 
   const parts = [confPart(settings), unitPart(settings)]
   return device === null ? parts : [...parts, qdevicePart(settings, device)]
 }
+
 /** corosync-keygen(8) writes the key so that only root can read it. */
 const authkeyInstructions =
   'on one node: corosync-keygen; then bring its /etc/corosync/authkey to all others, as it is and with mode 0400'
@@ -59,7 +60,7 @@ function confPart(settings: CorosyncSettings): Part {
  * platforms each host has its own file. corosync exits if its config_version differs from that of its peers, so all
  * hosts get the new file before one of them triggers the cluster-wide reload.
  */
-export function renderCorosyncConf({ cluster, platform }: CorosyncSettings): ManagedFile {
+function renderCorosyncConf({ cluster, platform }: CorosyncSettings): ManagedFile {
   const isProxmox = platform === 'proxmox'
   const links = cluster.numbers.map((number, index) => ({ number, priority: cluster.priorities[index] ?? null }))
   const timers = [
@@ -149,7 +150,7 @@ function renderStartingDropIn(unit: string, after: string, interfaces: readonly 
  * This file exists if the node has certificates. It is created by corosync-qdevice-net-certutil(8), which `pvecm
  * qdevice setup` calls.
  */
-export const qdeviceCertDbPath = '/etc/corosync/qdevice/net/nssdb/cert9.db'
+const qdeviceCertDbPath = '/etc/corosync/qdevice/net/nssdb/cert9.db'
 
 const qdeviceUnit = 'corosync-qdevice.service'
 

@@ -148,7 +148,7 @@ function readVotes(confs: readonly ParsedCorosyncConf[], lab: Lab, disagreements
 }
 
 /** Converts the quorum device of a running cluster to the lab's `device` value. Null if there is no device. */
-export function importQdeviceDefinition(settings: readonly CorosyncConfEntry[], lab: Lab): Json {
+function importQdeviceDefinition(settings: readonly CorosyncConfEntry[], lab: Lab): Json {
   const deviceValue = (key: string) => findConfEntry(settings, `quorum.device.${key}`)?.value
   const address = deviceValue('net.host')
   if (address === undefined) return null

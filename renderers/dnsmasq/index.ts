@@ -144,7 +144,7 @@ function renderConf(settings: DnsmasqSettings): FileContent {
  * With bind-interfaces, dnsmasq exits if its interface is missing, and never listens on an address that appears later. bind-dynamic follows the
  * interface (dnsmasq(8)), but dnsmasq refuses to start with both.
  */
-export function bindMode({ options = [] }: DnsmasqSettings): 'bind-dynamic' | 'bind-interfaces' {
+function bindMode({ options = [] }: DnsmasqSettings): 'bind-dynamic' | 'bind-interfaces' {
   return options.includes('bind-interfaces') ? 'bind-interfaces' : 'bind-dynamic'
 }
 
@@ -238,7 +238,7 @@ function qualifyName(name: string, { domain }: DnsmasqSettings): string {
 const unspecifiedAddress = '0.0.0.0'
 
 /** Allows DNS and DHCP requests from the whole network to the dnsmasq servers. */
-export function dnsmasqNetworkFlows(lab: Lab): readonly Flow[] {
+function dnsmasqNetworkFlows(lab: Lab): readonly Flow[] {
   const service = serviceDefinition<DnsmasqService>(lab, 'dnsmasq')
   if (service === null) return []
   const { network } = service

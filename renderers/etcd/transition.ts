@@ -108,7 +108,7 @@ const snapshotPath = '/root/etcd.db'
  * Moves the data with a snapshot, because etcd treats the members as new if the cluster name or their addresses change.
  * The cluster is down between the first deployment and the second. Tested with etcd 3.4.23.
  */
-export function migrationInstructions(previous: EtcdCluster, next: EtcdCluster): string {
+function migrationInstructions(previous: EtcdCluster, next: EtcdCluster): string {
   const [first] = previous.members
   const saveStep =
     first === undefined

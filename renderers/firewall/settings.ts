@@ -134,7 +134,7 @@ function proxmoxFlow(lab: Lab): Flow {
  * Allows OSPF, BGP and BFD between the nodes of routed networks, whose routes would otherwise expire after the step is
  * confirmed. Unnumbered links use IPv6 link-local sources. OpenFabric and IS-IS do not use IP, and need no rule.
  */
-export function meshRoutingFlows(lab: Lab): readonly Flow[] {
+function meshRoutingFlows(lab: Lab): readonly Flow[] {
   const nodes = listNodes(lab).filter((node) =>
     Object.keys(node.addresses).some((network) => isRoutedAttachment(lab, node, network)),
   )

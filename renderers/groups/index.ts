@@ -48,7 +48,7 @@ export type GuestGroupSettings = {
 }
 
 /** The settings go to the members' nodes, because the members themselves may have no login. */
-export function guestGroupSettingsByNode(lab: Lab): PerHost<GuestGroupSettings> {
+function guestGroupSettingsByNode(lab: Lab): PerHost<GuestGroupSettings> {
   const settings = resolveGroups(lab)
   const nodes = Object.values(settings).flatMap(({ members }) => members.map(({ endpoint }) => endpoint.nodes[0]!))
   return Object.fromEntries(nodes.toSorted().map((node) => [node, settings]))
@@ -65,18 +65,14 @@ function resolveGroups(lab: Lab): GuestGroupSettings {
 }
 
 /** Includes any nodes that `guests` selects, which `check` reports. */
-export function selectMembers(lab: Lab, name: string, { guests }: GroupDefinition): readonly Host[] {
+function selectMembers(lab: Lab, name: string, { guests }: GroupDefinition): readonly Host[] {
   return guests === undefined
     ? Object.values(lab.hosts).filter(({ guest }) => guest?.work === name)
     : selectHosts(lab, guests)
 }
 
 /** Returns null if the guest has no known address to probe. */
-export function resolveEndpoint(
-  lab: Lab,
-  { guest, addresses }: Host,
-  probe: GroupDefinition['probe'],
-): GuestEndpoint | null {
+function resolveEndpoint(lab: Lab, { guest, addresses }: Host, probe: GroupDefinition['probe']): GuestEndpoint | null {
   const { port, network, http, https, status } = probe
   if (guest === null) return null
   const home = lab.hosts[guest.node]

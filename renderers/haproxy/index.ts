@@ -58,7 +58,7 @@ function pools(lab: Lab): Readonly<Record<string, readonly string[]>> {
 }
 
 /** Returns one pool in which one instance must be up at all times. The members are in definition order. */
-export function haproxyAvailabilityGroups(byHost: PerHost<HaproxySettings>): readonly Group[] {
+function haproxyAvailabilityGroups(byHost: PerHost<HaproxySettings>): readonly Group[] {
   const instances = Object.entries(byHost).toSorted(([, a], [, b]) => a.rank - b.rank)
   if (instances.length === 0) return []
   const members = instances.map(([host, { networks, backends }]) => ({
@@ -103,7 +103,7 @@ function frontendOffers(instances: readonly HaproxySettings[]): readonly ClientF
  * Frontends accept clients from anywhere, so only the listen address restricts access. The HAProxy instances may also
  * connect to the backend servers.
  */
-export function haproxyNetworkFlows(lab: Lab): readonly Flow[] {
+function haproxyNetworkFlows(lab: Lab): readonly Flow[] {
   const service = serviceDefinition<HaproxyService>(lab, 'haproxy')
   if (service === null) return []
   const instances = selectHostsInOrder(lab, service.hosts)

@@ -34,7 +34,7 @@ import script from './acme-placeholders.sh'
 
 export const haproxyUnit = 'haproxy.service'
 /** Only root can open this socket. */
-export const haproxyStatusSocket = '/run/haproxy/quorate.sock'
+const haproxyStatusSocket = '/run/haproxy/quorate.sock'
 
 const configPath = '/etc/haproxy/haproxy.cfg'
 
@@ -144,7 +144,7 @@ function renderConfig(settings: HaproxySettings, fingerprint: string): FileConte
 }
 
 /** Returns the options for each "server" line. Health checks inherit "ssl", but not "sni". */
-export function formatServerTlsOptions({ name, tls }: BackendSettings): string | null {
+function formatServerTlsOptions({ name, tls }: BackendSettings): string | null {
   if (tls === undefined) return null
   const sni = tls.name === null ? '' : ` sni str(${tls.name}) check-sni ${tls.name}`
   if (!tls.verify) return `ssl verify none${sni}`
@@ -159,7 +159,7 @@ const scriptPath = '/etc/haproxy/acme-placeholders.sh'
  * Makes a command create the placeholders first. They cannot be a check of their own, because a part's checks run in
  * parallel. The placeholders stay for the reload that follows.
  */
-export function withPlaceholders({ acme }: HaproxySettings, command: readonly string[]): readonly string[] {
+function withPlaceholders({ acme }: HaproxySettings, command: readonly string[]): readonly string[] {
   const { certificates = [], dnsNames = {} } = acme ?? {}
   if (certificates.length === 0) return command
   const files = certificates.map((name) => `${acmeCertificatePath(name)}=${dnsNames[name]?.join(',') ?? ''}`)
@@ -179,7 +179,7 @@ function placeholderUnitFiles(certificates: readonly string[], from: readonly La
  * reload would fail and the old worker would keep running, but no frontend would accept connections for 2.2 s while the
  * new worker waited for the port (measured with 2.6.12; test/renderers/daemons/haproxy-daemon.test.ts).
  */
-export function portsFreeProbe({ frontends, metrics }: HaproxySettings): Probe {
+function portsFreeProbe({ frontends, metrics }: HaproxySettings): Probe {
   const sockets = [...frontends.flatMap((frontend) => frontend.sockets), ...metrics]
   const endpoints = sockets.flatMap(({ ip, port }) =>
     [ip, '*', ip.includes(':') ? '::' : '0.0.0.0'].map((address) => formatHostAndPort(address, port)),
@@ -228,7 +228,7 @@ function mapPath(frontend: string): string {
   return `/etc/haproxy/${frontend}.map`
 }
 
-export function backendCaPath(backend: string): string {
+function backendCaPath(backend: string): string {
   return `/etc/haproxy/${backend}.ca.crt`
 }
 
@@ -236,6 +236,6 @@ function certificatePath({ acme }: HaproxySettings, name: string): string {
   return acme?.certificates.includes(name) === true ? acmeCertificatePath(name) : `/etc/haproxy/${name}.pem`
 }
 
-export function acmeCertificatePath(name: string): string {
+function acmeCertificatePath(name: string): string {
   return `${acmeStateFolder(name)}/server.pem`
 }

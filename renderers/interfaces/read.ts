@@ -176,6 +176,7 @@ function extractVlanAwareBridges(all: PerHost<ExtraIfupdownOptions>, bridges: re
 export interface SourcedStanza extends IfupdownStanza {
   readonly path: string
 }
+
 /** The line that the Debian installer writes. */
 const defaultSourceLine = 'source /etc/network/interfaces.d/*'
 

@@ -59,7 +59,7 @@ const ports = { api: 6443, etcd: [2379, 2380], kubelet: 10_250, vxlan: 8472 } as
  * The ports are from docs.k3s.io/installation/requirements. Pods reach the API and the kubelet on a host's own address,
  * through the pod network's interfaces.
  */
-export function k3sNetworkFlows(lab: Lab): readonly Flow[] {
+function k3sNetworkFlows(lab: Lab): readonly Flow[] {
   const service = serviceDefinition<K3sService>(lab, 'k3s')
   if (service === null) return []
   const { network, agents = [], datastore = [] } = service

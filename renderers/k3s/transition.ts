@@ -123,7 +123,7 @@ function refuse(why: string, manual: string): RolloutTransition {
 const dataDirectory = '/var/lib/rancher/k3s'
 
 /** For a setting that k3s applies only when it creates a cluster. The old cluster's data is discarded. */
-export function recreateInstructions(previous: K3sCluster, next: K3sCluster): string {
+function recreateInstructions(previous: K3sCluster, next: K3sCluster): string {
   const keepsDatastore = next.datastore.length > 0 && String(previous.datastore) === String(next.datastore)
   const clearDatastoreStep = keepsDatastore
     ? `; on a datastore member, unless other programs keep keys there: etcdctl --endpoints=${next.datastore[0]} del --prefix /`
@@ -135,7 +135,7 @@ export function recreateInstructions(previous: K3sCluster, next: K3sCluster): st
  * For a change of every server's address. The first server is reset to a single-member cluster that keeps all data, and
  * the others rejoin it.
  */
-export function readdressInstructions({ servers }: K3sCluster): string {
+function readdressInstructions({ servers }: K3sCluster): string {
   const [first, ...others] = servers
   const joining = others.map(({ name }) => name).join(', ')
   const rejoinStep = others.length === 0 ? '' : `; on ${joining}: rm -rf ${dataDirectory}/server/db`

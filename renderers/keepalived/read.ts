@@ -243,12 +243,12 @@ function isInstance({ text, body }: BracedConfigStatement): boolean {
   return body !== null && text.startsWith('vrrp_instance ')
 }
 
-export function linesOutsideVrrpInstances(statements: KeepalivedBlock): readonly string[] {
+function linesOutsideVrrpInstances(statements: KeepalivedBlock): readonly string[] {
   return statements.filter((statement) => !isInstance(statement)).flatMap(flattenStatement)
 }
 
 /** Returns the lines of an instance that quorate does not generate from the lab. */
-export function customInstanceLines(body: KeepalivedBlock): readonly string[] {
+function customInstanceLines(body: KeepalivedBlock): readonly string[] {
   return body.filter(({ text }) => !generatedStatement.test(text)).flatMap(flattenStatement)
 }
 

@@ -64,7 +64,7 @@ type WatchedListener = {
   readonly socket: string
 }
 
-export const exchangePort = 5490
+const exchangePort = 5490
 
 export function notifySettingsByHost(lab: Lab): PerHost<NotifySettings> {
   const targets = listAlertTargets(lab)
@@ -141,7 +141,7 @@ function listPeers(networks: readonly string[], node: Host, nodes: readonly Host
 }
 
 /** The networks of corosync's links, and the management network if a node is in none of them. */
-export function listExchangeNetworks(lab: Lab): readonly string[] {
+function listExchangeNetworks(lab: Lab): readonly string[] {
   const links = listCorosyncNetworks(lab)
   const isComplete = listNodes(lab).every((node) => links.some((network) => Object.hasOwn(node.addresses, network)))
   return unique([...links, ...(isComplete ? [] : [lab.management.network])])

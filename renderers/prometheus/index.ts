@@ -61,7 +61,7 @@ export const prometheus: Renderer<PrometheusSettings> = {
  * Allows the servers to scrape their targets, and to agree on which server sends notifications. Access for users must
  * be added as a firewall flow in the lab.
  */
-export function prometheusNetworkFlows(lab: Lab): readonly Flow[] {
+function prometheusNetworkFlows(lab: Lab): readonly Flow[] {
   const service = serviceDefinition<PrometheusService>(lab, 'prometheus')
   if (service === null) return []
   const { network } = service
@@ -137,7 +137,7 @@ const reloadCheckScript = [
 ].join('; ')
 
 /** Prometheus and Alertmanager report when they last loaded all their files. That must not be before the files changed. */
-export function prometheusReloadCheck({ after, acts, files }: PartActivation<PrometheusSettings>): ReloadCheck | null {
+function prometheusReloadCheck({ after, acts, files }: PartActivation<PrometheusSettings>): ReloadCheck | null {
   const paths = files.flatMap(({ path, kind }) => (kind === 'removed' ? [] : [path]))
   if (after === null || paths.length === 0) return null
   const isServer = acts.some((act) => 'unit' in act && act.unit === prometheusUnits.server)

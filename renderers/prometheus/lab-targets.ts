@@ -123,7 +123,7 @@ const breakMentions = 'reReplaceAll "@" "@\\u200b" | reReplaceAll "<" "‹" | re
 const title = `{{ .Status }}: {{ .CommonLabels.alertname | ${breakMentions} }}`
 const text = `{{ range .Alerts }}{{ .Status }}: {{ .Annotations.summary | ${breakMentions} }}\n{{ end }}`
 
-export function buildChatConfig(kind: 'discord' | 'slack', urlFile: string): object {
+function buildChatConfig(kind: 'discord' | 'slack', urlFile: string): object {
   const common = { send_resolved: true, http_config: { follow_redirects: false }, title }
   return kind === 'discord'
     ? { ...common, webhook_url_file: urlFile, message: text }

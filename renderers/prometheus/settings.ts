@@ -161,7 +161,7 @@ function hostTargets(lab: Lab, service: PrometheusService, hosts: readonly Host[
  * Derives the alert parameters from what the monitored hosts report about themselves. A missing virtual IP can only be
  * detected if all nodes of its network are monitored.
  */
-export function alertParameters(lab: Lab, service: PrometheusService): BuiltinAlertParameters {
+function alertParameters(lab: Lab, service: PrometheusService): BuiltinAlertParameters {
   const exporters = listMonitoredHosts(lab, service, service.exporters)
   const exporterHosts = new Set(exporters)
   const facts = exporters.flatMap((host) => listFacts(lab, service, host))

@@ -145,7 +145,7 @@ function replaceMigratedGroups(placement: readonly PveConfigSection[]): EntryOwn
  * Renders the keys that quorate manages in a guest's configuration file. They are written once the guest exists,
  * because only Proxmox VE creates that file.
  */
-export function renderPveGuestConfigFile(guest: ManagedPveGuestConfig): ManagedFile {
+function renderPveGuestConfigFile(guest: ManagedPveGuestConfig): ManagedFile {
   const isCreated = guest.made !== undefined
   const keys = guest.lines.map((line) => line.slice(0, line.indexOf(':'))).filter((key) => !isRestartOptional(key))
   return {

@@ -53,7 +53,7 @@ export const slapd: Renderer<SlapdSettings> = {
 }
 
 /** Finds servers that have no address or could not replicate from each other. */
-export function validateSlapdService(lab: Lab): readonly Finding[] {
+function validateSlapdService(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<SlapdService>(lab, 'slapd')
   if (service === null) return []
   const { hosts, network } = service
@@ -77,7 +77,7 @@ export function validateSlapdService(lab: Lab): readonly Finding[] {
 }
 
 /** The whole network may connect, because queries require a password. */
-export function slapdNetworkFlows(lab: Lab): readonly Flow[] {
+function slapdNetworkFlows(lab: Lab): readonly Flow[] {
   const service = serviceDefinition<SlapdService>(lab, 'slapd')
   if (service === null) return []
   const { network } = service
@@ -133,7 +133,7 @@ const decodeNamesCommand = String.raw`sed -i.old -E -e 's#^(dn|member|uniqueMemb
  * because clients would trust the empty result. For example, a Proxmox VE realm may remove all users that have
  * vanished. An existing replica is allowed to become the primary.
  */
-export function slapdRolloutStrategy(before: PerHost<SlapdSettings>, after: PerHost<SlapdSettings>): RolloutTransition {
+function slapdRolloutStrategy(before: PerHost<SlapdSettings>, after: PerHost<SlapdSettings>): RolloutTransition {
   const [previous] = Object.values(before)
   const [next] = Object.values(after)
   if (previous === undefined || next === undefined) return { kind: 'rolling' }

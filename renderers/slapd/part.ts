@@ -50,8 +50,8 @@ export const ldapsPort = 636
 const configPath = '/etc/ldap/slapd.conf'
 const baseEntriesPath = '/etc/ldap/frame.ldif'
 
-export const slapdCertificatePath = '/etc/ldap/slapd.pem'
-export const slapdPidFile = '/run/slapd/slapd.pid'
+const slapdCertificatePath = '/etc/ldap/slapd.pem'
+const slapdPidFile = '/run/slapd/slapd.pid'
 const unit = 'slapd.service'
 /** Authenticates as root through the local socket. */
 const rootAuthArgs = ['-Q', '-Y', 'EXTERNAL', '-H', 'ldapi:///']

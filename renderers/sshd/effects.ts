@@ -31,7 +31,7 @@ interface Logins {
 }
 
 /** Returns the logins that `one` allows and `other` does not. Without a list of users, all users may log in. */
-export function compareLogins(one?: Logins, other?: Logins): readonly (readonly [who: string, what: string])[] {
+function compareLogins(one?: Logins, other?: Logins): readonly (readonly [who: string, what: string])[] {
   const users = other?.users === undefined ? [] : setDifference(one?.users ?? ['any other user'], other.users)
   const logins = users.map((user): [string, string] => [user, 'over SSH'])
   for (const [user, keys] of Object.entries(one?.keys ?? {}))

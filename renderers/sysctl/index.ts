@@ -48,7 +48,7 @@ export const sysctl: Renderer<SysctlSettings> = {
 }
 
 /** Reports variables that quorate cannot set on the selected hosts. */
-export function validateSysctlService(lab: Lab): readonly Finding[] {
+function validateSysctlService(lab: Lab): readonly Finding[] {
   const { forwarding = [], values = {} } = serviceDefinition<SysctlService>(lab, 'sysctl') ?? {}
   return collectFindings(serviceLabPath('sysctl', 'values'), (report) => {
     report.add(unknownHostErrors(lab, forwarding, serviceLabPath('sysctl', 'forwarding')))
@@ -73,7 +73,7 @@ function checkSettable(report: Reporter, hosts: readonly Host[], key: string): v
 }
 
 /** Returns settings only for hosts that have at least one variable. */
-export function sysctlSettingsByHost(lab: Lab): PerHost<SysctlSettings> {
+function sysctlSettingsByHost(lab: Lab): PerHost<SysctlSettings> {
   const service = serviceDefinition<SysctlService>(lab, 'sysctl') ?? {}
   const groups = Object.keys(service.values ?? {})
   const hosts = selectServiceHosts(lab, [...groups, ...(service.forwarding ?? [])])

@@ -85,7 +85,7 @@ function daemonProbes(vpn: TincVpn): readonly Probe[] {
 }
 
 /** Checks that the interface is a port of the bridge. ifreload removes ports that it is not configured to tolerate. */
-export function interfaceInBridgeProbe(interfaceName: string, bridge: string): Probe {
+function interfaceInBridgeProbe(interfaceName: string, bridge: string): Probe {
   return defineProbe({
     title: `${interfaceName} is a port of ${bridge}`,
     run: ['bridge', 'link', 'show', 'dev', interfaceName],
@@ -95,7 +95,7 @@ export function interfaceInBridgeProbe(interfaceName: string, bridge: string): P
 }
 
 /** Reports for each VPN whether its settings, generated or hand-written, reroute packets around a broken link. */
-export function listTincVpnReroutingSupport(lab: Lab): readonly OverlayNetwork[] {
+function listTincVpnReroutingSupport(lab: Lab): readonly OverlayNetwork[] {
   const service = serviceDefinition<TincService>(lab, 'tinc')
   const vpns = Object.values(tincSettingsByHost(lab)).flatMap((hostSettings) => Object.values(hostSettings.vpns))
   return Object.keys(service?.networks ?? {}).flatMap((network) => {

@@ -41,7 +41,7 @@ export const ups: Renderer<UpsSettings> = {
 }
 
 /** An existing server needs no flow, because the lab's firewall does not filter outgoing connections. */
-export function upsNetworkFlows(lab: Lab): readonly Flow[] {
+function upsNetworkFlows(lab: Lab): readonly Flow[] {
   const service = upsDefinition(lab)
   if (service?.host === undefined) return []
   const network = upsNetwork(lab, service)

@@ -32,11 +32,11 @@ import upsConf from './ups.conf.njk'
 import upsdConf from './upsd.conf.njk'
 import upsdUsers from './upsd.users.njk'
 
-export const nutMonitorUnit = 'nut-monitor.service'
-export const shutdownTriggerUnit = 'quorate-battery-shutdown.path'
+const nutMonitorUnit = 'nut-monitor.service'
+const shutdownTriggerUnit = 'quorate-battery-shutdown.path'
 
-export const nutDriverUnit = 'nut-driver@ups.service'
-export const nutServerUnit = 'nut-server.service'
+const nutDriverUnit = 'nut-driver@ups.service'
+const nutServerUnit = 'nut-server.service'
 
 /** Never before the shutdown program, which upsmon must be able to start. */
 const layer = layers.nameServices
@@ -79,7 +79,7 @@ const script = '/etc/nut/quorate-handle-event'
 const events = ['ONBATT', 'ONLINE', 'LOWBATT', 'FSD', 'COMMBAD', 'COMMOK']
 const restartMonitor: HostAction[] = [{ unit: 'nut.target', do: 'enable' }, ...enableAndRestartActions(nutMonitorUnit)]
 
-export function renderNutMonitorFiles(monitor: UpsMonitorSettings, hasCable: boolean): readonly ManagedFile[] {
+function renderNutMonitorFiles(monitor: UpsMonitorSettings, hasCable: boolean): readonly ManagedFile[] {
   const { ups, user, secret, shutdownAfterSeconds: seconds } = monitor
   const login = { ups, user, password: nutPasswordPlaceholder(secret), role: hasCable ? 'primary' : 'secondary' }
   const monitorConf = template(upsmonConf, { ...login, script, events, isFed: seconds !== null })
@@ -152,7 +152,7 @@ const restartDriver: readonly HostAction[] = [
 ]
 const restartServer = enableAndRestartActions(nutServerUnit)
 
-export function renderNutServerFiles(server: UpsServerSettings): readonly ManagedFile[] {
+function renderNutServerFiles(server: UpsServerSettings): readonly ManagedFile[] {
   const roles = server.clients.length === 0 ? ['primary'] : ['primary', 'secondary']
   const users = roles.map((role) => ({ role, password: nutPasswordPlaceholder(`ups.${role}`) }))
   const access = grantDeviceAccess(server)
@@ -166,11 +166,11 @@ export function renderNutServerFiles(server: UpsServerSettings): readonly Manage
   ]
 }
 
-export function nutListenAddress({ clients }: UpsServerSettings): string {
+function nutListenAddress({ clients }: UpsServerSettings): string {
   return clients.length === 0 ? '127.0.0.1' : '0.0.0.0'
 }
 
-export function nutDriverPath({ driver }: UpsServerSettings): string {
+function nutDriverPath({ driver }: UpsServerSettings): string {
   return `/lib/nut/${driver}`
 }
 

@@ -193,7 +193,7 @@ function defineIsDetour(main: string): string {
  * configuration file, which may already be deleted. If the unit failed to start, wg-quick has already removed its own
  * interface. Any remaining interface with the tunnel's name then does not belong to quorate.
  */
-export function removeTunnelCommand({ interface: main }: WireguardVpn): string {
+function removeTunnelCommand({ interface: main }: WireguardVpn): string {
   const remove = 'ip link del dev $name'
   const detours = `${main}-[0-9] | ${main}-[0-9][0-9]) ! is_detour $name || ${remove}`
   const tunnel = `${main}) [ "$SERVICE_RESULT" = exit-code ] || ${remove}`
@@ -203,7 +203,7 @@ export function removeTunnelCommand({ interface: main }: WireguardVpn): string {
 }
 
 /** Checks that no other interface on the host has a name that the detour interfaces need. */
-export function detourNamesCheck({ interface: main, peers }: WireguardVpn): Probe {
+function detourNamesCheck({ interface: main, peers }: WireguardVpn): Probe {
   const names = peers.map((peer) => detourInterfaceName(main, peer.id))
   const fail = 'echo "quorate did not create $name: rename that interface, or remove \\"detours\\"" >&2; exit 1'
   const checkName = `! ip link show dev $name >/dev/null 2>&1 || is_detour $name || { ${fail}; }`

@@ -59,7 +59,7 @@ const unit = 'zerotier-one.service'
 const homeDirectory = '/var/lib/zerotier-one'
 const rulesPath = '/etc/quorate/visitors.nft'
 
-export function zerotierPart(host: string, settings: ZerotierSettings): Part {
+function zerotierPart(host: string, settings: ZerotierSettings): Part {
   const { id, accepts, container } = settings
   const fingerprint = nftFingerprint(accepts)
   const byHand: Record<string, string> = {

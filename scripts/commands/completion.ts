@@ -132,7 +132,7 @@ function fishQuote(text: string): string {
  * only valid host names, because bash expands completions and would run the command in a file name such as
  * "$(anything).yaml".
  */
-export const listHostsShellCommand = String.raw`ls lab/nodes lab/guests 2>/dev/null | sed -n 's/^\([a-z0-9-]*\)\.yaml$/\1/p'`
+const listHostsShellCommand = String.raw`ls lab/nodes lab/guests 2>/dev/null | sed -n 's/^\([a-z0-9-]*\)\.yaml$/\1/p'`
 
 /**
  * The POSIX shell function that bash and zsh share. It prints the completions for the arguments typed so far, or nothing

@@ -21,7 +21,7 @@ export async function runSecretsCheckCommand(options: LabCommandOptions, termina
   return printResult(terminal, options.json && document, () => formatText(secrets, terminal.colour), exit)
 }
 
-export function buildSecretsCheckJsonOutput({ lab, declared, metadata, rule, problems }: LabSecretsReport) {
+function buildSecretsCheckJsonOutput({ lab, declared, metadata, rule, problems }: LabSecretsReport) {
   const ids = unique([...Object.keys(declared), ...Object.keys(metadata.fingerprints)]).toSorted()
   const secrets = ids.map((id) => {
     const { kind = null, madeOn } = Object.hasOwn(declared, id) ? declared[id]! : {}

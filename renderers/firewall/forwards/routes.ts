@@ -71,7 +71,7 @@ export function listPublicNetworks(lab: Lab, node: Host): readonly string[] {
   return uplinks.length > 0 ? uplinks.map(({ network }) => network) : [lab.management.network]
 }
 
-export function listPublicAddresses(lab: Lab, node: Host, family: 4 | 6): readonly string[] {
+function listPublicAddresses(lab: Lab, node: Host, family: 4 | 6): readonly string[] {
   return listPublicNetworks(lab, node).flatMap((network) => listAddresses(node, network, family))
 }
 

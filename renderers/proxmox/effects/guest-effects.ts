@@ -140,7 +140,7 @@ function describeMove(lab: Lab, old: GuestWithCreateOptions, next: GuestWithCrea
 const readdressed = defineEffect('guest-readdressed', 'info', 'Changes the network of', 'guest')
 
 /** The host script gives the NICs of networks that go to those that come (guest-nics.sh). */
-export function describeNicChanges(change: GuestChange): readonly LabEffect[] {
+function describeNicChanges(change: GuestChange): readonly LabEffect[] {
   const { name, old, next, lines } = change
   const changed = lines.filter(({ kind }) => kind === nicKind)
   const macs = lines.filter((line) => line.kind === macKind && line.next !== undefined)
@@ -180,6 +180,6 @@ function describeUnreadAddresses({ old, next }: GuestChange): string {
   return `${start}, and ${isPlanned ? 'the deployment skips the reboot' : 'is not rebooted'}.`
 }
 
-export function isRebootedByRename(old: GuestWithCreateOptions, { name, guest }: GuestWithCreateOptions): boolean {
+function isRebootedByRename(old: GuestWithCreateOptions, { name, guest }: GuestWithCreateOptions): boolean {
   return old.name !== name && guest.type === 'vm' && guest.os !== 'other' && guest.create.restart !== false
 }

@@ -191,7 +191,7 @@ function vmCommands(guest: NewGuest, source: Extract<GuestSource, { kind: 'image
 }
 
 /** A clone keeps its template's value wherever the guest's file has none, such as for memory and cores. */
-export function planClone(guest: NewGuest, source: number): GuestClonePlan {
+function planClone(guest: NewGuest, source: number): GuestClonePlan {
   const { host, spec } = guest
   const { type, os, create } = host.guest
   const isManaged = os !== 'other'

@@ -89,7 +89,7 @@ export function findStorageNodes(lab: Lab): Readonly<Record<string, string>> {
   return Object.fromEntries([...findStorageServers(lab)].filter(([, server]) => lab.hosts[server]?.kind === 'node'))
 }
 
-export function listHostIps({ addresses }: Host): readonly string[] {
+function listHostIps({ addresses }: Host): readonly string[] {
   return Object.values(addresses).flatMap((attachment) => attachment.addresses.map(({ ip }) => ip))
 }
 

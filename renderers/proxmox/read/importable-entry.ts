@@ -75,7 +75,7 @@ export function listPropertyKeys({ properties }: PveConfigSection): readonly str
 }
 
 /** Normalizes a "key: value" line or a colon-separated record, so that equivalent lines compare equal. */
-export function normalizePveConfigLine(line: string): string {
+function normalizePveConfigLine(line: string): string {
   return line.split(':').map(sortListValue).join(':').replace(/:+$/, '')
 }
 
@@ -90,7 +90,7 @@ function pveSectionHasAllProperties(found: PveConfigSection, written: PveConfigS
 }
 
 /** Whether the datacenter.cfg line `found` has every option of `written`. */
-export function datacenterLineHasAllOptions(found: string, written: string): boolean {
+function datacenterLineHasAllOptions(found: string, written: string): boolean {
   const parse = (line: string) => {
     const [, key = '', value = ''] = /^([^:]*):(.*)$/.exec(line) ?? []
     return splitCommaList(value).map((item) => `${key}: ${item.replace(/^type=/, '')}`)

@@ -157,7 +157,7 @@ const version9Privileges = `
   VM.GuestAgent.Audit VM.GuestAgent.FileRead VM.GuestAgent.FileSystemMgmt VM.GuestAgent.FileWrite VM.GuestAgent.Unrestricted VM.Replicate`
 
 /** Keyed by the major version of Proxmox VE. */
-export const pvePrivilegesByVersion: Readonly<Record<ProxmoxService['version'], readonly string[]>> = {
+const pvePrivilegesByVersion: Readonly<Record<ProxmoxService['version'], readonly string[]>> = {
   8: `${commonPrivileges} VM.Monitor`.trim().split(/\s+/),
   9: `${commonPrivileges} ${version9Privileges}`.trim().split(/\s+/),
 }

@@ -46,7 +46,7 @@ export function renderRealmSection(name: string, realm: PveRealmDefinition): Pve
     : { ...section, secrets: { 'client-key': `proxmox.${name}.client-secret` } }
 }
 
-export function realmSyncJobId(name: string, { sync }: PveRealmDefinition): string {
+function realmSyncJobId(name: string, { sync }: PveRealmDefinition): string {
   return sync?.job ?? `quorate-sync-${name}`
 }
 
@@ -77,6 +77,7 @@ export function findRealmMaintainingGroup({ realms = {} }: ProxmoxService, group
       group.endsWith(`-${name}`) && (sync === undefined ? openid?.groupsClaim !== undefined : sync.scope !== 'users'),
   )?.[0]
 }
+
 export const builtinRealms = ['pve', 'pam']
 
 export function checkRealmLogins(report: Reporter, { realms = {} }: ProxmoxService): void {

@@ -52,7 +52,7 @@ export function listSshdListenAddresses(lines: readonly SshdDirective[]): readon
   return listSshdArguments(lines, 'listenaddress').map(parseSshdListenAddress)
 }
 
-export function parseSshdListenAddress(argument: string): SshdListenAddress {
+function parseSshdListenAddress(argument: string): SshdListenAddress {
   const [, bracketed, after] = /^\[([^\]]+)\](?::(\d+))?$/.exec(argument) ?? []
   if (bracketed !== undefined) return { address: bracketed, port: after === undefined ? null : Number(after) }
   const [, plain, port] = /^([^:]+):(\d+)$/.exec(argument) ?? []

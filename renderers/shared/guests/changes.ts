@@ -83,7 +83,7 @@ export function addedRemovedOrReaddressedNics(old: GuestLines, next: GuestLines)
  * The changes that need a restart although Proxmox VE applies them at once: "dhcp/ID" for a NIC that uses or used DHCP,
  * because nothing starts or stops the DHCP client of a running container.
  */
-export function changedDhcpNics(old: GuestLines, next: GuestLines): readonly string[] {
+function changedDhcpNics(old: GuestLines, next: GuestLines): readonly string[] {
   const macChanges = listNicKeys(next).filter((key) => {
     const macKey = key.replace('card/', 'mac/')
     return next.has(macKey) && next.get(macKey) !== old.get(macKey)

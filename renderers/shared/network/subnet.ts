@@ -28,6 +28,7 @@ function parseBareIp(text: string): Pick<ParsedIpAddress, 'ip' | 'family'> | nul
   if (!/^[\da-f:]*:[\da-f:]*$/i.test(text) || !Address6.isValid(text)) return null
   return { ip: new Address6(text).correctForm(), family: 6 }
 }
+
 /** Parses "10.0.0.1/24" into a one-element list, which is empty unless the text is an address with a prefix length. */
 export function parseCidrAddress(text: string): readonly InterfaceAddress[] {
   const address = parseIpAddress(text)
@@ -44,6 +45,7 @@ export function isIpAddress(ip: string): boolean {
 export function isIpAddressOrCidr(text: string): boolean {
   return Address4.isValid(text) || (!text.includes('.') && Address6.isValid(text))
 }
+
 export function ipFamily(addressOrSubnet: string): 4 | 6 {
   return addressOrSubnet.includes(':') ? 6 : 4
 }
@@ -244,6 +246,6 @@ export function parseIpv4Range(text: string): Ipv4Range | null {
 }
 
 /** Formats a number as a dotted address, such as "10.0.1.0". */
-export function formatIpv4(address: number): string {
+function formatIpv4(address: number): string {
   return [24, 16, 8, 0].map((bits) => Math.floor(address / 2 ** bits) % 256).join('.')
 }

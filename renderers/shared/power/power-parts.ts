@@ -21,7 +21,7 @@ import ups from './program/ups.py'
 
 const program = `/usr/bin/python3 -B ${powerFolder}/main.py`
 
-export const programFiles: Readonly<Record<string, string>> = {
+const programFiles: Readonly<Record<string, string>> = {
   'ceph.py': ceph.text,
   'cluster.py': cluster.text,
   'guests.py': guests.text,

@@ -10,6 +10,7 @@ const startSentinel = '\ue000'
 const endSentinel = '\ue001'
 /** A template or value that contains a sentinel could forge a placeholder. */
 export const placeholderSentinelPattern = /[\ue000\ue001]/
+
 export function isTemplatePlaceholder(value: unknown): value is Placeholder {
   if (typeof value !== 'object' || value === null) return false
   // Templates also get the lab, in which "secret" and "serial" can be settings or names.

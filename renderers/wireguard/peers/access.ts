@@ -100,7 +100,7 @@ export function listCorosyncVpns(lab: Lab): readonly string[] {
     .map(({ name }) => name)
 }
 
-export function parsePorts({ tcp, udp }: Exclude<PeerDefinition['reach'][number], string>): PeerPorts | null {
+function parsePorts({ tcp, udp }: Exclude<PeerDefinition['reach'][number], string>): PeerPorts | null {
   if (tcp === undefined && udp === undefined) return null
   return { tcp: (tcp ?? []).map(parsePortOrRange), udp: (udp ?? []).map(parsePortOrRange) }
 }

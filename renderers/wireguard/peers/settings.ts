@@ -136,7 +136,7 @@ function buildPortMatches(ports: PeerPorts): readonly string[] {
  * Names the node's own address, because masquerading might choose a virtual IP, which can move. Source ports below 1024
  * are avoided, because NFS takes them as proof that the client is root.
  */
-export function buildSourceNatRules(node: Host): readonly string[] {
+function buildSourceNatRules(node: Host): readonly string[] {
   const ownAddresses = Object.values(node.addresses).flatMap(({ addresses }) => addresses)
   const onLink = ownAddresses.flatMap(({ ip, prefix, family }) => {
     const [keyword, address] = family === 4 ? ['ip', ip] : ['ip6', `[${ip}]`]

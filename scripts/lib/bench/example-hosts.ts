@@ -138,7 +138,7 @@ function describeSshAccess({ hosts }: LabRendering, servers: SandboxedSshServers
  * The hosts start with their files in place, because adopting them is faster than deploying everything. They are left in
  * `folder`, powered off. Every timed run starts from this state.
  */
-export async function deployToNewSimulatedHosts(
+async function deployToNewSimulatedHosts(
   folder: string,
   target: LabRendering,
   renderers: readonly Renderer[],

@@ -58,6 +58,7 @@ export function createAsFoundOverlay({ asFound }: Lab): AsFoundOverlay {
       }),
   }
 }
+
 /** Returns the part with the as-found contents, and without the files that the lab leaves unmanaged. */
 function applyToPart(asFound: AsFoundFiles, host: string, part: ServicePart): ServicePart {
   const files = part.files.map((file) =>
@@ -134,6 +135,7 @@ function listFiles(parts: PartsByHost): HostFile[] {
     hostParts.flatMap(({ service, files }) => files.map((file) => ({ name: `${host}${file.path}`, service, file }))),
   )
 }
+
 function checkFiles(report: Reporter, asFound: AsFoundFiles, written: HostFile[], unmanaged: HostFile[]): void {
   const names = Object.keys(asFound).filter((name) => name !== importedPermissionsFileName)
   if (names.length === 0) return
@@ -159,6 +161,7 @@ function checkFiles(report: Reporter, asFound: AsFoundFiles, written: HostFile[]
     report.about(asFoundLabPath(name)).warning('as-found-unused', message, help)
   }
 }
+
 /** A placeholder for a secret that the service does not use here would be written literally, brackets included. */
 function checkSecretNames(report: Reporter, text: FileContent): void {
   const literals = text.filter((piece) => typeof piece === 'string')
@@ -183,6 +186,7 @@ export interface FileModeAndOwner {
   /** For example "root:root". */
   readonly owner: string
 }
+
 /**
  * Records the modes and owners that the files have on their hosts, because git stores neither. It is stored next to the
  * hosts' folders in as-found/. Its name cannot collide with them, because no host has this name.
@@ -213,6 +217,7 @@ function parseLines(asFound: AsFoundFiles): readonly PermissionLine[] {
   }
   return lines
 }
+
 const permissionsCache = new WeakMap<AsFoundFiles, ReadonlyMap<string, FileModeAndOwner>>()
 
 /** Returns the permissions keyed by host and path. */
@@ -222,6 +227,7 @@ export function parseImportedFilePermissions(asFound: AsFoundFiles): ReadonlyMap
     return new Map(lines.map(({ name, mode, owner }) => [name, { mode, owner }]))
   })
 }
+
 /** `written` has the host and path of every deployed file. */
 function checkPermissions(report: Reporter, asFound: AsFoundFiles, written: ReadonlySet<string>): void {
   const help = 'write MODE OWNER HOST/PATH, for example: 0644 root:root pve1/etc/dnsmasq.conf; or remove the line'

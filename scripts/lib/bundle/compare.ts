@@ -121,6 +121,7 @@ function isStorageKeyStillNeeded(path: string, after: HostConfigBundle | undefin
   const storages = indexFiles(after).get('/etc/pve/storage.cfg')?.file.entries ?? {}
   return extension === 'enc' || Object.hasOwn(storages, id)
 }
+
 /** For a file that `staysOnHost`. `isCreated` is undefined if it is unknown whether quorate created the file. */
 function describeRemoval({ file }: BundleFile, after?: HostConfigBundle, isCreated?: boolean): Partial<FileChange> {
   const isHostManaged = after !== undefined && after.leaves !== true && after.os !== 'other'
@@ -134,6 +135,7 @@ export interface BundleFile {
   readonly service: string
   readonly part: string
 }
+
 type FileIndex = ReadonlyMap<string, BundleFile>
 
 /** Returns an empty map if there is no bundle. */

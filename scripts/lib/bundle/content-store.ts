@@ -107,6 +107,7 @@ function describeSecret(placeholder: SecretPlaceholder, fingerprints: SecretFing
   if (madeOn !== undefined) return { kind, fingerprint: onHostFingerprint, madeOn }
   return { kind, fingerprint: getOwn(fingerprints, secret) ?? 'unset', ...(format !== undefined && { format }) }
 }
+
 type MutableManifest = { -readonly [Field in keyof FileManifest]: FileManifest[Field] }
 
 function buildFileManifest(file: RenderedServiceFile, analyzed: AnalyzedText): FileManifest {

@@ -71,6 +71,7 @@ export function createChangedLineCounter(before: LabRendering, after: LabRenderi
     return Math.max(added, removed)
   })
 }
+
 /** Compares each pair of contents only once, however many hosts have it. */
 function cacheByContents<T>(
   before: LabRendering,
@@ -81,6 +82,7 @@ function cacheByContents<T>(
   return ({ contentBefore: old, contentAfter: next }) =>
     getOrCompute(cache, `${old} ${next}`, () => compare(contentText(before, old), contentText(after, next)))
 }
+
 type LineCounts = Pick<FileDiff, 'added' | 'removed'>
 
 type LineDiff = LineCounts & { readonly hunks: string | null; readonly hunksWithoutContext: string | null }

@@ -87,7 +87,7 @@ const quoteOrEscape = /["'`\\]/
  * Returns null if only the daemon's own parser can handle the text: continued or unterminated lines, multi-line
  * strings, or non-ASCII characters outside comments. A PEM block is kept verbatim as one statement.
  */
-export function parseConfigStatements(syntax: FileSyntax, text: string): readonly Statement[] | null {
+function parseConfigStatements(syntax: FileSyntax, text: string): readonly Statement[] | null {
   const lines = text.split('\n')
   const isUnreadable = (line: string) => line.length > maxLineLength || /\\[ \t\r]*$/.test(line) || line.includes('\0')
   if (lines.at(-1) !== '' || lines.some(isUnreadable)) return null

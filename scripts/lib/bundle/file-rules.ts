@@ -97,6 +97,7 @@ function isOnDisk(path: string): boolean {
 export function isSafeFilePath(path: string): boolean {
   return path.length <= 1024 && /^(?:\/(?!\.{1,2}(?:\/|$))(?:[A-Za-z0-9._@:+-]|\\x[0-9a-f]{2}){1,255})+$/.test(path)
 }
+
 /** Finds paths on a host that two service parts both write, and paths that treat another part's file as a folder. */
 export function checkPathConflicts(report: Reporter, host: string, parts: (ServicePart | PartManifest)[]): void {
   const claims: { readonly path: string; readonly at: LabPath; readonly id: string }[] = []

@@ -121,6 +121,7 @@ function settingsByHost(renderer: Renderer, lab: Lab): PerHost<Json> {
     `the renderer "${renderer.service}" has settings for "${unknownHost}", which is not a host of the lab`,
   )
 }
+
 /** Undefined if no renderer returns an entry. */
 function mergeHookResults<T>(
   renderers: readonly Renderer[],
@@ -134,6 +135,7 @@ function collectGuestVmids({ hosts }: Lab): PerHost<number> | undefined {
   const guests = Object.values(hosts).filter(({ guest }) => guest !== null && runsProxmox(hosts[guest.node]))
   return guests.length === 0 ? undefined : Object.fromEntries(guests.map(({ name, guest }) => [name, guest!.vmid]))
 }
+
 function renderHost(report: Reporter, context: RenderContext, host: Host): HostConfigBundle {
   const { lab, guests, groups } = context
   const { name, kind, platform, debian, guest } = host
@@ -155,6 +157,7 @@ function renderHost(report: Reporter, context: RenderContext, host: Host): HostC
   const system = omitUndefined({ platform, debian, os: guest?.os, vmid })
   return { format: 1, lab: lab.name, host: name, kind, ...system, way, services, parts, groups: groups.get(name) ?? [] }
 }
+
 function renderServices(
   report: Reporter,
   context: RenderContext,
@@ -201,6 +204,7 @@ function renderServiceParts(report: Reporter, host: string, renderer: Renderer, 
     return []
   }
 }
+
 /** If either lab has imported files in as-found/, or a secret has changed, equal settings can give different files. */
 function canReuseParts(before: LabWithRendering, { asFound }: Lab, fingerprints: SecretFingerprints): boolean {
   if (asFound !== undefined || before.lab.asFound !== undefined) return false
@@ -218,6 +222,7 @@ function isEqual(one: unknown, other: unknown): boolean {
   const keys = Object.keys(one)
   return isEqual(keys, Object.keys(other)) && keys.every((key) => isEqual(one[key], other[key]))
 }
+
 /** A group is listed on every host with a member, and on the nodes that run its member guests. */
 function groupsByHost(lab: Lab, running: readonly Renderer[]): ReadonlyMap<string, readonly Group[]> {
   const groups = running.flatMap((renderer) => cachedServiceGroups(lab, renderer))
@@ -230,6 +235,7 @@ function groupsByHost(lab: Lab, running: readonly Renderer[]): ReadonlyMap<strin
   }
   return byHost
 }
+
 /**
  * Has a member for each of the guest's networks, so that the planner can see which guests lose a network if a node or
  * its VPN goes down. The group never blocks a rollout, because its minimum is 0 and it has no probes.
@@ -245,6 +251,7 @@ function buildGuestGroup(lab: Lab, { name, addresses }: Host, node: Host | undef
   }
   return { id: `guest@${name}`, kind: 'pool', minimum: 0, soakSeconds: 0, members, agree: [] }
 }
+
 function sortById<T extends { readonly id: string }>(items: readonly T[]): T[] {
   return items.toSorted((a, b) => compareStrings(a.id, b.id))
 }

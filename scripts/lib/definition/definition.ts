@@ -123,6 +123,7 @@ function toProblem(finding: Finding, files: ReadonlyMap<string, LocatableFile>, 
 export const maxLabHosts = 5000
 /** Counts all files in the lab's folder. */
 export const maxLabFiles = 20_000
+
 /** Only the paths are checked, so that the result is immediate. */
 export function checkLabSizeLimits(paths: readonly string[]): Finding | null {
   const checkLimit = (rule: string, count: number, what: string, max: number) => {
@@ -156,7 +157,7 @@ interface RawRequirement extends Pick<LabRequirement, 'priority' | 'text'> {
 }
 
 /** Returns an empty list if the file is missing or has an error. */
-export function parseLabRequirementsFile(files: readonly DefinitionFile[]): readonly LabRequirement[] {
+function parseLabRequirementsFile(files: readonly DefinitionFile[]): readonly LabRequirement[] {
   const file = files.find(({ kind }) => kind.defines === 'requirements')
   if (file === undefined || !hasNoErrors(file)) return []
   return (file.value as readonly RawRequirement[]).flatMap(({ priority, text, check: checks }, index) =>

@@ -18,7 +18,7 @@ export interface Problem extends SourcePosition {
 
 const maxProblemsPerFile = 100
 /** The rule of the final entry for a file with too many problems. Its message says how many were omitted. */
-export const omittedProblemsRuleId = 'more-problems'
+const omittedProblemsRuleId = 'more-problems'
 
 /** `locate` is only called for the findings that are listed. If a file has too many, errors take priority. */
 export function sortAndLimitProblems(findings: readonly Finding[], locate: (finding: Finding) => Problem): Problem[] {

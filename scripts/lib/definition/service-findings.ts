@@ -45,7 +45,7 @@ export function findServiceProblems(
  * reports a host that has no address in its network. So the checks run once more, as if such guests were not attached
  * there, and their errors about these guests get the advice that fits.
  */
-export function addUnknownAddressErrors(lab: Lab, check: (lab: Lab) => readonly Finding[]): readonly Finding[] {
+function addUnknownAddressErrors(lab: Lab, check: (lab: Lab) => readonly Finding[]): readonly Finding[] {
   const findings = check(lab)
   const guests = Object.values(lab.hosts).filter(({ addresses }) => Object.values(addresses).some(hasUnknownAddress))
   if (guests.length === 0) return findings
@@ -82,6 +82,7 @@ function isCertain({ severity, at, message }: Finding, unresolved: UnresolvedIte
 function isWithin({ file, path }: LabPath, other: LabPath): boolean {
   return file === other.file && other.path.every((step, index) => String(step) === String(path[index]))
 }
+
 /** The checks that need a lab without errors, and with its flows. */
 export function findLateServiceProblems(lab: Lab, renderers: readonly Renderer[]): readonly Finding[] {
   return collectFindings({ file: networksFile, path: [] }, (report) => {
@@ -90,6 +91,7 @@ export function findLateServiceProblems(lab: Lab, renderers: readonly Renderer[]
     report.add(findServicesOnOtherGuests(lab, renderers))
   })
 }
+
 /** A network can name a service, such as a VPN, as its carrier. That service must provide it to every attached node. */
 function checkCarriers(report: Reporter, lab: Lab, renderers: readonly Renderer[]): void {
   const networks = Object.values(lab.networks).filter(({ carrier }) => carrier !== 'physical')

@@ -91,7 +91,7 @@ function maskPrivateKeys(line: string, at: number): string {
 }
 
 /** A surrogate pair counts as one character. */
-export function countCodePoints(text: string): number {
+function countCodePoints(text: string): number {
   return text.length - (text.match(/[\uD800-\uDBFF][\uDC00-\uDFFF]/g)?.length ?? 0)
 }
 

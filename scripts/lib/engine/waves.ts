@@ -27,7 +27,7 @@ import { stepResultToRolloutFailure, addConcurrentStepFailures, type RolloutFail
 import type { StepContext } from './step/context.ts'
 
 /** The number of steps that upload, activate or wait for their daemons. */
-export const maxBusySteps = 16
+const maxBusySteps = 16
 /** This limit includes the steps that are only being watched, which takes one call every few seconds. */
 const maxRunningSteps = 64
 

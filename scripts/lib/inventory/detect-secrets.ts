@@ -32,7 +32,7 @@ const uncommentedPatterns: readonly RegExp[] = [
 ]
 
 /** Returns a line number (from 1), or null. Errs on the side of false positives. */
-export function findFirstLineWithSecret(text: string): number | null {
+function findFirstLineWithSecret(text: string): number | null {
   const uncommented = text.replaceAll(/^[ \t]*[#;!](?!!).*/gm, '')
   const lines = [
     ...anywherePatterns.map((pattern) => firstMatchingLine(text, pattern)),

@@ -148,7 +148,7 @@ function listRestoredDisks(config: Config, vmid: number, chosen?: string): (Gues
 }
 
 /** A VM's physical disk returns as a virtual one, for which Proxmox VE needs one storage for all disks. */
-export function findCommonStorage(config: Config, chosen: string | undefined): string | undefined {
+function findCommonStorage(config: Config, chosen: string | undefined): string | undefined {
   const disks = listDisks(config).filter((disk) => disk.isInBackup)
   return chosen ?? (disks.every(({ storage }) => storage !== undefined) ? undefined : findFirstStorage(disks))
 }

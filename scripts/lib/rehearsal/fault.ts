@@ -6,7 +6,7 @@ import { failed } from '../failure.ts'
  * line-cut drops packets silently, line-refused makes a router reject them, and line-flapping drops them
  * intermittently.
  */
-export const networkLinkFaultNames = ['line-cut', 'line-flapping', 'line-refused'] as const
+const networkLinkFaultNames = ['line-cut', 'line-flapping', 'line-refused'] as const
 
 export type NetworkLinkFaultName = (typeof networkLinkFaultNames)[number]
 

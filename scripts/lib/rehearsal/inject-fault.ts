@@ -237,7 +237,7 @@ export async function queryUnitState(machine: RehearsalMachine, unit: string): P
 }
 
 /** Removes the fault and starts the unit if it has failed, as an administrator would. */
-export async function removeSystemdUnitFault(machine: RehearsalMachine, unit: string): Promise<void> {
+async function removeSystemdUnitFault(machine: RehearsalMachine, unit: string): Promise<void> {
   await machine.exec(['systemctl', 'stop', `${timer}.timer`])
   await execOrThrow(machine, ['rm', '-rf', dropInPath(unit), folder])
   await execOrThrow(machine, ['systemctl', 'daemon-reload'])

@@ -94,6 +94,7 @@ function checkUnusedSecrets(report: Reporter, { fingerprints, sizes }: Metadata,
     report.about(locate(id)).keyWarning('secret-made-on-host', message, help)
   }
 }
+
 const writeRuleHelp =
   'create .sops.yaml next to the lab folder, with creation_rules that each have a path_regex and, under age, the public keys that "quorate secrets keygen" prints'
 const newValuesHelp =

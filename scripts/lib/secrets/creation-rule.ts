@@ -67,7 +67,7 @@ export function parseSopsCreationRule(text: string, path: string): Omit<SopsCrea
 }
 
 /** Returns the position in `creation_rules` of the rule that applies. The text must have one. */
-export function findSopsCreationRuleIndex(text: string, path: string): number {
+function findSopsCreationRuleIndex(text: string, path: string): number {
   const root = parseYaml(text).toOrderedValue()
   const rules = isOrderedYamlMap(root) ? arrayOrEmpty(root.get('creation_rules')) : []
   return rules.findIndex((rule) => isOrderedYamlMap(rule) && matchesPath(rule, path))

@@ -82,7 +82,7 @@ export function parseAgeIdentities(text: string, place: string): readonly AgeIde
 }
 
 /** Only SOPS can use an identity that needs a plugin to query a device, or is encrypted with a passphrase. */
-export function ageIdentityNeedsSopsBinary({ text }: AgeIdentity): boolean {
+function ageIdentityNeedsSopsBinary({ text }: AgeIdentity): boolean {
   return text.startsWith('AGE-PLUGIN-') || encryptedFileHeader.test(text)
 }
 

@@ -108,7 +108,7 @@ export interface EncodedFormOfSecret {
 }
 
 /** Shorter strings occur everywhere by chance, so masking them would reveal more than it hides. */
-export const minMaskableSecretLength = 4
+const minMaskableSecretLength = 4
 
 /**
  * Returns the distinct encodings of at least `minMaskableSecretLength` characters. Each line of a multi-line value,

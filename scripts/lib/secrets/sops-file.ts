@@ -127,7 +127,7 @@ const commentRules = ['unencrypted_comment_regex', 'encrypted_comment_regex']
 const ruleNames = [...Object.keys(keyRules), ...commentRules]
 
 /** Returns why quorate cannot tell which values are encrypted, or null if it can. The text follows "because it". */
-export function unsupportedSopsEncryptionReason(metadata: OrderedYamlMap): string | null {
+function unsupportedSopsEncryptionReason(metadata: OrderedYamlMap): string | null {
   const set = ruleNames.filter((name) => stringSetting(metadata, name) !== '')
   if (set.length > 1) return `has more than one rule for which values are encrypted: ${set.join(', ')}`
   const [name] = set
@@ -145,7 +145,7 @@ export function unsupportedSopsEncryptionReason(metadata: OrderedYamlMap): strin
  * Returns a function that tells whether the value at a key path is encrypted. SOPS tests every key in the path. Without
  * a rule, a key that ends in `_unencrypted` disables encryption.
  */
-export function createSopsEncryptedKeyMatcher(metadata: OrderedYamlMap): (path: readonly string[]) => boolean {
+function createSopsEncryptedKeyMatcher(metadata: OrderedYamlMap): (path: readonly string[]) => boolean {
   for (const [name, { wanted, matches }] of Object.entries(keyRules)) {
     const rule = stringSetting(metadata, name)
     if (rule === '') continue

@@ -98,7 +98,7 @@ function toSftpStatus(error: unknown): [code: number, message: string] {
  * `follow` decides whether a symbolic link in the last component is followed, and is false for exclusive creation.
  * Throws EACCES for a path outside `folders`, and ENOENT if the parent is missing.
  */
-export async function confinePath(path: string, folders: readonly string[], follow: boolean): Promise<string> {
+async function confinePath(path: string, folders: readonly string[], follow: boolean): Promise<string> {
   const wanted = resolve(folders[0] ?? '/', path)
   if (folders.includes(wanted)) return wanted
   let real = follow ? await realpathIfExists(wanted) : null

@@ -54,7 +54,7 @@ export interface DocsSiteHtmlFile {
 }
 
 /** The pages in the navigation bar, in order. */
-export const docsSiteNavigationPages: Readonly<Record<string, string>> = {
+const docsSiteNavigationPages: Readonly<Record<string, string>> = {
   'index.html': 'Overview',
   'hosts.html': 'Hosts',
   'networks.html': 'Networks',

@@ -160,20 +160,20 @@ function filesTable({ parts }: ServiceOverview): Markup {
  * Returns the distinct hosts of a group's members. If the group has virtual IPs, the master comes first, followed by
  * the standby hosts.
  */
-export function listGroupHosts(lab: Lab, group: Group): readonly string[] {
+function listGroupHosts(lab: Lab, group: Group): readonly string[] {
   const hosts = unique(group.members.map(({ host }) => host))
   if (listFailoverIps(group).length > 0) return hosts.toReversed()
   return sortHostNamesInLabOrder(lab, hosts)
 }
 
 /** Returns the addresses that fail over to another member if their holder goes down. */
-export function listFailoverIps({ offers = [], agree }: Group): readonly string[] {
+function listFailoverIps({ offers = [], agree }: Group): readonly string[] {
   if (!agree.some(({ across }) => across === 'one')) return []
   return unique(offers.flatMap((offer) => (offer.kind === 'address' ? [offer.address] : [])))
 }
 
 /** Says in a few words how many members have to be up. */
-export function describeMinimumMembersUp(group: Group): string {
+function describeMinimumMembersUp(group: Group): string {
   const { kind, minimum, members } = group
   if (kind === 'quorum') return `needs ${minimum} of ${sumBy(members, ({ votes }) => votes)} votes`
   const carried = members.flatMap(({ provides }) => provides.flatMap((id) => /^net:(.*)@/.exec(id)?.[1] ?? []))

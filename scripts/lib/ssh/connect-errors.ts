@@ -136,7 +136,7 @@ export function errorMessageOrCode(error: unknown): string {
   return String((error as { code?: string }).code ?? error)
 }
 
-export const sshRetryLaterHint = 'wait a minute and run again'
+const sshRetryLaterHint = 'wait a minute and run again'
 
 /**
  * Observed with OpenSSH 9.2 and 10.0. Version 10.0 sends the same text whether MaxStartups was exceeded or the client

@@ -39,7 +39,7 @@ const maxOutputBytes = 32 * 1024 * 1024
 const marker = '<quorate-output>'
 
 /** The first thing that each new shell runs. */
-export const outputMarkerFragment: ShellScriptFragment = { name: 'output-marker', text: `printf %s '${marker}'\n` }
+const outputMarkerFragment: ShellScriptFragment = { name: 'output-marker', text: `printf %s '${marker}'\n` }
 
 /** `openUploads` opens a second connection for file uploads. `factor` multiplies every time limit. */
 export function remoteHostFromSshClient(
@@ -176,7 +176,7 @@ export async function probeSftp(connection: RemoteHostConnection): Promise<void>
   await connection.put([], 60_000)
 }
 
-export function loginShellOutputError(host: string, user: string, greeting: string): UnusableHostError {
+function loginShellOutputError(host: string, user: string, greeting: string): UnusableHostError {
   const excerpt = JSON.stringify((greeting.trim() || greeting).slice(0, 60)).replaceAll(/\p{C}/gu, '?')
   return failed('ssh-shell-output', host, {
     what: `the login shell of ${user} on ${host} prints text in non-interactive sessions (${excerpt}), which breaks file uploads over SFTP`,

@@ -77,7 +77,7 @@ export async function refuseRunWithoutLoginKey(options: SshConnectOptions): Prom
   throw await missingLoginKeyError(first ?? { attempts: [], files: [], agents: [] })
 }
 
-export function keyFromText(privateKey: string): SshLoginKey {
+function keyFromText(privateKey: string): SshLoginKey {
   let publicKey: string | null | undefined
   const parse = () => {
     const parsed = loadSsh2().parseKey(privateKey)
@@ -159,7 +159,7 @@ async function loadAgentKeys(agent: string): Promise<readonly SshLoginKey[]> {
   })
 }
 
-export function memoize<T>(load: (name: string) => Promise<T>): (name: string) => Promise<T> {
+function memoize<T>(load: (name: string) => Promise<T>): (name: string) => Promise<T> {
   const results = new Map<string, Promise<T>>()
   return (name) => {
     const result = results.get(name) ?? load(name)

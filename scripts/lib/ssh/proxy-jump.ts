@@ -137,7 +137,7 @@ const maxJumpHosts = 8
  * Returns the jump hosts in the order of connection, or the reason why they cannot be used. As in ssh, the first one may
  * have a ProxyJump of its own.
  */
-export async function resolveJumpHosts(
+async function resolveJumpHosts(
   jumps: readonly string[],
   config: UserSshConfig,
   options: LabHosts,

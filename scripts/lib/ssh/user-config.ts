@@ -155,7 +155,7 @@ const nameDependentSettings =
  * Gives the same key to names that match the same patterns, so that thousands of hosts need only a few "ssh -G". With
  * `isExact`, each name gets its own key if the patterns alone do not determine its settings.
  */
-export function createSshConfigGrouper(text: string): (name: string, isExact: boolean) => string {
+function createSshConfigGrouper(text: string): (name: string, isExact: boolean) => string {
   const lines = [...text.toLowerCase().matchAll(/^\s*(?:host|match)[\s=](.*)$/gm)]
   const patterns = new Set(lines.flatMap(([, list = '']) => list.split(/[\s,="'!]+/)))
   const wildcards = [...patterns].filter((pattern) => /[*?]/.test(pattern)).map(compileWildcard)
@@ -174,7 +174,7 @@ interface LocalAccount {
 let accountHome: string | undefined
 
 /** Parses the output of "ssh -G". Observed with OpenSSH 9.2, which leaves "~" and tokens in some paths unexpanded. */
-export function parseSshSettings({ name, output }: NamedDump, { home, env }: LocalAccount): SshSettings {
+function parseSshSettings({ name, output }: NamedDump, { home, env }: LocalAccount): SshSettings {
   const all = (keyword: string) => valuesOf(output, keyword).filter((value) => value !== 'none')
   const first = (keyword: string) => all(keyword)[0]
   const [address = name, port = '22', user = ''] = ['hostname', 'port', 'user'].map(first)
@@ -225,7 +225,7 @@ export function parseSshSettings({ name, output }: NamedDump, { home, env }: Loc
  * Combines the settings for a host's name and addresses. Each setting comes from the first of them that has a value of
  * its own, which is one that differs from `general`, the output for a name that only "Host *" matches.
  */
-export function mergeSshSettings(dumps: readonly NamedDump[], general: string, account: LocalAccount): SshSettings {
+function mergeSshSettings(dumps: readonly NamedDump[], general: string, account: LocalAccount): SshSettings {
   const [fallback = { name: '', output: general }] = dumps
   const findOwnSettings = (...keywords: readonly string[]) => {
     const values = (output: string) => JSON.stringify(keywords.map((keyword) => valuesOf(output, keyword)))

@@ -106,7 +106,7 @@ function baseReporter(report: LabProblemReporter): LabProblemReporter {
 }
 
 /** Reads the lab with the running quorate. Returns null if the revision has no lab or the lab has errors. */
-export async function loadLabAtRevision(
+async function loadLabAtRevision(
   request: Omit<RevisionRenderRequest, 'render'>,
   renderers: readonly Renderer[],
 ): Promise<ValidLab | null> {
@@ -125,6 +125,6 @@ export async function readLabAtRevision(...args: Parameters<typeof loadLabAtRevi
 }
 
 /** The base for a lab's first commit. */
-export function emptyLab({ name, management }: Lab): Lab {
+function emptyLab({ name, management }: Lab): Lab {
   return { name, management, domain: null, networks: {}, hosts: {}, services: {}, files: {} }
 }

@@ -244,6 +244,7 @@ async function listBlobs(git: SimpleGit, commit: string, paths: readonly string[
   // Each line is "MODE TYPE ID", a tab and the path.
   return new Map(lines.map((line) => [line.slice(line.indexOf('\t') + 1), line.split(/[ \t]/)[2] ?? '']))
 }
+
 /** Splits the output of commands that run with -z. */
 async function readRecords(...commands: readonly Promise<string>[]): Promise<readonly string[]> {
   const output = (await Promise.all(commands)).join('')

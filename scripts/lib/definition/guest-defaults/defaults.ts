@@ -38,6 +38,7 @@ export function readGuestDefaults(file: unknown, check: SchemaValidator): GuestD
   const findings = [...byType.values(), ...byTag.values()].flatMap((layer) => validateLayer(layer, check))
   return { byType, byTag, findings }
 }
+
 function toLayers(map: unknown, path: YamlPath): ReadonlyMap<string, SettingLayer> {
   const layers = new Map<string, SettingLayer>()
   for (const [name, value] of Object.entries(asMap(map)))

@@ -73,6 +73,7 @@ export function resolveWithFindings<T>(
   const findings = collectFindings(at, (report) => (item = resolve(report)))
   return { ...item, findings }
 }
+
 /** Pairs a text, or each text of a list, with the reporter for its place. */
 export function locateTexts(report: Reporter, texts: string | readonly string[] | undefined): [string, Reporter][] {
   return typeof texts === 'string' ? [[texts, report]] : (texts ?? []).map((text, index) => [text, report.at(index)])

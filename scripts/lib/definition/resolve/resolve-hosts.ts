@@ -50,6 +50,7 @@ interface ResolvedHost {
   readonly addresses: readonly LocatedAddress[]
   readonly gateways: readonly LocatedGateway[]
 }
+
 /** The host that is being resolved. It collects the addresses and gateways of its attachments. */
 interface HostInProgress extends Pick<Host, 'name' | 'kind'> {
   readonly defaults: Partial<RawLab>
@@ -105,6 +106,7 @@ function salvageHost(file: DefinitionFile, index: number): RawHostDefinition | n
   if (file.kind.defines === 'node') return { id: -1 - index, ...raw, addresses }
   return node === undefined ? null : { type: 'lxc', vmid: -1 - index, ...raw, addresses, node }
 }
+
 /** Host names follow RFC 1123, as in Proxmox VE. The names of built-in groups and "localhost" are reserved. */
 function checkHostName(report: Reporter, name: string): void {
   if ([...builtinHostGroups, 'localhost'].includes(name))
@@ -115,6 +117,7 @@ function checkHostName(report: Reporter, name: string): void {
   const help = `rename the file, using at most 63 lower-case letters, digits and hyphens (not only digits)${example}`
   report.error('host-name', `${showValue(name)} is not a valid host name`, help)
 }
+
 /** Unknown networks are reported even if the host has other errors. */
 function checkNetworkNames(report: Reporter, addresses: unknown, { networks, unresolved }: ResolvedNetworks): void {
   // If a network's entry is empty, its keys were not indented enough and only look like network names.
@@ -125,6 +128,7 @@ function checkNetworkNames(report: Reporter, addresses: unknown, { networks, unr
     report.at('addresses', name).keyError('unknown-network', `there is no network ${showValue(name)}`, help)
   }
 }
+
 /** The host's addresses in a network that could not be resolved are omitted. */
 function resolveHost(report: Reporter, context: HostInProgress, raw: RawHostDefinition): Host {
   const { name, kind, defaults, networks } = context
@@ -219,6 +223,7 @@ function resolveAttachment(
   const optional = omitUndefined({ bond, byDhcp, mac: raw.mac?.toUpperCase(), bridge, vlan, options, inherit })
   return { network: network.name, addresses, gateways, port, line, ...optional }
 }
+
 /** An address without a prefix length gets that of the subnet that contains it. */
 function resolveAddress(report: Reporter, text: string, { name, subnets }: Network): InterfaceAddress | null {
   const parsed = resolveIp(report, text)

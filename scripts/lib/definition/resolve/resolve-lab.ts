@@ -51,14 +51,17 @@ export function resolveLabFilesToDraft(
   }
   return { draft, findings: [...networks.findings, ...hosts.findings] }
 }
+
 /** The keys of lab.yaml that have no errors. */
 export function readLabSettings(files: readonly DefinitionFile[]): Partial<RawLab> {
   return errorFreeEntries(files.find(({ kind }) => kind.defines === 'lab'))
 }
+
 function resolveManagement({ user = 'root', port: ports = [], network }: RawLab['management']): ManagementAccess {
   const [port = 22, ...otherPorts] = [ports].flat()
   return { user, port, ...(otherPorts.length > 0 && { otherPorts }), network }
 }
+
 function collectServices(
   files: readonly DefinitionFile[],
   settings: Partial<RawLab>,

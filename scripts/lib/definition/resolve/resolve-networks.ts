@@ -59,6 +59,7 @@ function unknownCarrierError({ name, carrier }: Network, services: string[], ren
   const message = `the network "${name}" has the carrier "${carrier}", but the lab has no such service`
   return errorFinding('unknown-carrier', networkLabPath(name, 'carrier'), message, help)
 }
+
 type ResolvedNetwork = { readonly network: Network; readonly routers: readonly LocatedVirtualIp[] }
 
 /** Normalizes the addresses and fills in defaults. */
@@ -103,6 +104,7 @@ function parseSubnet(report: Reporter, text: string): string {
     report.error('subnet-has-host-bits', `${text} is a host address, not a subnet`, `write ${subnet}`)
   return subnet
 }
+
 /** Reports text that looks like an IP address but is not valid. */
 export function resolveIp(report: Reporter, text: string): ParsedIpAddress | null {
   const address = parseIpAddress(text)

@@ -26,6 +26,7 @@ import { getOrCompute } from '../../../../renderers/shared/collections.ts'
 export function checkHostAddresses(report: Reporter, draft: LabDraft): void {
   for (const located of draft.addresses) checkAddress(report.about(located.at), draft, located)
 }
+
 function checkAddress(report: Reporter, draft: LabDraft, located: LocatedAddress): void {
   const { address } = located
   const { ip, prefix, family } = address
@@ -87,6 +88,7 @@ export function checkVirtualIpsInsideSubnets(report: Reporter, draft: LabDraft):
     }
   }
 }
+
 /** Returns help text that suggests an unused address in one of the subnets, in the family of `ip`. */
 function suggestFreeIp(draft: LabDraft, network: string, subnets: readonly string[], ip: string): string {
   const family = ipFamily(ip)
@@ -102,6 +104,7 @@ function suggestFreeIp(draft: LabDraft, network: string, subnets: readonly strin
   const isNetworkSubnet = draft.lab.networks[network]!.subnets.includes(subnet)
   return `use a free address, for example ${free}${isNetworkSubnet ? ` (quorate next address ${network})` : ''}`
 }
+
 /** Cached per subnet, because thousands of errors may need the same suggestion. */
 const freeAddressCache = new WeakMap<LabDraft, Map<string, string | null>>()
 
@@ -110,6 +113,7 @@ const freeAddressCache = new WeakMap<LabDraft, Map<string, string | null>>()
  * as the gateway of rented servers.
  */
 const linkLocal = 'fe80::/10'
+
 /** A second default route would make outbound routing unpredictable. */
 export function checkDefaultGateways(report: Reporter, { lab, gateways }: LabDraft): void {
   const firstGateways = new Map<string, LocatedGateway>()
@@ -125,6 +129,7 @@ export function checkDefaultGateways(report: Reporter, { lab, gateways }: LabDra
     report.about(at).error('two-default-gateways', message, 'remove one of the two')
   }
 }
+
 /**
  * A gateway must be in one of the host's subnets, unless the host has a /32 or /128 address. Many providers assign such
  * an address with a gateway outside it, which ifupdown2 then treats as "onlink" (measured with 3.0.0).
@@ -184,6 +189,7 @@ export function checkNodeDhcp(report: Reporter, { lab }: LabDraft): void {
     }
   }
 }
+
 export function checkGuestDhcp(report: Reporter, { lab }: LabDraft): void {
   for (const host of Object.values(lab.hosts)) {
     for (const { network, addresses, gateways, byDhcp } of Object.values(host.addresses)) {
@@ -199,6 +205,7 @@ export function checkGuestDhcp(report: Reporter, { lab }: LabDraft): void {
     }
   }
 }
+
 export function checkUniqueMacs(report: Reporter, { lab }: LabDraft): void {
   const owners = new Map<string, string>()
   for (const host of Object.values(lab.hosts)) {

@@ -24,6 +24,7 @@ export function checkUniqueHostIds(report: Reporter, { lab }: LabDraft): void {
   checkUniqueIds(report, hosts, 'id')
   checkUniqueIds(report, hosts, 'vmid')
 }
+
 function checkUniqueIds(report: Reporter, hosts: readonly Host[], key: 'id' | 'vmid'): void {
   const getId = ({ id, guest }: Host) => (key === 'id' ? id : (guest?.vmid ?? null))
   const ids = hosts.map(getId).filter((id) => id !== null)

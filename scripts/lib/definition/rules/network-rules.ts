@@ -78,6 +78,7 @@ export function checkSubnetOverlaps(report: Reporter, { lab, addresses }: LabDra
     if (other) reportOverlap(report.about(at), lab, network, subnet, other)
   }
 }
+
 function reportOverlap(report: Reporter, lab: Lab, network: string, subnet: string, other: NetworkSubnet): void {
   const which = other.network === network ? 'in the same network' : `of network "${other.network}"`
   const isForGuests = (name: string) => lab.networks[name]?.bridge != null && listNodes(lab, name).length === 0
@@ -110,6 +111,7 @@ export function checkInterfaceNames(report: Reporter, { lab }: LabDraft): void {
     else claim('vlan', `${bridge}v${vlan}`, 'choose another VLAN tag')
   }
 }
+
 /** The kernel's IFNAMSIZ is 16, including the terminating NUL. */
 const maxNameLength = 15
 
@@ -133,6 +135,7 @@ export function checkVlans(report: Reporter, { lab }: LabDraft): void {
   for (const network of Object.values(lab.networks))
     if (network.vlan !== undefined) checkVlan(report.about(networkLabPath(network.name)), lab, network)
 }
+
 function checkVlan(report: Reporter, lab: Lab, network: Network): void {
   const { name, bridge, vlan, carrier, mtu } = network
   if (bridge === null) {

@@ -44,6 +44,7 @@ export function checkNodePorts(report: Reporter, { lab }: LabDraft): void {
     }
   }
 }
+
 /** Describes the interfaces and bridges that the lab creates on every node, by name. */
 function listGeneratedInterfaces(lab: Lab): ReadonlyMap<string, string> {
   const owners = new Map<string, string>()
@@ -100,6 +101,7 @@ export function checkBonds(report: Reporter, { lab }: LabDraft): void {
     for (const attachment of Object.values(node.addresses))
       checkBond(report.about(hostLabPath(node, 'addresses', attachment.network)), lab, node, attachment)
 }
+
 function checkBond(report: Reporter, lab: Lab, node: Host, { network, port, bond }: Attachment): void {
   if (bond === undefined) return
   if (lab.networks[network]!.carrier !== 'physical') {

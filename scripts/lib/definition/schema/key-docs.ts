@@ -57,9 +57,11 @@ export function buildSchemaDocs(labSchema: LabJsonSchema): readonly SchemaKeyDoc
 
 /** Matches the "Default: …" sentence in a description. */
 const defaultSentence = /(?:^|(?<=[.:)] ))Default: (.+?)\.(?: |$)/
+
 function formatDefault(value: unknown): string {
   return isRecord(value) || Array.isArray(value) ? JSON.stringify(value) : String(value)
 }
+
 /** Briefly describes the values that a schema allows: "text", "1–65535", "http or tcp", "list", "map by name". */
 function describeSchemaType(node: JsonSchemaNode, defs: SchemaDefinitions): string {
   const schema = resolveSchemaRef(node, defs)

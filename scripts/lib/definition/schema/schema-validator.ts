@@ -123,7 +123,7 @@ function dropTypoFollowUps(errors: readonly ErrorObject[]): readonly ErrorObject
  * ajv reports the errors of every branch of an anyOf or oneOf in order, followed by the error of the anyOf itself.
  * Behind a $ref, no path shows which branch an error belongs to, so the branches are inferred from the order.
  */
-export function keepBestBranches(errors: readonly ErrorObject[]): readonly ErrorObject[] {
+function keepBestBranches(errors: readonly ErrorObject[]): readonly ErrorObject[] {
   const kept: ErrorObject[] = []
   for (const error of errors) {
     // Skipped, because ajv also reports a separate error for the invalid key, which includes the pattern.

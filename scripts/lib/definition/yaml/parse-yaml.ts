@@ -113,7 +113,7 @@ const maxValues = 100_000
  * 2.9.1 are not recursive, but its composer is. Two deep documents, in flow or block style, crash the process with the
  * uncatchable "RegExpCompiler Allocation failed".
  */
-export function findExcessiveYamlNesting(tokens: readonly CST.Token[]): number | null {
+function findExcessiveYamlNesting(tokens: readonly CST.Token[]): number | null {
   const pending = tokens.map((token) => ({ token, depth: 0 }))
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
     if (next.depth > maxDepth) return next.token.offset
@@ -126,7 +126,7 @@ export function findExcessiveYamlNesting(tokens: readonly CST.Token[]): number |
  * Describes the limit that a value exceeds once its aliases are expanded, or returns null. The limit also bounds the
  * running time.
  */
-export function checkExpandedYamlSize(value: unknown): string | null {
+function checkExpandedYamlSize(value: unknown): string | null {
   let seen = 0
   const pending: { readonly value: unknown; readonly depth: number }[] = [{ value, depth: 0 }]
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {

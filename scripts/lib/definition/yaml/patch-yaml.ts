@@ -188,7 +188,7 @@ function formatInline(value: unknown): string {
  * A block scalar cannot be in braces, so the maps around it become blocks. Returns the text as it is if one of them has
  * several lines, or is not the value of a key. The caller must check the result, because a comment below may join it.
  */
-export function convertToBlockScalar(text: string, path: YamlPath): string {
+function convertToBlockScalar(text: string, path: YamlPath): string {
   const document = parseDocument(text, { stringKeys: true })
   for (const [depth, key] of path.entries()) {
     const parent: unknown = document.getIn(path.slice(0, depth), true)

@@ -109,7 +109,7 @@ function formatPath(path: YamlPath): string {
  * The typed text replaces only a value that cannot have worked. Any other value stays, because a host or a guest may
  * rely on it. Returns null if nothing is lost.
  */
-export function reviewScalar(scalar: TypedScalar, place: SchemaPlace): TypingMistake | 'use-text' | null {
+function reviewScalar(scalar: TypedScalar, place: SchemaPlace): TypingMistake | 'use-text' | null {
   const { path, value, text } = scalar
   const kind = findScalarKind(place.def, place.path, text)
   if (typeof value === 'string' && value !== text) {
@@ -177,7 +177,7 @@ function hasLostDigits(text: string, value: number): boolean {
 }
 
 /** `map` is the place of the entry's map. Returns null if the bare keys are not the rest of a value. */
-export function reviewSplitEntry(entry: SplitEntry, map: SchemaPlace): TypingMistake | null {
+function reviewSplitEntry(entry: SplitEntry, map: SchemaPlace): TypingMistake | null {
   const { path, key, text, kept, bareKeys } = entry
   const value = correctValue(entry, map)
   const keys = listKeys(map.listForms())
@@ -220,7 +220,7 @@ function correctValue({ key, text }: SplitEntry, map: SchemaPlace): string | nul
  * The schema rejects most keys without a value, but does not see those that defaults drop. `hasDefault` is null in a
  * file without defaults. Returns null if the key does what its author can expect.
  */
-export function reviewKeyWithoutValue(
+function reviewKeyWithoutValue(
   { path, spelling }: KeyWithoutValue,
   findPlace: (path: YamlPath) => SchemaPlace,
   hasDefault: ((path: YamlPath) => boolean) | null,
@@ -266,11 +266,11 @@ function findExample({ type, enum: choices, required = [], minProperties = 0 }: 
 }
 
 /** The key with its value, or only the value of a list's item. */
-export function formatEntry(path: YamlPath, value: string): string {
+function formatEntry(path: YamlPath, value: string): string {
   const key = path.at(-1)
   return sanitizeForDisplay(typeof key === 'string' ? `${key}: ${value}` : value)
 }
 
-export function quoteText(text: string): string {
+function quoteText(text: string): string {
   return `'${text.replaceAll("'", "''")}'`
 }

@@ -71,7 +71,7 @@ const messagesByCode: Readonly<Record<string, { readonly words?: string; readonl
  * Returns the offset of the first unclosed quote or bracket, or null. The composer only reports where it gave up, which
  * is often the end of the file. `missingQuoteOffsets` are the offsets at which it expected a closing quote.
  */
-export function findUnclosed(tokens: readonly CST.Token[], missingQuoteOffsets: readonly number[]): number | null {
+function findUnclosed(tokens: readonly CST.Token[], missingQuoteOffsets: readonly number[]): number | null {
   let first: number | null = null
   const pending = [...tokens]
   for (let token = pending.pop(); token !== undefined; token = pending.pop()) {
@@ -103,7 +103,7 @@ const closing: Readonly<Record<string, string>> = { '{': '}', '[': ']' }
  * Scans from the unclosed bracket at `open`, and returns the offset of a nested bracket that is closed by the wrong
  * kind of bracket. Returns `open` if there is none.
  */
-export function findMismatchedBracket(text: string, open: number): number {
+function findMismatchedBracket(text: string, open: number): number {
   const pending: number[] = []
   // A quote in the middle of a word does not start a string.
   for (const { 0: found, index } of text.slice(open).matchAll(/(?<![^\s,:[{])(?:"(?:[^"\\]|\\.)*"|'[^']*')|[[\]{}]/g)) {

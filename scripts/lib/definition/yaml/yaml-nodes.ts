@@ -101,6 +101,7 @@ function isBlockOrEmpty(node: Node | null): boolean {
   if (isCollection(node)) return node.flow !== true
   return !node?.range || node.range[0] === node.range[1]
 }
+
 /** Falls back to the start of the file. */
 export function yamlNodeSpan(node: Node | null): TextSpan {
   return node?.range ? { start: node.range[0], end: node.range[1] } : spanAt(0)

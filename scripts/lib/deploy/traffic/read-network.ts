@@ -62,7 +62,7 @@ export interface HostQueryResults<T> {
 }
 
 /** A host did not respond to a query about its traffic, or the response cannot be parsed. */
-export class HostNetworkQueryError extends Error {
+class HostNetworkQueryError extends Error {
   override readonly name = 'HostNetworkQueryError'
 }
 
@@ -158,7 +158,7 @@ export function parseInterfaceAddresses(outputs: NamedCommandOutputs): readonly 
 }
 
 /** Parses `ip -o route show`. A multipath route gives one entry for each next hop. */
-export function parseHostRoutes(output: string): readonly LiveHostRoute[] {
+function parseHostRoutes(output: string): readonly LiveHostRoute[] {
   return [...output.matchAll(/^([\da-f]*[.:][\da-f.:]+)( .*)/gm)].flatMap(([, peer = '', rest = '']) =>
     (rest.match(/(?<= dev )\S+/g) ?? []).map((name) => ({ peer, interface: name })),
   )

@@ -275,7 +275,7 @@ function listChangedFiles(steps: readonly Step[], isWanted: (change: FileChange)
  * The rollback of a guest whose services need its old address can finish only after its NIC has been rolled back too.
  * Retries those rollbacks, and records the results in the run's progress. Returns the updated failure.
  */
-export async function retryStuckGuestRollbacks(
+async function retryStuckGuestRollbacks(
   run: DeploymentRun,
   state: RolloutState,
   confirmed: readonly Step[],

@@ -52,7 +52,7 @@ function findRemovedGroupMembers(state: RolloutState): readonly RemovedGroupMemb
  * Whether a group that is being removed from the lab has already ceased to work, because it has no members left or its
  * quorum has no majority.
  */
-export function isAvailabilityGroupDissolved(
+function isAvailabilityGroupDissolved(
   { group: { id, kind, minimum }, members }: HealthCheckSpec,
   { target }: RolloutState,
   removed: readonly RemovedGroupMember[],
@@ -101,7 +101,7 @@ function omitPeerProbes(member: GroupMember, isAbsent: (peer: string) => boolean
  * Omits the probes that depend on a guest whose address changes, until both that guest and the member have their new
  * files.
  */
-export function omitProbesOfReaddressedGuests(spec: HealthCheckSpec, state: RolloutState): HealthCheckSpec {
+function omitProbesOfReaddressedGuests(spec: HealthCheckSpec, state: RolloutState): HealthCheckSpec {
   const { before, target, previousRoutes = {}, rollout } = state
   const planned = rollout.waves.flat().flatMap(guestsLosingAddress)
   const hasMoved = (guest: string) =>

@@ -156,7 +156,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
 }
 
 /** `seconds` is the time until the timers fire. Throws a FailureError if a host fails to arm its timer. */
-export async function armStepRollbackTimers(context: StepContext, job: StepJob, seconds: number): Promise<void> {
+async function armStepRollbackTimers(context: StepContext, job: StepJob, seconds: number): Promise<void> {
   const armAll = async () => {
     await mapConcurrently(job.stages, (stage) => armRollbackTimer(context.session, stage, { seconds }))
   }
@@ -224,7 +224,7 @@ interface StepFault extends ProbeFailureDiagnosis {
  * Returns null if everything became healthy in time and stayed healthy for the soak. `until` is when the rollback
  * timers fire.
  */
-export async function verifyHealth(
+async function verifyHealth(
   context: StepContext,
   job: StepJob,
   until: number,
@@ -254,7 +254,7 @@ export async function verifyHealth(
 }
 
 /** Returns null if the deployer can log in at every required endpoint, and the other nodes can log in too. */
-export async function detectLockout(
+async function detectLockout(
   context: StepContext,
   endpoints: RequiredSshEndpoints,
   until: number,

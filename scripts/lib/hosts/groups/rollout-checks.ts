@@ -113,7 +113,7 @@ function findMember(bundle: HostConfigBundle | undefined, group: Id, member: Id)
  * `before` and `after` are the member's old and new definitions. The member does not probe a peer that is partly
  * updated or was updated first, because that peer probes the member instead.
  */
-export function updatePeerAddressProbes(
+function updatePeerAddressProbes(
   member: GroupMember,
   before: GroupMember | undefined,
   after: GroupMember | undefined,

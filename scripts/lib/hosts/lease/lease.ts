@@ -208,7 +208,7 @@ export interface PendingRenewal {
 }
 
 /** Extends the lease. An unreachable node is not retried, and is not waited for if enough others respond. */
-export function renewLeaseOnNodes(
+function renewLeaseOnNodes(
   session: Session,
   hosts: readonly string[],
   holder: LeaseHolder,

@@ -31,9 +31,11 @@ export type DecodedHostReply<Reply extends HostReplyLayout> = {
 export function requiredRecord<L extends FieldLayout>(fields: L): ReplyRecordLayout<'one', L> {
   return { count: 'one', fields }
 }
+
 export function optionalRecord<L extends FieldLayout>(fields: L): ReplyRecordLayout<'optional', L> {
   return { count: 'optional', fields }
 }
+
 export function repeatedRecord<L extends FieldLayout>(fields: L): ReplyRecordLayout<'many', L> {
   return { count: 'many', fields }
 }

@@ -217,7 +217,7 @@ function removalHint(host: string, name: string): string {
  * Checks that the manifest has the shape of a bundle, because planning relies on it. The contents are not validated,
  * since they affect only this host.
  */
-export function parseHostManifest(host: string, json: string, vmid?: number): HostConfigBundle {
+function parseHostManifest(host: string, json: string, vmid?: number): HostConfigBundle {
   const value = parseHostStateJsonFile<Partial<HostConfigBundle>>(host, 'manifest.json', json)
   const isThisHost = value?.host === host || (vmid !== undefined && value?.way?.guest?.vmid === vmid)
   const isBundle = value?.format === 1 && isThisHost && Array.isArray(value.parts) && Array.isArray(value.groups)

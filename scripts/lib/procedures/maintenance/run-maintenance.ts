@@ -124,6 +124,7 @@ export async function runMaintenance(
     exit: error?.exit === 3 ? 4 : (error?.exit ?? 0),
   }
 }
+
 const shutdownKinds = new Set(['stop-dependants', 'shut-down-guests'])
 const startKinds = new Set(['start-dependants', 'start-guests', 'leave-ha-maintenance'])
 

@@ -115,7 +115,7 @@ function findShutdownRefusals(survey: PowerSurvey): readonly FailureError[] {
 }
 
 /** What both commands need: every node answers, has quorum, and is not about to lose its power. */
-export function findCommonRefusals(survey: PowerSurvey): readonly FailureError[] {
+function findCommonRefusals(survey: PowerSurvey): readonly FailureError[] {
   const { plans, nodesWithoutReport } = survey
   const refusals = [...nodesWithoutReport].map(([node, { cause, why }]) => {
     if (cause === 'not-deployed') {

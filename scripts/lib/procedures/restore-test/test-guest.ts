@@ -91,7 +91,7 @@ const isolatedOptions = new Set(
  * Returns the keys that could give access outside the guest: NICs, bind mounts, raw LXC options, hook scripts, devices,
  * `args`, disks of other guests, and all unknown options. `vmid` is the VMID of the restored guest.
  */
-export function findUnsafeOptions(config: readonly GuestConfigSetting[], vmid: number): readonly string[] {
+function findUnsafeOptions(config: readonly GuestConfigSetting[], vmid: number): readonly string[] {
   const isIsolated = ({ key, value }: GuestConfigSetting) =>
     isGuestVolumeKey(key)
       ? findVolumeOwner(parseGuestVolume(value)) === vmid

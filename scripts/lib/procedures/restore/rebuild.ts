@@ -39,7 +39,7 @@ export async function rebuildLab(tools: RecoveryTools, request: RebuildRequest):
   return { ...result, deployment: result.deployment ?? deployment, nodeFiles, otherBackups }
 }
 
-export function refuseForeignGuests({ foreign }: GuestSurvey): void {
+function refuseForeignGuests({ foreign }: GuestSurvey): void {
   if (foreign.length === 0) return
   throw refused('node-has-guests', unique(foreign.map(({ node }) => node)).join(', '), {
     what: `a rebuild needs freshly installed nodes, but these have guests: ${foreign.map(({ vmid, node }) => `${vmid} on ${node}`).join(', ')}`,

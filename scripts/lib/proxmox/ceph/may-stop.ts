@@ -9,7 +9,7 @@ import {
   type CephHealthCheck,
 } from './report.ts'
 
-export const cephGroupIds = ['ceph.monitors', 'ceph.data', 'ceph.managers', 'ceph.mds'] as const
+const cephGroupIds = ['ceph.monitors', 'ceph.data', 'ceph.managers', 'ceph.mds'] as const
 
 /** The --accept-outage value for all of Ceph's groups. */
 export const wholeCephOutageId = 'ceph'

@@ -114,7 +114,7 @@ export function parseCephReport(
  * Returns the node that runs `daemon` ("osd.3"), or null if it runs outside the lab. `name` is the daemon's own name or
  * its CRUSH host, which is usually a short host name or an FQDN, but may be anything.
  */
-export function findCephDaemonNode(nodes: readonly CephCandidate[], daemon: string, name: string): string | null {
+function findCephDaemonNode(nodes: readonly CephCandidate[], daemon: string, name: string): string | null {
   const [shortName] = name.toLowerCase().split('.')
   const node =
     nodes.find(({ host }) => host.toLowerCase() === shortName) ??

@@ -178,7 +178,7 @@ const installCommands = ['apt-get update', 'apt-get install -y --no-upgrade coro
  * Returns commands for the administrator's workstation. They transfer only public data, and need no SSH access between
  * the node and the device.
  */
-export function listCertificateSigningCommands(cluster: string, node: Login, device: Login): readonly string[] {
+function listCertificateSigningCommands(cluster: string, node: Login, device: Login): readonly string[] {
   const request = `qdevice-${cluster}.crq`
   const signed = `qdevice-${cluster}.tar`
   return [

@@ -243,7 +243,7 @@ export function nestedGuestNspawnArgs({ writable, readOnly }: HypervisorSettings
  * Delegates the cgroup controllers to `cgroup` and returns a command prefix for systemd-nspawn. If this machine has
  * both cgroup versions, the prefix hides v1, because Proxmox VE needs v2 at /sys/fs/cgroup.
  */
-export async function prepareCgroupV2ForNspawn(cgroup: string): Promise<readonly string[]> {
+async function prepareCgroupV2ForNspawn(cgroup: string): Promise<readonly string[]> {
   const parent = dirname(cgroup)
   const controllers = (await readFile(join(parent, 'cgroup.controllers'), 'utf8')).split(/\s+/)
   for (const name of controllers.filter((controller) => ['cpu', 'cpuset', 'io', 'memory', 'pids'].includes(controller)))

@@ -80,7 +80,7 @@ export async function removeRehearsalSandbox({ folder, cgroup }: Omit<RehearsalS
 }
 
 /** Removes only sandboxes that have a record and whose owning process has exited. */
-export async function removeStaleRehearsalSandboxes(): Promise<void> {
+async function removeStaleRehearsalSandboxes(): Promise<void> {
   for (const name of await readdir(sandboxesFolder).catch(() => [])) {
     const folder = join(sandboxesFolder, name)
     const record = await readRecord(folder)

@@ -23,7 +23,7 @@ import { inspectNodeImage, rehearsalSharedStoragePath } from './image.ts'
  */
 const rehearsalStorage = 'rehearsal'
 
-export const rehearsalStorageConfig = `dir: ${rehearsalStorage}\n\tpath ${rehearsalSharedStoragePath}\n\tcontent rootdir,vztmpl\n\tshared 1\n`
+const rehearsalStorageConfig = `dir: ${rehearsalStorage}\n\tpath ${rehearsalSharedStoragePath}\n\tcontent rootdir,vztmpl\n\tshared 1\n`
 
 type Machines = Pick<RehearsalRequest, 'before' | 'after' | 'topology'>
 

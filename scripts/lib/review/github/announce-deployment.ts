@@ -191,6 +191,6 @@ export function commitStatusDescription(status: DeploymentStatus): string {
 }
 
 /** Returns the lab name from the outcome, or null if it is missing or invalid. */
-export function deploymentLabName({ outcome }: DeploymentExit): string | null {
+function deploymentLabName({ outcome }: DeploymentExit): string | null {
   return outcome !== null && safeLabNamePattern.test(outcome.lab) ? outcome.lab : null
 }

@@ -61,7 +61,7 @@ export async function readGitHubWorkflowEvent(path: string | undefined): Promise
 }
 
 /** Parses a `pull_request`, `workflow_run`, `merge_group` or `push` event. For any other event, only the repository is set. */
-export function parseGitHubWorkflowEvent(document: unknown): GitHubWorkflowEvent {
+function parseGitHubWorkflowEvent(document: unknown): GitHubWorkflowEvent {
   return {
     repository: nonEmptyString(getNested(document, 'repository', 'full_name')),
     pullRequest: parsePullRequest(getNested(document, 'pull_request')),

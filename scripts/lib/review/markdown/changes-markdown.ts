@@ -55,14 +55,14 @@ function hostsMarkdown(hosts: readonly string[]): string {
  * Shows the hosts, the path, and any changes other than content. `suffixes` holds Markdown to append after the hosts
  * and after the part.
  */
-export function diffHeaderMarkdown(diff: FileDiff, suffixes = { hosts: '', part: '' }): string {
+function diffHeaderMarkdown(diff: FileDiff, suffixes = { hosts: '', part: '' }): string {
   const hosts = `${hostsMarkdown(diff.hosts)}${suffixes.hosts}`
   const head = `${hosts} &nbsp; ${codeSpan(diff.path)} ${summarizeFileDiff(diff)} (${codeSpan(diff.part)})${suffixes.part}`
   return [head, ...diff.notes.map((note) => `⚠️ ${trustedMarkdown(note, 400)}`)].join('\n\n')
 }
 
 /** Returns the diff in a code block, or the reason why it cannot be shown. Empty if the content is unchanged. */
-export function diffHunksMarkdown(diff: FileDiff): string {
+function diffHunksMarkdown(diff: FileDiff): string {
   if (diff.hunks === null) return describeOmittedDiff(diff)
   if (diff.hunks === '') return ''
   const lines = diff.hunks.split('\n').slice(0, -1).map(escapeInvisibleChars)

@@ -105,7 +105,7 @@ function diagramSection(rollout: Rollout, artifactHint: string): string {
 const maxSteps = 6
 
 /** Steps that do the same thing on their hosts share one line. At most 5,000 characters. */
-export function rolloutStepSummaryMarkdown(rollout: Rollout): string {
+function rolloutStepSummaryMarkdown(rollout: Rollout): string {
   const rows = buildRolloutTableRows(rollout, () => null)
   const groups = [...groupByKey(rows, ({ part, actions }) => JSON.stringify([part, actions])).values()]
   const more = groups.slice(maxSteps).flatMap((group) => group.flatMap(({ steps }) => steps)).length

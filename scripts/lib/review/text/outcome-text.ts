@@ -94,7 +94,7 @@ function formatDryRun(outcome: DeployOutcome): string {
 type LeftFiles = NonNullable<DeployOutcome['left']>
 
 /** Lists the files that quorate no longer manages, after a blank line. */
-export function formatNoLongerManagedFiles(files: LeftFiles): string {
+function formatNoLongerManagedFiles(files: LeftFiles): string {
   const needed = files.filter(({ command }) => command === undefined)
   const lines = alignPairs(needed.map(({ host, path }) => [host, escapeInvisibleChars(path)]))
   const heading = 'quorate no longer manages these files, but leaves them in place because the hosts may need them:'

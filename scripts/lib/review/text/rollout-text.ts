@@ -27,6 +27,7 @@ export interface RolloutTextOptions {
   readonly effects?: readonly LabEffect[]
   readonly edits?: readonly LabEdit[] | undefined
 }
+
 const maxGuests = 12
 
 /** No line is wider than `options.columns`, except for a command to paste. Ends with a newline. */

@@ -78,6 +78,7 @@ function describeIrreversibleSteps(steps: readonly Step[]): readonly string[] {
   )
   return limitList(lines, maxLines, (more) => `… and ${more} more that cannot be undone (see --json)`)
 }
+
 /** If more than this many hosts keep their SSH endpoints, one line summarizes them. */
 const maxUnchangedHosts = 4
 

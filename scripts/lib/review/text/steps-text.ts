@@ -94,7 +94,7 @@ export function formatStepLayout(table: RolloutStepTextTable, columns: number, p
 }
 
 /** Says how many more failures are tolerable during the step. */
-export function formatMargin(margin: number): string {
+function formatMargin(margin: number): string {
   if (margin < 0) return `${-margin} too few`
   return margin === 0 ? 'none to spare' : `${margin} to spare`
 }

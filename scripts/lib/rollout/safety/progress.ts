@@ -127,7 +127,7 @@ export function guestsWithChangedIpAddress({ before, after }: PlannerModel, all:
 }
 
 /** The members on `moved` guests that are down until the `pending` steps have put the new address in their files. */
-export function findMembersConfiguredForOldIp(
+function findMembersConfiguredForOldIp(
   model: PlannerModel,
   moved: ReadonlySet<string>,
   pending: readonly DraftStep[],

@@ -73,7 +73,7 @@ export function compareSshRoutes(host: string, before: SshRoute, after: SshRoute
 }
 
 /** The id with which --accept-outage refers to a host's SSH access, such as "way@pve1". */
-export function sshAccessOutageId(host: string): Id {
+function sshAccessOutageId(host: string): Id {
   return `way@${host}`
 }
 

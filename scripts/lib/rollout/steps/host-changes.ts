@@ -59,7 +59,7 @@ function buildHostChange(model: PlannerModel, changes: readonly FileChange[], ov
  * Adds a reload if sshd's files change without one, because the login that confirms the step would otherwise test the
  * old configuration. host-script/sshd.sh adapts the reload to how sshd runs on the host.
  */
-export function addSshdReload(changes: readonly FileChange[], effects: readonly HostEffect[]): readonly HostEffect[] {
+function addSshdReload(changes: readonly FileChange[], effects: readonly HostEffect[]): readonly HostEffect[] {
   if (!changes.some(({ path, stays }) => stays !== true && isSshdPath(path))) return effects
   const acts = effects.flatMap((effect) => effect.acts)
   const reload: HostEffect = { acts: [{ unit: 'ssh.service', do: 'reload' }], interrupts: [], maxSeconds: 1 }

@@ -142,7 +142,7 @@ function undoneGenerations({ rollbackSources }: RolloutState, layer: number, wri
 }
 
 /** What the host must remember about an essential file once the step is confirmed. Empty if that does not change. */
-export function describeFileOrigin(
+function describeFileOrigin(
   { path, kind, leftover }: FileChange,
   { op, expectedHash }: StagedFile,
   { managed }: InspectedHostFiles,

@@ -74,7 +74,7 @@ interface Complaint {
 const copyFolderPattern = /\/var\/lib\/quorate\/generations\/[a-z0-9-]+\/copy(?=\/)/g
 
 /** Whether the check is skipped because its program is not installed. */
-export function isCheckSkipped({ complaints }: Probe, { exit }: CommandResult): boolean {
+function isCheckSkipped({ complaints }: Probe, { exit }: CommandResult): boolean {
   return complaints !== undefined && exit === 127
 }
 

@@ -118,7 +118,7 @@ export async function computeDeadlineDisarmingHaIfNeeded(
  * Reads the HA state of each host again, because HA may have been armed since the run started. The state is "unknown"
  * if a host does not respond.
  */
-export function readCurrentHaStates(session: Session, hosts: readonly string[]): Promise<readonly HostHaState[]> {
+function readCurrentHaStates(session: Session, hosts: readonly string[]): Promise<readonly HostHaState[]> {
   return Promise.all(
     hosts.map(async (host): Promise<HostHaState> => {
       try {
