@@ -117,7 +117,6 @@ function targetFile(name: string, key: string): string {
   return `/etc/prometheus/notify-${name}.${key}`
 }
 
-/** Alertmanager's configuration for Discord and Slack. Labels come from scraped hosts, and must never mention anybody. */
 /** For Discord and Slack. Labels come from scraped hosts, and must never mention anybody. */
 const breakMentions = 'reReplaceAll "@" "@\\u200b" | reReplaceAll "<" "‹" | reReplaceAll ">" "›"'
 const title = `{{ .Status }}: {{ .CommonLabels.alertname | ${breakMentions} }}`

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Command, CommanderError } from 'commander'
-import type { OutputToScanForSecrets } from '../lib/secrets/leaks.ts'
+import type { ScannedOutput } from '../lib/secrets/leaks.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { quoratePackageRoot } from '../lib/roots.ts'
 import { assignHelpGroups, formatExample, helpColumns, helpFooter, helpLayout } from './commands/help-layout.ts'
@@ -22,7 +22,7 @@ export interface CliProcessEnvironment {
   /** True in GitHub Actions, where standard output is parsed for workflow commands. */
   readonly isWorkflow: boolean
   /** Returns everything that the process has written so far. */
-  readonly readOutput: () => Promise<readonly OutputToScanForSecrets[]>
+  readonly readOutput: () => Promise<readonly ScannedOutput[]>
   /** Called if the output contains a secret. */
   readonly onLeak: () => void
 }

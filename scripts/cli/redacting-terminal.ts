@@ -1,6 +1,6 @@
 /** Masks secrets in a command's output, and records what the process writes, so that it can be scanned for leaks. */
 import { createSecretMasker, type SecretValueToMask } from '../lib/secrets/mask.ts'
-import type { OutputToScanForSecrets } from '../lib/secrets/leaks.ts'
+import type { ScannedOutput } from '../lib/secrets/leaks.ts'
 import type { TerminalOutput } from './terminal.ts'
 
 export interface RedactingTerminal extends TerminalOutput {
@@ -49,7 +49,7 @@ const addMaskCommand = /^::add-mask::.*$/gm
 /** Starts recording the streams, which are keyed by display name. Returns a function that gives the output so far. */
 export function startRecordingProcessOutput(
   streams: Readonly<Record<string, RecordableOutputStream>>,
-): () => readonly OutputToScanForSecrets[] {
+): () => readonly ScannedOutput[] {
   const recordings = Object.entries(streams).map(([name, stream]) => {
     const chunks: Uint8Array[] = []
     const write = stream.write.bind(stream)

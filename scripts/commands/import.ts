@@ -14,7 +14,7 @@ import { scanHostsForImport, loadImportReaders } from '../lib/inventory/scan-hos
 import { buildLabFromScannedHosts } from '../lib/inventory/inventory.ts'
 import { encryptImportedSecrets, excludeFilesWithUnencryptedSecrets } from '../lib/inventory/encrypt-secrets.ts'
 import {
-  resolveLabFolderAndSchemaPaths,
+  resolveLabFolderPaths,
   requireEmptyLabFolder,
   writeNewLabFolder,
   readEarlierSettings,
@@ -49,7 +49,7 @@ export async function runImportCommand(options: ImportCommandOptions, terminal: 
   const { repoRoot, renderers } = await locateLab(lab)
   const readers = await loadImportReaders(renderers)
   const hosts = await scanHostsForImport(routes, connect, readers)
-  const paths = resolveLabFolderAndSchemaPaths(lab, repoRoot)
+  const paths = resolveLabFolderPaths(lab, repoRoot)
   const earlierSettings = readEarlierSettings(resolve('lab'), routes)
   const ceph = await readCephForImport(hosts, routes, connect)
   const inventory = buildLabFromScannedHosts(hosts, renderers, readers, routes, { ...paths, earlierSettings }, ceph)

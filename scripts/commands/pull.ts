@@ -10,7 +10,7 @@ import { printResult } from '../cli/print-result.ts'
 import type { HostFacts } from '../lib/hosts/state/facts.ts'
 import { mergeSshRoutes } from '../lib/ssh/routes.ts'
 import { usageError, refused, type ExitCode } from '../lib/failure.ts'
-import { resolveLabFolderAndSchemaPaths } from '../lib/inventory/lab-folder.ts'
+import { resolveLabFolderPaths } from '../lib/inventory/lab-folder.ts'
 import { planPull } from '../lib/inventory/pull/plan-pull.ts'
 import { loadImportReaders, scanHostsForImport } from '../lib/inventory/scan-hosts.ts'
 import { buildPullDocument, formatPullReport } from '../lib/review/text/pull-text.ts'
@@ -46,7 +46,7 @@ export async function runPullCommand(
   const nodes = await scanHostsForImport(answering, await createLabConnector(target, options, transport), [service])
   for (const host of Object.keys(routes).filter((each) => !without.includes(each) && !facts.has(each)))
     terminal.note(`warning: ${host} does not answer, so the settings of its guests are not pulled\n`)
-  const { schema } = resolveLabFolderAndSchemaPaths(folder, findRepoRoot(folder))
+  const { schema } = resolveLabFolderPaths(folder, findRepoRoot(folder))
   const tree = { sources, lab, rendering: target }
   const plan = planPull({ tree, reader: service.reader, renderers, schema, nodes, facts, guests: options.positionals })
   for (const { path, after } of options.apply ? plan.files : []) {

@@ -1,12 +1,7 @@
 /** `quorate trust`: shows the SSH host keys, and pins those that the user has verified on the hosts' consoles. */
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import { createKeyScannerFromCliOptions, knownHostsPath, parseKnownHostsFile } from '../lib/ssh/trust/access.ts'
-import {
-  listHostsToPin,
-  scanHostKeys,
-  compareScannedWithPinnedKeys,
-  classifyHostKeyPinStatus,
-} from '../lib/ssh/trust/host-keys.ts'
+import { listHostsToPin, scanHostKeys, compareHostKeys, classifyHostKeyPinStatus } from '../lib/ssh/trust/host-keys.ts'
 import { openKnownHostsFile } from '../lib/ssh/trust/known-hosts-file.ts'
 import { parseHostKeyTrustRequest, type TrustCommandArguments } from '../lib/ssh/trust/trust-request.ts'
 import { pinHostKeys } from '../lib/ssh/trust/pin-host-keys.ts'
@@ -40,7 +35,7 @@ export async function runTrustCommand(
   const change = pinHostKeys(request, presented, pins.text, pinnedBefore)
   if (change.text !== pins.text) await pins.replace(change.text)
   const pinnedAfter = parseKnownHostsFile(change.text, file)
-  const keys = [...presented].map(([host, entry]) => compareScannedWithPinnedKeys(host, entry, pinnedAfter))
+  const keys = [...presented].map(([host, entry]) => compareHostKeys(host, entry, pinnedAfter))
   const document = buildHostKeyTrustJsonOutput(rendering.lab, keys, change)
   const isSettled = (entry: (typeof keys)[number]) => {
     const status = classifyHostKeyPinStatus(entry)

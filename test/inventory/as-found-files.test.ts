@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import type { SecretPlaceholder } from '../../renderers/renderer.ts'
 import { fillPlaceholders } from '../../scripts/lib/bundle/fill-placeholders.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { secretSourceFromImportedSecrets } from '../../scripts/lib/inventory/compare-files.ts'
+import { importedSecretSource } from '../../scripts/lib/inventory/compare-files.ts'
 import { sampleFile, sampleHost, sampleLab, samplePart, toyRenderer } from '../bundle/sample.ts'
 import { collectAsFoundFiles } from '../../scripts/lib/inventory/as-found-files.ts'
 
@@ -48,10 +48,7 @@ for (const [one, other] of [
     assert.equal(asFound, { 'a/etc/toy': '# mine\nfirst <secret toy.one>\nsecond <secret toy.password>\n' })
     const { rendering } = renderLab(sampleLab([sampleHost('a')], { asFound }), [renderer], {})
     const [own] = rendering.hosts['a']?.parts[0]?.files ?? []
-    assert.is(
-      fillPlaceholders(rendering.contents[own?.content ?? ''] ?? [], secretSourceFromImportedSecrets(secrets), {}),
-      text,
-    )
+    assert.is(fillPlaceholders(rendering.contents[own?.content ?? ''] ?? [], importedSecretSource(secrets), {}), text)
   })
 }
 

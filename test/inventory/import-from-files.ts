@@ -8,7 +8,7 @@ import { fillPlaceholders } from '../../scripts/lib/bundle/fill-placeholders.ts'
 import { isEquivalentConfig } from '../../scripts/lib/bundle/equivalent-config.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { cachedFakeSecrets } from '../quick-secrets.ts'
-import { secretSourceFromImportedSecrets } from '../../scripts/lib/inventory/compare-files.ts'
+import { importedSecretSource } from '../../scripts/lib/inventory/compare-files.ts'
 import { buildLabFromScannedHosts, type LabImportResult } from '../../scripts/lib/inventory/inventory.ts'
 import { loadImportReaders, matchesAnyGlob, type ScannedHost } from '../../scripts/lib/inventory/scan-hosts.ts'
 
@@ -90,7 +90,7 @@ export function firstDeploymentChanges(
   files: FilesByHost,
 ): readonly string[] {
   if (definition.lab === null) return definition.problems.map(({ message }) => message)
-  const values = secretSourceFromImportedSecrets(found)
+  const values = importedSecretSource(found)
   return Object.values(rendering.hosts).flatMap(({ host, parts }) =>
     parts.flatMap((part) => [
       ...part.files.flatMap(({ path, mode, owner, content, syntax }) => {

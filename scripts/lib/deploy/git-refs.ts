@@ -10,7 +10,7 @@ import type { DeployOutcome } from '../engine/outcome.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import { hasStartedStep } from '../engine/after-failure/failed-files.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
-import { abbreviateHostList, isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
+import { abbreviateHostList, isSelectedByOnly } from '../hosts/host-selection.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import { skippedForMaintenance } from './host-outcome.ts'
 
@@ -103,7 +103,7 @@ export function checkAllHostsReachedCommit(
   if (!request.apply || !areFilesDeployed) return { kind: 'partial', why: null }
   const isSkipped = (host: string) =>
     request.without.includes(host) || outcome.hosts[host]?.detail === skippedForMaintenance
-  const omitted = hosts.filter((host) => isSkipped(host) || !isHostSelectedByOnlyOption(request, host))
+  const omitted = hosts.filter((host) => isSkipped(host) || !isSelectedByOnly(request, host))
   const isUpToDate = (host: string) => ['applied', 'unchanged'].includes(outcome.hosts[host]?.outcome ?? '')
   const unknown = hosts.filter((host) => !omitted.includes(host) && !isUpToDate(host))
   const reasons: string[] = []

@@ -1,5 +1,5 @@
 /** Builds each host's row in the outcome of a run, from its steps, its operations and the steps on its node. Pure. */
-import { isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
+import { isSelectedByOnly } from '../hosts/host-selection.ts'
 import type { DeployOutcome, HostDeployOutcome } from '../engine/outcome.ts'
 import { inflect, pluralize } from '../../../renderers/shared/words.ts'
 import { groupByKey, unique, sortedEntries, omitUndefined, unlessEmpty } from '../../../renderers/shared/collections.ts'
@@ -51,7 +51,7 @@ function findOutdatedHosts(run: Run): ReadonlyMap<string, string> {
     if (reason === null) continue
     const manual = unique(files.flatMap(({ service }) => service ?? [])).filter((service) => byHand.has(service))
     if (rollout === null) outdated.set(host, reason)
-    else if (!isHostSelectedByOnlyOption(run, host)) outdated.set(host, `skipped (--only), ${reason}`)
+    else if (!isSelectedByOnly(run, host)) outdated.set(host, `skipped (--only), ${reason}`)
     else if (manual.length > 0) outdated.set(host, `${manual.join(', ')} unchanged until you make the change manually`)
   }
   return outdated

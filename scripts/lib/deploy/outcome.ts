@@ -11,7 +11,7 @@ import {
   type OperationRecord,
   type OperationTiming,
 } from '../hosts/operations/operation.ts'
-import { isHostSelectedByOnlyOption, abbreviateHostList } from '../hosts/host-selection.ts'
+import { isSelectedByOnly, abbreviateHostList } from '../hosts/host-selection.ts'
 import type {
   DeployOutcome,
   RolloutStepOutcome,
@@ -149,7 +149,7 @@ function listPackageOutcomes(run: DeploymentOutcomeInput): readonly HostPackageI
   for (const [host, fact] of run.progress.facts) {
     const packages = packagesToInstall(fact, run.target)
     const isInstalled = (byHost.get(host)?.packages ?? []).length > 0
-    if (packages.length > 0 && isHostSelectedByOnlyOption(run, host) && !isInstalled)
+    if (packages.length > 0 && isSelectedByOnly(run, host) && !isInstalled)
       byHost.set(host, { host, state: 'lacking', packages })
   }
   return [...byHost.values()].toSorted((a, b) => (a.host < b.host ? -1 : 1))

@@ -2,7 +2,7 @@
 import type { FileChange } from '../bundle/compare.ts'
 import type { LabRendering, PartManifest } from '../bundle/rendering.ts'
 import { groupByKey, unique, filterValues } from '../../../renderers/shared/collections.ts'
-import { isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
+import { isSelectedByOnly } from '../hosts/host-selection.ts'
 import { planQuorumDeviceSetup } from '../proxmox/cluster/quorum-device.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import { findLastFailedDeployment } from '../hosts/open-work/list.ts'
@@ -42,7 +42,7 @@ export function findPartsAwaitingPackages(
   const waitingParts = new Map<string, readonly string[]>()
   for (const [host, fact] of facts) {
     const mayFail = fact.hasFailedInstallation === true || unfinished.includes(host) || aptChanges.has(host)
-    if (!mayFail || urgent.includes(host) || !isHostSelectedByOnlyOption(run, host)) continue
+    if (!mayFail || urgent.includes(host) || !isSelectedByOnly(run, host)) continue
     const parts = target.hosts[host]?.parts ?? []
     const lacking = target.packages === 'install' ? parts.filter((part) => lacksPackages(fact, part)) : []
     if (lacking.length === 0 && fact.repositoryFiles === undefined) continue

@@ -3,7 +3,7 @@ import type { LabFacts } from '../hosts/state/facts.ts'
 import { listLabDiskKeys } from '../bundle/guests/guest-disks.ts'
 import { reasonOf } from '../failure.ts'
 import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
-import { abbreviateHostList, isHostSelectedByOnlyOption } from '../hosts/host-selection.ts'
+import { abbreviateHostList, isSelectedByOnly } from '../hosts/host-selection.ts'
 import {
   computeShortDigest,
   writeGuestFiles,
@@ -35,8 +35,7 @@ export async function planStoppedGuestRecords(run: DeploymentRun, facts: LabFact
     const isInHistory = known.commit === null || ((await run.isInHistory?.(known.commit)) ?? true)
     // The commit either changes the guest's files, or replaces one with the same files, as a squash merge does. If it
     // changes the files of a commit that it does not contain, the clone is behind, and must be refused later.
-    const isMissed =
-      commit !== null && isHostSelectedByOnlyOption(run, name) && isInHistory === (known.digest !== digest)
+    const isMissed = commit !== null && isSelectedByOnly(run, name) && isInHistory === (known.digest !== digest)
     const missed = isMissed && { missed: { commit, digest, at: new Date(clock.now()).toISOString() } }
     if (isMissed || (!isRecorded && status.pendingChanges.length > 0))
       updates.push({ node, vmid, files: deployed, ...missed })
@@ -53,7 +52,7 @@ export function listVolumeRecordUpdates(
   { before, target, facts }: Pick<RolloutState, 'before' | 'target' | 'facts'>,
 ): readonly (NodeUpdate & { readonly isUrgent: boolean })[] {
   return listGuestHardwareStates(facts, target, Object.values(before)).flatMap((guest) => {
-    if (guest.isUnfinished || !isHostSelectedByOnlyOption(run, guest.host)) return []
+    if (guest.isUnfinished || !isSelectedByOnly(run, guest.host)) return []
     const learnt = learnVolumes(guest)
     const volumes = formatVolumeRecord(learnt)
     const { host: node, vmid, tool, deployed, wanted, record } = guest
@@ -91,7 +90,7 @@ export function listUpdatesOfInspectedGuests(run: DeploymentRun, facts: LabFacts
   for (const [name, vmid] of vmids) {
     const { manifest = null, deployed } = facts.get(name) ?? {}
     const node = manifest === null ? undefined : findNodeWithGuestConfig(facts, manifest)
-    if (manifest === null || node === undefined || !isHostSelectedByOnlyOption(run, name)) continue
+    if (manifest === null || node === undefined || !isSelectedByOnly(run, name)) continue
     const header = headers.get(vmid)
     if (manifest.parts.length === 0) {
       if (header !== undefined) updates.push({ node, vmid, files: null })

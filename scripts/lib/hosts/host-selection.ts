@@ -10,7 +10,7 @@ export interface HostSelection {
   readonly only: readonly string[]
 }
 
-export function isHostSelectedByOnlyOption({ only }: Pick<HostSelection, 'only'>, host: string): boolean {
+export function isSelectedByOnly({ only }: Pick<HostSelection, 'only'>, host: string): boolean {
   return only.length === 0 || only.includes(host)
 }
 

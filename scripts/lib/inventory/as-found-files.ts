@@ -19,7 +19,7 @@ import type { FileManifest, LabRendering } from '../bundle/rendering.ts'
 import { formatWithPlaceholders } from '../bundle/text.ts'
 import { filterValues } from '../../../renderers/shared/collections.ts'
 import {
-  secretSourceFromImportedSecrets,
+  importedSecretSource,
   listRenderedFiles,
   resolvePlaceholder,
   type ImportFileComparison,
@@ -116,7 +116,7 @@ function replaceSecrets(input: FoundOnHosts, found: RunningHostFile, wanted: Fil
   const { text, mode, owner } = found
   if (text === '') return { why: 'it is empty' }
   if (!hasValidPermissions(found)) return { why: `a lab does not support files with mode ${mode} and owner ${owner}` }
-  const values = secretSourceFromImportedSecrets(input.secrets)
+  const values = importedSecretSource(input.secrets)
   const known: { hole: SecretPlaceholder; value: string }[] = []
   for (const hole of wanted) {
     if (typeof hole === 'string' || !('secret' in hole)) continue

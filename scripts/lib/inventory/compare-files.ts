@@ -85,7 +85,7 @@ function contentAfterDeploy(ownership: EntryOwnership | undefined, existing: str
 
 /** Fills in the secrets that were found and the existing serial number. Placeholders of unknown secrets remain. */
 function renderWithFoundValues(text: FileContent, existing: string, secrets: Secrets): string {
-  const values = secretSourceFromImportedSecrets(secrets)
+  const values = importedSecretSource(secrets)
   const serials: Record<string, number> = {}
   const pieces = text.map((piece, index) => {
     if (typeof piece === 'string') return piece
@@ -97,7 +97,7 @@ function renderWithFoundValues(text: FileContent, existing: string, secrets: Sec
 }
 
 /** Wraps the plaintext secrets found on the hosts so that they can fill placeholders. */
-export function secretSourceFromImportedSecrets(secrets: readonly ImportedSecret[]): SecretValueProvider {
+export function importedSecretSource(secrets: readonly ImportedSecret[]): SecretValueProvider {
   return createSecretSource((id) => secrets.find((secret) => secret.id === id)?.value ?? '')
 }
 

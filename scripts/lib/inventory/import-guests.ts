@@ -13,8 +13,8 @@ import { isIpInSubnet, subnetOfInterfaceAddress, parseCidrAddress } from '../../
 import { omitUndefined, filterValues } from '../../../renderers/shared/collections.ts'
 import { findNetworkOfNic, type ImportedGuestNic } from './networks/import-networks.ts'
 import { withAddresses } from './prune-lab.ts'
-import { mayContainSecret } from './detect-secrets.ts'
 import { listIps } from './networks/node-attachments.ts'
+import { mayOptionContainSecret } from './detect-secrets.ts'
 
 export type GuestFact = Extract<ImportFact, { kind: 'guest' }>
 
@@ -95,7 +95,7 @@ function detectOs({ distribution, debian }: RunningHost): Guest['os'] {
 
 function withoutSecretOptions(fact: GuestFact): Pick<GuestFact, 'create' | 'unmanaged'> {
   const { options = {}, ...rest } = fact.create ?? {}
-  const secretKeys = Object.keys(options).filter((key) => mayContainSecret(`${key}: ${options[key]}`))
+  const secretKeys = Object.keys(options).filter((key) => mayOptionContainSecret(key, options[key]!))
   if (secretKeys.length === 0) return fact
   const safe = filterValues(options, (_, key) => !secretKeys.includes(key))
   const unmanaged = [...(fact.unmanaged ?? []), ...secretKeys.map((key) => `${key} (it may contain a secret)`)]

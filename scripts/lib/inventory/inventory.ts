@@ -32,7 +32,7 @@ import { mergeFactsIntoLab } from './merge-host-facts.ts'
 import { matchesAnyGlob, type ServiceImportReader, type ScannedHost } from './scan-hosts.ts'
 import { mayContainSecret } from './detect-secrets.ts'
 import { serializeLab } from './serialize-lab.ts'
-import { keepEarlierSettings, type LabFolderAndSchemaPaths } from './lab-folder.ts'
+import { keepEarlierSettings, type LabFolderPaths } from './lab-folder.ts'
 import type { GuestFact } from './import-guests.ts'
 import { pruneUntilValid } from './prune-lab.ts'
 
@@ -59,7 +59,7 @@ interface ImportContext {
   readonly hosts: readonly ScannedHost[]
   readonly renderers: readonly Renderer[]
   readonly readers: readonly ServiceImportReader[]
-  readonly location: LabFolderAndSchemaPaths
+  readonly location: LabFolderPaths
   readonly guests: readonly GuestFact[]
   /** Collects what was read, but is left out of the lab. */
   readonly remarks: ImportRemark[]
@@ -74,7 +74,7 @@ export function buildLabFromScannedHosts(
   renderers: readonly Renderer[],
   readers: readonly ServiceImportReader[],
   routes: PerHost<SshRoute>,
-  location: LabFolderAndSchemaPaths,
+  location: LabFolderPaths,
   ceph: CephReading = { kind: 'none' },
 ): LabImportResult {
   const facts = readers.flatMap(({ reader }) => reader.facts?.(hosts) ?? [])

@@ -13,7 +13,7 @@ import { isSafeFilePath } from '../bundle/file-rules.ts'
 import { failed, type FailureError } from '../failure.ts'
 
 /** Where the lab will be written. */
-export interface LabFolderAndSchemaPaths {
+export interface LabFolderPaths {
   /** The lab's folder relative to the repository root, with forward slashes. */
   readonly labPath: string
   /** The path of lab.schema.json relative to the lab's folder. */
@@ -26,7 +26,7 @@ export interface LabFolderAndSchemaPaths {
  * Locates a lab and its schema, given absolute paths. Uses the repository's own lab.schema.json if there is one, and
  * otherwise that of the installed package.
  */
-export function resolveLabFolderAndSchemaPaths(labFolder: string, repoRoot: string): LabFolderAndSchemaPaths {
+export function resolveLabFolderPaths(labFolder: string, repoRoot: string): LabFolderPaths {
   const localSchema = join(repoRoot, 'lab.schema.json')
   const schema = existsSync(localSchema) ? localSchema : join(repoRoot, 'node_modules/quorate/lab.schema.json')
   const relativePosix = (from: string, to: string) => relative(from, to).split(sep).join('/')

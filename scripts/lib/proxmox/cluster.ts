@@ -6,7 +6,7 @@ import type { HostCommands } from '../hosts/hosts.ts'
 import { waitUntilClear } from '../hosts/wait-until-clear.ts'
 import { kindOf, type LocatedGuest } from './guest-kinds.ts'
 import { isPaused, type GuestPower } from './guest-power.ts'
-import { findClusterGuest, listClusterGuests, type PveClusterGuestSummary } from './guests.ts'
+import { findClusterGuest, listClusterGuests, type GuestSummary } from './guests.ts'
 import { doesHaKeepStopped, formatHaResourceId } from './ha-states.ts'
 
 /** An operating system ignores the power button while it wakes up. */
@@ -67,7 +67,7 @@ export class Cluster {
   waitFor(
     awaited: string | { readonly problem: string },
     seconds: number,
-    findBlocker: (guests: readonly PveClusterGuestSummary[]) => Promise<string | null> | string | null,
+    findBlocker: (guests: readonly GuestSummary[]) => Promise<string | null> | string | null,
   ): Promise<string | null> {
     const poll = async () => await findBlocker(await listClusterGuests(this.#hosts.commands, this.#member))
     return waitUntilClear(this.#hosts, awaited, seconds, poll)
@@ -91,7 +91,7 @@ export class Cluster {
   }
 
   /** `ha` is the requested state. Undefined if HA does not have the guest. */
-  async readHaResource(vmid: number): Promise<Pick<PveClusterGuestSummary, 'type' | 'ha'> | undefined> {
+  async readHaResource(vmid: number): Promise<Pick<GuestSummary, 'type' | 'ha'> | undefined> {
     const files = await readPmxcfsFiles(this.#hosts.commands, this.#member, ['ha/resources.cfg'])
     const resource = parsePveSectionsById(files.get('ha/resources.cfg') ?? '').get(String(vmid))
     return resource && { type: resource.type === 'ct' ? 'lxc' : 'qemu', ha: resource.get('state') ?? 'started' }

@@ -5,7 +5,7 @@ import { parsePveObject, queryPveList, type PveQueryRunner } from './pvesh.ts'
 import { parseGuestPower, queryGuestPower, type GuestPower } from './guest-power.ts'
 import { parseHaState } from './ha-states.ts'
 
-export interface PveClusterGuestSummary extends GuestPower {
+export interface GuestSummary extends GuestPower {
   readonly vmid: number
   readonly type: 'lxc' | 'qemu'
   readonly node: string
@@ -22,8 +22,8 @@ export interface PveClusterGuestSummary extends GuestPower {
 /**
  * Lists all guests in the node's cluster, including those outside the lab. Their status can be up to ten seconds old.
  */
-export async function listClusterGuests(commands: PveQueryRunner, node: string): Promise<PveClusterGuestSummary[]> {
-  const guests: PveClusterGuestSummary[] = []
+export async function listClusterGuests(commands: PveQueryRunner, node: string): Promise<GuestSummary[]> {
+  const guests: GuestSummary[] = []
   for (const { text, number } of await queryPveList(commands, node, '/cluster/resources', '--type', 'vm')) {
     const type = text('type')
     if (!/^\d+ \w[\w.-]* \w+$/.test(`${text('vmid')} ${text('node')} ${type}`))
@@ -49,8 +49,8 @@ export async function listClusterGuests(commands: PveQueryRunner, node: string):
  * Asks the node again about each VM that is listed as halted. The list may still have a state that has passed, such as
  * "inmigrate", or the "prelaunch" in which a backup keeps a VM that is otherwise stopped.
  */
-export async function listGuestsOnNode(commands: PveQueryRunner, node: string): Promise<PveClusterGuestSummary[]> {
-  const guests: PveClusterGuestSummary[] = []
+export async function listGuestsOnNode(commands: PveQueryRunner, node: string): Promise<GuestSummary[]> {
+  const guests: GuestSummary[] = []
   for (const { runState, ...guest } of await listClusterGuests(commands, node))
     if (guest.node === node)
       guests.push({ ...guest, ...(runState !== undefined && (await queryGuestPower(commands, guest))) })
@@ -61,7 +61,7 @@ export async function findClusterGuest(
   commands: PveQueryRunner,
   queriedNode: string,
   vmid: number,
-): Promise<PveClusterGuestSummary | undefined> {
+): Promise<GuestSummary | undefined> {
   return (await listClusterGuests(commands, queriedNode)).find((guest) => guest.vmid === vmid)
 }
 
@@ -77,7 +77,7 @@ export interface PveGuestTask {
 /** Returns the guest's newest finished task on its node, optionally of one type. */
 export async function queryNewestGuestTask(
   commands: PveQueryRunner,
-  { node, vmid }: Pick<PveClusterGuestSummary, 'node' | 'vmid'>,
+  { node, vmid }: Pick<GuestSummary, 'node' | 'vmid'>,
   type?: string,
 ): Promise<PveGuestTask | undefined> {
   const filter = type === undefined ? [] : ['--typefilter', type]
@@ -91,14 +91,14 @@ export async function queryNewestGuestTask(
 }
 
 /** The command, for the guest's node, that succeeds once `runInGuest` works. */
-export function formatPingCommand({ type, vmid }: Pick<PveClusterGuestSummary, 'type' | 'vmid'>): readonly string[] {
+export function formatPingCommand({ type, vmid }: Pick<GuestSummary, 'type' | 'vmid'>): readonly string[] {
   return type === 'lxc' ? ['pct', 'exec', String(vmid), '--', 'true'] : ['qm', 'agent', String(vmid), 'ping']
 }
 
 /** A VM needs a guest agent. There, a command that does not finish in time has the exit code 124. */
 export async function runInGuest(
   commands: PveQueryRunner,
-  { node, type, vmid }: Pick<PveClusterGuestSummary, 'node' | 'type' | 'vmid'>,
+  { node, type, vmid }: Pick<GuestSummary, 'node' | 'type' | 'vmid'>,
   args: readonly string[],
 ): Promise<CommandResult> {
   if (type === 'lxc') return await commands.query(node, ['pct', 'exec', String(vmid), '--', ...args])

@@ -8,14 +8,14 @@ import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 import type { HostCommands } from '../hosts/hosts.ts'
 import { waitUntilClear } from '../hosts/wait-until-clear.ts'
 import { isStopped } from './guest-power.ts'
-import { findClusterGuest, queryNewestGuestTask, type PveClusterGuestSummary } from './guests.ts'
+import { findClusterGuest, queryNewestGuestTask, type GuestSummary } from './guests.ts'
 import { describeHaError, isMovedByHa } from './ha-states.ts'
 import { listReplicationJobs } from './jobs.ts'
 import { queryPveBwlimitArgs } from './limits.ts'
 
 export interface GuestMigration {
   /** The guest before the migration. */
-  readonly guest: PveClusterGuestSummary
+  readonly guest: GuestSummary
   /** What messages call the guest. */
   readonly name: string
   readonly to: string
@@ -38,7 +38,7 @@ export async function migrateGuest(tools: HostCommands, migration: GuestMigratio
 
 /** Without the bandwidth limit. */
 export function formatMigrateCommand(
-  { type, vmid, isRunning }: Pick<PveClusterGuestSummary, 'type' | 'vmid' | 'isRunning'>,
+  { type, vmid, isRunning }: Pick<GuestSummary, 'type' | 'vmid' | 'isRunning'>,
   to: string,
 ): readonly string[] {
   if (type === 'qemu') return ['qm', 'migrate', String(vmid), to, '--online', '--with-local-disks']
@@ -89,11 +89,11 @@ async function waitForRunningReplication(tools: HostCommands, migration: GuestMi
  * For an HA guest, the command only queues the migration and exits with 0. Call this before the command. The returned
  * function takes the guest's current state, and tells why HA has given up, or null if it has not.
  */
-async function watchHaMigration({ commands, clock }: HostCommands, guest: PveClusterGuestSummary) {
+async function watchHaMigration({ commands, clock }: HostCommands, guest: GuestSummary) {
   const findTaskError = await watchMigrationTasks(commands, guest)
   let hasStarted = false
   let startDeadline = Infinity
-  return async (now: PveClusterGuestSummary): Promise<string | null> => {
+  return async (now: GuestSummary): Promise<string | null> => {
     startDeadline = Math.min(startDeadline, clock.now() + settleSeconds * 1000 * timeoutFactor(commands))
     hasStarted ||= isMovedByHa(now) || now.node !== guest.node
     const haError = describeHaError(now)
@@ -108,7 +108,7 @@ async function watchHaMigration({ commands, clock }: HostCommands, guest: PveClu
 /** The returned function gives the error of a migration that has failed on the guest's node since this call, or null. */
 export async function watchMigrationTasks(
   commands: HostCommandRunner,
-  guest: PveClusterGuestSummary,
+  guest: GuestSummary,
 ): Promise<() => Promise<string | null>> {
   const queryTask = () => queryNewestGuestTask(commands, guest, guest.type === 'lxc' ? 'vzmigrate' : 'qmigrate')
   const earlier = await queryTask()

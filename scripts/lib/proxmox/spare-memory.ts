@@ -1,11 +1,11 @@
 /** Decides how much memory a node can give to a guest that is migrated or restored there. */
 import { mapConcurrently } from '../map-concurrently.ts'
-import type { PveClusterGuestSummary } from './guests.ts'
+import type { GuestSummary } from './guests.ts'
 import { queryPveObject, type PveQueryRunner } from './pvesh.ts'
 
 /** A migration that is planned, but has not run. Afterwards the target's own figure includes the guest. */
 interface Arrival {
-  readonly guest: Pick<PveClusterGuestSummary, 'isRunning' | 'memoryBytes'>
+  readonly guest: Pick<GuestSummary, 'isRunning' | 'memoryBytes'>
   readonly to: string
 }
 

@@ -6,14 +6,14 @@ import { unique } from '../../../renderers/shared/collections.ts'
 import { createSecretMasker, type SecretValueToMask } from './mask.ts'
 
 /** A stream or file that a run wrote. */
-export interface OutputToScanForSecrets {
+export interface ScannedOutput {
   /** "standard output", or a file's path. */
   readonly name: string
   readonly text: string
 }
 
 /** Reads the given files, and recursively all files in the given folders. Paths that do not exist are skipped. */
-export async function readFilesToScanForSecrets(paths: readonly string[]): Promise<readonly OutputToScanForSecrets[]> {
+export async function readFilesToScanForSecrets(paths: readonly string[]): Promise<readonly ScannedOutput[]> {
   const files = (await Promise.all(paths.map(listFiles))).flat()
   return await Promise.all(files.map(async (name) => ({ name, text: await readFile(name, 'utf8') })))
 }
@@ -33,7 +33,7 @@ const maxListedLocations = 10
  * null if nothing leaked.
  */
 export function findSecretLeak(
-  outputs: readonly OutputToScanForSecrets[],
+  outputs: readonly ScannedOutput[],
   secrets: readonly SecretValueToMask[],
 ): FailureError | null {
   const matcher = createSecretMasker(secrets)

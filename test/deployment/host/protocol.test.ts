@@ -83,7 +83,7 @@ test('the client has every verb of the script, except the internal ones', () => 
 test('every verb in the table has a function in client/', () => {
   const source = readSourceTree('scripts', /\/client\/[^/]+\.ts$/).map(({ text }) => text)
   const called = Array.from(
-    source.join('').matchAll(/(?:call|try)HostScriptVerb\(\s*session,\s*\w+,\s*'([a-z-]+)'/g),
+    source.join('').matchAll(/(?:callVerb|tryVerb|callPhase)\(\s*session,\s*[\w.]+,\s*'([a-z-]+)'/g),
     ([, verb = '']) => verb,
   )
   assert.equal([...new Set(called)].toSorted(), Object.keys(hostScriptVerbs).toSorted())

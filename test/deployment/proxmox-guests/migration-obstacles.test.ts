@@ -1,13 +1,13 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseGuestConfig } from '../../../renderers/shared/formats/parse-guest-config.ts'
-import type { PveClusterGuestSummary } from '../../../scripts/lib/proxmox/guests.ts'
+import type { GuestSummary } from '../../../scripts/lib/proxmox/guests.ts'
 import {
   findMigrationObstacles,
   type MigrationFacts,
 } from '../../../scripts/lib/proxmox/guests/mobility/migration-obstacles.ts'
 
-const guest: PveClusterGuestSummary = {
+const guest: GuestSummary = {
   vmid: 110,
   type: 'lxc',
   node: 'pve1',

@@ -4,7 +4,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import type { PveClusterGuestSummary } from '../../../scripts/lib/proxmox/guests.ts'
+import type { GuestSummary } from '../../../scripts/lib/proxmox/guests.ts'
 import { migrateOrRenameGuest } from '../../../scripts/lib/deploy/relocation/migrate-and-rename.ts'
 import {
   planRelocations,
@@ -49,7 +49,7 @@ test('a guest moves only if its node in the lab has changed since the last deplo
   )
 })
 
-const live: PveClusterGuestSummary = {
+const live: GuestSummary = {
   vmid: 110,
   type: 'lxc',
   node: 'pve1',

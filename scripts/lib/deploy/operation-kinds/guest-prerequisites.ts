@@ -1,6 +1,6 @@
 /** Gives every node the local files that guests need, because a guest may migrate or fail over to any node. */
 import { typicalTime } from '../../rollout/typical-times.ts'
-import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
+import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployOperation, OperationKind } from '../../engine/operation-kind.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
@@ -18,7 +18,7 @@ const appendScript =
 export const subordinateIds: OperationKind = {
   async plan({ run, facts }) {
     const ranges = Object.entries(run.target.guests ?? {}).flatMap(([name, { idMap = [], node }]) =>
-      idMap.length > 0 && [name, node].some((host) => isHostSelectedByOnlyOption(run, host)) ? idMap : [],
+      idMap.length > 0 && [name, node].some((host) => isSelectedByOnly(run, host)) ? idMap : [],
     )
     if (ranges.length === 0) return []
     const nodes = [...facts.values()].filter(({ pve }) => pve !== null)

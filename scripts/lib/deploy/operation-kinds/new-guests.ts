@@ -3,7 +3,7 @@ import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import { FailureError, nothingChangedMessage, refused, reworded, asFailure } from '../../failure.ts'
 import { createNeededGuestLookup } from '../../rollout/steps/new-guests.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
-import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
+import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import { markCreationAsUnfinished } from '../../hosts/client/proxmox-guests.ts'
 import { estimateGuestCreation } from '../../hosts/operations/durations.ts'
 import { operationId } from '../../hosts/operations/operation.ts'
@@ -52,7 +52,7 @@ export const newGuests: OperationKind = {
     const { run, state, earlier } = input
     if (state === null) return []
     const missing = [...state.facts.values()]
-      .filter(({ host, isUncreated }) => isUncreated === true && isHostSelectedByOnlyOption(run, host))
+      .filter(({ host, isUncreated }) => isUncreated === true && isSelectedByOnly(run, host))
       .map(({ host }) => locateGuest(state, host))
     if (missing.length === 0) return []
     const absent = missing.filter(({ guest, exists }) => state.facts.has(guest.node) && !exists)

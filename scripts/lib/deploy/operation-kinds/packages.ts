@@ -1,5 +1,5 @@
 /** Gives the hosts their package sources and packages, and holds back new units until they have their files. */
-import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
+import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import { estimatePackageInstall } from '../../hosts/operations/durations.ts'
 import { operationId } from '../../hosts/operations/operation.ts'
 import { adviseOnRemovingPackages } from '../../hosts/packages/install-errors.ts'
@@ -28,7 +28,7 @@ export const aptSources: OperationKind = {
     const retries = planPackageRetries(input)
     return [...input.facts.values()].flatMap(({ host, repositoryFiles: files }) => {
       const repository = input.run.target.repositories?.[host]
-      if (files === undefined || repository === undefined || !isHostSelectedByOnlyOption(input.run, host)) return []
+      if (files === undefined || repository === undefined || !isSelectedByOnly(input.run, host)) return []
       const done = `switched to the ${repository} repositories`
       const isRetried = retries.has(host)
       return defineOperation('apt-sources', host, {
@@ -94,7 +94,7 @@ export const packages: OperationKind = {
 }
 
 function queueSelectedHosts(run: DeploymentRun, hosts: string[], rollout?: Rollout): { host: string; queue: string }[] {
-  const selected = hosts.filter((host) => isHostSelectedByOnlyOption(run, host))
+  const selected = hosts.filter((host) => isSelectedByOnly(run, host))
   const queues = buildPackageInstallQueues(selected, run.target, rollout ?? { waves: [] })
   return queues.flatMap((queue) => queue.map((host) => ({ host, queue: `packages of ${queue[0]}` })))
 }

@@ -3,7 +3,7 @@ import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { failed, type Failure } from '../../failure.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { variableTime } from '../../rollout/typical-times.ts'
-import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
+import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import type { CommandResult } from '../../hosts/probe-failure.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
@@ -41,7 +41,7 @@ export const partTasks: OperationKind = {
 
 function listBundlesWithTasks(run: DeploymentRun): readonly HostConfigBundle[] {
   const bundles = Object.values(run.target.hosts).filter(({ parts }) => parts.some(({ task }) => task !== undefined))
-  return bundles.filter(({ host }) => !run.without.includes(host) && isHostSelectedByOnlyOption(run, host))
+  return bundles.filter(({ host }) => !run.without.includes(host) && isSelectedByOnly(run, host))
 }
 
 function reportTaskProblems(run: DeploymentRun, statuses: readonly PartTaskStatus[]): void {
@@ -69,8 +69,7 @@ async function runPartTasks(run: DeploymentRun, bundles: readonly HostConfigBund
 function findDeferral(run: DeploymentRun, part: string, hosts: readonly PartTaskStatus[]): TaskFailure | null {
   const hasPart = (bundle?: HostConfigBundle | null) => bundle?.parts.some(({ id }) => id === part) === true
   const skipped = [...run.progress.facts.values()].filter(
-    ({ host, manifest }) =>
-      !isHostSelectedByOnlyOption(run, host) && hasPart(run.target.hosts[host]) && !hasPart(manifest),
+    ({ host, manifest }) => !isSelectedByOnly(run, host) && hasPart(run.target.hosts[host]) && !hasPart(manifest),
   )
   if (skipped.length === 0) return null
   const what = `${hosts[0]?.task.title} has to wait for ${skipped.map(({ host }) => host).join(', ')}, which --only skipped`

@@ -1,7 +1,7 @@
 /** Pauses the pruning of backup jobs that move to another place, and resumes it once that place has been listed. */
 import { refused } from '../../failure.ts'
 import { replaceJobsFile, writeFormerJobs } from '../../hosts/client/proxmox-config.ts'
-import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
+import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import { listPruningJobs, type PruningJob } from '../../proxmox/cluster/config/backup-loss.ts'
 import { adviseOnPveConfigProblems, readPveConfigFiles } from '../../proxmox/cluster/config/config-files.ts'
 import {
@@ -54,7 +54,7 @@ function resumePausedJobs(input: PlanInput, { node, nodes }: PruningPlan, check:
   const { run: planned, hasWork } = input
   const { newJobs, pausedJobs, needsListing, error } = check
   const jobs = unique([...pausedJobs, ...newJobs])
-  const isSelected = nodes.some((host) => isHostSelectedByOnlyOption(planned, host))
+  const isSelected = nodes.some((host) => isSelectedByOnly(planned, host))
   const isDue = jobs.length > 0 && isSelected && (hasWork || !needsListing)
   if (error !== undefined && !(isDue && planned.apply)) warnAboutPause(planned, jobs, check, error)
   if (!isDue) return []

@@ -26,7 +26,7 @@ import { unpinnedMachineKey } from '../../../../renderers/shared/guests/settings
 import { formatSubOptionKey } from '../../../../renderers/shared/guests/sub-options.ts'
 import { findOtherOwner } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { isConfigOfGuest, withWildcardNode } from '../../../../renderers/shared/guests/config-path.ts'
-import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
+import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import { describeLentVolume } from '../../proxmox/storage-users.ts'
 import type { HostComparison } from '../compare-with-hosts.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
@@ -40,7 +40,7 @@ import { findBalloonFault, findOptionFault } from '../../../../renderers/shared/
  * guest that the run has no reason to change is only a warning.
  */
 export function refuseDiskProblems(run: DeploymentRun, { facts, target, assessment }: HostComparison): void {
-  const drifted = assessment.drifted.filter(({ host }) => isHostSelectedByOnlyOption(run, host))
+  const drifted = assessment.drifted.filter(({ host }) => isSelectedByOnly(run, host))
   const changing = new Set([...assessment.changes, ...drifted].map(({ path }) => withWildcardNode(path)))
   const guests = listGuestHardwareStates(facts, target)
   const problems = findDiskProblems(guests)

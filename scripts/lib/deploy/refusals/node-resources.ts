@@ -6,7 +6,7 @@ import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { isConfigOfGuest, isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
 import type { Step } from '../../rollout/rollout.ts'
-import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
+import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import { listGuestHardwareStates } from '../../proxmox/guests/hardware-state.ts'
 import { findPathProblems, type PathProblem } from '../../proxmox/guests/passthrough/missing-paths.ts'
 import { isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
@@ -66,7 +66,7 @@ export async function checkGuestPaths(run: Run, state: RolloutState): Promise<vo
     if (nodePaths === undefined) continue
     const isNew = state.facts.get(name)?.isUncreated === true
     const step = isNew ? undefined : steps.find((each) => changesGuestConfig(each, vmid))
-    if (isNew ? !isHostSelectedByOnlyOption(run, name) : step === undefined) continue
+    if (isNew ? !isSelectedByOnly(run, name) : step === undefined) continue
     for (const problem of await findBlockingProblems(run, state, name, step, true))
       if (mayProvide(state, name, problem))
         checks.addUnchecked(`${name} cannot start while ${problem.what}, but the steps may resolve that`)

@@ -7,7 +7,7 @@ import { runBatchedCommands } from '../../hosts/probe.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import { omitNewGuestsFromGroup } from '../../rollout/groups.ts'
 import { findGroupsAtRiskOnAnyNode, isProbedMemberInterrupted } from '../../hosts/groups/moved-members.ts'
-import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { listClusterGuests, type GuestSummary } from '../../proxmox/guests.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import type { HostComparison } from '../compare-with-hosts.ts'
 
@@ -34,7 +34,7 @@ export async function refuseUnacceptedOutageRisks(run: DeploymentRun, comparison
  * interrupts the network of such a guest.
  */
 export async function refuseOutageOfMovedGuests(run: DeploymentRun, { rollout, target }: RolloutState): Promise<void> {
-  let live: readonly PveClusterGuestSummary[] | undefined
+  let live: readonly GuestSummary[] | undefined
   for (const step of rollout.waves.flat()) {
     for (const group of findGroupsAtRiskOnAnyNode(target, step.interrupts)) {
       const { id, members, minimum } = omitNewGuestsFromGroup(group, rollout.makes?.map(({ host }) => host) ?? [])

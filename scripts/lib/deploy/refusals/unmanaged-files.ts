@@ -13,7 +13,7 @@ import {
 import { diffManualEdits, type ManualFileEditDiff, type ManuallyEditedFile } from '../../hosts/state/manual-edits.ts'
 import type { HostComparison } from '../compare-with-hosts.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
-import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
+import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import type { DeployRequest } from '../../engine/request.ts'
 import { findRunningParts } from '../../hosts/state/assumed-state.ts'
 import type { Session } from '../../hosts/session.ts'
@@ -38,7 +38,7 @@ const backupDirectory = '/var/lib/quorate/adopted/'
 
 /** Throws a FailureError (exit 2) if --override names a file on a host that --only excludes. */
 export function refuseOverrideOnUnselectedHost(request: Pick<DeployRequest, 'override' | 'only'>): void {
-  const outside = request.override.filter((name) => !isHostSelectedByOnlyOption(request, parseHostPath(name).host))
+  const outside = request.override.filter((name) => !isSelectedByOnly(request, parseHostPath(name).host))
   if (outside.length === 0) return
   const next = `add ${outside.map((name) => parseHostPath(name).host).join(', ')} to --only`
   const what = `${outside.join(', ')} is on a host that --only excludes`
@@ -95,7 +95,7 @@ function findBlockingFiles(run: DeploymentRun, comparison: HostComparison): Reco
   const overridden = new Set(run.override.map((name) => clusterWideFileIdentity(facts, parseHostPath(name))))
   const edited = drifted.filter(
     (file) =>
-      isHostSelectedByOnlyOption(run, file.host) &&
+      isSelectedByOnly(run, file.host) &&
       !isWanted(file.host, file.path) &&
       !areEditsKept(facts, target, file) &&
       !overridden.has(clusterWideFileIdentity(facts, file)),
@@ -165,7 +165,7 @@ async function suggestUnblockedHosts(run: DeploymentRun, comparison: HostCompari
     if (isPmxcfsPath(path)) for (const node of hostsSharingPmxcfs(facts, host)) blocked.add(node.host)
     else blocked.add(host)
   }
-  const selected = [...facts.keys()].filter((host) => isHostSelectedByOnlyOption(run, host))
+  const selected = [...facts.keys()].filter((host) => isSelectedByOnly(run, host))
   const unblocked = selected.filter((host) => !blocked.has(host))
   const idle = await findIdleHosts(run.session, new Map([...facts].filter(([host]) => blocked.has(host))), target)
   const groups = unblocked.flatMap((host) => target.hosts[host]?.groups ?? [])

@@ -5,7 +5,7 @@ import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
 import { kindOf, pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
-import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import type { GuestSummary } from '../../proxmox/guests.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { migrateGuest } from '../../proxmox/migrate-guest.ts'
 import { disableHostKeyRegeneration } from '../../proxmox/guests/prepare-system.ts'
@@ -24,7 +24,7 @@ import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 
 export interface Relocation extends GuestRenameOrMove {
-  readonly live: PveClusterGuestSummary
+  readonly live: GuestSummary
   readonly restarts: boolean
   /** The obstacles that the rollout removes. The guest migrates after it. */
   readonly waitsFor?: readonly string[]

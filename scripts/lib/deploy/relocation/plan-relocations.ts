@@ -4,8 +4,8 @@ import { refused } from '../../failure.ts'
 import { findGuestRenameRefusals } from '../../rollout/relocation-refusals.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import { uncollectedChecks, type Checks } from '../../hosts/operations/checks.ts'
-import { isHostSelectedByOnlyOption } from '../../hosts/host-selection.ts'
-import { findClusterGuest, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { isSelectedByOnly } from '../../hosts/host-selection.ts'
+import { findClusterGuest, type GuestSummary } from '../../proxmox/guests.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import {
   findRenamedOrMovedGuests,
@@ -40,7 +40,7 @@ export async function planRelocations(
   const edits = await listRenamesAndMoves(run, facts)
   const relocations: Relocation[] = []
   const selected = edits.filter(({ host, node, guest }) =>
-    [host, node, guest.node].some((name) => isHostSelectedByOnlyOption(run, name)),
+    [host, node, guest.node].some((name) => isSelectedByOnly(run, name)),
   )
   const planRelocation = async (edit: GuestRenameOrMove): Promise<Relocation> => {
     const { host, guest, node } = edit
@@ -89,7 +89,7 @@ async function listRenamesAndMoves(run: DeploymentRun, facts: LabFacts): Promise
  * Skips the restart, with a warning, if restarts are postponed or the guest must keep running. A container needs a
  * restart to migrate, and a managed VM needs one to get its new name.
  */
-function applyRestartPolicy(run: DeploymentRun, edit: GuestRenameOrMove, live: PveClusterGuestSummary): Relocation {
+function applyRestartPolicy(run: DeploymentRun, edit: GuestRenameOrMove, live: GuestSummary): Relocation {
   const { host, guest, node } = edit
   const takesNewName = edit.needsRename && run.target.hosts[host]?.os !== 'other'
   if (guest.tool === 'qm' && takesNewName && live.hasUnknownStatus === true)

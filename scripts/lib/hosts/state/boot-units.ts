@@ -2,7 +2,7 @@
 import type { HostAction } from '../../../../renderers/renderer.ts'
 import { listSystemctlCalls } from '../../../../renderers/shared/boot/systemctl-calls.ts'
 import type { HostConfigBundle, PartManifest } from '../../bundle/rendering.ts'
-import { isHostSelectedByOnlyOption, type HostSelection } from '../host-selection.ts'
+import { isSelectedByOnly, type HostSelection } from '../host-selection.ts'
 import type { UnitRepair } from '../client/units.ts'
 import type { HostFacts, UnitGraph } from './facts.ts'
 
@@ -99,7 +99,7 @@ export interface UnitBootProblem extends UnitDrift {
 /** Empty for a host that --only excludes. */
 export function findSelectedUnitBootProblems(request: HostSelection, facts: HostFacts): readonly UnitBootProblem[] {
   const { host } = facts
-  return isHostSelectedByOnlyOption(request, host) ? findUnitBootProblems(facts, request.target.hosts[host]) : []
+  return isSelectedByOnly(request, host) ? findUnitBootProblems(facts, request.target.hosts[host]) : []
 }
 
 /** Covers the units that are both deployed and still in the lab. */

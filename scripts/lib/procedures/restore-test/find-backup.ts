@@ -7,7 +7,7 @@ import type { GuestNameHistory } from '../../bundle/guests/guest-renames.ts'
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { kindOf } from '../../proxmox/guest-kinds.ts'
-import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import type { GuestSummary } from '../../proxmox/guests.ts'
 import { createMissingKeyError, markBackupsWithoutKey } from '../../proxmox/backup-keys.ts'
 import { findRestoreTestNeed, listDisks } from '../../proxmox/restore-command.ts'
 import {
@@ -45,7 +45,7 @@ const gibibyte = 2 ** 30
 /** Throws a FailureError if there is no backup, or not enough memory or disk space. */
 export async function findRestorableBackup(
   commands: HostCommandRunner,
-  guest: Pick<PveClusterGuestSummary, 'node' | 'vmid' | 'type'> & { readonly name: string },
+  guest: Pick<GuestSummary, 'node' | 'vmid' | 'type'> & { readonly name: string },
   search: RestoreTestSearch = {},
 ): Promise<RestorableBackup> {
   const { name, vmid } = guest

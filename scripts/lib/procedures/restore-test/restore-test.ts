@@ -8,7 +8,7 @@ import {
   formatPingCommand,
   runInGuest,
   findClusterGuest,
-  type PveClusterGuestSummary,
+  type GuestSummary,
 } from '../../proxmox/guests.ts'
 import type { OpenWork } from '../../hosts/open-work/list.ts'
 import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
@@ -86,11 +86,7 @@ export async function runRestoreTest(request: RestoreTestRequest, host: Host): P
   }
 }
 
-function findOriginalGuest(
-  host: Host,
-  clusterGuests: readonly PveClusterGuestSummary[],
-  { hosts }: LabRendering,
-): PveClusterGuestSummary {
+function findOriginalGuest(host: Host, clusterGuests: readonly GuestSummary[], { hosts }: LabRendering): GuestSummary {
   const leftover = clusterGuests.find(({ tags }) => tags.some((tag) => tag.startsWith(restoreTestTagPrefix)))
   if (leftover !== undefined) {
     const { tool } = kindOf(leftover)

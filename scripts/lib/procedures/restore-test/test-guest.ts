@@ -14,14 +14,14 @@ import { failed, type FailureError } from '../../failure.ts'
 import { formatTestRestoreCommand } from '../../proxmox/restore-command.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
-import type { PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import type { GuestSummary } from '../../proxmox/guests.ts'
 import { queryPveBwlimitArgs } from '../../proxmox/limits.ts'
 import { runOrFail, queryOrFail, requireCommandSuccess, type HostCommandRunner } from '../../hosts/command-runner.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { RestorableBackup } from './find-backup.ts'
 
-export interface TestGuest extends Pick<PveClusterGuestSummary, 'node' | 'type' | 'vmid'> {
+export interface TestGuest extends Pick<GuestSummary, 'node' | 'type' | 'vmid'> {
   /** A Proxmox VE tag that is unique to this run. */
   readonly tag: string
 }

@@ -1,7 +1,7 @@
 /** Finds the guests that the nodes have, and how far the restore of the others has got. */
 import { runsProxmox } from '../../../../renderers/renderer.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { listClusterGuests, type GuestSummary } from '../../proxmox/guests.ts'
 import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
 import { collectRecoveries, unfinishedStates } from '../../hosts/open-work/list.ts'
 import { inspectHostsConcurrently } from '../../hosts/state/survey.ts'
@@ -23,7 +23,7 @@ export interface GuestSurvey {
   /** The lab's guests, in the order in which they are restored. */
   readonly guests: readonly GuestWhereabouts[]
   /** The guests on the nodes that no rebuild has put there. */
-  readonly foreign: readonly PveClusterGuestSummary[]
+  readonly foreign: readonly GuestSummary[]
 }
 
 /** Throws a FailureError if a node does not answer and is not in `without`, because it may have the guests. */

@@ -10,7 +10,7 @@ import {
   readStoppedDependants,
   type Dependant,
 } from '../../proxmox/guests/dependants.ts'
-import { listGuestsOnNode, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { listGuestsOnNode, type GuestSummary } from '../../proxmox/guests.ts'
 import { doesHaKeepStopped } from '../../proxmox/ha-states.ts'
 import { addLiveStorageUsers } from '../../proxmox/storage-users.ts'
 import { isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
@@ -29,7 +29,7 @@ export async function refreshStorageUsers<Request extends DowntimeRequest>(reque
 /** Returns the guests that lose a storage while `guest` migrates. A VM keeps running, so it has none. */
 export function listMigrationDependants(
   { target }: Pick<DowntimeRequest, 'target'>,
-  { type, vmid }: Pick<PveClusterGuestSummary, 'type' | 'vmid'>,
+  { type, vmid }: Pick<GuestSummary, 'type' | 'vmid'>,
 ): readonly string[] {
   const server = type === 'lxc' ? listStorageUsers(target).find((guest) => guest.vmid === vmid) : undefined
   return server?.serves === undefined ? [] : findStorageDependants(target, [server.name]).map(({ name }) => name)
@@ -108,7 +108,7 @@ function joinNames(dependants: readonly Dependant[]): string {
 export async function migrateDrainedGuest(
   request: DowntimeRequest,
   node: string,
-  guest: PveClusterGuestSummary,
+  guest: GuestSummary,
   to: string,
 ): Promise<void> {
   const migrate = () => {
@@ -124,7 +124,7 @@ export async function migrateDrainedGuest(
 /** Returns `migration` with the guests that it shuts down in its description. */
 export function addDependantsToMigration(
   request: DowntimeRequest,
-  guest: PveClusterGuestSummary,
+  guest: GuestSummary,
   migration: GuestOperation,
 ): GuestOperation {
   const names = listMigrationDependants(request, guest)
@@ -169,8 +169,7 @@ async function hasStoppedServer(request: DowntimeRequest, node: string, left: re
 /** The following operations read the cluster's list, which can be ten seconds old. */
 function waitUntilListed(request: DowntimeRequest, node: string, started: readonly Dependant[]): Promise<void> {
   const vmids = toVmids(started.filter((dependant) => dependant.node === undefined))
-  const isLate = (guest: PveClusterGuestSummary) =>
-    vmids.includes(guest.vmid) && !isSettled(guest) && !doesHaKeepStopped(guest)
+  const isLate = (guest: GuestSummary) => vmids.includes(guest.vmid) && !isSettled(guest) && !doesHaKeepStopped(guest)
   return waitForNoGuest(request, node, 'guests are not running again', 120, isLate)
 }
 

@@ -5,7 +5,7 @@ import { estimateMigration } from '../../hosts/operations/durations.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { hasHaMigrationLimit } from '../../proxmox/limits.ts'
 import { isStopped, isStuck, adviseOnHaltedVm } from '../../proxmox/guest-power.ts'
-import { listClusterGuests, listGuestsOnNode, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { listClusterGuests, listGuestsOnNode, type GuestSummary } from '../../proxmox/guests.ts'
 import {
   describeHaError,
   doesHaKeepStopped,
@@ -46,7 +46,7 @@ export async function listGuestsToDrain(
   node: string,
   goesDown = true,
 ): Promise<DrainedGuests> {
-  const isBusy = (guest: PveClusterGuestSummary) =>
+  const isBusy = (guest: GuestSummary) =>
     !['', 'suspended'].includes(guest.lock) || !(doesHaLetRun(guest) || doesHaKeepStopped(guest))
   const problem = `guests on ${node} are locked, migrating or in an error state`
   await waitForNoGuest(request, node, problem, 600, (guest) => guest.node === node && isBusy(guest))
@@ -124,7 +124,7 @@ export function planHaMaintenance(
 
 export function releaseFromHa(node: string, ids: readonly string[]): GuestOperation {
   const vmids = ids.map(parseHaResourceVmid)
-  const isStillManaged = (guest: PveClusterGuestSummary) => vmids.includes(guest.vmid) && isManagedByHa(guest)
+  const isStillManaged = (guest: GuestSummary) => vmids.includes(guest.vmid) && isManagedByHa(guest)
   return {
     kind: 'release-from-ha',
     subject: node,
@@ -140,17 +140,17 @@ export function releaseFromHa(node: string, ids: readonly string[]): GuestOperat
   }
 }
 
-function isManagedByHa(guest: PveClusterGuestSummary): boolean {
+function isManagedByHa(guest: GuestSummary): boolean {
   return guest.ha !== '' && !doesHaKeepStopped(guest)
 }
 
 function evacuateHaGuests(node: string, vmids: readonly number[], title?: string): GuestOperation {
   const problem = `HA has not migrated all guests off ${node} (run "ha-manager set ID --state stopped" for a guest that cannot run on another node)`
   // HA does not move a guest that has left it, or that it ignores because an earlier run has stopped it.
-  const isStillOnNode = (guest: PveClusterGuestSummary) =>
+  const isStillOnNode = (guest: GuestSummary) =>
     vmids.includes(guest.vmid) && isManagedByHa(guest) && (guest.node === node || !isSettled(guest))
   const taskWatchers = new Map<number, () => Promise<string | null>>()
-  const findFailure = async (guest: PveClusterGuestSummary) => {
+  const findFailure = async (guest: GuestSummary) => {
     const error = guest.node === node ? await taskWatchers.get(guest.vmid)?.() : null
     // HA tries again, which succeeds once the replication job has ended.
     return error == null || lockedByReplication.test(error) ? describeHaError(guest) : error
@@ -182,7 +182,7 @@ export async function drainNode(
   { guests, unmovable = [], dependants = [] }: DrainedGuests,
   saveDependants: DependantsRecord['save'] = () => Promise.resolve(),
 ): Promise<void> {
-  const isStillRunningHere = (guest: PveClusterGuestSummary) =>
+  const isStillRunningHere = (guest: GuestSummary) =>
     guest.node === node && !isStopped(guest) && guest.ha === '' && guests.includes(guest.vmid)
   await waitForKnownGuestStatus(request, node)
   const here = await listGuestsOnNode(request.commands, node)
@@ -208,7 +208,7 @@ export function listMigrationCandidates(
 ): GuestList {
   const servers = toVmids(listStorageUsers(request.target).filter(({ serves }) => serves !== undefined))
   const position = (vmid: number) => (servers.includes(vmid) ? servers.indexOf(vmid) : servers.length)
-  const mayMigrate = (guest: PveClusterGuestSummary) =>
+  const mayMigrate = (guest: GuestSummary) =>
     !released.includes(formatHaResourceId(guest)) || listMigrationDependants(request, guest).length > 0
   return guests.filter(mayMigrate).toSorted((a, b) => position(a.vmid) - position(b.vmid))
 }
@@ -240,7 +240,7 @@ export function planDrain(node: string, drain: Drain): DrainPlan {
   }
 }
 
-function migrateAway(guest: PveClusterGuestSummary, staying: Set<number>): GuestOperation {
+function migrateAway(guest: GuestSummary, staying: Set<number>): GuestOperation {
   return {
     kind: 'drain-guest',
     subject: String(guest.vmid),

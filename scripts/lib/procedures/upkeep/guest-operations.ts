@@ -4,7 +4,7 @@ import { createOperationRunner } from '../../hosts/operations/runner.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { isStuck, isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
 import { doesHaLetRun } from '../../proxmox/ha-states.ts'
-import { listClusterGuests, queryNewestGuestTask, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { listClusterGuests, queryNewestGuestTask, type GuestSummary } from '../../proxmox/guests.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { nullForFailure } from '../../failure.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
@@ -12,7 +12,7 @@ import { adviseToRunAgain, upkeepError, waitOrAbort } from './health-gates.ts'
 import type { DowntimeRequest } from './request.ts'
 import type { DrainedGuests } from './update-progress-record.ts'
 
-export type GuestList = readonly PveClusterGuestSummary[]
+export type GuestList = readonly GuestSummary[]
 export type GuestOperation = Omit<Operation<DowntimeRequest>, 'hosts' | 'queue'>
 
 const maxDescribedGuests = 3
@@ -35,7 +35,7 @@ export function needsHaMaintenance({ managed, unmovable = [], usesHaMaintenance 
   return usesHaMaintenance || managed.length + unmovable.length > 0
 }
 
-export function isSettled(guest: PveClusterGuestSummary): boolean {
+export function isSettled(guest: GuestSummary): boolean {
   return guest.isRunning && !isStuck(guest) && doesHaLetRun(guest)
 }
 
@@ -48,8 +48,8 @@ export async function waitForNoGuest(
   node: string,
   what: string,
   seconds: number,
-  isBlocking: (guest: PveClusterGuestSummary) => boolean,
-  findFailure: (guest: PveClusterGuestSummary) => Promise<string | null> | string | null = () => null,
+  isBlocking: (guest: GuestSummary) => boolean,
+  findFailure: (guest: GuestSummary) => Promise<string | null> | string | null = () => null,
 ): Promise<void> {
   let found: GuestList = []
   const failures: string[] = []

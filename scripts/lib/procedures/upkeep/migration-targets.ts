@@ -4,7 +4,7 @@ import { parsePveStorageCfg, isSharedStorageSection } from '../../../../renderer
 import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { findStorageDependants, listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { rankNodesBySpareMemory } from '../../proxmox/spare-memory.ts'
-import { listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { listClusterGuests, type GuestSummary } from '../../proxmox/guests.ts'
 import { pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import type { GuestMigration } from '../../proxmox/migrate-guest.ts'
@@ -45,7 +45,7 @@ const withoutMemory: Kinds = [...handledByDrain, 'memory']
  */
 export async function findMigrationTarget(
   request: DowntimeRequest,
-  guest: PveClusterGuestSummary,
+  guest: GuestSummary,
   earlier: readonly PlannedMove[] = [],
 ): Promise<string | null> {
   const replicaNodes = (await listReplicationJobs(request.commands, guest.node))
@@ -78,7 +78,7 @@ export async function findUnmovableHaGuests(
 ): Promise<GuestList> {
   if (guests.length === 0) return []
   const search = await startTargetSearch(request, node, guests)
-  const unmovable: PveClusterGuestSummary[] = []
+  const unmovable: GuestSummary[] = []
   for (const guest of guests.filter(({ ha }) => ha === 'started')) {
     const targets = await listHaTargets(search, guest)
     let obstacle = targets.length === 0 ? 'the HA rules allow no other node' : null
@@ -123,7 +123,7 @@ export function listDebianReleases(facts: ReadonlyMap<string, Pick<HostFacts, 'd
   return Object.fromEntries(releases.filter(([, release]) => Number.isInteger(release)))
 }
 
-function hasOnlySharedDisks({ files }: GuestMigrationCheck, guest: PveClusterGuestSummary): boolean {
+function hasOnlySharedDisks({ files }: GuestMigrationCheck, guest: GuestSummary): boolean {
   const storages = parsePveStorageCfg(files.get('storage.cfg') ?? '')
   const disks = listConfiguredVolumes(parseGuestConfig(files.get(pmxcfsGuestPath(guest)) ?? '').current)
     // Proxmox VE generates a cloud-init drive again on the target.
@@ -135,7 +135,7 @@ function hasOnlySharedDisks({ files }: GuestMigrationCheck, guest: PveClusterGue
 /** Whether its node serves one of its storages, or a guest that stays there. It then has to stop on any node. */
 async function willLoseStorage(
   { commands, target }: DowntimeRequest,
-  { node, vmid }: PveClusterGuestSummary,
+  { node, vmid }: GuestSummary,
   earlier: readonly PlannedMove[],
 ): Promise<boolean> {
   const users = listStorageUsers(target)
@@ -148,7 +148,7 @@ async function willLoseStorage(
 }
 
 /** HA would move the guest on from a node with a lower priority. */
-async function listBestHaTargets(search: TargetSearch, guest: PveClusterGuestSummary): Promise<readonly string[]> {
+async function listBestHaTargets(search: TargetSearch, guest: GuestSummary): Promise<readonly string[]> {
   const targets = await listHaTargets(search, guest)
   const entries = listHaRulesOfGuest(search.check.files, guest.vmid).flatMap(({ list }) => list('nodes'))
   const priority = (node: string) => Number(entries.find((entry) => entry.startsWith(`${node}:`))?.split(':')[1] ?? 0)
@@ -156,7 +156,7 @@ async function listBestHaTargets(search: TargetSearch, guest: PveClusterGuestSum
 }
 
 /** Returns the other nodes that HA may choose for the guest. */
-export async function listHaTargets(search: TargetSearch, { node, vmid }: PveClusterGuestSummary): Promise<string[]> {
+export async function listHaTargets(search: TargetSearch, { node, vmid }: GuestSummary): Promise<string[]> {
   const { request } = search
   const { files } = search.check
   const placement = listHaRulesOfGuest(files, vmid).find(({ type }) => type === 'node-affinity' || type === 'group')

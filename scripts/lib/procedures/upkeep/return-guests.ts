@@ -4,7 +4,7 @@ import { addDurations, typicalTime, variableTime } from '../../rollout/typical-t
 import { estimateMigration } from '../../hosts/operations/durations.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { isStopped, isStuck } from '../../proxmox/guest-power.ts'
-import { findClusterGuest, listClusterGuests, type PveClusterGuestSummary } from '../../proxmox/guests.ts'
+import { findClusterGuest, listClusterGuests, type GuestSummary } from '../../proxmox/guests.ts'
 import { describeHaError, doesHaKeepStopped, formatHaResourceId, parseHaResourceVmid } from '../../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import { migrationTimeoutSeconds } from '../../proxmox/migrate-guest.ts'
@@ -47,17 +47,17 @@ export function planGuestReturn(
   returning: readonly number[],
 ): readonly GuestOperation[] {
   const { guests, managed, unmovable = [], dependants = [], leftStopped = [] } = drained
-  const isDependant = (guest: PveClusterGuestSummary) => dependants.some(({ vmid }) => vmid === guest.vmid)
-  const isReleased = (guest: PveClusterGuestSummary) => unmovable.includes(formatHaResourceId(guest))
+  const isDependant = (guest: GuestSummary) => dependants.some(({ vmid }) => vmid === guest.vmid)
+  const isReleased = (guest: GuestSummary) => unmovable.includes(formatHaResourceId(guest))
   // A guest may have joined or left HA since the drain. HA gets a dependant back when that starts.
-  const belongsToHa = (guest: PveClusterGuestSummary) =>
+  const belongsToHa = (guest: GuestSummary) =>
     guest.ha === ''
       ? managed.includes(guest.vmid) && isDependant(guest)
       : !isReleased(guest) || doesHaKeepStopped(guest)
   const recordedGuests = all.filter(
     (guest) => guests.includes(guest.vmid) || (managed.includes(guest.vmid) && !belongsToHa(guest)),
   )
-  const isOnOtherNode = (guest: PveClusterGuestSummary) => guest.node !== node && isAvailableNode(request, guest.node)
+  const isOnOtherNode = (guest: GuestSummary) => guest.node !== node && isAvailableNode(request, guest.node)
   const stopped = recordedGuests.filter(
     (guest) =>
       (guest.node === node ? !guest.isRunning : isOnOtherNode(guest) && isStopped(guest) && guest.ha === '') &&
@@ -106,7 +106,7 @@ function startGuests(node: string, vmids: readonly number[]): GuestOperation {
   }
 }
 
-function migrateBack(node: string, { vmid, type, node: from }: PveClusterGuestSummary): GuestOperation {
+function migrateBack(node: string, { vmid, type, node: from }: GuestSummary): GuestOperation {
   return {
     kind: 'return-guest',
     subject: String(vmid),
@@ -124,7 +124,7 @@ function migrateBack(node: string, { vmid, type, node: from }: PveClusterGuestSu
 }
 
 /** Gives HA a minute to begin the migration itself. */
-function returnHaGuest(node: string, guest: PveClusterGuestSummary): GuestOperation {
+function returnHaGuest(node: string, guest: GuestSummary): GuestOperation {
   const { vmid } = guest
   const migration = migrateBack(node, guest)
   return {
@@ -135,8 +135,7 @@ function returnHaGuest(node: string, guest: PveClusterGuestSummary): GuestOperat
         const now = guests.find((each) => each.vmid === vmid)
         return now !== undefined && now.node !== node && isSettled(now) ? `it is on ${now.node}` : null
       })
-      const isBusy = (each: PveClusterGuestSummary) =>
-        each.vmid === vmid && !doesHaKeepStopped(each) && !isSettled(each)
+      const isBusy = (each: GuestSummary) => each.vmid === vmid && !doesHaKeepStopped(each) && !isSettled(each)
       const problem = `guests of ${node} are not running again`
       await waitForNoGuest(request, node, problem, migrationTimeoutSeconds, isBusy, describeHaError)
       const now = await findClusterGuest(request.commands, node, vmid)
@@ -165,9 +164,9 @@ function leaveHaMaintenance(node: string, unmovable: readonly string[]): GuestOp
 async function waitUntilGuestsAreBack(request: DowntimeRequest, node: string, drained: DrainedGuests): Promise<void> {
   const { guests, managed, isCleared, leftStopped = [] } = drained
   // Only after a reboot can the update be the reason why QEMU has halted a VM.
-  const isExcused = (guest: PveClusterGuestSummary) =>
+  const isExcused = (guest: GuestSummary) =>
     doesHaKeepStopped(guest) || leftStopped.includes(guest.vmid) || (isStuck(guest) && isCleared !== true)
-  const isNotRunningYet = (guest: PveClusterGuestSummary) =>
+  const isNotRunningYet = (guest: GuestSummary) =>
     [...guests, ...managed].includes(guest.vmid) && !isExcused(guest) && !isSettled(guest)
   const problem = `guests of ${node} are not running again`
   const seconds = managed.length > 0 ? migrationTimeoutSeconds : 300

@@ -1,6 +1,6 @@
 /** Sets up the quorum device: plans what is missing, distributes the certificates, and adds it to a running cluster. */
 import type { QuorumDevice } from '../../../../renderers/renderer.ts'
-import { isHostSelectedByOnlyOption, type HostSelection } from '../../hosts/host-selection.ts'
+import { isSelectedByOnly, type HostSelection } from '../../hosts/host-selection.ts'
 import type { LabFacts, HostFacts } from '../../hosts/state/facts.ts'
 import { refused, asFailure, failed, FailureError } from '../../failure.ts'
 import type { LabRendering, SshRoute } from '../../bundle/rendering.ts'
@@ -47,7 +47,7 @@ const isCertificate = (path: string) => path.startsWith('/etc/corosync/qdevice/n
 export function planQuorumDeviceSetup(facts: LabFacts, request: HostSelection): QuorumDeviceSetup | null {
   const device = request.target.quorumDevice
   if (device === undefined) return null
-  const nodes = device.nodes.flatMap((node) => (isHostSelectedByOnlyOption(request, node) && facts.get(node)) || [])
+  const nodes = device.nodes.flatMap((node) => (isSelectedByOnly(request, node) && facts.get(node)) || [])
   if (nodes.length < device.nodes.length) return null
   const groups = nodes.flatMap(({ manifest }) => manifest?.groups.filter(({ id }) => id === device.service) ?? [])
   const withoutDevice = groups.filter(({ members }) => members.every(({ host }) => host !== ''))

@@ -6,7 +6,7 @@ import { findStorageDependants, listStorageUsers, type StorageUsers } from '../.
 import { failed, reasonOf } from '../../failure.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
 import { isStopped, isStuck, queryGuestPower, type GuestPower } from '../guest-power.ts'
-import { findClusterGuest, listClusterGuests, queryNewestGuestTask, type PveClusterGuestSummary } from '../guests.ts'
+import { findClusterGuest, listClusterGuests, queryNewestGuestTask, type GuestSummary } from '../guests.ts'
 import { describeHaError, doesHaKeepStopped, doesHaLetRun } from '../ha-states.ts'
 import { listNodeStorages } from '../storages.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
@@ -80,7 +80,7 @@ export async function listRunningDependants(
 }
 
 /** HA may be about to start a stopped guest, unless that is its requested state. */
-function describeActivity(guest: PveClusterGuestSummary, power: GuestPower): string | null {
+function describeActivity(guest: GuestSummary, power: GuestPower): string | null {
   const { lock, ha } = guest
   const staysStopped = ha === '' || doesHaKeepStopped(guest) || describeHaError(guest) !== null
   if (isStopped(power)) return staysStopped ? null : `is stopped, with the HA state "${ha}"`
@@ -173,7 +173,7 @@ async function startDependant(
   storageSeconds: number,
 ): Promise<string | null> {
   const cluster = new Cluster(tools, node)
-  const isToStart = (each: PveClusterGuestSummary) => each.vmid === vmid && !doesHaKeepStopped(each)
+  const isToStart = (each: GuestSummary) => each.vmid === vmid && !doesHaKeepStopped(each)
   let guest = (await listClusterGuests(tools.commands, node)).find(isToStart)
   if (guest === undefined) return null
   if (guest.node === tools.nodeInMaintenance)

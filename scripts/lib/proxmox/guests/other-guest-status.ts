@@ -3,7 +3,7 @@ import { runsProxmox, type PerHost } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { nullForFailure } from '../../failure.ts'
 import type { HostCommandRunner } from '../../hosts/command-runner.ts'
-import { listClusterGuests, type PveClusterGuestSummary } from '../guests.ts'
+import { listClusterGuests, type GuestSummary } from '../guests.ts'
 import type { GuestPower } from '../guest-power.ts'
 
 export interface OtherGuestStatus {
@@ -33,7 +33,7 @@ export async function queryOtherGuestStatus(
   names: readonly string[],
   table: readonly GuestState[],
 ): Promise<PerHost<OtherGuestStatus>> {
-  const replies = new Map<string, Promise<readonly PveClusterGuestSummary[] | null>>()
+  const replies = new Map<string, Promise<readonly GuestSummary[] | null>>()
   const queryNode = (node: string) => {
     if (!runsProxmox(hosts[node])) return Promise.resolve(null)
     const reply = replies.get(node) ?? listClusterGuests(commands, node).catch(nullForFailure)

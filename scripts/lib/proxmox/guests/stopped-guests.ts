@@ -12,7 +12,7 @@ import type { Session } from '../../hosts/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { adviseOnHaltedVm, isStopped, queryGuestPower } from '../guest-power.ts'
 import { describeHaError, formatHaResourceId } from '../ha-states.ts'
-import { findClusterGuest, type PveClusterGuestSummary } from '../guests.ts'
+import { findClusterGuest, type GuestSummary } from '../guests.ts'
 import { kindOf } from '../guest-kinds.ts'
 import { cacheQueries, type PveQueryRunner } from '../pvesh.ts'
 import { findMaintenance, listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
@@ -169,7 +169,7 @@ async function findOwnReasonToStart(lab: InspectedLab, name: string, vmid: numbe
   return null
 }
 
-function findLock(name: string, { lock, node, vmid }: PveClusterGuestSummary, tool: string): Objection | null {
+function findLock(name: string, { lock, node, vmid }: GuestSummary, tool: string): Objection | null {
   if (lock === '') return null
   const why = `${name} is stopped, but locked (${lock})`
   // Neither lock belongs to a task. Unlocking would leave the saved memory or the mounts behind.
@@ -180,7 +180,7 @@ function findLock(name: string, { lock, node, vmid }: PveClusterGuestSummary, to
 }
 
 /** The requested state is in resources.cfg. The cluster's list only has the state that HA has reached. */
-async function findHaRequest(lab: InspectedLab, name: string, guest: PveClusterGuestSummary): Promise<Verdict> {
+async function findHaRequest(lab: InspectedLab, name: string, guest: GuestSummary): Promise<Verdict> {
   const { node, vmid } = guest
   const text = (await readPmxcfsFiles(lab.commands, node, ['ha/resources.cfg'])).get('ha/resources.cfg') ?? ''
   const resource = parsePveSectionsById(text).get(String(vmid))

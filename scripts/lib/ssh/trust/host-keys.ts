@@ -63,7 +63,7 @@ export async function scanHostKeys(
   return new Map(await Promise.all(names.flatMap((name) => hosts[name] ?? []).map((host) => limit(scanHost, host))))
 }
 
-export function compareScannedWithPinnedKeys(
+export function compareHostKeys(
   host: string,
   scans: readonly SshKeyScanResult[],
   known: KnownHosts,

@@ -5,7 +5,7 @@ import type { SshKeyScanResult } from '../key-scan.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import {
-  compareScannedWithPinnedKeys,
+  compareHostKeys,
   includesSshPublicKey,
   findOutdatedHostKeyPins,
   listPresentedSshHostKeys,
@@ -40,7 +40,7 @@ export function pinHostKeys(
   for (const [host, keys] of scans) {
     const fingerprints = confirmed.get(host) ?? (from === null ? [] : findKeysInUserKnownHosts(host, keys, from))
     if (fingerprints.length === 0) continue
-    const compared = compareScannedWithPinnedKeys(host, keys, known)
+    const compared = compareHostKeys(host, keys, known)
     changes.push(planHostKeyPinChanges(compared, fingerprints, replace.includes(host)))
   }
   const add = changes.flatMap((change) => change.add)

@@ -11,7 +11,7 @@ import {
 } from '../../../bundle/host-generated-keys.ts'
 import type { HostConfigBundle, LabRendering, FileManifest } from '../../../bundle/rendering.ts'
 import { refused } from '../../../failure.ts'
-import { isHostSelectedByOnlyOption } from '../../../hosts/host-selection.ts'
+import { isSelectedByOnly } from '../../../hosts/host-selection.ts'
 import { emptySecretSource } from '../../../hosts/state/assess.ts'
 import { parseHostKeyPairRecords } from '../../../hosts/state/inspect.ts'
 import type { HostFacts, KeyPairGeneratedOnHost, LabFacts } from '../../../hosts/state/facts.ts'
@@ -68,7 +68,7 @@ function listRequiredKeyPairs(request: KeyPairRequest, facts: LabFacts): readonl
   const { target } = request
   const all = Object.keys(target.secrets).filter((id) => target.secrets[id]?.madeOn !== undefined)
   if (all.length === 0) return []
-  const bundles = Object.values(target.hosts).filter(({ host }) => isHostSelectedByOnlyOption(request, host))
+  const bundles = Object.values(target.hosts).filter(({ host }) => isSelectedByOnly(request, host))
   const needed = new Set(bundles.flatMap(listBundleSecrets).map(([id]) => id))
   const ids = all.filter((id) => needed.has(id))
   const deployed = new Map(ids.map((id) => [id, new Set<string>()]))

@@ -8,7 +8,7 @@ import {
 import { isSharedStorageSection } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { requireCommandSuccess, queryOrFail } from '../../../hosts/command-runner.ts'
 import { hasHaMigrationLimit } from '../../limits.ts'
-import { listClusterGuests, type PveClusterGuestSummary } from '../../guests.ts'
+import { listClusterGuests, type GuestSummary } from '../../guests.ts'
 import { pmxcfsGuestPath, type LocatedGuest } from '../../guest-kinds.ts'
 import { listReplicationJobs } from '../../jobs.ts'
 import { querySpareMemoryBytes } from '../../spare-memory.ts'
@@ -33,7 +33,7 @@ export interface MigrationCheckOptions {
 export interface GuestMigrationCheck {
   /** The contents of the cluster-wide files that the check uses, by their path below /etc/pve. */
   readonly files: ReadonlyMap<string, string>
-  findObstacles(guest: PveClusterGuestSummary, to: string): Promise<readonly MigrationObstacle[]>
+  findObstacles(guest: GuestSummary, to: string): Promise<readonly MigrationObstacle[]>
 }
 
 const clusterFiles = ['corosync.conf', 'storage.cfg', 'ha/rules.cfg', 'ha/groups.cfg', 'ha/resources.cfg']
@@ -42,7 +42,7 @@ const clusterFiles = ['corosync.conf', 'storage.cfg', 'ha/rules.cfg', 'ha/groups
 export async function createMigrationCheck(
   commands: PveQueryRunner,
   node: string,
-  guests: readonly PveClusterGuestSummary[],
+  guests: readonly GuestSummary[],
   options: MigrationCheckOptions,
 ): Promise<GuestMigrationCheck> {
   const files = await readPmxcfsFiles(commands, node, [...clusterFiles, ...guests.map(pmxcfsGuestPath)])

@@ -13,7 +13,7 @@ import {
 } from '../../../../../renderers/shared/guests/node-ties.ts'
 import { isProxmoxNicKey } from '../../../../../renderers/shared/guests/nics.ts'
 import { isStuck } from '../../guest-power.ts'
-import type { PveClusterGuestSummary } from '../../guests.ts'
+import type { GuestSummary } from '../../guests.ts'
 import { unique, sumBy } from '../../../../../renderers/shared/collections.ts'
 import type { ReplicationStatus } from '../../jobs.ts'
 import {
@@ -47,7 +47,7 @@ export interface MigrationObstacle {
 
 /** What the source and target nodes report right before the migration. */
 export interface MigrationFacts {
-  readonly guest: PveClusterGuestSummary
+  readonly guest: GuestSummary
   readonly config: ParsedGuestConfig
   /** The contents of files in /etc/pve, by relative path. */
   readonly files: ReadonlyMap<string, string>
