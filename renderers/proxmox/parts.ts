@@ -61,7 +61,7 @@ function renderClusterWidePveFiles(settings: ProxmoxSettings): readonly ManagedF
     ...lineFile('datacenter.cfg', { by: 'keys' }, datacenter, ['datacenter']),
     ...sectionFile('domains.cfg', realms, ['realms']).flatMap((file) => addClientSecrets(file, realms)),
     ...sectionFile('jobs.cfg', [...backups, ...syncJobs], jobKeys),
-    ...passwords.map((realm) => secretFile(`realm/${realm}.pw`, `${realm}.password`, ['realms', realm])),
+    ...passwords.map((realm) => secretFile(`priv/realm/${realm}.pw`, `${realm}.password`, ['realms', realm])),
     ...storageSecretFiles(settings),
     ...sectionFile('storage.cfg', storage, ['storage']),
     ...renderPveTokenFiles(tokens),
@@ -95,13 +95,13 @@ function storageSecretFiles(settings: ProxmoxSettings): readonly ManagedFile[] {
     secretFile(name, `storage.${id}.${secret}`, ['storage', id], prefix)
   return [
     // Encrypted backups need their key for as long as they are kept.
-    ...encrypted.map((id): ManagedFile => ({ ...file(id, `storage/${id}.enc`, 'key'), stays: true })),
-    ...locked.map((id) => file(id, `storage/${id}.pw`, 'password')),
-    ...credentials.map((id) => file(id, `storage/${id}.pw`, 'password', 'password=')),
+    ...encrypted.map((id): ManagedFile => ({ ...file(id, `priv/storage/${id}.enc`, 'key'), stays: true })),
+    ...locked.map((id) => file(id, `priv/storage/${id}.pw`, 'password')),
+    ...credentials.map((id) => file(id, `priv/storage/${id}.pw`, 'password', 'password=')),
     ...cephKeys.map(({ id, type, username }) =>
       type === 'rbd'
-        ? file(id, `ceph/${id}.keyring`, 'key', `[client.${username}]\n\tkey = `)
-        : file(id, `ceph/${id}.secret`, 'key'),
+        ? file(id, `priv/ceph/${id}.keyring`, 'key', `[client.${username}]\n\tkey = `)
+        : file(id, `priv/ceph/${id}.secret`, 'key'),
     ),
   ]
 }
@@ -173,7 +173,7 @@ function lineFile(name: string, own: EntryOwnership, all: readonly string[], fro
 function secretFile(name: string, secret: string, labPath: readonly string[], prefix?: string): ManagedFile {
   const line = template(lines, { lines: [{ secret: `proxmox.${secret}`, kind: 'text', half: 'whole' }] })
   const text = prefix === undefined ? line : [prefix, ...line]
-  return { ...pveFile(`priv/${name}`, []), from: [serviceLabPath('proxmox', ...labPath)], mode: '0600', text }
+  return { ...pveFile(name, []), from: [serviceLabPath('proxmox', ...labPath)], mode: '0600', text }
 }
 
 function pveFile(name: string, from: readonly string[]): Omit<ManagedFile, 'text'> {

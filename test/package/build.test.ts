@@ -93,7 +93,7 @@ const findModule = (name: string) => (name in dependencies || name in peerDepend
 const definition = ['ajv', 'yaml', 'ip-address', 'nunjucks']
 const hosts = ['createSshConnector', 'loadSsh2']
 const git = 'openGitRepository'
-const disposableHosts = ['startSimulatedLab', 'createRehearsalEnvironment', 'startBenchEnvironment']
+const disposableHosts = ['startSimulatedLab', 'createRehearsalEnvironment', 'benchmarkDeployments']
 const loadedOnFirstUse = ['@actions/core', 'diff', 'esbuild', 'simple-git', 'ssh2', 'ssh2-sftp-client']
 
 /** What each command must not import besides the two lists above, because every import is loaded and run before the command starts. */

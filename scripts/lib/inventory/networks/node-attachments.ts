@@ -84,10 +84,10 @@ function createVpnAttachment(vpn: Vpn, links: readonly Link[]): NodeAttachment {
   return { host: at.host, network, carrier, interface: name, bridge, port: null, addresses, gateways, mtu, at }
 }
 
-function createPhysicalAttachment({ interface: name, ports, kind: _, ...link }: Link): NodeAttachment {
-  const bridge = ports === null ? null : name
-  const port = ports?.[0] ?? name
-  return { ...link, host: link.at.host, network: name, carrier: 'physical', interface: null, bridge, port }
+function createPhysicalAttachment(link: Link): NodeAttachment {
+  const { interface: name, ports, addresses, gateways, mtu, at, byDhcp } = link
+  const device = { interface: null, bridge: ports === null ? null : name, port: ports?.[0] ?? name }
+  return { host: at.host, network: name, carrier: 'physical', ...device, addresses, gateways, mtu, at, byDhcp }
 }
 
 /** Addresses from DHCP appear in no file, so they are taken from the kernel. */

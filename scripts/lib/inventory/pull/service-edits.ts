@@ -143,7 +143,7 @@ function editAccess(found: unknown, entry: string, isRemoved: boolean): ServiceE
     return set(file, ['access'], unlessEmpty(unique(rules)))
   }
   if (isRemoved) return { update }
-  return { update, grant: `${key === 'groups' ? 'the group ' : ''}${name} has the role ${role} on ${path}` }
+  return { update, grant: `${principal.startsWith('@') ? 'the group ' : ''}${name} has the role ${role} on ${path}` }
 }
 
 const commonKeys = ['content', 'nodes', 'shared', 'sparse', 'mountpoint']
