@@ -6,21 +6,22 @@ import { importPveHaConfig } from '../../renderers/proxmox/read/read-ha.ts'
 import { analyzeFailureScenarios } from '../../scripts/lib/analysis/analyze-failures.ts'
 import { pveConfigFileNames, type PveConfigFiles } from '../../scripts/lib/proxmox/cluster/config/config-files.ts'
 import { findPveConfigConflicts } from '../../scripts/lib/proxmox/cluster/config/conflicts.ts'
-import { editEveryMember, renderGuestGroupLab, withFailover } from '../deployment/labs/guest-group-lab.ts'
+import { editEveryMember, withFailover, editGuestGroupLab } from '../deployment/labs/guest-group-lab.ts'
 import type { LabValues } from '../settings/lab-files.ts'
+import { requireValidLabState, renderLabValues } from '../settings/state.ts'
 
 const apart = (...guests: readonly string[]) => ({ 'services/proxmox.yaml': { antiAffinity: { talos: guests } } })
 
 /** Returns where cp1 goes if pve1 fails, and whether it starts there. */
 function predict(...edits: readonly LabValues[]): string {
-  const { lab, rendering } = renderGuestGroupLab(withFailover, ...edits)
+  const { lab, rendering } = requireValidLabState(editGuestGroupLab(withFailover, ...edits))
   const impact = analyzeFailureScenarios(lab, rendering, renderers, ['node']).find(({ hosts }) => hosts[0] === 'pve1')
   const [{ to, runs } = { to: null, runs: 'missing' }] = impact?.restarts ?? []
   return `${to} ${runs}`
 }
 
 function readHaFile(name: string, ...edits: readonly LabValues[]): string {
-  const parts = renderGuestGroupLab(withFailover, ...edits).rendering.hosts['pve1']?.parts ?? []
+  const parts = renderLabValues(editGuestGroupLab(withFailover, ...edits)).hosts['pve1']?.parts ?? []
   const file = parts.flatMap(({ files }) => files).find(({ path }) => path === `/etc/pve/ha/${name}`)
   return Object.values(file?.entries ?? {}).join('\n')
 }
@@ -43,7 +44,7 @@ test('the anti-affinity rule lists only HA guests, and import reads it back but 
   const entries = importPveHaConfig(
     { path: 'resources.cfg', text: readHaFile('resources.cfg') },
     [{ path: 'rules.cfg', text: text + positive }],
-    renderGuestGroupLab().lab,
+    requireValidLabState(editGuestGroupLab()).lab,
   )
   assert.equal(
     entries.slice(1).map(({ addToService }) => addToService({ version: 9 })),

@@ -1,6 +1,6 @@
 /** Parses and renders labs in memory, and throws if the definition has an error. */
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
-import { labValuesToSources } from '../settings/lab-files.ts'
+import { labValuesToSources, type LabValues } from '../settings/lab-files.ts'
 import { filterValues } from '../../renderers/shared/collections.ts'
 import type { LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 import { parseAndValidateLab, type LabDefinition } from '../../scripts/lib/definition/definition.ts'
@@ -8,8 +8,8 @@ import { renderers } from '../../renderers/index.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { Renderer, Lab } from '../../renderers/renderer.ts'
 
-/** `files` has the text of each file by path. Null leaves a file out. */
-export function renderLabFiles(files: Readonly<Record<string, string | null>>): LabRendering {
+/** `files` has the text or the values of each file by path. Null leaves a file out. */
+export function renderLabFiles(files: LabValues): LabRendering {
   return renderLabSources(labValuesToSources(filterValues(files, (text) => text !== null)))
 }
 

@@ -11,25 +11,17 @@ import { installSimulatedCeph } from '../deployment/labs/simulated-ceph.ts'
 import type { LabValues } from '../settings/lab-files.ts'
 import { renderLabValues } from '../settings/state.ts'
 import { useAndClose } from '../tools/closing.ts'
+import { buildLanLab } from '../definition/base-labs.ts'
 
 const nodes = ['n1', 'n2', 'n3']
-const lab: LabValues = {
-  'lab.yaml': { name: 'ceph', platform: 'debian', debian: 13, management: { network: 'lan' } },
-  'networks.yaml': {
-    lan: { carrier: 'physical', subnets: ['192.0.2.0/24'] },
-    storage: { carrier: 'physical', subnets: ['10.99.0.0/24'] },
+const patchNode = (id: number) => ({ addresses: { storage: { port: 'eno2', address: `10.99.0.${id}` } } })
+const lab = buildLanLab(
+  { name: 'ceph', platform: 'debian', nodes, patchNode },
+  {
+    'networks.yaml': { storage: { carrier: 'physical', subnets: ['10.99.0.0/24'] } },
+    'services/interfaces.yaml': { hosts: ['nodes'] },
   },
-  ...Object.fromEntries(
-    [1, 2, 3].map((id) => {
-      const [lan, storage] = [
-        { port: 'eno1', address: `192.0.2.1${id}` },
-        { port: 'eno2', address: `10.99.0.${id}` },
-      ]
-      return [`nodes/n${id}.yaml`, { id, addresses: { lan, storage } }]
-    }),
-  ),
-  'services/interfaces.yaml': { hosts: ['nodes'] },
-}
+)
 const rendering = renderLabValues(lab)
 const startBench = () => startTestBench(rendering, 50, renderers, { configured: true })
 

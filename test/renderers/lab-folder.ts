@@ -1,7 +1,6 @@
 import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
-import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
-import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
+import { parseValidLab } from '../definition/valid-lab.ts'
 
 /** The labs that renderers are tested with, keyed by the name of their golden files. */
 export const labFolders = {
@@ -26,7 +25,5 @@ export const labFolders = {
 /** Loads a lab from this repository. Throws with the lab's problems if it has an error. */
 export async function loadTestLab(name: keyof typeof labFolders): Promise<Lab> {
   const folder = new URL(`../../${labFolders[name]}`, import.meta.url).pathname
-  const { lab, problems } = parseAndValidateLab(readLabSourceFiles(folder), labFolders[name], renderers)
-  if (lab === null) throw new Error(JSON.stringify(problems, null, 2))
-  return lab
+  return parseValidLab(readLabSourceFiles(folder))
 }

@@ -8,18 +8,15 @@ import { findGuestRenames, renameGuestsInRendering } from '../../scripts/lib/bun
 import { addPredictedDuration } from '../../scripts/lib/review/predict-duration.ts'
 import type { LabValues } from '../settings/lab-files.ts'
 import { requireValidLabState } from '../settings/state.ts'
-import { sampleBaseCommit, blankReview } from './reviews.ts'
 import type { ReviewData } from '../../scripts/lib/review/review-data.ts'
+import { buildLanLab } from '../definition/base-labs.ts'
+import { sampleBaseCommit, blankReview } from './reviews.ts'
 
 export const [wiki, docker, proxmox] = ['guests/wiki.yaml', 'guests/docker.yaml', 'services/proxmox.yaml']
 
 const lan = (last: number) => ({ address: `192.0.2.${last}`, gateway: '192.0.2.1' })
-const node = (id: number) => ({ id, addresses: { lan: { port: 'eno1', ...lan(10 + id) } } })
-
 export const everydayLab: LabValues = {
-  'lab.yaml': { name: 'home', platform: 'proxmox', debian: 13, management: { network: 'lan' } },
-  'networks.yaml': { lan: { carrier: 'physical', subnets: ['192.0.2.0/24'], bridge: 'vmbr0' } },
-  ...Object.fromEntries([1, 2, 3].map((id) => [`nodes/pve${id}.yaml`, node(id)])),
+  ...buildLanLab({ name: 'home', platform: 'proxmox', gateway: '192.0.2.1' }),
   [wiki]: {
     type: 'lxc',
     vmid: 110,

@@ -1,8 +1,10 @@
 /** Combines many settings in one commit, so that a few deployments cover all of them. */
+import { isDeepStrictEqual } from 'node:util'
+import type { Json } from '../../renderers/shared/model/lab.ts'
+import { isRecord } from '../../renderers/shared/collections.ts'
 import type { SettingCase, SettingsLabName } from './setting-cases.ts'
-import { areEditsCompatible, applyLabEdits, diffLabValues, type LabValueEdit } from './edits.ts'
 import { planCommitJourney } from './journey.ts'
-import type { LabValues } from './lab-files.ts'
+import { replaceLabValue, type LabValues, type LabValuePath } from './lab-files.ts'
 import { renderLabValues } from './state.ts'
 
 export interface SettingBatch {
@@ -111,4 +113,38 @@ function canBeDeployed({ keys, set, changed, without }: SettingBatch): boolean {
   } catch {
     return false
   }
+}
+
+interface LabValueEdit {
+  readonly path: LabValuePath
+  /** Undefined removes the value. */
+  readonly value: Json | undefined
+}
+
+/** Returns edits at the deepest possible paths. A list whose length changes is a single edit. */
+function diffLabValues(from: Json | undefined, to: Json | undefined, path: LabValuePath = []): readonly LabValueEdit[] {
+  if (isDeepStrictEqual(from, to)) return []
+  const diffChildren = (
+    steps: readonly (string | number)[],
+    at: (value: Json, step: string | number) => Json | undefined,
+  ) => steps.flatMap((step) => diffLabValues(at(from as Json, step), at(to as Json, step), [...path, step]))
+  if (Array.isArray(from) && Array.isArray(to) && from.length === to.length) {
+    return diffChildren([...from.keys()], (value, step) => (value as readonly Json[])[step as number])
+  }
+  if (isRecord(from) && isRecord(to)) {
+    return diffChildren([...new Set([...Object.keys(from), ...Object.keys(to)])], (value, step) =>
+      Object.hasOwn(value as object, step) ? (value as Readonly<Record<string, Json>>)[step] : undefined,
+    )
+  }
+  return [{ path, value: to }]
+}
+
+function applyLabEdits(files: LabValues, edits: readonly LabValueEdit[]): LabValues {
+  return edits.reduce((all, { path, value }) => replaceLabValue(all, path, value), files)
+}
+
+/** Two edits are compatible if they are equal or neither path contains the other, so that both take effect. */
+function areEditsCompatible(a: LabValueEdit, b: LabValueEdit): boolean {
+  const [short, long] = a.path.length <= b.path.length ? [a, b] : [b, a]
+  return short.path.some((step, at) => step !== long.path[at]) || isDeepStrictEqual(a, b)
 }

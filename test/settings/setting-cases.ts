@@ -13,7 +13,7 @@ import {
   type LabValuePath,
 } from './lab-files.ts'
 import { alternativeValue, findKeyPaths } from './key-paths.ts'
-import { isValidLab } from './state.ts'
+import { checkLabValues } from './state.ts'
 
 /**
  * Each lab has some of the settings. A key is tested in the lab whose "-changed" file has a value for it, or else in
@@ -124,7 +124,7 @@ function changedValue(asked: SchemaKey, value: Json, told: Json | undefined): Js
 function removeSetting(set: LabValues, path: LabValuePath): LabValues | null {
   for (let length = path.length; length > 0; length--) {
     const rest = replaceLabValue(set, path.slice(0, length), undefined)
-    if (isValidLab(rest)) return rest
+    if (checkLabValues(rest).kind === 'sound') return rest
   }
   return null
 }

@@ -24,10 +24,6 @@ export function checkLabValues(files: LabValues): LabCheckState {
   return state
 }
 
-export function isValidLab(files: LabValues): boolean {
-  return checkLabValues(files).kind === 'sound'
-}
-
 export function renderLabValues(files: LabValues): LabRendering {
   return requireValidLabState(files).rendering
 }

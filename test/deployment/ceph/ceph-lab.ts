@@ -4,13 +4,6 @@ import { renderLabFiles } from '../../definition/valid-lab.ts'
 
 export const cephLabNodes = ['n1', 'n2', 'n3']
 
-export const cephLabLayout = {
-  monitors: cephLabNodes,
-  osds: cephLabNodes,
-  subnet: '192.0.2.0/24',
-  addresses: { n1: '192.0.2.11', n2: '192.0.2.12', n3: '192.0.2.13' },
-}
-
 export function firewallFile(port: number) {
   return { 'services/firewall.yaml': `hosts: [all]\nflows: { web: { from: [anywhere], to: [all], tcp: [${port}] } }\n` }
 }

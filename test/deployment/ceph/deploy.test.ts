@@ -9,8 +9,14 @@ import { useAndClose } from '../../tools/closing.ts'
 import { hostFilePath, readHostFile, startDeployedBench, type TestBench } from '../bench.ts'
 import { buildGitLabFiles, startGitLab } from '../labs/git-lab.ts'
 import { installSimulatedCeph } from '../labs/simulated-ceph.ts'
-import { cephLabLayout, cephLabNodes, firewallFile, renderCephLab } from './ceph-lab.ts'
+import { cephLabNodes, firewallFile, renderCephLab } from './ceph-lab.ts'
 
+const cephLabLayout = {
+  monitors: cephLabNodes,
+  osds: cephLabNodes,
+  subnet: '192.0.2.0/24',
+  addresses: { n1: '192.0.2.11', n2: '192.0.2.12', n3: '192.0.2.13' },
+}
 const [before, after] = [renderCephLab(firewallFile(80)), renderCephLab(firewallFile(81))]
 
 type SimulatedCeph = ReturnType<typeof installSimulatedCeph>

@@ -11,7 +11,7 @@ import { useAndClose } from '../../tools/closing.ts'
 import { assertGolden } from '../../tools/golden.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { hostFilePath, startTestBench, type TestBench } from '../bench.ts'
-import { renderGuestLab, formatContainer, renderStorageLab } from '../labs/guest-lab.ts'
+import { renderGuestLab, formatContainer, storageLabFiles } from '../labs/guest-lab.ts'
 import { startPairWithDevice, renderPair } from '../labs/quorum-device-lab.ts'
 import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 import { uninstallSimulatedPackage } from '../without-package.ts'
@@ -132,7 +132,7 @@ test('renaming, backing up and migrating a guest, and a realm sync, send the rec
 test('the restart of a storage server sends the recorded calls', () => {
   const others = ['guests/files.yaml', 'guests/app.yaml', 'guests/blog.yaml', 'services/hosts.yaml']
   const render = (features: string) =>
-    renderStorageLab({
+    renderGuestLab(storageLabFiles, {
       ...Object.fromEntries(others.map((path) => [path, null])),
       'guests/nas.yaml': formatContainer(100, 'pve1', `storage: local-zfs, features: [${features}]`),
     })

@@ -1,3 +1,6 @@
+import type { LabSourceFile } from '../../../scripts/lib/definition/read-sources.ts'
+import { labValuesToSources } from '../../settings/lab-files.ts'
+
 /** An item of services/custom.yaml, with the content of its files by path. By default it is on n1, in the layer "access". */
 export type CustomItem = { readonly files: Readonly<Record<string, string>>; readonly [key: string]: unknown }
 export type CustomItems = Readonly<Record<string, CustomItem>>
@@ -10,16 +13,18 @@ export const failingItem: CustomItem = {
 }
 
 /** The files of a lab that define the items. */
-export function customItemSources(items: CustomItems): readonly { readonly path: string; readonly text: string }[] {
-  const all = Object.entries(items)
-  const service = all.map(([name, item]) => {
+export function customItemSources(items: CustomItems): readonly LabSourceFile[] {
+  return labValuesToSources(customItemFiles(items))
+}
+
+/** The same files as texts by path. */
+export function customItemFiles(items: CustomItems): Readonly<Record<string, string>> {
+  const files: Record<string, string> = {}
+  for (const [name, item] of Object.entries(items)) {
     const definition = { title: name, hosts: ['n1'], layer: 'access', ...item, files: Object.keys(item.files) }
-    return `${name}: ${JSON.stringify(definition)}\n`
-  })
-  return [
-    ...(all.length === 0 ? [] : [{ path: 'services/custom.yaml', text: service.join('') }]),
-    ...all.flatMap(([, { files }]) =>
-      Object.entries(files).map(([path, text]) => ({ path: `files/all${path}`, text })),
-    ),
-  ]
+    files['services/custom.yaml'] ??= ''
+    files['services/custom.yaml'] += `${name}: ${JSON.stringify(definition)}\n`
+    for (const [path, text] of Object.entries(item.files)) files[`files/all${path}`] = text
+  }
+  return files
 }

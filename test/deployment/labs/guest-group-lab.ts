@@ -1,18 +1,11 @@
 /** Three Proxmox VE nodes with one `os: other` container each, of which two must stay up. */
 import { applyMergePatch, type LabValues } from '../../settings/lab-files.ts'
-import { requireValidLabState } from '../../settings/state.ts'
+import { buildLanLab } from '../../definition/base-labs.ts'
 
 const ids = [1, 2, 3]
 
 const guestGroupLab: LabValues = {
-  'lab.yaml': { name: 'talos', platform: 'proxmox', debian: 13, management: { network: 'lan' } },
-  'networks.yaml': { lan: { carrier: 'physical', subnets: ['192.0.2.0/24'], bridge: 'vmbr0' } },
-  ...Object.fromEntries(
-    ids.map((id) => [
-      `nodes/pve${id}.yaml`,
-      { id, memory: '16GiB', addresses: { lan: { port: 'eno1', address: `192.0.2.1${id}`, gateway: '192.0.2.1' } } },
-    ]),
-  ),
+  ...buildLanLab({ name: 'talos', platform: 'proxmox', gateway: '192.0.2.1', patchNode: () => ({ memory: '16GiB' }) }),
   ...Object.fromEntries(
     ids.map((id) => [
       `guests/cp${id}.yaml`,
@@ -35,10 +28,6 @@ const guestGroupLab: LabValues = {
 /** Returns the lab's files with the edits merged in. */
 export function editGuestGroupLab(...edits: readonly LabValues[]): LabValues {
   return edits.reduce((files, edit) => applyMergePatch(files, edit), guestGroupLab)
-}
-
-export function renderGuestGroupLab(...edits: readonly LabValues[]) {
-  return requireValidLabState(editGuestGroupLab(...edits))
 }
 
 export function editEveryMember(edit: LabValues[string]): LabValues {

@@ -1,6 +1,7 @@
 /** A cluster of two Proxmox VE nodes with a guest that quorate creates, and variants with other guests. */
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { renderLabFiles } from '../../definition/valid-lab.ts'
+import type { LabValues } from '../../settings/lab-files.ts'
 
 export const guestLabYaml = 'name: guests\nplatform: proxmox\ndebian: 13\nmanagement: { network: public }\n'
 
@@ -14,9 +15,9 @@ export const guestLabFiles = {
   'services/hosts.yaml': 'network: public\n',
 }
 
-/** `changed` overrides files by path. Null removes a file. */
-export function renderGuestLab(changed: Readonly<Record<string, string | null>> = {}): LabRendering {
-  return renderLabFiles({ ...guestLabFiles, ...changed })
+/** Each change overrides files by path. Null removes a file. */
+export function renderGuestLab(...changes: readonly Readonly<Record<string, string | null>>[]): LabRendering {
+  return renderLabFiles(Object.assign({}, guestLabFiles, ...changes) as LabValues)
 }
 
 export interface HardwareLab {
@@ -95,6 +96,3 @@ export const storageLabFiles = {
   ),
   'guests/blog.yaml': formatContainer(140, 'pve2', 'storage: local-zfs', 'after: [nas]\n'),
 }
-
-export const renderStorageLab = (changed: Readonly<Record<string, string | null>> = {}) =>
-  renderGuestLab({ ...storageLabFiles, ...changed })

@@ -1,8 +1,9 @@
 /** A small lab for deployment tests: hosts with one web service, of which two must be up at all times. */
-import type { Host, Lab, Renderer, Json, Probe } from '../../../renderers/renderer.ts'
+import type { Lab, Renderer, Json, Probe } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { tinc } from '../../../renderers/tinc/index.ts'
+import { sampleAttachment, sampleHost, sampleLab } from '../../bundle/sample.ts'
 
 export interface WebServiceSettings {
   /** The content of web.conf. */
@@ -104,40 +105,17 @@ export function renderSmallLab(
 
 /** Returns the small lab's hosts, without any service. */
 export function buildBareLab(hosts: readonly string[], user = 'root'): Lab {
-  return {
+  const nodes = hosts.map((name, index) => {
+    const attachment = { ...sampleAttachment('public', `192.0.2.${11 + index}`), port: 'eno1' }
+    return sampleHost(name, { id: index + 1, addresses: { public: attachment } })
+  })
+  const unset = { subnets: [], interface: null, bridge: null, mtu: null, router: [] }
+  return sampleLab(nodes, {
     name: 'small',
-    domain: null,
     management: { user, port: 22, network: 'public' },
-    networks: {
-      public: {
-        name: 'public',
-        title: 'Public',
-        carrier: 'physical',
-        subnets: [],
-        interface: null,
-        bridge: null,
-        mtu: null,
-        router: [],
-      },
-    },
-    hosts: Object.fromEntries(hosts.map((name, index) => [name, smallLabNode(name, index + 1)])),
+    networks: { public: { name: 'public', title: 'Public', carrier: 'physical', ...unset } },
     services: {},
-    files: {},
-  }
-}
-
-function smallLabNode(name: string, id: number): Host {
-  const addresses = [{ ip: `192.0.2.${10 + id}`, prefix: 24, family: 4 as const }]
-  return {
-    name,
-    kind: 'node',
-    title: name,
-    platform: 'debian',
-    id,
-    tags: [],
-    addresses: { public: { network: 'public', addresses, gateways: [], line: null, port: 'eno1' } },
-    guest: null,
-  }
+  })
 }
 
 /** Replaces the probes of every part with one that never passes. */

@@ -1,6 +1,6 @@
 /** A lab for deployments that affect SSH access: three nodes with their interfaces, and sshd's ports. */
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { renderLabFiles } from '../../definition/valid-lab.ts'
+import { renderDebianLab } from '../../definition/base-labs.ts'
 
 export interface SshAccessLabOptions {
   /** The addresses of n1. The default is `oldN1Address`. */
@@ -25,14 +25,14 @@ export function renderSshAccessLab({
   user = 'root',
   swappiness = 60,
 }: SshAccessLabOptions): LabRendering {
-  const node = (id: number, ips: readonly string[], gateway: string) =>
-    `id: ${id}\naddresses:\n  public: { port: eno1, address: [${ips.map((ip) => `${ip}/24`).join(', ')}], gateway: ${gateway} }\n`
-  return renderLabFiles({
-    'lab.yaml': `name: doors\nplatform: debian\nmanagement: { port: ${JSON.stringify(port)}, user: ${user}, network: public }\n`,
-    'networks.yaml': 'public: { carrier: physical }\n',
-    'nodes/n1.yaml': node(1, addresses, '198.51.100.1'),
-    'nodes/n2.yaml': node(2, ['203.0.113.12'], '203.0.113.1'),
-    'nodes/n3.yaml': node(3, ['192.0.2.13'], '192.0.2.1'),
+  const node = (ips: readonly string[], gateway: string) => ({
+    addresses: { public: { address: ips.map((ip) => `${ip}/24`), gateway } },
+  })
+  return renderDebianLab(3, {
+    'lab.yaml': { name: 'doors', management: { port, user } },
+    'nodes/n1.yaml': node(addresses, '198.51.100.1'),
+    'nodes/n2.yaml': node(['203.0.113.12'], '203.0.113.1'),
+    'nodes/n3.yaml': node(['192.0.2.13'], '192.0.2.1'),
     'services/interfaces.yaml': 'hosts: [nodes]\n',
     'services/custom.yaml': custom,
     'services/sysctl.yaml': `values: { nodes: { vm.swappiness: ${swappiness} } }\n`,

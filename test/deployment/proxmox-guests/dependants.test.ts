@@ -11,9 +11,9 @@ import {
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { createHostDowntimeModel } from '../../../scripts/lib/rollout/safety/host-downtime.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
-import { formatStorages, renderStorageLab } from '../labs/guest-lab.ts'
+import { formatStorages, renderGuestLab, storageLabFiles } from '../labs/guest-lab.ts'
 
-const lab = renderStorageLab()
+const lab = renderGuestLab(storageLabFiles)
 const namesOf = (guests: readonly { readonly name: string }[]) => guests.map(({ name }) => name)
 
 /** wiki is an HA guest that has moved to pve3. The cluster's list always says "running", as a stale one does. */
@@ -62,7 +62,7 @@ test('a storage server may be given by its address, and may be a node', () => {
     ['pve2', 'pve2'],
     ['192.0.2.12', 'pve2'],
   ] as const) {
-    const other = renderStorageLab({ 'services/proxmox.yaml': formatStorages(server) })
+    const other = renderGuestLab(storageLabFiles, { 'services/proxmox.yaml': formatStorages(server) })
     assert.equal(namesOf(findStorageDependants(other, [host])), ['files', 'app', 'wiki'], server)
   }
 })

@@ -15,7 +15,8 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
-import { editEveryMember, editGuestGroupLab, renderGuestGroupLab } from '../labs/guest-group-lab.ts'
+import { editEveryMember, editGuestGroupLab } from '../labs/guest-group-lab.ts'
+import { renderLabValues, requireValidLabState } from '../../settings/state.ts'
 
 const restartAll = editEveryMember({ create: { features: ['keyctl', 'nesting'] } })
 const noGroup = { 'services/groups.yaml': null }
@@ -46,12 +47,12 @@ test('the rendering with a group, anti-affinity and a device matches its JSON sc
   const apart = { 'services/proxmox.yaml': { antiAffinity: { talos: ['cp1', 'cp2'] } } }
   assertContract(
     'rendering',
-    renderGuestGroupLab(editEveryMember({ os: null }), { 'guests/cp1.yaml': vm }, apart).rendering,
+    renderLabValues(editGuestGroupLab(editEveryMember({ os: null }), { 'guests/cp1.yaml': vm }, apart)),
   )
 })
 
 test('the failure analysis shows that a guest group survives the loss of one node, but not of two', () => {
-  const { lab, rendering } = renderGuestGroupLab()
+  const { lab, rendering } = requireValidLabState(editGuestGroupLab())
   const impacts = analyzeFailureScenarios(lab, rendering, renderers, ['node', 'two-nodes'])
   const margins = (hosts: string) =>
     impacts.find((impact) => impact.hosts.join() === hosts)?.groups.map(({ group, margin }) => [group, margin])
@@ -59,7 +60,7 @@ test('the failure analysis shows that a guest group survives the loss of one nod
 })
 
 function withGroup(edit: LabValues, does: (bench: TestBench) => Promise<void>) {
-  const { rendering } = renderGuestGroupLab(edit)
+  const rendering = renderLabValues(editGuestGroupLab(edit))
   const options = { proxmox: 'clustered', uncreatedGuests: ['cp1', 'cp2', 'cp3'] } as const
   return useAndClose(startTestBench(rendering, 20, renderers, options), async (bench) => {
     await expectSuccess(bench.deploy(rendering))
@@ -77,11 +78,11 @@ function moveGuest({ lab }: TestBench, vmid: number, from: string, to: string): 
 
 test('a member that is down blocks the restart of another, and status finds each member on its current node', () =>
   withGroup({}, async (bench) => {
-    const restart = (guest: string) => renderGuestGroupLab({ [guest]: restartAll[guest]! }).rendering
+    const restart = (guest: string) => renderLabValues(editGuestGroupLab({ [guest]: restartAll[guest]! }))
     moveGuest(bench, 102, 'pve2', 'pve3')
     await expectSuccess(bench.deploy(restart('guests/cp1.yaml')))
     rmSync(join(bench.lab.folder('pve3'), 'run/guests/103'))
-    const { rendering } = renderGuestGroupLab({ 'guests/cp1.yaml': { create: { features: ['nesting'] } } })
+    const rendering = renderLabValues(editGuestGroupLab({ 'guests/cp1.yaml': { create: { features: ['nesting'] } } }))
     const stopped = (await bench.deploy(rendering)).failure
     assertFailure(stopped, 'no-safe-order', ['groups.talos from 2 to 1'])
     assert.match(stopped?.next ?? '', 'start cp3 ("pct start 103" on pve3)')
@@ -98,7 +99,7 @@ test('a member that is down blocks the restart of another, and status finds each
 test("a change of a node's network is refused while two members are on one node", () => {
   const interfaces = { 'services/interfaces.yaml': { hosts: ['nodes'] } }
   return withGroup(interfaces, async (bench) => {
-    const { rendering } = renderGuestGroupLab(interfaces, { 'networks.yaml': { lan: { mtu: 1400 } } })
+    const rendering = renderLabValues(editGuestGroupLab(interfaces, { 'networks.yaml': { lan: { mtu: 1400 } } }))
     assert.is((await bench.deploy(rendering, { apply: false })).failure, null)
     moveGuest(bench, 102, 'pve2', 'pve3')
     const { failure } = await bench.deploy(rendering, { apply: false })

@@ -22,7 +22,7 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 
 const pace = 20
 /** Only the guest gets a file, because steps on the nodes would take half of each test's time. */
-const guestLab: typeof withNodeFiles = (changed) =>
+const guestLab = (changed: Readonly<Record<string, string | null>> = {}) =>
   withNodeFiles({ 'services/hosts.yaml': 'network: public\nhosts: [guests]\n', ...changed })
 const lab = guestLab()
 const definition = 'etc/pve/nodes/pve1/lxc/110.conf'

@@ -14,10 +14,10 @@ import { expectSuccess } from '../../tools/succeeded.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { interceptMessages } from '../intercept-messages.ts'
 import { deployWithDisturbance } from '../faults/disturbance.ts'
-import { formatContainer, renderNewGuestsLab, renderStorageLab } from '../labs/guest-lab.ts'
+import { formatContainer, renderNewGuestsLab, renderGuestLab, storageLabFiles } from '../labs/guest-lab.ts'
 
 const render = (nas: string, more: Readonly<Record<string, string | null>> = {}) =>
-  renderStorageLab({
+  renderGuestLab(storageLabFiles, {
     'guests/nas.yaml': nas,
     'guests/app.yaml': null,
     'guests/blog.yaml': null,

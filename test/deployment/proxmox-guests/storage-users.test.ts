@@ -15,12 +15,12 @@ import {
 } from '../../../scripts/lib/procedures/upkeep/drain-dependants.ts'
 import type { DowntimeRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
 import { instantClock } from '../labs/fake-cluster.ts'
-import { formatStorages, renderGuestLab, renderStorageLab } from '../labs/guest-lab.ts'
+import { formatStorages, renderGuestLab, storageLabFiles } from '../labs/guest-lab.ts'
 import { withTempFolder } from '../../tools/folders.ts'
 
 type Files = Readonly<Record<string, string>>
 
-const lab = renderStorageLab({
+const lab = renderGuestLab(storageLabFiles, {
   'guests/old.yaml': 'type: vm\nvmid: 150\nnode: pve2\nos: other\naddresses: { public: 192.0.2.150 }\n',
 })
 const nfs = (id: string, server: string) => `nfs: ${id}\n\texport /${id}\n\tpath /mnt/pve/${id}\n\tserver ${server}\n\n`
@@ -110,7 +110,7 @@ test('a guest goes down with the node of a storage server that the lab does not 
 })
 
 test('a node serves a storage also at an address that quorate does not connect to', async () => {
-  const target = renderStorageLab({
+  const target = renderGuestLab(storageLabFiles, {
     'networks.yaml':
       'public: { carrier: physical, subnets: [192.0.2.0/24], bridge: vmbr0 }\nsan: { carrier: physical, subnets: [10.9.0.0/24] }\n',
     'nodes/pve2.yaml':

@@ -9,7 +9,7 @@ import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { hostFilePath, readHostFile, startTestBench, type TestBench } from '../bench.ts'
-import { customItemSources, type CustomItems } from '../labs/custom-items.ts'
+import { customItemFiles, type CustomItems } from '../labs/custom-items.ts'
 import { guestLabYaml, newGuestConfigPaths, renderGuestLab } from '../labs/guest-lab.ts'
 import { withFailingProbe } from '../labs/small-lab.ts'
 
@@ -21,7 +21,7 @@ function render(items: CustomItems, wiki: object = {}): LabRendering {
     'nodes/pve2.yaml': null,
     'services/hosts.yaml': null,
     'guests/wiki.yaml': JSON.stringify(guest),
-    ...Object.fromEntries(customItemSources(items).map(({ path, text }) => [path, text])),
+    ...customItemFiles(items),
   })
 }
 

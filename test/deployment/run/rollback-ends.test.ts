@@ -10,11 +10,11 @@ import { formatDriftReport, formatLabStatus } from '../../../scripts/lib/review/
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { hostFilePath, startDeployedBench, type TestBench } from '../bench.ts'
-import { customItemSources, failingItem, type CustomItem, type CustomItems } from '../labs/custom-items.ts'
-import { renderDebianLab } from '../labs/debian-lab.ts'
+import { failingItem, customItemFiles, type CustomItem, type CustomItems } from '../labs/custom-items.ts'
+import { renderDebianLab } from '../../definition/base-labs.ts'
 
 function render(items: CustomItems, nodes = 1): LabRendering {
-  return renderDebianLab(nodes, customItemSources(items))
+  return renderDebianLab(nodes, customItemFiles(items))
 }
 
 const shell = (script: string) => ({ run: ['sh', '-c', `cd "$QUORATE_ROOT" && ${script}`] })

@@ -8,12 +8,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
-import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { startTestBench } from '../bench.ts'
 import { useAndClose } from '../../tools/closing.ts'
-import { renderDebianLab } from '../labs/debian-lab.ts'
-import { labValuesToSources } from '../../settings/lab-files.ts'
+import { renderDebianLab } from '../../definition/base-labs.ts'
 
 const firewall = (port: number) => ({
   'services/firewall.yaml': `hosts: [all]\nflows: { web: { from: [anywhere], to: [all], tcp: [${port}] } }\n`,
@@ -23,13 +21,8 @@ const page = (port: number) => ({
   'files/all/etc/page': `listens at ${port}\n`,
 })
 
-/** Renders a lab with `hosts` servers and these services. */
-function rendered(hosts: number, services: Readonly<Record<string, string>>): LabRendering {
-  return renderDebianLab(hosts, labValuesToSources(services))
-}
-
 test('ports open before all other steps and close after them, on one host first', () => {
-  const [before, after] = [80, 81].map((port) => rendered(3, { ...firewall(port), ...page(port) }))
+  const [before, after] = [80, 81].map((port) => renderDebianLab(3, { ...firewall(port), ...page(port) }))
   assert.ok(before && after)
   const planned = planRollout(before, after, listRenderedFileChanges(before, after), renderers, { last: [] })
   const waves = planned.kind === 'rollout' ? planned.rollout.waves : []
@@ -46,15 +39,15 @@ test('ports open before all other steps and close after them, on one host first'
 })
 
 test('a firewall can be added to a host, changed and removed', () =>
-  useAndClose(startTestBench(rendered(1, firewall(80)), 20, renderers), async (bench) => {
+  useAndClose(startTestBench(renderDebianLab(1, firewall(80)), 20, renderers), async (bench) => {
     const rules = () => readFileSync(join(bench.lab.folder('n1'), 'run/sim/nft'), 'utf8').match(/^.*"web"$/gm)
     for (const port of [80, 81]) {
-      const { exit, failure } = await bench.deploy(rendered(1, firewall(port)))
+      const { exit, failure } = await bench.deploy(renderDebianLab(1, firewall(port)))
       assert.is(exit, 0, JSON.stringify(failure))
       const rule = `tcp dport { ${port} } accept comment "web"`
       assert.equal(rules(), [`    ${rule}`, rule])
     }
-    const { exit, failure } = await bench.deploy(rendered(1, {}))
+    const { exit, failure } = await bench.deploy(renderDebianLab(1, {}))
     assert.is(exit, 0, JSON.stringify(failure))
     assert.is(rules(), null)
   }))

@@ -17,9 +17,9 @@ import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/outcom
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import type { Rollout } from '../../../scripts/lib/rollout/rollout.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
-import { customItemSources, failingItem, type CustomItems } from '../labs/custom-items.ts'
-import type { LabSourceFile } from '../../../scripts/lib/definition/read-sources.ts'
-import { renderDebianLab } from '../labs/debian-lab.ts'
+import { failingItem, customItemFiles, type CustomItems } from '../labs/custom-items.ts'
+import { renderDebianLab } from '../../definition/base-labs.ts'
+import type { LabValues } from '../../settings/lab-files.ts'
 
 const dropIn = '/etc/ssh/sshd_config.d/40-lab.conf'
 const modprobe = '/etc/modprobe.d/lab.conf'
@@ -27,8 +27,8 @@ const sshdFile = { [dropIn]: 'MaxAuthTries 4\n' }
 const page = { '/etc/page': 'a page\n' }
 const sshd = { one: { files: sshdFile } }
 
-function render(items: CustomItems, more: readonly LabSourceFile[] = []): LabRendering {
-  return renderDebianLab(1, [...customItemSources(items), ...more])
+function render(items: CustomItems, more: LabValues = {}): LabRendering {
+  return renderDebianLab(1, customItemFiles(items), more)
 }
 
 function review(from: CustomItems, to: CustomItems): Rollout {
@@ -125,10 +125,10 @@ test('without origin records a sudo rule is still removed, and status lists othe
 })
 
 test("a step that ends root's login from a peer is rolled back, unless that login did not work before", async () => {
-  const cluster = [
-    { path: 'nodes/n2.yaml', text: 'id: 2\naddresses: { public: { port: eno1, address: 192.0.2.12/24 } }\n' },
-    { path: 'services/corosync.yaml', text: 'cluster: small\nlinks: [public]\n' },
-  ]
+  const cluster = {
+    'nodes/n2.yaml': 'id: 2\naddresses: { public: { port: eno1, address: 192.0.2.12/24 } }\n',
+    'services/corosync.yaml': 'cluster: small\nlinks: [public]\n',
+  }
   await bench.close()
   bench = await startTestBench(render({}, cluster), 20, renderers, { configured: true })
   write('/etc/ssh/ssh_host_rsa_key.pub', 'ssh-rsa HOST\n')

@@ -10,20 +10,18 @@ import { startTestBench, type TestBench } from '../bench.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
-import { renderLabFiles } from '../../definition/valid-lab.ts'
+import { renderDebianLab } from '../../definition/base-labs.ts'
 
 const annasKey = `ssh-ed25519 ${Buffer.from(`\0\0\0\x0bssh-ed25519\0\0\0 ${'x'.repeat(32)}`).toString('base64')} anna`
 
 /** Renders two hosts with these authorized keys, by user. */
 function withKeys(keys: Readonly<Record<string, readonly string[]>>, platform = 'debian'): LabRendering {
-  const node = (id: number) =>
-    `id: ${id}\naddresses: { public: { port: eno1, address: 192.0.2.1${id}/24, gateway: 192.0.2.1 } }\n`
-  return renderLabFiles({
-    'lab.yaml': `name: keys\nplatform: ${platform}\nmanagement: { network: public }\n`,
-    'networks.yaml': 'public: { carrier: physical }\n',
-    'nodes/n1.yaml': node(1),
-    'nodes/n2.yaml': node(2),
-    'services/sshd.yaml': JSON.stringify({ hosts: ['nodes'], keys }),
+  const withGateway = { addresses: { public: { gateway: '192.0.2.1' } } }
+  return renderDebianLab(2, {
+    'lab.yaml': { name: 'keys', platform },
+    'nodes/n1.yaml': withGateway,
+    'nodes/n2.yaml': withGateway,
+    'services/sshd.yaml': { hosts: ['nodes'], keys },
   })
 }
 

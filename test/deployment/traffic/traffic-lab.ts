@@ -13,7 +13,7 @@ import { renderLabFiles } from '../../definition/valid-lab.ts'
 
 export type TrafficLabFiles = Readonly<Record<string, string>>
 
-export const trafficLabNodes = ['pve1', 'pve2', 'pve3']
+const trafficLabNodes = ['pve1', 'pve2', 'pve3']
 
 /** Three nodes and the guest "app" on pve1, in one network with IPv4, IPv6 and a virtual router. */
 export function renderTrafficLab(files: TrafficLabFiles): LabRendering {

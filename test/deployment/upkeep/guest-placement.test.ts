@@ -5,9 +5,10 @@ import type { HostCommandRunner } from '../../../scripts/lib/hosts/command-runne
 import type { UpkeepRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
 import type { LabValues } from '../../settings/lab-files.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
-import { renderGuestGroupLab } from '../labs/guest-group-lab.ts'
 import { createGuest } from '../labs/memory-cluster.ts'
 import { createFakeUpkeepHosts } from '../maintenance/cluster-double.ts'
+import { requireValidLabState } from '../../settings/state.ts'
+import { editGuestGroupLab } from '../labs/guest-group-lab.ts'
 
 interface ClusterSetup {
   readonly edit?: LabValues
@@ -33,7 +34,7 @@ function createCluster({
   migrationError,
 }: ClusterSetup = {}) {
   const fake = createFakeUpkeepHosts({ 'linux-image-2': '2' })
-  const { lab, rendering } = renderGuestGroupLab(edit)
+  const { lab, rendering } = requireValidLabState(editGuestGroupLab(edit))
   const { guests, setup } = fake
   const members = [1, 2, 3].map((id) =>
     createGuest(`cp${id}`, 100 + id, `pve${id}`, { type: 'qemu', hastate: isHa && id === 1 ? 'started' : '' }),

@@ -4,13 +4,11 @@ import * as assert from 'uvu/assert'
 import type { Json } from '../../../renderers/renderer.ts'
 import { applyMergePatch, type LabValues } from '../../settings/lab-files.ts'
 import { checkLabValues, renderLabValues } from '../../settings/state.ts'
+import { buildLanLab } from '../../definition/base-labs.ts'
 
-const node = (id: number) => ({ id, addresses: { lan: { port: 'eno1', address: `192.0.2.1${id}` } } })
 const lab: LabValues = {
-  'lab.yaml': { name: 'web', platform: 'proxmox', debian: 13, management: { network: 'lan' } },
+  ...buildLanLab({ name: 'web', platform: 'proxmox', nodes: ['pve1', 'pve2'] }),
   'networks.yaml': { lan: { carrier: 'physical', subnets: ['192.0.2.0/24'] } },
-  'nodes/pve1.yaml': node(1),
-  'nodes/pve2.yaml': node(2),
   'services/proxmox.yaml': { version: 9, certificate: { pve1: 'web' } },
   'services/acme.yaml': {
     email: 'admin@example.com',

@@ -3,29 +3,21 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Json } from '../../../renderers/renderer.ts'
 import type { FirewallSettings } from '../../../renderers/firewall/settings.ts'
-import { applyMergePatch, type LabValues } from '../../settings/lab-files.ts'
+import type { LabValues } from '../../settings/lab-files.ts'
 import { checkLabValues, renderLabValues, requireValidLabState } from '../../settings/state.ts'
+import { buildLanLab } from '../../definition/base-labs.ts'
 
 function createLab(port: string, prefix: string, patch: Json = {}): LabValues {
-  const nodes = [1, 2, 3].map((id) => {
-    const lan = { port: 'eno1', address: `192.0.2.1${id}`, gateway: '192.0.2.1' }
-    return [`nodes/n${id}.yaml`, { id, addresses: { lan, mesh: { port, address: `10.15.0.${id}${prefix}` } } }] as const
-  })
-  return applyMergePatch<LabValues>(
-    {
-      'lab.yaml': { name: 'mesh', platform: 'debian', debian: 13, management: { network: 'lan' } },
-      'networks.yaml': {
-        lan: { carrier: 'physical', subnets: ['192.0.2.0/24'] },
-        mesh: { carrier: 'physical', subnets: ['10.15.0.0/24'], mtu: 65_520 },
-      },
-      ...Object.fromEntries(nodes),
-      'services/interfaces.yaml': { hosts: ['nodes'] },
-      'services/firewall.yaml': { hosts: ['nodes'], docker: false },
-      'services/corosync.yaml': { cluster: 'mesh', links: ['lan', 'mesh'] },
-      'services/ceph.yaml': { network: 'mesh', monitors: ['nodes'], osds: ['nodes'] },
-    },
-    patch,
-  )
+  const nodes = ['n1', 'n2', 'n3']
+  const patchNode = (id: number) => ({ addresses: { mesh: { port, address: `10.15.0.${id}${prefix}` } } })
+  const files = {
+    'networks.yaml': { mesh: { carrier: 'physical', subnets: ['10.15.0.0/24'], mtu: 65_520 } },
+    'services/interfaces.yaml': { hosts: ['nodes'] },
+    'services/firewall.yaml': { hosts: ['nodes'], docker: false },
+    'services/corosync.yaml': { cluster: 'mesh', links: ['lan', 'mesh'] },
+    'services/ceph.yaml': { network: 'mesh', monitors: ['nodes'], osds: ['nodes'] },
+  }
+  return buildLanLab({ name: 'mesh', platform: 'debian', nodes, gateway: '192.0.2.1', patchNode }, files, patch)
 }
 
 const rules = (lab: LabValues) =>

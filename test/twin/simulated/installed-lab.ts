@@ -67,5 +67,3 @@ export async function withInstalledLab(
     { proxmox },
   )
 }
-
-export { smallLabNodes }

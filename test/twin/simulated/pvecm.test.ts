@@ -5,8 +5,8 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { smallNodeAddress } from './small-lab.ts'
-import { smallLabNodes, withInstalledLab, type InstalledLab } from './installed-lab.ts'
+import { smallNodeAddress, smallLabNodes } from './small-lab.ts'
+import { withInstalledLab, type InstalledLab } from './installed-lab.ts'
 
 const facts = 'corosync-quorumtool -s | sed -n "s/^Nodes: *//p; s/^Quorate: *//p; s/^Total votes: *//p"'
 const add = (peer: string, ...more: readonly string[]) =>
