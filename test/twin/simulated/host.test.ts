@@ -238,4 +238,14 @@ test("a host's uptime advances while a program sleeps", () =>
     await client.end()
   }))
 
+test("python3 does not run quorate's programs from the machine that simulates the host", () =>
+  withSmallLab(async (lab) => {
+    const client = await loginTestClient(lab, smallNodeAddress('pve1'))
+    for (const options of ['', '-B']) {
+      const { code, stderr } = await client.exec(`python3 ${options} /etc/quorate/example.py`)
+      assert.equal([code, stderr], [2, 'python3: /etc/quorate/example.py is not implemented on simulated hosts\n'])
+    }
+    await client.end()
+  }))
+
 test.run()
