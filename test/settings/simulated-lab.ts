@@ -15,7 +15,7 @@ import { mergeSshRoutes } from '../../scripts/lib/ssh/routes.ts'
 import { listJumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
 import { startTestBench, type TestBench } from '../deployment/bench.ts'
 import { stripChecksDemoCannotSimulate } from '../../scripts/cli/demo/unsimulated-services.ts'
-import { simulateHa, type SimulatedHa } from '../deployment/labs/ha-lab.ts'
+import { simulateHa } from '../deployment/labs/ha-lab.ts'
 import { runShellAsRoot } from '../deployment/run-shell-as-root.ts'
 import { createSshConnector } from '../../scripts/lib/ssh/connector.ts'
 import { getLabValue, type LabValues } from './lab-files.ts'
@@ -56,7 +56,7 @@ export async function startSettingsTestLab(first: LabValues, others: readonly La
   const { lab } = bench
   await connectNetworks(lab, [first, ...others])
   const nodes = hosts.flatMap(([host, { kind, platform }]) => (kind === 'node' && platform === 'proxmox' ? [host] : []))
-  const ha = nodes.length === 0 ? null : simulateNodeHa(lab, nodes)
+  const ha = nodes.length === 0 ? null : simulateHa(join(lab.folder(nodes[0]!), '../.lab'), nodes)
   const connectOptions = {
     knownHosts: parseKnownHosts(lab.knownHosts),
     identity: { privateKey: lab.privateKey },
@@ -110,15 +110,6 @@ export async function startSettingsTestLab(first: LabValues, others: readonly La
       })
     },
   }
-}
-
-function simulateNodeHa({ folder }: TestBench['lab'], nodes: readonly string[]): SimulatedHa {
-  const shared = join(folder(nodes[0]!), '../.lab')
-  return simulateHa(
-    join(shared, 'bin'),
-    Object.fromEntries(nodes.map((node) => [node, folder(node)])),
-    join(shared, 'ha'),
-  )
 }
 
 /**

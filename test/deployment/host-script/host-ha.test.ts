@@ -25,10 +25,9 @@ const script = [['script', Buffer.from(fullHostShellScript).toString('base64')]]
 
 async function freshNode(): Promise<Node> {
   const host = await createLocalHost()
-  const base = dirname(host.root)
   // Shortens the delay between retries.
   host.replace('sleep', 'exec /bin/sleep 0.05')
-  return { host, ha: simulateHa(join(base, 'bin'), { host: host.root }, join(base, 'ha')) }
+  return { host, ha: simulateHa(dirname(host.root), ['root']) }
 }
 
 const write = ({ host }: Node, [word, ...words]: readonly string[], input: readonly (readonly string[])[] = []) =>

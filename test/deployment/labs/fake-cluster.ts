@@ -1,4 +1,4 @@
-/** Three nodes in a folder, with Proxmox VE simulated by test/twin/machines/inside/pve-guests.py. */
+/** Three nodes in folders, with the Proxmox VE programs of the simulated hosts, but without SSH or systemd. */
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -6,8 +6,11 @@ import { test } from 'uvu'
 import type { Clock } from '../../../scripts/lib/clock.ts'
 import { createMemoryFolder } from '../../memory-folder.ts'
 import { daemonSkipReason } from '../../renderers/daemons/namespace.ts'
+import { quoratePackageRoot } from '../../../scripts/lib/roots.ts'
 
-export const fakeProxmoxPrograms = ['pvesh', 'pct', 'qm', 'pvesm', 'pvesr', 'ha-manager', 'vzdump']
+const nodes = ['pve1', 'pve2', 'pve3']
+export const tankAndSafeStorages =
+  'zfspool: tank\n\tpool tank\n\tcontent images,rootdir\n\ndir: safe\n\tcontent backup\n\tshared 1\n'
 export type FakeProxmoxCluster = ReturnType<typeof createFakeCluster>
 
 export function testWithFakeCluster(title: string, run: (cluster: FakeProxmoxCluster) => Promise<void> | void): void {
@@ -23,28 +26,31 @@ export function testWithFakeCluster(title: string, run: (cluster: FakeProxmoxClu
   })
 }
 
-function createFakeCluster(root: string) {
+/** `root` is the folder of pve1, and of any host that is not a node. All hosts use its bin and etc/pve. */
+function createFakeCluster(folder: string) {
+  const root = join(folder, 'pve1')
   const write = (path: string, text: string) => {
     mkdirSync(dirname(join(root, path)), { recursive: true })
     writeFileSync(join(root, path), text, { mode: 0o755 })
   }
-  for (const folder of ['bin', 'run', ...[1, 2, 3].map((id) => `etc/pve/nodes/pve${id}`)])
-    mkdirSync(join(root, folder), { recursive: true })
-  for (const name of fakeProxmoxPrograms)
-    symlinkSync(join(import.meta.dirname, '../../twin/machines/inside/pve-guests.py'), join(root, 'bin', name))
+  for (const node of nodes) {
+    mkdirSync(join(root, 'etc/pve/nodes', node), { recursive: true })
+    write(`../${node}/etc/hostname`, `${node}\n`)
+    write(`../${node}/run/sim/host`, `${node}\n`)
+    if (node !== 'pve1') symlinkSync(join(root, 'etc/pve'), join(folder, node, 'etc/pve'))
+  }
+  for (const name of ['pvesh', 'pct', 'qm', 'pvesm', 'vzdump'])
+    write(`bin/${name}`, `#!/bin/sh\nexec '${quoratePackageRoot}/scripts/lib/simulator/bin/${name}' "$@"\n`)
   const on = (node: string, [program = '', ...args]: readonly string[]) => {
     // Without /usr/sbin, where the health check would find this machine's zpool and smartctl.
-    const env = { PATH: `${root}/bin:/usr/bin:/bin`, QUORATE_ROOT: root, NODE: node }
+    const env = { PATH: `${root}/bin:/usr/bin:/bin`, QUORATE_ROOT: nodes.includes(node) ? join(folder, node) : root }
     const inside = args.map((arg) => (arg.startsWith('/etc/') ? root + arg : arg))
     const { status, stdout, stderr } = spawnSync(program, inside, { env, encoding: 'utf8' })
     return { exit: status ?? 127, stdout, stderr }
   }
   const ask = (node: string, args: readonly string[]) => Promise.resolve(on(node, args))
   const read = (path: string) => readFileSync(join(root, path), 'utf8')
-  const state = () => JSON.parse(read('etc/pve/stand-in.json')) as Record<string, Record<string, string>>
-  const set = (more: object) => write('etc/pve/stand-in.json', JSON.stringify({ ...state(), ...more }))
-  write('etc/pve/stand-in.json', '{}')
-  return { root, on, read, write, state, set, commands: { query: ask, run: ask } }
+  return { root, on, read, write, commands: { query: ask, run: ask } }
 }
 
 /** A clock whose `sleep` returns at once and advances the time by at least `minSleepMs`. */

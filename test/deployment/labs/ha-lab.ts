@@ -1,7 +1,8 @@
-/** Simulates Proxmox VE HA with one state that all hosts share, which a fake ha-manager reads and changes. */
-import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+/** Gives simulated hosts HA, and breaks it. The test double is scripts/lib/simulator/bin/ha-manager.sh. */
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { simulatedProgramsFolder } from '../../../scripts/lib/simulator/lab.ts'
 
 export type SimulatedHaState = 'armed' | 'disarming' | 'disarmed'
 export type HaDefect =
@@ -25,72 +26,21 @@ export interface SimulatedHa {
   version(text: string | null): void
 }
 
-const timestamp = 'Mon Nov 23 00:00:00 2026'
-
-/**
- * `bin` is the folder of the hosts' programs, and `roots` has the hosts' folders by name. Disarming completes after a
- * few status queries. The output follows PVE/API2/HA/Status.pm in pve-ha-manager 5.2.0.
- */
-export function simulateHa(bin: string, roots: Readonly<Record<string, string>>, folder: string): SimulatedHa {
-  mkdirSync(folder, { recursive: true })
-  const at = (name: string) => join(folder, name)
-  const names = Object.keys(roots)
-  const lrms = (state: string) => names.map((name) => `lrm ${name} (${state}, ${timestamp})`).join('\n')
-  const mixed = names.map((name, index) => {
-    const watchdog = index === names.length - 1 ? 'watchdog active' : 'watchdog released'
-    return `lrm ${name} (disarm mode, ${watchdog}, ${timestamp})`
-  })
-  const status: Readonly<Record<SimulatedHaState, string>> = {
-    armed: `fencing armed (CRM watchdog active)\n${lrms('active, watchdog active')}`,
-    disarming: `fencing disarming, resource mode: freeze (CRM watchdog active)\n${mixed.join('\n')}`,
-    disarmed: `fencing disarmed, resource mode: freeze (CRM watchdog released)\n${lrms('disarm mode, watchdog released')}`,
-  }
-  for (const [state, text] of Object.entries(status)) {
-    const master = `master ${names[0]} (active, ${timestamp})${state === 'armed' ? '' : ` - ${state}, resource mode: freeze`}`
-    writeFileSync(at(`status.${state}`), `${master}\n${text}\n`)
-  }
-  const notes = Object.entries(roots).map(
-    ([name, root]) => `    [ -s '${root}/var/lib/quorate/ha' ] || echo 'no note on ${name}' >>'${at('told')}'`,
-  )
-  writeShellScript(
-    join(bin, 'ha-manager'),
-    `D='${folder}'
-read -r state <"$D/state"
-case $1:\${2-} in
-status:)
-  if [ -e "$D/no-quorum" ]; then echo "quorum No quorum on node 'n1'!"; else echo 'quorum OK'; fi
-  echo look >>"$D/looks"
-  if [ "$state" = disarming ] && [ ! -e "$D/never-disarms" ] && [ "$(wc -l <"$D/looks")" -gt 4 ]; then
-    state=disarmed
-    echo disarmed >"$D/state"
-  fi
-  cat "$D/status.$state"
-  ;;
-crm-command:disarm-ha)
-  [ "$*" = 'crm-command disarm-ha freeze' ] || exit 255
-  [ ! -e "$D/disarm-fails" ] || { echo 'unable to open file: Permission denied' >&2; exit 1; }
-${notes.join('\n')}
-  [ ! -e "$D/slow" ] || sleep 1
-  echo 'disarm-ha freeze' >>"$D/told"
-  : >"$D/looks"
-  [ "$state" = disarmed ] || echo disarming >"$D/state"
-  ;;
-crm-command:arm-ha)
-  if [ -e "$D/arm-fails" ] || [ -e "$D/no-quorum" ]; then echo 'unable to open file: Permission denied' >&2; exit 1; fi
-  echo arm-ha >>"$D/told"
-  echo armed >"$D/state"
-  ;;
-*) echo "ha-manager $* is not implemented by this test double" >&2; exit 255 ;;
-esac
-`,
-  )
-  writeShellScript(join(bin, 'dpkg-query'), `[ "$*" = '-W -f \${Version} pve-ha-manager' ] && cat '${at('version')}'\n`)
+/** `shared` has the hosts' programs in "bin". `nodes` are the names of the nodes' folders. */
+export function simulateHa(shared: string, nodes: readonly string[]): SimulatedHa {
+  const at = (name: string) => join(shared, 'ha', name)
+  mkdirSync(at(''), { recursive: true })
+  writeFileSync(at('nodes'), `${nodes.join(' ')}\n`)
+  writeFileSync(at('commands'), '')
+  copyFileSync(join(simulatedProgramsFolder, 'ha-manager.sh'), join(shared, 'bin/ha-manager'))
+  const printVersion = `#!/bin/sh\n[ "$*" = '-W -f \${Version} pve-ha-manager' ] && cat '${at('version')}'\n`
+  writeFileSync(join(shared, 'bin/dpkg-query'), printVersion, { mode: 0o755 })
   const ha: SimulatedHa = {
     get state() {
       return readFileSync(at('state'), 'utf8').trim() as SimulatedHaState
     },
     set: (state) => writeFileSync(at('state'), `${state}\n`),
-    receivedCommands: () => (existsSync(at('told')) ? readFileSync(at('told'), 'utf8').split('\n').slice(0, -1) : []),
+    receivedCommands: () => readFileSync(at('commands'), 'utf8').split('\n').slice(0, -1),
     defect(which, on) {
       if (on) writeFileSync(at(which), '')
       else rmSync(at(which), { force: true })
@@ -103,11 +53,6 @@ esac
   ha.set('armed')
   ha.version('5.1.3')
   return ha
-}
-
-function writeShellScript(path: string, body: string): void {
-  writeFileSync(path, `#!/bin/sh\n${body}`)
-  chmodSync(path, 0o755)
 }
 
 /** Turns the small lab's pool into a quorum, which each step interrupts for up to `maxSeconds`. */

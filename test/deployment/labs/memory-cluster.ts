@@ -39,6 +39,7 @@ function createHost() {
 }
 
 const fail = (stderr: string): CommandResult => ({ exit: 255, stdout: '', stderr: `${stderr}\n` })
+const notImplemented = (call: string) => fail(`${call} is not implemented by this test double`)
 
 /** The hosts whose name starts with "pve" are the nodes. `archive` has the package versions that they are offered. */
 export function createMemoryCluster(names: readonly string[], guests: Guest[], archive: Texts = {}, start = 0) {
@@ -106,6 +107,7 @@ export function createMemoryCluster(names: readonly string[], guests: Guest[], a
   }
 
   const runHaManager = ([verb, id, action, value = '']: readonly string[]) => {
+    if (verb !== 'set' && id !== 'node-maintenance') return notImplemented(`ha-manager ${verb}`)
     const resource = byId(id)
     if (verb === 'set' && !resource?.hastate) return fail(`update resources config failed: no such resource '${id}'`)
     if (resource !== undefined) fallbacks.delete(Object.assign(resource, { hastate: value }).vmid)
@@ -123,7 +125,8 @@ export function createMemoryCluster(names: readonly string[], guests: Guest[], a
     return ''
   }
   const runGuestTool = (host: string, args: readonly string[]) => {
-    const [tool, verb, id, to = ''] = args
+    const [tool, verb = '', id, to = ''] = args
+    if (!['status', 'start', 'resume', 'migrate'].includes(verb)) return notImplemented(`${tool} ${verb}`)
     const guest = byId(id)
     const file = `nodes/${host}/${tool === 'pct' ? 'lxc' : 'qemu-server'}/${id}.conf`
     if (guest?.node !== host) return fail(`Configuration file '${file}' does not exist`)
@@ -132,7 +135,6 @@ export function createMemoryCluster(names: readonly string[], guests: Guest[], a
     if (verb === 'start')
       return isRunning ? fail(`${tool === 'pct' ? 'CT' : 'VM'} ${id} already running`) : setPower(guest, 'running')
     if (verb === 'resume') return void (guest.status = 'running')
-    if (verb !== 'migrate') return fail(`${tool} ${verb} is not implemented by this test double`)
     if (setup.stuck.has(guest.name) || (tool === 'pct' && isRunning && !args.includes('--restart')))
       return fail('migration aborted')
     log.done.push(args.join(' '))
@@ -154,6 +156,10 @@ export function createMemoryCluster(names: readonly string[], guests: Guest[], a
         storage,
         active: Number(isServed(storage)),
         avail: 2 ** 40,
+        total: 2 ** 41,
+        type: storage === 'share' ? 'nfs' : 'dir',
+        content: 'images,rootdir',
+        shared: Number(storage === 'share'),
       }))
     const here = guests.filter((guest) => guest.node === node)
     if (subject === 'replication') {
@@ -167,7 +173,7 @@ export function createMemoryCluster(names: readonly string[], guests: Guest[], a
           fail_count: Number(setup.failingReplication.has(name)),
         }))
     }
-    if (verb !== 'create') return fail(`${path} is not implemented by this test double`)
+    if (verb !== 'create' || (subject !== 'startall' && subject !== 'stopall')) return notImplemented(path)
     if (host === 'pve1') setup.listedAs = {}
     for (const guest of options
       .at(-1)!
@@ -232,7 +238,10 @@ export function createMemoryCluster(names: readonly string[], guests: Guest[], a
     qm: runGuestTool,
     pvesh: callApi,
     'ha-manager': (_host, args) => runHaManager(args.slice(1)),
-    pvesr: (_host, args) => void setup.failingReplication.delete(byId(args[2]!.replace('-0', ''))!.name),
+    pvesr: (_host, [, verb, job = '']) =>
+      verb === 'schedule-now'
+        ? void setup.failingReplication.delete(byId(job.replace('-0', ''))!.name)
+        : notImplemented(`pvesr ${verb}`),
     systemctl: (host) => (state.routers.has(host) ? '' : fail('inactive')),
     /** A program without a package. Prints its version, or installs one. */
     program(host, [, version]) {
@@ -243,7 +252,8 @@ export function createMemoryCluster(names: readonly string[], guests: Guest[], a
   const commands: HostCommandRunner = {
     query(host, args) {
       if (setup.off.has(host)) throw new Error(`${host} is off`)
-      const reply = programs[args[0]!]?.(host, args) ?? ''
+      const program = programs[args[0]!]
+      const reply = program === undefined ? notImplemented(args[0]!) : (program(host, args) ?? '')
       if (typeof reply === 'object' && 'exit' in reply) return Promise.resolve(reply as CommandResult)
       const more = hosts[host]?.says[args[4] ?? '']
       const stdout = `${typeof reply === 'string' ? reply : JSON.stringify(reply)}${more === undefined ? '' : `\n${more}`}`

@@ -1,27 +1,51 @@
 /** A restore test runs next to the original guest and does not touch it. */
-import { readdirSync } from 'node:fs'
+import { readdirSync, utimesSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { backUpGuest } from '../../../scripts/lib/proxmox/guests/back-up-guest.ts'
 import { runRestoreTest, type RestoreTestRequest } from '../../../scripts/lib/procedures/restore-test/restore-test.ts'
 import { renderVariant } from '../../analysis/variant.ts'
 import { assertContract } from '../../contracts/contract.ts'
-import { instantClock, testWithFakeCluster, type FakeProxmoxCluster } from '../labs/fake-cluster.ts'
+import {
+  instantClock,
+  testWithFakeCluster,
+  tankAndSafeStorages,
+  type FakeProxmoxCluster,
+} from '../labs/fake-cluster.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
 const { lab, rendering } = await renderVariant()
 const common = 'memory: 512\nonboot: 1\nprotection: 1\nhookscript: local:snippets/hook\nnovel: 1\n'
 const originals = {
   lxc: `hostname: dns1\n${common}rootfs: tank:subvol-101-disk-0,size=8G\nmp0: /srv/live,mp=/srv\ndev0: /dev/dri\nlxc.mount.entry: /srv srv none bind\nnet0: name=eth0,bridge=vmbr1,ip=10.0.1.53/24\n`,
-  'qemu-server': `name: dns1\n${common}scsi0: tank:vm-101-disk-0,size=8G\nscsi1: /dev/sdb,backup=0\nscsi2: tank:vm-200-disk-0,backup=0\nargs: -netdev tap\nhostpci0: 01:00\nserial0: /dev/ttyS0\nnet3: virtio,bridge=vmbr1\nipconfig3: ip=10.0.1.53/24\n`,
+  'qemu-server': `name: dns1\n${common}scsi0: tank:vm-101-disk-0,size=8G\nscsi1: /dev/sdb,backup=0\nscsi2: tank:vm-200-disk-0,backup=0\nide0: /dev/sr0,media=cdrom\nide1: tank:vm-200-cloudinit,media=cdrom\nargs: -netdev tap\nhostpci0: 01:00\nserial0: /dev/ttyS0\nnet3: virtio,bridge=vmbr1\nipconfig3: ip=10.0.1.53/24\n`,
 }
 const guestsIn = ({ root }: FakeProxmoxCluster, folder = 'lxc') => readdirSync(`${root}/etc/pve/nodes/pve3/${folder}`)
 
-/** The guest has migrated away from the node that the lab names. */
-async function backedUp(cluster: FakeProxmoxCluster, folder = 'lxc', text = originals.lxc): Promise<void> {
+/** The guest has migrated away from the node that the lab names. Returns the backup's volume ID. */
+async function backedUp(cluster: FakeProxmoxCluster, folder = 'lxc', text = originals.lxc): Promise<string> {
   cluster.write(`etc/pve/nodes/pve3/${folder}/101.conf`, text)
   cluster.write('etc/pve/jobs.cfg', 'vzdump: nightly\n\tstorage safe\n\tvmid 100,101\n')
+  cluster.write('etc/pve/storage.cfg', tankAndSafeStorages)
+  cluster.write('../pve3/run/sim/commands-succeed', '')
+  const memory = { total: 2 ** 34, used: 2 ** 32 }
+  cluster.write('../pve3/run/sim/api/nodes/pve3/status.json', JSON.stringify({ memory }))
   await backUpGuest(cluster.commands, 'pve1', 101)
+  // Backups of the same second get different times.
+  const backups = `${cluster.root}/../pve3/run/backups`
+  const names = readdirSync(backups).toSorted()
+  for (const [index, name] of names.entries()) utimesSync(`${backups}/${name}`, 0, 1e9 + index)
+  return names.at(-1)!.replace('.', ':backup/')
+}
+
+/** `started` gets the configuration of each guest that is started. */
+function watchStarts({ commands, read }: FakeProxmoxCluster, folder = 'lxc') {
+  const started: string[] = []
+  const run: typeof commands.run = (host, words) => {
+    if (words[1] === 'start') started.push(read(`etc/pve/nodes/${host}/${folder}/${words[2]}.conf`))
+    return commands.run(host, words)
+  }
+  return { started, commands: { ...commands, run } }
 }
 
 function runTest({ commands }: FakeProxmoxCluster, more: Partial<RestoreTestRequest> = {}, program = 'true') {
@@ -48,18 +72,19 @@ for (const [folder, original] of Object.entries(originals)) {
     `${folder}: the newest backup is started with only its own disk, without NICs or devices, and then removed`,
     async (cluster) => {
       await backedUp(cluster, folder, original)
-      await backedUp(cluster, folder, original)
-      const result = await runTest(cluster)
+      const backup = await backedUp(cluster, folder, original)
+      const { started, commands } = watchStarts(cluster, folder)
+      const result = await runTest(cluster, { commands })
       assert.equal(result, {
         guest: 'dns1',
-        backup: `safe:backup/vzdump-${folder.replace('-server', '')}-101-1`,
+        backup,
         passed: ['it boots', 'it serves'],
         failure: null,
       })
       assertContract('restore-test', { format: 1, lab: lab.name, guests: [result] })
       assert.match(
-        cluster.state()['started']?.['900000000'] ?? '',
-        /^\w+: dns1\nmemory: 512\nonboot: 0\nprotection: 0\n\w+: tank:\w+-900000000-disk-0,size=8G\ntags: \S+\n$/,
+        started[0] ?? '',
+        /^(?:hostname: dns1\nmemory: 512|memory: 512\nname: dns1)\nonboot: 0\nprotection: 0\n\w+: tank:\w+-900000000-disk-0,size=8G\ntags: \S+\n$/,
       )
       assert.match(
         (await runTest(cluster, {}, 'false')).failure?.what ?? '',
@@ -113,9 +138,10 @@ testWithFakeCluster(
 
 testWithFakeCluster("an excluded mount point needs no room, and ZFS's cache counts as free memory", async (cluster) => {
   await backedUp(cluster, 'lxc', `${originals.lxc.replace('512', '12000')}mp1: bulk:subvol-101-disk-0,mp=/a,size=2T\n`)
-  cluster.write('proc/spl/kstat/zfs/arcstats', `c_min    4    ${2 ** 29}\nsize     4    ${2 ** 31}\n`)
-  assert.is((await runTest(cluster)).failure, null)
-  assert.match(cluster.state()['started']?.['900000000'] ?? '', /^rootfs: tank:\S+,size=8G$/m)
+  cluster.write('../pve3/proc/spl/kstat/zfs/arcstats', `c_min    4    ${2 ** 29}\nsize     4    ${2 ** 31}\n`)
+  const { started, commands } = watchStarts(cluster)
+  assert.is((await runTest(cluster, { commands })).failure, null)
+  assert.match(started[0] ?? '', /^rootfs: tank:\S+,size=8G$/m)
 })
 
 testWithFakeCluster(
@@ -218,8 +244,9 @@ testWithFakeCluster('a disabled storage is named if no backup is found', async (
 testWithFakeCluster('a restored guest that could not be isolated is never started', async (cluster) => {
   await backedUp(cluster)
   cluster.write('bin/mv', '#!/bin/sh\nrm "$1"\n')
-  assert.match((await runTest(cluster)).failure?.what ?? '', 'still has hookscript')
-  assert.equal([cluster.state()['started'], guestsIn(cluster)], [{}, ['101.conf']])
+  const { started, commands } = watchStarts(cluster)
+  assert.match((await runTest(cluster, { commands })).failure?.what ?? '', 'still has hookscript')
+  assert.equal([started, guestsIn(cluster)], [[], ['101.conf']])
 })
 
 test.run()

@@ -96,8 +96,7 @@ const haLab = (body: string, maxSeconds: number, factor = 1): LabRendering => ({
 
 async function startHaBench(): Promise<TestBench> {
   const started = await startDeployedBench(haLab('one', 30), 40, [webRenderer])
-  const roots = Object.fromEntries(['n1', 'n2', 'n3'].map((host) => [host, started.lab.folder(host)]))
-  simulateHa(join(labFolder(started), 'bin'), roots, join(labFolder(started), 'ha'))
+  simulateHa(labFolder(started), ['n1', 'n2', 'n3'])
   return started
 }
 

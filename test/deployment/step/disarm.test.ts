@@ -31,8 +31,7 @@ const single = (what: Parameters<typeof renderSmallLab>[0]) =>
 test.before.each(async (context) => {
   const bench = await startDeployedBench(one, 40, [webRenderer])
   const lab = join(dirname(bench.lab.folder('n1')), '.lab')
-  const roots = Object.fromEntries(hosts.map((host) => [host, bench.lab.folder(host)]))
-  Object.assign(context, { bench, ha: simulateHa(join(lab, 'bin'), roots, join(lab, 'ha')) })
+  Object.assign(context, { bench, ha: simulateHa(lab, hosts) })
 })
 test.after.each(({ bench }) => bench.close())
 

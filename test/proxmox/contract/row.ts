@@ -6,17 +6,15 @@
 /**
  * - simulated: the hosts of the demo and of most tests (scripts/lib/simulator/bin)
  * - rehearsal: the nodes of `quorate rehearse` (scripts/lib/rehearsal/machines/proxmox-doubles.ts)
- * - guests: HA, replication and backups in tests (test/twin/machines/inside/pve-guests.py)
- * - fencing: arming and disarming HA in tests (test/deployment/labs/ha-lab.ts)
- * - memory: the cluster of upkeep's and maintenance's tests (test/deployment/labs/memory-cluster.ts); its test selects the rows
+ * - memory: the clusters in the tests of upkeep and maintenance (test/deployment/labs/memory-cluster.ts) and of the shutdown program
+ *   (test/renderers/power/cluster_double.py); test/twin/contract/memory.test.ts selects their rows
  * - zfs: ZFS on nodes with the real Proxmox VE programs (scripts/lib/rehearsal/proxmox/zfs.py); only for the rows in rows/zfs.ts
  */
-export type DoubleName = 'simulated' | 'rehearsal' | 'guests' | 'fencing' | 'memory' | 'zfs'
+export type DoubleName = 'simulated' | 'rehearsal' | 'memory' | 'zfs'
 export type NodeName = 'pve1' | 'pve2'
 
 /** The two sets of test doubles that are part of the product. */
 export const shippedDoubles: readonly DoubleName[] = ['simulated', 'rehearsal']
-export const shippedAndGuests: readonly DoubleName[] = [...shippedDoubles, 'guests']
 
 /** `Number` accepts any JSON number, and `undefined` requires that the field is absent. */
 export type ExpectedField = string | number | undefined | RegExp | NumberConstructor | ExpectedFields

@@ -1,6 +1,7 @@
 """
 A test double for a Proxmox VE cluster, on which the real shutdown program runs, one thread per node. Time is simulated,
 and only one thread runs at a time. test/proxmox/downtime.test.ts is the story for the real programs.
+test/twin/contract/memory.test.ts compares its commands with them.
 """
 import json
 import pathlib
@@ -97,7 +98,7 @@ class Cluster:
         self.ups, self.noout, self.inactive_storages = "OL", set(), set()
         self.ha_stops, self.ceph_checks, self.seconds_to_power_off = {}, {}, 3
         self.calls_until_kill, self.killed, self.device_votes, self.are_pings_lost = -1, None, 0, False
-        self.fails_to_kill = None
+        self.fails_to_kill, self.replicated = None, 110
         nodes = {name: {"address": name, "runsProxmox": True} for name in NODES}
         defaults = {"nodes": nodes, "guests": [], "waitSeconds": 120, "startupSeconds": 3840, "rearmHa": True}
         for node in NODES:
@@ -252,6 +253,8 @@ class Cluster:
             case "pct" | "qm" as tool, "shutdown", vmid, "--timeout", timeout, "--forceStop", "1":
                 if self.guests[int(vmid)].is_locked or self.guests[int(vmid)].is_vm != (tool == "qm"):
                     return None
+                if tool == "pct" and not self.guests[int(vmid)].is_running:
+                    return None
                 if not self.is_managed(int(vmid)):
                     return self.stop_guest(int(vmid), int(timeout))
                 self.ha_requests.append(lambda: self.resources.update({int(vmid): "stopped"}))
@@ -265,15 +268,18 @@ class Cluster:
             case "ha-manager", "set", resource, "--state", state:
                 self.resources[int(resource[3:])] = state
                 self.update_files()
-            case "pvesh", "create", _, "--force", "1", "--vms", vmids:
+            case "pvesh", "create", path, "--force", "1", "--vms", vmids if path == f"/nodes/{node}/startall":
                 for vmid in map(int, vmids.split(",")):
                     start = lambda vmid=vmid: self.start_guest(vmid)  # noqa: E731
                     self.ha_requests.append(start) if self.is_managed(vmid) else start()
                 self.update_files()
-            case "pvesh", "get", path, *_ if path.endswith("/storage"):
-                return json.dumps([{"storage": name, "active": 0} for name in self.inactive_storages])
-            case "pvesh", "get", path, *_ if path.endswith("/replication"):
-                return json.dumps([{"id": "110-0", "guest": 110, "target": "pve2"}] * (node == "pve1"))
+            case "pvesh", "get", path, *_ if path == f"/nodes/{node}/storage":
+                local = {"storage": "local", "type": "dir", "content": "rootdir", "shared": 0, "avail": 1, "total": 2}
+                inactive = [{"storage": name, "active": 0} for name in self.inactive_storages]
+                return json.dumps([{**local, "active": 1}, *inactive])
+            case "pvesh", "get", path, *_ if path == f"/nodes/{node}/replication":
+                job = {"id": f"{self.replicated}-0", "guest": self.replicated, "target": "pve2"}
+                return json.dumps([{**job, "fail_count": 0, "last_sync": 1}] * (node == "pve1"))
             case "pvesr", "run", "--id", job:
                 self.record(f"replicate {job}")
             case "systemctl", "stop", *_, unit:
@@ -314,5 +320,5 @@ class Cluster:
             case "rtcwake" | "sync", *_:
                 pass
             case _:
-                raise AssertionError(f"not implemented: {command}")
+                raise NotImplementedError(f"{command} is not implemented by this test double")
         return ""

@@ -5,7 +5,11 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderHealthCheckAndRescueUnits } from '../../../renderers/proxmox/health-and-rescue.ts'
 import { haWatchdogRisk } from '../../../renderers/proxmox/ha/watchdog.ts'
-import { testWithFakeCluster, type FakeProxmoxCluster } from '../../deployment/labs/fake-cluster.ts'
+import {
+  testWithFakeCluster,
+  tankAndSafeStorages,
+  type FakeProxmoxCluster,
+} from '../../deployment/labs/fake-cluster.ts'
 
 const conf = 'etc/pve/nodes/pve1/lxc/110.conf'
 
@@ -19,7 +23,7 @@ function healthy(cluster: FakeProxmoxCluster): void {
   cluster.write(conf, 'rootfs: tank:subvol-110-disk-0\nmp0: /mnt/nfs,shared=1,replicate=0\n')
   cluster.write('etc/pve/replication.cfg', 'local: 110-0\n\ttarget pve2\n')
   cluster.write('etc/pve/ha/resources.cfg', 'ct: 110\n')
-  cluster.on('pve1', ['pvesr', 'run'])
+  cluster.write('etc/pve/storage.cfg', tankAndSafeStorages)
   cluster.on('pve1', ['vzdump', '110', '--storage', 'safe'])
   assert.equal(troubles(cluster), [])
 }
@@ -34,7 +38,9 @@ testWithFakeCluster(
   'the health check reports stale replicas, missing backups, HA errors and ties to the node',
   (cluster) => {
     healthy(cluster)
-    cluster.set({ synced: { 'pve2 110': Date.now() / 1000 - 16 * 60 }, backups: {}, status: { 110: 'error' } })
+    cluster.write('run/sim/last-sync', `${Math.floor(Date.now() / 1000) - 16 * 60}\n`)
+    rmSync(join(cluster.root, 'run/backups'), { recursive: true })
+    cluster.write('etc/pve/ha/resources.cfg', 'ct: 110\n\tstate error\n')
     cluster.write(
       conf,
       'rootfs: local-lvm:vm-110-disk-0\nmp0: /srv\nmp1: tank:x,mp=/my files,mountoptions=noatime;nodev,replicate=0\nide2: local:iso/a.iso,media=cdrom\nusb0: spice\ndev0: /dev/net/tun\n',
@@ -49,12 +55,7 @@ testWithFakeCluster(
 testWithFakeCluster('a backup server may be off until a backup is overdue', (cluster) => {
   cluster.write('var/cache/other', '')
   healthy(cluster)
-  cluster.write('online/pvesh', cluster.read('bin/pvesh'))
-  rmSync(join(cluster.root, 'bin/pvesh'))
-  cluster.write(
-    'bin/pvesh',
-    '#!/bin/sh\ncase $2 in */content) exit 255 ;; esac\nexec "$QUORATE_ROOT/online/pvesh" "$@"\n',
-  )
+  cluster.write('run/sim/offline-safe', '')
   assert.equal(troubles(cluster), [])
   cluster.write('etc/quorate/promises.json', cluster.read('etc/quorate/promises.json').replace('36', '1e-9'))
   assert.equal(troubles(cluster), ['unknown backups'])
@@ -99,7 +100,7 @@ testWithFakeCluster('the health check reports failing and full disks, even if th
     'proc/mdstat',
     'md0 : active raid1 sda1[0]\n  10 blocks [2/1] [U_]\n\nmd1 : active raid1\n  10 blocks [2/2] [UU]\n',
   )
-  cluster.set({ answers: { '/cluster/resources': 'garbage' } })
+  cluster.write('run/sim/api/cluster/resources.json', '"garbage"')
   assert.equal(troubles(cluster), [
     'degraded md0',
     'degraded rpool',

@@ -1,15 +1,11 @@
-/** Runs the contract table on every test double. `npm run test:proxmox` runs the same rows on the real programs. */
-import { rmSync } from 'node:fs'
+/** Runs the contract table on the shipped test doubles. `npm run test:proxmox` runs the same rows on the real programs. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { testWithFakeCluster } from '../../deployment/labs/fake-cluster.ts'
-import { createMemoryFolder } from '../../memory-folder.ts'
 import { runSection, type ContractTarget } from '../../proxmox/contract/runner.ts'
 import { selectedSections } from '../../proxmox/contract/table.ts'
 import { namespaceNodesTest } from '../namespaces/nodes.ts'
 import { withRehearsalNodes } from './rehearsal.ts'
 import { withSimulatedHosts } from './simulated.ts'
-import { fencingDouble, guestsDouble } from './test-only.ts'
 
 async function assertContract(target: ContractTarget): Promise<void> {
   const differences: string[] = []
@@ -22,18 +18,5 @@ test('simulated hosts behave as the contract table says', () => withSimulatedHos
 namespaceNodesTest('the nodes of a rehearsal behave as the contract table says', () =>
   withRehearsalNodes(assertContract),
 )
-
-testWithFakeCluster('the test double of HA, replication and backups behaves as the contract table says', (cluster) =>
-  assertContract(guestsDouble(cluster)),
-)
-
-test('the test double of HA fencing behaves as the contract table says', async () => {
-  const root = createMemoryFolder('quorate-fencing-')
-  try {
-    await assertContract(fencingDouble(root))
-  } finally {
-    rmSync(root, { recursive: true })
-  }
-})
 
 test.run()

@@ -1,7 +1,9 @@
 /** Runs the contract table on two simulated hosts in their freshly installed state. */
+import { join } from 'node:path'
 import type { ContractTarget } from '../../proxmox/contract/runner.ts'
 import { loginTestClient } from '../simulated/client.ts'
 import { smallNodeAddress, withSmallLab } from '../simulated/small-lab.ts'
+import { simulateHa } from '../../deployment/labs/ha-lab.ts'
 
 const prelude = `address1=${smallNodeAddress('pve1')} address2=${smallNodeAddress('pve2')}
 give_host_keys() { echo 'ssh-ed25519 AAAA root@guest' | write "$R/../guest$1/etc/ssh/ssh_host_ed25519_key.pub"; }
@@ -10,6 +12,7 @@ ha_guest() { container "$1" && pct start "$1" && echo "ct: $1" | write "$pve/ha/
 
 export function withSimulatedHosts(use: (target: ContractTarget) => Promise<void>): Promise<void> {
   return withSmallLab(async (lab) => {
+    simulateHa(join(lab.folder('pve1'), '../.lab'), ['pve1', 'pve2'])
     const clients = {
       pve1: await loginTestClient(lab, smallNodeAddress('pve1')),
       pve2: await loginTestClient(lab, smallNodeAddress('pve2')),

@@ -104,15 +104,16 @@ list_guests() {
   done
 }
 
-# Every job has run, and fails only with run/sim/fails-to-replicate. migration.sh describes run/sim/replicating.
+# Every job has just run, or at the time in run/sim/last-sync, and fails only with run/sim/fails-to-replicate. migration.sh describes run/sim/replicating.
 list_jobs() {
-  failures=0 pid='' left=0
+  failures=0 pid='' left=0 synced=
+  [ ! -s "$root/run/sim/last-sync" ] || read -r synced <"$root/run/sim/last-sync"
   [ ! -e "$root/run/sim/fails-to-replicate" ] || failures=1
   [ ! -s "$root/run/sim/replicating" ] || read -r left <"$root/run/sim/replicating"
   [ "$left" -eq 0 ] || { pid=',"pid":1000' && echo $((left - 1)) >"$root/run/sim/replicating"; }
   show replication.cfg | awk '/^[a-z]+:/ { id = $2 } $1 == "target" { print id, $2 }' | while read -r id target; do
     [ -f "$pve/nodes/$node/lxc/${id%-*}.conf" ] || [ -f "$pve/nodes/$node/qemu-server/${id%-*}.conf" ] || continue
-    printf '{"fail_count":%s,"guest":%s,"id":"%s","last_sync":%s%s,"target":"%s"}\n' "$failures" "${id%-*}" "$id" "$(date +%s)" "$pid" "$target"
+    printf '{"fail_count":%s,"guest":%s,"id":"%s","last_sync":%s%s,"target":"%s"}\n' "$failures" "${id%-*}" "$id" "${synced:-$(date +%s)}" "$pid" "$target"
   done
 }
 
@@ -148,6 +149,11 @@ case $path in
   status_of "$root" "${id##*/}"
   case $path in */qemu/*) more=",\"qmpstatus\":\"$run_state\"" ;; *) more= ;; esac
   printf '{"mem":0%s,"status":"%s"}\n' "$more" "$status"
+  ;;
+/nodes/*/lxc/*/config | /nodes/*/qemu/*/config)
+  file=$(echo "${path#/}" | sed 's,/qemu/,/qemu-server/,;s,/config$,.conf,')
+  [ -f "$pve/$file" ] || die "Configuration file '$file' does not exist"
+  printf '{%s}\n' "$(sed -n '/^\[/q;s/["\\]/\\&/g;s/^\([a-z0-9_-]*\): *\(.*\)/"\1":"\2"/p' "$pve/$file" | paste -s -d ,)"
   ;;
 /nodes/*/replication) list_jobs | json_list ;;
 /nodes/*/tasks) list_tasks | json_list ;;

@@ -224,7 +224,7 @@ need_agent() {
   [ ! -e "$SIM/no-agent" ] || die 'QEMU guest agent is not running'
 }
 
-# The arguments are a command to run in the guest. A simulated guest has no MTU to set.
+# The arguments are a command to run in the guest. A simulated guest has no MTU to set. With run/sim/commands-succeed, unknown commands exit 0.
 run_inside() {
   case $* in
   true | 'sh -ec file=/etc/network/interfaces'*) ;;
@@ -238,7 +238,7 @@ run_inside() {
     set +f
     cat "$lab/$name/etc/ssh/"ssh_host_*_key.pub 2>/dev/null
     ;;
-  *) not_implemented exec "$1" ;;
+  *) [ -e "$SIM/commands-succeed" ] || not_implemented exec "$1" ;;
   esac
 }
 

@@ -178,7 +178,7 @@ refuses('a failed restart of the cluster services is reported', {
   says: 'state: corosync and pve-cluster failed to start',
 })
 
-const withHa: HostSetup = ({ root }) => simulateHa(join(root, '../bin'), { host: root }, join(root, '../ha'))
+const withHa: HostSetup = ({ root }) => simulateHa(join(root, '..'), ['root'])
 const noteHa = ['note-ha s1 300', script]
 const haNote = givenFile(`${hostStateFolder}/ha`, 's1 0 earlier-boot\n')
 

@@ -1,5 +1,5 @@
 import prefetchScript from '../../../../scripts/lib/proxmox/prefetch-storages.sh'
-import { shippedDoubles, shippedAndGuests, type ContractSection } from '../row.ts'
+import { shippedDoubles, type ContractSection } from '../row.ts'
 
 const json = '--output-format json'
 const offline = 'dir: away\\n\\tpath /mnt/away\\n\\tcontent backup\\n\\tis_mountpoint yes'
@@ -28,18 +28,14 @@ export const storage: ContractSection = {
       title: 'the list of storages has their type, content and space',
       call: `pvesh get /nodes/pve1/storage --enabled 1 ${json}`,
       json: { storage: /./, type: /./, content: /rootdir/, active: 1, shared: 0, avail: Number, total: Number },
-      doubles: shippedAndGuests,
+      doubles: shippedDoubles,
     },
     {
       title: 'an offline storage is listed as enabled, but not active',
       call: `pvesh get /nodes/pve1/storage --content backup --enabled 1 ${json}`,
       json: { storage: 'away', enabled: 1, active: 0 },
       doubles: [],
-      except: {
-        simulated: 'tests supply this answer',
-        rehearsal: 'all are online',
-        guests: 'tests supply this answer',
-      },
+      except: { simulated: 'tests supply this answer', rehearsal: 'all are online' },
     },
     {
       title: 'a storage of other nodes is listed despite --enabled',
@@ -47,11 +43,7 @@ export const storage: ContractSection = {
       call: `pvesh get /nodes/pve1/storage --enabled 1 ${json}`,
       json: { storage: 'theirs', enabled: 0, active: 0 },
       doubles: [],
-      except: {
-        simulated: 'tests supply this answer',
-        rehearsal: 'it omits the storage',
-        guests: 'tests supply this answer',
-      },
+      except: { simulated: 'tests supply this answer', rehearsal: 'it omits the storage' },
     },
     {
       title: 'the content of an offline storage is an error, not an empty list',
@@ -60,28 +52,26 @@ export const storage: ContractSection = {
       stdout: /^$/,
       stderr: /unable to activate storage 'away'/,
       doubles: [],
-      except: { simulated: 'tests supply this answer', rehearsal: 'all are online', guests: 'all are online' },
+      except: { simulated: 'tests supply this answer', rehearsal: 'all are online' },
     },
     {
       title: 'the content of an unknown storage is an error',
       call: `pvesh get /nodes/pve1/storage/nowhere/content ${json}`,
       exit: 'nonzero',
       stderr: /storage 'nowhere' does not exist/,
-      doubles: shippedAndGuests,
+      doubles: shippedDoubles,
     },
     {
       title: 'the content for a VMID has its disks',
       call: `pvesh get /nodes/pve1/storage/disks/content --vmid 301 ${json}`,
       json: { volid: /^disks:\S*vm-301-disk-0/, vmid: 301, content: 'images' },
       doubles: shippedDoubles,
-      except: { guests: 'it has backups only' },
     },
     {
       title: 'the content for any VMID has the images to import, without a VMID',
       call: `pvesh get /nodes/pve1/storage/local/content --vmid 399 ${json}`,
       json: { volid: /^local:import\//, content: 'import', vmid: undefined },
       doubles: shippedDoubles,
-      except: { guests: 'it has backups only' },
     },
     {
       title: 'an image has its virtual size in bytes',
@@ -97,7 +87,7 @@ export const storage: ContractSection = {
         /^same \S+ --enabled 1\nsame \S+disks\/content --vmid 301\nsame \S+local\/content --vmid 301\nsame \S+qcow2\n$/,
       ],
       doubles: [],
-      except: { simulated: withoutModules, rehearsal: withoutModules, guests: withoutModules },
+      except: { simulated: withoutModules, rehearsal: withoutModules },
     },
   ],
 }
@@ -112,7 +102,7 @@ export const backups: ContractSection = {
       given: `printf 'vzdump: quorate-daily\\n\\tenabled 0\\n\\tschedule 02:30\\n\\tstorage local\\n\\tvmid 310,311\\n' | write "$pve/jobs.cfg"`,
       call: `pvesh get /cluster/backup ${json}`,
       json: { storage: 'local', vmid: '310,311' },
-      doubles: ['simulated', 'guests'],
+      doubles: ['simulated'],
     },
     {
       title: 'a backup job says whether it is disabled, and to which node and pool it is limited',
@@ -120,40 +110,39 @@ export const backups: ContractSection = {
       call: `pvesh get /cluster/backup ${json}`,
       json: { id: 'apps', enabled: 0, node: 'pve1', pool: 'apps' },
       doubles: ['simulated'],
-      except: { guests: 'it lists only the storage and the VMIDs' },
     },
     {
       title: 'vzdump says that it has finished',
       call: 'vzdump 310 --storage local --mode snapshot --remove 0 --bwlimit 1024000',
       stdout: /^INFO: Finished Backup of VM 310 \(/m,
-      doubles: ['simulated', 'guests'],
+      doubles: ['simulated'],
     },
     {
       title: 'vzdump fails if its task does',
       call: 'vzdump 310 --storage nowhere --mode snapshot --remove 0',
       exit: 'nonzero',
       stderr: /storage 'nowhere' does not exist/,
-      doubles: ['simulated', 'guests'],
+      doubles: ['simulated'],
     },
     {
       title: 'backups have their VMID and time',
       call: `pvesh get /nodes/pve1/storage/local/content --content backup --vmid 310 ${json}`,
       json: { volid: /^local:backup\/[\w.-]+$/, vmid: 310, ctime: Number },
-      doubles: ['simulated', 'guests'],
+      doubles: ['simulated'],
       except: { rehearsal: 'it has no backups' },
     },
     {
       title: 'pvesm extractconfig prints the configuration in a backup',
       call: 'pvesm extractconfig "$(backup_of 310)"',
       stdout: /^hostname: guest310\n[^]*^rootfs: disks:\S+,size=1G$/m,
-      doubles: ['simulated', 'guests'],
+      doubles: ['simulated'],
     },
     {
       title: 'pct restore refuses a VMID that is taken',
       call: 'pct restore 310 "$(backup_of 310)" --rootfs disks:1',
       exit: 'nonzero',
       stderr: /CT 310 already exists on node 'pve1'/,
-      doubles: ['simulated', 'guests'],
+      doubles: ['simulated'],
     },
     {
       title: 'pct restore prefers the given options to those in the backup',
@@ -162,7 +151,7 @@ export const backups: ContractSection = {
         'conf 312',
         /^(?=[^]*\nnet0: .*link_down=1)(?=[^]*\ntags: restored\n)[^]*\nrootfs: disks:\S*vm-312-disk-0/,
       ],
-      doubles: ['simulated', 'guests'],
+      doubles: ['simulated'],
     },
     {
       title: 'qm create --archive prefers the given options to those in the backup',
@@ -172,7 +161,7 @@ export const backups: ContractSection = {
         'conf 313',
         /^(?=[^]*\nnet0: .*link_down=1)(?=[^]*\ntags: restored\n)[^]*\nscsi0: disks:\S*vm-313-disk-0/,
       ],
-      doubles: ['simulated', 'guests'],
+      doubles: ['simulated'],
     },
     {
       title: 'a backup can be protected, and then is listed as such with its size',
@@ -195,7 +184,7 @@ export const backups: ContractSection = {
       call: 'pct restore 314 "$(backup_of 310)" --rootfs disks:1',
       exit: 'nonzero',
       effect: ['conf 314', /^absent$/m],
-      doubles: ['simulated', 'guests'],
+      doubles: ['simulated'],
     },
     {
       title: 'a failed qm create --archive leaves a configuration without disks or tags',
@@ -203,7 +192,7 @@ export const backups: ContractSection = {
       call: 'qm create 315 --archive "$(backup_of 311)" --storage disks --unique 1 --tags restored',
       exit: 'nonzero',
       effect: ['conf 315', /^(?:lock: create\n|memory: 128\n)*\n*$/],
-      doubles: ['simulated', 'guests'],
+      doubles: ['simulated'],
     },
   ],
 }

@@ -1,7 +1,6 @@
-import { shippedDoubles, shippedAndGuests, type ContractSection } from '../row.ts'
+import { shippedDoubles, type ContractSection } from '../row.ts'
 
 const small = '--rootfs disks:1 --unprivileged 1'
-const noProcesses = 'its guests run no programs'
 
 export const containerCreation: ContractSection = {
   name: 'container-creation',
@@ -102,14 +101,14 @@ export const containerPower: ContractSection = {
       call: 'pct exec 110 -- true',
       exit: 'nonzero',
       stderr: /container '110' not running!/,
-      doubles: shippedAndGuests,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct stop fails for a stopped container',
       call: 'pct stop 110',
       exit: 'nonzero',
       stderr: /CT 110 not running/,
-      doubles: shippedAndGuests,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct shutdown fails for a stopped container',
@@ -132,13 +131,12 @@ export const containerPower: ContractSection = {
       exit: 'nonzero',
       stderr: /startup for container '110' failed/,
       doubles: shippedDoubles,
-      except: { guests: 'every start succeeds' },
     },
     {
       title: 'pct start starts a stopped container',
       given: 'repair_start 110',
       call: 'pct start 110',
-      doubles: shippedAndGuests,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct status reports a running container',
@@ -151,13 +149,13 @@ export const containerPower: ContractSection = {
       call: 'pct start 110',
       exit: 'nonzero',
       stderr: /CT 110 already running/,
-      doubles: shippedAndGuests,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct exec exits 0 if its command does',
       call: 'pct exec 110 -- true',
       stdout: /^$/,
-      doubles: shippedAndGuests,
+      doubles: shippedDoubles,
     },
     {
       title: 'lxc-info prints only the PID of a running container',
@@ -165,14 +163,14 @@ export const containerPower: ContractSection = {
       stdout: /^\d+\n?$/,
       doubles: [],
     },
-    { title: 'pct exec passes on an exit code', call: 'pct exec 110 -- false', exit: 1, doubles: shippedAndGuests },
+    { title: 'pct exec passes on an exit code', call: 'pct exec 110 -- false', exit: 1, doubles: shippedDoubles },
     {
       title: 'pct exec passes on the output: a new container has host keys',
       given: 'give_host_keys 110',
       call: `pct exec 110 -- sh -c 'cat /etc/ssh/ssh_host_*_key.pub'`,
       stdout: /^(?:(?:ssh|ecdsa)-\S+ \S+.*\n)+$/,
       doubles: ['simulated'],
-      except: { rehearsal: 'its guests are separate machines, whose keys are pinned', guests: noProcesses },
+      except: { rehearsal: 'its guests are separate machines, whose keys are pinned' },
     },
     {
       title: 'the status in the API has the memory in use',
@@ -185,7 +183,7 @@ export const containerPower: ContractSection = {
       call: 'pct destroy 110',
       exit: 'nonzero',
       stderr: /unable to destroy CT 110 - container is running/,
-      doubles: shippedAndGuests,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct shutdown returns when the container has stopped',
@@ -194,8 +192,8 @@ export const containerPower: ContractSection = {
       effect: ['pct status 110 && pct start 110', /^status: stopped$/m],
       doubles: shippedDoubles,
     },
-    { title: 'pct stop', call: 'pct stop 110', doubles: shippedAndGuests },
-    { title: 'pct destroy', call: 'pct destroy 110', effect: ['conf 110', /^absent$/m], doubles: shippedAndGuests },
+    { title: 'pct stop', call: 'pct stop 110', doubles: shippedDoubles },
+    { title: 'pct destroy', call: 'pct destroy 110', effect: ['conf 110', /^absent$/m], doubles: shippedDoubles },
   ],
 }
 

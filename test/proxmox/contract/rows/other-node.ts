@@ -142,7 +142,7 @@ export const otherNode: ContractSection = {
       title: 'vzdump exits 0 without a backup for a guest of another node',
       call: 'vzdump 501 --storage local --mode snapshot --remove 0',
       stdout: /^(?![^]*Finished Backup)/,
-      doubles: ['simulated', 'guests'],
+      doubles: ['simulated'],
     },
   ],
 }

@@ -60,12 +60,12 @@ export const replication: ContractSection = {
       given: 'replicate 601',
       call: status,
       json: { id: '601-0', guest: 601, target: 'pve2', fail_count: 0, last_sync: Number },
-      doubles: ['simulated', 'guests'],
+      doubles: ['simulated'],
     },
     {
       title: 'pvesr schedule-now accepts a job that has run',
       call: 'pvesr schedule-now 601-0',
-      doubles: ['guests'],
+      doubles: ['simulated'],
     },
     {
       title: 'pct migrate needs --restart for a running container',
@@ -73,13 +73,13 @@ export const replication: ContractSection = {
       call: 'pct migrate 601 pve2',
       exit: 'nonzero',
       effect: ['conf_of 601', /nodes\/pve1\//],
-      doubles: ['simulated', 'guests'],
+      doubles: ['simulated'],
     },
     {
       title: 'pct migrate --restart moves a container, and reverses its replication job',
       call: 'pct migrate 601 pve2 --restart --bwlimit 1024000',
       effect: [`conf_of 601; ${jobs}`, /nodes\/pve2\/[^]*^local: 601-0\n\ttarget pve1\n(?:\t.*\n)*\tsource pve2\n/m],
-      doubles: ['simulated', 'guests'],
+      doubles: ['simulated'],
     },
     {
       title: 'qm migrate fails if its task does',
@@ -88,7 +88,6 @@ export const replication: ContractSection = {
       exit: 'nonzero',
       effect: ['conf_of 602', /nodes\/pve1\//],
       doubles: ['simulated'],
-      except: { guests: 'every migration of a guest of the node succeeds' },
     },
     {
       title: 'qm migrate moves a running VM with a local disk',
@@ -96,7 +95,7 @@ export const replication: ContractSection = {
       given: String.raw`qm stop 602; edit_conf 602 '/^boot:/d; s/^scsi0:\(.*\),size=.*/unused0:\1/'; qm start 602`,
       call: 'qm migrate 602 pve2 --online --with-local-disks --bwlimit 1024000',
       effect: ['conf_of 602', /nodes\/pve2\//],
-      doubles: ['simulated', 'guests'],
+      doubles: ['simulated'],
     },
     {
       title: 'pvesh delete only marks a job for removal',

@@ -1,4 +1,4 @@
-import { shippedDoubles, shippedAndGuests, type ContractSection } from '../row.ts'
+import { shippedDoubles, type ContractSection } from '../row.ts'
 
 export const vmCreation: ContractSection = {
   name: 'vm-creation',
@@ -78,7 +78,6 @@ export const vmCreation: ContractSection = {
       title: 'qm stop exits 0 for a stopped VM',
       call: 'qm stop 201',
       doubles: shippedDoubles,
-      except: { guests: 'it did not create the VM' },
     },
     {
       title: 'qm shutdown exits 0 for a stopped VM',
@@ -105,16 +104,16 @@ export const runningVm: ContractSection = {
       call: 'qm agent 210 ping',
       exit: 'nonzero',
       stderr: /VM 210 is not running/,
-      doubles: shippedAndGuests,
+      doubles: shippedDoubles,
     },
     {
       title: 'qm guest exec fails for a stopped VM',
       call: 'qm guest exec 210 -- true',
       exit: 'nonzero',
       stderr: /VM 210 is not running/,
-      doubles: shippedAndGuests,
+      doubles: shippedDoubles,
     },
-    { title: 'qm start', call: 'qm start 210', doubles: shippedAndGuests },
+    { title: 'qm start', call: 'qm start 210', doubles: shippedDoubles },
     {
       title: 'qm status reports a running VM',
       call: 'qm status 210',
@@ -146,14 +145,14 @@ export const runningVm: ContractSection = {
       call: 'qm start 210',
       exit: 'nonzero',
       stderr: /VM 210 already running/,
-      doubles: shippedAndGuests,
+      doubles: shippedDoubles,
     },
     {
       title: 'qm destroy refuses a running VM',
       call: 'qm destroy 210',
       exit: 'nonzero',
       stderr: /VM 210 is running - destroy failed/,
-      doubles: shippedAndGuests,
+      doubles: shippedDoubles,
     },
     {
       title: 'qm set writes a new address at once, and keeps the old one in [special:cloudinit] until the next start',
@@ -184,13 +183,13 @@ export const runningVm: ContractSection = {
       given: 'start_agent 210',
       call: 'qm agent 210 ping',
       stdout: /^$/,
-      doubles: shippedAndGuests,
+      doubles: shippedDoubles,
     },
     {
       title: 'qm guest exec exits 0 if its command fails, and has the exit code in JSON',
       call: 'qm guest exec 210 -- false',
       json: { exitcode: 1, exited: 1 },
-      doubles: shippedAndGuests,
+      doubles: shippedDoubles,
     },
     {
       title: 'qm guest exec has the output in one line of JSON',
@@ -198,10 +197,7 @@ export const runningVm: ContractSection = {
       call: `qm guest exec 210 -- sh -c 'cat /etc/ssh/ssh_host_*_key.pub'`,
       stdout: /^ *"out-data" *: *"(?:ssh|ecdsa)-[^"]*\\n",?$/m,
       doubles: ['simulated'],
-      except: {
-        rehearsal: 'its guests are separate machines, whose keys are pinned',
-        guests: 'its guests run no programs',
-      },
+      except: { rehearsal: 'its guests are separate machines, whose keys are pinned' },
     },
     {
       title: 'qm set keeps the old name of a running VM in [special:cloudinit], also if it is repeated',
@@ -219,7 +215,7 @@ export const runningVm: ContractSection = {
       ],
       doubles: shippedDoubles,
     },
-    { title: 'qm stop', call: 'qm stop 210', doubles: shippedAndGuests },
-    { title: 'qm destroy', call: 'qm destroy 210', effect: ['conf 210', /^absent$/m], doubles: shippedAndGuests },
+    { title: 'qm stop', call: 'qm stop 210', doubles: shippedDoubles },
+    { title: 'qm destroy', call: 'qm destroy 210', effect: ['conf 210', /^absent$/m], doubles: shippedDoubles },
   ],
 }

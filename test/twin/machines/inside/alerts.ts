@@ -1,7 +1,4 @@
-/**
- * A program for `runTwinProgram`. corosync, the timers and the receivers are real, and pve-guests.py simulates the
- * backups.
- */
+/** A program for `runTwinProgram`. corosync, the timers and the receivers are real, and the backups are simulated. */
 import { spawn } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -68,10 +65,11 @@ async function expectMessage(title: string): Promise<void> {
   assert.equal((await local(`curl -sSf '${topic}/json?poll=1' | jq -r .title`)).split('\n'), expected)
 }
 
-playGuests()
+await playGuests()
 for (const id of [1, 2]) {
   const guests = `/etc/pve/nodes/pve${id}/lxc`
   await sh(`pve${id}`, `mkdir -p ${guests}; echo 'rootfs: tank:subvol-10${id}-disk-0,size=8G' >${guests}/10${id}.conf`)
+  await sh(`pve${id}`, `echo safe >/etc/pve/sim/pve${id}/sim/storages`)
 }
 await backUp()
 
@@ -86,11 +84,7 @@ assert.is((await quorate('notify --apply --host pve1')).exit, 0)
 await expectMessage('Test message from pve1')
 
 context.reportStage('the backups of two guests on two nodes stop')
-await sh(
-  'pve1',
-  `state=$(sed "s/\\"ctime\\": [0-9.]*/\\"ctime\\": $(date -d '40 hours ago' +%s)/g" /etc/pve/stand-in.json)
-  printf %s "$state" >/etc/pve/stand-in.json`,
-)
+await sh('pve1', `touch -d '40 hours ago' /etc/pve/sim/*/backups/*`)
 await runHealthCheck()
 await runHealthCheck()
 await expectMessage('the newest backup of dns1 is 40 h old (and 1 more)')

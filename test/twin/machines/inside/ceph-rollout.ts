@@ -64,7 +64,7 @@ await assertShortStall('VPN of the cluster network restarted', () =>
 )
 for (const [index, pid] of (await vpnProcesses()).entries()) assert.is.not(pid, vpnBefore[index])
 
-ceph.playGuests()
+await ceph.playGuests()
 await onAllNodes(`${sampleArchiveScript()}; apt-get update; apt-get install -y quorate-sample`)
 await onAllNodes(sampleArchiveScript({ version: '2.0', after: 'touch /run/reboot-required' }))
 await onAllNodes(publishCephUpdateScript(['ceph-mon', 'ceph-mgr', 'ceph-osd', 'ceph-mds']))

@@ -1,6 +1,6 @@
 /**
  * A program for `runTwinProgram`. A guest's node fails between two replication runs, and then the guest's backup gets a
- * restore test. pve-guests.py simulates the guest, HA and replication.
+ * restore test. The guest, HA and replication are simulated.
  */
 import * as assert from 'uvu/assert'
 import { haFailoverPolicy } from '../../../../renderers/proxmox/ha/failover.ts'
@@ -12,7 +12,7 @@ import { waitUntil } from './wait-until.ts'
 
 const { sh, quorate, deploy, twin, context, playGuests, pass } = await startOperatedTwin()
 const storage =
-  'tank: { zfspool: rpool/data, content: [rootdir] }, safe: { dir: /mnt/safe, shared: true, content: [backup] }'
+  'tank: { zfspool: rpool/data, content: [images, rootdir] }, safe: { dir: /mnt/safe, shared: true, content: [backup] }'
 const service: LabEdit = [
   'services/proxmox.yaml',
   null,
@@ -27,14 +27,17 @@ const readStatus = async (node: string) => {
   return (await quorate(`status --host ${node}`)).out
 }
 
-playGuests()
+await playGuests()
 await sh(
   'pve1',
-  'mkdir -p /etc/pve/nodes/pve1/lxc; echo "rootfs: tank:subvol-101-disk-0,size=8G" >/etc/pve/nodes/pve1/lxc/101.conf; pct start 101',
+  'mkdir -p /etc/pve/nodes/pve1/lxc; echo "rootfs: tank:vm-101-disk-0,size=8G" >/etc/pve/nodes/pve1/lxc/101.conf; pct start 101',
 )
+await sh('pve1', 'echo 0 >/etc/pve/sim/pve1/sim/last-sync')
 await deploy(failoverEdits)
 assert.match(await readStatus('pve1'), /pve2 has no copy of dns1[^]*dns1 has no backup/)
-await sh('pve1', 'pct exec 101 -- write copied; pvesr run; vzdump 101 --storage safe; pct exec 101 -- write later')
+const disk = '/etc/pve/sim/$(uname -n)/volumes/tank.vm-101-disk-0'
+const replicate = "sed -n 's/^local: //p' /etc/pve/replication.cfg | xargs -n 1 pvesr schedule-now"
+await sh('pve1', `echo copied >${disk}; ${replicate}; vzdump 101 --storage safe; echo later >${disk}`)
 assert.not.match(await readStatus('pve1'), '!')
 
 const { lab } = await renderEdited('docs/examples/demo', failoverEdits)
@@ -45,12 +48,9 @@ const [predicted] = predictGuestFailovers(lab, haFailoverPolicy(lab)!, new Set([
 await twin.powerOff('pve1')
 await sh(
   'pve3',
-  'until corosync-quorumtool -s | grep -q "^Nodes: *2"; do sleep 1; done; sleep 3; ha-manager round pve1',
+  'until corosync-quorumtool -s | grep -q "^Nodes: *2"; do sleep 1; done; sleep 3; ha-manager recover pve1',
 )
-assert.is(
-  await sh(predicted?.to ?? '', 'test -e "/etc/pve/nodes/$(uname -n)/lxc/101.conf"; pct exec 101 -- read'),
-  'copied',
-)
+assert.is(await sh(predicted?.to ?? '', `pct exec 101 -- true; cat ${disk}`), 'copied')
 await twin.powerOn('pve1')
 assert.is(await waitForTwinHealth(context.groups, twin.machine, 120_000), null)
 const unitTimestamp = async (unit: string, what: string) =>

@@ -4,7 +4,7 @@
  */
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { cpSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import * as assert from 'uvu/assert'
@@ -12,10 +12,11 @@ import { deployRehearsalBaseline, afterAllSteps } from '../../../../scripts/lib/
 import { startRehearsalSampler } from '../../../../scripts/lib/rehearsal/sampling/samplers.ts'
 import { buildRehearsalNetworkTopology } from '../../../../scripts/lib/rehearsal/machines/topology.ts'
 import { withFailingProbe } from '../../../deployment/labs/small-lab.ts'
-import { fakeProxmoxPrograms } from '../../../deployment/labs/fake-cluster.ts'
 import { repositoryRoot } from '../../../conventions/source-tree.ts'
 import { applyLabEdit, type LabEdit } from '../../edited-lab.ts'
+import { simulatedProgramsFolder } from '../../../../scripts/lib/simulator/lab.ts'
 import { openTestTwin, type TestTwin, type TwinProgramInput } from './test-twin.ts'
+import installGuestPrograms from './install-guest-programs.sh'
 
 const launcher = join(repositoryRoot, 'scripts/launcher.js')
 
@@ -93,13 +94,12 @@ export async function startOperatedTwin(prepare?: (stage: TestTwin) => Promise<v
         topology: buildRehearsalNetworkTopology([stage.lab]),
         clientCommand: [process.execPath, launcher, 'rehearse-part', 'visitor'],
       }),
-    /** Installs pve-guests.py in front of the twin's own test doubles. */
-    playGuests() {
-      const text = readFileSync(join(import.meta.dirname, 'pve-guests.py'))
-      for (const { root } of nodes.map(twin.machine)) {
-        for (const path of ['bin/pvesh', 'sbin/pct', 'sbin/qm'])
-          renameSync(`${root}/usr/${path}`, `${root}/usr/${path}.twin`)
-        for (const name of fakeProxmoxPrograms) writeFileSync(`${root}/usr/bin/${name}`, text, { mode: 0o755 })
+    /** Replaces the twin's programs for guests with those of the simulated hosts. */
+    async playGuests() {
+      for (const machine of nodes.map(twin.machine)) {
+        cpSync(simulatedProgramsFolder, `${machine.root}/var/lib/sim/.lab/bin`, { recursive: true })
+        const { exit, stderr } = await machine.exec(['/bin/sh', '-ec', installGuestPrograms.text, 'sh', ...nodes])
+        assert.is(exit, 0, stderr)
       }
     },
     /** Prints "passed". A failed assertion ends the program before that. */

@@ -1,6 +1,6 @@
 /**
  * A program for `runTwinProgram`. Tests updates with real apt, dpkg and reboots, from an archive on each machine.
- * pve-guests.py simulates Proxmox VE's handling of guests.
+ * Proxmox VE's handling of guests is simulated.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
@@ -20,7 +20,7 @@ const versions = async () => (await onAll(nodes, "dpkg-query -W -f '${Version}' 
 const publish = (hosts: readonly string[], version: string, daemon: string, after: string) =>
   onAll(hosts, sampleArchiveScript({ version, daemon, after }))
 
-playGuests()
+await playGuests()
 await publish(twin.names, '1.0', 'exec sleep infinity', ':')
 await onAll(twin.names, 'apt-get update; apt-get install -y quorate-sample')
 await sh(
