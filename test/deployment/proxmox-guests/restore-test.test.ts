@@ -227,6 +227,7 @@ testWithFakeCluster('an unrelated storage that is offline is named, and does not
 
 testWithFakeCluster('an offline storage is named if no backup is found', async (cluster) => {
   cluster.write('etc/pve/nodes/pve3/lxc/101.conf', originals.lxc)
+  cluster.write('etc/pve/storage.cfg', tankAndSafeStorages)
   const ask: FakeProxmoxCluster['commands']['query'] = (host, words) =>
     words[2]?.endsWith('/storage') === true
       ? Promise.resolve({ exit: 0, stdout: '[{ "storage": "safe", "content": "backup", "active": 0 }]', stderr: '' })
@@ -245,7 +246,7 @@ testWithFakeCluster('a restored guest that could not be isolated is never starte
   await backedUp(cluster)
   cluster.write('bin/mv', '#!/bin/sh\nrm "$1"\n')
   const { started, commands } = watchStarts(cluster)
-  assert.match((await runTest(cluster, { commands })).failure?.what ?? '', 'still has hookscript')
+  assert.match((await runTest(cluster, { commands })).failure?.what ?? '', 'still has dev0, hookscript')
   assert.equal([started, guestsIn(cluster)], [[], ['101.conf']])
 })
 

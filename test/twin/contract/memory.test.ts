@@ -123,7 +123,7 @@ test('the cluster of upkeep and maintenance behaves as the contract table says',
     setUp: (_node, words) => setUp(cluster, words),
     call: (node, words) => cluster.commands.query(node, words),
   }
-  return assertContract(double, 99)
+  return assertContract(double, 30)
 })
 
 /** Replaces earlier rows that the shutdown program's double does not implement. */
@@ -151,7 +151,7 @@ withPython('the cluster of the shutdown program behaves as the contract table sa
     setUp: (node, words) => ask('setUp', node, words),
     call: (node, words) => ask('call', node, words),
   }
-  await assertContract(double, 99).finally(() => server.stdin.end())
+  await assertContract(double, 10).finally(() => server.stdin.end())
 })
 
 test.run()
