@@ -74,6 +74,10 @@ test('a node in maintenance hands over its router, is skipped by deployments eve
       ['two\n', 'one\n'],
     )
 
+    const { printed, terminal } = recordingTerminal()
+    await runStatusCommand({ ...plainDeployOptions, lab: lab.lab, host: [] }, terminal, lab.reach)
+    assert.match(printed.out, /n2 +is behind.*"quorate maintenance end n2 --apply" and then "quorate deploy --apply"/)
+
     await lab.hosts.node('n2').kill()
     assert.is(await deploy('three'), 'three,one,three')
     assert.match(

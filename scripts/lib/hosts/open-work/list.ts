@@ -48,6 +48,17 @@ export function listOpenWork(facts: LabFacts, target: LabRendering): readonly Op
   ]
 }
 
+/** The maintenance of `host`, or of the node that it is down with. */
+export function findMaintenanceOf(list: readonly OpenWork[], host: string): OpenWork | undefined {
+  return list.find(({ kind, hosts, down }) => kind === 'maintenance' && (hosts.includes(host) || down.includes(host)))
+}
+
+/** The quoted commands that bring `host` up to date. A deployment skips it during a maintenance. */
+export function formatCommandsToDeploy(list: readonly OpenWork[], host: string): string {
+  const work = findMaintenanceOf(list, host)
+  return work === undefined ? `"${deployCommand}"` : `"${work.command}" and then "${deployCommand}"`
+}
+
 function createEntry(kind: OpenWorkKind, hosts: readonly string[], what: string, command: string): OpenWork {
   return { kind, hosts, recordedOn: hosts, down: [], ignoredByHa: [], what, command }
 }

@@ -12,7 +12,7 @@ import type { GuestOverview } from '../../procedures/status/guest-overview.ts'
 import type { BackupState } from '../../procedures/status/rebuild-readiness.ts'
 import { abbreviateFingerprint } from '../../proxmox/backup-keys.ts'
 import { describePausedPruning, type PausedJob } from '../../proxmox/cluster/config/backup-coverage.ts'
-import type { OpenWork } from '../../hosts/open-work/list.ts'
+import { formatCommandsToDeploy, type OpenWork } from '../../hosts/open-work/list.ts'
 import { isAboutOpenWork } from '../../hosts/state/host-problems.ts'
 import { unique, sumBy, filterValues } from '../../../../renderers/shared/collections.ts'
 import { formatUtcMinute } from './maintenance-text.ts'
@@ -42,11 +42,12 @@ export function formatDriftReport(status: LabDriftStatus): string {
   ].join('\n')
 }
 
-function formatHostDrift({ hosts, settings = [], stoppedGuests = {} }: LabDriftStatus, host: string): string[] {
+function formatHostDrift(status: LabDriftStatus, host: string): string[] {
+  const { hosts, settings = [], stoppedGuests = {} } = status
   const state = hosts[host]!
   if (Object.hasOwn(stoppedGuests, host)) return [`${host}  not checked: ${sanitizeForDisplay(state.why ?? '')}`]
   if (!state.reachable) return [`${host}  unknown: ${sanitizeForDisplay(state.why ?? '')}`]
-  const lines = state.behind === undefined ? [] : [`${host}  ${formatBehind(state)}`]
+  const lines = state.behind === undefined ? [] : [`${host}  ${formatBehind(status, host)}`]
   for (const { path, kind } of state.drift) {
     lines.push(`${host}  ${path}  ${driftKindLabels[kind]}`)
     for (const each of settings)
@@ -89,9 +90,10 @@ function adviseOnSettings({ settings = [], disks = [] }: LabDriftStatus): readon
   return lines
 }
 
-function formatBehind({ commit, behind = '' }: HostDriftStatus): string {
+function formatBehind({ hosts, openWork = [] }: LabDriftStatus, host: string): string {
+  const { commit, behind = '' } = hosts[host]!
   const commitText = commit === null ? 'has never been deployed to' : `is at ${commit.slice(0, 7)}`
-  return `is behind: it ${commitText}, but should be at ${behind.slice(0, 7)}. Run "quorate deploy --apply" to update it`
+  return `is behind: it ${commitText}, but should be at ${behind.slice(0, 7)}. Run ${formatCommandsToDeploy(openWork, host)} to update it`
 }
 
 function driftSummary(states: readonly HostDriftStatus[], missingGuests: number, disks: number): string {
@@ -154,7 +156,7 @@ function formatHostStatus(status: LabDriftStatus, host: string, now: number): st
   const { reachable, why, commit, deployedAt, drift, units = [], otherRelease, lease, ha } = state
   if (!reachable && maintenance?.hosts.includes(host) === true) return 'down for maintenance'
   if (!reachable) return `${Object.hasOwn(stoppedGuests, host) ? '' : 'unknown: '}${sanitizeForDisplay(why ?? '')}`
-  if (state.behind !== undefined && state.stuckRollback === undefined) return formatBehind(state)
+  if (state.behind !== undefined && state.stuckRollback === undefined) return formatBehind(status, host)
   const facts: string[] = []
   if (deployedAt === null) facts.push('nothing deployed yet')
   else facts.push(`${commit?.slice(0, 7) ?? 'no commit'}, ${formatAge(now - Date.parse(deployedAt))} ago`)
