@@ -197,4 +197,26 @@ test('startup starts no guest on a node in maintenance, but finishes the other n
     assert.equal(listRequests(lab), ['', '', 'request-startup'])
   }))
 
+test('a refusal for a node without a report says that the node is in maintenance', () =>
+  withLab(async (lab) => {
+    for (const node of nodes) {
+      const folder = join(lab.hosts.folder(node), 'var/lib/quorate')
+      mkdirSync(folder, { recursive: true })
+      writeFileSync(join(folder, 'maintenance'), JSON.stringify({ ...maintenanceRecord, node: 'n2' }))
+    }
+    rmSync(join(lab.hosts.folder('n2'), 'power-report.json'))
+    const refuse = (command: typeof startUp) => command(lab, { apply: false }).catch(String)
+    const messages = [await refuse(shutDown)]
+    await lab.hosts.node('n2').kill()
+    messages.push(await refuse(shutDown), await refuse(startUp))
+    assert.equal(
+      messages.map((text) => text.split('on any host; ')[1]),
+      [
+        'first run "quorate maintenance end n2 --apply" and then "quorate deploy --apply"',
+        'n2 is in maintenance; if it is off, add --without n2',
+        'n2 is in maintenance; if it is off, add --without n2',
+      ],
+    )
+  }))
+
 test.run()

@@ -10,6 +10,7 @@ import {
 } from '../../rollout/typical-times.ts'
 import { runOrFail, type HostCommandRunner } from '../../hosts/command-runner.ts'
 import type { Operation } from '../../hosts/operations/operation.ts'
+import { findMaintenanceOf, formatCommandsToDeploy } from '../../hosts/open-work/list.ts'
 import { chooseAction } from '../../hosts/open-work/rules.ts'
 import {
   isShuttingDown,
@@ -116,16 +117,17 @@ function findShutdownRefusals(survey: PowerSurvey): readonly FailureError[] {
 
 /** What both commands need: every node answers, has quorum, and is not about to lose its power. */
 function findCommonRefusals(survey: PowerSurvey): readonly FailureError[] {
-  const { plans, nodesWithoutReport } = survey
+  const { plans, nodesWithoutReport, openWork } = survey
   const refusals = [...nodesWithoutReport].map(([node, { cause, why }]) => {
     if (cause === 'not-deployed') {
       const what = `${node} cannot run the program of services/power.yaml: ${why}`
-      return refused('power-not-deployed', node, { what, next: 'run "quorate deploy --apply" first' })
+      return refused('power-not-deployed', node, { what, next: `first run ${formatCommandsToDeploy(openWork, node)}` })
     }
+    const hint = findMaintenanceOf(openWork, node)?.what ?? 'run again when it answers'
     const next =
       plans.size === 0
         ? 'if the lab was shut down, it is off now; otherwise check the network and the nodes'
-        : `run again when it answers; if it is off, add --without ${node}`
+        : `${hint}; if it is off, add --without ${node}`
     return refused('host-unreachable', node, { what: `${node} does not answer: ${why}`, next })
   })
   const onBattery = listNodesWhere(survey, ({ isOnBattery }) => isOnBattery).join(', ')
