@@ -15,7 +15,7 @@ import { adviseToStart, findStoppedGuests, type InspectionWithStoppedGuests } fr
 import { previewHostStateRemoval, removeQuorateStateFromHost } from '../hosts/client/host-state.ts'
 import { refuseOtherGuestNames } from '../bundle/select-hosts.ts'
 import { mergeSshRoutes } from '../ssh/routes.ts'
-import { listOpenWork } from '../hosts/open-work/list.ts'
+import { adviseOnDownHosts, listOpenWork, type OpenWork } from '../hosts/open-work/list.ts'
 import { refuseOpenWork } from '../hosts/open-work/rules.ts'
 import { withHosts, type HostAccess, type Hosts } from '../hosts/hosts.ts'
 import { withLease, type LeaseOptions, type LeaseRequest } from '../hosts/lease/with-lease.ts'
@@ -87,7 +87,8 @@ async function planRelease(session: Session, request: ReleaseRequest, unleased?:
   const found = await inspectHostsConcurrently(session, { ...rendering, hosts: {} }, unique([...hosts, ...nodes]))
   const inspection = await findStoppedGuests(session, rendering, found)
   const { facts } = inspection
-  refuseUnreachable(hosts, inspection)
+  const openWork = listOpenWork(facts, rendering)
+  refuseUnreachable(hosts, inspection, openWork)
   refuseUnfinished([...facts.values()].map((fact) => (unleased === undefined ? fact : { ...fact, lease: null })))
   const released = [...facts.values()].filter(({ host }) => hosts.includes(host))
   // A host at a commit of this repository does not count as belonging to another lab. That allows a renamed lab to
@@ -100,7 +101,7 @@ async function planRelease(session: Session, request: ReleaseRequest, unleased?:
     facts: new Map(notInHistory.map(({ host, fact }) => [host, fact])),
     pullAdvice: 'run "git pull" and try again',
   })
-  refuseOpenWork(listOpenWork(facts, rendering), { command: 'release', apply: request.apply, hosts })
+  refuseOpenWork(openWork, { command: 'release', apply: request.apply, hosts })
   for (const fact of released) refuseUnfinishedCreation(fact, rendering)
   const statelessNodes = nodes.filter((node) => facts.get(node)?.fence === 0)
   const preview = async (host: string): Promise<[string, ReleasedHost]> => {
@@ -161,11 +162,17 @@ async function releaseUnderLease(
 }
 
 /** quorate's state cannot be removed from a stopped guest either. */
-function refuseUnreachable(hosts: readonly string[], { unreachable, stopped }: InspectionWithStoppedGuests): void {
+function refuseUnreachable(
+  hosts: readonly string[],
+  { unreachable, stopped }: InspectionWithStoppedGuests,
+  openWork: readonly OpenWork[],
+): void {
   const reasons = hosts.flatMap((host) => (stopped.has(host) ? `${host} is stopped` : (unreachable.get(host) ?? [])))
   if (reasons.length === 0) return
   const lost = hosts.filter((host) => unreachable.has(host))
-  const lostAdvice = `bring the host back online; if it is permanently lost, remove it from the lab without releasing it, and deploy with --without ${lost.join(' ')}`
+  const remedies = adviseOnDownHosts(openWork, lost)
+  const remedy = unique(lost.map((host) => remedies.get(host) ?? 'bring the host back online')).join('; ')
+  const lostAdvice = `${remedy}; if it is permanently lost, remove it from the lab without releasing it, and deploy with --without ${lost.join(' ')}`
   const starts = [...stopped].map(([name, guest]) => adviseToStart(name, guest))
   const advice = starts.map((start) => `${start}, or remove it from the lab without releasing it`)
   if (lost.length > 0) advice.push(lostAdvice)

@@ -59,6 +59,16 @@ export function formatCommandsToDeploy(list: readonly OpenWork[], host: string):
   return work === undefined ? `"${deployCommand}"` : `"${work.command}" and then "${deployCommand}"`
 }
 
+/** Returns a remedy for each of `hosts` that is down for maintenance. */
+export function adviseOnDownHosts(list: readonly OpenWork[], hosts: Iterable<string>): ReadonlyMap<string, string> {
+  const remedies = new Map<string, string>()
+  for (const host of hosts) {
+    const work = findMaintenanceOf(list, host)
+    if (work !== undefined) remedies.set(host, `${work.what}, so run "${work.command}"`)
+  }
+  return remedies
+}
+
 function createEntry(kind: OpenWorkKind, hosts: readonly string[], what: string, command: string): OpenWork {
   return { kind, hosts, recordedOn: hosts, down: [], ignoredByHa: [], what, command }
 }

@@ -3,7 +3,7 @@ import { runsProxmox } from '../../../../renderers/renderer.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { listClusterGuests, type GuestSummary } from '../../proxmox/guests.ts'
 import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
-import { collectRecoveries, unfinishedStates } from '../../hosts/open-work/list.ts'
+import { adviseOnDownHosts, collectRecoveries, listOpenWork, unfinishedStates } from '../../hosts/open-work/list.ts'
 import { inspectHostsConcurrently } from '../../hosts/state/survey.ts'
 import { refuseUnreachableHosts } from '../../hosts/state/readiness.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
@@ -34,7 +34,8 @@ export async function surveyGuests(
 ): Promise<GuestSurvey> {
   const nodes = Object.keys(target.hosts).filter((host) => runsProxmox(target.hosts[host]) && !without.includes(host))
   const inspection = await inspectHostsConcurrently(session, { ...target, hosts: {} }, nodes)
-  refuseUnreachableHosts(inspection, target, without, command)
+  const remedies = adviseOnDownHosts(listOpenWork(inspection.facts, target), inspection.unreachable.keys())
+  refuseUnreachableHosts({ ...inspection, remedies }, target, without, command)
   const oneNodePerCluster = new Map([...inspection.facts.values()].map((fact) => [pmxcfsInstanceId(fact), fact.host]))
   const clusters = await mapConcurrently([...oneNodePerCluster.values()], (node) => listClusterGuests(commands, node))
   const existing = clusters.flat()
