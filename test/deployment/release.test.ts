@@ -128,7 +128,7 @@ test('no host is released while another run holds the lease or a step is unfinis
 test('a host is not released while another command needs its records', async ({ bench }) => {
   const path = (host: string, name: string) => join(bench.lab.folder(host), 'var/lib/quorate', name)
   for (const [name, text, command] of [
-    ['upkeep/noout', 'osd.4\n', 'quorate upkeep --apply'],
+    ['upkeep/noout', 'osd.4\n', 'quorate upkeep --only n1 --apply'],
     ['stopped-guests', '[{"name":"app","vmid":130,"storages":[],"isHa":false}]', 'quorate deploy --apply'],
   ] as const) {
     mkdirSync(dirname(path('n1', name)), { recursive: true })

@@ -133,4 +133,10 @@ test('a guest with a replica stays on its node if a guest there uses its local v
   assert.equal([await findNode('pve1'), await findNode('pve2')], ['cache stopped on pve1', 'cache running on pve2'])
 })
 
+test('the advice after a failed update keeps --only', async () => {
+  const { update } = createClusterDouble()
+  const { failure } = await update({ checkGroupHealth: () => Promise.resolve('dns2 is down') })
+  assert.match(failure!.next, '"quorate upkeep --only pve1 --apply"')
+})
+
 test.run()

@@ -91,7 +91,10 @@ test('status lists the open work once, with the command that finishes it, and ke
     bench.write('pve1', 'var/lib/quorate/stopped-guests', '[{')
     const { exit, out } = await runStatus(false)
     assert.equal([exit, out.match(/is unfinished/g)?.length], [0, 1], out)
-    assert.match(out, 'pve1 is unfinished · may be down: wiki\n  to finish it, run "quorate upkeep --apply"\n')
+    assert.match(
+      out,
+      'pve1 is unfinished · may be down: wiki\n  to finish it, run "quorate upkeep --only pve1 --apply"\n',
+    )
     assert.match(out, 'its record is damaged\n  to finish it, run "quorate deploy --apply"\n')
     const document = JSON.parse((await runStatus(true)).out) as LabDriftStatus
     assertContract('status', document)

@@ -61,8 +61,8 @@ test('each kind is listed with its hosts, its guests and the command that finish
       .map(({ kind, hosts, down, ignoredByHa, command }) => [kind, hosts, down, ignoredByHa, command].join(' | ')),
     [
       'maintenance | pve1 | wiki | 110 | quorate maintenance end pve1 --apply',
-      'update | pve1 | wiki,900 | 110 | quorate upkeep --apply',
-      'noout | pve1 |  |  | quorate upkeep --apply',
+      'update | pve1 | wiki,900 | 110 | quorate upkeep --only pve1 --apply',
+      'noout | pve1 |  |  | quorate upkeep --only pve1 --apply',
       'stopped-guests | pve1 | wiki | 110 | quorate deploy --apply',
       'recovery | wiki | wiki | 110 | quorate restore wiki --apply',
       'relocation | wiki |  |  | quorate deploy --apply',

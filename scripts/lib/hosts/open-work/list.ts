@@ -35,7 +35,6 @@ export interface OpenWork {
 }
 
 const deployCommand = 'quorate deploy --apply'
-const upkeepCommand = 'quorate upkeep --apply'
 
 /** In an order in which it can be finished. */
 export function listOpenWork(facts: LabFacts, target: LabRendering): readonly OpenWork[] {
@@ -67,6 +66,10 @@ export function adviseOnDownHosts(list: readonly OpenWork[], hosts: Iterable<str
     if (work !== undefined) remedies.set(host, `${work.what}, so run "${work.command}"`)
   }
   return remedies
+}
+
+export function formatUpkeepCommand(only: readonly string[]): string {
+  return only.length === 0 ? 'quorate upkeep --apply' : `quorate upkeep --only ${only.join(' ')} --apply`
 }
 
 function createEntry(kind: OpenWorkKind, hosts: readonly string[], what: string, command: string): OpenWork {
@@ -112,6 +115,7 @@ export function listDamagedMaintenance(inspection: {
 
 function listWorkOfHost(fact: HostFacts, facts: LabFacts, target: LabRendering): readonly OpenWork[] {
   const { host, upkeepNoout } = fact
+  const upkeepCommand = formatUpkeepCommand([host])
   const withGuests = (kind: 'update' | 'stopped-guests', what: string, command: string): OpenWork => {
     const { drained = [], dependants = [], ignoredByHa = [], isDamaged } = fact.recordedGuests?.[kind] ?? {}
     const staying = drained.filter((vmid) => (locateGuests(facts).get(vmid) ?? host) === host)

@@ -1,5 +1,6 @@
 /** Updates and reboots the hosts one at a time. The run stops at the first host that fails. */
 import { failed, FailureError, asFailure, nullForFailure, type ExitCode, type Failure } from '../../failure.ts'
+import { formatUpkeepCommand } from '../../hosts/open-work/list.ts'
 import { refuseIfStopped } from '../../hosts/stop.ts'
 import { hostsToInspect } from '../../bundle/select-hosts.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
@@ -94,7 +95,7 @@ export async function runUpkeep(request: UpkeepRequest): Promise<RollingUpdateOu
     error = asFailure(thrown)
     if (apply && error.exit !== 5) await cleanUpCephAfterFailure(run)
   }
-  const failure = error === undefined ? null : addUnfinishedUpdate(run, error.failure)
+  const failure = error === undefined ? null : addUnfinishedUpdate(run, keepSelection(run, error.failure))
   return { format: 1, lab: target.lab, hosts: [...run.plans.values()], failure, exit: error?.exit ?? 0 }
 }
 
@@ -272,6 +273,11 @@ async function cleanUpCephAfterFailure(run: UpkeepRun): Promise<void> {
     const status = isCephMember(run, host) ? await queryUpdateStatus(run, host).catch(nullForFailure) : null
     if (status !== null) run.plans.set(host, addCephNotesToPlan(run, plan, status))
   }
+}
+
+/** Without --only, the advised command would also update all other hosts. */
+function keepSelection({ only }: UpkeepRun, failure: Failure): Failure {
+  return { ...failure, next: failure.next.replaceAll(formatUpkeepCommand([]), formatUpkeepCommand(only)) }
 }
 
 function addUnfinishedUpdate({ plans }: UpkeepRun, failure: Failure): Failure {
