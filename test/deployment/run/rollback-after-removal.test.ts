@@ -120,7 +120,7 @@ test('settings that the failed commit began to manage get their previous values'
   })
 })
 
-test("a rollback restores a guest's other settings, but a grown disk stays, and is drift until the lab has it", () => {
+test("a rollback restores a guest's other settings, but a grown disk stays, and does not block the revert", () => {
   const create = (disk: string) => ({ image: 'local:import/debian.qcow2', cores: 2, disk })
   return onDeployedLab({ 'guests/mail.yaml': mail({ create: create('8GiB') }) }, async (bench) => {
     const before = readConfig(bench)
@@ -128,7 +128,8 @@ test("a rollback restores a guest's other settings, but a grown disk stays, and 
     await failAfter(bench, larger)
     assert.is(readConfig(bench), before.replace('size=8G', 'size=9G'))
     const smaller = { 'guests/mail.yaml': mail({ create: create('8GiB') }) }
-    assertFailure((await bench.deploy(render(smaller))).failure, 'files-drifted')
+    await assertAt(bench, smaller)
+    assert.is(readConfig(bench), before.replace('size=8G', 'size=9G'))
     await expectSuccess(bench.deploy(render(larger)))
     assert.is(readConfig(bench), before.replace('size=8G', 'size=9G').replace('memory: 1024', 'memory: 3072'))
     await assertAt(bench, larger)
