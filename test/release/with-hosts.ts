@@ -172,6 +172,8 @@ const masks: readonly (readonly [RegExp, string])[] = [
   [/(ssh-ed25519|ssh-rsa) AAAA\S+/g, '$1 <key>'],
   // The record "deployed" holds a time.
   [/(?<=deployed \| )[0-9a-f]{64}|[0-9a-f]{64}(?= +deployed$)/gm, '<hash>'],
+  // So does jobs.cfg while pruning is paused. The record "files" has the hash of what was written then.
+  [/(?<=^\/etc\/pve\/jobs\.cfg\t.*\t)[0-9a-f]{64}$|[0-9a-f]{64}(?= +files$)/gm, '<hash>'],
 ]
 
 /** Hides what differs between two runs of the same version. */
