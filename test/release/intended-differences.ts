@@ -64,11 +64,6 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
         /^[-+] +"(?:before|after|contentBefore|contentAfter|digest)": "\w{64}",?$|"(?:added|removed)": |^[-+]rollout \w{8}|^\+@@ |The cluster's guests, and the order|A node's part in the shutdown/,
     },
     {
-      reason: 'A new backup job is written with its pruning paused, and resumes at the end of the run.',
-      where: /:\/var\/lib\/quorate\/(?:copy\/)?(?:files|sums)$/,
-      lines: /^[-+]\/etc\/pve\/jobs\.cfg\t|^[-+]\w{64} {2}files$/,
-    },
-    {
       reason: 'A plan says where backups remain, and which key they need.',
       where: /^settings\/proxmox\.storage\..*: plan --base HEAD: stdout$/,
       lines:
