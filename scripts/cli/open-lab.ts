@@ -8,7 +8,7 @@ import { createGitAncestryCheck } from './git-history.ts'
 import { createLockHolderIdentity, createProgressPrinter, type HostTransport } from './host-transport.ts'
 import type { InterruptibleOptions } from './options.ts'
 import type { TerminalOutput } from './terminal.ts'
-import { loadLab, withoutWarnings } from './lab-folder.ts'
+import { loadLab, withoutWarnings } from './load-lab.ts'
 
 export interface ProcedureOptions extends SshAccessOptions, InterruptibleOptions {
   readonly apply: boolean

@@ -8,7 +8,7 @@ import { openGitHistory } from './git-history.ts'
 import { sshTransport, createLabConnector } from './host-transport.ts'
 import type { TerminalOutput } from './terminal.ts'
 import type { HostCommandOptions } from './options.ts'
-import { loadLab, withoutWarnings } from './lab-folder.ts'
+import { loadLab, withoutWarnings } from './load-lab.ts'
 
 export interface StatusCommandOptions extends HostCommandOptions {
   /** Query only these hosts. Empty means all. */

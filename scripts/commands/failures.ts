@@ -12,7 +12,7 @@ import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { wrapLines } from '../lib/wrap-lines.ts'
 import { printResult } from '../cli/print-result.ts'
-import { loadLab } from '../cli/lab-folder.ts'
+import { loadLab } from '../cli/load-lab.ts'
 
 /** Prints the failure scenarios, worst first. Throws a FailureError if the lab cannot be rendered. */
 export async function runFailuresCommand(options: LabCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {

@@ -16,7 +16,7 @@ import type { TerminalOutput } from '../cli/terminal.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import { printResult } from '../cli/print-result.ts'
 import { unique } from '../../renderers/shared/collections.ts'
-import { loadLab, withoutWarnings } from '../cli/lab-folder.ts'
+import { loadLab, withoutWarnings } from '../cli/load-lab.ts'
 
 export interface KeepCommandOptions extends HostCommandOptions {
   /** Destination folder for the backups. */

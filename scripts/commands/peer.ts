@@ -20,7 +20,7 @@ import { mergeSshRoutes } from '../lib/ssh/routes.ts'
 import { inspectHostsConcurrently } from '../lib/hosts/state/survey.ts'
 import type { SshAccessOptions } from '../lib/ssh/trust/access.ts'
 import { withHosts } from '../lib/hosts/hosts.ts'
-import { loadLab, withoutWarnings } from '../cli/lab-folder.ts'
+import { loadLab, withoutWarnings } from '../cli/load-lab.ts'
 
 export interface PeerCommandOptions extends HostCommandOptions {
   /** The peer's name. */

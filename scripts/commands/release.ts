@@ -14,7 +14,7 @@ import { createGitAncestryCheck } from '../cli/git-history.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import { printResult } from '../cli/print-result.ts'
-import { loadLab, withoutWarnings } from '../cli/lab-folder.ts'
+import { loadLab, withoutWarnings } from '../cli/load-lab.ts'
 
 export interface ReleaseCommandOptions extends HostCommandOptions {
   readonly apply: boolean

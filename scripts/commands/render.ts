@@ -7,7 +7,7 @@ import { failed, type ExitCode } from '../lib/failure.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { printJsonLine } from '../cli/print-result.ts'
-import { loadLab } from '../cli/lab-folder.ts'
+import { loadLab } from '../cli/load-lab.ts'
 
 export interface RenderCommandOptions extends LabCommandOptions {
   /** Output folder. */

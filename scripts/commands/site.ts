@@ -16,7 +16,7 @@ import type { TerminalOutput } from '../cli/terminal.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import { printJsonLine } from '../cli/print-result.ts'
 import { sumBy } from '../../renderers/shared/collections.ts'
-import { loadLab } from '../cli/lab-folder.ts'
+import { loadLab } from '../cli/load-lab.ts'
 
 export interface SiteCommandOptions extends HostCommandOptions {
   /** Output folder. */

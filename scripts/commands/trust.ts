@@ -11,7 +11,7 @@ import { buildHostKeyTrustJsonOutput, formatHostKeyReport } from '../lib/review/
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
-import { loadLab, withoutWarnings } from '../cli/lab-folder.ts'
+import { loadLab, withoutWarnings } from '../cli/load-lab.ts'
 
 export type TrustCommandOptions = HostCommandOptions & TrustCommandArguments
 
