@@ -110,7 +110,10 @@ export function remoteHostFromSshClient(
     onClose: (listener) => closeListeners.push(listener),
     close: () => {
       ssh.destroy()
-      uploads?.then((opened) => opened.close()).catch(() => {})
+      uploads?.then(
+        (opened) => opened.close(),
+        () => {},
+      )
       for (const listener of closeListeners) listener()
     },
   }
