@@ -96,6 +96,14 @@ pool:names::999::
   assert.equal(same, { 'user.cfg': 'bytes' })
 })
 
+test('a user on two lines is imported with the fields of the last one', () => {
+  const lines = 'user:ann@pve:1:0:Ann::old@example.com:::\nuser:ann@pve:0:0:::new@example.com:::\n'
+  const { service } = withFiles({ 'user.cfg': lines })
+  assert.match(service, 'enabled: false')
+  assert.match(service, 'new@example.com')
+  assert.not.match(service, /old@|Ann/)
+})
+
 test('a role on several lines is imported with all its privileges', () => {
   const { service, remarks, same } = withFiles({ 'user.cfg': 'role:Desk:VM.Audit:\nrole:Desk:VM.Console:\n' })
   assert.match(service, /Desk: \[VM\.Audit, VM\.Console\]/)
