@@ -192,7 +192,7 @@ function groupBySharedHosts(changes: readonly RouterChange[]): readonly (readonl
  * - No ping is lost for a change of the password, the interval (1 s to 3 s and back) or the VRRP version, for an added
  * or replaced further virtual IP, or for a new peer. The master keeps its address, and the restarted backups remain
  * backups.
- * - A new ID or interface counts as a new instance. The master releases the address and takes it back after 3.4 s (3
+ * - A new ID or interface counts as a new instance. The master releases the address and reclaims it after 3.4 s (3
  * intervals plus (256 - priority) / 256), or after 4.5 s with a restart instead of a reload.
  * - If the master gets a new password while the backups keep running, two hosts have the address 3.6 s later.
  * - If the master stops, with nopreempt, the remaining host takes over after 0.43 s.

@@ -100,7 +100,7 @@ function widenBase64Match(text: string, from: number, to: number): { start: numb
   return { start: isBase64Char(from - 1) ? from - 1 : from, end }
 }
 
-/** A way in which a secret can appear in a text: verbatim, line by line, as displayed, JSON, URL or base64. */
+/** An encoding of a secret in a text: verbatim, line by line, as displayed, JSON, URL or base64. */
 export interface EncodedFormOfSecret {
   readonly text: string
   /** In base64, the neighbouring characters may contain some bits of the secret. */

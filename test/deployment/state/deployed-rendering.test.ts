@@ -93,11 +93,11 @@ test('if the lab was renamed, the advice is one release command for all its host
     (host) => ({ host, manifest: { format: 1, host, lab: 'old' } }) as unknown as HostFacts,
   )
   try {
-    rebuildDeployedState('young', facts)
+    rebuildDeployedState('renamed', facts)
     assert.unreachable()
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
-    assertFailure(error.failure, 'foreign-lab', ['n1, n2', '"old"', '"young"'])
+    assertFailure(error.failure, 'foreign-lab', ['n1, n2', '"old"', '"renamed"'])
     assert.match(error.failure.next, 'quorate release n1 n2 --apply, then quorate deploy')
   }
 })

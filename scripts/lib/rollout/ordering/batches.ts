@@ -94,7 +94,8 @@ function createBatchableTest(model: PlannerModel, last: readonly string[]): (dra
       draft.unknownTransition === null &&
       draft.restarts.length === 0 &&
       // These layers carry a quorum, or define one.
-      ![6, 8].includes(draft.layer) &&
+      draft.layer !== layers.quorumVpn &&
+      draft.layer !== layers.clusterMembership &&
       draft.ownMembers.every((id) => before.deployed.has(id) && after.deployed.has(id)) &&
       stepAffectedHosts(model, draft, draft.down).length === 1
     )

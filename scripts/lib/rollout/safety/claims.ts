@@ -56,7 +56,7 @@ export function computeStepResourceLocks(
     claims.set(`cell ${cell}`, risky ? exclusiveMode : cost < 1 ? 'interrupts nothing' : `layer ${cost}`)
     if (addedMemberKind !== null) claims.set(`newcomers of ${cell}`, addedMemberKind)
   }
-  const accessMode = [0, 9].includes(draft.layer) ? String(draft.layer) : 'stays'
+  const accessMode = draft.layer === layers.allowing || draft.layer === layers.revoking ? String(draft.layer) : 'stays'
   claims.set('who comes in', stoppedDependantNames(draft.restarts).length > 0 ? exclusiveMode : accessMode)
   if (draft.unknownTransition !== null) claims.set(`service ${draft.service}`, exclusiveMode)
   return claims
