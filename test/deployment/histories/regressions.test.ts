@@ -6,6 +6,7 @@ import {
   deploy,
   makeMistake,
   moveGuest,
+  removeGuest,
   renameGuest,
   editAndPull,
   changeGuest,
@@ -60,6 +61,18 @@ test('a stopped container is passed over, and a stopped VM is started for its re
     editGuestByHand(110, 'stop'),
     editGuestByHand(120, 'stop'),
     changeService('motd on all'),
+    renameGuest(120),
+    deploy({}, null, 'recover'),
+  ]))
+
+test('a wrong SSH port is corrected for a guest that the same commit has added again under another name', () =>
+  runWrittenHistory([
+    changeService('hosts'),
+    deploy({}, null, 'recover'),
+    removeGuest(120),
+    deploy({}, null, 'recover'),
+    makeMistake('closed port'),
+    addGuest(120, 'pve2'),
     renameGuest(120),
     deploy({}, null, 'recover'),
   ]))
