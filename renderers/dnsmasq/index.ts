@@ -225,7 +225,7 @@ function reloadCheck({ before, after }: PartActivation<DnsmasqSettings>): Reload
   return null
 }
 
-function addressQuery(server: string, name: string, ip: string): Required<ReloadCheck> {
+function addressQuery(server: string, name: string, ip: string): ReloadCheck & { readonly stdout: string } {
   const run = ['dig', '+short', '+time=2', '+tries=1', `@${server}`, name, ip.includes(':') ? 'AAAA' : 'A']
   return { run, stdout: `^${ip.replaceAll('.', String.raw`\.`)}$` }
 }

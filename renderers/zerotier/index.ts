@@ -19,6 +19,7 @@ import {
   type ManagedFile,
   type Part,
   type Probe,
+  type ReloadCheck,
   type FileContent,
 } from '../renderer.ts'
 import {
@@ -50,6 +51,7 @@ export const zerotier: Renderer<ZerotierSettings> = {
   groups,
   transition,
   rollback,
+  reloadCheck,
   revokedAccess: (before, after) =>
     setDifference(before?.accepts ?? [], after?.accepts ?? []).map((rule) => `visitors still have the rule: ${rule}`),
   reader: createReportOnlyReader('/var/lib/zerotier-one/local.conf'),
@@ -74,17 +76,26 @@ function zerotierPart(host: string, settings: ZerotierSettings): Part {
     onRemove: { ...restartEffect(host), acts: stopAndDisableActions(unit) },
     needs: { packages: { nftables: '/usr/sbin/nft' }, directories: [], byHand },
     check: [nftSyntaxCheck(rulesPath)],
-    probe: [
-      unitActiveProbe(unit, 30),
-      defineProbe({
-        title: `the table that is loaded lets in ${fingerprint}`,
-        run: ['nft', 'list', 'table', 'inet', 'quorate_visitors'],
-        stdout: `comment "lets in ${fingerprint}"`,
-        quote: 'comment "lets in .*"',
-      }),
-      joinedProbe(id),
-    ],
+    probe: [unitActiveProbe(unit, 30), loadedRulesProbe(fingerprint), joinedProbe(id)],
   })
+}
+
+function loadedRulesProbe(fingerprint: string): Probe {
+  const title = `the table that is loaded lets in ${fingerprint}`
+  return defineProbe({ title, ...loadedRulesQuery(fingerprint), quote: 'comment "lets in .*"' })
+}
+
+function loadedRulesQuery(fingerprint: string): ReloadCheck {
+  return { run: ['nft', 'list', 'table', 'inet', 'quorate_visitors'], stdout: `comment "lets in ${fingerprint}"` }
+}
+
+/** The unit's reload only runs nft. An unchanged fingerprint proves nothing, because the old table has it too. */
+function reloadCheck({ before, after }: PartActivation<ZerotierSettings>): ReloadCheck | null {
+  if (before === null || after === null) return null
+  const fingerprint = nftFingerprint(after.accepts)
+  return fingerprint === nftFingerprint(before.accepts)
+    ? null
+    : { ...loadedRulesQuery(fingerprint), isKernelOnly: true }
 }
 
 function renderFiles(host: string, settings: ZerotierSettings, fingerprint: string): readonly ManagedFile[] {

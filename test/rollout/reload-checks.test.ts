@@ -20,10 +20,11 @@ interface Change {
   readonly layer?: RolloutLayer
   readonly acts?: readonly HostAction[]
   readonly hasGroup?: boolean
+  readonly service?: Renderer
   setting?(host: string, version: string): string
 }
 
-function plan({ hosts = ['a', 'b', 'c'], layer = 1, acts = reload, hasGroup = true, setting }: Change) {
+function plan({ hosts = ['a', 'b', 'c'], layer = 1, acts = reload, hasGroup = true, setting, service }: Change) {
   const side = (version: string) => {
     const parts = hosts.map((host): PartSketch => {
       const value = setting?.(host, version) ?? version
@@ -32,7 +33,7 @@ function plan({ hosts = ['a', 'b', 'c'], layer = 1, acts = reload, hasGroup = tr
     const members = hosts.map((host) => ({ id: `web@${host}` }))
     return sketchRendering(parts, hasGroup ? [{ id: 'web', minimum: 0, members }] : [])
   }
-  return expectRollout(side('old'), side('new'), {}, [renderer])
+  return expectRollout(side('old'), side('new'), {}, [service ?? renderer])
 }
 
 const shortened = (change: Change) =>
@@ -65,6 +66,15 @@ test('a restart, the start of another unit, and every layer from the router on k
   for (const act of [{ unit: 'web.service', do: 'restart' } as const, { unit: 'web.timer', do: 'start' } as const])
     assert.equal(shortened({ acts: [...reload, act] }), [])
   for (const layer of [0, 3, 4, 5, 6, 7, 8, 9] as const) assert.equal(shortened({ layer }), [], `layer ${layer}`)
+})
+
+test('rules that are read back from the kernel also count in the access layer, but not for a firewall or a network', () => {
+  const service: Renderer = {
+    ...renderer,
+    reloadCheck: () => ({ run: ['nft', 'list', 'ruleset'], isKernelOnly: true }),
+  }
+  assert.equal(shortened({ service, layer: 5 }), ['b', 'c'])
+  for (const layer of [0, 3, 4, 6, 7, 8, 9] as const) assert.equal(shortened({ service, layer }), [], `layer ${layer}`)
 })
 
 test('a daemon that no gate has found running keeps the full watch', () => {

@@ -71,5 +71,6 @@ export const longFiles: readonly string[] = [
   'twin/machines/rollbacks',
   'twin/machines/set-up-by-hand',
   'twin/machines/monitoring',
+  'twin/machines/watches',
   'twin/machines/web-edits',
 ].map((name) => `${name}.test.ts`)

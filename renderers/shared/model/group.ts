@@ -47,7 +47,13 @@ export interface Probe {
 }
 
 /** A command that must exit with 0 and, if `stdout` is set, print a match. */
-export type ReloadCheck = Pick<Probe, 'run' | 'stdout'>
+export interface ReloadCheck extends Pick<Probe, 'run' | 'stdout'> {
+  /**
+   * Set if the reload only loads rules into the kernel, and the command reads them back. No daemon is involved that could
+   * fail later, so the proof also ends the soak of the step's groups, and counts in the `access` layer too.
+   */
+  readonly isKernelOnly?: true
+}
 
 export interface GroupMember {
   readonly id: Id

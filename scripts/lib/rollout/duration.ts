@@ -1,5 +1,5 @@
 /** Estimates how long a rollout takes. Most of that time is spent watching that changed services stay healthy. */
-import type { Id } from '../../../renderers/renderer.ts'
+import type { Id, ReloadCheck } from '../../../renderers/renderer.ts'
 import { sumBy } from '../../../renderers/shared/collections.ts'
 import type { DraftStep } from './steps/draft.ts'
 import type { Rollout, Step } from './rollout.ts'
@@ -24,15 +24,18 @@ export function estimateRolloutStepSeconds(
   model: PlannerModel,
   { writes }: DraftStep,
   soakedGroups: readonly Id[],
-  hasReloadCheck: boolean,
+  reloadCheck: ReloadCheck | undefined,
 ): number {
+  if (reloadCheck?.isKernelOnly === true) return stepOverheadSeconds
   const soaks = soakedGroups.map((id) => (model.after.groups.get(id) ?? model.before.groups.get(id))?.soakSeconds ?? 0)
   const isWatched = writes.some(
     ({ host, acts }) =>
       findHostBundle(model.before.rendering, host) !== undefined &&
       acts.some((act) => 'unit' in act && ['start', 'restart', 'reload'].includes(act.do)),
   )
-  return stepOverheadSeconds + Math.max(isWatched && !hasReloadCheck ? systemdUnitMinUptimeSeconds : 0, ...soaks)
+  return (
+    stepOverheadSeconds + Math.max(isWatched && reloadCheck === undefined ? systemdUnitMinUptimeSeconds : 0, ...soaks)
+  )
 }
 
 /** The steps of a wave run in parallel, so each wave takes as long as its slowest step. */

@@ -154,19 +154,24 @@ for (const [title, down, most] of [
   )
 
 /** The same daemon, with a reload that interrupts nothing. The check passes only if `unit` is active. */
-const reloading = (unit: string): Renderer => ({
+const reloading = (unit: string, { isKernelOnly = false, soakSeconds = 2 }): Renderer => ({
   ...webRenderer,
+  groups: (byHost) => webRenderer.groups(byHost).map((group) => ({ ...group, soakSeconds })),
   parts: (host, settings) =>
     webRenderer.parts(host, settings).map((part) => ({
       ...part,
       files: part.files.map((file) => ({ ...file, onChange: { ...file.onChange, interrupts: [] } })),
     })),
-  reloadCheck: () => ({ run: ['systemctl', 'is-active', unit], stdout: '^active$' }),
+  reloadCheck: () => ({
+    run: ['systemctl', 'is-active', unit],
+    stdout: '^active$',
+    ...(isKernelOnly && { isKernelOnly }),
+  }),
 })
 
 /** Returns the hosts whose step waited at least the 12 s of the crash watch. */
-function findFullyWatchedHosts(unit: string) {
-  const renderers = [reloading(unit)]
+function findFullyWatchedHosts(unit: string, options = {}) {
+  const renderers = [reloading(unit, options)]
   const renderNodes = (body: string) =>
     renderLab({ ...buildBareLab(['a', 'b', 'c']), services: { web: { body } } }, renderers, {}).rendering
   return useAndClose(startDeployedBench(renderNodes('one'), 20, renderers), async (bench) => {
@@ -191,6 +196,13 @@ test("after the canary, a daemon whose reload check passes is monitored only for
 
 test('a failed reload check does not fail the step, but the daemon is monitored for the full time', async () => {
   assert.equal(await findFullyWatchedHosts('missing.service'), ['a', 'b', 'c'])
+})
+
+test("only rules that were read back from the kernel also end the group's soak", async () => {
+  const rules = { isKernelOnly: true, soakSeconds: 12 }
+  assert.equal(await findFullyWatchedHosts('web.service', rules), ['a'])
+  assert.equal(await findFullyWatchedHosts('missing.service', rules), ['a', 'b', 'c'])
+  assert.equal(await findFullyWatchedHosts('web.service', { soakSeconds: 12 }), ['a', 'b', 'c'])
 })
 
 test.run()

@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert'
 import { haproxy } from '../../../renderers/haproxy/index.ts'
 import { renderers } from '../../../renderers/index.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
+import { zerotier } from '../../../renderers/zerotier/index.ts'
 import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { applyMergePatch, type LabValues } from '../../settings/lab-files.ts'
@@ -123,6 +124,31 @@ testDaemon(
     'HUP',
   ],
 )
+
+const access = (tcp: number) => ({ web: { users: ['anna'], network: 'lan', hosts: ['n1'], tcp: [tcp] } })
+const visitors = {
+  'services/zerotier.yaml': {
+    id: '8056c2e21c84a027',
+    subnets: ['10.147.17.0/24'],
+    hosts: ['canary', 'n1'],
+    users: { anna: ['87c29dbef6'] },
+    access: access(80),
+  },
+}
+testDaemon(
+  ['nft', 'ip'],
+  () => planCheck('zerotier', visitors, { 'services/zerotier.yaml': { access: access(443) } }),
+  [
+    'load="nft -f /etc/quorate/visitors.nft"; trap "$load; exit" USR1; $load; while sleep 0.1; do :; done',
+    'nft list table inet quorate_visitors',
+    'USR1',
+  ],
+)
+
+test('ZeroTier has no reload check for a change that keeps its fingerprint', () => {
+  const settings = zerotier.settings(requireValidLabState(applyMergePatch(base, visitors)).lab)['n1']!
+  assert.is(zerotier.reloadCheck?.({ layer: 5, files: [], acts: [], before: settings, after: settings }), null)
+})
 
 const proxy = {
   'nodes/n3.yaml': node(3),

@@ -154,7 +154,9 @@ function buildHostCheck(state: RolloutState, step: MergedStep, write: HostWrite)
   // If nothing was ever deployed to the host and none of the parts runs there, there is nothing to roll back to.
   const isRunning = (part: string) => findBundlePart(state.assumed[host], part) !== undefined
   const isFresh = state.before[host] === undefined && !step.parts.some(isRunning)
-  return buildHostHealthCheckSpec(host, probes, acts, isFresh, reloaded)
+  // The other parts of a merged step may need their soak.
+  const endsSoak = step.parts.length === 1 && reloaded?.[0]?.isKernelOnly === true
+  return { ...buildHostHealthCheckSpec(host, probes, acts, isFresh, reloaded), endsSoak }
 }
 
 function listGuestChecks(state: RolloutState, step: MergedStep): readonly HealthCheckSpec[] {

@@ -113,6 +113,7 @@ export async function waitUntilGroupsStayHealthy(
 }
 
 function longestSoakMs({ groups }: HealthSoakRequest, finished: HealthSnapshot['finished']): number {
+  if ([...finished].some(({ endsSoak }) => endsSoak === true)) return 0
   return Math.max(0, ...groups.flatMap((spec) => (finished.has(spec) ? [] : [spec.group.soakSeconds]))) * 1000
 }
 

@@ -33,6 +33,8 @@ export interface HealthCheckSpec {
    * no further monitoring.
    */
   isFinished?(common: GroupHealth['agreedValues'], passed?: ReadonlySet<string>): boolean
+  /** Once this check is finished, the groups that are monitored with it need no soak either. */
+  readonly endsSoak?: boolean
   /** Called with each result as it arrives. */
   onResult?(health: GroupHealth): void
 }

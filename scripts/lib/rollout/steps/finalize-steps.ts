@@ -78,7 +78,7 @@ export function finalizeDraftRolloutSteps(
         writes: draft.writes,
         ...interruptionScope(model, state, draft),
         maxSeconds: draft.maxSeconds,
-        seconds: estimateRolloutStepSeconds(model, draft, [...gate, ...completes], reloaded !== undefined),
+        seconds: estimateRolloutStepSeconds(model, draft, [...gate, ...completes], reloaded),
         groups,
         gate,
         missing,

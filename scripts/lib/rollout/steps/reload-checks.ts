@@ -1,14 +1,11 @@
 /** Finds the steps whose crash watch can end as soon as the daemon proves that it has loaded its new files. */
-import type { Renderer } from '../../../../renderers/renderer.ts'
+import type { ReloadCheck, Renderer } from '../../../../renderers/renderer.ts'
 import { groupsOfMembers, type PlannerModel } from '../planner-model.ts'
 import type { ReloadedUnit } from '../rollout.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
 import { computeChangeSignature } from './change-signature.ts'
 import type { DraftStep } from './draft.ts'
 import { describePartActivation } from './rollback.ts'
-
-/** From the router layer on, a bad change may show only after a protocol's timeout. */
-const eligibleLayers: readonly number[] = [layers.applications, layers.nameServices]
 
 /**
  * `waves` has all steps. A canary keeps its full watch, so only the steps qualify that follow the same change on
@@ -39,7 +36,7 @@ export function findReloadChecks(
 function findReloadedUnit(model: PlannerModel, draft: DraftStep, renderer: Renderer | undefined): ReloadedUnit | null {
   const [write, ...others] = draft.writes
   if (renderer?.reloadCheck === undefined || write === undefined || others.length > 0) return null
-  const isPlain = eligibleLayers.includes(draft.layer) && draft.down.size === 0 && draft.unknownTransition === null
+  const isPlain = draft.down.size === 0 && draft.unknownTransition === null
   const isRunning = draft.ownMembers.length > 0 && draft.ownMembers.every((id) => model.before.deployed.has(id))
   const actions = write.acts.flatMap((act) => ('unit' in act ? [act] : []))
   const unit = actions.find((act) => act.do === 'reload')?.unit
@@ -47,5 +44,11 @@ function findReloadedUnit(model: PlannerModel, draft: DraftStep, renderer: Rende
   if (!isPlain || !isRunning || draft.kind !== 'changed' || unit === undefined || !isReload) return null
   const sides = { before: model.before.rendering, after: model.after.rendering }
   const check = renderer.reloadCheck(describePartActivation(sides, renderer, draft.layer, write))
-  return check === null ? null : { unit, ...check }
+  return check !== null && isConclusive(check, draft) ? { unit, ...check } : null
+}
+
+/** From the router layer on, a bad change to a daemon may show only after a protocol's timeout. */
+function isConclusive({ isKernelOnly }: ReloadCheck, { layer }: DraftStep): boolean {
+  if (layer === layers.access) return isKernelOnly === true
+  return layer === layers.applications || layer === layers.nameServices
 }
