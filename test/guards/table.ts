@@ -285,7 +285,7 @@ const tested: GuardTable['tested'] = {
     ['verb_stage: cannot mark the generation', 'staging fails if its marker cannot be'],
     ['stage_file: cannot process a guest configuration', 'a guest is not staged if its'],
     ['stage_file: absent) printf', 'a new file is not staged if'],
-    ['stage_file: cannot save the old $f_path', 'a file is not staged if its old'],
+    ['refuse_unsaved_file: cannot save the old $1', 'a file is not staged if its old'],
     ['refuse_hash_mismatch: $f_path was corrupted', 'a damaged upload of a file'],
     ['refuse_hash_mismatch: ${mismatches##*/}', 'a damaged upload of the rollback script'],
     ['stage_from_host: invalid path of a saved file', 'saved content is not read from outside'],

@@ -22,7 +22,7 @@ verb_confirm() {
   ensure_temp_dir
   resume_held_units || refuse failed "$action_errors"
   lock
-  if ! change_state prepared confirmed && ! change_state armed confirmed; then
+  if ! change_state armed confirmed && ! change_state prepared confirmed; then
     read_generation_state "$1"
     refuse overtaken "generation $1 is $state"
   fi
@@ -142,17 +142,18 @@ verb_prune() {
   check_fence
   kept=' ' has_pending=''
   while IFS=$TAB read -r _ keep_name; do kept="$kept$keep_name "; done
+  set --
   list_generations
   for each in $generations; do
     read_generation_state "$each"
     case $state:$kept in
     done:*" $each "* | reverted:*" $each "*) ;;
-    done:* | reverted:*) rm -rf "$S/generations/$each" ;;
+    done:* | reverted:*) set -- "$@" "$S/generations/$each" ;;
     *) has_pending=yes ;;
     esac
   done
-  rm -f "$S/failed"
   # A later run never rolls the confirmed steps of this one back.
-  [ ! -d "$R/run/quorate-state" ] || [ -n "$has_pending" ] || rm -rf "$R/run/quorate-state"
+  [ -n "$has_pending" ] || set -- "$@" "$R/run/quorate-state"
+  rm -rf "$@" "$S/failed"
   record pruned
 }

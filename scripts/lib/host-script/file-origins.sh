@@ -3,15 +3,28 @@
 
 # Applies the plan's "origin" lines. It can be repeated after an interruption.
 record_file_origins() {
+  plan_has "origin$TAB*" || return 0
+  old_markers=
+  for_each_origin list_old_markers && with_lines "$old_markers" rm -f || return 1
+  for origin_kind in created left; do
+    new_markers=
+    for_each_origin write_temp_marker && with_lines "$new_markers" commit_temp_files || return 1
+  done
+}
+
+# $1 a function. Its arguments are "origin", then created, left or none, the marker's name, the path and the hash.
+for_each_origin() {
   read_plan
   for line in $plan; do
-    case $line in origin"$TAB"*) with_fields "$line" record_file_origin || return 1 ;; esac
+    case $line in origin"$TAB"*) with_fields "$line" "$1" || return 1 ;; esac
   done
   unset IFS
 }
 
-# $1 "origin", $2 created, left or none, $3 the marker's name, $4 path, $5 hash.
-record_file_origin() {
-  rm -f "$S/created/$3" "$S/left/$3" || return 1
-  [ "$2" = none ] || { mkdir -p "$S/$2" && write_line_atomically "$S/$2/$3" "$4$TAB$5"; }
+list_old_markers() { old_markers=$old_markers$S/created/$3$NL$S/left/$3$NL; }
+
+write_temp_marker() {
+  [ "$2" = "$origin_kind" ] || return 0
+  has_line "$S/$2/$3" "$NL$new_markers" || new_markers=$new_markers$S/$2/$3$NL
+  { [ -d "$S/$2" ] || mkdir "$S/$2"; } && printf '%s\n' "$4$TAB$5" >"$S/$2/$3.tmp"
 }

@@ -40,7 +40,7 @@ remove_sudo_upload_folder() { [ -n "$R" ] || rm -rf "/run/quorate-upload-${G##*/
 #   lockstep           the step is confirmed or rolled back together with other hosts
 #   strange PATH       the old content is archived, for example because it was edited by hand
 #   among PATH         the file is co-managed: other programs or users also write it
-#   origin KIND …      see record_file_origin
+#   origin KIND …      see for_each_origin
 #   made PATH          a folder that must exist before the actions run
 #   state KIND …       running state that the step may change
 #   boot SUBJECT       a file or unit whose change takes effect at the next boot
@@ -54,6 +54,7 @@ verb_stage() {
   : >"$G/plan"
   ensure_temp_dir
   cache_input_access
+  unsaved_files=
   IFS=$NL
   for line in $input; do
     IFS=$TAB
@@ -75,6 +76,7 @@ verb_stage() {
     *) refuse input 'the stage command accepts only file, act, copied, first, new, optional, replaced, essential, lockstep, made, strange, among, origin, state, boot, rerun, undoes and sum' ;;
     esac
   done
+  save_old_files
   refuse_hash_mismatch
   set +f
   sync "$G"/new/* "$G"/old/* "$G"/*.sh "$G"/*.json "$G/plan" 2>/dev/null
@@ -132,7 +134,8 @@ stage_file() {
   other) refuse changed "$f_path is not a regular file" ;;
   absent) printf 'absent\n' >"$G/old/$f_index.is" || refuse state "cannot record the previous state of $f_path" ;;
   *)
-    { cp "$f_live" "$G/old/$f_index" && { next_cached_access "$f_live" || read_access "$f_live"; }; } || refuse changed "cannot save the old $f_path"
+    next_cached_access "$f_live" || read_access "$f_live" || refuse_unsaved_file "$f_path"
+    unsaved_files=$unsaved_files$f_path$NL$f_live$NL$G/old/$f_index$NL
     printf '%s %s\n' "$f_expect" "$access" >"$G/old/$f_index.is" || refuse state "cannot record the previous state of $f_path"
     expect_hash "$G/old/$f_index" "$f_expect"
     ;;
@@ -143,6 +146,29 @@ stage_file() {
   [ "$f_from" = - ] || stage_from_host
   expect_hash "$G/new/$f_index" "$f_hash"
 }
+
+# Copies the files in unsaved_files, which has three lines for each: its path, the file to read, and its copy. One process copies them all. If that fails, cp
+# tries each one, so that the refusal can name the file.
+save_old_files() {
+  IFS=$NL
+  # shellcheck disable=SC2086
+  set -- $unsaved_files
+  unset IFS
+  unsaved_files=
+  # shellcheck disable=SC2016
+  [ $# -le 3 ] || ! perl -e 'local $/ = \65536;
+while (my (undef, $from, $to) = splice @ARGV, 0, 3) {
+  open my $in, "<:raw", $from and open my $out, ">:raw", $to or exit 1;
+  print $out $_ while <$in>;
+  close $in and close $out or exit 1;
+}' -- "$@" 2>/dev/null || return 0
+  while [ $# -gt 0 ]; do
+    cp "$2" "$3" || refuse_unsaved_file "$1"
+    shift 3
+  done
+}
+
+refuse_unsaved_file() { refuse changed "cannot save the old $1"; }
 
 # Saves the list of managed files before a step removes one from it, so that a rollback can list that file again.
 save_managed_files() {
@@ -214,6 +240,7 @@ find_saved_file() {
 # Prepares the file for a rollback now, so that the rollback cannot fail at that.
 stage_local_copy() {
   [ "$f_expect" != absent ] || refuse changed "$f_path does not exist"
+  save_old_files
   if [ "$f_serial" = 0 ]; then
     read_serial "$f_live" "$f_prefix"
     f_serial=$((serial_found + 2))

@@ -51,6 +51,7 @@ async function armed(host: LocalHost, generation: string, count: number): Promis
     host: 'host',
     generation,
     files,
+    origins: files.map(({ path }, index) => ({ path, origin: index % 2 ? 'created' : 'left', hash: 'absent' })),
     actions: [],
     copyRestoreActions: [],
     record: { manifest: minimalManifest, deployed: '{}\n' },
@@ -81,6 +82,44 @@ test('rolling back a file starts no more programs than installing it', async ({ 
   const each = (way: 'there' | 'back') => (total(many[way]) - total(few[way])) / 12
   assert.ok(each('back') <= each('there'), `${each('back')} for each instead of ${each('there')}`)
   assert.is(many.back['sync'], few.back['sync'], 'the number of syncs does not grow')
+})
+
+test('staging starts no more programs for fifteen files than for three', async ({ host }) => {
+  const cost = async (generation: string, count: number) => {
+    const counts = await started(host, () => armed(host, generation, count))
+    await callFencedVerb(host, 'revert', generation)
+    return counts
+  }
+  // The first step also installs the boot guard.
+  await cost('g0', 3)
+  assert.equal(await cost('g1', 15), await cost('g2', 3))
+})
+
+test('if the files cannot be saved together, they are saved one by one, and can be restored', async ({ host }) => {
+  host.replace('perl', 'exit 127')
+  const files = await armed(host, 'g1', 4)
+  for (const verb of ['activate', 'revert']) await callFencedVerb(host, verb, 'g1')
+  assert.equal(
+    files.map(({ path }) => host.read(path)),
+    ['old 0\n', null, 'old 2\n', 'old 3\n'],
+  )
+})
+
+test('a confirmation and the clean-up start rm no more often for many files and generations', async ({ host }) => {
+  const countRemovals = async (generation: string, count: number) => {
+    await armed(host, generation, count)
+    await callFencedVerb(host, 'activate', generation)
+    return (await started(host, () => callFencedVerb(host, 'confirm', generation)))['rm']
+  }
+  assert.is(await countRemovals('g1', 3), await countRemovals('g2', 9))
+  for (const [folder, index] of [
+    ['created', 1],
+    ['created', 7],
+    ['left', 8],
+  ])
+    assert.is(host.read(`/var/lib/quorate/${folder}/%etc%web%g2%${index}.conf`), `/etc/web/g2/${index}.conf\tabsent\n`)
+  assert.is((await started(host, () => callFencedVerb(host, 'prune')))['rm'], 1)
+  assert.is(host.read('/var/lib/quorate/generations/g1/plan'), null)
 })
 
 test('show starts no more programs for eight files than for one, except base64', async ({ host }) => {
