@@ -9,6 +9,7 @@ const layers = [
   'scripts/quorate.ts',
   'scripts/commands/check.ts',
   'scripts/commands/plan.ts',
+  'scripts/commands/drift.ts',
   'scripts/commands/deploy.ts',
 ]
 
@@ -27,8 +28,11 @@ const lastLayers = {
   'scripts/commands/announce.ts': 'scripts/commands/plan.ts',
   'scripts/commands/init.ts': 'scripts/commands/plan.ts',
   'scripts/commands/upgrade.ts': 'scripts/commands/plan.ts',
-  // `site --live` loads this later. It uses so much of the last layer that it would otherwise split its chunks.
-  'scripts/cli/query-status.ts': 'scripts/commands/deploy.ts',
+  'scripts/commands/drift.ts': 'scripts/commands/drift.ts',
+  'scripts/commands/status.ts': 'scripts/commands/drift.ts',
+  'scripts/commands/trust.ts': 'scripts/commands/drift.ts',
+  // `site --live` loads this later. It uses so much of that layer that it would otherwise split its chunks.
+  'scripts/cli/query-status.ts': 'scripts/commands/drift.ts',
 }
 
 /**

@@ -35,11 +35,13 @@ async function loadedBy(command: string): Promise<readonly string[]> {
 
 for (const [command, maxMegabytes] of [
   ['completion', 0.3],
-  ['render', 2.8],
+  ['render', 2.5],
   ['plan', 3],
   ['failures', 3.2],
   ['comment', 3.2],
   ['init', 3.2],
+  ['status', 3.4],
+  ['drift', 3.4],
   ['deploy', 4.5],
 ] as const) {
   test(`${command} loads at most ${maxMegabytes} MB`, async () => {

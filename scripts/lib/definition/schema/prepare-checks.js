@@ -2,12 +2,24 @@
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import standalone from 'ajv/dist/standalone/index.js'
 
-/** Words for editors, which mean nothing to a validator. */
-const annotations = ['defaultSnippets', 'enumDescriptions', 'markdownDescription', 'markdownEnumDescriptions']
+/** Keywords for readers and editors. The validators embed parts of the schema, which are much smaller without them. */
+const annotations = [
+  'title',
+  'description',
+  'examples',
+  'defaultSnippets',
+  'enumDescriptions',
+  'markdownDescription',
+  'markdownEnumDescriptions',
+]
+
+/** A lab key may have the name of an annotation, but its schema is never a text or a list. @param {string} key @param {unknown} value */
+const omitAnnotation = (key, value) =>
+  annotations.includes(key) && (typeof value === 'string' || Array.isArray(value)) ? undefined : value
 
 /**
- * Checks of every part of the schema that a lab's file is held against. They tell whether a value is sound, and no more: what is wrong with one that is
- * not is found by ajv itself. @param {{ $defs: object }} schema of quorate's own services @returns {string}
+ * Generates a validator for each kind of lab file. It only tells whether a value is valid; ajv itself then finds what is wrong.
+ * @param {{ $defs: object }} schema of quorate's own services @returns {string}
  */
 export function preparedChecksCode(schema) {
   const names = Object.keys(schema.$defs).filter((name) => !name.startsWith('base.'))
@@ -20,14 +32,13 @@ export function preparedChecksCode(schema) {
     inlineRefs: false,
     code,
   })
-  ajv.addVocabulary(annotations)
-  ajv.addSchema(schema, 'lab')
+  ajv.addSchema(JSON.parse(JSON.stringify(schema, omitAnnotation)), 'lab')
   const checks = standalone.default(
     ajv,
     Object.fromEntries(names.map((name, at) => [`check${at}`, `lab#/$defs/${name}`])),
   )
-  // Mistakes are only counted: to say what each is takes a third of the code.
-  const counted = checks.replaceAll(/(?<=\.errors = \[)\{instancePath.*\}(?=\];$)/gm, '0')
+  // Errors are only counted, because describing each one would take half of the code.
+  const counted = checks.replaceAll(/(?<=\.errors = \[|^const err\d+ = )\{instancePath.*\}(?=\]?;$)/gm, '0')
   const byName = names.map((name, at) => `${JSON.stringify(name)}: check${at}`).join(', ')
   return `import { renderers } from './renderers/index.ts'
 ${counted}
