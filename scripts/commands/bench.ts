@@ -9,6 +9,7 @@ import { measureFootprint, measurePlanPeakBytes } from '../lib/bench/footprint.t
 import { benchmarkDeployments } from '../lib/bench/deploy-times.ts'
 import { localSshdBinaryPath } from '../lib/bench/openssh-servers.ts'
 import { benchmarkDeployPreviews } from '../lib/bench/preview-times.ts'
+import { measurePreviewGrowth, measureStepGrowth } from '../lib/bench/growth.ts'
 import type { BenchReport } from '../lib/bench/report.ts'
 import { planBenchmarkRollouts } from '../lib/bench/rollout-estimates.ts'
 import { timeBenchmarkRollouts } from '../lib/bench/rollout-times.ts'
@@ -38,17 +39,23 @@ export async function runBenchCommand(options: BenchCommandOptions, terminal: Te
   process.once('exit', stopExternalPrograms)
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130))
   note('planning rollouts of the example lab\n')
-  const { rollouts, notMeasured } = await timeBenchmarkRollouts(await planBenchmarkRollouts(), note)
+  const { rollouts, failures, ...timed } = await timeBenchmarkRollouts(await planBenchmarkRollouts(), note)
   if (options.rollouts) {
-    for (const what of notMeasured) terminal.note(`Not measured: ${what}\n`)
-    const document = options.json && sortKeysDeep(rollouts)
-    return printResult(terminal, document, () => formatRolloutFigures(rollouts, terminal.columns))
+    for (const what of timed.skipped) terminal.note(`Not measured: ${what}\n`)
+    printResult(terminal, options.json && sortKeysDeep(rollouts), () =>
+      formatRolloutFigures(rollouts, terminal.columns),
+    )
+    return requireNoFailedRun(failures)
   }
   note('measuring size, startup time and memory\n')
   const size = await measureFootprint(runs)
   const planPeakBytes = await measurePlanPeakBytes(runs)
   note('measuring the preview: check, render both revisions, compare, diff, plan\n')
   const preview = await benchmarkDeployPreviews(runs)
+  const growth = {
+    preview: await measurePreviewGrowth(runs),
+    step: localSshdBinaryPath === null ? null : await measureStepGrowth(runs),
+  }
   const hostsReached = localSshdBinaryPath === null ? null : await benchmarkDeployments(hosts, runs, delay, note)
   const carriers = await measureVpnThroughput()
   const skipped: string[] = []
@@ -63,13 +70,24 @@ export async function runBenchCommand(options: BenchCommandOptions, terminal: Te
     footprint: size,
     planPeakBytes,
     preview,
+    growth,
     rollouts,
     hostsReached,
     ...(carriers !== null && { userSpaceCarriers: carriers }),
-    notMeasured: [...skipped, ...notMeasured],
+    notMeasured: [...skipped, ...timed.skipped, ...failures],
   }
   const document = options.json && sortKeysDeep(report)
-  return printResult(terminal, document, () => formatBenchmarkReport(report, terminal.columns))
+  printResult(terminal, document, () => formatBenchmarkReport(report, terminal.columns))
+  return requireNoFailedRun(failures)
+}
+
+function requireNoFailedRun(failures: readonly string[]): ExitCode {
+  if (failures.length === 0) return 0
+  throw failed('command-failed', 'bench', {
+    what: `a timed run failed: ${failures.join('; ')}`,
+    now: 'the other figures were printed; only temporary hosts were used',
+    next: 'fix the reported error, and run the benchmark again on an idle machine',
+  })
 }
 
 /** Formats as minutes and seconds, for example "2:05". */

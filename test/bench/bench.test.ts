@@ -1,7 +1,11 @@
+import { spawnSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { benchmarkDeployments } from '../../scripts/lib/bench/deploy-times.ts'
 import { measurePlanPeakBytes } from '../../scripts/lib/bench/footprint.ts'
+import { measureGrowth, measureStepGrowth } from '../../scripts/lib/bench/growth.ts'
 import type { BenchReport } from '../../scripts/lib/bench/report.ts'
 import { timeTasksRoundRobin, summarizeTimings } from '../../scripts/lib/bench/timing.ts'
 import { formatBenchmarkReport } from '../../scripts/lib/review/text/bench-text.ts'
@@ -9,6 +13,9 @@ import { runCli } from '../../scripts/quorate.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { openSshSkipReason } from '../deployment/ssh/loopback-sshd.ts'
 import { recordingTerminal, plainCliHooks } from '../tools/recording-terminal.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
+import { createTempFolder } from '../tools/folders.ts'
+import { testUnlessSkipped } from '../tools/unless.ts'
 
 const time = summarizeTimings([100, 300, 200])
 const compared = { quorate: time, floor: summarizeTimings([100]), ratio: 2 }
@@ -39,6 +46,7 @@ const report: BenchReport = {
       ansibleForksSeconds: 20,
     },
   ],
+  growth: { preview: { check: 1.94, plan: 2.2 }, step: null },
   planPeakBytes: 100 * 1024 * 1024,
   footprint: {
     size: { own: 1024 * 1024, dependencies: 2 * 1024 * 1024, packages: 45 },
@@ -68,6 +76,7 @@ test('the report shows ratios, and lists the soak time and anything unmeasured s
   assert.match(text, /one more guest +17 +31 +8 +84 s +70\.3 s +30\.0 s +20\.0 s/)
   assert.match(text, /the first deployment +16 +148 +20 +136 s +– +– +–/)
   assert.match(text, 'Peak memory of quorate plan on the example lab: 100.0 MiB')
+  assert.match(text, 'Time of a preview for twice the hosts: check 1.9 ×, plan 2.2 ×\n')
   assert.match(text, 'so 40 per step')
   assert.match(text, 'Not counted: the 15 s that each step waits')
   assert.match(text, 'Installed size: 3.0 MiB (1.0 MiB for quorate')
@@ -93,6 +102,30 @@ test('the peak memory of plan does not include the memory of the calling process
   const ballast = Buffer.alloc(600 * 1024 * 1024, 1)
   const bytes = await measurePlanPeakBytes(1)
   assert.ok(bytes > 30 * 1024 * 1024 && bytes < ballast.length, `${bytes} bytes`)
+})
+
+test('growth is the factor per doubling', async () => {
+  const factors = await measureGrowth(10, 2, (size) => Promise.resolve({ linear: size, quadratic: size ** 2 }))
+  assert.equal(factors, { linear: 2, quadratic: 4 })
+})
+
+const withOpenSsh = testUnlessSkipped(openSshSkipReason, test)
+
+withOpenSsh('the growth of every phase of a step is measured', async () => {
+  const step = await measureStepGrowth(1)
+  assert.equal(Object.keys(step), ['inspect', 'stage', 'activate', 'confirm', 'rollback'])
+  assertContract('bench', { ...report, growth: { preview: {}, step } })
+})
+
+withOpenSsh('bench --rollouts fails if its runs fail, and still prints the predictions', () => {
+  const folder = createTempFolder()
+  writeFileSync(join(folder, 'ssh-keygen'), '#!/bin/sh\nexit 1\n', { mode: 0o755 })
+  const args = [join(repositoryRoot, 'scripts/launcher.js'), 'bench', '--rollouts', '--json']
+  const env = { ...process.env, PATH: `${folder}:${process.env['PATH']}` }
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { env, encoding: 'utf8' })
+  assert.is(status, 4, stderr)
+  assert.match(stderr, 'a timed run failed')
+  assert.is((JSON.parse(stdout) as unknown[]).length, 4)
 })
 
 const name = 'the benchmark deploys to a real OpenSSH server, and measures round trips and the plain ssh baseline'

@@ -1,4 +1,4 @@
-/** The labs whose previews are compared, by counted work and by time. */
+/** The labs whose previews are compared by counted work. */
 import { renderers } from '../../renderers/index.ts'
 import {
   quorumCellsRenderer,

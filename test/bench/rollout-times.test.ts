@@ -11,8 +11,8 @@ const skipReason = openSshSkipReason ?? ((await ansibleVersion()) === null ? 'An
 testUnlessSkipped(skipReason, test)(
   'quorate and Ansible both deploy the timed changes of the example lab',
   async () => {
-    const { rollouts, notMeasured } = await timeBenchmarkRollouts(await planBenchmarkRollouts(), () => {})
-    assert.equal(notMeasured, [])
+    const { rollouts, skipped, failures } = await timeBenchmarkRollouts(await planBenchmarkRollouts(), () => {})
+    assert.equal([...skipped, ...failures], [])
     const measured = ['measuredSeconds', 'ansibleSeconds', 'ansibleForksSeconds']
     assert.equal(
       rollouts.map((rollout) => [rollout.name, measured.filter((key) => key in rollout)]),

@@ -1,5 +1,6 @@
 /** The results of a benchmark, as plain data that --json prints. */
 import type { InstallFootprint } from './footprint.ts'
+import type { GrowthFactors } from './growth.ts'
 import type { RolloutFigures } from './rollout-times.ts'
 import type { TimingStats } from './timing.ts'
 import type { PreviewTimes } from './preview-times.ts'
@@ -39,6 +40,11 @@ export interface BenchReport {
   } | null
   /** Median milliseconds per stage, for the example lab and for synthetic labs of 300 hosts. */
   readonly preview: PreviewTimes
+  /**
+   * How many times as long each stage takes for twice the hosts (`preview`), or twice the files on a host (`step`). 2 is
+   * linear. `step` is null without an OpenSSH server. Absent in reports from older releases.
+   */
+  readonly growth?: { readonly preview: GrowthFactors; readonly step: GrowthFactors | null }
   /** Typical changes to the example lab. */
   readonly rollouts?: readonly RolloutFigures[]
   /** Throughput of one TCP stream in Mbit/s, by VPN program. */

@@ -21,8 +21,10 @@ export interface RolloutFigures extends RolloutDurationEstimate {
 
 export interface TimedBenchmarkRollouts {
   readonly rollouts: readonly RolloutFigures[]
-  /** The measurements that were skipped or have failed, with reasons. */
-  readonly notMeasured: readonly string[]
+  /** The measurements that need a program which is not installed, with reasons. */
+  readonly skipped: readonly string[]
+  /** The runs that have failed, with reasons. */
+  readonly failures: readonly string[]
 }
 
 /** `note` receives progress messages. */
@@ -32,31 +34,35 @@ export async function timeBenchmarkRollouts(
 ): Promise<TimedBenchmarkRollouts> {
   const timed = planned.filter(({ isTimed }) => isTimed)
   const figures = new Map<string, RolloutFigures>(planned.map(({ estimate }) => [estimate.name, estimate]))
-  const notMeasured: string[] = []
+  if (localSshdBinaryPath === null) {
+    const reason = 'the rollouts of the example lab: sshd is not installed (apt-get install openssh-server)'
+    return { rollouts: [...figures.values()], skipped: [reason], failures: [] }
+  }
+  const skipped: string[] = []
+  const failures: string[] = []
   const folder = realpathSync(mkdtempSync(join(tmpdir(), 'quorate-rollouts-')))
   const cleanUp = () => removeSimulatedHosts(folder)
   process.once('exit', cleanUp)
   let hosts: ExampleLabHosts | undefined
   try {
-    if (localSshdBinaryPath === null) throw new Error('sshd is not installed (apt-get install openssh-server)')
     const ansible = await ansibleVersion()
     if (ansible === null)
-      notMeasured.push('the comparison with Ansible: Ansible is not installed (apt-get install ansible-core)')
+      skipped.push('the comparison with Ansible: Ansible is not installed (apt-get install ansible-core)')
     note('deploying the example lab to simulated hosts, which is not timed\n')
     hosts = await startExampleLabHosts(folder, timed)
     for (const change of timed) {
       const result = await timeChange({ hosts, ansible, folder, note }, change)
       figures.set(change.estimate.name, result.figures)
-      notMeasured.push(...result.notMeasured)
+      failures.push(...result.failures)
     }
   } catch (error) {
-    notMeasured.push(`the rollouts of the example lab: ${describeError(error)}`)
+    failures.push(`the rollouts of the example lab: ${describeError(error)}`)
   } finally {
     await hosts?.servers.close()
     process.off('exit', cleanUp)
     cleanUp()
   }
-  return { rollouts: [...figures.values()], notMeasured }
+  return { rollouts: [...figures.values()], skipped, failures }
 }
 
 interface RolloutTimingContext {
@@ -96,9 +102,9 @@ async function timeChange({ hosts, ansible, folder, note }: RolloutTimingContext
       const run = () => timeAnsibleRollout(rollout, concurrency, join(folder, 'ansible'))
       figures = { ...figures, [key]: (await runAndVerify(texts, run)).seconds }
     }
-    return { figures, notMeasured: [] }
+    return { figures, failures: [] }
   } catch (error) {
-    return { figures, notMeasured: [`${estimate.name} with ${tool}: ${describeError(error)}`] }
+    return { figures, failures: [`${estimate.name} with ${tool}: ${describeError(error)}`] }
   }
 }
 

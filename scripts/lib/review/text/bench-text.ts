@@ -1,5 +1,6 @@
 /** Formats a benchmark report for a terminal. */
 import type { BenchReport, BaselineComparison } from '../../bench/report.ts'
+import type { GrowthFactors } from '../../bench/growth.ts'
 import type { RolloutFigures } from '../../bench/rollout-times.ts'
 import type { TimingStats } from '../../bench/timing.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
@@ -32,6 +33,11 @@ export function formatBenchmarkReport(report: BenchReport, columns: number): str
   ]
   if (planPeakBytes !== undefined)
     blocks.push(`Peak memory of quorate plan on the example lab: ${formatMebibytes(planPeakBytes)} MiB\n`)
+  if (report.growth !== undefined)
+    blocks.push(
+      formatGrowth('a preview for twice the hosts', report.growth.preview) +
+        formatGrowth('a step for twice the files', report.growth.step),
+    )
   const speeds = Object.entries(report.userSpaceCarriers ?? {}).map(([name, speed]) => `${name} ${speed} Mbit/s`)
   const caveat = 'not representative of kernel implementations'
   if (speeds.length > 0) blocks.push(`Throughput of user-space carriers (${caveat}): ${speeds.join(', ')}\n`)
@@ -48,6 +54,12 @@ export function formatRolloutFigures(rollouts: readonly RolloutFigures[], column
     ...[rollout.measuredSeconds, rollout.ansibleSeconds, rollout.ansibleForksSeconds].map(formatSeconds),
   ])
   return formatTable(['Rollouts of the example lab', ...heads], rows, columns)
+}
+
+function formatGrowth(subject: string, factors: GrowthFactors | null): string {
+  if (factors === null) return ''
+  const stages = Object.entries(factors).map(([stage, factor]) => `${stage} ${factor.toFixed(1)} ×`)
+  return `Time of ${subject}: ${stages.join(', ')}\n`
 }
 
 function formatTable(heads: readonly string[], rows: readonly string[][], columns: number): string {
