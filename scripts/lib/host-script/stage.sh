@@ -134,7 +134,7 @@ stage_file() {
   other) refuse changed "$f_path is not a regular file" ;;
   absent) printf 'absent\n' >"$G/old/$f_index.is" || refuse state "cannot record the previous state of $f_path" ;;
   *)
-    next_cached_access "$f_live" || read_access "$f_live" || refuse_unsaved_file "$f_path"
+    next_cached_access "$f_live" || read_access "$f_live" || refuse changed "cannot read the mode of $f_path"
     unsaved_files=$unsaved_files$f_path$NL$f_live$NL$G/old/$f_index$NL
     printf '%s %s\n' "$f_expect" "$access" >"$G/old/$f_index.is" || refuse state "cannot record the previous state of $f_path"
     expect_hash "$G/old/$f_index" "$f_expect"
@@ -163,12 +163,10 @@ while (my (undef, $from, $to) = splice @ARGV, 0, 3) {
   close $in and close $out or exit 1;
 }' -- "$@" 2>/dev/null || return 0
   while [ $# -gt 0 ]; do
-    cp "$2" "$3" || refuse_unsaved_file "$1"
+    cp "$2" "$3" || refuse changed "cannot save the old $1"
     shift 3
   done
 }
-
-refuse_unsaved_file() { refuse changed "cannot save the old $1"; }
 
 # Saves the list of managed files before a step removes one from it, so that a rollback can list that file again.
 save_managed_files() {

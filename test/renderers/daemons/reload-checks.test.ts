@@ -125,8 +125,9 @@ testDaemon(
   ],
 )
 
-const access = (tcp: number) => ({ web: { users: ['anna'], network: 'lan', hosts: ['n1'], tcp: [tcp] } })
+const access = (tcp: number) => ({ web: { users: ['anna'], network: 'lan', hosts: ['n3'], tcp: [tcp] } })
 const visitors = {
+  'nodes/n3.yaml': node(3),
   'services/zerotier.yaml': {
     id: '8056c2e21c84a027',
     subnets: ['10.147.17.0/24'],

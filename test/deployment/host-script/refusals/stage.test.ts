@@ -64,6 +64,12 @@ refuses('a file is not staged if its old content cannot be saved', {
   says: `changed: cannot save the old ${managedFilePath}`,
 })
 
+refuses('a file is not staged if its mode cannot be read', {
+  given: [opened, givenFailingProgram('stat')],
+  call: ['stage g1', stagedFileLine({})],
+  says: `changed: cannot read the mode of ${managedFilePath}`,
+})
+
 refuses('a new file is not staged if its absence cannot be recorded', {
   given: [opened, givenFolder(`${generationFolder}/old/0.is`)],
   call: ['stage g1', stagedFileLine({ at: '/etc/web/new.conf', expect: 'absent' })],
