@@ -1,4 +1,4 @@
-/** Runs the scripts and the crontab of docs/other-ci.md on a simulated host, without GitHub's variables or an SSH agent. */
+/** Runs the scripts and the crontab of docs/operate/other-ci.md on a simulated host, without GitHub's variables or an SSH agent. */
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -17,7 +17,7 @@ import { startBareShell, type BareShell } from './bare-shell.ts'
 import { readPage } from './manual.ts'
 import { enter, quorate } from './typing.ts'
 
-const blocks = [...readPage('docs/other-ci.md').matchAll(/^```\w+\n([^]*?)^```$/gm)].map(([, block = '']) => block)
+const blocks = [...readPage('docs/operate/other-ci.md').matchAll(/^```\w+\n([^]*?)^```$/gm)].map(([, block = '']) => block)
 const [jobFile = '', deployFromCron = '', crontab = ''] = blocks
 
 /** Joins a job's lines as GitLab's runner does: one shell, which stops at the first failure. */

@@ -1,4 +1,7 @@
-/** Runs every command of docs/quorum-lost.md on three servers that lose quorum, one of which fails permanently. */
+/**
+ * Runs the commands of docs/repair/lost-node-or-lab.md on three servers that lose quorum, one of which fails permanently.
+ * The servers are rented, so that they have a VPN. test/proxmox/rebuild-three-nodes.test.ts runs the page's rebuild.
+ */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -18,7 +21,7 @@ import { removeHostFolders } from '../deployment/remove-hosts.ts'
 import { enter, quorate, startAgent, stepsOf, withKeys } from './typing.ts'
 import { createSshConnector } from '../../scripts/lib/ssh/connector.ts'
 
-const steps = stepsOf(readFileSync(join(repositoryRoot, 'docs/quorum-lost.md'), 'utf8'))
+const steps = stepsOf(readFileSync(join(repositoryRoot, 'docs/repair/lost-node-or-lab.md'), 'utf8'))
 const who = { GIT_AUTHOR_NAME: 'you', GIT_AUTHOR_EMAIL: 'you@localhost' }
 const committer = { GIT_COMMITTER_NAME: 'you', GIT_COMMITTER_EMAIL: 'you@localhost' }
 
@@ -41,7 +44,7 @@ async function typed(heading: string, desk: Desk): Promise<void> {
   assert.ok(all.length > 0, `nothing is typed under "${heading}"`)
   for (const { host, line: written, exit } of all) {
     const line = withKeys(written, desk.lab, desk.rendering)
-    const [, words] = /^npx --no-install quorate (.*)$/.exec(line) ?? []
+    const [, words] = /^quorate (.*)$/.exec(line) ?? []
     if (host !== null) {
       const ended = await desk.on(host, line)
       assert.is(ended.exit, exit, `on ${host}: ${line}\n${ended.stdout}${ended.stderr}`)
@@ -148,7 +151,7 @@ async function diedWhileDeploying({ folder, lab, rendering }: Desk): Promise<voi
   inShell('git update-ref -d refs/quorate/unfinished && git reset -q --hard HEAD~1', folder)
 }
 
-const name = 'every command of docs/quorum-lost.md works, up to the replacement of a dead server'
+const name = 'the commands of docs/repair/lost-node-or-lab.md work, up to the replacement of a dead server'
 const hasAgent = spawnSync('/bin/sh', ['-c', 'command -v ssh-agent && command -v ssh-add']).status === 0
 const whole = async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-lost-'))
@@ -171,28 +174,29 @@ const whole = async () => {
     for (const id of ['110', '111'])
       writeFileSync(pve(`nodes/pve2/lxc/${id}.conf`), `hostname: guest${id}\nrootfs: local-lvm:vm-${id}-disk-0\n`)
 
-    await typed('1.', first)
-    await typed('2.', first)
+    await typed('Diagnose', first)
+    await typed('The nodes cannot reach each other', first)
     await first.lab.node('pve2').kill()
     await first.lab.node('pve3').kill()
     await first.lab.clock.sleep(30_000)
     assert.match((await first.on('pve1', 'corosync-quorumtool -s')).stdout, /^Quorate:\s+No/m)
-    await typed('3.', first)
+    await typed('Too many nodes are off', first)
     assert.match((await first.on('pve1', 'corosync-quorumtool -s')).stdout, /^Quorate:\s+Yes/m)
     await first.lab.node('pve3').boot()
     await first.lab.clock.sleep(30_000)
 
     await open.pop()?.close()
     removeHostFolders(join(folder, 'hosts/pve2'))
-    // The new server's address is in the page's first command.
     const node = readFileSync('lab/nodes/pve2.yaml', 'utf8')
-    const [, old = '', fresh = ''] = /'s\/([\d.]+)\/([\d.]+)\/'/.exec(steps.map(({ line }) => line).join('\n')) ?? []
-    writeFileSync('lab/nodes/pve2.yaml', node.replace(old, fresh))
+    const newNode = node.replace('203.0.113.12', '203.0.113.77')
+    writeFileSync('lab/nodes/pve2.yaml', newNode)
     const target = await rendered()
     writeFileSync('lab/nodes/pve2.yaml', node)
     const second = await started(target)
     await diedWhileDeploying(second)
-    await typed('4.', second)
+    // The page asks for this edit if the new server has another address.
+    writeFileSync('lab/nodes/pve2.yaml', newNode)
+    await typed('Replace a dead node', second)
     assert.match((await second.on('pve1', 'corosync-quorumtool -s')).stdout, /^Total votes:\s+3/m)
     const again = await quorate(['replace', 'pve2', '--apply', '--json'])
     assert.is(again.exit, 0, again.said)
@@ -202,7 +206,7 @@ const whole = async () => {
       document.guests.map(({ id }) => id),
       ['110', '111'],
     )
-    await typed('5.', second)
+    await typed('Get files from a node backup', second)
     assert.ok(existsSync('pve1/pve/corosync.conf'))
   } finally {
     for (const each of open) await each.close()

@@ -1,4 +1,4 @@
-/** A cluster is lost, and comes back from git and its backups by the commands of docs/rebuild.md. */
+/** A cluster is lost, and comes back from git and its backups by the commands of docs/repair/lost-node-or-lab.md. */
 import * as assert from 'uvu/assert'
 import { assertIdle, cloneAgain, listBackupChecksums, typeRebuildSteps } from './harness/lost-lab.ts'
 import { bootLab, lanLab, templateVolume, writeLab, type ProxmoxNodes } from './harness/nodes.ts'

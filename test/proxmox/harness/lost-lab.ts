@@ -13,9 +13,11 @@ export function cloneAgain(user: LabUser): void {
   user.shell('[ -z "$(git for-each-ref refs/quorate)" ]')
 }
 
-/** Types the commands of docs/rebuild.md under the headings with these numbers, without the nodes that the lab lacks. */
+/** Types the commands of "Rebuild a lost lab" under the headings with these numbers, without the nodes that the lab lacks. */
 export async function typeRebuildSteps(numbers: RegExp, user: LabUser, nodes: ProxmoxNodes): Promise<void> {
-  const steps = stepsOf(readPage('docs/rebuild.md')).filter(({ task }) => numbers.test(task))
+  const sections = readPage('docs/repair/lost-node-or-lab.md').split(/^## /m)
+  const rebuild = sections.find((section) => section.startsWith('Rebuild a lost lab\n')) ?? ''
+  const steps = stepsOf(rebuild.replaceAll(/^### /gm, '## ')).filter(({ task }) => numbers.test(task))
   const omitOthers = (line: string) =>
     line.replaceAll(/ (pve\d)\S*/g, (word, node: string) => (nodes.names.includes(node) ? word : ''))
   await typeSteps(
