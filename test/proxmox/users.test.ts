@@ -1,4 +1,4 @@
-/** The users and API tokens of docs/access.md, on one real node, through its pveproxy. */
+/** The users and API tokens of docs/guides/secrets-and-users.md, on one real node, through its pveproxy. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
@@ -54,7 +54,8 @@ async function listGuests(token: string): Promise<readonly number[]> {
 
 test("the manual's example works as written", async () => {
   user = await createLabUser(null)
-  const example = /```yaml\n([^`]+)```/.exec(readFileSync(join(repositoryRoot, 'docs/access.md'), 'utf8'))?.[1]
+  const page = readFileSync(join(repositoryRoot, 'docs/guides/secrets-and-users.md'), 'utf8')
+  const example = /^## Users and API tokens\n[^]*?```yaml\n([^`]+)```/m.exec(page)?.[1]
   writeLab(user.lab, { ...lanLab(1), 'services/proxmox.yaml': `version: 9\n${example}` })
   nodes = await bootLab(user.lab)
   await user.trust(nodes)

@@ -48,7 +48,7 @@ async function set(value: string, lab = 'lab'): Promise<void> {
 
 /** Runs the first command in a message or page that is about keygen. */
 async function runKeygenFrom(text: string): Promise<string> {
-  const [, words = ''] = /npx --no-install quorate (secrets keygen[^`\n]*)/.exec(text) ?? []
+  const [, words = ''] = /(?:^|npx --no-install )quorate (secrets keygen[^`\n]*)/m.exec(text) ?? []
   const { exit, said } = await quorate(words.split(' '))
   assert.is(exit, 0, said)
   assert.not.match(said, 'AGE-SECRET-KEY')
@@ -68,7 +68,7 @@ function answering(...answers: string[]) {
 }
 
 onNewAccount('the documented commands create a private key once, and set and change a secret', async () => {
-  assert.match(await runKeygenFrom(readPage('docs/secrets.md')), 'Back up')
+  assert.match(await runKeygenFrom(readPage('docs/guides/secrets-and-users.md')), 'Back up')
   assert.equal([statSync(keyFile).mode & 0o777, statSync(dirname(keyFile)).mode & 0o777], [0o600, 0o700])
   const before = [read(keyFile), read('.sops.yaml')]
   for (const value of ['first', 'second']) {
