@@ -7,7 +7,7 @@ import { readPage } from './manual.ts'
 
 const quorateUnit = /\bquorate-[a-z-]+@?\.(?:service|timer|path|socket)\b/g
 
-const [, section = ''] = /^## What runs on the hosts\n([^]*?)^## /m.exec(readPage('docs/trust.md')) ?? []
+const [, section = ''] = /^## What runs on the hosts\n([^]*?)^## /m.exec(readPage('docs/reference/security.md')) ?? []
 
 const findUndocumented = (units: readonly string[]) =>
   [...new Set(units)].filter((unit) => !section.includes(`\`${unit}\``))
