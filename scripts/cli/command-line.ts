@@ -30,9 +30,29 @@ export interface CliProcessEnvironment {
 /** Returns a function that runs a command line. Usage errors are printed to standard error and give exit code 2. */
 export function createCliRunner(
   terminal: TerminalOutput,
-  { onInterrupt, isWorkflow }: CliProcessEnvironment,
+  environment: CliProcessEnvironment,
 ): (args: readonly string[]) => Promise<ExitCode> {
   let exit: ExitCode = 0
+  const program = createCliProgram(terminal, environment, (code) => void (exit = code))
+  return async (args) => {
+    try {
+      const hint = commandHints.find(({ words }) => words.includes(args[0] ?? ''))?.hint
+      if (hint !== undefined) program.error(`error: unknown command '${args[0]}'\n${hint}`)
+      await program.parseAsync(args, { from: 'user' })
+      return exit
+    } catch (error) {
+      if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2
+      throw error
+    }
+  }
+}
+
+/** Registers all commands. `onExit` receives the exit code of the one that ran. */
+export function createCliProgram(
+  terminal: TerminalOutput,
+  { onInterrupt, isWorkflow }: CliProcessEnvironment,
+  onExit: (exit: ExitCode) => void,
+): Command {
   const program = createProgram(terminal)
   const add: RegisterCliCommand = (name, summary, example, load) =>
     parentCommand(program, name)
@@ -50,9 +70,10 @@ export function createCliRunner(
           return run({ ...given, positionals, interruption } as Parameters<typeof run>[0], output)
         }
         const live = terminal.live && !given.json
-        exit = await (simulatingCommands.has(name)
+        const exit = await (simulatingCommands.has(name)
           ? start(terminal)
           : reportWaitsDuring(name, { ...terminal, live }, start))
+        onExit(exit)
       })
   registerReviewCliCommands(add, isWorkflow)
   registerGitHubCliCommands(add)
@@ -66,21 +87,10 @@ export function createCliRunner(
       .option('--lab <dir>', "the lab's folder", 'lab')
       .action(async (part: string, { lab }: { lab: string }) => {
         const run = await load()
-        exit = await run(part, lab, terminal)
+        onExit(await run(part, lab, terminal))
       })
   assignHelpGroups(program)
-
-  return async (args) => {
-    try {
-      const hint = commandHints.find(({ words }) => words.includes(args[0] ?? ''))?.hint
-      if (hint !== undefined) program.error(`error: unknown command '${args[0]}'\n${hint}`)
-      await program.parseAsync(args, { from: 'user' })
-      return exit
-    } catch (error) {
-      if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2
-      throw error
-    }
-  }
+  return program
 }
 
 /** Returns the root program or, for a name such as "secrets set", the command group, which is created on first use. */
@@ -101,7 +111,7 @@ const childProcesses = {
 const simulatingCommands = new Set(['bench', 'demo'])
 
 const groupDescriptions: Readonly<Record<string, string>> = {
-  maintenance: 'take a node out of service, and bring it back',
+  maintenance: 'take one node out of service for repairs, and bring it back',
   secrets: "check, set, edit or rotate the lab's encrypted secrets",
 }
 

@@ -27,11 +27,29 @@ const commands = [
 const helpOf = async (command: string) => (await run(...command.split(' '), '--help')).out
 
 test('the commands are grouped and ordered as in the manual', () => {
-  assert.equal(captures(mainHelp, /^(\w+):$/gm), ['Options', 'Start', 'Preview', 'Deploy', 'Operate', 'CI'])
+  const headings = ['Options', 'Everyday', 'Start', 'Preview', 'Operate', 'Recover', 'CI', 'Other']
+  assert.equal(captures(mainHelp, /^(\w+):$/gm), headings)
   assert.equal(
     captures(mainHelp, /^(?!Options)(\w+):$|^ {2}([a-z][a-z-]+) /gm),
-    captures(readPage('docs/commands.md'), /^## (\w+)$|^- `([a-z-]+)`/gm),
+    captures(readPage('docs/reference/commands.md'), /^## (?!Common|Exit)(.+)$|^### quorate ([a-z-]+)$/gm),
   )
+})
+
+test('the everyday commands come first, and each command takes one line', () => {
+  const everyday = ['init', 'check', 'plan', 'deploy', 'status', 'drift', 'pull', 'secrets']
+  assert.equal(captures(mainHelp, /^ {2}([a-z][a-z-]+) /gm).slice(0, 8), everyday)
+  assert.not.match(mainHelp, /^ {3}/m)
+})
+
+test('commands with similar names say what they work on', () => {
+  const subjects = { keep: 'back up the nodes', upkeep: 'package', upgrade: 'workflows', maintenance: 'one node' }
+  for (const [name, subject] of Object.entries(subjects))
+    assert.match(mainHelp, new RegExp(`^  ${name} .*${subject}`, 'm'))
+})
+
+test("the list of commands explains dry runs once, and a command's own help repeats it", async () => {
+  assert.is(mainHelp.match(/dry run/g)?.length, 1)
+  assert.match(await helpOf('deploy'), 'a dry run without --apply')
 })
 
 test('every command lists --json and --debug after its other options', async () => {

@@ -351,5 +351,20 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       where: /^help: (?:upkeep|maintenance end) --help/,
       lines: /or does not answer|its pools are unhealthy|stands for its own services/,
     },
+    {
+      reason: "The lists of commands are regrouped and reworded. Each command's own help is still compared.",
+      where: /^help: (?:maintenance )?--help: stdout$/,
+      lines: /^[-+](?:$|\w+:$| {2}[a-z][a-z-]+ {2}| {10,}\S|Commands that change hosts)/,
+    },
+    {
+      reason: 'These commands have clearer summaries.',
+      where: /^help: (?:plan|pull|release|keep|restore|upkeep|upgrade|maintenance) --help: stdout$/,
+      lines: /^[-+](?:[a-z]|--apply\)$)/,
+    },
+    {
+      reason: '--accept-outage says what a group is, and wraps elsewhere.',
+      where: /^help: deploy --help: stdout$/,
+      lines: /^[-+](?: {2}--accept-outage <group\.\.\.> | {20,}\S)/,
+    },
   ],
 }

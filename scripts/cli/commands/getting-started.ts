@@ -14,7 +14,7 @@ export function registerGettingStartedCliCommands(add: RegisterCliCommand): void
 
   addInit(add)
   const loadUpgrade = async () => (await import('../../commands/upgrade.ts')).runUpgradeCommand
-  withLabOption(add)('upgrade', 'update the workflows and lab format to this quorate version', 'upgrade', loadUpgrade)
+  withLabOption(add)('upgrade', 'adapt the workflows and lab format to the installed quorate', 'upgrade', loadUpgrade)
 
   const loadBench = async () => (await import('../../commands/bench.ts')).runBenchCommand
   add('bench', "measure quorate's performance against plain ssh and sftp", 'bench --hosts 3', loadBench)

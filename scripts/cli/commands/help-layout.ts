@@ -3,28 +3,14 @@ import { Help, type Command, type HelpConfiguration, type Option } from 'command
 
 export const helpColumns = 80
 
-/** In the same order as docs/commands.md. */
 const commandGroups: Readonly<Record<string, readonly string[]>> = {
-  Start: ['demo', 'init', 'import', 'trust', 'explain', 'next', 'completion'],
-  Preview: ['check', 'render', 'diff', 'plan', 'failures', 'rehearse', 'site'],
-  Deploy: ['deploy', 'status', 'drift', 'pull', 'secrets'],
-  Operate: [
-    'peer',
-    'upkeep',
-    'maintenance',
-    'shutdown',
-    'startup',
-    'restore',
-    'rebuild',
-    'restore-test',
-    'notify',
-    'keep',
-    'replace',
-    'release',
-    'upgrade',
-    'bench',
-  ],
+  Everyday: ['init', 'check', 'plan', 'deploy', 'status', 'drift', 'pull', 'secrets'],
+  Start: ['demo', 'import', 'trust', 'explain', 'next'],
+  Preview: ['render', 'diff', 'failures', 'rehearse', 'site'],
+  Operate: ['upkeep', 'maintenance', 'shutdown', 'startup', 'notify', 'peer', 'release'],
+  Recover: ['keep', 'restore-test', 'restore', 'replace', 'rebuild'],
   CI: ['comment', 'announce'],
+  Other: ['upgrade', 'completion', 'bench'],
 }
 
 /** Options that many commands share. They are listed last, in this order. */
@@ -36,6 +22,8 @@ export const helpLayout: HelpConfiguration = {
   minWidthToWrap: 20,
   optionDescription,
   subcommandTerm: (command) => command.name(),
+  // The footer and the command's own help say this.
+  subcommandDescription: (command) => command.description().replace(' (a dry run without --apply)', ''),
   visibleOptions: (command) => sortByList(defaultHelp.visibleOptions(command), sharedOptions, ({ long }) => long ?? ''),
   visibleCommands(command) {
     const commands = defaultHelp.visibleCommands(command).filter((each) => each.name() !== 'help')
@@ -53,6 +41,7 @@ export function assignHelpGroups(program: Command): void {
 }
 
 export const helpFooter = `
+Commands that change hosts only do a dry run, unless you add --apply.
 Run "quorate COMMAND --help" for a command's options and an example.
 
 Exit codes:

@@ -32,7 +32,7 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
     .option('--override <host:path...>', 'overwrite these files even though they were edited on the host', [])
     .option(
       '--accept-outage <group...>',
-      'allow these groups to fall below their minimum. To override other safety checks, pass ceph (interrupt Ceph although it is unhealthy or does not answer), way@HOST (change the SSH port or address without keeping the old one), ports@HOST (close ports that are in use), pve-firewall@HOST (add flows that the Proxmox VE firewall drops), address@NODE (change its address in /etc/hosts) or watchdog (turn on HA before corosync has run for 14 days without losing a node)',
+      'allow these groups of redundant hosts, such as corosync, to fall below their minimum. To override other safety checks, pass ceph (interrupt Ceph although it is unhealthy or does not answer), way@HOST (change the SSH port or address without keeping the old one), ports@HOST (close ports that are in use), pve-firewall@HOST (add flows that the Proxmox VE firewall drops), address@NODE (change its address in /etc/hosts) or watchdog (turn on HA before corosync has run for 14 days without losing a node)',
       [],
     )
     .option('--accept-ceph-check <name...>', 'continue despite these Ceph health checks, such as OSD_NEARFULL', [])
@@ -63,7 +63,7 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
   drift.option('--host <name...>', 'limit to these hosts', [])
 
   const loadPull = async () => (await import('../../commands/pull.ts')).runPullCommand
-  add('pull', 'copy changes from the web interface into the lab', 'pull --apply', loadPull)
+  add('pull', 'copy changes from the Proxmox VE web interface into the lab', 'pull --apply', loadPull)
     .argument('[guest...]', 'limit to these guests, by name or VMID')
     .option('--apply', "write the lab's files, instead of only showing the diff", false)
 
@@ -98,7 +98,8 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
     .option('--replace <host...>', 'remove pinned keys that these hosts no longer have', [])
 
   const loadRelease = async () => (await import('../../commands/release.ts')).runReleaseCommand
-  add('release', 'stop managing hosts (a dry run without --apply)', 'release pve3', loadRelease)
+  const releaseSummary = 'stop managing hosts, and leave them running (a dry run without --apply)'
+  add('release', releaseSummary, 'release pve3', loadRelease)
     .argument('<host...>', 'the hosts to release; their files and units are left in place')
     .option('--apply', 'make the changes', false)
 
@@ -122,7 +123,7 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
     .option('--out <dir>', 'write the profiles to this folder, as NODE.conf; existing files are never overwritten')
 
   const loadKeep = async () => (await import('../../commands/keep.ts')).runKeepCommand
-  add('keep', 'save encrypted node backups on a machine outside the lab', 'keep --to /srv/kept', loadKeep)
+  add('keep', "back up the nodes' configuration to a machine outside the lab", 'keep --to /srv/kept', loadKeep)
     .requiredOption('--to <dir>', 'backup folder, on a machine that is not part of the lab')
     .option('--now', 'back up every node, even if its last backup is recent enough (see "keep" in lab.yaml)', false)
 }
@@ -142,7 +143,7 @@ function addReplace(add: RegisterHostCliCommand): void {
 
 function addRestoreAndRebuild(add: RegisterHostCliCommand): void {
   const loadRestore = async () => (await import('../../commands/restore.ts')).runRestoreCommand
-  const restoreSummary = 'restore missing guests (a dry run without --apply)'
+  const restoreSummary = 'restore missing guests from their backups (a dry run without --apply)'
   addRecoveryOptions(add('restore', restoreSummary, 'restore wiki --apply', loadRestore))
     .argument('<guest...>', 'the guests to restore; one that exists is never overwritten')
     .option('--backup <volume>', 'restore this backup, whatever its name, size or verification')
@@ -211,7 +212,8 @@ function addRestoreTest(add: RegisterHostCliCommand): void {
 
 function addUpkeep(add: RegisterHostCliCommand): void {
   const load = async () => (await import('../../commands/upkeep.ts')).runUpkeepCommand
-  add('upkeep', 'update and reboot hosts in turn (a dry run without --apply)', 'upkeep --apply', load)
+  const summary = 'install package updates on the hosts, and reboot them in turn (a dry run without --apply)'
+  add('upkeep', summary, 'upkeep --apply', load)
     .option('--apply', 'install the updates, which cannot be rolled back', false)
     .option('--only <host...>', 'limit to these hosts; the others get the same package versions later', [])
     .option('--without <host...>', 'treat these hosts as down, and update the others if that is safe', [])

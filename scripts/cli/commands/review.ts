@@ -33,7 +33,7 @@ export function registerReviewCliCommands(addCommand: RegisterCliCommand, isWork
     .addOption(formatOption(['text', 'markdown', 'mermaid', 'json']))
 
   const loadPlan = async () => wrap((await import('../../commands/plan.ts')).runPlanCommand)
-  add('plan', 'show the rollout: the steps that would deploy the change', 'plan --base main', loadPlan)
+  add('plan', 'show the steps for a change, without connecting to the hosts', 'plan --base main', loadPlan)
     .option(
       '--base <rev>',
       'revision that is deployed on the hosts (default: the merge base with the main branch or, if nothing differs from that, the deployed commit)',
