@@ -66,6 +66,8 @@ export interface DeployCommandOptions
   readonly unrestoredVmids?: readonly number[]
   readonly keep: boolean
   readonly reviewed?: string
+  /** Absent for the commands that have no such option. Their plan is not folded. */
+  readonly verbose?: boolean
   /** A node that `quorate replace` will remove from the cluster right before the real deployment. Only for dry runs. */
   readonly removedNode?: string
   /** Files and folders that will be published. They are scanned for secrets after the run. */
@@ -179,7 +181,8 @@ async function createDeployProgressPrinter(
       if (options.json) return
       const commits = { from: deployed?.slice(0, 7) ?? null, to: target.commit?.slice(0, 7) ?? null }
       const columns = readableColumns(terminal.columns)
-      const layout = { ...commits, columns, colour: terminal.colour, lines: () => null, effects }
+      const { verbose = true } = options
+      const layout = { ...commits, columns, colour: terminal.colour, lines: () => null, effects, verbose }
       terminal.out(formatRolloutPlan({ kind: 'rollout', rollout: event.rollout, estimate: event.estimate }, layout))
     },
     finish(outcome) {

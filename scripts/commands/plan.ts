@@ -19,6 +19,7 @@ export interface PlanCommandOptions extends LabCommandOptions {
   /** The base revision. Defaults to the merge base with the main branch. */
   readonly base?: string
   readonly format: 'text' | 'mermaid' | 'json'
+  readonly verbose?: boolean
 }
 
 /**
@@ -42,6 +43,7 @@ export async function runPlanCommand(options: PlanCommandOptions, output: Termin
     from: base.commit?.slice(0, 7) ?? null,
     to: await describeCurrentRevision(findRepoRoot(options.lab)),
     lines: createChangedLineCounter(before, after),
+    verbose: options.verbose === true,
   }
   const isJson = options.json || options.format === 'json'
   const document = isJson && buildPlanJsonOutput(result, before.hosts, after, effects, edits)

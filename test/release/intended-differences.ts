@@ -366,5 +366,10 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       where: /^help: deploy --help: stdout$/,
       lines: /^[-+](?: {2}--accept-outage <group\.\.\.> | {20,}\S)/,
     },
+    {
+      reason: 'plan and deploy have --verbose.',
+      where: /^help: (?:plan|deploy) --help: stdout$/,
+      lines: /^\+(?: {2}--verbose | +.*order$)/,
+    },
   ],
 }

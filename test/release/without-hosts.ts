@@ -20,9 +20,9 @@ import type { LabCase, LabFiles } from './lab-cases.ts'
 
 type CommandLine = typeof runCli
 
-async function runLine(run: CommandLine, line: string): Promise<Observations> {
+async function runLine(run: CommandLine, line: string, more: readonly string[] = []): Promise<Observations> {
   const { printed, terminal } = recordingTerminal({ columns: 120 })
-  const exit = await run(line.split(' '), terminal, plainCliHooks)
+  const exit = await run([...line.split(' '), ...more], terminal, plainCliHooks)
   return { [`${line}: exit code`]: String(exit), [`${line}: stdout`]: printed.out, [`${line}: stderr`]: printed.note }
 }
 
@@ -50,13 +50,20 @@ export async function observeLab(run: CommandLine, { before, files, lines }: Lab
     writeLab(folder, files)
     process.chdir(folder)
     const seen: Observations = {}
-    for (const line of lines) Object.assign(seen, await runLine(run, line))
+    for (const line of lines) Object.assign(seen, await runLine(run, line, await findUnfoldOption(run, line)))
     for (const [label, text] of Object.entries(seen)) seen[label] = text.replaceAll(folder, '<repository>')
     return { ...seen, ...readFiles(join(folder, 'out'), 'out/') }
   } finally {
     process.chdir(start)
     rmSync(folder, { recursive: true, force: true })
   }
+}
+
+/** Plans are compared in full. A version without --verbose does not fold them. */
+async function findUnfoldOption(run: CommandLine, line: string): Promise<readonly string[]> {
+  if (!line.startsWith('plan')) return []
+  const help = (await runLine(run, 'plan --help'))['plan --help: stdout'] ?? ''
+  return help.includes('--verbose') ? ['--verbose'] : []
 }
 
 /** The commit has a fixed date, so that its hash is the same in every run. */

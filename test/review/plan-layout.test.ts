@@ -20,14 +20,19 @@ test.before.each(async (context) => {
 test.after.each(async ({ repository }) => repository.remove())
 
 /** Returns both output streams. Without `columns`, they are not a terminal. */
-async function runPlan(repository: TemporaryRepository, columns?: number, environment: NodeJS.ProcessEnv = {}) {
+async function runPlan(
+  repository: TemporaryRepository,
+  columns?: number,
+  environment: NodeJS.ProcessEnv = {},
+  { verbose = false } = {},
+) {
   let text = ''
   const stream = {
     ...(columns === undefined ? {} : { isTTY: true, columns }),
     write: (piece: string) => (text += piece),
     on: () => {},
   }
-  const options = { lab: join(repository.folder, 'lab'), format: 'text', json: false } as const
+  const options = { lab: join(repository.folder, 'lab'), format: 'text', json: false, verbose } as const
   await runPlanCommand(options, createTerminalOutput(stream, stream, environment))
   return text
 }
@@ -92,7 +97,7 @@ test('a refusal is red and fits 80 columns', async ({ repository }) => {
 
 test('a note that applies to several services or hosts appears once', async ({ repository }) => {
   await lowerMtu(repository)
-  const text = (await runPlan(repository)).replaceAll(/\s+/g, ' ')
+  const text = (await runPlan(repository, undefined, {}, { verbose: true })).replaceAll(/\s+/g, ' ')
   assert.is(text.match(/interrupted for up to/gi)?.length, 1)
   assert.is(text.match(/connects to other hosts/g)?.length, 1)
 })

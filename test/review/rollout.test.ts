@@ -16,7 +16,7 @@ import { assertGolden } from '../tools/golden.ts'
 import { renderLabSources } from '../definition/valid-lab.ts'
 import { renderExample, renderWithFingerprint } from './labs.ts'
 
-const options = { columns: 120, from: 'a1b2c3d', to: '9e8d7c6', lines: () => 2 }
+const options = { columns: 120, from: 'a1b2c3d', to: '9e8d7c6', lines: () => 2, verbose: true }
 
 /** Masks the digest, which changes with every edit of the configuration. */
 function maskDigest(text: string): string {

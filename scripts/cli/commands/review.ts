@@ -39,6 +39,7 @@ export function registerReviewCliCommands(addCommand: RegisterCliCommand, isWork
       'revision that is deployed on the hosts (default: the merge base with the main branch or, if nothing differs from that, the deployed commit)',
     )
     .addOption(formatOption(['text', 'mermaid', 'json']))
+    .option('--verbose', 'list the steps wave by wave, with the reasons for their order', false)
 
   const loadFailures = async () => (await import('../../commands/failures.ts')).runFailuresCommand
   add('failures', 'show what breaks if a host fails, and how to fix it', 'failures', loadFailures)

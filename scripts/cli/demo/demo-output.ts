@@ -56,7 +56,7 @@ export async function printDemoReview(context: DemoRun, before: LabRendering, af
   const document = buildPlanJsonOutput(result, before.hosts, after)
   await writeFile(join(context.folder, 'plan.json'), `${canonicalJson(document)}\n`)
   if (!context.verbose && result.kind !== 'refused') return
-  const options = { columns: context.columns - 3, from: null, to: null, lines: () => null }
+  const options = { columns: context.columns - 3, from: null, to: null, lines: () => null, verbose: true }
   context.print(`${indentDemoText(formatRolloutPlan(result, options))}\n`)
 }
 

@@ -19,6 +19,8 @@ export type LineCountLookup = (change: FileChange) => number | null
 export interface RolloutTableRow {
   /** Set if the row is condensed, so that `changes` has only this count. */
   readonly fileCount?: number
+  /** Set if the row stands for several rows, which may be in different waves. */
+  readonly folded?: readonly RolloutTableRow[]
   /** Starts at 1. */
   readonly wave: number
   /** One step, or several that would be displayed identically. */
@@ -62,9 +64,12 @@ function stepToRow(step: Step, wave: number, lines: LineCountLookup): RolloutTab
 
 /** Steps that take members out of a group each get their own row. */
 function rowMergeKey({ wave, steps, part, changes, actions }: RolloutTableRow): string {
-  const { id, interrupts, groups } = steps[0]!
-  const isNonDisruptive = interrupts.length === 0 && groups.every(({ during, before }) => during === before)
-  return JSON.stringify([wave, part, changes, actions, isNonDisruptive ? '' : id])
+  const step = steps[0]!
+  return JSON.stringify([wave, part, changes, actions, isDisruptive(step) ? step.id : ''])
+}
+
+export function isDisruptive({ interrupts, groups }: Step): boolean {
+  return interrupts.length > 0 || groups.some(({ during, before }) => during !== before)
 }
 
 /** Several of quorate's own programs share the last line, so that they do not crowd out the lab's files. */
@@ -177,6 +182,23 @@ function mergeRows(rows: readonly RolloutTableRow[]): RolloutTableRow {
     // Interruptions are never abbreviated.
     interrupts: unique(rows.flatMap(({ interrupts }) => interrupts)),
   }
+}
+
+/** Joins the rows that do the same on different hosts and leave the same votes. Every interruption keeps its line. */
+export function foldIdenticalRows(rows: readonly RolloutTableRow[]): readonly RolloutTableRow[] {
+  const foldKey = ({ steps, part, changes, actions, interrupts }: RolloutTableRow) => {
+    const { id, groups, beside } = steps[0]!
+    // "together with" would be ambiguous in a shared row.
+    const isInBatch = beside !== undefined && interrupts.length > 0
+    return JSON.stringify([part, changes, actions, groups, isInBatch ? id : ''])
+  }
+  return [...groupByKey(rows, foldKey).values()].map((folded) => {
+    const first = folded[0]!
+    if (folded.length === 1) return first
+    const merged = mergeRows(folded)
+    if (first.fileCount !== undefined) return { ...merged, actions: first.actions, folded }
+    return { ...first, steps: merged.steps, hosts: merged.hosts, interrupts: merged.interrupts, folded }
+  })
 }
 
 /** The lookup returns null for a change that is not in `diffs`. */

@@ -10,9 +10,9 @@ import { describeLabChangeEffect, formatLabChangeHeadline, mergeSimilarEffects }
 import { wrapLines } from '../../wrap-lines.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 import type { DurationEstimate } from '../../rollout/typical-times.ts'
-import { formatRolloutRefusals, formatSafety } from './safety-text.ts'
+import { formatRolloutRefusals, formatSafety, omitOrderReasons } from './safety-text.ts'
 import { createTerminalColorizer, noPaint, type Paint, type TextStyle } from './paint.ts'
-import { formatStepLayout, buildRolloutStepTable } from './steps-text.ts'
+import { formatStepLayout, buildRolloutStepTable, formatFoldedSteps } from './steps-text.ts'
 import { formatDurationEstimate, formatDurationLines } from './duration-text.ts'
 
 export interface RolloutTextOptions {
@@ -26,6 +26,8 @@ export interface RolloutTextOptions {
   readonly lines: LineCountLookup
   readonly effects?: readonly LabEffect[]
   readonly edits?: readonly LabEdit[] | undefined
+  /** Lists the steps wave by wave, with the reasons for their order. Defaults to false. */
+  readonly verbose?: boolean
 }
 
 const maxGuests = 12
@@ -33,27 +35,35 @@ const maxGuests = 12
 /** No line is wider than `options.columns`, except for a command to paste. Ends with a newline. */
 export function formatRolloutPlan(plan: RolloutPlan, options: RolloutTextOptions): string {
   const paint = createTerminalColorizer(options.colour ?? false)
-  const { effects = [], columns } = options
+  const { columns } = options
   if (plan.kind === 'refused') return wrapLines(formatRolloutRefusals(plan.refusals, paint), columns)
-  const listed = mergeSimilarEffects(effects).length > maxEffectLines ? [] : effects
-  const described = new Set(listed.filter(({ kind }) => kind === 'guest-created').map(({ subject }) => subject))
-  const newGuests = (plan.rollout.makes ?? []).filter(({ host }) => !described.has(host))
-  const steps = formatSteps({ ...plan, rollout: { ...plan.rollout, makes: newGuests } }, options, paint)
-  return `${formatChangeEffects(plan.rollout, options, paint)}${wrapLines(steps, columns)}`
+  return `${formatChangeEffects(plan.rollout, options, paint)}${wrapLines(formatSteps(plan, options, paint), columns)}`
 }
 
 function formatSteps(plan: RolloutPlan & { kind: 'rollout' }, options: RolloutTextOptions, paint: Paint): string {
   const { rollout, estimate } = plan
+  const { lines, columns, verbose = false } = options
   const steps = rollout.waves.flat()
-  const others = `${formatNewGuests(rollout, paint)}${formatManualTasks(rollout, paint)}`
+  const noted = omitNeedlessNotes(rollout, options)
+  const others = `${formatNewGuests(noted, paint)}${formatManualTasks(noted, paint)}`
   const lead = (options.effects ?? []).length === 0 ? 'nothing to roll out: ' : ''
   const time = [...formatDurationLines(estimate), ''].join('\n')
   if (steps.length === 0) return `${others === '' ? `${lead}no files change on any host\n` : others}${time}`
   return [
     formatHeader(rollout, formatRolloutSizeSummary(rollout, estimate), options, paint),
-    formatStepLayout(buildRolloutStepTable(rollout, options.lines), options.columns, paint),
-    formatRolloutNotes(rollout, paint),
+    verbose
+      ? formatStepLayout(buildRolloutStepTable(rollout, lines), columns, paint)
+      : formatFoldedSteps(rollout, lines, columns, paint),
+    formatRolloutNotes(noted, paint),
   ].join('\n')
+}
+
+/** Leaves out the new guests that the effects describe and, unless verbose, the reasons for the order. */
+function omitNeedlessNotes(rollout: Rollout, { effects = [], verbose = false }: RolloutTextOptions): Rollout {
+  const listed = mergeSimilarEffects(effects).length > maxEffectLines ? [] : effects
+  const described = new Set(listed.filter(({ kind }) => kind === 'guest-created').map(({ subject }) => subject))
+  const makes = (rollout.makes ?? []).filter(({ host }) => !described.has(host))
+  return { ...rollout, makes, waves: verbose ? rollout.waves : rollout.waves.map((wave) => wave.map(omitOrderReasons)) }
 }
 
 /**

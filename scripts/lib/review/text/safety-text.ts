@@ -29,6 +29,22 @@ export function formatSafety(steps: readonly Step[], paint: Paint): string {
   return lines.join('\n')
 }
 
+/**
+ * A step's reasons also announce reboots, lost addresses and files that stay. They are plain text within the digest, so
+ * those that only explain the order are recognized by their words, and any other is kept.
+ */
+const orderReasonPatterns = [
+  / changed last(?: in the group)?, because /,
+  / is changed after less critical services, /,
+  / is shared by all its hosts, /,
+  /^the \S+ change goes to .* first; /,
+]
+
+export function omitOrderReasons(step: Step): Step {
+  const because = step.because.filter((reason) => !orderReasonPatterns.some((pattern) => pattern.test(reason)))
+  return { ...step, because }
+}
+
 /** Reasons that differ only in the host or part that they start with are listed once. */
 function listOrderReasons(steps: readonly Step[]): readonly string[] {
   const names = new Set(steps.flatMap(({ part, writes }) => [part, ...writes.map(({ host }) => host)]))

@@ -5,7 +5,9 @@ import {
   nonBreakingSpace,
   condenseRolloutTableRows,
   buildRolloutTableRows,
+  foldIdenticalRows,
   isClusterQuorum,
+  isDisruptive,
   quorumsLosingVotes,
   type RolloutTableRow,
   type LineCountLookup,
@@ -14,7 +16,7 @@ import { formatStepNumberRanges } from '../step-numbers.ts'
 import type { GroupFailureMargin, Rollout, Step } from '../../rollout/rollout.ts'
 import { visibleWidth, wrapLine } from '../../wrap-lines.ts'
 import { pluralize, inflect } from '../../../../renderers/shared/words.ts'
-import { unique, groupByKey } from '../../../../renderers/shared/collections.ts'
+import { unique, groupByKey, sumBy } from '../../../../renderers/shared/collections.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { limitList } from '../lists.ts'
 import { addRebootToStepSeconds } from '../../rollout/duration.ts'
@@ -35,9 +37,34 @@ const changesColumn = 2
 const timeColumn = 5
 const labelWidth = '  interrupts  '.length
 
+/** Identical steps share a row, and the steps that only set up new guests share the last line. */
+export function formatFoldedSteps(rollout: Rollout, lines: LineCountLookup, columns: number, paint: Paint): string {
+  const newGuests = new Set(rollout.makes?.map(({ host }) => host))
+  const isSetup = (step: Step) => !isDisruptive(step) && step.writes.every(({ host }) => newGuests.has(host))
+  const waves = rollout.waves.map((wave) => wave.filter((step) => !isSetup(step)))
+  const table = buildRolloutStepTable({ ...rollout, waves }, lines, foldIdenticalRows)
+  const others = table.rows.length === 0 ? '' : formatStepLayout(table, columns, paint)
+  return `${others}${formatGuestSetup(rollout.waves.flat().filter(isSetup), paint)}`
+}
+
+function formatGuestSetup(steps: readonly Step[], paint: Paint): string {
+  if (steps.length === 0) return ''
+  const guests = unique(steps.flatMap(({ writes }) => writes.map(({ host }) => host)))
+  const services = unique(steps.map(({ service }) => service))
+  return `${paint('bold', `${formatStepNumbers(steps)}: set up ${formatHostList(guests)}`)} (${services.join(', ')})\n`
+}
+
+function formatStepNumbers(steps: readonly Step[]): string {
+  return `${inflect(steps, 'step')} ${formatStepNumberRanges(steps.map(({ id }) => id))}`
+}
+
 /** The table has six fixed columns, plus one for each affected quorum and one for all external groups. */
-export function buildRolloutStepTable(rollout: Rollout, lines: LineCountLookup): RolloutStepTextTable {
-  const sources = condenseRolloutTableRows(buildRolloutTableRows(rollout, lines))
+export function buildRolloutStepTable(
+  rollout: Rollout,
+  lines: LineCountLookup,
+  fold = (rows: readonly RolloutTableRow[]) => rows,
+): RolloutStepTextTable {
+  const sources = fold(condenseRolloutTableRows(buildRolloutTableRows(rollout, lines)))
   const margins = rollout.waves.flat().flatMap(({ groups }) => groups)
   const quorums = listQuorums(margins)
   const services = unique(margins.flatMap(({ external }) => external?.service ?? []))
@@ -45,17 +72,31 @@ export function buildRolloutStepTable(rollout: Rollout, lines: LineCountLookup):
   for (const { id, total, needs } of quorums) headers.push(`${id}, of ${total} (needs ${needs.join(' to ')})`)
   if (services.length > 0) headers.push(sanitizeForDisplay(services.join(', ')))
   const orDash = (texts: readonly string[]) => (texts.length === 0 ? ['–'] : texts)
-  const rows = sources.map(({ steps, hosts, changes, actions, interrupts }) => [
-    [formatStepNumberRanges(steps.map(({ id }) => id))],
-    [formatHostList(hosts)],
-    changes.length <= 4 ? changes : limitList(changes, 3),
-    orDash(actions),
-    orDash(interrupts),
-    [formatRoundedSeconds(Math.max(...steps.map(addRebootToStepSeconds)))],
-    ...quorums.map((quorum) => [formatVotes(steps[0]!, quorum)]),
-    ...(services.length === 0 ? [] : [orDash(formatExternalGroupCounts(steps[0]!.groups))]),
+  const rows = sources.map((row) => [
+    [formatStepNumberRanges(row.steps.map(({ id }) => id))],
+    describeHosts(row),
+    row.changes.length <= 4 ? row.changes : limitList(row.changes, 3),
+    orDash(row.actions),
+    orDash(row.interrupts),
+    [formatRoundedSeconds(sumBy(splitIntoWaves(row), (steps) => Math.max(...steps.map(addRebootToStepSeconds))))],
+    ...quorums.map((quorum) => [formatVotes(row.steps[0]!, quorum)]),
+    ...(services.length === 0 ? [] : [orDash(formatExternalGroupCounts(row.steps[0]!.groups))]),
   ])
   return { headers, sources, rows }
+}
+
+/** A folded row must not read as if its hosts changed at the same time. */
+function describeHosts(row: RolloutTableRow): readonly string[] {
+  const hosts = formatHostList(row.hosts)
+  const waves = splitIntoWaves(row)
+  if (waves.length === 1) return [hosts]
+  const isRolling = waves.every((steps) => sumBy(steps, ({ writes }) => writes.length) === 1)
+  return [hosts, isRolling ? 'one at a time' : `in ${waves.length} waves`]
+}
+
+function splitIntoWaves(row: RolloutTableRow): readonly (readonly Step[])[] {
+  const waves = groupByKey(row.folded ?? [row], ({ wave }) => wave)
+  return [...waves.values()].map((rows) => rows.flatMap(({ steps }) => steps))
 }
 
 interface QuorumColumn {
@@ -110,18 +151,17 @@ function votesStyle(text: string): TextStyle | null {
 
 /** Omits empty fields, and quorums that keep all their votes. */
 function formatListItem(row: RolloutTableRow, cells: TextTableRow, columns: number, paint: Paint): string {
-  const { steps, part, hosts, actions, interrupts, fileCount } = row
+  const { steps, part, actions, interrupts, fileCount } = row
   const field = (label: string, values: readonly string[]) =>
     values.map((value, index) => {
       const start = paint('dim', `  ${index === 0 ? label : ''}`.padEnd(labelWidth))
       return wrapLine(`${start}${value}`, columns, labelWidth + 2)
     })
-  const numbers = `${inflect(steps, 'step')} ${formatStepNumberRanges(steps.map(({ id }) => id))}`
   const time = cells[timeColumn]?.join('').replace(' ', nonBreakingSpace)
   const lostVotes = quorumsLosingVotes(steps[0]!).filter(isClusterQuorum).map(formatLostVotes)
   const counts = [...lostVotes, ...formatExternalGroupCounts(steps[0]!.groups)]
   const votes = counts.map((text) => paint(votesStyle(text), text))
-  const title = paint('bold', `${numbers}: ${part} on ${formatHostList(hosts)}`)
+  const title = paint('bold', `${formatStepNumbers(steps)}: ${part} on ${describeHosts(row).join(', ')}`)
   const summary = fileCount === undefined ? '' : `: ${[pluralize(fileCount, 'file'), ...actions].join(', ')}`
   const lines = [wrapLine(`${title} (${time})${summary}`, columns, labelWidth)]
   if (summary === '') lines.push(...field('changes', cells[changesColumn] ?? []), ...field('actions', actions))
