@@ -21,6 +21,9 @@ import { findUndeployedBase, type UndeployedBase } from '../lib/bundle/revisions
 import { FailureError, nullForFailure } from '../lib/failure.ts'
 import { formatNeverDeployedWarning, formatUndeployedBase } from '../lib/review/text/deployed-commit-text.ts'
 import { unique } from '../../renderers/shared/collections.ts'
+import { pluralize } from '../../renderers/shared/words.ts'
+import { formatLabProblems } from '../lib/definition/problem.ts'
+import { splitProblemsByAge } from '../lib/review/review-data.ts'
 
 export interface ReviewComparison {
   /** `sides.base` is the commit that was chosen. */
@@ -30,6 +33,13 @@ export interface ReviewComparison {
   readonly undeployed: UndeployedBase | undefined
   /** Tells a reader at the terminal how the hosts may differ from the base. Empty if there is nothing to say. */
   readonly note: string
+}
+
+interface ReviewOptions {
+  readonly lab: string
+  readonly base?: string | undefined
+  /** Also prints in full the warnings that the base already had. */
+  readonly verbose?: boolean
 }
 
 interface ReviewContext {
@@ -54,10 +64,31 @@ const silent: LabProblemReporter = { colour: false, warnings: false, note: () =>
 
 /** Throws a FailureError if the working tree's lab has errors (exit 1) or the base does not exist (exit 2). */
 export async function compareLabForReview(
-  options: { readonly lab: string; readonly base?: string | undefined },
+  options: ReviewOptions,
   report: LabProblemReporter,
 ): Promise<ReviewComparison> {
-  const lab = await loadWorkingTreeLab(options.lab, report)
+  const { verbose = false } = options
+  const lab = await loadWorkingTreeLab(options.lab, { ...report, warnings: verbose })
+  const comparison = await compareWorkingTree(lab, options, report)
+  if (!verbose) reportWarnings(lab, comparison.sides, report)
+  return comparison
+}
+
+/** Prints the warnings that the change introduces, and only names the others. */
+function reportWarnings(lab: WorkingTreeLab, { loadedBase }: BaseRevisionComparison, report: LabProblemReporter): void {
+  const { problems, files } = lab.current.definition
+  const { introduced, older } = splitProblemsByAge(problems, loadedBase?.definition.problems)
+  if (introduced.length > 0) report.note(formatLabProblems({ problems: introduced, files }, report))
+  if (older.length === 0) return
+  const rules = unique(older.map(({ rule }) => rule)).join(', ')
+  report.note(`${pluralize(older.length, 'older warning')}, which "quorate check" shows in full: ${rules}\n`)
+}
+
+async function compareWorkingTree(
+  lab: WorkingTreeLab,
+  options: ReviewOptions,
+  report: LabProblemReporter,
+): Promise<ReviewComparison> {
   const git = await openGitRepository(lab.repoRoot)
   const deployed = (await git?.deployedCommit()) ?? null
   const labPath = lab.labPath || '.'

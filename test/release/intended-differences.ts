@@ -371,5 +371,10 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       where: /^help: (?:plan|deploy) --help: stdout$/,
       lines: /^\+(?: {2}--verbose | +.*order$)/,
     },
+    {
+      reason: 'diff only names the warnings that the base already had. Their text is compared in plans.',
+      where: /: diff .*--base HEAD: stderr$/,
+      lines: /^-(?:\S+ {2}warning {2}| {2})|^\+\d+ older warning/,
+    },
   ],
 }

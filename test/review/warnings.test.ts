@@ -7,6 +7,8 @@ import { parse, stringify } from 'yaml'
 import { runCheckCommand } from '../../scripts/commands/check.ts'
 import { buildWorkingTreeReview } from '../../scripts/cli/working-tree-review.ts'
 import { runFailuresCommand } from '../../scripts/commands/failures.ts'
+import { runDiffCommand } from '../../scripts/commands/diff.ts'
+import { runPlanCommand } from '../../scripts/commands/plan.ts'
 import { trustedMarkdown } from '../../scripts/lib/review/markdown/markdown.ts'
 import { reviewCommentBody } from '../../scripts/lib/review/markdown/review-comment.ts'
 import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
@@ -63,6 +65,25 @@ test('the headline counts only the warnings that the change introduces', async (
   )
   const withBlog = await review({ 'guests/blog.yaml': { ...newGuest(120), survives: { node: '15m' } } })
   assert.match(withBlog, /\n### ✅ (?!.*warning)[^]*1 older warning[^]*guests\/blog/)
+})
+
+test('plan and diff print a new warning in full, and only name an older one', async () => {
+  const { lab, repository, edit } = await openLab()
+  const notes = async (command: typeof runPlanCommand, more: { readonly verbose?: boolean } = {}) => {
+    const { printed, terminal } = recordingTerminal()
+    await command({ lab, base: 'HEAD', format: 'text', json: false, ...more }, terminal)
+    return printed.note
+  }
+  const inFull = /warning {2}[\w-]*no-effect[^]*help:/
+  await edit({ [wiki]: { create: { order: 1 } } })
+  for (const command of [runPlanCommand, runDiffCommand]) assert.match(await notes(command), inFull)
+  await repository.commit({})
+  for (const command of [runPlanCommand, runDiffCommand]) {
+    const text = await notes(command)
+    assert.match(text, /^\d older warning[^]*no-effect/)
+    assert.not.match(text, 'help:')
+  }
+  assert.match(await notes(runPlanCommand, { verbose: true }), inFull)
 })
 
 test('the entry that check suggests accepts the warning, and the site shows its reason', async () => {
