@@ -128,6 +128,11 @@ test("the diffs and the plan only name quorate's own programs, and show the lab'
   assert.match(steps.flatMap(({ changes }) => changes).join('\n'), /^quorate's own programs, \d+ new$/m)
 })
 
+test('a comment counts its files once', () => {
+  const body = reviewCommentBody(reviewEdit(everydayLab, applyMergePatch(everydayLab, alerts)), null)
+  assert.is(body.match(/<summary>[^<]*\d files/g)?.length, 1)
+})
+
 test('renaming an etcd member is refused', () => {
   const members = (first: string) => ({
     'services/etcd.yaml': { cluster: 'data', network: 'lan', hosts: [first, 'docker', 'pve3'] },

@@ -15,7 +15,7 @@ import {
   type RolloutTableRow,
 } from '../rollout-rows.ts'
 import { formatDurationLines } from '../text/duration-text.ts'
-import { formatRolloutNotes, formatManualTasks, formatRolloutSizeSummary } from '../text/rollout-text.ts'
+import { formatRolloutNotes, formatManualTasks, formatRolloutLength } from '../text/rollout-text.ts'
 import { buildRolloutStepTable } from '../text/steps-text.ts'
 import { formatStepNumberRanges } from '../step-numbers.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
@@ -54,7 +54,8 @@ export function formatRolloutAsMarkdown(
   const head = `#### Steps\n\n${rolloutStepSummaryMarkdown(rollout)}${manualList === '' ? '' : `\n${manualList}`}`
   const reasons = truncatedBulletList(formatRolloutNotes({ ...rollout, byHand: [] }), maxNotesChars / 2, artifactHint)
   const below = `${reasons}\n\n${diagramSection(rollout, artifactHint)}`
-  const title = `Rollout ${rollout.digest.replaceAll(/[^0-9a-f]/g, '').slice(0, 8)}: ${formatRolloutSizeSummary(rollout, estimate)}`
+  // Only the diffs count files. The steps would give another number, because they write a shared file only once.
+  const title = `Rollout ${rollout.digest.replaceAll(/[^0-9a-f]/g, '').slice(0, 8)}: ${formatRolloutLength(rollout, estimate)}`
   const maxTableChars = Math.max(3000, maxChars - head.length - below.length - title.length - 200)
   const steps = stepTable(rollout, lines, maxTableChars, artifactHint)
   return `${head}\n\n${collapsedSection(title, `${steps}\n\n${below}`)}`

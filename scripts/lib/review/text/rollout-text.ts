@@ -113,16 +113,17 @@ function formatHeader(rollout: Rollout, counts: string, options: RolloutTextOpti
 }
 
 /** For example "3 hosts, 5 files, 5 steps in 4 waves, about 56 s". Without `estimate`, only the steps count. */
-export function formatRolloutSizeSummary({ waves }: Rollout, estimate: DurationEstimate | undefined): string {
-  const steps = waves.flat()
-  const writes = steps.flatMap((step) => step.writes)
+export function formatRolloutSizeSummary(rollout: Rollout, estimate: DurationEstimate | undefined): string {
+  const writes = rollout.waves.flat().flatMap((step) => step.writes)
+  const hosts = new Set(writes.map((write) => write.host)).size
   const files = sumBy(writes, (write) => write.changes.length)
-  return [
-    pluralize(new Set(writes.map((write) => write.host)).size, 'host'),
-    pluralize(files, 'file'),
-    `${pluralize(steps.length, 'step')} in ${pluralize(waves.length, 'wave')}`,
-    formatDurationEstimate(estimate ?? estimateRunDuration([], { waves })),
-  ].join(', ')
+  return `${pluralize(hosts, 'host')}, ${pluralize(files, 'file')}, ${formatRolloutLength(rollout, estimate)}`
+}
+
+/** For example "5 steps in 4 waves, about 56 s". */
+export function formatRolloutLength({ waves }: Rollout, estimate: DurationEstimate | undefined): string {
+  const time = formatDurationEstimate(estimate ?? estimateRunDuration([], { waves }))
+  return `${pluralize(waves.flat().length, 'step')} in ${pluralize(waves.length, 'wave')}, ${time}`
 }
 
 const maxEffectLines = 20
