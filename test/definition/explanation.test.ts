@@ -1,5 +1,5 @@
-/** `quorate explain` and docs/services.md match the schema. */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+/** `quorate explain` matches the schema. */
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -7,7 +7,6 @@ import { renderers } from '../../renderers/index.ts'
 import { runExplainCommand } from '../../scripts/commands/explain.ts'
 import { buildSchemaDocs, type SchemaKeyDoc } from '../../scripts/lib/definition/schema/key-docs.ts'
 import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
-import { serviceReferenceMarkdown } from '../../scripts/lib/review/markdown/reference-markdown.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
@@ -24,10 +23,6 @@ async function printed(
   assert.is(await runExplainCommand({ lab, json, positionals }, terminal), 0)
   return said.out
 }
-
-test('docs/services.md is up to date with the schema (npm run schema)', () => {
-  assert.is(readFileSync(join(quoratePackageRoot, 'docs/services.md'), 'utf8'), serviceReferenceMarkdown(all))
-})
 
 test('explain lists all topics without an argument, and shows the example and keys of a given topic', async () => {
   const list = await printed([])

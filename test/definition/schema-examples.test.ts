@@ -1,5 +1,5 @@
 /**
- * The examples shown by the editor, `quorate explain` and docs/services.md are valid when copied unchanged into the
+ * The examples shown by the editor, `quorate explain` and the key reference are valid when copied unchanged into the
  * example lab.
  */
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
