@@ -1,4 +1,4 @@
-/** Follows docs/add-a-service.md in a copy of this repository. */
+/** Follows docs/contributing/add-a-service.md in a copy of this repository. */
 import { spawnSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -10,7 +10,7 @@ import { isExhaustiveRun } from '../tools/cases.ts'
 import { parseTextArchive } from '../tools/text-archive.ts'
 import { createTempFolder } from '../tools/folders.ts'
 
-const page = readFileSync(join(repositoryRoot, 'docs/add-a-service.md'), 'utf8')
+const page = readFileSync(join(repositoryRoot, 'docs/contributing/add-a-service.md'), 'utf8')
 const copy = createTempFolder()
 
 /** The page's service, and the same under a name that is not a valid identifier. */
@@ -90,7 +90,7 @@ test('explain, plan and site accept a service name with a hyphen and a leading d
 
 test('the tests that apply to every service pass with the new service', () => {
   run(
-    'npm run test:unit -- conventions/source definition/errors definition/schema definition/explanation rollout/rollback.test',
+    'npm run test:unit -- conventions/source definition/errors definition/schema definition/explanation docs/reference rollout/rollback.test',
   )
   run('node test/ts.js test/twin/machines/rollback-cases.ts')
   if (!isExhaustiveRun) return
