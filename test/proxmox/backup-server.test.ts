@@ -1,6 +1,6 @@
 /**
  * Backups to a Proxmox Backup Server, through the real storage plugin and vzdump: their place, their keys and a rebuild.
- * The server and its client are a test double. The commands for keys are those of docs/backups.md.
+ * The server and its client are a test double. The commands for keys are those of docs/guides/storage-and-backups.md.
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -40,7 +40,7 @@ function commitStorage(changed: object = {}, { keep, ids = ['safe'] }: { keep?: 
 
 /** Types the commands under a heading of the manual that match `which`, and adds their result to the last commit. */
 async function typeFromManual(heading: string, which: RegExp, values: Readonly<Record<string, string>> = {}) {
-  const section = readPage('docs/backups.md').split(`\n### ${heading}\n`)[1]?.split('\n##')[0] ?? ''
+  const section = readPage('docs/guides/storage-and-backups.md').split(`\n### ${heading}\n`)[1]?.split('\n##')[0] ?? ''
   const lines = [...section.matchAll(/^ *\$ (.*)/gm)].map(([, line = '']) => line).filter((line) => which.test(line))
   assert.ok(lines.length > 0, `"${heading}" has no such command`)
   for (const typed of lines) {
@@ -49,7 +49,7 @@ async function typeFromManual(heading: string, which: RegExp, values: Readonly<R
     const received = join(user.lab, '../../received')
     if (remote !== undefined) writeFileSync(received, await sh(remote))
     const local = remote === undefined ? line : `cat ${received} ${rest}`
-    user.shell(`set -o pipefail; ${local.replaceAll('npx --no-install quorate', quorate)}`)
+    user.shell(`set -o pipefail; ${local.replaceAll(/(?<=^|\| )quorate(?= )/g, quorate)}`)
   }
   user.shell('git add --all; git commit --amend --allow-empty --no-edit')
 }

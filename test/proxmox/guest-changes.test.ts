@@ -1,4 +1,4 @@
-/** The guest changes listed in docs/guest-changes.md, on one real node. Those that need a cluster or a VM are in cluster.test.ts. */
+/** The guest changes listed in docs/guides/guests.md, on one real node. Those that need a cluster or a VM are in cluster.test.ts. */
 import { existsSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'

@@ -1,5 +1,5 @@
 /**
- * The hardware of docs/guest-hardware.md, on one real node. The image needs Debian's swtpm and swtpm-tools, and OVMF in
+ * The hardware of docs/guides/guest-recipes.md, on one real node. The image needs Debian's swtpm and swtpm-tools, and OVMF in
  * /usr/share/pve-edk2-firmware. The VM's disk is empty, so it only runs its firmware.
  */
 import * as assert from 'uvu/assert'

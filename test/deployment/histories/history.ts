@@ -15,7 +15,7 @@ export interface HistoryModel {
   deployed: number
   /**
    * For a guest that an administrator has moved, or was told to move, the values of `node` that leave it where it is:
-   * quorate moves it "only when you next change node" (docs/guest-changes.md).
+   * quorate moves it "only when you next change node" (docs/guides/guests.md).
    */
   readonly staysWith: Map<ModelVmid, readonly ModelNode[]>
   /** The VMs that the administrator was told to reboot for their new name. */
