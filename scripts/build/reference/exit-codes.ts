@@ -141,6 +141,7 @@ export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
   },
   upkeep: {
     0: 'The updates are installed, there was nothing to do, or the dry run found no obstacle.',
+    3: 'A guest could not be shut down before the restart of its storage server (`dependant-not-stopped`). Installed updates remain.',
     4: 'The run was refused (`upkeep-blocked`), or stopped partway (`kernel-boot-failed`, `time-limit-reached`). Installed updates are not rolled back.',
     ...locked,
   },
