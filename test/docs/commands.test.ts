@@ -5,50 +5,91 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { groupByKey } from '../../renderers/shared/collections.ts'
 import { renderLabOrThrow } from '../../scripts/lib/bundle/load-lab.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { loadServiceRenderers } from '../../scripts/lib/definition/load-renderers.ts'
 import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/simulator/lab.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { createTempFolder } from '../tools/folders.ts'
-import { firstDayTasks, readPage, testedElsewhere, typedPages } from './manual.ts'
-import { enter, quorate, startAgent, stepsOf, withKeys } from './typing.ts'
+import { containerSteps, impliedSteps, initOptions, mergeLines, preparationSteps } from './first-day.ts'
+import { firstDayTasks, pullRequestPage, readPage, rentedPage, repairPage, testedElsewhere, typedPages } from './manual.ts'
+import { enter, quorate, startAgent, stepsOf, withKeys, type Step } from './typing.ts'
 
-const steps = typedPages
-  .flatMap((page) => stepsOf(readPage(page)))
-  .filter(({ task }) => !Object.values(firstDayTasks).includes(task))
+interface Walkthrough {
+  readonly steps: readonly Step[]
+  /** The options of "init" for every node, including the one that is added later. */
+  readonly allNodes: string
+  /** The setup to run before each task. */
+  readonly before: Readonly<Record<string, (lab: SimulatedLab) => void>>
+}
 
-/** Renders a lab with every host that the tasks mention, including the node that is added later. */
-async function wholeLab(folder: string): Promise<LabRendering> {
-  const nodes = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24', 'pve3=192.0.2.13/24', 'pve4=198.51.100.14/24']
+/** The repairs need a file to edit on a host, and a harmless commit to roll back. */
+const sysctlSteps = [20, 10].flatMap((value) =>
+  impliedSteps(
+    'Prepare the repairs',
+    `cat >lab/services/sysctl.yaml <<'END'\nvalues: { nodes: { vm.swappiness: ${value} } }\nEND`,
+    ...mergeLines,
+  ),
+)
+
+function listLanSteps(page: string): readonly Step[] {
+  const steps = stepsOf(readPage(page)).filter(({ task }) => task !== firstDayTasks.growth)
+  if (page === repairPage) return [...sysctlSteps, ...steps]
+  if (page !== pullRequestPage) return steps
+  return [...containerSteps, ...steps.filter(({ task }) => task !== firstDayTasks.container)]
+}
+
+/** The page refers to the first lab for the steps after "init", and says to merge each section that writes a file. */
+function listRentedSteps(): readonly Step[] {
+  const sections = groupByKey(stepsOf(readPage(rentedPage)), ({ task }) => task)
+  return [...sections].flatMap(([task, steps]) => {
+    if (task === firstDayTasks.init)
+      return [...steps, ...impliedSteps(task, 'cd ../my-lab'), ...preparationSteps('Rented')]
+    return steps.some(({ line }) => line.startsWith('cat ')) ? [...steps, ...impliedSteps(task, ...mergeLines)] : steps
+  })
+}
+
+const walkthroughs: Readonly<Record<string, Walkthrough>> = {
+  'a LAN': {
+    steps: typedPages.flatMap(listLanSteps),
+    allNodes: `${initOptions('Three nodes')} pve4=192.168.1.14/24`,
+    before: {
+      [firstDayTasks.deploy]: (lab) => installNodes(lab, initOptions('Three nodes')),
+      // The result of the import is not part of this lab.
+      [firstDayTasks.container]: () => rmSync('found', { recursive: true, force: true }),
+      'A file was edited on a host': (lab) =>
+        appendFileSync(join(lab.folder('pve2'), 'etc/sysctl.d/zz-quorate.conf'), '# mine\n'),
+    },
+  },
+  'rented servers': {
+    steps: listRentedSteps(),
+    allNodes: `${initOptions('Rented')} pve4=198.51.100.14/24`,
+    before: { [firstDayTasks.deploy]: (lab) => installNodes(lab, initOptions('Rented')) },
+  },
+}
+
+/** Renders a lab with every host that the tasks mention. */
+async function wholeLab(folder: string, { steps, allNodes }: Walkthrough): Promise<LabRendering> {
   const whole = join(folder, 'whole')
-  await quorate(['init', whole, '--name', 'my-lab', ...nodes.flatMap((node) => ['--node', node])])
+  await quorate(['init', whole, '--name', 'my-lab', ...allNodes.split(' ')])
   for (const { task, line } of steps)
-    if (task !== 'Add a node' && line.startsWith('cat ')) execFileSync('bash', ['-euc', line], { cwd: whole })
+    if (task !== 'Add a node' && /^(?:cat|perl) /.test(line)) execFileSync('bash', ['-euc', line], { cwd: whole })
   const quiet = { note: () => {}, colour: false, warnings: false }
   return await renderLabOrThrow(join(whole, 'lab'), repositoryRoot, await loadServiceRenderers(repositoryRoot), quiet)
 }
 
-/** The setup to run before each task. */
-const before: Readonly<Record<string, (lab: SimulatedLab) => void>> = {
-  // The files that the installer leaves.
-  Deploy: (lab) => {
-    for (const [host, address] of [
-      ['pve1', '198.51.100.11'],
-      ['pve2', '203.0.113.12'],
-      ['pve3', '192.0.2.13'],
-    ] as const) {
-      const gateway = address.replace(/\d+$/, '1')
-      const bridge = `auto vmbr0\niface vmbr0 inet static\n\taddress ${address}/24\n\tgateway ${gateway}\n\tbridge-ports eno1\n\tbridge-stp off\n\tbridge-fd 0\n`
-      mkdirSync(join(lab.folder(host), 'etc/network'), { recursive: true })
-      writeFileSync(
-        join(lab.folder(host), 'etc/network/interfaces'),
-        `auto lo\niface lo inet loopback\n\niface eno1 inet manual\n\n${bridge}`,
-      )
-    }
-  },
-  'A file was edited on a host': (lab) =>
-    appendFileSync(join(lab.folder('pve2'), 'etc/tinc/cluster/tinc.conf'), '# mine\n'),
+/** Writes the installer's network configuration on the nodes that these options of "init" name. */
+function installNodes(lab: SimulatedLab, options: string): void {
+  for (const [, host = '', address = ''] of options.matchAll(/(\w+)=([\d.]+)/g)) {
+    const gateway = address.replace(/\d+$/, '1')
+    const bridge = `auto vmbr0\niface vmbr0 inet static\n\taddress ${address}/24\n\tgateway ${gateway}\n\tbridge-ports eno1\n\tbridge-stp off\n\tbridge-fd 0\n`
+    mkdirSync(join(lab.folder(host), 'etc/network'), { recursive: true })
+    writeFileSync(
+      join(lab.folder(host), 'etc/network/interfaces'),
+      `auto lo\niface lo inet loopback\n\niface eno1 inet manual\n\n${bridge}`,
+    )
+  }
 }
 
 /** Runs a shell command. A command meant for a host runs in that host's folder. */
@@ -87,13 +128,12 @@ async function logInThroughNode(
   await promisify(execFile)('ssh', ['-F', config, '-n', ...line.split(' ').slice(1), 'true'], { timeout: 60_000 })
 }
 
-const name = 'every command in the manual exits with the documented code'
-const hasAgent = spawnSync('/bin/sh', ['-c', 'command -v ssh-agent && command -v ssh-add']).status === 0
-const typed = async () => {
+async function typeWalkthrough(walkthrough: Walkthrough): Promise<void> {
+  const { steps, before } = walkthrough
   const folder = createTempFolder()
   const here = process.cwd()
   const variablesBefore = ['SSH_AUTH_SOCK', 'XDG_CONFIG_HOME'].map((key) => [key, process.env[key]] as const)
-  const rendering = await wholeLab(folder)
+  const rendering = await wholeLab(folder, walkthrough)
   const lab = await startSimulatedLab({ rendering, folder: join(folder, 'hosts'), pace: 40 })
   const agent = await startAgent(folder, lab.privateKey)
   const leave = enter(lab, rendering)
@@ -108,7 +148,7 @@ const typed = async () => {
       task = step.task
       if (testedElsewhere[step.line] !== undefined) continue
       const line = withKeys(step.line, lab, rendering)
-      const [, words] = /^npx --no-install quorate (.*)$/.exec(line) ?? []
+      const [, words] = /^quorate (.*)$/.exec(line) ?? []
       if (line.startsWith('ssh -J ')) await logInThroughNode(line, folder, lab, rendering)
       else if (words === undefined) inShell(line, lab)
       else {
@@ -126,7 +166,13 @@ const typed = async () => {
     await lab.close()
   }
 }
-if (hasAgent) test(name, typed)
-else test.skip(`${name} (no ssh-agent here: apt-get install openssh-client)`, typed)
+
+const hasTools = spawnSync('/bin/sh', ['-c', 'command -v ssh-agent && command -v ssh-add && command -v perl']).status === 0
+for (const [shape, walkthrough] of Object.entries(walkthroughs)) {
+  const name = `every command in the manual for ${shape} exits with the documented code`
+  const run = () => typeWalkthrough(walkthrough)
+  if (hasTools) test(name, run)
+  else test.skip(`${name} (no ssh-agent or perl here: apt-get install openssh-client perl)`, run)
+}
 
 test.run()

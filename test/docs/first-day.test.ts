@@ -11,7 +11,8 @@ import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { sshKeyFingerprint } from '../../scripts/lib/ssh/known-hosts.ts'
 import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/simulator/lab.ts'
 import { removeHostFolders } from '../deployment/remove-hosts.ts'
-import { firstDaySteps, growthSteps, initOptions, typeSteps, type FirstDayShape } from './first-day.ts'
+import { firstDaySteps, growthSteps, impliedSteps, initOptions, mergeLines, typeSteps, type FirstDayShape } from './first-day.ts'
+import { listYamlBlocks, pullRequestPage } from './manual.ts'
 import { enter, quorate, type Step } from './typing.ts'
 
 const identity = { GIT_AUTHOR_NAME: 'you', GIT_AUTHOR_EMAIL: 'you@localhost' }
@@ -29,7 +30,7 @@ const shell = (line: string, cwd = '.') => void execFileSync('bash', ['-euc', li
 async function renderFinalLab(folder: string, steps: readonly Step[]): Promise<LabRendering> {
   const copy = join(folder, 'final')
   shell('mkdir final && cp -r my-lab/lab final/', folder)
-  for (const { line } of steps) if (!/^(?:npx|git) /.test(line)) shell(line, copy)
+  for (const { line } of steps) if (!/^(?:quorate|git) /.test(line)) shell(line, copy)
   const { definition, rendering } = await renderLabFolder(join(copy, 'lab'), copy, renderers)
   assert.equal(definition.problems, [])
   return addQuorumDevice(rendering!)
@@ -92,7 +93,7 @@ async function typeFirstDay(
     const key = join(folder, 'key')
     writeFileSync(key, lab.privateKey, { mode: 0o600 })
     const logIn = (words: readonly string[]) =>
-      ['deploy', 'status'].includes(words[0] ?? '') ? [...words, '--identity', key] : words
+      ['deploy', 'peer', 'status'].includes(words[0] ?? '') ? [...words, '--identity', key] : words
     process.chdir(join(folder, 'my-lab'))
     await typeSteps(steps, {
       quorate: (words, exit) => run(logIn(words), exit),
@@ -136,8 +137,18 @@ firstDay('two nodes and a quorum device become a cluster with a container', () =
   }),
 )
 
-firstDay('three nodes on a LAN become a cluster with a container', () =>
-  typeFirstDay('Three nodes', [], (read) => {
+const tunnelSteps = impliedSteps(
+  'Let the runner reach the nodes',
+  `cat >lab/services/wireguard.yaml <<'END'\n${listYamlBlocks(pullRequestPage)[0]}END`,
+  ...mergeLines,
+  'quorate peer runner --out ../runner-vpn',
+)
+
+firstDay('three nodes on a LAN become a cluster with a container, and a tunnel for the runner', () =>
+  typeFirstDay('Three nodes', tunnelSteps, (read) => {
+    const profile = readFileSync('../runner-vpn/pve1.conf', 'utf8')
+    assert.match(profile, 'Endpoint = home.example.com:51801')
+    assert.match(profile, '192.168.1.11/32, 192.168.1.12/31')
     assert.match(read('pve3', container), lanNic)
     assert.match(read('pve3', 'etc/pve/corosync.conf'), threeNodes)
   }),

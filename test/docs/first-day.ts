@@ -1,9 +1,9 @@
 /** The manual's commands from "quorate init" to a running container, for each shape of lab that it describes. */
 import * as assert from 'uvu/assert'
-import { firstDayTasks, readPage, testedElsewhere } from './manual.ts'
+import { firstDayTasks, firstLabPage, pullRequestPage, readPage, rentedPage, testedElsewhere } from './manual.ts'
 import { stepsOf, type Step } from './typing.ts'
 
-/** The start of a row in the table of docs/getting-started.md, or "Rented" for the page's own init command. */
+/** "One node" and "Two nodes" are rows of the table in docs/start/first-lab.md. The others have an init command. */
 export type FirstDayShape = 'One node' | 'Two nodes' | 'Three nodes' | 'Rented'
 
 /** Runs commands on the user's workstation. */
@@ -14,29 +14,52 @@ export interface FirstDayWorkstation {
   fingerprint(host: string): Promise<string>
 }
 
-const page = readPage('docs/getting-started.md')
-
 export function initOptions(shape: FirstDayShape): string {
-  const pattern = shape === 'Rented' ? /quorate init \S+ (.+)$/m : new RegExp(`^\\| ${shape}.*\\| \`(.+)\` +\\|$`, 'm')
-  const [, options] = pattern.exec(page) ?? []
-  assert.ok(options, `docs/getting-started.md has no options for "${shape}"`)
+  const page = shape === 'Rented' ? rentedPage : firstLabPage
+  const hasCommand = shape === 'Rented' || shape === 'Three nodes'
+  const pattern = hasCommand ? /^quorate init \S+ (.+)$/m : new RegExp(`^\\| ${shape}.*\\| \`(.+)\` +\\|$`, 'm')
+  const [, options] = pattern.exec(readPage(page)) ?? []
+  assert.ok(options, `${page} has no options for "${shape}"`)
   return options
 }
 
-/** The commands after "init", with the changes that the page's text describes for this shape. */
-export function firstDaySteps(shape: FirstDayShape): readonly Step[] {
-  const hosts = [...initOptions(shape).matchAll(/(\w+)=|@(\S+)/g)].map(([, node, device]) => node ?? device)
-  const pins = hosts.map((host) => `${host}=SHA256:…`).join(' ')
-  return stepsOf(page)
-    .filter(({ task, line }) => task !== 'Create the repository' && testedElsewhere[line] === undefined)
-    .map((step) => ({
-      ...step,
-      line: step.line.replace(/pve1=SHA256.*/, pins),
-      exit: shape !== 'Rented' && step.line.endsWith(' deploy') ? 0 : step.exit,
-    }))
+function readSection(page: string, heading: string): readonly Step[] {
+  const steps = stepsOf(readPage(page)).filter(({ task }) => task === heading)
+  assert.ok(steps.length > 0, `${page} has no commands under "${heading}"`)
+  return steps
 }
 
-export const growthSteps = stepsOf(readPage('docs/nodes.md')).filter(({ task }) => task === firstDayTasks.growth)
+/** Commands for what the manual says in words, or leaves to GitHub. */
+export function impliedSteps(task: string, ...lines: readonly string[]): readonly Step[] {
+  return lines.map((line) => ({ task, host: null, line, exit: 0 }))
+}
+
+/** The effect of "merge the change" on the edits in the working tree. */
+export const mergeLines = ['git add -A', "git commit -m 'Merge the change'", 'quorate deploy --apply']
+
+/** The first pull request, its squash merge, and the deployment that the merge starts. */
+export const containerSteps = [
+  ...readSection(pullRequestPage, firstDayTasks.container),
+  ...impliedSteps(firstDayTasks.container, 'git switch main', 'git merge --squash wiki', ...mergeLines),
+]
+
+/** The commands between "init" and the first deployment, with the hosts of this shape. */
+export function preparationSteps(shape: FirstDayShape): readonly Step[] {
+  const hosts = [...initOptions(shape).matchAll(/(\w+)=|@(\S+)/g)].map(([, node, device]) => node ?? device)
+  const pins = hosts.map((host) => `${host}=SHA256:…`).join(' ')
+  return stepsOf(readPage(firstLabPage))
+    .filter(({ task }) => task !== firstDayTasks.init && task !== firstDayTasks.deploy)
+    .filter(({ line }) => testedElsewhere[line] === undefined)
+    .map((step) => ({ ...step, line: step.line.replace(/pve1=SHA256.*/, pins) }))
+}
+
+/** The commands after "init". */
+export function firstDaySteps(shape: FirstDayShape): readonly Step[] {
+  const deployment = readSection(shape === 'Rented' ? rentedPage : firstLabPage, firstDayTasks.deploy)
+  return [...preparationSteps(shape), ...deployment, ...containerSteps]
+}
+
+export const growthSteps = readSection('docs/operate/nodes.md', firstDayTasks.growth)
 
 export async function typeSteps(steps: readonly Step[], workstation: FirstDayWorkstation): Promise<void> {
   assert.ok(steps.length > 0)
@@ -45,7 +68,7 @@ export async function typeSteps(steps: readonly Step[], workstation: FirstDayWor
     return host === undefined ? word : `${host}=${await workstation.fingerprint(host)}`
   }
   for (const { line, exit } of steps) {
-    const [, words] = /^npx --no-install quorate (.*)$/.exec(line) ?? []
+    const [, words] = /^quorate (.*)$/.exec(line) ?? []
     if (words === undefined) workstation.shell(line)
     else await workstation.quorate(await Promise.all(words.split(' ').map(fillPin)), exit)
   }

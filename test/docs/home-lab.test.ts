@@ -1,38 +1,34 @@
-/** Follows docs/home-lab.md from `init` on. test/demo/home-lab.test.ts deploys the result. */
+/** Checks the home lab that docs/examples/README.md describes. test/demo/home-lab.test.ts deploys it. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
 import { repositoryRoot } from '../conventions/source-tree.ts'
+import { applyMergePatch } from '../settings/lab-files.ts'
 import { createTempFolder } from '../tools/folders.ts'
-import { readPage, applyExample, listYamlBlocks } from './manual.ts'
+import { readPage } from './manual.ts'
 import { quorate } from './typing.ts'
 
-const page = 'docs/home-lab.md'
-const folder = createTempFolder()
-const here = process.cwd()
+const example = join(repositoryRoot, 'docs/examples/home')
 
 function readLabValues(lab: string) {
   const paths = readdirSync(lab, { recursive: true, encoding: 'utf8' }).filter((path) => path.endsWith('.yaml'))
   return Object.fromEntries(paths.map((path) => [path, parse(readFileSync(join(lab, path), 'utf8'))]))
 }
 
-test.after(() => {
-  process.chdir(here)
+test('the home lab passes check without a warning', async () => {
+  assert.match((await quorate(['check', '--lab', example])).said, '; no problems')
 })
 
-test('each stage passes check without a warning, and the last one gives the files in docs/examples/home', async () => {
-  const [, options = ''] = /quorate init \.\.\/home (.*)/.exec(readPage(page)) ?? []
-  const init = await quorate(['init', join(folder, 'home'), ...options.split(' ')])
+test('the home lab only adds to what its init command writes', async () => {
+  const [, options = ''] = /quorate init \.\.\/home (.*)/.exec(readPage('docs/examples/README.md')) ?? []
+  const repository = join(createTempFolder(), 'home')
+  const init = await quorate(['init', repository, ...options.split(' ')])
   assert.is(init.exit, 0, init.said)
-  process.chdir(join(folder, 'home'))
-  for (const block of listYamlBlocks(page)) {
-    applyExample(block)
-    const { said } = await quorate(['check'])
-    assert.match(said, '; no problems', `${block}\n${said}`)
-  }
-  assert.equal(readLabValues('lab'), readLabValues(join(repositoryRoot, 'docs/examples/home')))
+  // The example guests are commented out.
+  const written = Object.entries(readLabValues(join(repository, 'lab'))).filter(([, value]) => value !== null)
+  assert.equal(applyMergePatch(readLabValues(example), Object.fromEntries(written)), readLabValues(example))
 })
 
 test.run()

@@ -1,9 +1,9 @@
 /** The pages of the manual, their YAML examples, and which test runs their commands. */
-import { readdirSync, readFileSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join, dirname } from 'node:path'
 import * as assert from 'uvu/assert'
 import { parse, stringify } from 'yaml'
-import { repositoryRoot } from '../conventions/source-tree.ts'
+import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
 import { applyMergePatch, type LabValues } from '../settings/lab-files.ts'
 
 export const readPage = (path: string) => readFileSync(join(repositoryRoot, path), 'utf8')
@@ -14,26 +14,38 @@ export const documents = [
   'SECURITY.md',
   'CONTRIBUTING.md',
   'CHANGELOG.md',
-  ...readdirSync(join(repositoryRoot, 'docs')).map((name) => `docs/${name}`),
-].filter((path) => path.endsWith('.md'))
+  ...readSourceTree('docs', /\.md$/).map(({ path }) => path),
+]
 
-/** commands.test.ts runs these in order. Each page continues with the lab that the previous one left. */
+export const firstLabPage = 'docs/start/first-lab.md'
+export const pullRequestPage = 'docs/start/first-pull-request.md'
+export const repairPage = 'docs/repair/failed-deployment.md'
+/** The only page whose examples are not for the LAN lab. */
+export const rentedPage = 'docs/start/rented-servers.md'
+
+/** commands.test.ts runs these in order. Each page continues with the LAN lab that the previous one left. */
 export const typedPages = [
-  'getting-started',
-  'import',
-  'guests',
-  'publish',
-  'networks',
-  'high-availability',
-  'pull-requests',
-  'updates',
-  'secrets',
-  'troubleshooting',
-  'nodes',
-].map((page) => `docs/${page}.md`)
+  firstLabPage,
+  'docs/start/existing-cluster.md',
+  pullRequestPage,
+  'docs/guides/guests.md',
+  'docs/guides/high-availability.md',
+  'docs/guides/secrets-and-users.md',
+  'docs/operate/updates.md',
+  repairPage,
+  'docs/operate/nodes.md',
+]
 
-/** Sections that only the tests of first-day.ts run, because the later pages do not build on them. */
-export const firstDayTasks = { container: 'Start a container', growth: 'Grow from one node to three' }
+/** The headings of sections that tests select. */
+export const firstDayTasks = {
+  init: 'Create the repository',
+  deploy: 'Deploy',
+  container: 'Open a pull request',
+  growth: 'Grow from one node to three',
+}
+
+/** How the manual defines the command `quorate`. */
+export const aliasLine = 'alias quorate=node_modules/.bin/quorate'
 
 /** Commands that other tests cover, because they install packages, need root or Proxmox VE, or are slow. */
 export const testedElsewhere: Readonly<Record<string, string>> = {
@@ -41,11 +53,11 @@ export const testedElsewhere: Readonly<Record<string, string>> = {
   'npm install': 'test/package/package.test.ts',
   'npm ci && npm run demo': 'test/demo/demo.test.ts',
   'npm test': 'test/runner/run-suite.test.ts',
-  'npx --no-install quorate rehearse': 'test/twin',
-  'npx --no-install quorate demo --lab lab': 'test/demo/own-lab.test.ts',
-  'npx --no-install quorate restore wiki': 'test/deployment/recovery/restore.test.ts',
-  'npx --no-install quorate restore wiki --apply': 'test/proxmox/guest-changes.test.ts',
-  'ssh -L 9090:10.1.0.4:9090 root@192.0.2.13': 'test/docs/examples.test.ts',
+  [aliasLine]: 'test/package/package.test.ts',
+  'quorate demo --lab lab': 'test/demo/own-lab.test.ts',
+  'quorate restore wiki': 'test/deployment/recovery/restore.test.ts',
+  'quorate restore wiki --apply': 'test/proxmox/guest-changes.test.ts',
+  'ssh -L 9090:192.168.1.13:9090 root@192.168.1.13': 'test/docs/examples.test.ts',
 }
 
 export const listYamlBlocks = (page: string) =>

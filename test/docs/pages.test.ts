@@ -3,19 +3,18 @@ import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { repositoryRoot } from '../conventions/source-tree.ts'
-import { documents, readPage, testedElsewhere, typedPages } from './manual.ts'
+import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
+import { documents, readPage, rentedPage, testedElsewhere, typedPages } from './manual.ts'
 import { quorate, stepsOf } from './typing.ts'
 
 test('every sh block in the manual is run by a test', () => {
   // Pages that have their own test.
   const known = [
     ...typedPages,
-    'docs/add-a-service.md',
-    'docs/other-ci.md',
-    'docs/quorum-lost.md',
-    'docs/rebuild.md',
-    'docs/web-interface.md',
+    rentedPage,
+    'docs/contributing/add-a-service.md',
+    'docs/operate/other-ci.md',
+    'docs/repair/lost-node-or-lab.md',
   ]
   const others = documents.filter((path) => !known.includes(path)).flatMap((path) => stepsOf(readPage(path)))
   const unknown = others.filter(({ line }) => testedElsewhere[line] === undefined)
@@ -25,10 +24,23 @@ test('every sh block in the manual is run by a test', () => {
   assert.equal(gone, [])
 })
 
-test('the README has a link to every page', () => {
-  const linked = new Set([...readPage('README.md').matchAll(/\]\((docs\/[\w-]+\.md)\)/g)].map(([, path]) => path))
+const index = 'docs/README.md'
+
+const listLinkedPages = (page: string) =>
+  [...readPage(page).matchAll(/\]\(([\w/-]+\.md)\)/g)].map(([, path = '']) => join(dirname(page), path))
+
+test('the index links to every page, and the index of the keys to their pages', () => {
+  const keys = listLinkedPages('docs/reference/keys/README.md')
+  const linked = new Set([index, ...listLinkedPages(index), ...keys])
   const missing = documents.filter((path) => path.startsWith('docs/') && !linked.has(path))
   assert.equal(missing, [])
+  assert.ok(listLinkedPages('README.md').includes(index))
+})
+
+// "upgrade" leaves a lab's README alone. It sends the reader to docs/, where the index is the only file.
+test('the index has a link for each page that the READMEs of existing labs name', () => {
+  const names = 'getting-started github import other-ci pull-requests quorum-lost secrets troubleshooting updates'
+  for (const name of names.split(' ')) assert.match(readPage(index), `[${name}.md](`)
 })
 
 /** Returns the anchor that GitHub generates for a heading. */
@@ -56,15 +68,35 @@ test('every link points to an existing file and heading', () => {
   assert.equal(broken, [])
 })
 
+/** A path below docs/ with its `#anchor`, or with headings as in `"A" and "B" in quorate's PATH` and `PATH, "A"`. */
+const manualReference =
+  /((?:"[^"\n]+" (?:and|in) )*)(?:quorate\\?'s |quorate\/|(?<![\w/.-]))(docs\/[\w/-]+(?:\.\w+)?)(?:#([\w-]+)|(, "[^"\n]+"))?/g
+
+test('every page and heading that the code or a workflow names exists', () => {
+  const broken: string[] = []
+  let references = 0
+  for (const { path, text } of ['scripts', 'renderers', '.github'].flatMap((folder) => readSourceTree(folder))) {
+    for (const [reference, before = '', page = '', anchor, after = ''] of text.matchAll(manualReference)) {
+      references += 1
+      const anchors = (`${before}${after}`.match(/"[^"]+"/g) ?? []).map(anchorOf)
+      if (anchor !== undefined) anchors.push(anchor)
+      if (!existsSync(join(repositoryRoot, page)) || anchors.some((each) => !listAnchors(page).includes(each)))
+        broken.push(`${path}: ${reference}`)
+    }
+  }
+  assert.ok(references > 10, `the search finds only ${references} references`)
+  assert.equal(broken, [])
+})
+
 test('every command and option that the manual mentions exists', async () => {
   const helps = new Map<string, string>()
   const wrong: string[] = []
   for (const path of documents) {
     for (const [code, , words = ''] of readPage(path).matchAll(
-      /(`|^ *\$ )(?:[^`\n]*[|&] )?npx --no-install quorate ([a-z][^`\n|&]*)/gm,
+      /(`|^ *\$ )(?:[^`\n]*[|&] )?(?:npx --no-install )?quorate ([a-z][^`\n|&]*)/gm,
     )) {
       const [verb = '', next = ''] = words.split(' ')
-      const name = verb === 'secrets' ? `${verb} ${next}` : verb
+      const name = verb === 'secrets' && /^[a-z]/.test(next) ? `${verb} ${next}` : verb
       if (!helps.has(name)) helps.set(name, (await quorate([...name.split(' '), '--help'])).said)
       const help = helps.get(name) ?? ''
       const options = words.match(/--[a-z-]+/g) ?? []
@@ -74,15 +106,6 @@ test('every command and option that the manual mentions exists', async () => {
   }
   assert.ok(helps.size > 5, 'the rule finds what it is for')
   assert.equal(wrong, [])
-})
-
-test('docs/commands.md lists every command, and marks those that have --apply', async () => {
-  const listed = [...readPage('docs/commands.md').matchAll(/^- `([a-z-]+)`(\\\*)?:/gm)]
-  const { said } = await quorate(['--help'])
-  const commands = [...said.matchAll(/^ {2}([a-z][a-z-]+) /gm)].map(([, name = '']) => name)
-  assert.equal(listed.map(([, name = '']) => name).toSorted(), commands.filter((name) => name !== 'help').toSorted())
-  for (const [, name = '', mark] of listed)
-    assert.is(/^ +--apply /m.test((await quorate([name, '--help'])).said), mark !== undefined, name)
 })
 
 test.run()

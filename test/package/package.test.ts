@@ -22,6 +22,7 @@ import * as assert from 'uvu/assert'
 import { generateAgentLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { generateSshKeyPair } from '../../scripts/lib/simulator/ssh-server.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
+import { aliasLine, documents } from '../docs/manual.ts'
 import { createTempFolder } from '../tools/folders.ts'
 
 interface RelativeLink {
@@ -128,6 +129,9 @@ function quorateIn(cwd: string, ...args: readonly string[]) {
 
 const npx = (cwd: string, ...args: readonly string[]) => ran(cwd, 'npx', ['--no-install', 'quorate', ...args])
 
+/** An alias takes effect on the line after its definition. */
+const runWithAlias = (cwd: string, line: string) => ran(cwd, 'sh', ['-c', `${aliasLine}\n${line}`])
+
 function ran(cwd: string, program: string, args: readonly string[]) {
   const { status, stdout, stderr } = spawnSync(program, args, {
     cwd,
@@ -157,7 +161,7 @@ function contentsOf(folder: string): Readonly<Record<string, string>> {
   )
 }
 
-test('npx --no-install quorate works in a clean clone after npm ci, and builds itself there', () => {
+test("npx and the manual's alias work in a clean clone after npm ci, and quorate builds itself there", () => {
   const clone = join(root, 'clone')
   mkdirSync(clone)
   for (const name of packed) cpSync(join(repositoryRoot, name), join(clone, name), { recursive: true })
@@ -174,6 +178,7 @@ test('npx --no-install quorate works in a clean clone after npm ci, and builds i
   assert.is(status, 0, stdout + stderr)
   assert.match(stdout, 'lab example')
   assert.ok(existsSync(join(clone, 'node_modules/.bin/quorate')))
+  assert.match(runWithAlias(clone, 'quorate check').stdout, 'lab example')
 })
 
 test('an installation from a git URL has the same files as one from a tarball, and runs', () => {
@@ -217,7 +222,7 @@ test('a repository from init installs the same package, passes check, render and
   const published = used.filter(([path]) => !path.startsWith('dist/compile-cache/'))
   assert.is(published.length < used.length, 'enableCompileCache' in module)
   assert.equal(contentsOf(join(made, 'node_modules/quorate')), Object.fromEntries(published))
-  const check = quorateIn(made, 'check')
+  const check = runWithAlias(made, 'quorate check')
   assert.is(check.status, 0, check.stderr)
   assert.match(check.stdout, '3 nodes, 0 guests, 7 services in 15 files; no problems')
   assert.is(quorateIn(made, 'render', '--out', 'out').status, 0)
@@ -410,6 +415,10 @@ test('the package holds what it needs at run time, and no sources or tests', () 
 test('every relative link and picture of the manual exists in the installed package', () => {
   const installed = join(repository, 'node_modules/quorate')
   const files = Object.keys(contentsOf(installed))
+  assert.equal(
+    documents.filter((page) => !files.includes(page)),
+    [],
+  )
   const links = files
     .filter((path) => path.endsWith('.md'))
     .flatMap((page) => listRelativeLinks(page, readFileSync(join(installed, page), 'utf8')))
@@ -426,7 +435,7 @@ test("every link and page that a new lab's README names exists after npm install
     assert.is(quorate('init', lab, '--node', 'pve1=192.168.1.11/24', '--ci', ci).status, 0)
     symlinkSync(join(repository, 'node_modules'), join(lab, 'node_modules'))
     const text = readFileSync(join(lab, 'README.md'), 'utf8')
-    const pages = [...text.matchAll(/`([a-z-]+\.md)`/g)].map(([, name]) => `node_modules/quorate/docs/${name}`)
+    const pages = [...text.matchAll(/`([\w/-]+\.md)`/g)].map(([, name]) => `node_modules/quorate/docs/${name}`)
     const targets = [...pages, ...listRelativeLinks('README.md', text).map(({ target }) => target)]
     assert.ok(targets.length > 0)
     assert.equal(

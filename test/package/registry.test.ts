@@ -12,7 +12,7 @@ import { collectInitAnswers } from '../../scripts/lib/repository/collect-answers
 import { generateNewLabRepositoryFiles } from '../../scripts/lib/repository/repository-files.ts'
 import { writeNewLabRepository } from '../../scripts/lib/repository/write-repository.ts'
 import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
-import { documents, readPage } from '../docs/manual.ts'
+import { aliasLine, documents, readPage } from '../docs/manual.ts'
 import { createTempFolder } from '../tools/folders.ts'
 
 let root = ''
@@ -77,7 +77,7 @@ test.after(() => {
   registry.close()
 })
 
-test('the manual, messages, workflows and new labs always write "npx --no-install quorate"', () => {
+test('the manual, messages, workflows and new labs use npx only as "npx --no-install quorate"', () => {
   const texts = [
     ...[...documents, 'lab.schema.json'].map((path) => ({ path, text: readPage(path) })),
     ...['scripts', 'renderers', 'lab', '.github'].flatMap((folder) => readSourceTree(folder)),
@@ -89,7 +89,11 @@ test('the manual, messages, workflows and new labs always write "npx --no-instal
       ([form]) => ({ path, form: form.replaceAll(/\s+/g, ' ') }),
     ),
   )
-  assert.ok(found.length > 50)
+  for (const source of ['docs/', 'lab.schema.json', 'scripts/', 'renderers/', 'new lab: '])
+    assert.ok(
+      found.some(({ path }) => path.startsWith(source)),
+      `the search finds nothing in ${source}`,
+    )
   assert.equal(
     found.filter(({ form }) => form !== documentedForm),
     [],
@@ -102,10 +106,16 @@ test('outside a lab, the documented form fails, while a plain npx runs the unrel
 })
 
 test('npx runs a package that it downloaded earlier, until the folder that the manual names is deleted', async () => {
-  const [, cache = ''] = /`(~\/\.npm\/\w+)`/.exec(readPage('docs/troubleshooting.md')) ?? []
+  const [, cache = ''] = /`(~\/\.npm\/\w+)`/.exec(readPage('docs/operate/other-ci.md')) ?? []
   assert.is(cache, '~/.npm/_npx')
   const { said } = await shell(root, `npx quorate >/dev/null; ${documentedForm}; rm -r ${cache}; ${documentedForm}`)
   assert.equal([said.match(/^unrelated$/gm)?.length, said.includes('npx canceled')], [1, true], said)
+})
+
+test("outside a lab, the manual's alias fails even if npx has downloaded the unrelated package", async () => {
+  const { failed, said } = await shell(root, `npx quorate\n${aliasLine}\nquorate check`)
+  assert.equal([failed, said.match(/^unrelated$/gm)?.length], [true, 1], said)
+  assert.match(said, 'node_modules/.bin/quorate')
 })
 
 test('a plain npx fails in a new lab, in its subfolders, and with the settings of a checkout', async () => {

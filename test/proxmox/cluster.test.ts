@@ -18,7 +18,7 @@ let user: LabUser
 let nodes: ProxmoxNodes
 
 const cloudImage = 'local:import/debian-13-genericcloud-amd64.qcow2'
-const wiki = `${manualExample('guests.md', 'lab/guests/wiki.yaml')}survives: { node: 15m }\nbackup: daily\n`
+const wiki = `${manualExample('start/rented-servers.md', 'lab/guests/wiki.yaml')}survives: { node: 15m }\nbackup: daily\n`
 const app = (memory: string, address: string) =>
   `type: vm\nvmid: 120\nnode: pve3\nmemory: ${memory}\naddresses: { services: ${address} }\ncreate: { storage: images, disk: 4GiB, image: "${cloudImage}" }\n`
 const proxmox = `version: 9
@@ -66,7 +66,7 @@ const inApp = (address: string, command: string) =>
     300,
   )
 
-test('three fresh nodes become a cluster, by the commands of docs/getting-started.md', async () => {
+test('three fresh nodes become a cluster, by the commands of docs/start/rented-servers.md', async () => {
   user = await createLabUser(
     Object.entries(addresses)
       .map(([name, address]) => `--node ${name}=${address}/24`)

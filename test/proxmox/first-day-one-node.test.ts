@@ -10,7 +10,7 @@ const test = sequentialSuite('first day with one node')
 let user: LabUser
 let nodes: ProxmoxNodes
 
-test('the commands of docs/getting-started.md lead to a running container', async () => {
+test('the commands of docs/start/ lead to a running container', async () => {
   nodes = await bootHomeLan({ pve1: 11, pve2: 12, pve3: 13 })
   user = await createLabUser(`--server 192.168.1.11=${await readFingerprint(nodes, 'pve1')}`, nodes)
   // init has pinned the host key.
@@ -19,7 +19,7 @@ test('the commands of docs/getting-started.md lead to a running container', asyn
   await assertExampleGuestWorks(user, nodes)
 })
 
-test('the commands of docs/nodes.md add two nodes, and the container keeps running', async () => {
+test('the commands of docs/operate/nodes.md add two nodes, and the container keeps running', async () => {
   const readPid = () => nodes.sh('pve1', 'lxc-info -n 110 -pH')
   const pid = await readPid()
   await typeSteps(growthSteps, createWorkstation(user, nodes))

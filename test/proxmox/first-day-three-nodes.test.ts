@@ -9,7 +9,7 @@ import { createLabUser } from './harness/user.ts'
 const test = sequentialSuite('first day with three nodes')
 let nodes: ProxmoxNodes
 
-test('the commands of docs/getting-started.md lead to a cluster with a running container', async () => {
+test('the commands of docs/start/ lead to a cluster with a running container', async () => {
   nodes = await bootHomeLan({ pve1: 11, pve2: 12, pve3: 13 })
   const user = await createLabUser(`${initOptions('Three nodes')} --storage local-zfs`)
   await typeSteps(firstDaySteps('Three nodes'), createWorkstation(user, nodes))

@@ -9,7 +9,7 @@ import { createLabUser } from './harness/user.ts'
 const test = sequentialSuite('first day with two nodes')
 let nodes: ProxmoxNodes
 
-test('the commands of docs/getting-started.md lead to three votes and a running container', async () => {
+test('the commands of docs/start/ lead to three votes and a running container', async () => {
   nodes = await bootHomeLan({ pve1: 11, pve2: 12, pi: 53 })
   await nodes.sh(
     'pi',

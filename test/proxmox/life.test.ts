@@ -1,5 +1,5 @@
 /**
- * The README's rented lab, from newly installed servers through reboots, a power cut, a lost node and a replaced one.
+ * The manual's rented lab, from newly installed servers through reboots, a power cut, a lost node and a replaced one.
  * The user types only commands from the manual. Everything else here observes, or acts as the provider or the package
  * server.
  */
@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { firstDaySteps, initOptions, typeSteps } from '../docs/first-day.ts'
-import { firstDayTasks, readPage } from '../docs/manual.ts'
+import { firstDayTasks, readPage, rentedPage } from '../docs/manual.ts'
 import { samplePackageScript } from '../twin/machines/inside/sample-package.ts'
 import { extraPackages } from './harness/extra-packages.ts'
 import { createWorkstation, readFingerprint } from './harness/first-day.ts'
@@ -51,7 +51,7 @@ test('the three new servers have no packages beyond those of a Proxmox VE instal
   }
 })
 
-test('the commands of docs/getting-started.md form the cluster', async () => {
+test('the commands of docs/start/rented-servers.md form the cluster', async () => {
   const steps = firstDaySteps('Rented').filter(({ task }) => task !== firstDayTasks.container)
   await typeSteps(steps, createWorkstation(user, nodes))
   for (const node of nodes.names)
@@ -59,9 +59,9 @@ test('the commands of docs/getting-started.md form the cluster', async () => {
   await assertNothingToDo(user)
 })
 
-test("the README's container serves a file that was written in it", async () => {
-  const [wiki] = /^# lab\/guests\/wiki\.yaml\n[^`]+/m.exec(readPage('README.md')) ?? []
-  assert.ok(wiki, 'README.md has no lab/guests/wiki.yaml')
+test("the manual's container serves a file that was written in it", async () => {
+  const [wiki] = /^# lab\/guests\/wiki\.yaml\n[^`]+/m.exec(readPage(rentedPage)) ?? []
+  assert.ok(wiki, `${rentedPage} has no lab/guests/wiki.yaml`)
   const web = webServerService('wiki', '10.1.0.20')
   user.commit({
     'guests/wiki.yaml': wiki,

@@ -1,4 +1,4 @@
-/** The README's rented lab with its HA container, and the checks that it works. */
+/** The manual's rented lab with its HA container, and the checks that it works. */
 import * as assert from 'uvu/assert'
 import { runProcess } from '../../../scripts/lib/rehearsal/run-process.ts'
 import { initOptions } from '../../docs/first-day.ts'
