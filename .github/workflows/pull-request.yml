@@ -59,7 +59,7 @@ jobs:
           set -o pipefail
           # Exit code 4 means that the rollout is refused. The second run prints the reason.
           node_modules/.bin/quorate plan --base "$BASE" --json >"$RUNNER_TEMP/review/rollout.json" || [ "$?" = 4 ]
-          node_modules/.bin/quorate plan --base "$BASE" | tee "$RUNNER_TEMP/review/plan.txt"
+          node_modules/.bin/quorate plan --base "$BASE" --verbose | tee "$RUNNER_TEMP/review/plan.txt"
 
       - name: Write the job summary
         id: summary

@@ -178,8 +178,8 @@ export function corosyncTokenTimeoutMs(
 
 /**
  * The shortest ping interval that knet's timer supports. By default, a link counts as down after one lost ping (two
- * intervals), and as up again after two responses (corosync 3.1.9, totemconfig.c; libknet, threads_heartbeat.c). For
- * measurements see docs/figures.md, "Lost pings".
+ * intervals), and as up again after two responses (corosync 3.1.9, totemconfig.c; libknet, threads_heartbeat.c). In
+ * five minutes over tinc with `token: 8000`, three idle rehearsal hosts had 8 link failures by default, and none with this.
  */
 export const minKnetPingIntervalMs = 200
 

@@ -70,7 +70,7 @@ function tokenSecretsByPath({ role, cluster }: K3sSettings): Readonly<Record<str
  * Renders config.yaml, which contains the flags of "k3s server" or "k3s agent" without their dashes
  * (docs.k3s.io/installation/configuration). The file is written as JSON, which is valid YAML, so that no value can
  * break out of its field. An empty list produces no flag (pkg/configfilearg/parser.go). Names and defaults are from
- * k3s's pkg/cli/cmds/server.go and agent.go. docs/decisions.md, "Sources for the k3s options", lists which flags
+ * k3s's pkg/cli/cmds/server.go and agent.go. transition.ts lists which flags
  * must match and which ones a restart applies.
  */
 export function renderK3sConfig(settings: K3sSettings): string {

@@ -1,4 +1,8 @@
-/** Decides how a change of k3s is rolled out. The commands in the manual instructions are from docs.k3s.io. */
+/**
+ * Decides how a change of k3s is rolled out. The rules and commands are from docs.k3s.io, and from these files under pkg/
+ * in k3s's source: cluster/bootstrap.go (token-file, server), cluster/managed.go (cluster-init, datastore-endpoint),
+ * cli/server/server.go (advertise-address, tls-san, disable) and executor/embed/embed.go (flannel-iface).
+ */
 import type { Id, PerHost, RolloutTransition } from '../renderer.ts'
 import { defineProbe } from '../shared/model/defaults.ts'
 import { setDifference } from '../shared/model/lab-effect.ts'

@@ -74,7 +74,7 @@ function checkVersion(report: Reporter, { version }: ProxmoxService, lab: Lab): 
   const message = `Proxmox VE ${version} needs Debian ${debian}, but the lab says "debian: ${otherDebian}" for ${others.join(', ')}`
   if (others.length < nodes.length) {
     const help =
-      "upgrade the remaining nodes (see quorate's docs/major-upgrade.md), then set  debian: 13  for all nodes and  version: 9"
+      "upgrade the remaining nodes (see quorate's docs/operate/updates.md), then set  debian: 13  for all nodes and  version: 9"
     return report.warning('proxmox-versions-mixed', message, help)
   }
   const help = `set  version: ${otherVersion}  or, if the nodes run Proxmox VE ${version},  debian: ${debian}`

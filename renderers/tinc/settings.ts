@@ -75,7 +75,7 @@ function vpnPerNode(lab: Lab, name: string, definition: TincNetworkDefinition, o
     // in files.ts) cannot communicate until the keys expire, after an hour by default. This can still happen if a third
     // host joins two that have not connected yet, as in the first deployment to bare hosts (seen twice in about sixty).
     // The cost of a short KeyExpire is that a packet in flight is lost at each renewal, which corosync tolerates if it
-    // pings often (docs/high-availability.md, "corosync over tinc").
+    // pings often (docs/start/rented-servers.md).
     options: {
       ...(additions && defaultTincOptions),
       ...(detours && reroutingOptions),

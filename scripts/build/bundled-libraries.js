@@ -1,4 +1,4 @@
-// The libraries whose code is copied into the build. docs/decisions.md says why.
+// The libraries whose code is copied into the build. docs/contributing/architecture.md says why.
 
 /** They are in `dependencies` too, so that a lab's `npm audit` reports them. The last two are dependencies of nunjucks. */
 export const bundledLibraries = ['commander', 'ip-address', 'nanotar', 'nunjucks', 'yaml', 'a-sync-waterfall', 'asap']

@@ -42,7 +42,7 @@ export async function runSecretsSetCommand(
   printResult(redacted, options.json && document, () => `"${id}" is set in ${file}; ${next}\n`)
   if (isBackupKeySecret(id, lab.metadata.sizes[id]))
     redacted.note(
-      `Existing backups need the earlier value of this key. To keep it in the lab, see "Replace a key" in quorate's docs/backups.md.\n`,
+      `Existing backups need the earlier value of this key. To keep it in the lab, see "Replace a key" in quorate's docs/guides/storage-and-backups.md.\n`,
     )
   return 0
 }

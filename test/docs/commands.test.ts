@@ -13,7 +13,15 @@ import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/simulato
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { createTempFolder } from '../tools/folders.ts'
 import { containerSteps, impliedSteps, initOptions, mergeLines, preparationSteps } from './first-day.ts'
-import { firstDayTasks, pullRequestPage, readPage, rentedPage, repairPage, testedElsewhere, typedPages } from './manual.ts'
+import {
+  firstDayTasks,
+  pullRequestPage,
+  readPage,
+  rentedPage,
+  repairPage,
+  testedElsewhere,
+  typedPages,
+} from './manual.ts'
 import { enter, quorate, startAgent, stepsOf, withKeys, type Step } from './typing.ts'
 
 interface Walkthrough {
@@ -167,7 +175,8 @@ async function typeWalkthrough(walkthrough: Walkthrough): Promise<void> {
   }
 }
 
-const hasTools = spawnSync('/bin/sh', ['-c', 'command -v ssh-agent && command -v ssh-add && command -v perl']).status === 0
+const hasTools =
+  spawnSync('/bin/sh', ['-c', 'command -v ssh-agent && command -v ssh-add && command -v perl']).status === 0
 for (const [shape, walkthrough] of Object.entries(walkthroughs)) {
   const name = `every command in the manual for ${shape} exits with the documented code`
   const run = () => typeWalkthrough(walkthrough)

@@ -11,7 +11,15 @@ import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { sshKeyFingerprint } from '../../scripts/lib/ssh/known-hosts.ts'
 import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/simulator/lab.ts'
 import { removeHostFolders } from '../deployment/remove-hosts.ts'
-import { firstDaySteps, growthSteps, impliedSteps, initOptions, mergeLines, typeSteps, type FirstDayShape } from './first-day.ts'
+import {
+  firstDaySteps,
+  growthSteps,
+  impliedSteps,
+  initOptions,
+  mergeLines,
+  typeSteps,
+  type FirstDayShape,
+} from './first-day.ts'
 import { listYamlBlocks, pullRequestPage } from './manual.ts'
 import { enter, quorate, type Step } from './typing.ts'
 

@@ -17,7 +17,9 @@ import { startBareShell, type BareShell } from './bare-shell.ts'
 import { readPage } from './manual.ts'
 import { enter, quorate } from './typing.ts'
 
-const blocks = [...readPage('docs/operate/other-ci.md').matchAll(/^```\w+\n([^]*?)^```$/gm)].map(([, block = '']) => block)
+const blocks = [...readPage('docs/operate/other-ci.md').matchAll(/^```\w+\n([^]*?)^```$/gm)].map(
+  ([, block = '']) => block,
+)
 const [jobFile = '', deployFromCron = '', crontab = ''] = blocks
 
 /** Joins a job's lines as GitLab's runner does: one shell, which stops at the first failure. */

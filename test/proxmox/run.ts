@@ -28,7 +28,7 @@ async function prepare(): Promise<Pick<TestBedSettings, 'archive' | 'image' | 't
   if (root === '')
     failSuite(
       'QUORATE_PVE_ROOT is not set',
-      'set it to a root file system with Proxmox VE installed; see docs/testing.md',
+      'set it to a root file system with Proxmox VE installed; see docs/contributing/testing.md',
     )
   const isInstalled = (program: string) => spawnSync('/bin/sh', ['-c', 'command -v "$1"', 'sh', program]).status === 0
   const reason = await checkRehearsalPrerequisites((program) => Promise.resolve(isInstalled(program)))

@@ -1,5 +1,5 @@
 /**
- * Compares this checkout with an earlier commit from the outside. docs/testing.md says what is compared.
+ * Compares this checkout with an earlier commit from the outside. docs/contributing/testing.md says what is compared.
  *
  * npm run test:release -- [COMMIT] [--quick] [--only TEXT] [--list] [--every-command] [--again]
  */
@@ -147,7 +147,7 @@ function report(results: ReadonlyMap<string, CaseResult>, commit: string): numbe
 }
 
 const { revision, quick, only, again, list, help, 'every-command': everyCommand } = readArguments()
-if (help) await printAndExit(`${usage}\ndocs/testing.md describes the options.\n`)
+if (help) await printAndExit(`${usage}\ndocs/contributing/testing.md describes the options.\n`)
 const commit = resolveCommit(revision)
 const isWanted: CaseFilter = (name, isQuick) =>
   (isQuick || !quick) && (only.length === 0 || only.some((pattern) => name.includes(pattern)))

@@ -183,7 +183,13 @@ test('Dependabot covers every folder that pins a version', async () => {
 test('the README lists the steps of the first deployment in order, with the node names', async () => {
   const readme = (await filesFor())['README.md'] ?? ''
   const steps = ['npm install', 'quorate trust pve1=SHA256', 'pve3=SHA256', 'quorate import pve1=']
-  const rest = ['quorate secrets set', 'quorate plan', 'quorate deploy`', 'quorate deploy --apply', 'first-pull-request.md']
+  const rest = [
+    'quorate secrets set',
+    'quorate plan',
+    'quorate deploy`',
+    'quorate deploy --apply',
+    'first-pull-request.md',
+  ]
   const places = [...steps, ...rest].map((step) => readme.indexOf(step))
   assert.not.ok(places.includes(-1), places.join())
   assert.equal(

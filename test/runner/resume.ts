@@ -6,7 +6,7 @@ import { repositoryRoot } from '../conventions/source-tree.ts'
 import { sumCounts, type TestCounts } from './counts.ts'
 import { listCommitsSince, readRevision } from './revision.ts'
 
-/** The options of every slow suite, for parseArgs. docs/testing.md describes them. */
+/** The options of every slow suite, for parseArgs. docs/contributing/testing.md describes them. */
 export const resumeOptions = {
   again: { type: 'boolean', default: false },
   since: { type: 'string' },

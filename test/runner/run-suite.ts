@@ -1,6 +1,6 @@
 /**
  * Runs the files of a suite in test/run.ts processes. The failures and the most expensive files are repeated at the
- * end, and the last line is the total: "N passed, N failed, N skipped". docs/testing.md describes the other options.
+ * end, and the last line is the total: "N passed, N failed, N skipped". docs/contributing/testing.md describes the other options.
  *
  * --bare also runs .ci/bare, and --no-skips counts a skipped test outside it as a failure.
  */
@@ -121,7 +121,10 @@ const filterByPatterns = (files: readonly string[], patterns: readonly string[])
 function selectFiles(all: readonly string[], patterns: readonly string[], part: string, estimate: Estimate) {
   const unknown = patterns.filter((pattern) => !all.some((file) => file.includes(pattern)))
   if (unknown.length > 0)
-    failSuite(`no file of this suite matches ${unknown.join(', ')}`, 'see docs/testing.md for the other suites')
+    failSuite(
+      `no file of this suite matches ${unknown.join(', ')}`,
+      'see docs/contributing/testing.md for the other suites',
+    )
   const [, index = 0, count = 1] = /^(\d+)\/([1-9]\d*)$/.exec(part)?.map(Number) ?? []
   const files = divideIntoParts(filterByPatterns(all, patterns), count, estimate)[index - 1] ?? []
   if (files.length === 0) failSuite(`--part ${part} has no files`, 'choose a part such as 2/8')

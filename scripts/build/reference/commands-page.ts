@@ -58,7 +58,9 @@ function formatCommand(command: Command, name: string): readonly string[] {
   const exitCodes = exitCodesByCommand[name]
   if (exitCodes === undefined) throw new Error(`scripts/build/reference/exit-codes.ts has no entry for "${name}"`)
   const help = command.createHelp()
-  const positionals = help.visibleArguments(command).map((each) => formatRow(each.name(), help.argumentDescription(each)))
+  const positionals = help
+    .visibleArguments(command)
+    .map((each) => formatRow(each.name(), help.argumentDescription(each)))
   return [
     ...head,
     `\`\`\`text\nUsage: ${help.commandUsage(command)}\n\n${readHelpFooter(command)}\n\`\`\``,
@@ -84,7 +86,10 @@ function formatOptions(title: string, command: Command, isWanted: (name: string)
   const help = command.createHelp()
   const describe = (option: Option) => {
     const variable = option.envVar === undefined ? '' : ` (environment variable: ${option.envVar})`
-    return formatRow(option.flags, `${help.optionDescription(option)}${variable}${option.mandatory ? ' (required)' : ''}`)
+    return formatRow(
+      option.flags,
+      `${help.optionDescription(option)}${variable}${option.mandatory ? ' (required)' : ''}`,
+    )
   }
   const options = help.visibleOptions(command).filter(({ long = '' }) => isWanted(long))
   return formatTable(title, options.map(describe))

@@ -35,7 +35,7 @@ const undecryptable = { 4: 'The secrets cannot be decrypted or encrypted.' }
 
 export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
   announce: gitHubReport,
-  bench: { 0: 'The measurements were printed.' },
+  bench: { 0: 'The measurements were printed.', 4: 'A timed run failed (`command-failed`).' },
   check: { 0: 'The lab has no errors. It may have warnings.', 1: 'The lab has errors.' },
   comment: gitHubReport,
   completion: { 0: 'The script was printed.' },
@@ -77,7 +77,10 @@ export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
     2: 'The lab has no alert targets.',
     4: 'A node could not send to a target.',
   },
-  peer: { 0: 'Every profile was printed or written.', 4: "A node's public key could not be read, so its profile is missing." },
+  peer: {
+    0: 'Every profile was printed or written.',
+    4: "A node's public key could not be read, so its profile is missing.",
+  },
   plan: { 0: 'There is a safe rollout, or nothing changes.', 4: 'There is no safe rollout. The output says why.' },
   pull: {
     0: 'Every change can be copied into the lab, or there is none.',
@@ -109,8 +112,16 @@ export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
     ...locked,
   },
   'secrets check': { 0: 'The secrets have no errors.', 1: 'The secrets or the lab have errors.' },
-  'secrets edit': { 0: 'The secrets have no errors.', 1: 'The edited secrets or the lab have errors.', ...undecryptable },
-  'secrets generate': { 0: 'The missing secrets were generated.', 2: 'A named secret cannot be generated.', ...undecryptable },
+  'secrets edit': {
+    0: 'The secrets have no errors.',
+    1: 'The edited secrets or the lab have errors.',
+    ...undecryptable,
+  },
+  'secrets generate': {
+    0: 'The missing secrets were generated.',
+    2: 'A named secret cannot be generated.',
+    ...undecryptable,
+  },
   'secrets get': { 0: 'The value was printed.', 4: 'The secrets cannot be decrypted.' },
   'secrets keygen': { 0: 'You have an age key.', 4: 'A file could not be written.' },
   'secrets rotate': {
@@ -118,7 +129,11 @@ export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
     1: 'There are no secrets, or their recipients cannot be determined.',
     ...undecryptable,
   },
-  'secrets set': { 0: 'The secret is set.', 2: 'The lab does not use this secret, or a host generates it.', ...undecryptable },
+  'secrets set': {
+    0: 'The secret is set.',
+    2: 'The lab does not use this secret, or a host generates it.',
+    ...undecryptable,
+  },
   shutdown: {
     0: 'The nodes are powering off, or the dry run found no obstacle.',
     4: 'The shutdown was refused (`power-not-deployed`, `power-blocked`), or stopped partway (`shutdown-unfinished`).',

@@ -81,7 +81,7 @@ function registryError(registry: string, reason: string, cause?: unknown): Failu
   return failed('renderers-unusable', registry, {
     what: `the renderer registry cannot be loaded: ${reason}`,
     now: 'nothing was rendered or changed',
-    next: "fix the registry; see quorate's docs/add-a-service.md for an example",
+    next: "fix the registry; see quorate's docs/contributing/add-a-service.md for an example",
     exit: 1,
     cause,
   })

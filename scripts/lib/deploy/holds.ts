@@ -35,7 +35,7 @@ export async function applyHolds(unrestricted: DeploymentRun, inspected: LabFact
   const { target, facts, reasons } = holdHaFiles(withholdHaStates(run.target, ignored), inspected, absent)
   reportWarningsOnce(run, [...reasons.values()])
   for (const { host, hasNewerRepository } of facts.values()) {
-    const warning = `the package sources of ${host} are left alone, because a Proxmox source is set to a later Debian release; finish the upgrade (see quorate's docs/major-upgrade.md), or correct that source`
+    const warning = `the package sources of ${host} are left alone, because a Proxmox source is set to a later Debian release; finish the upgrade (see quorate's docs/operate/updates.md), or correct that source`
     if (hasNewerRepository === true) reportWarningsOnce(run, [warning])
   }
   return { run: target === run.target ? run : { ...run, target }, facts }

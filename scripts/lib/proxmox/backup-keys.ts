@@ -87,6 +87,6 @@ export function createMissingKeyError(backup: EncryptedVolume, where: string, al
   const short = abbreviateFingerprint(keyFingerprint)
   return refused('backup-unusable', where, {
     what: `${id} needs the encryption key ${short}, which the storage "${id.split(':')[0]}" does not have`,
-    next: `follow "Restore with an old key" in quorate's docs/backups.md; a key that quorate has replaced is in ${replacedBackupKeyPath('FINGERPRINT')} on the nodes, and in the git history of secrets.yaml${alternative}`,
+    next: `follow "Restore with an old key" in quorate's docs/guides/storage-and-backups.md; a key that quorate has replaced is in ${replacedBackupKeyPath('FINGERPRINT')} on the nodes, and in the git history of secrets.yaml${alternative}`,
   })
 }

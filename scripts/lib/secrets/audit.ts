@@ -126,7 +126,7 @@ function checkRecipients(report: Reporter, file: SopsFile, { rule, metadata }: S
 export function formatBackupKeyCaution({ sizes }: Metadata): string | null {
   const keys = Object.keys(sizes).filter((id) => isBackupKeySecret(id, sizes[id]))
   if (keys.length === 0) return null
-  return `existing backups need the present value of ${keys.join(', ')}, so read "Replace a key" in quorate's docs/backups.md first`
+  return `existing backups need the present value of ${keys.join(', ')}, so read "Replace a key" in quorate's docs/guides/storage-and-backups.md first`
 }
 
 /** Returns the command line that sets a secret. */

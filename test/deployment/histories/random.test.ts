@@ -1,4 +1,4 @@
-/** Random histories of a lab on simulated hosts. docs/testing.md describes the variables. */
+/** Random histories of a lab on simulated hosts. docs/contributing/testing.md describes the variables. */
 import { randomInt } from 'node:crypto'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'

@@ -100,7 +100,7 @@ test('a manually forced quorum is not enough to remove a node', () => {
 })
 
 test('no node is removed without quorum', () => {
-  assert.match(refused({ quorate: 0 }), /^cluster-not-quorate: pve1, pve3 .*docs\/quorum-lost\.md/)
+  assert.match(refused({ quorate: 0 }), /^cluster-not-quorate: pve1, pve3 .*docs\/repair\/lost-node-or-lab\.md/)
   assert.match(refused({ pve: { pve1: alone, pve3: alone } }), 'no other node is in a cluster')
 })
 

@@ -43,7 +43,7 @@ export async function checkBackupKeys(run: DeploymentRun, change: PlannedConfigC
     const isReplaced = newKeys.get(id) !== key
     losses.push({
       what: `the encryption key ${abbreviateFingerprint(key)} of "${id}" would ${isReplaced ? 'be replaced' : 'no longer belong to a storage'}, but ${need}; the nodes would keep it only as ${isReplaced ? replacedBackupKeyPath(key) : backupKeyPath(id)}`,
-      fix: `keep the old key in the lab, as "Use an existing key" and "Replace a key" in quorate's docs/backups.md show`,
+      fix: `keep the old key in the lab, as "Use an existing key" and "Replace a key" in quorate's docs/guides/storage-and-backups.md show`,
       accept: `key@${id}`,
     })
   }

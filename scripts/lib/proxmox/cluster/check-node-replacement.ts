@@ -52,7 +52,7 @@ export function checkNodeCanBeReplaced(node: string, found: NodeReplacementFacts
   if (!memberFiles.every(({ isQuorate }) => isQuorate))
     throw refused('cluster-not-quorate', names, {
       what: `${formatNamesWithHasOrHave(onlineNodes)} no quorum`,
-      next: "restore the quorum as described in quorate's docs/quorum-lost.md, then run again",
+      next: "restore the quorum as described in quorate's docs/repair/lost-node-or-lab.md, then run again",
     })
   if (pve.cluster !== null) {
     if (pve.cluster !== clustered[0]?.pve?.cluster)

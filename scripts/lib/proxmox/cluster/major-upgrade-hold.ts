@@ -52,13 +52,13 @@ function findHoldReason(target: LabRendering, cluster: readonly HostFacts[], abs
   const upgraded = cluster.filter(({ pveVersion }) => pveVersion === 9).map(({ host }) => host)
   const isInLab = (path: string) => bundles.some((bundle) => findBundleFile(bundle, path) !== null)
   if (old.length > 0 && upgraded.length > 0)
-    return `Proxmox VE is at version 8 on ${old.join(', ')} and at 9 on ${upgraded.join(', ')}; upgrade the remaining nodes (see quorate's docs/major-upgrade.md)`
+    return `Proxmox VE is at version 8 on ${old.join(', ')} and at 9 on ${upgraded.join(', ')}; upgrade the remaining nodes (see quorate's docs/operate/updates.md)`
   if (upgraded.length > 0 && cluster.some(({ hasHaGroups }) => hasHaGroups === true))
     return 'Proxmox VE 9 has not converted the HA groups to rules yet; it does so about a minute after all nodes run 9, are online and are out of maintenance'
   if (upgraded.length > 0 && isInLab(haGroupsPath))
     return 'the nodes run Proxmox VE 9 and the lab says 8; set "version: 9" in services/proxmox.yaml'
   if (old.length > 0 && isInLab(haRulesPath))
-    return 'the nodes run Proxmox VE 8 and the lab says 9; upgrade them (see quorate\'s docs/major-upgrade.md), or set "version: 8" in services/proxmox.yaml'
+    return 'the nodes run Proxmox VE 8 and the lab says 9; upgrade them (see quorate\'s docs/operate/updates.md), or set "version: 8" in services/proxmox.yaml'
   // A cluster on 9 without groups has finished its upgrade, or never had one, unless the lab says otherwise.
   const unknown = absent.filter((host) => {
     const bundle = target.hosts[host]

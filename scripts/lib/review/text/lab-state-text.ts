@@ -236,11 +236,11 @@ function formatRebuildReadiness(readiness: NonNullable<LabDriftStatus['rebuild']
   const line = (items: readonly string[], problem: string, help: string) =>
     items.length === 0 ? [] : [sanitizeForDisplay(`  ! ${problem}: ${items.join(', ')}; ${help}`)]
   const { missingKeys = [], withUnknownBackups = [], notInLab = [], unreadable } = readiness
-  const installHelp = `write  encrypted: true  for it, and check its secret as "Use an existing key" in quorate's docs/backups.md shows`
+  const installHelp = `write  encrypted: true  for it, and check its secret as "Use an existing key" in quorate's docs/guides/storage-and-backups.md shows`
   const keyHelp = ({ storage }: (typeof missingKeys)[number]) =>
     readiness.keysOnlyOnNodes.includes(storage)
       ? `first add the current key of ${storage} to the lab`
-      : `see "Restore with an old key" in quorate's docs/backups.md`
+      : `see "Restore with an old key" in quorate's docs/guides/storage-and-backups.md`
   const describeKey = ({ fingerprint, storage }: (typeof missingKeys)[number]) =>
     `the key ${abbreviateFingerprint(fingerprint)} on ${storage}, which the lab does not install there`
   const lacksKey = (name: string) => missingKeys.some(({ guests }) => guests.includes(name))

@@ -1,6 +1,6 @@
 /**
  * A program for `runTwinProgram`. A librados client writes and reads while a firewall is added, both of Ceph's networks
- * are restarted, and all nodes are updated and rebooted. The stalls that it prints are the figures in docs/ceph.md.
+ * are restarted, and all nodes are updated and rebooted. The stalls that it prints are the figures in docs/reference/figures.md.
  */
 import * as assert from 'uvu/assert'
 import type { LabEdit } from '../../edited-lab.ts'
