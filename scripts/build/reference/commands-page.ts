@@ -42,6 +42,7 @@ export function formatCommandsPage(): string {
     ...sections,
     '## Exit codes and JSON',
     formatExitCodes(generalExitCodes),
+    'A command that you abort with Ctrl-C can also exit with 130.',
     jsonOutput,
     markdownTable(['code', 'meaning'], failureCodes),
   ].join('\n\n')

@@ -5,9 +5,9 @@ export type ExitCodeMeanings = Readonly<Partial<Record<ExitCode, string>>>
 
 export const generalExitCodes: Required<ExitCodeMeanings> = {
   0: 'The command succeeded.',
-  1: 'The lab has errors (`lab-invalid`), or a secret is not set (`secret-missing`).',
+  1: 'The lab has errors (`lab-invalid`), a revision cannot be rendered (`revision-unrenderable`), or a secret is missing or invalid (`secret-missing`, `secret-invalid`).',
   2: 'The command line is invalid (`usage`), or names a lab, host or revision that does not exist.',
-  3: 'A change failed and was rolled back.',
+  3: 'A step failed, and no step of the run remains applied. Operations, such as installing packages, are not undone.',
   4: 'The command was refused or stopped partway, or quorate itself failed. The line `now` of the message says whether anything was changed.',
   5: 'Another run holds the lock (`lease-held`), or a task of an earlier run is still running (`host-busy`).',
 }
@@ -27,8 +27,8 @@ const maintenance: ExitCodeMeanings = {
 
 const gitHubReport: ExitCodeMeanings = {
   0: 'The report was posted or printed, even if it describes a failure.',
-  2: 'The token or the API address is missing or invalid.',
-  4: 'GitHub does not answer, or refused the request.',
+  2: 'An option, the token or the API address is missing or invalid.',
+  4: 'GitHub does not answer or refused the request, or a saved result is unusable (`malformed-document`).',
 }
 
 const undecryptable = { 4: 'The secrets cannot be decrypted or encrypted.' }
@@ -42,15 +42,15 @@ export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
   demo: { 0: 'Every deployment ended as expected, including the rollback.', 4: 'A deployment ended differently.' },
   deploy: {
     0: 'The change is deployed, there was nothing to do, or the dry run found no obstacle.',
-    1: 'The lab has errors (`lab-invalid`), or a secret is not set (`secret-missing`). No host was changed.',
+    1: 'The lab has errors (`lab-invalid`), or a secret is missing or invalid (`secret-missing`, `secret-invalid`). No host was changed.',
     3: 'A step failed, and the steps of the run were rolled back. Typical causes are a rejected file (`validation-failed`), a failed command (`command-failed`) and a failed health check (`group-unhealthy`).',
-    4: 'The run was refused (`unmanaged-files`, `files-drifted`, `no-safe-order`, `deployment-held`), stopped partway (`time-limit-reached`, `run-interrupted`, `manual-action-needed`), or failed and could not undo everything. These codes are examples. In the JSON document, `hosts` says which hosts were changed.',
+    4: 'The run was refused (`unmanaged-files`, `files-drifted`, `no-safe-order`, `deployment-held`), stopped partway (`time-limit-reached`, `run-interrupted`, `manual-action-needed`), or failed and could not undo everything. Work after the last step can also fail (`task-failed`). These codes are examples. In the JSON document, `hosts` says which hosts were changed.',
     ...locked,
   },
   diff: { 0: 'The comparison was printed, whether or not files differ.' },
   drift: {
-    0: 'Every host is as it was deployed.',
-    1: 'There is drift, or the lab has errors. With `--json`, only drift prints a document.',
+    0: 'No drift was found. Stopped guests and hosts that are down for maintenance are not checked.',
+    1: 'There is drift, a guest is missing, or a host has missed a deployment. Errors in the lab also give 1, but no JSON document.',
     4: 'A rollback is stuck, or a host does not answer and the others have no drift.',
   },
   explain: { 0: 'The description or the search results were printed.', 2: 'No file, service or key matches.' },
@@ -71,10 +71,10 @@ export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
   },
   'maintenance end': { 0: 'The node is back in service, or the dry run found no obstacle.', ...maintenance },
   'maintenance start': { 0: 'The node is out of service, or the dry run found no obstacle.', ...maintenance },
-  next: { 0: 'A free value was printed.', 2: 'No value is free.' },
+  next: { 0: 'A free value was printed.', 2: 'No value is free, or an argument is invalid.' },
   notify: {
     0: 'Every message was sent, or the dry run found no obstacle.',
-    2: 'The lab has no alert targets.',
+    2: 'The lab has no alert targets, or you named a guest.',
     4: 'A node could not send to a target.',
   },
   peer: {
@@ -118,12 +118,15 @@ export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
     ...undecryptable,
   },
   'secrets generate': {
-    0: 'The missing secrets were generated.',
-    2: 'A named secret cannot be generated.',
+    0: 'The missing secrets that can be generated are set. Others may still be missing.',
+    2: 'A named secret cannot be generated, or already has a value.',
     ...undecryptable,
   },
   'secrets get': { 0: 'The value was printed.', 4: 'The secrets cannot be decrypted.' },
-  'secrets keygen': { 0: 'You have an age key.', 4: 'A file could not be written.' },
+  'secrets keygen': {
+    0: 'You have an age key. The output says whether it still has to be added to the lab.',
+    4: 'A file could not be written.',
+  },
   'secrets rotate': {
     0: 'The secrets were re-encrypted.',
     1: 'There are no secrets, or their recipients cannot be determined.',
@@ -131,7 +134,8 @@ export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
   },
   'secrets set': {
     0: 'The secret is set.',
-    2: 'The lab does not use this secret, or a host generates it.',
+    1: 'The value has the wrong form (`secret-invalid`), or the lab has errors.',
+    2: 'The value is empty, the lab does not use this secret, or a host generates it.',
     ...undecryptable,
   },
   shutdown: {
