@@ -93,10 +93,10 @@ test('every command and option that the manual mentions exists', async () => {
   const wrong: string[] = []
   for (const path of documents) {
     for (const [code, , words = ''] of readPage(path).matchAll(
-      /(`|^ *\$ )(?:[^`\n]*[|&] )?(?:npx --no-install )?quorate ([a-z][^`\n|&]*)/gm,
+      /(`(?! )|^ *\$ )(?:[^`\n]*[|&] )?(?:npx --no-install )?quorate ([a-z][^`\n|&]*)/gm,
     )) {
       const [verb = '', next = ''] = words.split(' ')
-      const name = verb === 'secrets' && /^[a-z]/.test(next) ? `${verb} ${next}` : verb
+      const name = ['secrets', 'maintenance'].includes(verb) && /^[a-z]/.test(next) ? `${verb} ${next}` : verb
       if (!helps.has(name)) helps.set(name, (await quorate([...name.split(' '), '--help'])).said)
       const help = helps.get(name) ?? ''
       const options = words.match(/--[a-z-]+/g) ?? []
