@@ -65,7 +65,7 @@ test('a stopped container is passed over, and a stopped VM is started for its re
     deploy({}, null, 'recover'),
   ]))
 
-test('a wrong SSH port is corrected for a guest that the same commit has added again under another name', () =>
+test('a removed guest that is added again under another name is renamed, also after a wrong SSH port', () =>
   runWrittenHistory([
     changeService('hosts'),
     deploy({}, null, 'recover'),

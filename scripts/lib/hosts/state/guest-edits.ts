@@ -33,12 +33,22 @@ function listDeployed(facts: LabFacts): ReadonlyMap<number, readonly { node: str
   return found
 }
 
+/** By VMID, the guests that still have the name in their creation record. That record outlasts a removal from the lab. */
+function listCreatedNames(facts: LabFacts): ReadonlyMap<number, readonly { name: string }[]> {
+  const found = new Map<number, { name: string }[]>()
+  for (const { vmid, name, recordedName, recordedState } of [...facts.values()].flatMap(({ guests = [] }) => guests))
+    if (recordedState === 'made' && name !== null && name === recordedName) found.set(vmid, [{ name }])
+  return found
+}
+
 /** The facts as if renamed guests had always had their new names. */
 export function applyGuestRenamesToFacts(facts: LabFacts, { guests = {}, hosts }: LabRendering): LabFacts {
   const deployed = listDeployed(facts)
+  const created = listCreatedNames(facts)
   const renames = new Map<string, string>()
   for (const [host, { vmid }] of Object.entries(guests))
-    for (const { name } of deployed.get(vmid) ?? []) if (!Object.hasOwn(hosts, name)) renames.set(name, host)
+    for (const { name } of deployed.get(vmid) ?? created.get(vmid) ?? [])
+      if (!Object.hasOwn(hosts, name)) renames.set(name, host)
   for (const { host, manifest } of facts.values())
     if (manifest !== null && manifest.host !== host) renames.set(manifest.host, host)
   if (renames.size === 0) return facts
