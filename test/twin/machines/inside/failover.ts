@@ -30,7 +30,7 @@ const readStatus = async (node: string) => {
 await playGuests()
 await sh(
   'pve1',
-  'mkdir -p /etc/pve/nodes/pve1/lxc; echo "rootfs: tank:vm-101-disk-0,size=8G" >/etc/pve/nodes/pve1/lxc/101.conf; pct start 101',
+  'mkdir -p /etc/pve/nodes/pve1/lxc; printf "hostname: dns1\\nrootfs: tank:vm-101-disk-0,size=8G\\n" >/etc/pve/nodes/pve1/lxc/101.conf; pct start 101',
 )
 await sh('pve1', 'echo 0 >/etc/pve/sim/pve1/sim/last-sync')
 await deploy(failoverEdits)
