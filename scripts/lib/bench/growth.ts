@@ -2,7 +2,6 @@
 import { userInfo } from 'node:os'
 import { mapValues } from '../../../renderers/shared/collections.ts'
 import { sha256 } from '../bundle/canonical.ts'
-import { wallClock } from '../clock.ts'
 import { parseAndValidateLab } from '../definition/definition.ts'
 import { loadServiceRenderers } from '../definition/load-renderers.ts'
 import {
@@ -13,7 +12,8 @@ import {
 } from '../hosts/client/generation.ts'
 import { tryRaiseFence } from '../hosts/client/lease.ts'
 import { uploadAndStageHostFiles, type StagedFile } from '../hosts/client/stage.ts'
-import { openHostSession, type Session } from '../hosts/session.ts'
+import { withHosts } from '../hosts/hosts.ts'
+import type { Session } from '../hosts/session.ts'
 import { inspectFilesOnHost } from '../hosts/state/inspect.ts'
 import { quoratePackageRoot } from '../roots.ts'
 import { createSshConnector } from '../ssh/connector.ts'
@@ -53,15 +53,11 @@ export function measureStepGrowth(runs: number): Promise<GrowthFactors> {
       identity: { privateKey },
       dial,
     })
-    const session = openHostSession(connect, routes, 'bench', wallClock)
-    try {
+    return withHosts(routes, { connect, token: 'bench' }, async ({ session }) => {
       await tryRaiseFence(session, host, 1, 'bench')
       session.setFence(1)
-      return await timeStepPhases(session, files)
-    } finally {
-      session.close()
-      await close()
-    }
+      return timeStepPhases(session, files)
+    }).finally(close)
   })
 }
 
