@@ -27,7 +27,7 @@ test('a lab may reach the limits for hosts and files, but not exceed them', () =
 })
 
 test('the documentation states the size limits', () => {
-  const page = readFileSync(join(quoratePackageRoot, 'docs', 'figures.md'), 'utf8')
+  const page = readFileSync(join(quoratePackageRoot, 'docs/reference/figures.md'), 'utf8')
   assert.match(page, ` ${maxLabHosts.toLocaleString('en')} nodes and guests`)
   assert.match(page, ` ${maxLabFiles.toLocaleString('en')} files`)
 })

@@ -60,7 +60,8 @@ async function activated(host: LocalHost): Promise<void> {
  * `moved`.
  */
 function editBeforeMove(host: LocalHost, moved: string, does: string): void {
-  const saves = `case "$*" in ${moved}) (cd '${host.root}/etc/web' && ${does}) ;; esac`
+  // Staging also runs perl, to copy the old files.
+  const saves = `case "$*" in */old/0\\ *) ;; ${moved}) (cd '${host.root}/etc/web' && ${does}) ;; esac`
   for (const name of ['mv', 'perl']) host.replace(name, `${saves}\nexec /usr/bin/${name} "$@"`)
 }
 
