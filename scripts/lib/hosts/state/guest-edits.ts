@@ -45,10 +45,13 @@ function listCreatedNames(facts: LabFacts): ReadonlyMap<number, readonly { name:
 export function applyGuestRenamesToFacts(facts: LabFacts, { guests = {}, hosts }: LabRendering): LabFacts {
   const deployed = listDeployed(facts)
   const created = listCreatedNames(facts)
+  const deployedNames = new Set([...deployed.values()].flat().map(({ name }) => name))
   const renames = new Map<string, string>()
-  for (const [host, { vmid }] of Object.entries(guests))
-    for (const { name } of deployed.get(vmid) ?? created.get(vmid) ?? [])
-      if (!Object.hasOwn(hosts, name)) renames.set(name, host)
+  for (const [host, { vmid }] of Object.entries(guests)) {
+    // Another guest may have been deployed under the name of a removed one.
+    const removed = created.get(vmid)?.filter(({ name }) => !deployedNames.has(name))
+    for (const { name } of deployed.get(vmid) ?? removed ?? []) if (!Object.hasOwn(hosts, name)) renames.set(name, host)
+  }
   for (const { host, manifest } of facts.values())
     if (manifest !== null && manifest.host !== host) renames.set(manifest.host, host)
   if (renames.size === 0) return facts
