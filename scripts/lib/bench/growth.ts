@@ -53,11 +53,15 @@ export function measureStepGrowth(runs: number): Promise<GrowthFactors> {
       identity: { privateKey },
       dial,
     })
-    return withHosts(routes, { connect, token: 'bench' }, async ({ session }) => {
-      await tryRaiseFence(session, host, 1, 'bench')
-      session.setFence(1)
-      return timeStepPhases(session, files)
-    }).finally(close)
+    try {
+      return await withHosts(routes, { connect, token: 'bench' }, async ({ session }) => {
+        await tryRaiseFence(session, host, 1, 'bench')
+        session.setFence(1)
+        return timeStepPhases(session, files)
+      })
+    } finally {
+      await close()
+    }
   })
 }
 
