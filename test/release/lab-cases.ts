@@ -95,5 +95,6 @@ export function listLabCases(isWanted: CaseFilter, everyCommand: boolean): reado
 }
 
 function listFolders(parent: string): readonly string[] {
-  return readdirSync(join(repositoryRoot, parent)).map((name) => `${parent}/${name}`)
+  const entries = readdirSync(join(repositoryRoot, parent), { withFileTypes: true })
+  return entries.filter((entry) => entry.isDirectory()).map(({ name }) => `${parent}/${name}`)
 }
