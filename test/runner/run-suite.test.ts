@@ -53,4 +53,19 @@ test('a process fails if it writes no results, or exits with an error after writ
   assert.equal(endAfter(`${good}; return null`), [1, '3 passed, 1 failed, 0 skipped'])
 })
 
+test('the Proxmox VE files with one node run in pairs, and the others alone', ({ folder }) => {
+  const code = `import { setTimeout } from 'node:timers/promises'; import { runSuite } from './test/runner/run-suite.ts'
+    const running = new Set()
+    await runSuite('proxmox', ['life', 'downtime', 'realms', 'status', 'month'], async (_argv, _print, [file]) => {
+      console.log('starts', file, running.add(file).size)
+      await setTimeout(200)
+      running.delete(file)
+    })`
+  const { stdout } = runNode(folder, ...nodeTypeScriptArgs('--eval', code))
+  const starts = [...stdout.matchAll(/^starts (\w+)\.test\.ts (\d)$/gm)].map(([, name, count]) => `${name} ${count}`)
+  assert.equal(starts.slice(0, 2), ['month 1', 'realms 2'])
+  assert.match(starts[2] ?? '', /^status [12]$/)
+  assert.equal(starts.slice(3), ['downtime 1', 'life 1'])
+})
+
 test.run()

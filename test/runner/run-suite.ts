@@ -33,6 +33,7 @@ import {
   exclusiveSuites,
   listBareFiles,
   listSuiteFiles,
+  oneNodeFiles,
   suiteOf,
   testFolder,
   type SuiteName,
@@ -82,9 +83,9 @@ export async function runSuite(suite: SuiteName, args: readonly string[], launch
   const run = [process.execPath, ...nodeTypeScriptArgs(join(testFolder, 'run.ts'))]
   run.push('--dir', join(testFolder, exclusiveSuites.get(suite) ?? ''))
   if (isExclusive || values['no-skips']) run.push('--no-skips')
-  async function runFiles(batch: readonly string[], launcher: Launcher): Promise<Outcome> {
+  async function runFiles(batch: readonly string[], launcher: Launcher, isAlone = false): Promise<Outcome> {
     const start = performance.now()
-    const outcome = await runTests(run, batch, launcher, isExclusive)
+    const outcome = await runTests(run, batch, launcher, isAlone)
     // If the process failed without a failed or skipped test, any of its files may be the cause.
     const isExplained = outcome.counts.failed === 0 || outcome.files.some(({ failed, skipped }) => failed + skipped > 0)
     for (const file of batch) {
@@ -100,7 +101,7 @@ export async function runSuite(suite: SuiteName, args: readonly string[], launch
     bareFiles: values.bare ? filterByPatterns(listBareFiles(), patterns) : [],
   }
   const outcomes = isExclusive
-    ? await pLimit(1).map(files, (file) => runFiles([file], launch ?? launchDirectly))
+    ? await runSinglyOrInPairs(files, (file, isAlone) => runFiles([file], launch ?? launchDirectly, isAlone))
     : await runInLanes(files, extras, estimate, runFiles)
 
   const results = outcomes.flatMap((outcome) => outcome.files)
@@ -129,6 +130,18 @@ function selectFiles(all: readonly string[], patterns: readonly string[], part: 
   const files = divideIntoParts(filterByPatterns(all, patterns), count, estimate)[index - 1] ?? []
   if (files.length === 0) failSuite(`--part ${part} has no files`, 'choose a part such as 2/8')
   return files
+}
+
+async function runSinglyOrInPairs(
+  files: readonly string[],
+  runFile: (file: string, isAlone: boolean) => Promise<Outcome>,
+): Promise<readonly Outcome[]> {
+  const paired = files.filter((file) => oneNodeFiles.includes(file))
+  const alone = files.filter((file) => !paired.includes(file))
+  return [
+    ...(await pLimit(2).map(paired, (file) => runFile(file, paired.length === 1))),
+    ...(await pLimit(1).map(alone, (file) => runFile(file, true))),
+  ]
 }
 
 /** Real daemons and their checkers have time limits, which they miss at a low priority. */

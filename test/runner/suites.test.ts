@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert'
 import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
 import { readDurations, sumSeconds, type Durations } from './durations.ts'
 import { longFiles } from './long-files.ts'
-import { alwaysQuick, listBareFiles, listSuiteFiles, neverQuick, suiteOf } from './suites.ts'
+import { alwaysQuick, listBareFiles, listSuiteFiles, neverQuick, oneNodeFiles, suiteOf } from './suites.ts'
 
 const all = readSourceTree('test', /\.test\.ts$/).map(({ path }) => path.slice('test/'.length))
 const durations = readDurations()
@@ -20,6 +20,7 @@ test('every name in a list of files exists', () => {
   const missing = [
     ...[...alwaysQuick, ...longFiles].filter((file) => !all.includes(file)),
     ...neverQuick.filter((start) => !all.some((file) => file.startsWith(start))),
+    ...oneNodeFiles.filter((file) => !all.includes(`proxmox/${file}`)),
   ]
   assert.equal(missing, [])
 })

@@ -15,6 +15,36 @@ export const exclusiveSuites = new Map<SuiteName, string>([
   ['workflows', 'workflows/act/'],
 ])
 
+/**
+ * The files of test/proxmox that run two at a time, because one node keeps only one core busy. The other files with one
+ * node measure time, follow the manual, or look for leftovers on the whole machine.
+ */
+export const oneNodeFiles: readonly string[] = [
+  'advice',
+  'backup-server',
+  'ceph-storage',
+  'guest-access',
+  'guest-changes',
+  'guest-disks',
+  'guest-hardware',
+  'guest-import',
+  'guest-names',
+  'guest-networks',
+  'guest-options',
+  'guest-sources',
+  'major-upgrade',
+  'merge-loop',
+  'month',
+  'option-table',
+  'other-guests',
+  'published-guest',
+  'realms',
+  'restore-test',
+  'status',
+  'users',
+  'web-certificate',
+].map((name) => `${name}.test.ts`)
+
 export const testFolder = join(import.meta.dirname, '..')
 
 export const bareScript = join(testFolder, '../.ci/bare')
