@@ -33,7 +33,9 @@ export async function runSecretsGenerateCommand(
   }
   if (options.json) printJson(terminal, { format: 1, file, changed: ids.length > 0 })
   else if (ids.length === 0)
-    terminal.out('nothing to generate, because every secret that can be generated has a value\n')
+    terminal.out(
+      'nothing to generate; to list the secrets that you must set, run: npx --no-install quorate secrets check\n',
+    )
   else terminal.out('commit the file and deploy; to print a value, run: npx --no-install quorate secrets get NAME\n')
   return 0
 }
