@@ -36,7 +36,10 @@ export async function selectHostsToDeploy(refs: DeploymentGitRefs, cells: readon
     target: cells.length === 0 ? wholeLab : await selectCells({ ...refs, unfinished }, wholeLab, cells),
     previousRoutes: Object.fromEntries(Object.values(previous).map(({ host, way }) => [host, way])),
     deployedCommit: deployed,
-    deployedVmids: Object.values(earlier?.deployed ?? {}).flatMap(({ way }) => way.guest?.vmid ?? []),
+    // A guest that was deployed without "create" has no VMID in its old route.
+    deployedVmids: Object.values(earlier?.deployed ?? {}).flatMap(
+      ({ host, way }) => (way.guest ?? rendering.guests?.[host])?.vmid ?? [],
+    ),
     hostsWithManagedFiles: listHostsWithManagedFiles(previous),
   }
 }

@@ -277,8 +277,16 @@ test('a guest that is removed from the lab keeps running, and status reports it'
 test('a missing guest is not created if it was in the lab before it got "create"', () =>
   onHosts(async (bench) => {
     const { guest: _made, ...way } = lab.hosts['wiki']!.way
+    await expectSuccess(bench.deploy(withNodeFiles({ 'guests/wiki.yaml': null })))
     const outcome = await bench.deploy(lab, { previousRoutes: { wiki: way } })
     assertFailure(outcome.failure, 'guest-missing')
+  }))
+
+test('the first deployment creates a guest that lacked "create" in the commit before', () =>
+  onHosts(async (bench, { read }) => {
+    const { guest: _made, ...way } = lab.hosts['wiki']!.way
+    await expectSuccess(bench.deploy(lab, { previousRoutes: { wiki: way } }))
+    assert.is(read(note), 'made wiki\n')
   }))
 
 test('a new guest is created before it is added to HA', () => {

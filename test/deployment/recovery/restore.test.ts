@@ -203,4 +203,24 @@ test('a restored guest that refuses the login is not backed up, and the next run
     assertRecovered(await bench.restore(), ['wiki restored'])
   }))
 
+test('a guest that gets "create" counts as lost only if it was deployed without it', () =>
+  withBackedUpLab(async (bench) => {
+    const blog = (create?: object) => ({ 'guests/blog.yaml': shopFile({ ...blogKeys, create }) })
+    const blogKeys = { vmid: 130, addresses: { public: '192.0.2.130' } }
+    const addCreate = async () => {
+      await bench.commit(blog({ image: 'local:import/a.qcow2' }))
+      return (await bench.deploy({ apply: false })).failure
+    }
+    await bench.commit(blog())
+    assert.is(await addCreate(), null)
+
+    await bench.commit(blog())
+    bench.sh('pve2', 'qm create 130 --name blog')
+    assert.is((await bench.deploy()).failure, null)
+    bench.sh('pve2', 'qm destroy 130')
+    assertFailure(await addCreate(), 'guest-missing', ['blog'])
+    await bench.commit({ 'README.md': 'another commit' })
+    assertFailure((await bench.deploy({ apply: false })).failure, 'guest-missing', ['blog'])
+  }))
+
 test.run()

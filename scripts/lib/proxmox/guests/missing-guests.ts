@@ -24,7 +24,9 @@ export interface ExistenceInput {
   readonly without: readonly string[]
   /** The SSH routes of the hosts before this run. */
   readonly previousRoutes: PerHost<SshRoute>
-  /** The VMIDs of the guests in the commit that last reached all hosts. */
+  /** The commit that last reached all hosts, as far as this clone knows. */
+  readonly deployedCommit?: string | null
+  /** The VMIDs of the guests in that commit. */
   readonly deployedVmids?: readonly number[]
   readonly createEmpty?: readonly string[]
 }
@@ -44,7 +46,8 @@ export function addUncreatedGuests(survey: LabInspection, input: ExistenceInput)
   if (undetermined.length > 0) throw existenceUnknownError(undetermined)
   const changed = declared.filter((each) => hasChangedIdentity(each, survey.facts, input))
   if (changed.length > 0) throw identityChangedError(changed, input.previousRoutes)
-  const existedBefore = new Set([...(input.deployedVmids ?? []), ...listVmidsInState(survey.facts, unfinishedStates)])
+  const deployedVmids = listDeployedVmids(declared, survey.facts, input)
+  const existedBefore = new Set([...deployedVmids, ...listVmidsInState(survey.facts, unfinishedStates)])
   const lost = declared.filter((each) => isLost(each, input, existedBefore))
   const uncreatable = lost.filter(({ guest }) => guest.existing === true)
   if (uncreatable.length > 0) throw missingExistingGuestsError(uncreatable)
@@ -132,17 +135,28 @@ function identityChangedError(changed: readonly DeclaredGuest[], previousRoutes:
 }
 
 /**
- * A missing guest is lost if it once existed. Either the cluster or git has a record of it, or the previous lab listed it
- * as a guest that was created by hand, or its file says that it exists.
+ * If the hosts were deployed from a commit that this clone does not know, the previous lab is the best guess. It matters
+ * only for guests that were created by hand, because the cluster has a record of the others.
  */
+function listDeployedVmids(
+  declared: readonly DeclaredGuest[],
+  facts: LabFacts,
+  input: ExistenceInput,
+): readonly number[] {
+  const isUnknown = input.deployedCommit == null && [...facts.values()].some(({ manifest }) => manifest !== null)
+  if (!isUnknown) return input.deployedVmids ?? []
+  const handMade = filterValues(input.previousRoutes, ({ guest }) => guest === undefined)
+  return declared.filter(({ host }) => Object.hasOwn(handMade, host)).map(({ guest }) => guest.vmid)
+}
+
+/** A missing guest is lost if it once existed. Either the cluster or git has a record of it, or its file says so. */
 function isLost(declared: DeclaredGuest, input: ExistenceInput, existedBefore: ReadonlySet<number>): boolean {
   const { host, guest, fact } = declared
   if (fact === null || fact.node !== null) return false
   if (guest.existing === true) return true
   if (input.createEmpty?.includes(host) === true) return false
   if (fact.recordedState !== null) return fact.recordedState === 'made'
-  const route = input.previousRoutes[host]
-  return (route !== undefined && route.guest === undefined) || existedBefore.has(guest.vmid)
+  return existedBefore.has(guest.vmid)
 }
 
 function missingExistingGuestsError(missing: readonly DeclaredGuest[]): FailureError {
