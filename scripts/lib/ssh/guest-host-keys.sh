@@ -60,8 +60,7 @@ print_local_host_keys() {
     case $keys in ssh-* | ecdsa-*) ;; *) [ ! -f "$R/etc/pve/quorate/guests/$2.keys" ] || keys=$(cat "$R/etc/pve/quorate/guests/$2.keys") ;; esac
     ;;
   esac
-  case $keys in
-  ssh-* | ecdsa-*) printf '%s\n' "$keys" | sed 's/^/key /' ;;
-  *) printf 'silent %s\n' "$(printf '%s' "$keys" | head -c 200 | tr '\n\t\r' '   ')" ;;
-  esac
+  # pct also prints warnings about the cluster's configuration, such as a permission for a user who does not exist.
+  printf '%s\n' "$keys" | sed -nE 's/^(ssh|ecdsa)-/key &/p' | grep . ||
+    printf 'silent %s\n' "$(printf '%s' "$keys" | tail -c 200 | tr '\n\t\r' '   ')"
 }
