@@ -27,6 +27,11 @@ function readLastCommit({ deployed, missed }: Pick<HostFacts, 'deployed' | 'miss
   return missed?.commit ?? deployed?.commit ?? deployed?.lastCommit ?? null
 }
 
+/** Whether no commit has reached any host completely. An earlier attempt may have done a part of the work. */
+export function isFirstDeployment({ deployedCommit }: Pick<DeployRequest, 'deployedCommit'>, facts: LabFacts): boolean {
+  return deployedCommit == null && [...facts.values()].every((fact) => readLastCommit(fact) === null)
+}
+
 export async function planHostCommits(
   run: Pick<DeployRequest, 'commit' | 'only' | 'isOnOtherBranch'>,
   facts: readonly HostFacts[],

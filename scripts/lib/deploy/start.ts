@@ -18,6 +18,7 @@ import type { LabFacts, HostFacts } from '../hosts/state/facts.ts'
 import { withLease } from '../hosts/lease/with-lease.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { describeDebianReleaseMismatches, describeUbuntuMismatch } from './debian-release-mismatch.ts'
+import { isFirstDeployment } from './host-commits.ts'
 import {
   excuseRecreatedGuests,
   refuseUnreachableRestoredGuests,
@@ -86,7 +87,8 @@ async function inspectAndCheckHosts(run: DeploymentRun, time: 'first' | 'again',
   const without = listSkippedHosts(run)
   refuseUnreachableRestoredGuests(run, all)
   const excused = { ...all, facts: excuseRecreatedGuests(run, all.facts) }
-  const existing = addUncreatedGuests(excused, { ...run, without, previousRoutes })
+  const isCommitUnknown = run.deployedCommit == null && !isFirstDeployment(run, all.facts)
+  const existing = addUncreatedGuests(excused, { ...run, without, previousRoutes, isCommitUnknown })
   const inspection = time === 'first' ? await skipStoppedGuests(run, existing, without) : existing
   const count = (facts: LabFacts) => dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).length
   const driftCount = count(inspection.facts)

@@ -285,6 +285,8 @@ test('a missing guest is not created if it was in the lab before it got "create"
 test('the first deployment creates a guest that lacked "create" in the commit before', () =>
   onHosts(async (bench, { read }) => {
     const { guest: _made, ...way } = lab.hosts['wiki']!.way
+    // Without a commit, the hosts record the same as after an unfinished run.
+    await expectSuccess(bench.deploy(withNodeFiles({ 'guests/wiki.yaml': null }), { commit: null }))
     await expectSuccess(bench.deploy(lab, { previousRoutes: { wiki: way } }))
     assert.is(read(note), 'made wiki\n')
   }))

@@ -59,6 +59,20 @@ test("changing the address of a cluster member's name in /etc/hosts needs --acce
     assert.is(accepted.exit, 0, JSON.stringify(accepted.failure))
   }))
 
+test('a first deployment that has formed the cluster can be continued with its /etc/hosts', async () => {
+  /** Without a commit, the hosts record the same as after an unfinished run. */
+  const planAfter = (commit: string | null, options: Parameters<typeof startTestBench>[3]) =>
+    useAndClose(startTestBench(labOf({}), 40, renderers, options), async (bench) => {
+      await expectSuccess(bench.deploy(labOf({}), { adopt: true, commit }))
+      editMembers(bench, 'pve1', () => JSON.stringify({ nodelist: { pve1: { online: 1, ip: '192.0.2.11' } } }))
+      const inner = labOf({ 'services/hosts.yaml': 'network: inner\n' })
+      return (await bench.deploy(inner, { adopt: true, apply: false })).failure?.code
+    })
+  assert.is(await planAfter(null, { proxmox: 'as-installed' }), undefined)
+  assert.is(await planAfter('b'.repeat(40), { proxmox: 'as-installed' }), 'node-identity-mismatch')
+  assert.is(await planAfter(null, { configured: true }), 'node-identity-mismatch')
+})
+
 const messageOf = (work: Promise<unknown>) => work.then(() => 'not refused', String)
 
 test("a run stops if the guests' volumes cannot be listed", () =>

@@ -5,6 +5,7 @@ import type { ClusterMembershipPlan } from '../../proxmox/cluster/plan-membershi
 import { parsePmxcfsMembersFile, readPmxcfsMembersFile } from '../../proxmox/cluster/quorum.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
+import { isFirstDeployment } from '../host-commits.ts'
 import { listPlannedChanges, plannedFileText } from '../step-writes.ts'
 
 /** A server must join the cluster under its name in the lab, and pvecm has no option to set the name. */
@@ -28,13 +29,16 @@ export async function refuseHostNameMismatch(run: DeploymentRun, plan: ClusterMe
 /**
  * Throws a FailureError if /etc/hosts would resolve a member's name to another of its addresses. The cluster would
  * notice only at the next reboot, after the rollback timer is gone. The change is allowed if the node's old address is
- * being removed.
+ * being removed, and if it continues the first deployment, which has formed the cluster before writing the file.
  */
 export async function refuseNodeAddressChange(run: DeploymentRun, state: RolloutState): Promise<void> {
   const { rollout, facts, target } = state
   const changes = listPlannedChanges(rollout).filter(({ path, kind }) => path === '/etc/hosts' && kind !== 'removed')
+  const isFirst = isFirstDeployment(run, facts)
   const found = await mapConcurrently(changes, async ({ host }) => {
-    if (facts.get(host)?.pve?.nodes.includes(host) !== true || run.acceptOutage.includes(`address@${host}`)) return []
+    const pve = facts.get(host)?.pve
+    if (pve?.nodes.includes(host) !== true || run.acceptOutage.includes(`address@${host}`)) return []
+    if (isFirst && pve.confHashAfterJoin !== null) return []
     const bundle = target.hosts[host]
     const fileText = (path: string) => plannedFileText(target, host, path) ?? ''
     const lines = fileText('/etc/hosts')

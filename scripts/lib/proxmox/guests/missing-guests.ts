@@ -24,10 +24,10 @@ export interface ExistenceInput {
   readonly without: readonly string[]
   /** The SSH routes of the hosts before this run. */
   readonly previousRoutes: PerHost<SshRoute>
-  /** The commit that last reached all hosts, as far as this clone knows. */
-  readonly deployedCommit?: string | null
-  /** The VMIDs of the guests in that commit. */
+  /** The VMIDs of the guests in the commit that last reached all hosts. */
   readonly deployedVmids?: readonly number[]
+  /** There is such a commit, but this clone does not know which. */
+  readonly isCommitUnknown: boolean
   readonly createEmpty?: readonly string[]
 }
 
@@ -46,7 +46,7 @@ export function addUncreatedGuests(survey: LabInspection, input: ExistenceInput)
   if (undetermined.length > 0) throw existenceUnknownError(undetermined)
   const changed = declared.filter((each) => hasChangedIdentity(each, survey.facts, input))
   if (changed.length > 0) throw identityChangedError(changed, input.previousRoutes)
-  const deployedVmids = listDeployedVmids(declared, survey.facts, input)
+  const deployedVmids = listDeployedVmids(declared, input)
   const existedBefore = new Set([...deployedVmids, ...listVmidsInState(survey.facts, unfinishedStates)])
   const lost = declared.filter((each) => isLost(each, input, existedBefore))
   const uncreatable = lost.filter(({ guest }) => guest.existing === true)
@@ -135,16 +135,11 @@ function identityChangedError(changed: readonly DeclaredGuest[], previousRoutes:
 }
 
 /**
- * If the hosts were deployed from a commit that this clone does not know, the previous lab is the best guess. It matters
- * only for guests that were created by hand, because the cluster has a record of the others.
+ * If the deployed commit is unknown, the previous lab is the best guess. It matters only for guests that were created by
+ * hand, because the cluster has a record of the others.
  */
-function listDeployedVmids(
-  declared: readonly DeclaredGuest[],
-  facts: LabFacts,
-  input: ExistenceInput,
-): readonly number[] {
-  const isUnknown = input.deployedCommit == null && [...facts.values()].some(({ manifest }) => manifest !== null)
-  if (!isUnknown) return input.deployedVmids ?? []
+function listDeployedVmids(declared: readonly DeclaredGuest[], input: ExistenceInput): readonly number[] {
+  if (!input.isCommitUnknown) return input.deployedVmids ?? []
   const handMade = filterValues(input.previousRoutes, ({ guest }) => guest === undefined)
   return declared.filter(({ host }) => Object.hasOwn(handMade, host)).map(({ guest }) => guest.vmid)
 }
