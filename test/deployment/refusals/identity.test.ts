@@ -10,7 +10,7 @@ import { listGuestVolumes } from '../../../scripts/lib/proxmox/cluster/config/st
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
-import { renderGuestLab } from '../labs/guest-lab.ts'
+import { guestLabYaml, renderGuestLab } from '../labs/guest-lab.ts'
 import { createLocalHost } from '../local-host.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
@@ -57,6 +57,16 @@ test("changing the address of a cluster member's name in /etc/hosts needs --acce
       acceptOutage: ['address@pve1', 'address@pve2'],
     })
     assert.is(accepted.exit, 0, JSON.stringify(accepted.failure))
+  }))
+
+test('/etc/hosts can change again before the cluster has picked up the address that it already has', () =>
+  useAndClose(startTestBench(labOf({}), 40, renderers, { configured: true }), async (bench) => {
+    const inner = { 'services/hosts.yaml': 'network: inner\n' }
+    await expectSuccess(bench.deploy(labOf(inner), { adopt: true, acceptOutage: ['address@pve1', 'address@pve2'] }))
+    editMembers(bench, 'pve1', () => JSON.stringify({ nodelist: { pve1: { online: 1, ip: '192.0.2.11' } } }))
+    const domain = { 'lab.yaml': `${guestLabYaml}domain: example.org\n` }
+    const planned = await bench.deploy(labOf({ ...inner, ...domain }), { apply: false })
+    assert.equal([planned.failure, planned.steps.length], [null, 2])
   }))
 
 test('a first deployment that has formed the cluster can be continued with its /etc/hosts', async () => {

@@ -1,6 +1,7 @@
 /** Guards a node's identity. Proxmox VE takes its name from the host name, and its address from what that resolves to. */
 import { refused } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
+import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import type { ClusterMembershipPlan } from '../../proxmox/cluster/plan-membership.ts'
 import { parsePmxcfsMembersFile, readPmxcfsMembersFile } from '../../proxmox/cluster/quorum.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
@@ -41,15 +42,15 @@ export async function refuseNodeAddressChange(run: DeploymentRun, state: Rollout
     if (isFirst && pve.confHashAfterJoin !== null) return []
     const bundle = target.hosts[host]
     const fileText = (path: string) => plannedFileText(target, host, path) ?? ''
-    const lines = fileText('/etc/hosts')
-      .split('\n')
-      .map((line) => line.split(/\s+/))
-    const wanted = lines.find(([first = '#', ...names]) => !first.startsWith('#') && names.includes(host))?.[0]
+    const wanted = resolveName(fileText('/etc/hosts'), host)
     const address = parsePmxcfsMembersFile(await readPmxcfsMembersFile(run.session, host)).addresses.get(host)
     if (address === undefined || wanted === undefined || wanted === address) return []
     const keepsOldAddress =
       bundle?.way.addresses.includes(address) === true || fileText('/etc/network/interfaces').includes(` ${address}/`)
     if (!keepsOldAddress) return []
+    // An earlier run has changed the address, and pve-cluster has not been restarted since.
+    const { texts } = await inspectFilesOnHost(host, run.session, [], ['/etc/hosts'])
+    if (resolveName(texts['/etc/hosts'] ?? '', host) === wanted) return []
     return [{ host, what: `/etc/hosts would resolve ${host} to ${wanted}, but the cluster knows it as ${address}` }]
   })
   const moved = found.flat()
@@ -58,4 +59,9 @@ export async function refuseNodeAddressChange(run: DeploymentRun, state: Rollout
     what: `${moved.map(({ what }) => what).join('; ')}; the other nodes would not use the new address until after a reboot`,
     next: `in services/hosts.yaml, specify the network of the current addresses, or add --accept-outage ${moved.map(({ host }) => `address@${host}`).join(' ')} and then run "systemctl restart pve-cluster" on each node`,
   })
+}
+
+function resolveName(hostsFile: string, name: string): string | undefined {
+  const lines = hostsFile.split('\n').map((line) => line.split(/\s+/))
+  return lines.find(([first = '#', ...names]) => !first.startsWith('#') && names.includes(name))?.[0]
 }
