@@ -16,7 +16,7 @@ import {
 } from './lab.ts'
 import { assertVmsCycled, lockVms } from './vms.ts'
 
-const upsFile = `host: pve1
+export const upsFile: string = `host: pve1
 driver: dummy-ups
 port: /var/lib/ups.dev
 options: { mode: dummy-loop }
@@ -26,7 +26,7 @@ shutdownAfter: 20s
 `
 
 /** Also works while pve1 is off. */
-function setStatus({ twin }: ProxmoxNodes, status: string): void {
+export function setStatus({ twin }: ProxmoxNodes, status: string): void {
   const path = join(twin.machine('pve1').root, 'var/lib/ups.dev')
   writeFileSync(`${path}.new`, `ups.status: ${status}\n`, { mode: 0o644 })
   renameSync(`${path}.new`, path)

@@ -1,0 +1,139 @@
+/**
+ * A rented lab that an earlier release has deployed, and its takeover by this version. The release is built from the
+ * git history, which a shallow clone lacks.
+ */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import * as assert from 'uvu/assert'
+import { repositoryRoot } from '../../conventions/source-tree.ts'
+import { initOptions } from '../../docs/first-day.ts'
+import { checkOutCommit } from '../../release/versions.ts'
+import { bootLab, createScratchFolder, type ProxmoxNodes } from '../harness/nodes.ts'
+import {
+  assertFileIsServed,
+  assertLabIsHealthy,
+  connectPackageServers,
+  followReboot,
+  forward,
+  haproxy,
+  note,
+  proxmox,
+  waitForWiki,
+} from '../harness/rented-lab.ts'
+import { createLabUser, type LabUser } from '../harness/user.ts'
+import { takeWatchdogExpiries } from '../harness/watchdog.ts'
+import { webServerService } from '../harness/web-server.ts'
+
+export interface ReleasedLab {
+  readonly nodes: ProxmoxNodes
+  readonly user: LabUser
+}
+
+const wiki = (node: string) => `type: lxc
+vmid: 110
+node: ${node}
+addresses: { services: 10.1.0.20 }
+create: { storage: local-zfs }
+survives: { node: 15m }
+backup: daily
+`
+const access = `users: { tofu@pve: { tokens: { ci: {} } } }
+access: [{ path: /vms, tokens: [tofu@pve!ci], roles: [PVEAuditor] }]
+`
+
+export async function bootReleasedLab(release: string): Promise<ReleasedLab> {
+  const checkout = await createScratchFolder('release')
+  checkOutCommit(release, checkout)
+  const user = await createLabUser(`${initOptions('Rented')} --storage local-zfs`, undefined, checkout)
+  const nodes = await bootLab(user.lab, { preinstall: false })
+  for (const node of nodes.names) await connectPackageServers(nodes, node)
+  await user.trust(nodes)
+  user.commit({ 'services/proxmox.yaml': proxmox })
+  await user.deploy('--adopt')
+  return { nodes, user }
+}
+
+/** Deploys an HA container on `node` with backups, an API token, a port forward, and `moreFiles`. */
+export async function deployWiki(lab: ReleasedLab, node: string, moreFiles: Record<string, string> = {}) {
+  const { nodes, user } = lab
+  const web = webServerService('wiki', '10.1.0.20')
+  user.commit({
+    'guests/wiki.yaml': wiki(node),
+    'services/proxmox.yaml': `${proxmox}${access}`,
+    'services/haproxy.yaml': haproxy,
+    'services/firewall.yaml': forward,
+    'services/custom.yaml': `${readFileSync(join(user.lab, 'services/custom.yaml'), 'utf8')}${web.service}`,
+    ...web.files,
+    ...moreFiles,
+  })
+  await user.quorate('secrets keygen')
+  await user.quorate('secrets generate')
+  user.commit()
+  await user.deploy('--accept-outage watchdog --adopt')
+  await nodes.sh(node, `echo 'echo ${note} >/srv/note' | pct enter 110`)
+  await assertFileIsServed(nodes)
+  // These fail while another replication holds the guest's lock.
+  await nodes.until(node, 'pvesr run --id 110-0; pvesr run --id 110-1', 300)
+  await nodes.until(node, 'vzdump 110 --storage safe --compress zstd', 300)
+  await assertFileIsServed(nodes)
+  await assertTokenWorks(lab)
+}
+
+/** Changes when a VPN, the cluster, the router or the network restarts. */
+export async function readUnitInvocations(nodes: ProxmoxNodes): Promise<readonly string[]> {
+  const units = 'tinc@cluster tinc@services corosync pve-cluster keepalived networking'.split(' ')
+  const script = units.map((unit) => `echo ${unit} "$(systemctl show -P InvocationID ${unit} | grep .)"`).join('; ')
+  const ofNodes = await Promise.all(nodes.names.map((node) => nodes.sh(node, script)))
+  for (const text of ofNodes) assert.is(text.match(/ [0-9a-f]{32}$/gm)?.length, units.length, text)
+  return ofNodes
+}
+
+/** The backups, the entries for backups, replication and HA, and the accounts. */
+export function readStored(nodes: ProxmoxNodes): Promise<string> {
+  const files = 'jobs.cfg replication.cfg ha/resources.cfg user.cfg priv/token.cfg'
+  return nodes.sh('pve1', `sha256sum /mnt/rehearsal/dump/*.zst; cd /etc/pve; grep -hv '^#' ${files} | sort`)
+}
+
+async function assertTokenWorks({ nodes, user }: ReleasedLab): Promise<void> {
+  const token = (await user.quorate('secrets get proxmox.tokens.tofu-pve-ci')).stdout.trim()
+  const request = `curl -fsSk -H 'Authorization: PVEAPIToken=tofu@pve!ci=${token}' https://127.0.0.1:8006/api2/json`
+  assert.match(await nodes.until('pve2', `${request}/cluster/resources?type=vm`, 60), '"vmid":110')
+}
+
+/** Upgrades the lab to this version and deploys it, which must restart nothing and keep what is stored. */
+export async function takeOver(lab: ReleasedLab): Promise<void> {
+  const { nodes, user } = lab
+  const node = await waitForWiki(nodes)
+  const readState = async () => [
+    ...(await readUnitInvocations(nodes)),
+    await nodes.sh(node, 'lxc-info -p -n 110; pct exec 110 -- systemctl show -P InvocationID web'),
+    await readStored(nodes),
+  ]
+  const before = await readState()
+  user.useCheckout(repositoryRoot)
+  await user.quorate('upgrade')
+  await user.quorate('check')
+  user.commit()
+  await user.quorate('deploy')
+  await user.quorate('deploy --apply')
+  await assertLabIsHealthy(user, nodes)
+  await user.quorate('status')
+  assert.equal(await readState(), before)
+  await assertTokenWorks(lab)
+}
+
+export async function rebootEachNode(lab: ReleasedLab): Promise<void> {
+  const { nodes, user } = lab
+  const stored = await readStored(nodes)
+  for (const node of nodes.names.toReversed()) {
+    const booted = followReboot(nodes, node)
+    await nodes.run(node, 'systemctl reboot')
+    await booted
+    await nodes.until(node, 'pvecm status | grep "Total votes: *3"', 180)
+    await waitForWiki(nodes)
+  }
+  await assertLabIsHealthy(user, nodes)
+  await assertTokenWorks(lab)
+  assert.is(await readStored(nodes), stored)
+  assert.equal(takeWatchdogExpiries(nodes), [])
+}
