@@ -1,5 +1,5 @@
 /**
- * `npm run test:proxmox [PATTERN …]` runs the test files of this folder, one at a time, against the real Proxmox VE
+ * `npm run test:proxmox [PATTERN …]` runs the test files of this folder against the real Proxmox VE
  * programs. Each file gets its own network, mount and PID namespaces, without outside connectivity. The last line of
  * output is "N passed, N failed, N skipped".
  */
@@ -17,11 +17,11 @@ import { rehearsalImageAptPackages, buildLxcTemplateArchive } from '../../script
 import { inspectNodeImage } from '../../scripts/lib/rehearsal/node-image/image.ts'
 import { failSuite, launchDirectly, runSuite } from '../runner/run-suite.ts'
 import { ensureDebianArchive } from '../tools/debian-archive.ts'
-import { extraPackages } from './harness/extra-packages.ts'
+import { extraPackages, guestPackages } from './harness/extra-packages.ts'
 import { settingsVariable, type TestBedSettings } from './harness/settings.ts'
 
 const nodePackages = ['chrony', 'conntrack', 'corosync', 'ifupdown2', 'nftables', 'python3', 'rsync']
-const containerPackages = [...rehearsalImageAptPackages([]), 'busybox', 'dnsmasq', 'iputils-ping']
+const containerPackages = [...rehearsalImageAptPackages([]), 'busybox', 'dnsmasq', 'iputils-ping', 'isc-dhcp-client']
 
 async function prepare(): Promise<Pick<TestBedSettings, 'archive' | 'image' | 'template'>> {
   const root = process.env['QUORATE_PVE_ROOT'] ?? ''
@@ -43,16 +43,18 @@ async function prepare(): Promise<Pick<TestBedSettings, 'archive' | 'image' | 't
     folder: '/var/cache/quorate/images',
     onBuild,
   })
-  return { image: { ...image, packages: nodePackages }, template, archive: await ensureDebianArchive(extraPackages) }
+  const archive = await ensureDebianArchive([...extraPackages, ...guestPackages])
+  return { image: { ...image, packages: nodePackages }, template, archive }
 }
 
-let prepared: Pick<TestBedSettings, 'archive' | 'image' | 'template'> | undefined
+let preparing: ReturnType<typeof prepare> | undefined
 
 await runSuite('proxmox', process.argv.slice(2), async (command, print, [file]) => {
-  prepared ??= await prepare().catch((error: unknown) => {
+  preparing ??= prepare().catch((error: unknown) => {
     if (error instanceof FailureError) failSuite(error.failure.what, error.failure.next)
     throw error
   })
+  const prepared = await preparing
   const enclosure = await createRehearsalSandbox(import.meta.dirname)
   const settings: TestBedSettings = {
     ...prepared,

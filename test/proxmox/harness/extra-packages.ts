@@ -18,7 +18,19 @@ const preinstalledPackages: readonly string[] = [
 ]
 
 /** The local archive has these, and the node image must not. */
-export const extraPackages: readonly string[] = [...preinstalledPackages, 'dnsmasq', 'nut-client', 'nut-server']
+export const extraPackages: readonly string[] = [
+  ...preinstalledPackages,
+  'dnsmasq',
+  'nut-client',
+  'nut-server',
+  'prometheus',
+  'prometheus-alertmanager',
+  'prometheus-node-exporter',
+  'slapd',
+]
+
+/** The archive also has these for the containers, whose template lacks them. */
+export const guestPackages: readonly string[] = ['bind9-dnsutils', 'curl', 'ldap-utils', 'nftables']
 
 /** Where a node sees the local archive. */
 export const archiveMountPoint: string = '/srv/debian'

@@ -1,4 +1,4 @@
-/** An apt source with small packages that a test builds. Hosts reach it only through their gateway. */
+/** An apt source with Debian's packages, or small ones that a test builds. Hosts reach it only through their gateway. */
 import { once } from 'node:events'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
@@ -10,7 +10,8 @@ import { createScratchFolder, templateVolume, type ProxmoxNodes } from './nodes.
 
 /** The deployer's address in the test's network namespace. */
 const address = '198.18.0.2'
-const sourcesList = `deb [trusted=yes] http://${address}/ ./`
+export const mirrorUrl = `http://${address}/`
+const sourcesList = `deb [trusted=yes] ${mirrorUrl} ./`
 
 export interface PackageMirror {
   /** The package has the program /usr/bin/NAME, which prints the version. `postinst` is its installation script. */
@@ -18,11 +19,14 @@ export interface PackageMirror {
   close(): void
 }
 
-/** Makes the mirror the only source of the nodes, and of the containers that quorate creates from now on. */
-export async function startPackageMirror(nodes: ProxmoxNodes): Promise<PackageMirror> {
+/**
+ * Makes the mirror the only source of the nodes, and of the containers that quorate creates from now on. It serves the
+ * packages in the folder `archive`, or else those that are published.
+ */
+export async function startPackageMirror(nodes: ProxmoxNodes, archive?: string): Promise<PackageMirror> {
   const folder = await createScratchFolder('mirror')
   const server = createServer(({ url = '' }, response) => {
-    readFile(join(folder, basename(url))).then(
+    readFile(join(archive ?? folder, decodeURIComponent(basename(url)))).then(
       (body) => response.end(body),
       () => response.writeHead(404).end(),
     )
