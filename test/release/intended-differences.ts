@@ -15,6 +15,9 @@ export const newLabKeys: readonly RegExp[] = [/(?<="keep": \{\n) *"all": \w+,\n/
 /** The release's own harness runs its histories, and lacks these commands. */
 export const newHistoryCommands: readonly string[] = ['editDiskByHand']
 
+/** quorate's own programs that this version replaces in the histories' lab, after the release has deployed it. */
+export const replacedPrograms: readonly string[] = ['/etc/quorate/health.py']
+
 /** Lines that belong to any finding, such as its excerpt, and the totals. Its rule and message must be listed. */
 const findingFrame =
   /^[-+](?:$| +\d+ │| +\^+$|\d+ (?:error|warning)s?\b|lab \w+: .*; no (?:problems|errors)$|To accept a warning|acceptWarnings:| +(?:- rule|subject|reason): | +"(?:baseWarnings|problems|severity|file|line|column|length|excerpt)": | +[{}\]],?$)/
@@ -279,9 +282,14 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
         /^[-+](?:$| +[-!] | {2}\S| {4}\S|\w+ will reboot, because|rollout \w{8}|Ignores a change|Stops managing|Reboots sensor)/,
     },
     {
-      reason: 'The schema accepts more paths, tags and names, and says so.',
+      reason: 'The schema accepts more paths, tags and names.',
       where: /^help: lab\.schema\.json/,
-      lines: /^[-+] +"(?:description|pattern|examples|maxLength|minProperties)": /,
+      lines: /^[-+] +"(?:pattern|examples|maxLength|minProperties)": /,
+    },
+    {
+      reason: "The schema's descriptions are revised, because the manual's reference is generated from them.",
+      where: /^help: lab\.schema\.json/,
+      lines: /^[-+] +"description": /,
     },
     {
       reason: 'A refusal names the character or limit at fault, or the line to write.',
@@ -375,6 +383,30 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       reason: 'diff only names the warnings that the base already had. Their text is compared in plans.',
       where: /: diff .*--base HEAD: stderr$/,
       lines: /^-(?:\S+ {2}warning {2}| {2})|^\+\d+ older warning/,
+    },
+    { reason: 'The version is 0.2.0.', where: /^help: --version/, lines: /^-0\.1\.0$|^\+0\.2\.0$/ },
+    {
+      reason: 'A page of the manual has moved.',
+      where: /^mistakes\/proxmox\/proxmox-versions-mixed: check/,
+      lines: /^-.*docs\/major-upgrade\.md|^\+.*docs\/operate\/updates\.md/,
+    },
+    {
+      reason: "status's verdict on a rebuild covers a guest that has left the lab.",
+      where: /^histories\/.*one guest replaces another: status/,
+      lines: /^\+ +(?:! not in the lab, and backups only inside it: 110 wiki;|"(?:notInLab|name|vmid)": |[{}\]],?$)/,
+    },
+    {
+      reason: "ZeroTier's watch ends once its rules are read back.",
+      where: /^settings\/(?:guests|zerotier)\..*: plan(?: --json)? --base HEAD: stdout$/,
+      lines:
+        /reload zerotier-one +– +\d+ s$|^[-+]2 hosts, .* about \d\d s$|^[-+]rollout \w{8} |^[-+] +"(?:seconds|digest)": |^\+ +(?:"(?:reloaded|isKernelOnly|run)": |"(?:nft|list|table|inet|quorate_visitors)",?$|"stdout": "comment |"unit": "zerotier-one|[{}\]],?$)/,
+    },
+    {
+      reason:
+        'Plans and diffs have the digests and sizes of the programs for the health check, its alerts and the rescue.',
+      where:
+        /^(?:labs\/test\/labs\/notified|settings\/(?:guests\.create|proxmox\.(?:watch|storage\.NAME\.rbd))\b.*): (?:plan|diff)\b.*: stdout$/,
+      lines: /^[-+] +"(?:before|after|contentBefore|contentAfter|digest)": "\w{64}",?$|"added": |^[-+]rollout \w{8} /,
     },
   ],
 }
