@@ -12,7 +12,7 @@ import { json } from 'node:stream/consumers'
 import * as assert from 'uvu/assert'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { applyLabEdit } from '../twin/edited-lab.ts'
-import { addSite, baseDn, cutDown, desktops, guests, reserveSiteAddress, siteAddress } from './example-lab/edits.ts'
+import { addSite, baseDn, cutDown, desktops, guests, siteAddress } from './example-lab/edits.ts'
 import { bootLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { mirrorUrl, startPackageMirror, type PackageMirror } from './harness/package-mirror.ts'
 import { assertNothingToDo } from './harness/rented-lab.ts'
@@ -32,12 +32,14 @@ function runIn(guest: keyof typeof guests, script: string, seconds = 90) {
   return nodes.until(node, `lxc-attach -n ${vmid} -- sh -ec '${script}'`, seconds)
 }
 
+const requestSite = (path: string) =>
+  runIn('ldap1', `busybox wget -T 5 -qO- --header "Host: site.example.lab" http://10.0.1.2${path}`)
+
 async function assertLabServes() {
   // Without the option, /etc/hosts would answer.
   assert.match(await runIn('site', 'getent --service=dns ahostsv4 monitor1'), '10.0.1.33')
   await runIn('site', `busybox wget -T 5 -qO /dev/null ${mirrorUrl}Packages`)
-  const page = await runIn('ldap1', 'busybox wget -T 5 -qO- --header "Host: site.example.lab" http://10.0.1.2/')
-  assert.is(page, 'hello from site')
+  assert.is(await requestSite('/'), 'hello from site')
 }
 
 /** Waits until Prometheus, behind HAProxy, reports exactly these hosts as down. */
@@ -96,7 +98,7 @@ async function assertConsolesArePrivate() {
   }
 }
 
-test('the nodes form the cluster and start the router', async () => {
+test('one deployment forms the cluster, and creates guests that download their packages through the router', async () => {
   user = await createLabUser(null)
   cpSync(join(repositoryRoot, 'lab'), user.lab, { recursive: true })
   for (const edit of cutDown) applyLabEdit(user.lab, edit)
@@ -112,17 +114,10 @@ test('the nodes form the cluster and start the router', async () => {
       openssl rand -hex 4 | quorate secrets set $id
     done`)
   user.commit()
-  await user.quorate('deploy --apply --adopt --only pve1 pve2 pve3')
-})
-
-test('the guests are created, and download their packages through the router', async () => {
   await user.deploy('--adopt')
 })
 
 test('a container gets its lease and names from another node, and is served and scraped', async () => {
-  applyLabEdit(user.lab, reserveSiteAddress)
-  user.commit()
-  await user.deploy()
   for (const edit of addSite) applyLabEdit(user.lab, edit)
   user.commit()
   await user.deploy()
@@ -162,6 +157,13 @@ test('the node returns with its guests, and a deployment has nothing to do', asy
   await assertHostsDown([])
   await assertLabServes()
   await assertNothingToDo(user)
+})
+
+test('a revert of the site removes its route, and leaves its container running', async () => {
+  user.shell('git revert --no-edit HEAD')
+  await user.deploy()
+  assert.match(await requestSite('/-/ready'), 'Prometheus')
+  await runIn('site', 'systemctl is-active web', 0)
 })
 
 test.after(async () => {

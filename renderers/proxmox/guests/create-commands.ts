@@ -84,6 +84,7 @@ function planGuest(
   const extras = vendorData === null ? [] : ['cloud-init data']
   if (config?.survives !== undefined) extras.push('replication')
   const nics = spec.nics.length > 1 && source.kind !== 'existing' ? `; ${describeNicOrder(spec.nics)}` : ''
+  const dhcpNetworks = Object.values(host.addresses).flatMap(({ network, byDhcp }) => (byDhcp === true ? network : []))
   return {
     node,
     tool: isVm ? 'qm' : 'pct',
@@ -102,6 +103,7 @@ function planGuest(
     // node (pve-ha-manager 5.2.0, Manager.pm).
     ...(isHaResource && { namedIn: ['/etc/pve/ha/resources.cfg'] }),
     needs: [...listNicNeeds(lab, node, spec.nics), `proxmox@${node}`],
+    ...(dhcpNetworks.length > 0 && { dhcpNetworks }),
     title: `${isVm ? 'VM' : 'container'} ${vmid} on ${node}: ${size}, ${describeGuestSource(source)}${extras.length === 0 ? '' : `, with ${extras.join(' and ')}`}${nics}`,
   }
 }

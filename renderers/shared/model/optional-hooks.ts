@@ -166,6 +166,8 @@ export interface GuestCreationPlan extends GuestSourcePlan {
   readonly keyUser?: string
   /** Dependencies that must be available on the node first. */
   readonly needs: readonly Id[]
+  /** The networks in which the guest gets its address by DHCP. Absent if there are none. */
+  readonly dhcpNetworks?: readonly string[]
   /** The guests that must exist first, as in `OrderedGuest`. */
   readonly after?: readonly string[]
   /** Files that may refer to the guest only after it exists. Absent if there are none. */

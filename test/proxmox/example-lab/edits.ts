@@ -73,14 +73,13 @@ addresses:
   services: { dhcp: true, address: ${siteAddress}, mac: '${siteMac}' }
 `
 
-export const reserveSiteAddress: LabEdit = [
-  'services/dnsmasq.yaml',
-  'reservations:\n',
-  `reservations:\n  site: { mac: '${siteMac}', address: ${siteAddress} }\n`,
-]
-
 export const addSite: readonly LabEdit[] = [
   ['guests/site.yaml', null, site],
+  [
+    'services/dnsmasq.yaml',
+    'reservations:\n',
+    `reservations:\n  site: { mac: '${siteMac}', address: ${siteAddress} }\n`,
+  ],
   ...Object.entries(web.files).map(([path, text]): LabEdit => [path, null, text]),
   ['services/custom.yaml', 'masquerade:\n', `${web.service}masquerade:\n`],
   ['services/haproxy.yaml', 'routes:\n', 'routes:\n      site.example.lab: site\n'],

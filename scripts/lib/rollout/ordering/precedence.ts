@@ -5,7 +5,7 @@ import { stepRiskRank } from '../safety/step-risk.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import { groupByKey, compareStrings } from '../../../../renderers/shared/collections.ts'
 import { findFailoverGroupMasters, membersOfGroups, type PlannerModel } from '../planner-model.ts'
-import { createNewGuestPrerequisiteLookup } from '../steps/new-guests.ts'
+import { createNewGuestPrerequisiteLookup, listFulfilledIds } from '../steps/new-guests.ts'
 import { restartedGuestNames } from '../steps/guest-restarts.ts'
 import { firstHost } from '../rollout.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
@@ -87,7 +87,8 @@ export function buildStepOrderingRules(
   )
   const isPrerequisite = (draft: DraftStep, other: DraftStep) =>
     prerequisites(other).size > 0 &&
-    [...prerequisites(other)].some((id) => draft.ownMembers.includes(id) || carried.get(draft)?.has(id) === true)
+    (listFulfilledIds(draft).some((id) => prerequisites(other).has(id)) ||
+      [...prerequisites(other)].some((id) => carried.get(draft)?.has(id) === true))
   const dependsOn = (draft: DraftStep, other: DraftStep) => {
     if (isPrerequisite(other, draft)) return true
     if (draft === other || isForcedEarlier(draft, other) || isPrerequisite(draft, other)) return false
@@ -175,7 +176,7 @@ function removalDependency(model: PlannerModel, batches: readonly PartBatch[]): 
 function createBatch(model: PlannerModel, drafts: readonly DraftStep[]): PartBatch {
   const [first] = drafts
   const layer = Math.max(...drafts.map((draft) => stepRiskRank(model, draft)))
-  const members = new Set(drafts.flatMap(({ ownMembers }) => ownMembers))
+  const members = new Set(drafts.flatMap(listFulfilledIds))
   return { drafts, members, name: `${first?.service} ${first?.part}`, layer, isRemoval: first?.kind === 'removed' }
 }
 

@@ -4,6 +4,7 @@ import { unique } from '../../../../renderers/shared/collections.ts'
 import type { HostCells } from '../ordering/cells.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import { stoppedDependantNames } from '../steps/guest-restarts.ts'
+import { listFulfilledIds } from '../steps/new-guests.ts'
 import { isNewAvailabilityGroup, type PlannerModel } from '../planner-model.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { writtenHosts } from '../rollout.ts'
@@ -43,7 +44,7 @@ export function computeStepResourceLocks(
   const hosts = stepAffectedHosts(model, draft, draft.down)
   const claims = new Map([...prerequisites].map((member) => [`member ${member}`, 'a guest is made']))
   for (const member of model.interruption(draft.ownMembers, 'degraded')) claims.set(`member ${member}`, 'carried')
-  for (const member of draft.ownMembers) claims.set(`member ${member}`, mode)
+  for (const member of listFulfilledIds(draft)) claims.set(`member ${member}`, mode)
   for (const host of hosts) claims.set(`host ${host}`, mode)
   for (const group of groupsAffectedByStep(model, draft, true))
     if (!isNewAvailabilityGroup(model, group)) claims.set(`group ${group}`, mode)

@@ -6,8 +6,9 @@ import type { FileChange } from '../../bundle/compare.ts'
 import { isBridgeAdded } from '../../bundle/guests/guest-bridges.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { HostWrite } from '../rollout.ts'
-import type { PlannerModel } from '../planner-model.ts'
-import { unique, filterValues } from '../../../../renderers/shared/collections.ts'
+import { findServicePartOnHost, partMemberIds, type PlannerModel } from '../planner-model.ts'
+import { layers } from '../../../../renderers/shared/model/part.ts'
+import { unique, filterValues, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 import type { DraftStep } from './draft.ts'
 
 /**
@@ -49,8 +50,8 @@ export function createNeededGuestLookup(
 
 /**
  * Returns a function that lists the prerequisites for creating a step's new guests: their attachments to the node's
- * networks, and their other dependencies. A step that creates or changes a guest also needs the new
- * bridges of its node. The set is empty for any other step.
+ * networks, their router and DHCP servers, and their other dependencies. A step that creates or changes a guest also
+ * needs the new bridges of its node. The set is empty for any other step.
  */
 export function createNewGuestPrerequisiteLookup(model: PlannerModel): (draft: DraftStep) => ReadonlySet<Id> {
   const { before, after } = model
@@ -60,10 +61,12 @@ export function createNewGuestPrerequisiteLookup(model: PlannerModel): (draft: D
       .filter((bridge) => isBridgeAdded(before.rendering.hosts, after.rendering.hosts, bridge))
       .map(({ node }) => [node, new Set([interfacesMemberId(node)])]),
   )
+  const routing = listNewRoutingParts(model, Object.keys(newGuests))
   const prerequisites = new Map(
-    Object.entries(newGuests).map(([name, { needs, node }]) => {
+    Object.entries(newGuests).map(([name, { needs, node, dhcpNetworks = [] }]) => {
       const attachments = after.groups.get(`guest@${name}`)?.members.map(({ id }) => id) ?? []
-      return [name, new Set([...attachments, ...needs, ...(newBridges.get(node) ?? [])])] as const
+      const dhcp = dhcpNetworks.flatMap((network) => listDhcpServers(model, network, name))
+      return [name, new Set([...attachments, ...needs, ...(newBridges.get(node) ?? []), ...routing, ...dhcp])] as const
     }),
   )
   const requiredGuests = createNeededGuestLookup(newGuests)
@@ -78,3 +81,38 @@ export function createNewGuestPrerequisiteLookup(model: PlannerModel): (draft: D
 }
 
 const none: ReadonlySet<Id> = new Set()
+
+/** The prerequisites that a step can fulfil. A part that defines no group member has an ID of its own. */
+export function listFulfilledIds({ ownMembers, part, writes }: DraftStep): readonly Id[] {
+  return ownMembers.length > 0 ? ownMembers : writes.map(({ host }) => partId(host, part))
+}
+
+const partId = (host: string, part: string): Id => `part:${part}@${host}`
+
+/**
+ * A new guest downloads its packages at once, and a node may be its router. That takes a virtual IP, masquerading and
+ * forwarding, which any service may provide. So this lists all new parts of the nodes in those layers, except the ones
+ * that depend on a new guest.
+ */
+function listNewRoutingParts(model: PlannerModel, newGuests: readonly string[]): readonly Id[] {
+  if (newGuests.length === 0) return []
+  const nodes = Object.values(model.after.rendering.hosts).filter(({ kind }) => kind === 'node')
+  const ids = nodes.flatMap(({ host, parts }) =>
+    parts
+      .filter(({ layer }) => layer >= layers.infrastructure && layer <= layers.access)
+      .filter(({ id }) => findServicePartOnHost(model.before.rendering, host, id) === undefined)
+      .flatMap(({ id }) => unlessEmpty(partMemberIds(model, host, id)) ?? partId(host, id)),
+  )
+  if (ids.length === 0) return []
+  const ofGuests = model.members.filter(({ host }) => newGuests.includes(host)).map(({ id }) => id)
+  const dependants = model.interruption(ofGuests, 'degraded')
+  return ids.filter((id) => !dependants.has(id))
+}
+
+/** A server needs a guest's reservation before the guest's first request, or it leases another address to it. */
+function listDhcpServers({ after }: PlannerModel, network: string, guest: string): readonly Id[] {
+  return [...after.groups.values()]
+    .filter(({ offers = [] }) => offers.some((offer) => offer.kind === 'leases' && offer.network === network))
+    .filter(({ members }) => members.every(({ host }) => host !== guest))
+    .flatMap(({ members }) => members.map(({ id }) => id))
+}

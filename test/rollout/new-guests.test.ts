@@ -1,0 +1,63 @@
+/** A new guest waits for what it needs in order to get an address and download its packages. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../renderers/index.ts'
+import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
+import { planRollout } from '../../scripts/lib/rollout/plan.ts'
+import { writtenHosts } from '../../scripts/lib/rollout/rollout.ts'
+import { buildSmallLab } from '../renderers/small-lab.ts'
+import { renderLabValues } from '../settings/state.ts'
+
+const base = ['services/resolver.yaml: { hosts: [guests], servers: [192.0.2.53] }']
+const firewall = 'services/firewall.yaml: { hosts: [guests] }'
+const router = [
+  'networks.yaml: { lan: { router: 10.9.0.254 } }',
+  'services/keepalived.yaml: { routers: { lan: { network: lan, id: 10, priorities: { n1: 200, n2: 100 } } } }',
+]
+const forwarding = 'services/sysctl.yaml: { forwarding: [nodes] }'
+const dnsmasq = 'services/dnsmasq.yaml: { network: lan, servers: { web: { ranges: [10.9.0.100-10.9.0.199] } } }'
+const mac = "mac: 'bc:24:11:00:00:21'"
+const reservation = `services/dnsmasq.yaml: { reservations: { cam: { ${mac}, address: 10.9.0.21 } } }`
+const guest = (nic: string) =>
+  `guests/cam.yaml: { type: lxc, vmid: 101, node: n1, addresses: { lan: ${nic} }, create: {} }`
+
+/** Returns the services that run in earlier waves than the guest's first step. */
+function listEarlierServices(before: readonly string[], added: readonly string[]): readonly string[] {
+  const old = renderLabValues(buildSmallLab(...base, ...before))
+  const next = renderLabValues(buildSmallLab(...base, ...before, ...added))
+  const result = planRollout(old, next, listRenderedFileChanges(old, next), renderers, { last: [] })
+  if (result.kind !== 'rollout') throw new Error(JSON.stringify(result))
+  const { waves } = result.rollout
+  const first = waves.findIndex((wave) => wave.flatMap(writtenHosts).includes('cam'))
+  assert.is.not(first, -1)
+  const listServices = (some: typeof waves) => new Set(some.flat().map(({ service }) => service))
+  const later = listServices(waves.slice(first))
+  return [...listServices(waves.slice(0, first))].filter((service) => !later.has(service)).toSorted()
+}
+
+test('a guest is created after the nodes have become its router', () => {
+  const added = [...router, forwarding, guest('10.9.0.21')]
+  assert.equal(listEarlierServices([], added), ['keepalived', 'sysctl'])
+  assert.equal(listEarlierServices([firewall], added), ['keepalived', 'sysctl'])
+})
+
+test('it also waits for the rest of a router that was deployed in part', () => {
+  assert.equal(listEarlierServices(router, [forwarding, guest('10.9.0.21')]), ['sysctl'])
+})
+
+test('a router that exists already does not delay it', () => {
+  const change = 'services/sysctl.yaml: { values: { nodes: { vm.swappiness: 10 } } }'
+  assert.equal(listEarlierServices([...router, forwarding], [change, guest('10.9.0.21')]), [])
+})
+
+test('a guest is created after its DHCP reservation', () => {
+  const added = [reservation, guest(`{ dhcp: true, address: 10.9.0.21, ${mac} }`)]
+  assert.equal(listEarlierServices([dnsmasq], added), ['dnsmasq'])
+  assert.equal(listEarlierServices([dnsmasq, firewall], added), ['dnsmasq'])
+})
+
+test('a guest with a static address does not wait for the DHCP server', () => {
+  assert.equal(listEarlierServices([dnsmasq], [guest('10.9.0.21')]), [])
+})
+
+test.run()
