@@ -94,6 +94,23 @@ test('a node does not join if root cannot log in to its peer', async () => {
 
 const canLogIn = { 'cluster-key': [['key', encodeBase64Text('ssh-rsa AAAA')]], inspect: [pve('n1')] }
 
+test("a node joins at its peer's own address if sshd does not listen in corosync's network", async () => {
+  const members = JSON.stringify({ nodelist: { n1: { ip: '198.51.100.11' } } })
+  let command = ''
+  const hosts = createScriptedHosts({
+    ...canLogIn,
+    ...pvecm('0', 'successfully added node'),
+    look: [['text', '/etc/pve/.members', encodeBase64Text(members)]],
+    ask: ({ input }) => askReply({ exit: input.flat().includes('root@198.51.100.11') ? 0 : 255 }),
+    'cluster-move': ({ input }) => {
+      command = input.flat().join(' ')
+      return []
+    },
+  })
+  await joinProxmoxCluster(hosts, n2, n1, ['n1'])
+  assert.match(command, 'pvecm add 198.51.100.11 ')
+})
+
 test('a join that is still running after five minutes is reported, and not rolled back', async () => {
   const hosts = createScriptedHosts({ ...canLogIn, ...pvecm('running', 'waiting for quorum') })
   await assertRefused(joinProxmoxCluster(hosts, n2, n1, ['n1']), 'cluster-join-timeout', ['n2', 'n1'])

@@ -18,6 +18,7 @@ import {
 } from '../../hosts/client/proxmox-cluster.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import type { Clock } from '../../clock.ts'
 import type { Session } from '../../hosts/session.ts'
@@ -29,7 +30,12 @@ import { runReadOnlyHostCommand } from '../../hosts/client/commands.ts'
 import { describeTimeout } from '../../hosts/probe-failure.ts'
 import type { ClusterMembershipPlan } from './plan-membership.ts'
 import { saveJoinSettings } from './join-settings.ts'
-import { findReadOnlyPmxcfsNodes, waitForStableQuorum } from './quorum.ts'
+import {
+  findReadOnlyPmxcfsNodes,
+  parsePmxcfsMembersFile,
+  readPmxcfsMembersFile,
+  waitForStableQuorum,
+} from './quorum.ts'
 
 type Member = ProxmoxClusterMember
 type Connected = { readonly session: Session; readonly clock: Pick<Clock, 'now' | 'sleep'> }
@@ -144,8 +150,7 @@ export async function joinProxmoxCluster(
   members: readonly string[],
 ): Promise<void> {
   const { session, clock, keepLease } = tools
-  const address = peer.links[0]?.address ?? ''
-  await setUpRootLogin(tools, node.host, peer.host, address)
+  const address = await setUpRootLogin(tools, node.host, peer)
   const argv = ['pvecm', 'add', address, '--use_ssh', '1', ...pvecmNodeArgs(node, 'add')]
   await startPvecmCreateOrJoin(session, node.host, argv)
   const { status, output } = await waitForPvecm(session, clock, node.host, keepLease)
@@ -174,9 +179,26 @@ function pvecmNodeArgs({ id, votes, links }: Member, verb: 'create' | 'add'): re
 
 /**
  * Sets up and tests the non-interactive root login on the peer that "pvecm add --use_ssh" needs. Runs before anything
- * in the cluster changes.
+ * in the cluster changes, and returns the address that works.
  */
-async function setUpRootLogin(tools: Connected, node: string, peer: string, address: string): Promise<void> {
+async function setUpRootLogin(tools: Connected, node: string, { host: peer, links }: Member): Promise<string> {
+  const link = links[0]?.address ?? ''
+  const error = await tryRootLogin(tools, node, peer, link)
+  if (error === null) return link
+  // sshd need not listen in corosync's network, but it does at the address where the members log in to each other.
+  const own = parsePmxcfsMembersFile(await readPmxcfsMembersFile(tools.session, peer)).addresses.get(peer) ?? link
+  const lastError = own === link ? error : await tryRootLogin(tools, node, peer, own)
+  if (lastError === null) return own
+  await setKnownHostsForClusterJoin(tools.session, node, [])
+  throw failed('cluster-login-failed', node, {
+    what: `root on ${node} cannot log in to ${peer}, which Proxmox VE requires for joining: ${unique([error, lastError]).join('; ')}`,
+    now: `${node} is still a standalone node`,
+    next: `allow root to log in to ${peer} with a key at ${unique([link, own]).join(' or ')} port 22 (PermitRootLogin, AllowUsers, firewall), then run quorate deploy again`,
+  })
+}
+
+/** Returns ssh's error, or null if the login works. */
+async function tryRootLogin(tools: Connected, node: string, peer: string, address: string): Promise<string | null> {
   const { session, clock } = tools
   const rootKey = await ensureRootSshKey(session, node)
   const keyFiles = ['ed25519', 'ecdsa', 'rsa'].map((kind) => `/etc/ssh/ssh_host_${kind}_key.pub`)
@@ -199,14 +221,8 @@ async function setUpRootLogin(tools: Connected, node: string, peer: string, addr
     deadline: afterAttempts(3),
     pauseMs: 3000,
   })
-  if (result.exit === 0) return
-  const output = result.exit === 124 ? describeTimeout(result) : (result.stderr.trim().split('\n').at(-1) ?? '')
-  await setKnownHostsForClusterJoin(session, node, [])
-  throw failed('cluster-login-failed', node, {
-    what: `root on ${node} cannot log in to ${peer} (${address}), which Proxmox VE requires for joining: ${output}`,
-    now: `${node} is still a standalone node`,
-    next: `allow root to log in to ${peer} with a key at ${address} port 22 (PermitRootLogin, AllowUsers, firewall), then run quorate deploy again`,
-  })
+  if (result.exit === 0) return null
+  return result.exit === 124 ? describeTimeout(result) : (result.stderr.trim().split('\n').at(-1) ?? '')
 }
 
 interface Departure {
