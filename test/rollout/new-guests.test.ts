@@ -21,13 +21,17 @@ const reservation = `services/dnsmasq.yaml: { reservations: { cam: { ${mac}, add
 const guest = (nic: string) =>
   `guests/cam.yaml: { type: lxc, vmid: 101, node: n1, addresses: { lan: ${nic} }, create: {} }`
 
-/** Returns the services that run in earlier waves than the guest's first step. */
-function listEarlierServices(before: readonly string[], added: readonly string[]): readonly string[] {
+function planWaves(before: readonly string[], added: readonly string[]) {
   const old = renderLabValues(buildSmallLab(...base, ...before))
   const next = renderLabValues(buildSmallLab(...base, ...before, ...added))
   const result = planRollout(old, next, listRenderedFileChanges(old, next), renderers, { last: [] })
   if (result.kind !== 'rollout') throw new Error(JSON.stringify(result))
-  const { waves } = result.rollout
+  return result.rollout.waves
+}
+
+/** Returns the services that run in earlier waves than the guest's first step. */
+function listEarlierServices(before: readonly string[], added: readonly string[]): readonly string[] {
+  const waves = planWaves(before, added)
   const first = waves.findIndex((wave) => wave.flatMap(writtenHosts).includes('cam'))
   assert.is.not(first, -1)
   const listServices = (some: typeof waves) => new Set(some.flat().map(({ service }) => service))
@@ -58,6 +62,14 @@ test('a guest is created after its DHCP reservation', () => {
 
 test('a guest with a static address does not wait for the DHCP server', () => {
   assert.equal(listEarlierServices([dnsmasq], [guest('10.9.0.21')]), [])
+})
+
+test('a new node with a new guest joins the cluster before it starts corosync', () => {
+  const cluster = 'services/corosync.yaml: { cluster: small, links: [lan] }'
+  const node = 'nodes/n4.yaml: { id: 4, addresses: { lan: { port: eno1, address: 10.9.0.4 } } }'
+  const steps = planWaves([cluster, firewall], [node, guest('10.9.0.21'), 'guests/cam.yaml: { node: n4 }']).flat()
+  const parts = steps.filter(({ service }) => service !== 'resolver').map(({ part }) => part)
+  assert.equal([...new Set(parts)], ['corosync', 'corosync.unit', 'firewall.open', 'firewall.shut'])
 })
 
 test.run()

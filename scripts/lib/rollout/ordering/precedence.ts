@@ -83,7 +83,10 @@ export function buildStepOrderingRules(
     needsRestart(steps, others) || mustWaitForGuestNicChange(readdressed, steps, others)
   const newDependents = newDependentsLookup(model)
   const carried = new Map(
-    drafts.map((draft) => [draft, draft.kind === 'changed' ? newDependents(draft) : dependentMembers(model, draft)]),
+    drafts.map((draft) => {
+      const dependents = dependentMembers(model, draft)
+      return [draft, new Set(draft.kind === 'changed' ? [...dependents, ...newDependents(draft)] : dependents)]
+    }),
   )
   const isPrerequisite = (draft: DraftStep, other: DraftStep) =>
     prerequisites(other).size > 0 &&
@@ -200,10 +203,14 @@ function newDependentsLookup(model: PlannerModel): (draft: DraftStep) => Readonl
   }
 }
 
-/** Returns the members that depend on a member which the step adds or removes. The step's own members are excluded. */
-function dependentMembers(model: PlannerModel, draft: DraftStep): ReadonlySet<Id> {
-  const ownMembers = new Set(draft.ownMembers)
-  return new Set([...model.interruption(draft.ownMembers, 'degraded')].filter((id) => !ownMembers.has(id)))
+/**
+ * Returns the members that depend on a member which the step adds or removes. The step's own members are excluded. A
+ * change of a shared file can add a member too, as that of corosync.conf does.
+ */
+function dependentMembers(model: PlannerModel, { kind, ownMembers }: DraftStep): readonly Id[] {
+  const moved = kind === 'changed' ? ownMembers.filter((id) => !model.before.deployed.has(id)) : ownMembers
+  if (moved.length === 0) return []
+  return [...model.interruption(moved, 'degraded')].filter((id) => !ownMembers.includes(id))
 }
 
 function uses(user: DraftStep, carried: ReadonlySet<Id> | undefined): boolean {
