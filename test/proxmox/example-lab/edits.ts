@@ -34,6 +34,8 @@ const access = desktops.map(({ vmid, owner }) => ({
 }))
 
 export const cutDown: readonly LabEdit[] = [
+  // Ten hosts share the two cores, and most of them change at the same time.
+  ['lab.yaml', 'format: 1\n', 'timeoutFactor: 2\nformat: 1\n'],
   ...remove('services', ['etcd', 'k3s', 'zerotier']),
   ...remove('guests', ['kube1', 'kube2', 'kube3', 'ldap2', 'monitor2', 'vdi1', 'vdi2']),
   // Without the second LDAP server, the lab no longer meets them.
