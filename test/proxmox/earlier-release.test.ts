@@ -1,4 +1,5 @@
 /** This version takes over a lab from 23013cf3, which had neither maintenance nor a UPS. */
+import { assertLabIsHealthy } from './harness/rented-lab.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
 import { bootReleasedLab, deployWiki, rebootEachNode, takeOver, type ReleasedLab } from './takeover/released-lab.ts'
 
@@ -11,7 +12,10 @@ test('the release forms the cluster', async () => {
 
 test('the release creates an HA container with backups, an API token and a port forward', () => deployWiki(lab, 'pve1'))
 
-test('this version takes over without restarting the guest or a VPN', () => takeOver(lab))
+test('this version takes over without restarting the guest or a VPN', async () => {
+  await takeOver(lab)
+  await assertLabIsHealthy(lab.user, lab.nodes)
+})
 
 test('the lab survives a reboot of each node', () => rebootEachNode(lab))
 

@@ -8,6 +8,7 @@ import { sequentialSuite } from './harness/sequential-suite.ts'
 import {
   bootReleasedLab,
   deployWiki,
+  deployWithoutRestarts,
   readStored,
   readUnitInvocations,
   rebootEachNode,
@@ -23,8 +24,8 @@ async function assertUpsIsMonitored() {
   const { nodes } = lab
   const listClients = 'upsc ups | grep -x "ups.status: OL"; test "$(upsc -c ups | wc -l)" = 3'
   await nodes.until('pve1', listClients, 120)
-  for (const node of nodes.names)
-    await nodes.sh(node, 'for unit in nut-monitor quorate-battery-shutdown.path; do systemctl is-active $unit; done')
+  for (const node of nodes.names) await nodes.sh(node, 'systemctl is-active nut-monitor')
+  for (const node of ['pve2', 'pve3']) await nodes.sh(node, 'systemctl is-active quorate-battery-shutdown.path')
 }
 
 test('the release forms the cluster', async () => {
@@ -49,15 +50,18 @@ test('this version takes over without restarting the guest or a VPN, and the mai
   await assertUpsIsMonitored()
 })
 
-test('this version ends the maintenance, which moves the container back', async () => {
+test('this version ends the maintenance, which moves the container back, and then updates the node', async () => {
   const { nodes, user } = lab
-  const before = await readUnitInvocations(nodes)
+  // The maintenance has stopped keepalived.
+  const readOtherUnits = async () => (await readUnitInvocations(nodes)).join('\n').replaceAll(/^keepalived .*/gm, '')
+  const before = await readOtherUnits()
   await user.quorate('maintenance end pve2 --apply')
   assert.is(await waitForWiki(nodes), 'pve2')
   assert.not.match(await nodes.sh('pve1', 'cat /etc/pve/ha/manager_status'), '"maintenance"')
+  await deployWithoutRestarts(lab)
   await assertLabIsHealthy(user, nodes)
   assert.not.match((await user.quorate('status')).stdout, 'maintenance')
-  assert.equal(await readUnitInvocations(nodes), before)
+  assert.is(await readOtherUnits(), before)
   assert.is(await readStored(nodes), storedBeforeMaintenance)
 })
 

@@ -100,8 +100,8 @@ async function assertTokenWorks({ nodes, user }: ReleasedLab): Promise<void> {
   assert.match(await nodes.until('pve2', `${request}/cluster/resources?type=vm`, 60), '"vmid":110')
 }
 
-/** Upgrades the lab to this version and deploys it, which must restart nothing and keep what is stored. */
-export async function takeOver(lab: ReleasedLab): Promise<void> {
+/** Deploys, which must restart nothing and keep what is stored. */
+export async function deployWithoutRestarts(lab: ReleasedLab): Promise<void> {
   const { nodes, user } = lab
   const node = await waitForWiki(nodes)
   const readState = async () => [
@@ -110,16 +110,21 @@ export async function takeOver(lab: ReleasedLab): Promise<void> {
     await readStored(nodes),
   ]
   const before = await readState()
+  await user.quorate('deploy')
+  await user.deploy()
+  await assertFileIsServed(nodes)
+  await user.quorate('status')
+  assert.equal(await readState(), before)
+  await assertTokenWorks(lab)
+}
+
+export async function takeOver(lab: ReleasedLab): Promise<void> {
+  const { user } = lab
   user.useCheckout(repositoryRoot)
   await user.quorate('upgrade')
   await user.quorate('check')
   user.commit()
-  await user.quorate('deploy')
-  await user.quorate('deploy --apply')
-  await assertLabIsHealthy(user, nodes)
-  await user.quorate('status')
-  assert.equal(await readState(), before)
-  await assertTokenWorks(lab)
+  await deployWithoutRestarts(lab)
 }
 
 export async function rebootEachNode(lab: ReleasedLab): Promise<void> {
