@@ -8,7 +8,7 @@ const findWorkloads = (name: string) => planned.find(({ estimate }) => estimate.
 test("the example lab's first deployment and each ordinary change are estimated at five minutes or less", () => {
   const all = planned.map(({ estimate }) => estimate)
   const [first] = all
-  assert.ok(first !== undefined && first.hosts === 16 && first.waves <= 26, JSON.stringify(first))
+  assert.ok(first !== undefined && first.hosts === 16 && first.waves <= 29, JSON.stringify(first))
   for (const { name, steps, seconds } of all) assert.ok(steps > 0 && seconds <= 300, `${name}: ${seconds} s`)
 })
 

@@ -45,6 +45,18 @@ test('a guest is created after the nodes have become its router', () => {
   assert.equal(listEarlierServices([firewall], added), ['keepalived', 'sysctl'])
 })
 
+test("the router comes first even if keepalived on another host waits for that host's HAProxy", () => {
+  const ingress = [
+    'networks.yaml: { lan: { virtual: { ingress: 10.9.0.253 } } }',
+    'services/keepalived.yaml: { routers: { in: { network: lan, address: ingress, id: 20, priorities: { web: 100 } } } }',
+    `services/haproxy.yaml:
+      hosts: [web]
+      frontends: { site: { listen: [{ network: lan, address: ingress, port: 80 }], backend: site } }
+      backends: { site: { network: lan, port: 3000, servers: { web: {} } } }`,
+  ]
+  assert.equal(listEarlierServices([firewall], [...router, ...ingress, guest('10.9.0.21')]), ['haproxy', 'keepalived'])
+})
+
 test('it also waits for the rest of a router that was deployed in part', () => {
   assert.equal(listEarlierServices(router, [forwarding, guest('10.9.0.21')]), ['sysctl'])
 })

@@ -116,11 +116,18 @@ export function buildStepOrderingRules(
   )
   const hasPrerequisite = (batch: PartBatch, other: PartBatch) =>
     [...batchPrerequisites.get(other)!].some((id) => batch.members.has(id) || batchDependents.get(batch)!.has(id))
+  const needsGuest = (batch: PartBatch) => batchPrerequisites.get(batch)!.size > 0
+  const guestBatches = batches.filter(needsGuest)
+  // These must not wait for the firewall of a new guest, because that guest waits for them.
+  const beforeGuests = new Set(
+    batches.filter((batch) => !needsGuest(batch) && guestBatches.some((other) => hasPrerequisite(batch, other))),
+  )
   const waitsFor = (batch: PartBatch, other: PartBatch) => {
     if (hasPrerequisite(other, batch)) return true
     if (batch === other || isForcedEarlier(batch, other) || hasPrerequisite(batch, other)) return false
     if (needsGuestChange(other.drafts, batch.drafts)) return false
-    if (isForcedEarlier(other, batch) || needsGuestChange(batch.drafts, other.drafts)) return true
+    if (isForcedEarlier(other, batch)) return !(beforeGuests.has(batch) && needsGuest(other))
+    if (needsGuestChange(batch.drafts, other.drafts)) return true
     if (cutsOffMember(batch, other) || refersToNewVip(batch, other)) return true
     if (mustWaitForReferencedGuestIp(readdressed, batch.drafts, other.drafts)) return true
     const [user, carrier] = batch.isRemoval ? [other, batch] : [batch, other]
@@ -129,6 +136,8 @@ export function buildStepOrderingRules(
       (batch.isRemoval || !other.isRemoval) && user.drafts.some((draft) => uses(draft, batchDependents.get(carrier)))
     )
   }
+  for (const batch of beforeGuests)
+    for (const other of batches) if (!needsGuest(other) && waitsFor(batch, other)) beforeGuests.add(other)
   const keys = sortKeys(model, drafts, last)
   const compare = (a: DraftStep, b: DraftStep) => compareKeys(keys.get(a) ?? [], keys.get(b) ?? [])
   return { batches, batchByStep, waitsFor, dependsOn, compare }

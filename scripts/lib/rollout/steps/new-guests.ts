@@ -90,16 +90,15 @@ export function listFulfilledIds({ ownMembers, part, writes }: DraftStep): reado
 const partId = (host: string, part: string): Id => `part:${part}@${host}`
 
 /**
- * A new guest downloads its packages at once, and a node may be its router. That takes a virtual IP, masquerading and
- * forwarding, which any service may provide. So this lists all new parts of the nodes in those layers, except the ones
- * that depend on a new guest.
+ * A new guest downloads its packages at once, and a node may be its router. That takes forwarding, and a virtual IP and
+ * masquerading, which any service in the routers' layer may provide. Parts that depend on a new guest are left out.
  */
 function listNewRoutingParts(model: PlannerModel, newGuests: readonly string[]): readonly Id[] {
   if (newGuests.length === 0) return []
   const nodes = Object.values(model.after.rendering.hosts).filter(({ kind }) => kind === 'node')
   const ids = nodes.flatMap(({ host, parts }) =>
     parts
-      .filter(({ layer }) => layer >= layers.infrastructure && layer <= layers.access)
+      .filter(({ layer, service }) => layer === layers.infrastructure || service === 'sysctl')
       .filter(({ id }) => findServicePartOnHost(model.before.rendering, host, id) === undefined)
       .flatMap(({ id }) => unlessEmpty(partMemberIds(model, host, id)) ?? partId(host, id)),
   )
