@@ -98,7 +98,7 @@ function listNewRoutingParts(model: PlannerModel, newGuests: readonly string[]):
   const nodes = Object.values(model.after.rendering.hosts).filter(({ kind }) => kind === 'node')
   const ids = nodes.flatMap(({ host, parts }) =>
     parts
-      .filter(({ layer, service }) => layer === layers.infrastructure || service === 'sysctl')
+      .filter(({ layer, files }) => layer === layers.infrastructure || files.some(maySetForwarding))
       .filter(({ id }) => findServicePartOnHost(model.before.rendering, host, id) === undefined)
       .flatMap(({ id }) => unlessEmpty(partMemberIds(model, host, id)) ?? partId(host, id)),
   )
@@ -107,6 +107,8 @@ function listNewRoutingParts(model: PlannerModel, newGuests: readonly string[]):
   const dependants = model.interruption(ofGuests, 'degraded')
   return ids.filter((id) => !dependants.has(id))
 }
+
+const maySetForwarding = ({ path }: { readonly path: string }) => path.startsWith('/etc/sysctl.')
 
 /** A server needs a guest's reservation before the guest's first request, or it leases another address to it. */
 function listDhcpServers({ after }: PlannerModel, network: string, guest: string): readonly Id[] {
