@@ -1,9 +1,8 @@
 /** The guest changes listed in docs/guides/guests.md, on one real node. Those that need a cluster or a VM are in cluster.test.ts. */
-import { existsSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
 import { bootLab, lanLab, templateVolume, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
-import { sequentialSuite, type SequentialSuite } from './harness/sequential-suite.ts'
+import { sequentialSuite } from './harness/sequential-suite.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
 import { webServerService } from './harness/web-server.ts'
 
@@ -81,14 +80,7 @@ test('a new address is applied without a restart and before the service that bin
   await sh('grep -v ^net1: /etc/pve/lxc/110.conf >/tmp/110.conf; cat /tmp/110.conf >/etc/pve/lxc/110.conf')
 })
 
-/** The nodes get the controllers of this machine's cgroup v2. Without this one, a container's memory use reads 0. */
-const hasMemoryController = ['', 'unified/']
-  .map((folder) => `/sys/fs/cgroup/${folder}cgroup.controllers`)
-  .some((path) => existsSync(path) && /\bmemory\b/.test(readFileSync(path, 'utf8')))
-const testWithMemoryUse: SequentialSuite['skip'] = (name, run) =>
-  hasMemoryController ? test(name, run) : test.skip(`${name} (cgroup v2 has no memory controller)`, run)
-
-testWithMemoryUse("a memory limit below the container's current use is refused", async () => {
+test("a memory limit below the container's current use is refused", async () => {
   await sh(`pct exec 110 -- systemd-run --unit hog perl -e 'push @all, "x" x 2e8; sleep 600'`)
   await nodes.until('pve1', 'pct status 110 --verbose | grep -E "^mem: [0-9]{9}"', 60)
   await assertRefused({ memory: '128MiB' }, {}, /container 110 uses \d+ MiB, but its new memory limit would be 128 MiB/)
