@@ -72,6 +72,12 @@ test('a guest is created after its DHCP reservation', () => {
   assert.equal(listEarlierServices([dnsmasq, firewall], added), ['dnsmasq'])
 })
 
+test('it is also created after a DHCP server that is new', () => {
+  const added = [dnsmasq, reservation, guest(`{ dhcp: true, address: 10.9.0.21, ${mac} }`)]
+  assert.equal(listEarlierServices([], added), ['dnsmasq'])
+  assert.equal(listEarlierServices([firewall], added), ['dnsmasq'])
+})
+
 test('a guest with a static address does not wait for the DHCP server', () => {
   assert.equal(listEarlierServices([dnsmasq], [guest('10.9.0.21')]), [])
 })

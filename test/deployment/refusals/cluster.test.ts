@@ -93,14 +93,15 @@ test('a node does not join if root cannot log in to its peer', async () => {
 })
 
 const canLogIn = { 'cluster-key': [['key', encodeBase64Text('ssh-rsa AAAA')]], inspect: [pve('n1')] }
+const members = JSON.stringify({ nodelist: { n1: { ip: '198.51.100.11' } } })
+const hasOwnAddress = { look: [['text', '/etc/pve/.members', encodeBase64Text(members)]] }
 
 test("a node joins at its peer's own address if sshd does not listen in corosync's network", async () => {
-  const members = JSON.stringify({ nodelist: { n1: { ip: '198.51.100.11' } } })
   let command = ''
   const hosts = createScriptedHosts({
     ...canLogIn,
     ...pvecm('0', 'successfully added node'),
-    look: [['text', '/etc/pve/.members', encodeBase64Text(members)]],
+    ...hasOwnAddress,
     ask: ({ input }) => askReply({ exit: input.flat().includes('root@198.51.100.11') ? 0 : 255 }),
     'cluster-move': ({ input }) => {
       command = input.flat().join(' ')
@@ -109,6 +110,20 @@ test("a node joins at its peer's own address if sshd does not listen in corosync
   })
   await joinProxmoxCluster(hosts, n2, n1, ['n1'])
   assert.match(command, 'pvecm add 198.51.100.11 ')
+})
+
+test('if the login fails at both addresses, the refusal has both errors', async () => {
+  const hosts = createScriptedHosts({
+    ...canLogIn,
+    ...hasOwnAddress,
+    ask: ({ input }) => {
+      const stderr = input.flat().includes('root@198.51.100.11') ? 'Permission denied' : 'Connection refused'
+      return askReply({ exit: 255, stderr })
+    },
+  })
+  const joining = joinProxmoxCluster(hosts, n2, n1, ['n1'])
+  await assertRefused(joining, 'cluster-login-failed', ['Connection refused; Permission denied'])
+  assert.is(count(hosts.verbs, 'cluster-move'), 0)
 })
 
 test('a join that is still running after five minutes is reported, and not rolled back', async () => {
