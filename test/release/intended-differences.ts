@@ -148,11 +148,6 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       lines: /^\+ +(?:essential$|(?:new|optional|replaced) \| act \d)/,
     },
     {
-      reason: "The deployer's last request for a rollback closes the step.",
-      where: /^(?:histories|takeover)\/.*: calls to /,
-      lines: /^-revert [\w-]+$|^\+revert [\w-]+ final$/,
-    },
-    {
       reason: "The nodes record each guest's files, for the time when it is stopped.",
       where: /^(?:histories|takeover)\/.*: calls to /,
       lines: /^\+(?:guestfiles$| {2}(?:fence \| |write \| \d+ \| |remove \| \d+$))/,
@@ -397,7 +392,8 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
     },
     {
       reason: "ZeroTier's watch ends once its rules are read back.",
-      where: /^settings\/(?:guests|zerotier)\..*: plan(?: --json)? --base HEAD: stdout$/,
+      where:
+        /^settings\/(?:guests\.(?:node|tags|addresses(?:\.NAME\.address)?) |zerotier\.access\b).*: plan(?: --json)? --base HEAD: stdout$/,
       lines:
         /reload zerotier-one +– +\d+ s$|^[-+]2 hosts, .* about \d\d s$|^[-+]rollout \w{8} |^[-+] +"(?:seconds|digest)": |^\+ +(?:"(?:reloaded|isKernelOnly|run)": |"(?:nft|list|table|inet|quorate_visitors)",?$|"stdout": "comment |"unit": "zerotier-one|[{}\]],?$)/,
     },
@@ -405,8 +401,19 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       reason:
         'Plans and diffs have the digests and sizes of the programs for the health check, its alerts and the rescue.',
       where:
-        /^(?:labs\/test\/labs\/notified|settings\/(?:guests\.create|proxmox\.(?:watch|storage\.NAME\.rbd))\b.*): (?:plan|diff)\b.*: stdout$/,
+        /^(?:labs\/test\/labs\/notified|settings\/(?:guests\.create|lab\.notify|proxmox\.(?:watch|storage\.NAME\.rbd))\b.*): (?:plan|diff)\b.*: stdout$/,
       lines: /^[-+] +"(?:before|after|contentBefore|contentAfter|digest)": "\w{64}",?$|"added": |^[-+]rollout \w{8} /,
+    },
+    {
+      reason: 'render --json has the new key "dhcpNetworks".',
+      where: /: render --json: stdout$/,
+      lines: /^\+ +(?:"dhcpNetworks": \[|"iot")$/,
+    },
+    {
+      // Nearly every step gets another number. rollout/new-guests tests the order.
+      reason: "The example's first deployment sets up the router before it creates guests.",
+      where: /^labs\/lab: plan(?: --json| --format mermaid)?: stdout$/,
+      lines: /^/,
     },
   ],
 }
