@@ -22,7 +22,8 @@ let server: Server
 let profile: string
 
 const files = {
-  'lab.yaml': `name: my-lab\nplatform: debian\ndebian: 13\nmanagement: { network: public }
+  // Under emulation, installing the health programs can take all of the default rollback timer.
+  'lab.yaml': `name: my-lab\nplatform: debian\ndebian: 13\ntimeoutFactor: 3\nmanagement: { network: public }
 notify: { hook: { webhook: { url: 'http://${gatewayAddress}/' } } }\n`,
   'networks.yaml':
     'public: { carrier: physical }\nlan: { carrier: physical, bridge: vmbr1, subnets: [10.10.0.0/24] }\n',
