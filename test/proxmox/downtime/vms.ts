@@ -1,7 +1,7 @@
 /** VMs in a shutdown. They have no operating system, only a boot sector. */
 import * as assert from 'uvu/assert'
 import type { ProxmoxNodes } from '../harness/nodes.ts'
-import { politeBootCode, writeBootImageScript } from '../harness/tiny-vm.ts'
+import { politeBootCode, waitForPowerButton, writeBootImageScript } from '../harness/tiny-vm.ts'
 
 const polite = 150
 const deaf = 151
@@ -24,6 +24,7 @@ export async function createVms({ nodes }: { readonly nodes: ProxmoxNodes }): Pr
       qm start ${vmid}`,
     )
   }
+  await waitForPowerButton(nodes, 'pve3', polite)
 }
 
 /** After a boot. One VM has obeyed the power button, the other was stopped only after its timeout, and both run again. */
@@ -35,6 +36,7 @@ export async function assertVmsCycled(nodes: ProxmoxNodes, unit: string): Promis
   assert.not.match(journal, 'stop instead of shutdown')
   assert.ok(measureStop(deaf) >= deafTimeoutSeconds, journal)
   for (const vmid of [polite, deaf]) assert.is(await nodes.sh('pve3', `qm status ${vmid}`), 'status: running')
+  await waitForPowerButton(nodes, 'pve3', polite)
 }
 
 export async function pauseVm(nodes: ProxmoxNodes): Promise<void> {

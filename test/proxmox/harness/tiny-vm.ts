@@ -1,4 +1,4 @@
-/** A VM image without an operating system, only a boot sector. It starts within a second, and then uses almost no CPU. */
+/** A VM image without an operating system, only a boot sector. It boots within seconds, and then uses almost no CPU. */
 import type { ProxmoxNodes } from './nodes.ts'
 
 /** Powers off when the power button is pressed, and releases unplugged devices, through the ACPI registers of QEMU's PIIX4. */
@@ -11,6 +11,12 @@ export const politeBootCode: string = [
   'ba0006 ed f6c401 74dd', // in 0x600: halt again unless the button was pressed
   'ba0406 b80020 ef', // out 0x604, 0x2000: power off
 ].join('')
+
+/** A VM with `politeBootCode` ignores the power button until its BIOS has run that code. */
+export async function waitForPowerButton(nodes: ProxmoxNodes, node: string, vmid: number): Promise<void> {
+  const readRegister = `pvesh create /nodes/${node}/qemu/${vmid}/monitor --command 'i/h 0x602'`
+  await nodes.until(node, `${readRegister} | grep '= 0x0100'`, 60)
+}
 
 /** A shell script that writes a raw image of 1 MiB, which boots the machine code. `code` is in hexadecimal. */
 export function writeBootImageScript(path: string, code: string): string {
