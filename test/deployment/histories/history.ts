@@ -1,5 +1,5 @@
 /** The model of a history, and the deployment after which its invariants are asserted. */
-import { readClusterState } from './cluster-state.ts'
+import { readClusterState, type ClusterState } from './cluster-state.ts'
 import { findEmptiedDisks, rememberDiskData, type DiskData } from './disk-data.ts'
 import type { HistoryBench } from './history-bench.ts'
 import { findLosses, findViolations, isMoveReportedAsPending } from './invariants.ts'
@@ -27,6 +27,8 @@ export interface HistoryModel {
   hasFaultFailedStep: boolean
   /** False while a killed run's timers and jobs may still be working. */
   isQuiet: boolean
+  /** The hosts before the last run that began while they were quiet. */
+  lastQuietState?: ClusterState
 }
 
 export interface HistorySystem {
@@ -68,6 +70,7 @@ export async function deployAndCheck(
   const { bench } = system
   await commitLab(model, system)
   const before = readClusterState(bench.hosts)
+  if (model.isQuiet) model.lastQuietState = before
   if (model.diskData.size === 0) rememberDiskData(model.diskData, initialLab, before)
   const run = await runDeployer(bench, flags, fault)
   const after = readClusterState(bench.hosts)
@@ -93,6 +96,7 @@ export async function deployAndCheck(
     mayStay,
     mayKeepName,
     before,
+    beforeKilledRun: model.lastQuietState ?? before,
     after,
     wasAlone: model.isQuiet,
   }).concat(findEmptiedDisks(model.diskData, after))

@@ -21,6 +21,8 @@ export interface ObservedRun extends DeployerRun {
   readonly mayStay: ReadonlySet<ModelVmid>
   readonly mayKeepName: ReadonlySet<ModelVmid>
   readonly before: ClusterState
+  /** What a killed run's rollback timer restores. The same as `before` if the run was alone. */
+  readonly beforeKilledRun: ClusterState
   readonly after: ClusterState
   /** False if the work of a killed run was still going on, and may have changed the hosts. */
   readonly wasAlone: boolean
@@ -136,9 +138,11 @@ function compareFiles({ lab, deployed, outcome, after: { files, guests } }: Obse
   ].filter((difference) => !pending.some((file) => difference.startsWith(file)))
 }
 
-function listChanges({ before, after }: ObservedRun): readonly string[] {
-  const [old, now] = [listFacts(before), listFacts(after)]
-  return [...new Set([...old.keys(), ...now.keys()])].flatMap((fact) => differ(fact, now.get(fact), old.get(fact)))
+function listChanges({ before, beforeKilledRun, after }: ObservedRun): readonly string[] {
+  const [old, restored, now] = [listFacts(before), listFacts(beforeKilledRun), listFacts(after)]
+  return [...new Set([...old.keys(), ...now.keys()])]
+    .filter((fact) => now.get(fact) !== restored.get(fact))
+    .flatMap((fact) => differ(fact, now.get(fact), old.get(fact)))
 }
 
 function listAnyChanges(run: ObservedRun): readonly string[] {
