@@ -65,6 +65,19 @@ test('a stopped container is passed over, and a stopped VM is started for its re
     deploy({}, null, 'recover'),
   ]))
 
+test('a stopped VM without managed files is started for its rename too', () =>
+  runWrittenHistory([
+    changeService('hosts'),
+    deploy({}, null, 'recover'),
+    editGuestByHand(120, 'stop'),
+    renameGuest(120),
+    deploy({}, null, 'recover'),
+  ]))
+
+// The fourth call installs the step's file.
+test("a run that fails after a killed run's rollback leaves the hosts as they were before both", () =>
+  runWrittenHistory([makeMistake('failing probe'), deploy({}, { how: 'killed', nth: 4, when: 'before' }, 'retry')]))
+
 test('a removed guest that is added again under another name is renamed, also after a wrong SSH port', () =>
   runWrittenHistory([
     changeService('hosts'),

@@ -9,7 +9,7 @@ import { runBatchedCommands } from '../../hosts/probe.ts'
 import { estimateRelocation } from '../../hosts/operations/durations.ts'
 import type { OperationEffect } from '../../hosts/operations/operation.ts'
 import { findClusterGuest } from '../../proxmox/guests.ts'
-import { adviseToStart } from '../../proxmox/guests/stopped-guests.ts'
+import { adviseToStart, findStoppedGuests, type StoppedGuest } from '../../proxmox/guests/stopped-guests.ts'
 import { migrateOrRenameGuest, describeRelocation, type Relocation } from '../relocation/migrate-and-rename.ts'
 import { planRelocations, refuseObstacles } from '../relocation/plan-relocations.ts'
 import { addLiveStorageUsers } from '../../proxmox/storage-users.ts'
@@ -34,7 +34,7 @@ export const relocations: OperationKind = {
     for (const { host, guest, needsRename } of planned)
       if (needsRename && guest.tool === 'qm' && guest.unmanaged !== true && !facts.has(host))
         // The rename logs in to keep the VM's host keys.
-        await checks.attempt(() => requireLoginForRename(run, host))
+        await checks.attempt(() => requireLoginForRename(run, facts, host))
     const changes = planned.flatMap((relocation) => planRelocation(run.target, facts, relocation))
     for (const { host, node, restarts } of planned)
       if (restarts) await checks.attempt(() => refuseUnstoppableDependants(run, node, host))
@@ -50,13 +50,26 @@ async function addUsersOfRelocatedGuests({ commands, target }: DeploymentRun, fa
   return await addLiveStorageUsers(commands, target, isAvailable)
 }
 
-async function requireLoginForRename({ session, progress }: DeploymentRun, host: string): Promise<void> {
-  const stopped = progress.stoppedGuests?.get(host)
-  if (stopped === undefined) return void (await runBatchedCommands(host, session, [['true']]))
+async function requireLoginForRename(run: DeploymentRun, facts: LabFacts, host: string): Promise<void> {
+  const stopped = run.progress.stoppedGuests?.get(host) ?? (await logInUnlessStopped(run, facts, host))
+  if (stopped === null) return
   throw refused('guest-rename-refused', host, {
     what: `${host} is stopped, and under a new name cloud-init would replace its SSH host keys at its next start`,
     next: `${adviseToStart(host, stopped)} and deploy again, or undo the rename`,
   })
+}
+
+/** Returns null after a login. The inspection has not asked whether a guest without managed files is stopped. */
+async function logInUnlessStopped(run: DeploymentRun, facts: LabFacts, host: string): Promise<StoppedGuest | null> {
+  try {
+    await runBatchedCommands(host, run.session, [['true']])
+    return null
+  } catch (error) {
+    const inspection = { facts, unreachable: new Map(), reachableErrors: new Map() }
+    const stopped = (await findStoppedGuests(run.session, run.target, inspection, [host])).stopped.get(host)
+    if (stopped === undefined) throw error
+    return stopped
+  }
 }
 
 function planRelocation(target: LabRendering, facts: LabFacts, relocation: Relocation): readonly DeployOperation[] {
