@@ -1,6 +1,6 @@
 /** Moving guests to another node and renaming them in the lab, on two real nodes. */
 import * as assert from 'uvu/assert'
-import { formPair } from './harness/cluster-by-hand.ts'
+import { formPair, readHostKey } from './harness/cluster-by-hand.ts'
 import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
@@ -99,6 +99,19 @@ test("after a failed run, a revert restores a container's node and name", async 
   assert.match(await nodes.sh('pve2', 'pct config 110'), /^hostname: docs$/m)
   assert.is(await nodes.sh('pve1', 'ls /etc/pve/quorate/relocations'), '')
   await assertServed()
+})
+
+test('renaming a stopped VM without managed files is refused, and a revert deploys', async () => {
+  await nodes.sh('pve1', 'qm stop 120')
+  // The VM has no operating system, so any key will do.
+  user.shell(`echo '192.0.2.120 ${await readHostKey(nodes, 'pve1')}' >>lab/known_hosts`)
+  user.commit({ 'guests/app.yaml': null, 'guests/shop.yaml': vm('pve2') })
+  const { output } = await user.quorate('deploy --apply', 4)
+  assert.match(output.replaceAll(/\s+/g, ' '), 'start shop ("qm start 120" on pve1)')
+  user.shell('git revert --no-edit HEAD')
+  await user.deploy()
+  assert.match(await nodes.sh('pve1', 'qm config 120'), /^name: app$/m)
+  assert.is(await nodes.sh('pve1', 'qm status 120'), 'status: stopped')
 })
 
 test.after(() => nodes.twin.close())

@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
+import { createSshLoginError } from '../../../scripts/lib/ssh/connect-errors.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -108,6 +109,27 @@ test('a VM that a killed run renamed but did not reboot is rebooted by the next 
     await expectSuccess(bench.deploy(renamed, { connect, relocatesGuests }))
     assert.is.not(readBoot(), boot)
     assert.not.match(readFileSync(path, 'utf8'), 'special:cloudinit')
+  })
+})
+
+test('the rename of a stopped VM does not advise starting it if another machine answers at its address', () => {
+  const file = guestFile('vm', 'pve1', "create: { image: 'local:import/debian.qcow2' }")
+  const lab = (name: string) =>
+    renderGuestLab({ 'services/hosts.yaml': null, 'guests/wiki.yaml': null, [`guests/${name}.yaml`]: file })
+  return withNodes(lab('wiki'), async (bench) => {
+    await expectSuccess(bench.deploy(lab('wiki')))
+    rmSync(hostFilePath(bench, 'pve1', 'run/guests/110'))
+    const renameWith = async (error: Error) => {
+      const connect: typeof bench.connect = (host, ...rest) =>
+        host === 'docs' ? Promise.reject(error) : bench.connect(host, ...rest)
+      return (await bench.deploy(lab('docs'), { connect, relocatesGuests })).failure
+    }
+    const loginError = (cause: object) => createSshLoginError('docs', '192.0.2.110', 'root', cause)
+    assertFailure(await renameWith(loginError(new Error('connect EHOSTUNREACH'))), 'guest-rename-refused', [
+      'is stopped',
+    ])
+    const rejected = loginError(new Error('All configured authentication methods failed'))
+    assert.is((await renameWith(rejected))?.what, rejected.failure.what)
   })
 })
 

@@ -7,7 +7,7 @@ import type { LabUser } from './user.ts'
 /** Returns the address of a node of `lanLab`. */
 export const lanNodeAddress = (node: string) => `192.0.2.${10 + Number(node.slice('pve'.length))}`
 
-const readHostKey = (nodes: ProxmoxNodes, node: string) =>
+export const readHostKey = (nodes: ProxmoxNodes, node: string) =>
   nodes.sh(node, 'cut -d " " -f 1,2 /etc/ssh/ssh_host_ed25519_key.pub')
 
 /** Lets root on one node log in to another node. */

@@ -10,6 +10,7 @@ import { estimateRelocation } from '../../hosts/operations/durations.ts'
 import type { OperationEffect } from '../../hosts/operations/operation.ts'
 import { findClusterGuest } from '../../proxmox/guests.ts'
 import { adviseToStart, findStoppedGuests, type StoppedGuest } from '../../proxmox/guests/stopped-guests.ts'
+import { UnusableHostError } from '../../ssh/remote.ts'
 import { migrateOrRenameGuest, describeRelocation, type Relocation } from '../relocation/migrate-and-rename.ts'
 import { planRelocations, refuseObstacles } from '../relocation/plan-relocations.ts'
 import { addLiveStorageUsers } from '../../proxmox/storage-users.ts'
@@ -65,6 +66,8 @@ async function logInUnlessStopped(run: DeploymentRun, facts: LabFacts, host: str
     await runBatchedCommands(host, run.session, [['true']])
     return null
   } catch (error) {
+    // Another machine may have the guest's address.
+    if (error instanceof UnusableHostError) throw error
     const inspection = { facts, unreachable: new Map(), reachableErrors: new Map() }
     const stopped = (await findStoppedGuests(run.session, run.target, inspection, [host])).stopped.get(host)
     if (stopped === undefined) throw error
