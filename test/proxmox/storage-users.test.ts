@@ -5,7 +5,7 @@ import { formPair } from './harness/cluster-by-hand.ts'
 import { startNfsServer } from './harness/nfs.ts'
 import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
-import { tinyVm, uploadTinyImage } from './harness/tiny-vm.ts'
+import { tinyVm, uploadTinyImage, waitForPowerButton } from './harness/tiny-vm.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
 
 const test = sequentialSuite('storage users')
@@ -62,7 +62,9 @@ test('a pair of nodes has a NAS, and VMs on local and on shared storage', async 
 test('a reviewed restart of the NAS stops a VM whose disk was moved there, and one that the lab does not name', async () => {
   await nodes.sh('pve1', 'qm disk move 120 scsi0 share --delete 1')
   const disk = 'share:0,import-from=local:import/tiny.raw'
-  await nodes.sh('pve2', `qm create 900 --memory 64 --scsi0 ${disk} --boot order=scsi0; qm start 900; qm suspend 900`)
+  await nodes.sh('pve2', `qm create 900 --memory 64 --scsi0 ${disk} --boot order=scsi0; qm start 900`)
+  await waitForPowerButton(nodes, 'pve2', 900)
+  await nodes.sh('pve2', 'qm suspend 900')
   user.commit({ 'guests/nas.yaml': formatNas('192MiB') })
   const { digest } = (JSON.parse((await user.quorate('plan --json')).stdout) as { rollout: { digest: string } }).rollout
   await takeTasks()
