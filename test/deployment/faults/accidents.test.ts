@@ -56,8 +56,9 @@ test('a fault at a random moment of a step loses nothing, and the next deploymen
   const seeds = chosen.values()
   const met = new Map<AccidentPhase | AccidentKind, number>()
   const violations: string[] = []
-  await mapConcurrently(Array.from({ length: Math.min(concurrency, chosen.length) }), () =>
-    useAndClose(startLab(), async (lab) => {
+  await mapConcurrently(Array.from({ length: Math.min(concurrency, chosen.length) }), async () => {
+    let lab = await startLab()
+    try {
       const programs = await countProgramsPerPhase(lab)
       for (const seed of seeds) {
         const { accident, happened, found } = await runCase(lab, seed, programs)
@@ -69,8 +70,10 @@ test('a fault at a random moment of a step loses nothing, and the next deploymen
         await lab.close()
         lab = await startLab()
       }
-    }),
-  )
+    } finally {
+      await lab.close()
+    }
+  })
   const counts = all.map((phase) => `${met.get(phase) ?? 0} while it was ${accidentPhases[phase]}`)
   process.stdout.write(`${chosen.length} accidents in a step: ${counts.join(', ')}; ${violations.length} violations\n`)
   assert.equal(violations, [])
