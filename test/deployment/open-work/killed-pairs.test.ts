@@ -121,9 +121,11 @@ test('the guests that a killed deployment has left do not start on a node that i
 for (const second of [start, 'upkeep pve1'])
   test(`the guests that a killed deployment has left do not hold up "${second}" once it has stopped their server`, async () => {
     const server = 'that cannot migrate'
+    const pairs: (readonly Run[])[] = []
+    // While app is off, upkeep is refused before its first write, so it cannot be killed.
     for (const first of sampleCases(await listKills(server, 'deploy nas'), 9))
-      for (const killed of sampleCases(await listKills(server, second, [first]), 4))
-        await checkRuns(server, first, killed)
+      for (const killed of await listKills(server, second, [first])) pairs.push([first, killed])
+    for (const pair of sampleCases(pairs, 4)) await checkRuns(server, ...pair)
   })
 
 test.run()
