@@ -3,6 +3,8 @@ import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { anyFault, commandArbitraries, removeGuest } from './commands.ts'
+import { findViolations } from './invariants.ts'
+import { initialLab } from './lab-model.ts'
 import { runWrittenHistory, type HistoryCounts } from './run-histories.ts'
 import { writtenHistories } from './written-histories.ts'
 
@@ -24,6 +26,14 @@ test('the written histories reach every command and fault of the random ones, an
 test('a written history fails if one of its commands is not possible', async () => {
   const failure = await runWrittenHistory([removeGuest(130)]).then(() => '', String)
   assert.match(failure, 'removeGuest(130) is not possible here')
+})
+
+test('after a killed run, exit 3 may leave a file as it was before either run, but in no other state', () => {
+  const state = (text: string) => ({ guests: new Map(), backups: {}, files: { 'pve1:/etc/motd': text } })
+  const run = { outcome: { exit: 3 }, lab: initialLab, printed: '', wasAlone: false }
+  const countViolations = (text: string) =>
+    findViolations({ ...run, beforeKilledRun: state('old'), before: state('unconfirmed'), after: state(text) }).length
+  assert.equal(['old', 'unconfirmed', 'other'].map(countViolations), [0, 0, 1])
 })
 
 test.run()
