@@ -42,6 +42,10 @@ test('rollouts of random labs are safe, and none is refused if a safe order exis
   if (only === undefined) assert.ok(Math.min(seen.rollout, seen.refused) > cases / 5, JSON.stringify(seen))
 })
 
+test('a step that changes several hosts and adds a member precedes the users of that member', () => {
+  for (const seed of [5685, 8828]) assert.equal(planAndSimulate(planRollout, randomPlannerCase(seed)).faults, [])
+})
+
 test('no rollout takes a Ceph group below its minimum, and none is refused needlessly', () => {
   const seen = { rollout: 0, refused: 0 }
   for (let seed = 0; seed < cases / 25; seed += 1) {

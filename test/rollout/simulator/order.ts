@@ -88,12 +88,14 @@ function waitsFor(facts: SimulatorFacts, jobClass: JobClass, other: JobClass): b
 function mustComeAfter(facts: SimulatorFacts, job: SimulatorJob, other: SimulatorJob): boolean {
   if (job === other) return false
   if (job.kind === 'removed') return uses(facts, other, job)
-  return other.kind === 'new' && uses(facts, job, other)
+  return other.kind !== 'removed' && uses(facts, job, other)
 }
 
 function uses(facts: SimulatorFacts, user: SimulatorJob, carrier: SimulatorJob): boolean {
-  if (carrier.kind === 'changed') return false
-  const carried = facts.fall(carrier.own, true)
+  // A job that changes several hosts together may add a member on one of them.
+  const addedOrRemoved = carrier.own.filter((id) => carrier.kind !== 'changed' || !facts.isIn('before', id))
+  if (addedOrRemoved.length === 0) return false
+  const carried = facts.fall(addedOrRemoved, true)
   return user.own.some((id) => carried.has(id) && !carrier.own.includes(id))
 }
 
