@@ -126,6 +126,7 @@ create() {
   [ ! -e "$SIM/fails-to-create" ] || die "unable to create CT $vmid - $(cat "$SIM/fails-to-create")"
   # A rejected option leaves no volume.
   allocated=
+  # shellcheck disable=SC2154 # The loop assigns it.
   trap 'for each in $allocated; do rm -f "$R/run/volumes/$each"; done' EXIT
   while [ $# -gt 0 ]; do
     case $1 in --?*) key=${1#--} ;; *) die '400 too many arguments' ;; esac
