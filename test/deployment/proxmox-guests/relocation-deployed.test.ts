@@ -119,9 +119,9 @@ test('the rename of a stopped VM does not advise starting it if another machine 
   return withNodes(lab('wiki'), async (bench) => {
     await expectSuccess(bench.deploy(lab('wiki')))
     rmSync(hostFilePath(bench, 'pve1', 'run/guests/110'))
-    const renameWith = async (error: Error) => {
+    const renameWith = async (reason: Error) => {
       const connect: typeof bench.connect = (host, ...rest) =>
-        host === 'docs' ? Promise.reject(error) : bench.connect(host, ...rest)
+        host === 'docs' ? Promise.reject(reason) : bench.connect(host, ...rest)
       return (await bench.deploy(lab('docs'), { connect, relocatesGuests })).failure
     }
     const loginError = (cause: object) => createSshLoginError('docs', '192.0.2.110', 'root', cause)
