@@ -32,7 +32,7 @@ export function formatRepositoryUpgradeResult(result: LabRepoUpgradeResult): str
     ...files.map((file) => `  ${file}`),
     ...(changes.length === 0 ? [] : ['changes to the lab:', ...changes.map((change) => `  ${change}`)]),
     ...listReplacedLines(result),
-    'next: review "git diff", and run "npx --no-install quorate diff --base HEAD" to see whether any host\'s files would change',
+    'next: review "git diff", and run "npx --no-install quorate diff" to see whether any host\'s files would change',
     '',
   ].join('\n')
 }

@@ -240,7 +240,7 @@ test('the result lists the updated files, the changes and the next step', () => 
   lab/lab.yaml
 changes to the lab:
   a port has a name
-next: review "git diff", and run "npx --no-install quorate diff --base HEAD" to see whether any host's files would change
+next: review "git diff", and run "npx --no-install quorate diff" to see whether any host's files would change
 `,
   )
 })
