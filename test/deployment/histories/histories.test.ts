@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { anyFault, commandArbitraries, removeGuest } from './commands.ts'
-import { findViolations } from './invariants.ts'
+import { findViolations, type ObservedRun } from './invariants.ts'
 import { initialLab } from './lab-model.ts'
 import { runWrittenHistory, type HistoryCounts } from './run-histories.ts'
 import { writtenHistories } from './written-histories.ts'
@@ -30,7 +30,7 @@ test('a written history fails if one of its commands is not possible', async () 
 
 test('after a killed run, exit 3 may leave a file as it was before either run, but in no other state', () => {
   const state = (text: string) => ({ guests: new Map(), backups: {}, files: { 'pve1:/etc/motd': text } })
-  const run = { outcome: { exit: 3 }, lab: initialLab, printed: '', wasAlone: false }
+  const run = { outcome: { exit: 3 }, lab: initialLab, printed: '', wasAlone: false } as ObservedRun
   const countViolations = (text: string) =>
     findViolations({ ...run, beforeKilledRun: state('old'), before: state('unconfirmed'), after: state(text) }).length
   assert.equal(['old', 'unconfirmed', 'other'].map(countViolations), [0, 0, 1])
