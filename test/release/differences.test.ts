@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert'
 import { runCli } from '../../scripts/quorate.ts'
 import { findExportingFile, repositoryRoot } from '../conventions/source-tree.ts'
 import { compareObservations, formatDifferences, sortOutIntended } from './differences.ts'
+import { intendedDifferences } from './intended-differences.ts'
 import { harnessExports } from './with-hosts.ts'
 import { observeHelp, observeLab } from './without-hosts.ts'
 
@@ -44,6 +45,13 @@ test('an intended difference hides only its own lines, and only in its own place
     { where: 'help: deploy', lines: ['+other'] },
     { where: 'lab: check', lines: ['-old', '+new'] },
   ])
+})
+
+test('no intended difference accepts lines that it does not name', () => {
+  const texts = ['zebra', '  zebra crossing 42', '    "zebra": "crossing",', '# zebra']
+  const acceptsAnyLine = (lines: RegExp) => texts.some((text) => lines.test(`+${text}`) || lines.test(`-${text}`))
+  for (const lines of [/^/, /^\+/, /^-.*$/, /^[-+] +"\w+": /]) assert.ok(acceptsAnyLine(lines), String(lines))
+  for (const { reason, lines } of Object.values(intendedDifferences).flat()) assert.not(acceptsAnyLine(lines), reason)
 })
 
 test('the same change in several places is printed once', () => {
