@@ -11,7 +11,7 @@ import { timeTasksRoundRobin, summarizeTimings } from '../../scripts/lib/bench/t
 import { formatBenchmarkReport } from '../../scripts/lib/review/text/bench-text.ts'
 import { runCli } from '../../scripts/quorate.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { openSshSkipReason } from '../deployment/ssh/loopback-sshd.ts'
+import { openSshSkipReason } from '../ssh/loopback-sshd.ts'
 import { recordingTerminal, plainCliHooks } from '../tools/recording-terminal.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { createTempFolder } from '../tools/folders.ts'

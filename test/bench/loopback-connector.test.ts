@@ -8,7 +8,7 @@ import * as assert from 'uvu/assert'
 import { createLoopbackConnector } from '../../scripts/lib/bench/loopback-connector.ts'
 import { createSshConnector } from '../../scripts/lib/ssh/connector.ts'
 import { parseKnownHosts } from '../../scripts/lib/ssh/known-hosts.ts'
-import { openSshSkipReason } from '../deployment/ssh/loopback-sshd.ts'
+import { openSshSkipReason } from '../ssh/loopback-sshd.ts'
 import { testUnlessSkipped } from '../tools/unless.ts'
 import { startNodeAndGuest } from './node-and-guest.ts'
 

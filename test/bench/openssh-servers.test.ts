@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { startBenchmarkSshServers } from '../../scripts/lib/bench/openssh-servers.ts'
-import { openSshSkipReason } from '../deployment/ssh/loopback-sshd.ts'
+import { openSshSkipReason } from '../ssh/loopback-sshd.ts'
 import { testUnlessSkipped } from '../tools/unless.ts'
 
 testUnlessSkipped(openSshSkipReason, test)(

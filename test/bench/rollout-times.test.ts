@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert'
 import { ansibleVersion } from '../../scripts/lib/bench/ansible.ts'
 import { planBenchmarkRollouts } from '../../scripts/lib/bench/rollout-estimates.ts'
 import { timeBenchmarkRollouts } from '../../scripts/lib/bench/rollout-times.ts'
-import { openSshSkipReason } from '../deployment/ssh/loopback-sshd.ts'
+import { openSshSkipReason } from '../ssh/loopback-sshd.ts'
 import { testUnlessSkipped } from '../tools/unless.ts'
 
 const skipReason = openSshSkipReason ?? ((await ansibleVersion()) === null ? 'Ansible is not installed' : null)

@@ -12,7 +12,7 @@ import { buildSchemaDocs } from '../../scripts/lib/definition/schema/key-docs.ts
 import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { withWireguard } from '../renderers/services/wireguard-lab.ts'
-import { applyLabEdit } from '../twin/edited-lab.ts'
+import { applyLabEdit } from '../rehearsal/edited-lab.ts'
 import { createTempFolder } from '../tools/folders.ts'
 
 const folder = createTempFolder()

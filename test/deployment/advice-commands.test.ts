@@ -8,7 +8,7 @@ import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { useAndClose } from '../tools/closing.ts'
 import { runCommandLine } from './labs/cli-lab.ts'
 import { buildGitLabFiles, startGitLab, type GitLabFiles } from './labs/git-lab.ts'
-import { withBackedUpLab, withNewNodes } from './recovery/recovery-bench.ts'
+import { withBackedUpLab, withNewNodes } from '../procedures/restore/recovery-bench.ts'
 
 const items = 'banner: { title: Banner, hosts: [nodes], layer: monitoring, files: [/etc/motd.d/banner] }\n'
 

@@ -5,7 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { useAndClose } from '../tools/closing.ts'
 import { buildGitLabFiles, startGitLab } from './labs/git-lab.ts'
-import { createFakeUpkeepHosts } from './maintenance/cluster-double.ts'
+import { createFakeUpkeepHosts } from '../procedures/maintenance/cluster-double.ts'
 
 const listSuggestedOutages = (text: string) => [...new Set(text.match(/(?<=--accept-outage )[^\s;]+/g))]
 

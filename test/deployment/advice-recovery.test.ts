@@ -8,7 +8,7 @@ import {
   formatNodeReplacementReport,
 } from '../../scripts/lib/review/text/replacement-text.ts'
 import { useAndClose } from '../tools/closing.ts'
-import { createCephUpkeepHosts } from './upkeep/ceph-hosts.ts'
+import { createCephUpkeepHosts } from '../procedures/upkeep/ceph-hosts.ts'
 
 test('the advice for a refused host call names no specific command, because any command can cause it', () => {
   const { failure } = refusedCallError('n1', 'start a task', { code: 'busy', text: 'a task is running' })

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { runCommandLine } from './labs/cli-lab.ts'
-import { shopFile, wikiConfig, withBackedUpLab, type RecoveryBench } from './recovery/recovery-bench.ts'
+import { shopFile, wikiConfig, withBackedUpLab, type RecoveryBench } from '../procedures/restore/recovery-bench.ts'
 
 const run = (bench: RecoveryBench, line: string) =>
   runCommandLine(bench.transport, `${line} --lab ${join(bench.folders.repository, 'lab')}`)

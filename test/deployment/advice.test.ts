@@ -9,7 +9,7 @@ import { assertFailure } from '../tools/assert-refused.ts'
 import { startDeployedBench } from './bench.ts'
 import { withQuorumGroups } from './labs/ha-lab.ts'
 import { renderSmallLab, webRenderer } from './labs/small-lab.ts'
-import { shopFile, wikiConfig, wikiFile, withBackedUpLab } from './recovery/recovery-bench.ts'
+import { shopFile, wikiConfig, wikiFile, withBackedUpLab } from '../procedures/restore/recovery-bench.ts'
 
 test('without disarm-ha, a long step runs once the HA services have been stopped', async () => {
   const render = (body: string) => withQuorumGroups(renderSmallLab({ body }), 30)

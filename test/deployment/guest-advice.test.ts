@@ -12,7 +12,13 @@ import { assertFailure } from '../tools/assert-refused.ts'
 import { useAndClose } from '../tools/closing.ts'
 import { startTestBench } from './bench.ts'
 import { renderGuestLab } from './labs/guest-lab.ts'
-import { proxmoxFile, wikiConfig, wikiFile, withBackedUpLab, type RecoveryBench } from './recovery/recovery-bench.ts'
+import {
+  proxmoxFile,
+  wikiConfig,
+  wikiFile,
+  withBackedUpLab,
+  type RecoveryBench,
+} from '../procedures/restore/recovery-bench.ts'
 
 const readStatus = async (bench: RecoveryBench) =>
   JSON.stringify((await bench.run(runStatusCommand, { host: [] })).document)

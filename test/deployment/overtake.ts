@@ -1,6 +1,6 @@
 import type { HostTransport } from '../../scripts/cli/host-transport.ts'
 import type { SshHostConnector } from '../../scripts/lib/ssh/remote.ts'
-import { parseHostCall } from './host/changing-calls.ts'
+import { parseHostCall } from '../hosts/changing-calls.ts'
 
 /** Runs `other` once: after a command has inspected the hosts, and before it takes the lease. */
 export function runBeforeLease(connect: SshHostConnector, other: () => unknown): SshHostConnector {

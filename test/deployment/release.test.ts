@@ -19,7 +19,7 @@ import { useAndClose } from '../tools/closing.ts'
 import { startTestBench, type TestBench } from './bench.ts'
 import { differingPaths, fullInventory, type FileInventory } from './host-inventory.ts'
 import { renderSmallLab, webRenderer } from './labs/small-lab.ts'
-import { maintenanceRecord } from './maintenance/record.ts'
+import { maintenanceRecord } from '../procedures/maintenance/record.ts'
 import { runBeforeLease } from './overtake.ts'
 
 const test = suite<{ bench: TestBench }>('release')

@@ -54,7 +54,7 @@ function addService({ name, variable, type }: (typeof services)[number]): void {
   for (const path of [...files, 'test/labs/basics/services/motd.yaml']) write(rename(path), blockFor(path))
   for (const path of ['test/settings/servers.yaml', 'test/settings/servers-changed.yaml'])
     write(path, read(path) + blockFor(path))
-  const cases = 'test/twin/machines/rollback-cases.ts'
+  const cases = 'test/rehearsal/machines/rollback-cases.ts'
   write(
     cases,
     read(cases).replace(/^export const rollbackCases.*\n/m, (line) => line + blockFor(cases)),
@@ -92,7 +92,7 @@ test('the tests that apply to every service pass with the new service', () => {
   run(
     'npm run test:unit -- conventions/source definition/errors definition/schema definition/explanation docs/reference rollout/rollback.test',
   )
-  run('node test/ts.js test/twin/machines/rollback-cases.ts')
+  run('node test/ts.js test/rehearsal/machines/rollback-cases.ts')
   if (!isExhaustiveRun) return
   run('npm run test:types && npm run test:lint')
   run(

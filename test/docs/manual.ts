@@ -55,7 +55,7 @@ export const testedElsewhere: Readonly<Record<string, string>> = {
   'npm test': 'test/runner/run-suite.test.ts',
   [aliasLine]: 'test/package/package.test.ts',
   'quorate demo --lab lab': 'test/demo/own-lab.test.ts',
-  'quorate restore wiki': 'test/deployment/recovery/restore.test.ts',
+  'quorate restore wiki': 'test/procedures/restore/restore.test.ts',
   'quorate restore wiki --apply': 'test/proxmox/guest-changes.test.ts',
   'ssh -L 9090:192.168.1.13:9090 root@192.168.1.13': 'test/docs/examples.test.ts',
 }

@@ -11,13 +11,13 @@ import type { GuardTable } from './resolve-table.ts'
 /** By test file: each guard, and a part of the name of the test that fails without it. */
 // prettier-ignore
 const tested: GuardTable['tested'] = {
-  'deployment/ceph/deploy': [
+  'proxmox-api/ceph/deploy': [
     ['createCephStepGuard', 'a step is refused if Ceph has broken'],
     ['refuseStepsThatCephCannotSpare: «throw refusal»', 'a run is refused before any change if Ceph is degraded'],
     ['createCephStepScheduler', 'the time limit ends the wait'],
     ['preflightChecks: «refuseStepsThatCephCannotSpare» → () => {}', 'a run is refused before any change if Ceph is degraded'],
   ],
-  'deployment/ceph/gate': [
+  'proxmox-api/ceph/gate': [
     ['parseCephReport', 'garbage in any part of the report'],
     ['readMonitors', 'no monitor is listed'],
     ['readHealth', 'the status is HEALTH_ERR but no check is listed'],
@@ -32,7 +32,7 @@ const tested: GuardTable['tested'] = {
     ['prepareStep: «await assertStepSafeToStart» #1', 'a step is refused if its group is unhealthy'],
     ['runPhases: «return rollBack(problem»', 'a change that fails its probe is rolled back'],
   ],
-  'deployment/host-script/host': [
+  'host-script/host': [
     ['verb_confirm: was not activated', 'a step that was not activated cannot be confirmed'],
     ['expect_hash', 'staging fails if the list of files to verify cannot be written'],
     ['verb_fence: another run has taken', 'every verb that writes refuses an older fencing token'],
@@ -43,11 +43,11 @@ const tested: GuardTable['tested'] = {
     ['stage_file: is not a regular file', 'a path that is not a regular file is refused'],
     ['validateStagedFiles: faults.length > 0', 'validators see the staged content at the real paths'],
   ],
-  'deployment/host-script/host-concurrent-edits': [
+  'host-script/host-concurrent-edits': [
     ['install_temp_files: cannot move the new files into', 'if only Perl is killed between two files'],
     ['install_temp_files: cannot be written', 'a file that is created at the last moment at a new path is not overwritten'],
   ],
-  'deployment/host-script/host-faults': [
+  'host-script/host-faults': [
     ['install_temp_files: sha256sum', 'if checksums cannot be computed'],
     ['refuse_changed: cannot check the current files for', 'if checksums cannot be computed'],
     ['refuse_newer_state: /var/lib/quorate/format is damaged', 'state in a newer format'],
@@ -62,10 +62,10 @@ const tested: GuardTable['tested'] = {
     ['recoverGeneration', 'a rollback that cannot reload the network keeps retrying'],
     ['parseHostStateJsonFile: what, undefined,', 'a manifest that is not valid JSON is reported as corrupt'],
   ],
-  'deployment/host-script/host-generated-keys': [
+  'host-script/host-generated-keys': [
     ['select_key', 'is refused as a key name'],
   ],
-  'deployment/host-script/host-ha': [
+  'host-script/host-ha': [
     ['schedule_ha_rearm: pve-ha-manager is older than', 'HA is not disarmed if its version is unknown or older than 5.1.3'],
     ['require_ha_armed: HA is', 'HA is left alone if it is already'],
     ['require_ha_armed: this node has no', 'a host without quorum neither disarms HA nor confirms that HA is armed'],
@@ -73,21 +73,21 @@ const tested: GuardTable['tested'] = {
     ['disarm_ha: this node rearms HA in $ha_left', 'HA is not disarmed if too little time is left for the step'],
     ['finish_ha_rearm', 'a host without quorum neither disarms HA nor confirms that HA is armed'],
   ],
-  'deployment/host-script/host-local-copies': [
+  'host-script/host-local-copies': [
     ['verb_stage: refuse_hash_mismatch', 'a step is not armed if the local copy has changed since it was inspected'],
     ['refuse_hash_mismatch: refuse_concurrent_write', 'a step is not armed if the local copy has changed since it was inspected'],
   ],
-  'deployment/host-script/host-lockstep': [
+  'host-script/host-lockstep': [
     ['verb_activate: was not started', 'the unit is stopped before its file changes and started afterwards'],
   ],
-  'deployment/host-script/host-release': [
+  'host-script/host-release': [
     ['verb_release: refuse_unfinished_work', 'a host with an armed step is not released'],
     ['verb_release: HA is disarmed for', 'a host that still has to rearm HA is not released'],
   ],
-  'deployment/host-script/host-shared-file': [
+  'host-script/host-shared-file': [
     ['refuse_changed: refuse_concurrent_write', 'activation fails if another program writes to a shared file just before it is replaced'],
   ],
-  'deployment/host-script/refusals/activate': [
+  'host-script/refusals/activate': [
     ['run_action: the step has already been rolled', 'no unit is reloaded once the rollback'],
     ['run_action: $number begin', 'no unit is reloaded without its journal'],
     ['run_action: no time is left', 'no unit is reloaded when the rollback'],
@@ -117,7 +117,7 @@ const tested: GuardTable['tested'] = {
     ['converge_state', 'a step that undoes another one stops'],
     ['journal_file_begin', 'no file is written once the rollback'],
   ],
-  'deployment/host-script/refusals/changed': [
+  'host-script/refusals/changed': [
     ['verb_activate: refuse_changed', 'is edited while it is being written'],
     ['install_temp_files: refuse_changed #2', 'one of them has become a symlink'],
     ['install_temp_files: refuse_changed #3', 'becomes a symlink at the last moment'],
@@ -129,7 +129,7 @@ const tested: GuardTable['tested'] = {
     ['stage_file: -L', 'has become a symlink since it was inspected'],
     ['update_guest', 'an option of a guest that was edited'],
   ],
-  'deployment/host-script/refusals/cluster': [
+  'host-script/refusals/cluster': [
     ['cluster_leave: the node still has guests', 'a node with guests does not leave'],
     ['cluster_leave: cannot create a folder for the', 'a node does not leave the cluster if'],
     ['cluster_leave: corosync failed to stop', 'a node does not leave the cluster while'],
@@ -158,12 +158,12 @@ const tested: GuardTable['tested'] = {
     ['cancel_ha_rearm', 'a record of disarmed HA that cannot'],
     ['change_pmxcfs', 'the replacement of a node stops if'],
   ],
-  'deployment/host-script/refusals/backup-jobs': [
+  'host-script/refusals/backup-jobs': [
     ['verb_jobs: cannot record', 'former jobs are not reported'],
     ['verb_jobs: cannot decode', 'a damaged jobs.cfg'],
     ['verb_jobs: refuse_concurrent_write', 'jobs.cfg is not replaced if it was edited'],
   ],
-  'deployment/host-script/refusals/cluster-settings': [
+  'host-script/refusals/cluster-settings': [
     ['keep_saved_backup_keys', 'backup key cannot be kept'],
     ['cluster_leave: cannot save /etc/pve', 'does not leave if it cannot save'],
     ['cluster_leave: HA has not released', 'while HA holds its watchdog'],
@@ -177,7 +177,7 @@ const tested: GuardTable['tested'] = {
     ['cluster_certificates', 'certificates cannot be read'],
     ['cluster_certify', 'certificates cannot be written'],
   ],
-  'deployment/host-script/refusals/confirm': [
+  'host-script/refusals/confirm': [
     ['verb_prepare: was not activated', 'a step that was not activated is'],
     ['verb_prepare: overtaken "generation', 'a step that was rolled back is'],
     ['verb_confirm: resume_held_units', 'a held step is not confirmed if'],
@@ -200,7 +200,7 @@ const tested: GuardTable['tested'] = {
     ['roll_back: cannot be marked as finished', 'a rollback is not reported as finished'],
     ['refuse_unfinished_work: is still', 'a host with an armed step is'],
   ],
-  'deployment/host-script/refusals/fence': [
+  'host-script/refusals/fence': [
     ['verb_jobs: «check_fence»', 'every verb that writes'],
     ['verb_recovery: «check_fence»', 'every verb that writes'],
     ['verb_configure: «check_fence»', 'every verb that writes'],
@@ -246,7 +246,7 @@ const tested: GuardTable['tested'] = {
     ['verb_discard: «check_fence»', 'every verb that writes'],
     ['verb_task: «check_fence»', 'every verb that writes'],
   ],
-  'deployment/host-script/refusals/inspect': [
+  'host-script/refusals/inspect': [
     ['show_files', 'a guest whose configuration cannot be read'],
     ['show_text', 'a file that cannot be read is'],
     ['answer_query', 'inspect refuses an unknown query'],
@@ -257,14 +257,14 @@ const tested: GuardTable['tested'] = {
     ['verb_show', 'a file whose mode cannot be read'],
     ['record_output', 'a list of sockets that cannot be read'],
   ],
-  'deployment/host-script/refusals/quorum-device': [
+  'host-script/refusals/quorum-device': [
     ['cluster_request', 'request that cannot be created'],
     ['cluster_device', 'that corosync rejects'],
     ['verb_qnetd', 'that does not start'],
     ['install_qnetd: failed', 'a failed installation'],
     ['sign_cluster_request: refuse failed', 'the device cannot sign'],
   ],
-  'deployment/host-script/refusals/recovery': [
+  'host-script/refusals/recovery': [
     ['verb_recovery: invalid VMID', 'a recovery is not recorded'],
     ['verb_recovery: cannot write', 'a recovery is not reported'],
     ['verb_configure', 'a guest that rejects'],
@@ -272,7 +272,7 @@ const tested: GuardTable['tested'] = {
     ['verb_unarchive: cannot decode', 'a damaged file'],
     ['add_archived_file', 'a file that cannot be written'],
   ],
-  'deployment/host-script/refusals/stage': [
+  'host-script/refusals/stage': [
     ['verb_record: state "generation', 'an armed generation is not recorded as'],
     ['refuse_unfinished_work: an update is not', 'no generation is opened while an update'],
     ['verb_open: refuse_unfinished_work', 'no generation is opened while an update'],
@@ -298,7 +298,7 @@ const tested: GuardTable['tested'] = {
     ['verb_discard: cannot remove generation', 'a generation that cannot be removed is'],
     ['verb_validate', 'validation fails if the checkers cannot be'],
   ],
-  'deployment/host-script/refusals/tasks': [
+  'host-script/refusals/tasks': [
     ['verb_vendor: invalid VMID', 'a vendor file is not written without a'],
     ['verb_vendor: cannot write', 'a vendor file that cannot be written'],
     ['verb_guestfiles: invalid VMID', 'files are not recorded without a numeric'],
@@ -329,26 +329,26 @@ const tested: GuardTable['tested'] = {
     ['verb_task: a command from an earlier run', 'a long command does not start while'],
     ['verb_task: cannot write to /var/lib/quorate', 'a long command does not start without'],
   ],
-  'deployment/host-script/running-state': [
+  'host-script/running-state': [
     ['fail_action', 'the state is restored if the action'],
     ['save_running_state: cannot save the running', 'a step changes nothing if the state'],
   ],
-  'deployment/host/wait-for-job': [
+  'hosts/wait-for-job': [
     ['waitForAptJob', 'apt: waiting for a job that never ends fails after 12 hours'],
   ],
-  'deployment/maintenance/changed-guests': [
+  'procedures/maintenance/changed-guests': [
     ['drainNode: refuseStuckVms', 'a VM that halts after the guests were listed'],
     ['clearHostForReboot', 'a node is not rebooted while a guest keeps starting'],
     ['confirmMaintenance', 'a node is not called safe to power off if a guest starts'],
   ],
-  'deployment/maintenance/deploy': [
+  'procedures/maintenance/deploy': [
     ['preflightChecks: «refuseClusterChangesInMaintenance» → () => {}', 'a deployment skips the guests of a node in maintenance'],
     ['inspectAndCheckHosts: refuseNewMaintenance', 'a deployment skips the guests of a node in maintenance'],
     ['skipHostsInMaintenance', 'a replacement is refused for the maintenance'],
     ['refuseNewMaintenance', 'a deployment skips the guests of a node in maintenance'],
     ['refuseClusterChangesInMaintenance', 'a VPN change is refused during a maintenance'],
   ],
-  'deployment/maintenance/start-and-end': [
+  'procedures/maintenance/start-and-end': [
     ['runMaintenance: refuseIfStopped', 'an interrupted start or end stops only where'],
     ['placeHaGuests', 'an HA guest that fits on no other node blocks a start unless its outage is accepted'],
     ['checkReturn: refuseReturnToOlderVersion', 'no guest migrates to an older'],
@@ -367,21 +367,21 @@ const tested: GuardTable['tested'] = {
     ['parseMaintenanceRecord', 'a damaged maintenance record is an error'],
     ['refuseOpenWork', 'a second maintenance'],
   ],
-  'deployment/maintenance/storage-servers': [
+  'procedures/maintenance/storage-servers': [
     ['checkReturn: refuseOwnInterruption', 'a storage server is not migrated if quorate runs on one of its clients'],
   ],
-  'deployment/next-boot/deploy': [
+  'engine/next-boot/deploy': [
     ['save_running_state: cannot write /run/quorate-next-boot', 'a change for the next boot is not applied if it cannot be recorded for status'],
     ['preflightChecks: «refuseLockoutAtNextBoot» → () => {}', 'turning off the last unit'],
     ['preflightChecks: «refuseLostRootParameter» → () => {}', "a change that removes root= from the host's kernel command line is refused"],
     ['refuseLockoutAtNextBoot', 'turning off the last unit'],
     ['refuseLostRootParameter', "a change that removes root= from the host's kernel command line is refused"],
   ],
-  'deployment/open-work/commands': [
+  'hosts/open-work/commands': [
     ['planRelease: refuseUnfinishedCreation', 'a node is not released while it creates a guest'],
     ['refuseUnfinishedCreation', 'a node is not released while it creates a guest'],
   ],
-  'deployment/operations/deploy': [
+  'hosts/operations/deploy': [
     ['createAndStartGuest: «await check()»', 'a missing storage that the steps may provide is checked only after the steps'],
     ['refuseLeftoverVolumes', 'the dry run reports every obstacle'],
     ['refuseLargeImage', 'the dry run reports every obstacle'],
@@ -391,28 +391,28 @@ const tested: GuardTable['tested'] = {
     ["preflightChecks: «refuseOverwritingUnmanagedFiles(run, comparison, 'edited')» → undefined", 'one run reports all refusals'],
     ['inspectAndCheckHosts: refuseUnreachableHosts', 'if a host is unreachable'],
   ],
-  'deployment/operations/runner': [
+  'hosts/operations/runner': [
     ['createOperationRunner', 'after a failure no operation starts'],
   ],
-  'deployment/power/commands': [
+  'procedures/power/commands': [
     ['preflightChecks: refuseOpenWork', 'deploy and upkeep refuse'],
   ],
-  'deployment/maintenance/guest-states': [
+  'procedures/maintenance/guest-states': [
     ['refuseStuckVms', 'a VM in any other state keeps its node from going down'],
     ['listGuestsToDrain: refuseStuckVms', 'a VM in any other state keeps its node from going down'],
   ],
-  'deployment/proxmox-cluster/backup-keys': [
+  'proxmox-api/cluster/backup-keys': [
     ['chooseBackup: refuseMissingKey(guest, requested', 'a restore names the key'],
     ['chooseBackup: refuseMissingKey(guest, backup', 'a restore names the key'],
     ['refuseMissingKey', 'a restore names the key'],
     ['findRestorableBackup: lacksKey', 'a restore names the key'],
   ],
-  'deployment/proxmox-cluster/backup-places': [['resumePausedJobs', 'only the end of a run can list']],
-  'deployment/proxmox-cluster/accounts': [
+  'proxmox-api/cluster/backup-places': [['resumePausedJobs', 'only the end of a run can list']],
+  'proxmox-api/cluster/accounts': [
     ['preflightChecks: «refusePveAccountConflicts» → () => {}', 'a manually created user or token is not taken over'],
     ['refusePveAccountConflicts', 'a manually created user or token is not taken over'],
   ],
-  'deployment/proxmox-cluster/ceph': [
+  'proxmox-api/cluster/ceph': [
     ['refuseRemovingNodesWithCephDaemons: names, { what', 'no node is removed while Ceph does not'],
     ['refuseRemovingNodesWithCephDaemons: node, { what', 'a dead node with a monitor'],
     ['verb_activate: create_ceph_keys', 'a step that fails removes the key'],
@@ -420,14 +420,14 @@ const tested: GuardTable['tested'] = {
     ['refuseLeavingCephNodes', 'replace and deploy both ask Ceph'],
     ['preflightChecks: «refuseLeavingCephNodes» → () => {}', 'replace and deploy both ask Ceph'],
   ],
-  'deployment/proxmox-cluster/existing-data': [
+  'proxmox-api/cluster/existing-data': [
     ['refuseClusterDamage', 'backups that no job created'],
   ],
-  'deployment/proxmox-cluster/leave-cluster': [
+  'proxmox-api/cluster/leave-cluster': [
     ['runPvecmWithRetries', 'a failed pvecm delnode is ignored if the dead node is gone from corosync.conf'],
     ['abort_leave: the node is unchanged', 'cannot be moved away'],
   ],
-  'deployment/proxmox-cluster/plan-membership': [
+  'proxmox-api/cluster/plan-membership': [
     ['refusePartialClusterJoinOrLeave', '--only must include every node that joins or leaves the cluster'],
     ['findLeavingNodes: node-excluded', 'a node can leave only if it is reachable and has no guests'],
     ['findLeavingNodes: node-has-guests', 'a node can leave only if it is reachable and has no guests'],
@@ -445,11 +445,11 @@ const tested: GuardTable['tested'] = {
     ['refuseQuorumLoss: existingMembers.length', 'forming or joining a cluster is refused for mismatched or missing nodes'],
     ['refuseLongClusterName', 'a cluster name that is too long'],
   ],
-  'deployment/proxmox-cluster/pmxcfs-read-only': [
+  'proxmox-api/cluster/pmxcfs-read-only': [
     ['assertStepSafeToStart: refuseReadOnly', 'a step that writes to /etc/pve is refused if a node lacks quorum'],
     ['refuseReadOnly', 'a step that writes to /etc/pve is refused if a node lacks quorum'],
   ],
-  'deployment/proxmox-cluster/quorum-device': [
+  'proxmox-api/cluster/quorum-device': [
     ['cluster_accept', 'rejects a wrong certificate'],
     ['install_qnetd: busy', 'has another daemon on its port'],
     ['install_qnetd: missing', 'has another daemon on its port'],
@@ -460,7 +460,7 @@ const tested: GuardTable['tested'] = {
     ['obtainCertificate: isUnusable', 'rejects a wrong certificate'],
     ['checkSetup', 'a device is added to a running cluster only if all nodes are online'],
   ],
-  'deployment/proxmox-cluster/replace-checks': [
+  'proxmox-api/cluster/replace-checks': [
     ['checkNodeCanBeReplaced: host-unsupported', 'a replacement server that could not join is refused before the cluster is changed'],
     ['checkNodeCanBeReplaced: onlineNodes.length === 0', 'no node is removed without quorum'],
     ['checkNodeCanBeReplaced: new Set(clustered', 'no node is replaced while the others'],
@@ -473,63 +473,63 @@ const tested: GuardTable['tested'] = {
     ['checkNodeCanBeReplaced: refuseQuorumLoss', 'a manually forced quorum is not enough to remove a node'],
     ['refuseQuorumLoss: other nodes', 'a manually forced quorum is not enough to remove a node'],
   ],
-  'deployment/proxmox-guests/detached-disks': [
+  'proxmox-api/guests/detached-disks': [
     ['detachedDisks', 'the disk that it has attached is still detached'],
     ['refuseDiskProblems', 'without a record a detached disk is refused'],
     ['preflightChecks: «refuseDiskProblems» → () => {}', 'without a record a detached disk is refused'],
   ],
-  'deployment/proxmox-guests/dependants': [
+  'proxmox-api/guests/dependants': [
     ['listRunningDependants', 'listing the dependants fails while one of them is locked or being moved by HA'],
     ['stopDependants', 'if a dependant does not shut down'],
     ['startDependants: dependant-not-started', 'a guest whose storage stays offline'],
   ],
-  'deployment/proxmox-guests/guest-changes': [
+  'proxmox-api/guests/guest-changes': [
     ['addUncreatedGuests: identityChangedError', 'changing a container into a VM'],
   ],
-  'deployment/proxmox-guests/guest-groups': [
+  'proxmox-api/guests/guest-groups': [
     ['preflightChecks: «refuseOutageOfMovedGuests» → () => {}', 'two members are on one node'],
     ['refuseOutageOfMovedGuests', 'two members are on one node'],
   ],
-  'deployment/proxmox-guests/guest-networks': [
+  'proxmox-api/guests/guest-networks': [
     ['preflightChecks: «refuseMissingGuestBridges» → () => {}', 'a missing bridge is reported'],
     ['refuseMissingGuestBridges: removing the address', "removing a bridge that the node's guests are connected to is refused"],
     ['refuseMissingGuestBridges: has no bridge', 'a missing bridge is reported'],
   ],
-  'deployment/proxmox-guests/guest-options': [
+  'proxmox-api/guests/guest-options': [
     ['stage_file: refuse_locked_guest', 'a deployment waits for a locked guest'],
     ['refuse_locked_guest', 'a deployment waits for a locked guest'],
   ],
-  'deployment/proxmox-guests/guest-replication': [
+  'proxmox-api/guests/guest-replication': [
     ['preflightChecks: «refuseUnacceptedOutageRisks» → () => {}', 'HA is not enabled in a cluster that has no record of 14 stable days'],
     ['refuseUnacceptedOutageRisks', 'HA is not enabled in a cluster that has no record of 14 stable days'],
   ],
-  'deployment/proxmox-guests/guest-sources': [
+  'proxmox-api/guests/guest-sources': [
     ['createAndStartGuest: guest-not-installed', 'a managed VM with an ISO is started'],
     ['refuseLargeTemplate', 'a clone needs a template'],
     ['refuseExcludedVendorNodes', 'a VM with cloud-init data is created only once'],
     ['addUncreatedGuests: missingExistingGuestsError', 'a guest with existing: true is never created'],
   ],
-  'deployment/proxmox-guests/guest-tunnel': [
+  'proxmox-api/guests/guest-tunnel': [
     ['createGuestDialer', 'if the guest is on another node'],
     ['forwardToAny', 'a VM is dialled at the address'],
   ],
-  'deployment/proxmox-guests/hardware-conflicts': [
+  'proxmox-api/guests/hardware-conflicts': [
     ['preflightChecks: «refuseGuestHardwareConflict(state)» → []', 'a deployment with a hardware conflict is refused before its first step'],
     ['refuseRejectedOptions', 'an option that Proxmox VE would reject stops the dry run'],
     ['refuseGuestHardwareConflict: refuseRejectedOptions', 'an option that Proxmox VE would reject stops the dry run'],
     ['refuseGuestHardwareConflict: refused(', 'a slot or mount point that holds'],
   ],
-  'deployment/proxmox-guests/migrate-guest': [
+  'proxmox-api/guests/migrate-guest': [
     ['migrateGuest', 'if an HA migration fails'],
   ],
-  'deployment/proxmox-guests/missing-paths': [
+  'proxmox-api/guests/missing-paths': [
     ['refusePath', 'the dry run refuses a new container'],
     ['planCreation: refuseNewGuestWithMissingPaths', 'a folder that the steps may provide is checked'],
     ['refuseNewGuestWithMissingPaths', 'a folder that the steps may provide is checked'],
     ['executePlan: refuseStepWithMissingPaths', 'a mount that is added to a running container'],
     ['refuseStepWithMissingPaths', 'a mount that is added to a running container'],
   ],
-  'deployment/proxmox-guests/new-guest': [
+  'proxmox-api/guests/new-guest': [
     ['waitForCreation: guest-create-failed', 'a guest that takes the VMID just before the creation is left alone'],
     ['addUncreatedGuests: existenceUnknownError', 'no guest is created'],
     ['addUncreatedGuests: lostGuestsError', 'a missing guest is not created if it was in the lab before it got "create"'],
@@ -539,26 +539,26 @@ const tested: GuardTable['tested'] = {
     ['refuseManualPackages', 'a guest whose services need packages is'],
     ['queryGuestHostKeys: host-key-unavailable', 'if a node went down while creating a guest'],
   ],
-  'deployment/proxmox-guests/other-guests': [
+  'proxmox-api/guests/other-guests': [
     ['releaseHosts: refuseOtherGuestNames', 'an "os: other" VM is created'],
     ['withHostSocketDialer: route.noLogin', 'the connector refuses'],
     ['parseHostKeyTrustRequest: refuseOtherGuestNames', 'an "os: other" VM is created'],
   ],
-  'deployment/proxmox-guests/passthrough': [
+  'proxmox-api/guests/passthrough': [
     ['preflightChecks: «refuseUnsafePassthrough» → () => {}', 'a deployment is refused before'],
     ['refuseUnavailableDevices', 'a deployment is refused before'],
     ['refuseUnsafePassthrough', 'a deployment is refused before'],
   ],
-  'deployment/proxmox-guests/stopped-guests': [
+  'proxmox-api/guests/stopped-guests': [
     ['deployWithLease: refuseStartedGuests', 'is started just before the lease'],
     ['refuseStartedGuests', 'is started just before the lease'],
     ['requireLoginForRename', 'a stopped member counts as down'],
   ],
-  'deployment/proxmox-guests/stopped-on-purpose': [
+  'proxmox-api/guests/stopped-on-purpose': [
     ['preflightChecks: «refuseLockstepWithoutStoppedGuests» → () => {}', 'must get together is refused'],
     ['refuseLockstepWithoutStoppedGuests', 'must get together is refused'],
   ],
-  'deployment/proxmox-guests/relocation': [
+  'proxmox-api/guests/relocation': [
     ['waitOrThrow', 'leaves the guest where it was'],
     ['requireLogin', 'a renamed guest that refuses the login'],
     ['waitOrFail', 'a VM that does not start again'],
@@ -572,10 +572,10 @@ const tested: GuardTable['tested'] = {
     ['preflightChecks: refuseGuestStorageMismatch', 'a new default storage is refused if it would end the replication of a guest on the old one'],
     ['refuseGuestStorageMismatch', 'a new default storage is refused if it would end the replication of a guest on the old one'],
   ],
-  'deployment/proxmox-guests/relocation-deployed': [
+  'proxmox-api/guests/relocation-deployed': [
     ['checkAgainAndMigrate', 'a migration waits for the step'],
   ],
-  'deployment/proxmox-guests/restore-test': [
+  'proxmox-api/guests/restore-test': [
     ['requireRestoredGuestKeepsRunning', 'is only started, and no command'],
     ['isolateAndStartTestGuest', 'a restored guest that could not be isolated is never started'],
     ['readTaggedConfig', 'a restore test destroys neither a guest that takes its VMID meanwhile'],
@@ -584,24 +584,24 @@ const tested: GuardTable['tested'] = {
     ['probeRestoredGuest', 'the newest backup is started with only its own disk'],
     ['findOriginalGuest: restore-unsafe', 'a restore test destroys neither a guest that takes its VMID meanwhile'],
   ],
-  'deployment/proxmox-guests/storage-server-restarts': [
+  'proxmox-api/guests/storage-server-restarts': [
     ['refuseUnstoppableDependants', 'the dry run lists the operations'],
     ['readStoppedDependants', 'after a killed run'],
     ['withDependantsStopped: reworded', 'while a container that serves storage migrates'],
     ['requireHealthy', 'a group with a dependant must be healthy'],
     ['inspectOrStartDependants: dependant-not-started', 'after a killed run'],
   ],
-  'deployment/recovery/backup-safety': [
+  'procedures/restore/backup-safety': [
     ['prepareEmptyGuest', 'an empty guest is not created while'],
     ['refuseUnreadableBackups', 'from a fresh clone'],
   ],
-  'deployment/recovery/other-commands': [
+  'procedures/restore/other-commands': [
     ['planGuestRestore: refuseOpenWork', 'no backup is restored or started on a node in maintenance'],
     ['planFromBackup: refuseOpenWork', 'no backup is restored or started on a node in maintenance'],
     ['runRestoreTest: refuseOpenWork', 'no backup is restored or started on a node in maintenance'],
     ['prepareNodes: refuseForeignGuests', 'a rebuild stops if a guest has appeared'],
   ],
-  'deployment/recovery/rebuild': [
+  'procedures/restore/rebuild': [
     ['chooseBackup: refuseUnreadableStorage', 'rebuild restores every guest in order'],
     ['refuseUnreadableStorage', 'rebuild restores every guest in order'],
     ['rebuildLab: refuseForeignGuests', 'nodes that have guests'],
@@ -612,7 +612,7 @@ const tested: GuardTable['tested'] = {
     ['refuseAddressInUse', 'a guest without a backup'],
     ['refuseForeignGuests', 'nodes that have guests'],
   ],
-  'deployment/recovery/restore': [
+  'procedures/restore/restore': [
     ['chooseBackup: refuseShrunkenBackup', 'a backup of another guest'],
     ['chooseBackup: backup-not-found', 'a backup of another guest'],
     ['readConfigIfIntact', 'a backup of another guest'],
@@ -634,7 +634,7 @@ const tested: GuardTable['tested'] = {
     ['refuseUnreachableRestoredGuests', 'a guest with incomplete data stays stopped'],
     ['inspectAndCheckHosts: refuseUnreachableRestoredGuests', 'a guest with incomplete data stays stopped'],
   ],
-  'deployment/refusals/cluster': [
+  'deploy/refusals/cluster': [
     ['recoverNode', 'a join of an earlier run that'],
     ['createCluster', 'no node joins if pvecm exits with'],
     ['requireWritablePmxcfs', 'no node joins while /etc/pve is read-only'],
@@ -651,7 +651,7 @@ const tested: GuardTable['tested'] = {
     ['refuseUnreachable: cannot be inspected', 'a node is not replaced if the'],
     ['requireQuorumWithoutNode', 'a replacement stops if the remaining nodes'],
   ],
-  'deployment/refusals/connection': [
+  'deploy/refusals/connection': [
     ['remoteHostFromSshClient', 'on a connection that has ended'],
     ['withHostSocketDialer: hostUnreachableError', 'a guest that is migrating is not'],
     ['withGuestHostKeys: ownerRoute === undefined', 'a guest on a node outside the'],
@@ -659,7 +659,7 @@ const tested: GuardTable['tested'] = {
     ['logIn: pinned.types.length === 0', 'is not even dialled'],
     ['queryGuestHostKeys: guest-not-created', 'a guest that no node has'],
   ],
-  'deployment/refusals/guests': [
+  'deploy/refusals/guests': [
     ['findBackupJob', '--backup-first is refused for a guest that'],
     ['waitForCreation: guest-create-timeout', 'waiting for the creation of a guest fails after half an hour'],
     ['waitForSsh', 'a new guest that does not answer'],
@@ -669,14 +669,14 @@ const tested: GuardTable['tested'] = {
     ['requireNodeInRun', 'a guest is not created on a'],
     ['createAndInspectGuest: refuseHostsNotReadyToDeploy', 'a new guest gets no files if its disk is full'],
   ],
-  'deployment/refusals/identity': [
+  'deploy/refusals/identity': [
     ['verb_parse', 'parsers cannot be loaded'],
     ['preflightChecks: «refuseHostNameMismatch» → () => {}', 'another host name'],
     ['preflightChecks: «refuseNodeAddressChange» → () => {}', "changing the address of a cluster member's name in /etc/hosts needs --accept-outage"],
     ['refuseHostNameMismatch', 'another host name'],
     ['refuseNodeAddressChange', "changing the address of a cluster member's name in /etc/hosts needs --accept-outage"],
   ],
-  'deployment/refusals/options': [
+  'deploy/refusals/options': [
     ['refuseRunWithoutLoginKey', 'a run with neither --identity nor an'],
     ['parseKnownHostsLine: «throw new Error» #1', 'with an unknown marker'],
     ['parseKnownHostsLine: «throw new Error» #2', 'with a malformed line'],
@@ -692,13 +692,13 @@ const tested: GuardTable['tested'] = {
     ['singleHostFingerprint', '--fingerprint is refused for several hosts'],
     ['readTextFile', 'a list of fingerprints that does not'],
   ],
-  'deployment/refusals/packages': [
+  'deploy/refusals/packages': [
     ['finishInterruptedInstallation', 'an interrupted installation that cannot be finished'],
     ['waitForHostJob', 'an installation fails if the host stops responding'],
     ['installMissingPackages', 'an installation fails if apt succeeds and'],
     ['planAndInstall: planChangedExitCode', 'an installation is not retried after apt fails'],
   ],
-  'deployment/refusals/replies': [
+  'deploy/refusals/replies': [
     ['listClusterGuests', 'a guest without a node is refused'],
     ['queryPveList', 'a reply that is not a list'],
     ['parseJson', 'output of pvesh that is not JSON'],
@@ -719,7 +719,7 @@ const tested: GuardTable['tested'] = {
     ['parseHostStateJsonFile: what, error,', 'a record that is not JSON'],
     ['validateStagedFiles: error.detail', 'new files are not accepted if the'],
   ],
-  'deployment/refusals/run': [
+  'deploy/refusals/run': [
     ['refuseReinstalledClusterNode', 'a plan is refused if a reinstalled'],
     ['deployWithLease: refuseIfPreflightCheckFails', 'a deployment is refused if a newer'],
     ['limitTargetToSelectedHosts', '--only is refused for a host that is not in the lab'],
@@ -743,7 +743,7 @@ const tested: GuardTable['tested'] = {
     ['refusePendingNetworkChanges', 'a deployment is refused while a network'],
     ['refuseFullDisks', 'a deployment is refused if a disk'],
   ],
-  'deployment/refusals/secrets': [
+  'deploy/refusals/secrets': [
     ['runKeyCommand: program === undefined', 'a SOPS_AGE_KEY_CMD with an open quote is'],
     ['runKeyCommand: ENOENT', 'a SOPS_AGE_KEY_CMD that fails is reported'],
     ['decryptSecretsFile: missingAgeIdentityError', 'secrets are refused if there is no'],
@@ -751,7 +751,7 @@ const tested: GuardTable['tested'] = {
     ['loadSopsSecrets: value === undefined', 'a secret that was not loaded has'],
     ['createSecretsFile: createSopsFailureError', 'no file of secrets is created if'],
   ],
-  'deployment/refusals/step': [
+  'deploy/refusals/step': [
     ['uploadAndStageHostFiles: «throw new Error»', 'nothing is uploaded if the host names an unexpected generation folder'],
     ['preflightChecks: «refuseUnreachableNewSshEndpoints» → () => {}', 'a new management address does not answer'],
     ['runStepWithRetry: «await run.keepLease»', 'no further step begins once the lease'],
@@ -761,7 +761,7 @@ const tested: GuardTable['tested'] = {
     ['refuseHostKeyErrors', 'a step is refused if a new management address presents a host key that is not pinned'],
     ['refuseUnreachableNewSshEndpoints', 'a new management address does not answer'],
   ],
-  'deployment/refusals/traffic': [
+  'deploy/refusals/traffic': [
     ['optionalCommandOutput', 'the output of a failed command is not used'],
     ['requiredCommandOutput', 'a missing required output is an error'],
     ['parseInterfaceAddresses', 'an address list without any address is an error'],
@@ -769,7 +769,7 @@ const tested: GuardTable['tested'] = {
     ['parseSsSocketTable: transientStates', 'in an unknown state'],
     ['parseSsSocketTable: HostNetworkQueryError', 'a socket list without a listening TCP socket is an error'],
   ],
-  'deployment/refusals/upkeep': [
+  'deploy/refusals/upkeep': [
     ['queryUpdateStatus', 'a host that does not report its boot ID and kernel is refused'],
     ['requireHostCanGoDown', 'a host is not rebooted if that'],
     ['waitForNoGuest', 'a guest that does not shut down'],
@@ -787,50 +787,50 @@ const tested: GuardTable['tested'] = {
     ['refuseUnfinished: lease-held', 'no host is released while another run holds the lease or a step is unfinished'],
     ['refuseFenceLoss', 'releasing two of three nodes is refused'],
   ],
-  'deployment/run/hold': [
+  'deploy/hold': [
     ['preflightChecks: «refuseRepeatedFailure» → () => {}', 'a commit that would repeat the failed step'],
     ['refuseRepeatedFailure', 'a commit that would repeat the failed step'],
   ],
-  'deployment/run/cells': [
+  'deploy/cells': [
     ['selectCells: deployed-commit-unknown', "a cell's run contacts no host if the deployed commit is unknown"],
     ['selectCells: deployment-held', "a cell's run contacts no host if the deployed commit is unknown"],
     ['listCells', 'no cell is deployed if the whole lab'],
     ['selectCells: unknown-host', "a cell's run contacts no host if the deployed commit is unknown"],
   ],
-  'deployment/run/corrections': [
+  'deploy/corrections': [
     ['createAndInspectGuest: reworded', 'a new guest gets its corrected gateway'],
   ],
-  'deployment/run/failure-reports': [
+  'deploy/failure-reports': [
     ['preflightChecks: «refuseHostsWithoutSystemd» → () => {}', 'a host without systemd is refused both in a dry run and with --apply'],
     ['refuseHostsWithoutSystemd', 'a host without systemd is refused both in a dry run and with --apply'],
     ['refuseMissingPrerequisites', 'a refused first run reports the hosts as not deployed yet'],
   ],
-  'deployment/run/keep-lease': [
+  'deploy/keep-lease': [
     ['keepLeaseAlive', 'if too few nodes renew the lease'],
     ['keepLeaseAlive: «throw renewalError»', 'stays lost when the nodes stop answering'],
     ['renewLeaseOnNodes: «error instanceof HostRefusedCallError» → false', 'if another run has taken the lease'],
   ],
-  'deployment/run/nothing-to-do': [
+  'deploy/nothing-to-do': [
     ['takeLeaseOnMajority: denialError', 'a run does not report that all hosts are up to date while another run holds the lease'],
   ],
-  'deployment/run/outdated-clone': [
+  'deploy/outdated-clone': [
     ['deployRun', 'an outdated clone does not roll the hosts back'],
   ],
-  'deployment/run/staging-ahead': [
+  'deploy/staging-ahead': [
     ['expectedContent', 'a manual edit of a file that was staged ahead stops the run'],
   ],
-  'deployment/run/start': [
+  'deploy/start': [
     ['takeLeaseOnMajority: lease-no-majority', 'two of three nodes do not answer'],
     ['takeLeaseOnMajority: «lockedNodes.length >= needed» → lockedNodes.length >= 1', 'two of three nodes do not answer'],
     ['takeLeaseOnMajority: «await releaseLeaseOnNodes» #2', 'two of three nodes do not answer'],
   ],
-  'deployment/run/stop': [
+  'deploy/stop': [
     ['refuseIfStopped', 'at the time limit, a deployment finishes and keeps the running step'],
     ['withDeploymentRun', 'after a stop, only the operations start'],
     ['takeLease: refuseIfStopped', 'a step that fails after an interruption'],
     ['runStepWithRetry: refuseIfStopped', 'at the time limit, a deployment finishes and keeps the running step'],
   ],
-  'deployment/run/without': [
+  'deploy/without': [
     ['assertStepSafeToStart: belowMinimum.length > 0', 'the gate counts again'],
     ['assertStepSafeToStart: «belowMinimum.length > 0» → belowMinimum.length > 99', 'the gate counts again'],
   ],
@@ -849,24 +849,24 @@ const tested: GuardTable['tested'] = {
   'deployment/slow/deploy': [
     ['require_ha_armed: refuse slow', 'a slow ha-manager is retried'],
   ],
-  'deployment/ssh/host-script-calls': [
+  'ssh/host-script-calls': [
     ['callHostScript', 'a truncated reply is never taken for a complete one'],
     ['formatHostScriptCall: «throw new Error»', 'is refused as a verb or argument'],
     ['validateField: «throw new Error»', 'is refused, not escaped'],
   ],
-  'deployment/ssh/openssh': [
+  'ssh/openssh': [
     ['logIn: presentedKey !==', 'a host whose key is not pinned'],
   ],
-  'deployment/ssh/pin-file': [
+  'ssh/pin-file': [
     ['openKnownHostsFile', 'an unwritable or unreadable known_hosts path gets its own error'],
     ['replaceFile', 'a concurrent change to known_hosts is not overwritten'],
     ['readLatin1', 'an unwritable or unreadable known_hosts path gets its own error'],
   ],
-  'deployment/ssh/probe': [
+  'ssh/probe': [
     ['splitOutput: results.length !== count', 'too few results'],
     ['splitOutput: offset !== output.length', 'missing output'],
   ],
-  'deployment/ssh/refusal-banner': [
+  'ssh/refusal-banner': [
     ['connectToAnyEndpoint', 'if a host is unreachable'],
     ['logIn: createSshLoginError', 'a server that disconnects silently is not retried'],
     ['logIn: createSshdRejectionError', 'logins and key scans retry long enough to outlast a penalty from sshd'],
@@ -874,7 +874,7 @@ const tested: GuardTable['tested'] = {
     ['createSshHostKeyScanner', 'Not allowed at this time'],
     ['scanKey', 'logins and key scans retry long enough to outlast a penalty from sshd'],
   ],
-  'deployment/ssh/trust': [
+  'ssh/trust': [
     ['planHostKeyPinChanges: refuseMismatchedEndpoints', "a different key at one of the host's addresses"],
     ['planHostKeyPinChanges: changedKeyError', 'a key that differs from the pinned one'],
     ['findConfirmedKey: presented.length === 0', 'a host that does not answer'],
@@ -885,26 +885,26 @@ const tested: GuardTable['tested'] = {
     ['findKeysInUserKnownHosts', 'a key that differs from the one in the --from file'],
     ['pinHostKeys', 'replacing a key that a wildcard pattern pins'],
   ],
-  'deployment/ssh/user-config': [
+  'ssh/user-config': [
     ['useJumpHosts', 'jump hosts that form a loop'],
     ['openConnection', 'a refused login names the keys'],
     ['loadIdentity: ssh-key-unsupported', 'are named as unsupported'],
   ],
-  'deployment/state/adopting': [
+  'hosts/state/adopting': [
     ['planSafeRolloutOrThrow', 'an adopted member that has already failed does not count as up'],
   ],
-  'deployment/state/deployed-rendering': [
+  'hosts/state/deployed-rendering': [
     ['rebuildDeployedState', 'if the lab was renamed'],
     ['refuseOtherLabName', 'if the lab was renamed'],
   ],
-  'deployment/state/equivalent-files': [
+  'hosts/state/equivalent-files': [
     ['preflightChecks: «refuseDisabledAdoptedUnits» → () => {}', 'adoption is refused if a running unit is disabled'],
     ['refuseDisabledAdoptedUnits', 'adoption is refused if a running unit is disabled'],
   ],
-  'deployment/state/inspect': [
+  'hosts/state/inspect': [
     ['parseHostManifest', 'a manifest that is'],
   ],
-  'deployment/state/manual-edits': [
+  'hosts/state/manual-edits': [
     ["planDeployment: 'files'", '--override is refused for an unmanaged file'],
     ['preflightChecks: «refuseNeedlessOverrides» → () => {}', '--override is refused for an unmanaged file'],
     ['preflightChecks: «refuseOverrideOnUnselectedHost» → () => {}', '--override is refused, with advice'],
@@ -913,15 +913,15 @@ const tested: GuardTable['tested'] = {
     ['refuseOverrideOnUnselectedHost', '--override is refused, with advice'],
     ['refuseNeedlessOverrides', '--override is refused for an unmanaged file'],
   ],
-  'deployment/state/shared-entries': [
+  'hosts/state/shared-entries': [
     ['require_cfs_lock', 'a step waits for the lock of a concurrent "pvesm add"'],
     ['buildStagedSharedFile', 'between planning and staging'],
   ],
-  'deployment/state/unready-hosts': [
+  'hosts/state/unready-hosts': [
     ['refuseHostsNotReadyToDeploy', 'a host that stops answering during a run'],
     ['refuseUnreachableHosts', '--without is suggested only for a host that does not respond at all'],
   ],
-  'deployment/step/disarm': [
+  'engine/disarm': [
     ['rearmHaAfterKilledRun', 'a dry run reports that HA is still disarmed'],
     ['computeDeadlineDisarmingHaIfNeeded: refuseUnknownHaState', 'a slow step is refused as ha-state-unknown if the HA state cannot be read'],
     ['refuseUnknownHaState', 'a slow step is refused as ha-state-unknown if the HA state cannot be read'],
@@ -933,14 +933,14 @@ const tested: GuardTable['tested'] = {
     ['prepareStep', 'a step does not start if the rearm timer could fire before it ends'],
     ['prepareStep: if (ha.isOpen()) «await assertStepSafeToStart»', 'a step does not start if a member fails while HA is being disarmed'],
   ],
-  'deployment/step/last-key': [
+  'engine/last-key': [
     ['preflightChecks: «refuseSshKeyLockout» → () => {}', "the deployer's SSH key can be removed only if another authorized_keys file has it"],
     ['refuseSshKeyLockout', "the deployer's SSH key can be removed only if another authorized_keys file has it"],
   ],
-  'deployment/step/quorum-gate': [
+  'engine/quorum-gate': [
     ['requireHealthyAvailabilityGroups', 'the gate refuses at once if a member that may not pause is down'],
   ],
-  'deployment/step/verify-ssh-access': [
+  'engine/verify-ssh-access': [
     ['planAndCheckRun: access', 'a management user who cannot log in is refused before the first step'],
     ['refuseRejectedLogins', 'a management user who cannot log in is refused before the first step'],
     ['preflightChecks: «refuseRejectedLogins» → () => {}', 'a management user who cannot log in is refused before the first step'],
@@ -949,29 +949,29 @@ const tested: GuardTable['tested'] = {
     ['sshEndpointsRequiredAfterStep: ssh-lockout', 'an address is not removed while the remaining one does not answer'],
     ['refuseEndpointsWithoutPinnedKeys', 'a missing pin is reported before the first step'],
   ],
-  'deployment/traffic/deploy': [
+  'deploy/traffic/deploy': [
     ['executePlan: refuseStepClosingUsedPorts', 'a connection that appears during the run'],
     ['preflightChecks: «refuseFirewallBlockingLabTraffic» → () => {}', 'closing a port in use is refused before anything changes'],
     ['refuseFirewallBlockingLabTraffic', 'closing a port in use is refused before anything changes'],
     ['refuseStepClosingUsedPorts', 'a connection that appears during the run'],
     ['refuseFindings', 'closing a port in use is refused before anything changes'],
   ],
-  'deployment/upkeep/ceph': [
+  'procedures/upkeep/ceph': [
     ['waitUntilCephCanSpareNode', 'no node is updated while an OSD'],
     ['requireCephDaemonsUp', 'noout stays on an OSD that'],
     ['restartDaemons', 'Ceph daemons are not restarted into a manually installed major release'],
   ],
-  'deployment/upkeep/packages': [
+  'procedures/upkeep/packages': [
     ['planAndInstall: planned.exit !== 0', 'a failure of apt-get update is reported with its message'],
     ['planAndInstall: objection !== null', 'an installation that would remove or change other packages'],
   ],
-  'deployment/upkeep/repository': [
+  'procedures/upkeep/repository': [
     ['plan_repository: the repository must be enterprise or', 'an unknown repository is refused'],
     ['plan_repository: cannot be read', 'no source is written if the Debian release is unknown'],
     ['verb_repository: apt does not accept', 'while apt rejects one'],
     ['verb_repository: cannot write', 'if it cannot be saved'],
   ],
-  'deployment/upkeep/rolling-update': [
+  'procedures/upkeep/rolling-update': [
     ['runUpkeep: refuseIfInterrupted', 'after an interruption, the current host is finished'],
     ['refuseIfInterrupted', 'after an interruption, the current host is finished'],
     ['refuseSourceError', 'a package source that returns 401 stops the run before any host is updated'],
@@ -984,7 +984,7 @@ const tested: GuardTable['tested'] = {
     ['refuseSourceErrors', 'a package source that returns 401 stops the run before any host is updated'],
     ['throwIfRefused', 'unlimited migrations, a release upgrade'],
   ],
-  'deployment/upkeep/with-deployments': [
+  'procedures/upkeep/with-deployments': [
     ['withInspectedHosts', 'are neither updated nor released'],
     ['planRelease: refuseIfPreflightCheckFails', 'are neither updated nor released'],
     ['preflightChecks: «refuseStaleGitCheckout» → () => {}', 'are neither updated nor released'],

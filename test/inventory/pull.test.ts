@@ -19,8 +19,8 @@ import {
   wikiFile,
   withBackedUpLab,
   type RecoveryBench,
-} from '../deployment/recovery/recovery-bench.ts'
-import { maintenanceRecord } from '../deployment/maintenance/record.ts'
+} from '../procedures/restore/recovery-bench.ts'
+import { maintenanceRecord } from '../procedures/maintenance/record.ts'
 import { assertFailure } from '../tools/assert-refused.ts'
 import type { StatusCommandOptions } from '../../scripts/cli/query-status.ts'
 

@@ -1,7 +1,7 @@
 /** A group of three containers without a login, and anti-affinity, on three real nodes. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
-import { samplePackageScript } from '../twin/machines/inside/sample-package.ts'
+import { samplePackageScript } from '../rehearsal/machines/inside/sample-package.ts'
 import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { installerSourcesScript } from './harness/package-servers.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'

@@ -1,7 +1,7 @@
 /** The real pveproxy gets certificates from pebble, which runs in the node's network namespace. */
 import { readdirSync, readlinkSync } from 'node:fs'
 import * as assert from 'uvu/assert'
-import { startPebble, type Pebble } from '../twin/machines/acme/pebble.ts'
+import { startPebble, type Pebble } from '../rehearsal/machines/acme/pebble.ts'
 import { bootLab, createScratchFolder, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'

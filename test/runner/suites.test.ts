@@ -31,12 +31,12 @@ test('no duration takes a file out of CI, or a chosen deployment out of npm test
 })
 
 test('npm test runs a new file, unless it boots machines or needs the registry', () => {
-  const suites = ['new', 'twin/machines/new', 'package/new'].map((name) => suiteOf(`${name}.test.ts`, durations))
+  const suites = ['new', 'rehearsal/machines/new', 'package/new'].map((name) => suiteOf(`${name}.test.ts`, durations))
   assert.equal(suites, ['quick', 'rest', 'rest'])
 })
 
 test('npm test leaves out a file that needs root or a daemon, however cheap it is', () => {
-  const files = ['deployment/host-script/as-host.test.ts', 'renderers/services/dnsmasq-options.test.ts']
+  const files = ['host-script/as-host.test.ts', 'renderers/services/dnsmasq-options.test.ts']
   assert.equal(
     files.map((file) => all.includes(file) && suiteOf(file, allTaking(0))),
     ['rest', 'rest'],

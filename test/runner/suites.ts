@@ -54,15 +54,15 @@ export const alwaysQuick: readonly string[] = [
   'demo/demo.test.ts',
   'deployment/histories/histories.test.ts',
   // The quorum gate.
-  'deployment/run/without.test.ts',
+  'deploy/without.test.ts',
   // Lockouts, and their rollback by the timer.
-  'deployment/step/verify-ssh-access.test.ts',
+  'engine/verify-ssh-access.test.ts',
 ]
 
 /** The beginnings of paths that `npm test` leaves out however little they cost. */
 export const neverQuick: readonly string[] = [
   // They boot machines, or need the npm registry.
-  'twin/machines/',
+  'rehearsal/machines/',
   'package/',
   // It would fail after every move of a guard.
   'guards/table.test.ts',
@@ -71,7 +71,7 @@ export const neverQuick: readonly string[] = [
 /** `npm test` runs the other files up to these durations, and those that have not been measured yet. */
 const quickLimit = { cpu: 4, wall: 20 }
 
-export const bootsMachines = (file: string) => file.startsWith('twin/machines/')
+export const bootsMachines = (file: string) => file.startsWith('rehearsal/machines/')
 
 export function suiteOf(file: string, durations: Durations): SuiteName {
   for (const [suite, folder] of exclusiveSuites) if (file.startsWith(folder)) return suite

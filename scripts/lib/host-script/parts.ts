@@ -1,4 +1,4 @@
-/** The parts of the host script, one for each .sh file. test/deployment/host-script/parts.test.ts checks this table against the shell code. */
+/** The parts of the host script, one for each .sh file. test/host-script/parts.test.ts checks this table against the shell code. */
 import actions from './actions.sh'
 import activate from './activate.sh'
 import backupJobs from './backup-jobs.sh'

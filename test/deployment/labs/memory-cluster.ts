@@ -1,6 +1,6 @@
 /**
  * A Proxmox VE cluster in memory, with HA, replication, packages and kernels. It throws if a node reboots under a guest,
- * or if the NFS server "nas" stops under its clients. test/twin/contract/memory.test.ts compares it with the real programs.
+ * or if the NFS server "nas" stops under its clients. test/simulator/contract/memory.test.ts compares it with the real programs.
  */
 import type { HostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
 import type { CommandResult } from '../../../scripts/lib/hosts/probe-failure.ts'

@@ -9,7 +9,7 @@ import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
-import { rollbackCases } from '../../twin/machines/rollback-cases.ts'
+import { rollbackCases } from '../../rehearsal/machines/rollback-cases.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
 import { renderAllServicesLab, removableServiceFiles, type LabFileOverrides } from '../labs/every-service.ts'
 import { withFailingProbe } from '../labs/small-lab.ts'
@@ -68,7 +68,7 @@ async function assertRolledBack(bench: TestBench, target: LabRendering, observe:
 }
 
 const withoutFiles = ['ceph', 'groups']
-/** A deployment of these needs servers outside the lab. See acme.test.ts and alerts.test.ts in test/twin/machines/. */
+/** A deployment of these needs servers outside the lab. See acme.test.ts and alerts.test.ts in test/rehearsal/machines/. */
 const withOwnTwinTest = ['acme', 'notify']
 
 test('every service has a rollback test, either on the twin or in this file', () => {

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { repositoryRoot } from '../../conventions/source-tree.ts'
-import type { LabEdit } from '../../twin/edited-lab.ts'
+import type { LabEdit } from '../../rehearsal/edited-lab.ts'
 
 export const slowLabFolder = 'test/labs/trio'
 const source = 'files/nodes/etc/rebuild.conf'

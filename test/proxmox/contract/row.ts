@@ -7,7 +7,7 @@
  * - simulated: the hosts of the demo and of most tests (scripts/lib/simulator/bin)
  * - rehearsal: the nodes of `quorate rehearse` (scripts/lib/rehearsal/machines/proxmox-doubles.ts)
  * - memory: the clusters in the tests of upkeep and maintenance (test/deployment/labs/memory-cluster.ts) and of the shutdown program
- *   (test/renderers/power/cluster_double.py); test/twin/contract/memory.test.ts selects their rows
+ *   (test/renderers/power/cluster_double.py); test/simulator/contract/memory.test.ts selects their rows
  * - zfs: ZFS on nodes with the real Proxmox VE programs (scripts/lib/rehearsal/proxmox/zfs.py); only for the rows in rows/zfs.ts
  */
 export type DoubleName = 'simulated' | 'rehearsal' | 'memory' | 'zfs'

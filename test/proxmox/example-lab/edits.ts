@@ -1,5 +1,5 @@
 /** The edits that fit lab/ onto two cores, and that add a web site to it. */
-import type { LabEdit } from '../../twin/edited-lab.ts'
+import type { LabEdit } from '../../rehearsal/edited-lab.ts'
 import { tinyVm } from '../harness/tiny-vm.ts'
 import { webServerService } from '../harness/web-server.ts'
 

@@ -2,7 +2,7 @@
 import * as assert from 'uvu/assert'
 import { runProcess } from '../../../scripts/lib/rehearsal/run-process.ts'
 import { initOptions } from '../../docs/first-day.ts'
-import { waitUntil } from '../../twin/machines/inside/wait-until.ts'
+import { waitUntil } from '../../rehearsal/machines/inside/wait-until.ts'
 import { archiveMountPoint } from './extra-packages.ts'
 import type { ProxmoxNodes } from './nodes.ts'
 import { installerSourcesScript } from './package-servers.ts'

@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
-import { startPebble, type PebbleOptions } from '../../twin/machines/acme/pebble.ts'
+import { startPebble, type PebbleOptions } from '../../rehearsal/machines/acme/pebble.ts'
 
 export const hostAddress = '192.0.2.11'
 const stateFolder = '/var/lib/quorate/acme/wiki'

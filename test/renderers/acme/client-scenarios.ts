@@ -2,7 +2,7 @@
 import { X509Certificate, createPrivateKey } from 'node:crypto'
 import { readFileSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import * as assert from 'uvu/assert'
-import type { PebbleOptions } from '../../twin/machines/acme/pebble.ts'
+import type { PebbleOptions } from '../../rehearsal/machines/acme/pebble.ts'
 import { hostAddress, httpGet, type ClientHost } from './client-host.ts'
 
 interface ClientScenario {

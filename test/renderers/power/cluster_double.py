@@ -1,7 +1,7 @@
 """
 A test double for a Proxmox VE cluster, on which the real shutdown program runs, one thread per node. Time is simulated,
 and only one thread runs at a time. test/proxmox/downtime.test.ts is the story for the real programs.
-test/twin/contract/memory.test.ts compares its commands with them.
+test/simulator/contract/memory.test.ts compares its commands with them.
 """
 import json
 import pathlib

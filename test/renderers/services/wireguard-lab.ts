@@ -1,5 +1,5 @@
 /** Edits that add a WireGuard network to the example lab or the demo lab. */
-import type { LabEdit } from '../../twin/edited-lab.ts'
+import type { LabEdit } from '../../rehearsal/edited-lab.ts'
 
 export const withWireguard: readonly LabEdit[] = [
   ['networks.yaml', 'cluster:', "fast: { carrier: wireguard, subnets: [10.0.2.0/24, 'fd00:2::/64'] }\ncluster:"],

@@ -1,4 +1,4 @@
-/** WireGuard's files, plans and import. The real daemons are in test/twin/machines/inside/wireguard.ts. */
+/** WireGuard's files, plans and import. The real daemons are in test/rehearsal/machines/inside/wireguard.ts. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
@@ -12,7 +12,7 @@ import { createFakeSecrets } from '../../../scripts/lib/secrets/fake-secrets.ts'
 import { collectInitAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
 import { generateNewLabRepositoryFiles } from '../../../scripts/lib/repository/repository-files.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
-import { renderEdited, type LabEdit } from '../../twin/edited-lab.ts'
+import { renderEdited, type LabEdit } from '../../rehearsal/edited-lab.ts'
 import { withLabValue } from '../with-lab-value.ts'
 import { otherAddress, otherPort, secondLink, withoutThirdNode, withWireguard } from './wireguard-lab.ts'
 

@@ -15,7 +15,7 @@ import { useAndClose } from '../../tools/closing.ts'
 import { expectFailure } from '../../tools/assert-refused.ts'
 import { withTempFolder } from '../../tools/folders.ts'
 import { recordingTerminal } from '../../tools/recording-terminal.ts'
-import { applyLabEdit } from '../../twin/edited-lab.ts'
+import { applyLabEdit } from '../../rehearsal/edited-lab.ts'
 import { generateDeviceKeys } from './device-keys.ts'
 
 const device = generateDeviceKeys()

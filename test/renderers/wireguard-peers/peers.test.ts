@@ -16,7 +16,7 @@ import { diffAllowedTraffic } from '../../../scripts/lib/analysis/reachability.t
 import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
 import { formatNetworkReachabilityDiff } from '../../../scripts/lib/review/text/reachability-text.ts'
 import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
-import { renderEdited, type LabEdit } from '../../twin/edited-lab.ts'
+import { renderEdited, type LabEdit } from '../../rehearsal/edited-lab.ts'
 import { withLabValue } from '../with-lab-value.ts'
 import { loadTestLab } from '../lab-folder.ts'
 import { withWireguard } from '../services/wireguard-lab.ts'

@@ -1,0 +1,67 @@
+/** Proxmox VE nodes join and leave a running cluster, in one deployment each. */
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { addRemovedNodes } from '../../../scripts/lib/hosts/state/removals.ts'
+import { startTestBench, type TestBench } from '../../deployment/bench.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+import { unneededForClusterTests, copyDemoLab } from '../../deployment/labs/demo-copy.ts'
+import { renderers } from '../../../renderers/index.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
+
+const lab = copyDemoLab('requirements.yaml', ...unneededForClusterTests)
+const three = await lab.rendered()
+lab.addFourthNode()
+const four = await lab.rendered()
+const leaving = addRemovedNodes(three, four.hosts)
+
+const membersIn = ({ lab: hosts }: TestBench, node: string) => {
+  const conf = join(hosts.folder(node), 'etc/corosync/corosync.conf')
+  return existsSync(conf) ? [...readFileSync(conf, 'utf8').matchAll(/\bname: (\S+)/g)].map(([, name]) => name) : []
+}
+
+async function runOnNode({ connect }: TestBench, node: string, command: string): Promise<void> {
+  const remote = await connect(node, four.hosts[node]!.way)
+  const said = await remote.exec('/bin/sh -s', command, 60_000)
+  remote.close()
+  if (said.exit !== 0) throw new Error(`${node}: ${said.stderr}`)
+}
+
+test('a fourth node joins a cluster and leaves it again, and is still reachable after a reboot', () =>
+  useAndClose(startTestBench(four, 20, renderers), async (bench) => {
+    await expectSuccess(bench.deploy(three))
+    assert.equal(membersIn(bench, 'pve1'), ['pve1', 'pve2', 'pve3'])
+    await expectSuccess(bench.deploy(four))
+    for (const node of ['pve1', 'pve4']) assert.equal(membersIn(bench, node), ['pve1', 'pve2', 'pve3', 'pve4'])
+    const same = await bench.deploy(four)
+    assert.equal([same.exit, same.steps], [0, []])
+
+    await expectSuccess(bench.deploy(leaving))
+    assert.equal(membersIn(bench, 'pve1'), ['pve1', 'pve2', 'pve3'])
+    assert.equal(membersIn(bench, 'pve4'), [], 'its old corosync configuration must not return')
+    await bench.lab.node('pve4').kill()
+    await bench.lab.node('pve4').boot()
+    await runOnNode(bench, 'pve4', 'true')
+    assert.equal(membersIn(bench, 'pve4'), [])
+  }))
+
+test('a dead node can be removed from the lab after the suggested pvecm delnode has been run', () =>
+  useAndClose(startTestBench(four, 20, renderers, { configured: true }), async (bench) => {
+    await expectSuccess(bench.deploy(four, { adopt: true }))
+    await bench.lab.node('pve4').kill()
+    const without = { without: ['pve4'] }
+    const early = await bench.deploy(leaving, without)
+    assert.is(early.exit, 4)
+    assertFailure(early.failure, 'node-excluded', ['pve4'])
+    assert.match(early.failure?.next ?? '', /on pve1: pvecm delnode pve4;.* quorate deploy --without pve4/)
+    assert.equal(membersIn(bench, 'pve1').length, 4, 'the refused run removes no member')
+    await runOnNode(bench, 'pve1', 'pvecm delnode pve4')
+    // The VPN group requires all members but one, and one member is permanently gone.
+    await expectSuccess(bench.deploy(leaving, { ...without, acceptOutage: ['tinc.cluster'] }))
+    assert.equal(membersIn(bench, 'pve1'), ['pve1', 'pve2', 'pve3'])
+    assert.not.ok(existsSync(join(bench.lab.folder('pve1'), 'etc/tinc/cluster/hosts/pve4')))
+  }))
+
+test.run()
