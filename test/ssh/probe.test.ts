@@ -133,4 +133,15 @@ test('a pattern that cannot backtrack gets no timeout, however slow the machine 
   assert.is(matchRegexWithTimeout('comment "(lets|keeps) in"', 'm', long, busy), null)
 })
 
+test('a failed check quotes the lines that made it fail, wherever they are', () => {
+  const probe = { title: 'valid', run: ['x'], exit: [0], stderrNot: 'bad|worse', withinSeconds: 0 }
+  const quote = (exit: number, stderr: string) =>
+    describeProbeFailure(probe, { exit, stdout: '', stderr })?.replace(/^.*?\((.*)\)$/, '$1')
+  assert.is(quote(0, 'reading\ndone\n'), undefined)
+  assert.is(quote(0, 'reading\nline 3: BAD and worse value\ndone\n'), 'line 3: BAD and worse value')
+  assert.is(quote(1, 'bad key\nreading\ngiving up'), 'bad key | giving up')
+  assert.is(quote(1, 'bad key\n'), 'bad key')
+  assert.is(quote(0, 'bad 1\nbad 2\nbad 3\nbad 4\nbad 5'), 'bad 1 | bad 2 | bad 3 | … | bad 5')
+})
+
 test.run()

@@ -1,5 +1,6 @@
 /** Evaluates the result of a probe's command and describes a failure. */
 import type { Probe } from '../../../renderers/renderer.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { timeoutAdvice } from '../ssh/too-slow.ts'
 import { truncateOutput } from './truncate-output.ts'
 import { matchRegexWithTimeout } from './regex-timeout.ts'
@@ -50,14 +51,18 @@ export function isProbeFailureFinal({ run, withinSeconds }: Probe, result: Comma
 
 function describeFinding({ exit, stdout, stderrNot, quote }: Probe, result: CommandResult): string | null {
   if (hasTimedOut(result)) return describeTimeout(result)
-  const error = lastLine(result.stderr)
+
+  const forbidden = stderrNot === undefined ? [] : matchRegexWithTimeout(stderrNot, 'gmi', result.stderr, matchLines)
+  const error = quoteForbiddenLines(forbidden ?? []) ?? lastLine(result.stderr)
   const readOutput = () =>
     (quote === undefined ? null : extractMatches(quote, result.stdout)) ?? lastLines(result.stdout)
   if (!exit.includes(result.exit)) {
-    const excerpt = error ?? readOutput()
+    // A fatal error need not match the pattern.
+    const excerpt = quoteForbiddenLines([...(forbidden ?? []), result.stderr]) ?? readOutput()
     const wanted = exit.includes(0) ? '' : ` instead of ${exit.join(' or ')}`
     return `exited with ${result.exit}${wanted}${excerpt === null ? '' : ` (${excerpt})`}`
   }
+
   const hasExpectedOutput = stdout === undefined || matchRegexWithTimeout(stdout, 'm', result.stdout, isMatch)
   if (hasExpectedOutput === null) return describeSlowPattern(stdout)
   if (!hasExpectedOutput) {
@@ -66,9 +71,29 @@ function describeFinding({ exit, stdout, stderrNot, quote }: Probe, result: Comm
     const pattern = quote === undefined ? `, which does not match /${stdout}/` : ''
     return `printed ${output === null ? 'nothing' : `"${output}"`}${pattern}${error === null ? '' : ` (${error})`}`
   }
-  const hasForbiddenOutput = stderrNot !== undefined && matchRegexWithTimeout(stderrNot, 'mi', result.stderr, isMatch)
-  if (hasForbiddenOutput === null) return describeSlowPattern(stderrNot)
-  return hasForbiddenOutput ? `reported a problem${error === null ? '' : ` (${error})`}` : null
+
+  if (forbidden === null) return describeSlowPattern(stderrNot)
+  return forbidden.length > 0 ? `reported a problem${error === null ? '' : ` (${error})`}` : null
+}
+
+/** The whole lines in which a match starts. `expression` must have the flag "g". */
+function matchLines(expression: RegExp, text: string): readonly string[] {
+  const lines: string[] = []
+  for (let match = expression.exec(text); match !== null; match = expression.exec(text)) {
+    const start = match.index === 0 ? 0 : text.lastIndexOf('\n', match.index - 1) + 1
+    const lineBreak = text.indexOf('\n', match.index)
+    const end = lineBreak === -1 ? text.length : lineBreak
+    lines.push(text.slice(start, end))
+    expression.lastIndex = end + 1
+  }
+  return lines
+}
+
+/** The first lines usually have the cause, and the last one may be the fatal error after several warnings. */
+function quoteForbiddenLines(forbidden: readonly string[]): string | null {
+  const lines = unique(forbidden.flatMap((line) => lastLine(line) ?? []))
+  if (lines.length === 0) return null
+  return (lines.length > 4 ? [...lines.slice(0, 3), '…', ...lines.slice(-1)] : lines).join(' | ')
 }
 
 function isMatch(expression: RegExp, text: string): boolean {
