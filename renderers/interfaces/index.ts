@@ -100,11 +100,12 @@ function parts(host: string, nodeSettings: InterfacesSettings): readonly Part[] 
  * Matches the error messages of ifupdown2's syntax check, whose exit code is not reliable.
  * - A simulated run of 3.0.0 warns about `bridge-ports none` and a bridge's mtu and exits with 1. A real run accepts
  * both and exits with 0 (measured).
+ * - 3.3.0, as in Proxmox VE 9, also warns about `bridge-fd 0`, which the installer itself writes (addons/bridge.py).
  * - Exit code 89 means that another ifupdown2 is running.
  * - "recv() error" is unrelated to the file. It comes from the netlink listener thread, which continues afterwards
  * (nlmanager/nllistener.py).
  */
-const ifupErrorPattern = String.raw`^(?!.*(?:bridge-ports: invalid value "none"|bridge inherits mtu from its ports|brctl: missing|recv\(\) error)).*(?:error|warning|invalid)`
+const ifupErrorPattern = String.raw`^(?!.*(?:bridge-ports: invalid value "none"|bridge inherits mtu from its ports|bridge-fd: value of out range "0":|brctl: missing|recv\(\) error)).*(?:error|warning|invalid)`
 
 function addressProbes(links: readonly NodeLink[]) {
   return links.flatMap((link) => link.addresses.map((address) => interfaceAddressProbe(address.ip, link.name, 10)))

@@ -88,4 +88,12 @@ test('a transient socket error of ifupdown2 is ignored, but does not hide a synt
   assert.is(counts(`${hiccup}\nerror: /etc/network/interfaces: line4: iface eno1: invalid syntax`), true)
 })
 
+test('of the values that are out of range, only a forward delay of 0 is tolerated', () => {
+  const warning = (option: string, value: number) =>
+    `warning: vmbr7: ${option}: value of out range "${value}": valid attribute range: 2-255`
+  assert.is(counts(warning('bridge-fd', 0)), false)
+  for (const other of [warning('bridge-fd', 1), warning('bridge-fd', 300), warning('bridge-hello', 0)])
+    assert.is(counts(`${other}\n${warning('bridge-fd', 0)}`), true, other)
+})
+
 test.run()
