@@ -72,6 +72,7 @@ archive_adopted_files() {
       continue
       ;;
     esac
+    [ "$f_store" != disk ] || was_path_managed || record_packaged_file || return 1
     if [ -f "$G/old/$f_index.edited" ]; then
       archive_file "$G/old/$f_index.edited" "${G##*/}-$f_index-edited" "$f_path" || return 1
       record kept "$f_path" "/var/lib/quorate/adopted/$kept_as"
@@ -85,16 +86,24 @@ archive_adopted_files() {
 # Whether quorate had written the file that f_path replaces. A pmxcfs file is matched by path only, because another node may have written it since. The deployer
 # knows whether all nodes report it as edited.
 was_managed() {
-  if [ -z "$managed_hashes" ]; then
-    managed_hashes=$NL
-    read_managed_files
-    for line in $managed_files; do
-      case $line in *"${TAB}pmxcfs$TAB"*) filled=- ;; *) filled=${line##*"$TAB"} ;; esac
-      managed_hashes=$managed_hashes${line%%"$TAB"*}$TAB$filled$NL
-    done
-    unset IFS
-  fi
+  read_managed_hashes
   if [ "$f_store" = pmxcfs ]; then has_line "$f_path$TAB-" "$managed_hashes"; else has_line "$f_path$TAB$f_expect" "$managed_hashes"; fi
+}
+
+was_path_managed() {
+  read_managed_hashes
+  case $managed_hashes in *"$NL$f_path$TAB"*) ;; *) return 1 ;; esac
+}
+
+read_managed_hashes() {
+  [ -z "$managed_hashes" ] || return 0
+  managed_hashes=$NL
+  read_managed_files
+  for line in $managed_files; do
+    case $line in *"${TAB}pmxcfs$TAB"*) filled=- ;; *) filled=${line##*"$TAB"} ;; esac
+    managed_hashes=$managed_hashes${line%%"$TAB"*}$TAB$filled$NL
+  done
+  unset IFS
 }
 managed_hashes=
 

@@ -31,7 +31,7 @@ show_files() {
     path=$1
     read_file_status "$path"
     ! has_line "$path" "$asked" || show_path
-    [ $# -eq 1 ] || show_managed "$@"
+    if [ $# -eq 1 ]; then show_if_packaged; else show_managed "$@"; fi
   done
   unset IFS
 }
@@ -93,6 +93,11 @@ show_managed() {
   record managed "$1" "$2" "$3" "$4" "$5" "$intact"
 }
 pending_files=$NL
+
+show_if_packaged() {
+  case $seen_access:$path in :* | *:/etc/pve/*) return 0 ;; esac
+  ! is_packaged_content "$resolved_path" "$path" || record packaged "$path"
+}
 
 show_path() {
   case $seen_content in

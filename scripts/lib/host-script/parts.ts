@@ -45,6 +45,7 @@ import main from './main.sh'
 import managedFiles from './managed-files.sh'
 import nextBoot from './next-boot.sh'
 import packageStatus from './package-status.sh'
+import packagedFiles from './packaged-files.sh'
 import packages from './packages.sh'
 import plan from './plan.sh'
 import pmxcfsLocks from './pmxcfs-locks.sh'
@@ -118,6 +119,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'guest-options': { file: guestOptions },
   'guest-config': { file: guestConfig, requires: ['guest-hardware', 'guest-nics', 'guest-options'] },
   plan: { file: plan, requires: ['guest-config'] },
+  'packaged-files': { file: packagedFiles, requires: ['file-status'] },
   'pmxcfs-locks': { file: pmxcfsLocks, requires: ['generations'] },
   task: { file: task, verbs: ['ask', 'task', 'tasked'], requires: ['job', 'lease'] },
   // Parts that read the state of a host.
@@ -127,14 +129,14 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'ha-status': { file: haStatus, verbs: ['fencing'] },
   'cluster-status': { file: clusterStatus, requires: ['job'] },
   'next-boot': { file: nextBoot, requires: ['file-status', 'plan'] },
-  'inspect-files': { file: inspectFiles, verbs: ['look'], requires: ['boot-units', 'file-status', 'guest-config', 'guest-status', 'keys', 'managed-files', 'package-status', 'repository', 'serials'] },
+  'inspect-files': { file: inspectFiles, verbs: ['look'], requires: ['boot-units', 'file-status', 'guest-config', 'guest-status', 'keys', 'managed-files', 'package-status', 'packaged-files', 'repository', 'serials'] },
   inspect: { file: inspect, verbs: ['inspect'], requires: ['cluster-status', 'file-status', 'generations', 'guest-config', 'guest-status', 'ha-status', 'inspect-files', 'lease', 'managed-files', 'next-boot', 'package-status', 'plan', 'task'] },
   'show-files': { file: showFiles, verbs: ['show'], requires: ['file-status', 'generations', 'managed-files'] },
   probe: { file: probe, verbs: ['probe'] },
   traffic: { file: traffic, verbs: ['sockets', 'pvefirewall'], requires: ['guest-config'] },
   'cluster-config': { file: clusterConfig, verbs: ['parse'] },
   // Parts that carry out a rollout step.
-  stage: { file: stage, verbs: ['open', 'stage', 'discard'], requires: ['file-status', 'generations', 'guest-config', 'lease', 'managed-files', 'plan', 'pmxcfs-locks', 'serials', 'task', 'unit-state'] },
+  stage: { file: stage, verbs: ['open', 'stage', 'discard'], requires: ['file-status', 'generations', 'guest-config', 'lease', 'managed-files', 'packaged-files', 'plan', 'pmxcfs-locks', 'serials', 'task', 'unit-state'] },
   validate: { file: validate, verbs: ['validate', 'inside', 'copied'], requires: ['generations', 'plan', 'probe'] },
   'boot-guard': { file: bootGuard },
   'rollback-timer': { file: rollbackTimer, verbs: ['arm'], requires: ['boot-guard', 'generations'] },
@@ -149,7 +151,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'vital-actions': { file: vitalActions },
   actions: { file: actions, requires: ['generations', 'plan', 'restart-guest', 'sshd', 'state-snapshot', 'vital-actions'] },
   activate: { file: activate, verbs: ['begin', 'activate'], requires: ['actions', 'ceph-keys', 'file-status', 'generations', 'guest-config', 'next-boot', 'plan', 'pmxcfs-locks', 'sshd', 'state-restore', 'state-snapshot', 'swap-files', 'unit-state', 'update-guest', 'write-files'] },
-  confirm: { file: confirm, verbs: ['prepare', 'confirm', 'settle', 'prune'], requires: ['file-origins', 'file-status', 'generations', 'lease', 'lockstep', 'managed-files', 'plan', 'rollback-timer', 'write-files'] },
+  confirm: { file: confirm, verbs: ['prepare', 'confirm', 'settle', 'prune'], requires: ['file-origins', 'file-status', 'generations', 'lease', 'lockstep', 'managed-files', 'packaged-files', 'plan', 'rollback-timer', 'write-files'] },
   lockstep: { file: lockstep, verbs: ['hold'], requires: ['generations', 'lease', 'plan', 'rollback-units'] },
   record: { file: record, verbs: ['record', 'failed'], requires: ['confirm', 'generations', 'lease', 'plan'] },
   // Parts that roll a step back.

@@ -142,6 +142,7 @@ stage_file() {
   esac
   ! is_guest_config "$f_path" || refuse_locked_guest
   [ "$f_op" != copy ] || stage_local_copy
+  [ "$f_op" != remove ] || stage_packaged_file
   [ "$f_op" = put ] || return 0
   [ "$f_from" = - ] || stage_from_host
   expect_hash "$G/new/$f_index" "$f_hash"

@@ -124,6 +124,7 @@ const fileStatus = {
     mode: optionalLastField(anyTextField),
     owner: optionalLastField(anyTextField),
   }),
+  packaged: repeatedRecord({ path: nonEmptyField }),
   text: repeatedRecord({ path: nonEmptyField, content: base64BytesField }),
   missing: repeatedRecord({ path: nonEmptyField }),
   'half-installed': flag,

@@ -15,6 +15,7 @@ import {
   hasValuesForAllFileSecrets,
   emptySecretSource,
   findDriftedFiles,
+  isPackagedFile,
   type ChangeAssessment,
 } from './assess.ts'
 import type { LabFacts, InspectedPathState } from './facts.ts'
@@ -205,6 +206,7 @@ export function overwrittenUnmanagedFiles(
 function isAdopted(facts: LabFacts, target: PerHost<HostConfigBundle>, { host, path }: PathOnHost): boolean {
   const file = findBundleFile(target[host], path)
   if (file !== null && isCoManagedFile(file)) return wouldOverwriteUnmanagedFile(facts, file, host)
+  if (isPackagedFile(facts.get(host), path)) return false
   const pathKind = facts.get(host)?.paths[path]?.kind ?? 'absent'
   const managed = hostsSharingPmxcfs(facts, host).flatMap((fact) =>
     fact.managed.filter(({ store }) => fact.host === host || store === 'pmxcfs'),

@@ -20,7 +20,7 @@ export interface ChangeAssessment {
   readonly changes: readonly FileChange[]
   /** By host, the files that are already up to date on disk and only need to be recorded. */
   readonly upToDateFiles: Readonly<Record<string, readonly DesiredFile[]>>
-  /** Existing files that quorate never wrote and whose content differs from the desired one, as "host:path". */
+  /** Existing files that quorate never wrote and that differ from both the lab's and their package's version, as "host:path". */
   readonly foreign: readonly string[]
   /** Files that were edited or removed after quorate wrote them. */
   readonly drifted: readonly FileDrift[]
@@ -75,7 +75,8 @@ export function checkChangesAgainstHostState(
       // The render hash does not cover keys. If the hash is the same before and after, the change is a new key and must
       // not be skipped.
       if (wanted === null && change.before !== change.after && isReportedUpToDate(fact, file)) continue
-      if (!isAbsent && wouldOverwriteUnmanagedFile(facts, file, host)) foreign.push(formatHostPath(change))
+      if (!isAbsent && !isPackagedFile(fact, path) && wouldOverwriteUnmanagedFile(facts, file, host))
+        foreign.push(formatHostPath(change))
     }
     remaining.push(change)
   }
@@ -150,6 +151,12 @@ export function wouldOverwriteUnmanagedFile(facts: LabFacts, file: FileManifest,
   if (isCoManagedFile(file))
     return findConflictingUnmanagedEntries(file, liveCoManagedFile(facts, host, file)).length > 0
   return !isManaged(facts, file, host)
+}
+
+/** Whether the file is still as its package installed it. Replacing it then loses no work, and can be undone. */
+export function isPackagedFile(facts: HostFacts | undefined, path: string): boolean {
+  const onDisk = facts?.paths[path]
+  return onDisk?.kind === 'file' && onDisk.isPackaged === true
 }
 
 function isManaged(facts: LabFacts, { path, store }: FileManifest, host: string): boolean {

@@ -177,7 +177,14 @@ export interface ManagedFileStatus {
 /** `content` is the SHA-256 of the file. "other" means that the path is not a regular file. */
 export type InspectedPathState =
   | { readonly kind: 'absent' | 'other' }
-  | { readonly kind: 'file'; readonly content: string; readonly mode: string; readonly owner: string }
+  | {
+      readonly kind: 'file'
+      readonly content: string
+      readonly mode: string
+      readonly owner: string
+      /** Set for an unmanaged configuration file that is still as its package installed it. */
+      readonly isPackaged?: true
+    }
 
 export interface UnitGraph {
   readonly states: Readonly<Record<string, HostStatusReply['unit'][number]['state']>>
@@ -208,6 +215,8 @@ export interface GuestCreationStatus {
   readonly isCreating: boolean
   /** Set if this node's last attempt failed, which may be before anything was recorded. */
   readonly hasCreationFailed?: true
+  /** Set if this node has created the guest for quorate, which is never so for an imported guest. */
+  readonly wasCreatedHere?: true
 }
 
 export interface PveNodeClusterFacts {

@@ -139,17 +139,22 @@ function toGenerations(status: HostStatusReply): readonly HostConfigGeneration[]
 }
 
 function toFileFacts(host: string, status: FileStatusReply): InspectedHostFiles {
+  const packaged = new Set(status.packaged.map(({ path }) => path))
   return {
     managed: status.managed,
-    paths: Object.fromEntries(status.path.map((record) => [record.path, toPathFact(host, record)])),
+    paths: Object.fromEntries(status.path.map((record) => [record.path, toPathFact(host, record, packaged)])),
     texts: Object.fromEntries(status.text.map(({ path, content }) => [path, content.toString('latin1')])),
   }
 }
 
-function toPathFact(host: string, { path, content, mode, owner }: FileStatusReply['path'][number]): InspectedPathState {
+function toPathFact(
+  host: string,
+  { path, content, mode, owner }: FileStatusReply['path'][number],
+  packaged: ReadonlySet<string>,
+): InspectedPathState {
   if (content === 'absent' || content === 'other') return { kind: content }
   if (mode === null || owner === null) throw malformedReplyError(host, `the mode or owner of ${path} is missing`)
-  return { kind: 'file', content, mode, owner }
+  return { kind: 'file', content, mode, owner, ...(packaged.has(path) && { isPackaged: true }) }
 }
 
 function toPveNodeClusterFacts(record: NonNullable<HostStatusReply['pve']>): PveNodeClusterFacts {
@@ -167,6 +172,7 @@ function toGuestCreationStatus({ note, notedName, creation, ...guest }: GuestCre
     recordedName: notedName,
     isCreating: creation === 'running',
     ...(!['none', 'running', '0'].includes(creation) && { hasCreationFailed: true }),
+    ...(creation === '0' && { wasCreatedHere: true }),
   }
 }
 
