@@ -29,7 +29,7 @@ import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
 import { refuseRejectedOptions } from '../refusals/guest-hardware.ts'
 import type { Step } from '../../rollout/rollout.ts'
-import { awaitFirstAttempt, planPackageRetries } from './packages.ts'
+import { awaitFirstAttempt, isUnusedGuest, planPackageRetries } from './packages.ts'
 import { defineOperation } from './define.ts'
 
 interface NewGuest {
@@ -202,7 +202,8 @@ async function createAndInspectGuest({ run, state }: DeployContext, creation: Cr
     if (state.target.hosts[host]?.os === 'other') return state.facts.get(host) as HostFacts
     // Prevents older runs from writing to the newly added host.
     await run.raiseFence(host)
-    const installed = await awaitFirstAttempt(run, installMissingPackages(run, state.target, host), arePackagesRetried)
+    const attempt = installMissingPackages(run, state.target, host, { isUnused: isUnusedGuest(state, host) })
+    const installed = await awaitFirstAttempt(run, attempt, arePackagesRetried)
     if (installed !== null && installed !== 'nothing-to-do') run.progress.installed.push(installed)
     const inspection = await inspectHostsConcurrently(run.session, state.target, [host])
     refuseHostsNotReadyToDeploy(inspection, state.target, [])

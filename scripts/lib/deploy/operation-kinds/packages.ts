@@ -12,7 +12,7 @@ import { typicalTime } from '../../rollout/typical-times.ts'
 import { setProxmoxRepository, updateUnitsDisabledUntilDeployed } from '../../hosts/client/packages.ts'
 import { FailureError, nullForFailure } from '../../failure.ts'
 import type { Step, Rollout } from '../../rollout/rollout.ts'
-import type { HostFacts } from '../../hosts/state/facts.ts'
+import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 import { findPartsAwaitingPackages } from '../retried-work.ts'
 import { inspectHostsConcurrently } from '../../hosts/state/survey.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
@@ -87,7 +87,7 @@ export const packages: OperationKind = {
         supersedesReview: retries.has(host),
         unchecked: 'what apt would change, and whether the packages bring files that the lab has too',
         duration: estimatePackageInstall(host),
-        run: (context) => awaitFirstAttempt(context.run, install(context.run, host), retries.has(host)),
+        run: (context) => awaitFirstAttempt(context.run, install(context.run, facts, host), retries.has(host)),
       }),
     )
   },
@@ -109,10 +109,21 @@ async function finishInstallation(run: LockedRun, host: string): Promise<'nothin
   run.progress.installed.push(installed)
 }
 
-async function install(run: LockedRun, host: string): Promise<'nothing-to-do' | void> {
-  const installed = await installMissingPackages(run, run.target, host)
+async function install(run: LockedRun, facts: LabFacts, host: string): Promise<'nothing-to-do' | void> {
+  const isUnused = isUnusedGuest({ facts, target: run.target }, host)
+  const installed = await installMissingPackages(run, run.target, host, { isUnused })
   if (installed === null) return 'nothing-to-do'
   run.progress.installed.push(installed)
+}
+
+/** Whether quorate has created the guest, and has deployed no file to it yet. An imported guest may run anything. */
+export function isUnusedGuest({ facts, target }: Pick<RolloutState, 'facts' | 'target'>, host: string): boolean {
+  const vmid = target.guests?.[host]?.vmid
+  const fact = facts.get(host)
+  if (vmid === undefined || fact === undefined || fact.managed.length > 0) return false
+
+  const creations = [...facts.values()].flatMap(({ guests = [] }) => guests)
+  return fact.isUncreated === true || creations.some((each) => each.vmid === vmid && each.wasCreatedHere === true)
 }
 
 /**
@@ -172,7 +183,7 @@ async function retryInstallation({ run, state }: DeployContext, host: string): R
   const repository = run.target.repositories?.[host]
   const mustSwitch = repository !== undefined && state.facts.get(host)?.repositoryFiles !== undefined
   if (mustSwitch) await setProxmoxRepository(run.session, host, repository)
-  if ((await install(run, host)) === 'nothing-to-do')
+  if ((await install(run, state.facts, host)) === 'nothing-to-do')
     return mustSwitch ? { done: `switched to the ${repository} repositories`, hosts: [host] } : 'nothing-to-do'
   const inspection = await inspectHostsConcurrently(run.session, state.target, [host])
   refuseHostsNotReadyToDeploy(inspection, state.target, [])

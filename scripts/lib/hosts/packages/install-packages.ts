@@ -32,6 +32,11 @@ export interface PackageInstallResult {
   readonly heldBack: readonly string[]
 }
 
+interface InstallOptions {
+  /** The host serves nothing yet, so apt may upgrade its daemons. Those of a template are often months old. */
+  readonly isUnused?: boolean
+}
+
 /** The number of attempts if apt's plan changes between the simulation and the installation. */
 const maxAttempts = 3
 /** The exit code of an installation that would differ from the approved plan. */
@@ -46,6 +51,7 @@ export async function installMissingPackages(
   tools: AptContext,
   target: LabRendering,
   host: string,
+  options: InstallOptions = {},
 ): Promise<PackageInstallResult | null> {
   const bundle = target.hosts[host]
   if (bundle === undefined) return null
@@ -56,7 +62,7 @@ export async function installMissingPackages(
     if (state.lacked.length === 0) return finished.installed
   }
   if (state.lacked.length === 0) return null
-  const installed = await planAndInstall(tools, bundle, state.lacked)
+  const installed = await planAndInstall(tools, bundle, state.lacked, options)
   const { lacked, missing } = await queryMissingPackages(tools, target, bundle)
   if (lacked.length > 0) throw packageFilesMissingError(host, lacked, missing)
   return installed
@@ -96,13 +102,15 @@ async function planAndInstall(
   tools: AptContext,
   bundle: HostConfigBundle,
   wanted: readonly string[],
+  { isUnused = false }: InstallOptions,
 ): Promise<PackageInstallResult> {
   const { host } = bundle
   for (let attemptsLeft = maxAttempts; ; attemptsLeft -= 1) {
     const planned = await runAptJob(tools, host, { action: 'plan', packages: wanted })
     if (planned.exit !== 0) throw packageInstallFailedError(host, wanted, planned.log)
     const simulation = parseAptSimulation(planned.plan)
-    const objection = findUnsafeAptInstallReason(simulation, wanted, planned, replacedPackages(bundle, wanted))
+    const affected = isUnused ? { ...planned, running: [] } : planned
+    const objection = findUnsafeAptInstallReason(simulation, wanted, affected, replacedPackages(bundle, wanted))
     if (objection !== null) throw packageInstallRefusedError(host, wanted, objection)
     const job: AptJob = { action: 'install', packages: wanted, ...managedUnitsAndPaths(bundle) }
     const result = await runAptJob(tools, host, job)
