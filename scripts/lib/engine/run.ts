@@ -87,7 +87,8 @@ export function withDeploymentRun<T>(request: DeployRequest, work: (run: Deploym
     installed: [],
   }
   const routes = mergeSshRoutes(request.target, request.previousRoutes ?? {})
-  return withHosts(routes, request, (hosts) => work({ ...request, ...hosts, progress }))
+  const onPveWarning = (warning: string) => reportWarningsOnce({ progress, report: request.report }, [warning])
+  return withHosts(routes, { ...request, onPveWarning }, (hosts) => work({ ...request, ...hosts, progress }))
 }
 
 /** These operations run even after a stop, because they start guests again or record what the steps have done. */

@@ -82,12 +82,29 @@ print_excerpt() {
   printf '%s' "${excerpt_text% }"
 }
 
-# $1 timeout in seconds, then a Proxmox VE command that changes something. These commands create folders with the caller's umask, and with 077 an unprivileged
-# container cannot enter its own root (pve-container 6.1.10).
+# $1 … a program that may use Proxmox VE. Those create folders with the caller's umask, even in a query, which activates a storage. With 077, an unprivileged
+# container can enter neither its own root (pve-container 6.1.10) nor the folder in which vzdump prepares its backup (pve-storage 9.1.7).
+with_usual_umask() { (umask 022 && exec "$@"); }
+
+# $1 the program of an action. Other programs keep the private umask, because they may write secrets.
+is_pve_program() { case ${1##*/} in pct | qm | qmrestore | vzdump | pve*) ;; *) return 1 ;; esac }
+
+# $1 a VMID or "-", then files with a command's output. Proxmox VE's programs exit with 0 after a warning. Any reply may have these records.
+report_pve_warnings() {
+  warned_vmid=$1
+  shift
+  is_number "$warned_vmid" || warned_vmid=-
+  for warned_file; do
+    [ ! -s "$warned_file" ] || awk -v "vmid=$warned_vmid" '/(^|[ \t\r])WARN: / && count++ < 20 { print "warning\t" vmid "\t" substr($0, index($0, "WARN: ")) }' "$warned_file"
+  done
+  return 0
+}
+
+# $1 timeout in seconds, then a Proxmox VE command that changes something.
 run_pve() {
   pve_seconds=$(($1 * timeout_factor))
   shift
-  (umask 022 && exec timeout -k 2 "$pve_seconds" "$@")
+  with_usual_umask timeout -k 2 "$pve_seconds" "$@"
   pve_exit=$?
   [ "$pve_exit" -ne 124 ] || print_too_slow "$pve_seconds" >&2
   return "$pve_exit"

@@ -24,7 +24,7 @@ cluster_move() {
 # The job. $1 … the command. pvecm refuses to run if the working directory is in /etc/pve.
 verb_moving() {
   cd "$R/" || return
-  "$@" >"$S/move.log" 2>&1 </dev/null
+  with_usual_umask "$@" >"$S/move.log" 2>&1 </dev/null
   write_line_atomically "$S/move" "$?"
 }
 
@@ -32,6 +32,7 @@ verb_moving() {
 cluster_moved() {
   read_pvecm_status
   record move "$pvecm_status" "$(print_job_output "$S/move.log")"
+  [ "$pvecm_status" = running ] || report_pve_warnings - "$S/move.log"
 }
 
 # Finishes a create or join after the deployer has handled its result. Records the hash of corosync.conf, so that quorate may overwrite this version without

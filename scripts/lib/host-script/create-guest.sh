@@ -41,7 +41,7 @@ verb_make() {
 
 # The job. $1 VMID.
 verb_making() {
-  # See run_pve for the umask. quorate's own files stay private, because only root can enter their folder.
+  # See with_usual_umask. quorate's own files stay private, because only root can enter their folder.
   (umask 022 && create_guest "$1") >"$S/making/$1.log" 2>&1 </dev/null
   write_line_atomically "$S/making/$1" "$?"
 }
@@ -233,6 +233,7 @@ verb_made() {
   creation_log=$S/making/$1.log
   [ "$creation_status" != running ] || [ ! -f "$S/making/$1.download" ] || creation_log=$S/making/$1.download
   record making "$creation_status" "$(print_job_output "$creation_log")"
+  [ "$creation_status" = running ] || report_pve_warnings "$1" "$creation_log"
   case $creation_status in running | 0) ;; *) show_guest "$1" ;; esac
 }
 

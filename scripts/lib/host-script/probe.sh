@@ -34,7 +34,7 @@ BATCH
 
 # $1 folder for the results, $2 index of the first probe. On timeout, SIGTERM goes to this shell and all its children. The shells survive it and record how each
 # command ended. If a command ignores it, everything left is killed 2 s later. "exec" makes sure that a command is a program and never a shell builtin.
-# timeout(1) signals this shell and then its whole group, so two waits may be interrupted.
+# timeout(1) signals this shell and then its whole group, so two waits may be interrupted. See is_pve_program for the umask.
 # shellcheck disable=SC2016
 parallel_script='
 late=
@@ -48,6 +48,7 @@ while IFS= read -r line; do
   shift
   {
     trap "late=124" TERM
+    case ${1##*/} in pct | qm | qmrestore | vzdump | pve*) umask 022 ;; esac
     (exec "$@") </dev/null >"$T/$number.out" 2>"$T/$number.err"
     ended=$?
     printf "%s\n" "${late:-$ended}" >"$T/$number.exit"

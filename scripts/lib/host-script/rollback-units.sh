@@ -166,7 +166,8 @@ try_rollback_command() {
     return
   fi
   read_rollback_limit
-  timeout -k 2 "$rollback_limit" "$@" >/dev/null 2>"$T/err" </dev/null 7>&-
+  if is_pve_program "$1"; then set -- with_usual_umask timeout -k 2 "$rollback_limit" "$@"; else set -- timeout -k 2 "$rollback_limit" "$@"; fi
+  "$@" >/dev/null 2>"$T/err" </dev/null 7>&-
   undo_exit=$?
   [ "$undo_exit" -ne 124 ] || print_too_slow "$rollback_limit" >"$T/err"
   return "$undo_exit"

@@ -16,8 +16,9 @@ is_upkeep_open() {
 verb_ask() {
   ensure_temp_dir
   IFS=$TAB read -r _ line
-  with_fields "$line" timeout -k 2 "$1" >"$T/out" 2>"$T/err" </dev/null
+  with_fields "$line" with_usual_umask timeout -k 2 "$1" >"$T/out" 2>"$T/err" </dev/null
   record ended "$?" "$(base64 -w0 <"$T/out")" "$(tail -c 2000 "$T/err" | base64 -w0)"
+  report_pve_warnings - "$T/err"
 }
 
 # $1 task name. Input: run ARGUMENT … The arguments go through a file, because systemd would expand anything that looks like a variable.
@@ -44,6 +45,15 @@ verb_tasked() {
   read_job_status "$task_unit" "$task/ended"
   case $job_status in
   running) record running "$(tail -c 600 "$task/log" | base64 -w0)" ;;
-  "$1 "*) record ended "${job_status#* }" "$(tail -c 65536 "$task/log" | base64 -w0)" ;;
+  "$1 "*)
+    record ended "${job_status#* }" "$(tail -c 65536 "$task/log" | base64 -w0)"
+    report_pve_warnings "$(print_task_vmid)" "$task/log"
+    ;;
   esac
+}
+
+# Prints the guest that the task's command is about, or "-".
+print_task_vmid() {
+  { IFS=$TAB read -r task_program task_first task_second _ <"$task/words"; } 2>/dev/null || task_program=
+  case $task_program in pct | qm | qmrestore) echo "$task_second" ;; vzdump) echo "$task_first" ;; *) echo - ;; esac
 }

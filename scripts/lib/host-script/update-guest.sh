@@ -146,7 +146,7 @@ run_guest_command() {
   case "$guest_api $*" in resize* | *' --mp'* | *' --scsi'* | *' --virtio'* | *' --sata'* | *' --ide'* | *' --tpmstate'*) guest_limit=900 ;; esac
   # Proxmox VE decodes its arguments according to the locale.
   case $* in *' --description='*) set -- env LC_ALL=C.UTF-8 "$@" ;; esac
-  run_pve "$guest_limit" "$@" >/dev/null 2>"$T/err" </dev/null
+  run_pve "$guest_limit" "$@" >"$T/guest.out" 2>"$T/err" </dev/null && report_pve_warnings "$guest_id" "$T/guest.out" "$T/err"
 }
 
 check_no_disk_shrinks() {
@@ -292,7 +292,8 @@ check_applied() {
 # Rolls update_guest back. Values that another writer has set since then stay.
 restore_guest() {
   [ "$f_op" = put ] && [ -f "$G/old/$f_index" ] || return 0
-  apply_guest_changes "$G/new/$f_index" "$G/old/$f_index" back
+  # restore_pmxcfs_files would take the record of a warning for a file that was not restored.
+  apply_guest_changes "$G/new/$f_index" "$G/old/$f_index" back >/dev/null
 }
 
 # Used for timeouts, because each guest takes a second or more.

@@ -15,6 +15,8 @@ export interface HostScriptResponse {
   readonly records: readonly TabSeparatedFields[]
   /** Why the host script refused the call, or null if it accepted it. */
   readonly refused: { readonly code: string; readonly text: string } | null
+  /** The "WARN:" lines of the Proxmox VE programs that the call ran, each with its host and guest. */
+  readonly warnings?: readonly string[]
 }
 
 /** The last line of a call. The host script refuses input that lacks it. */
@@ -50,10 +52,17 @@ export async function callHostScript(
   }
   const records = lines.slice(0, -1).map((line) => line.split('\t'))
   const refusal = records.find((record) => record[0] === 'refused')
+  const warnings = records.filter(([kind]) => kind === 'warning').map((record) => formatWarning(host, record))
   return {
-    records: records.filter((record) => record[0] !== 'refused'),
+    records: records.filter(([kind]) => kind !== 'refused' && kind !== 'warning'),
+    ...(warnings.length > 0 && { warnings }),
     refused: refusal === undefined ? null : { code: refusal[1] ?? '', text: decodeBase64Text(refusal[2]) },
   }
+}
+
+function formatWarning(host: string, [, vmid, ...words]: TabSeparatedFields): string {
+  const text = `${host}${vmid === '-' ? '' : `, VMID ${vmid}`}: ${words.join(' ')}`
+  return truncateOutput(text.replaceAll(/\p{Cc}+/gu, ' ').trim(), 600)
 }
 
 /** Returns the shell code that is sent after the host script, to invoke one command with its input. */

@@ -42,12 +42,16 @@ const unreachableCacheMs = 3000
 /** Above this limit the least recently used connection is closed. It is reopened when needed. */
 const maxIdleConnections = 64
 
-/** `token` distinguishes this run from others with the same fencing number. */
+/**
+ * `token` distinguishes this run from others with the same fencing number. `warn` receives each warning of Proxmox VE's
+ * programs once, whichever call ran them.
+ */
 export function openHostSession(
   connect: SshHostConnector,
   routes: Readonly<Record<string, OrderedSshRoute>>,
   token: string,
   clock: Pick<Clock, 'now'>,
+  warn: (warning: string) => void = () => {},
 ): Session {
   const open = new Map<string, Promise<RemoteHostConnection>>()
   const unreachable = new Map<string, { readonly until: number; readonly error: unknown }>()
@@ -64,6 +68,7 @@ export function openHostSession(
   const leased = new Set<string>()
   /** Hosts whose login shell prints text. */
   const hostsWithGreeting = new Set<string>()
+  const warnings = new Set<string>()
   let fence = 0
 
   const getConnection = (host: string): Promise<RemoteHostConnection> => {
@@ -146,6 +151,10 @@ export function openHostSession(
       return withConnection(host, async (current) => {
         const response = await callHostScript(host, current, verb, args, lines, timeoutMs, routes[host]?.timeoutFactor)
         if ((current.greeting?.() ?? '') !== '') hostsWithGreeting.add(host)
+        for (const warning of response.warnings ?? []) {
+          if (!warnings.has(warning)) warn(warning)
+          warnings.add(warning)
+        }
         return response
       })
     },
