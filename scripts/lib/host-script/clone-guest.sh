@@ -52,7 +52,7 @@ print_guest_value() {
   sed -n "/^\\[/q;s/^$1: *//p" "$guest_at"
 }
 
-# $1 "STORAGE SLOT …" for a cloud-init drive if the template has none, or "-". Then KEY=VALUE for each option to set.
+# $1 "STORAGE SLOT …" for a cloud-init drive if the template has no usable one, or "-". Then KEY=VALUE for each option to set.
 configure_clone() {
   clone_is_configured=yes
   [ -f "$clone_marker" ] || return 0
@@ -73,8 +73,8 @@ configure_clone() {
     set -- "$@" "--${clone_option%%=*}" "${clone_option#*=}"
   done
   if [ "$clone_slots" != - ] && ! grep -q "vm-$create_id-cloudinit" "$guest_at"; then
-    for clone_key in ${clone_slots#* }; do [ -n "$(print_guest_value "$clone_key")" ] || break; done
-    [ -n "$(print_guest_value "$clone_key")" ] || set -- "$@" "--$clone_key" "${clone_slots%% *}:cloudinit"
+    find_cloud_init_slot
+    [ -z "$clone_slot" ] || set -- "$@" "--$clone_slot" "${clone_slots%% *}:cloudinit"
   fi
   clone_unwanted=
   # shellcheck disable=SC2013 # keys are single words
@@ -84,7 +84,30 @@ configure_clone() {
   drop_custom_cloud_init
   [ -z "$clone_custom" ] || set -- "$@" --cicustom "$clone_custom"
   [ -z "$clone_unwanted" ] || set -- "$@" --delete "${clone_unwanted#,}"
-  run_with_placeholders "$create_tool" set "$create_id" "$@"
+  run_with_placeholders "$create_tool" set "$create_id" "$@" || return
+  [ "$clone_slots" = - ] || move_cloud_init_drive
+}
+
+# With UEFI or q35, cloud kernels miss a drive on IDE or SATA at the first boot. The drive holds no data, and Proxmox VE allows only one, so it is deleted first.
+# After an interruption, configure_clone adds it again.
+move_cloud_init_drive() {
+  clone_drive=$(sed -nE "/^\\[/q;s/^((ide|sata)[0-9]+):.*vm-$create_id-cloudinit.*/\\1/p" "$guest_at")
+  [ -n "$clone_drive" ] || return 0
+  case $(print_guest_value bios):$(print_guest_value machine) in ovmf:* | *q35*) ;; *) return 0 ;; esac
+  # Windows reads the drive where it is, and may have no driver for VirtIO SCSI.
+  case $(print_guest_value ostype) in w*) return 0 ;; esac
+
+  find_cloud_init_slot
+  case $clone_slot:$(print_guest_value scsihw) in
+  scsi*:virtio-scsi*) qm set "$create_id" --delete "$clone_drive" && qm set "$create_id" "--$clone_slot" "${clone_slots%% *}:cloudinit" ;;
+  *) echo "WARN: the cloud-init drive stays on $clone_drive, because there is no free slot on a VirtIO SCSI controller. If the VM gets no address, give it that controller, and move the drive there." ;;
+  esac
+}
+
+# Sets clone_slot to the first free one of clone_slots, or to empty.
+find_cloud_init_slot() {
+  for clone_slot in ${clone_slots#* }; do [ -n "$(print_guest_value "$clone_slot")" ] || return 0; done
+  clone_slot=
 }
 
 # $1 key and $2 value of a NIC of the lab. Adds the model and the options of the template's NIC.
