@@ -53,7 +53,7 @@ function checkGuest(file: Reporter, host: GuestWithCreateOptions, lab: Lab): voi
     checkBuses(report, host, lab)
   } else {
     checkBindMounts(report.at('bindMounts'), create)
-    checkFeatures(report.at('features'), create)
+    checkFeatures(report.at('features'), host)
   }
   checkFirmwareOfClone(report, create)
   checkCreateOptions(report.at('options'), host, lab)
@@ -178,9 +178,15 @@ function checkBindMounts(report: Reporter, { bindMounts = {}, mounts = {} }: Gue
   }
 }
 
-function checkFeatures(report: Reporter, { features = [] }: GuestCreateOptions): void {
+function checkFeatures(report: Reporter, { name, guest }: GuestWithCreateOptions): void {
+  const { features = [] } = guest.create
   const types = features.flatMap((feature) => feature.split('=').slice(1))
   if (types.length > 1) report.error('option-set-twice', '"mount" is listed twice', `write  mount=${types.join(';')}`)
+
+  // An empty list is a deliberate choice, and other systems may not use systemd.
+  if (features.length === 0 || features.includes('nesting') || guest.os === 'other') return
+  const message = `this list replaces the default, so ${name} has no "nesting", without which some systemd units fail`
+  report.warning('features-without-nesting', message, `write  features: [${['nesting', ...features].join(', ')}]`)
 }
 
 function checkFirmwareOfClone(report: Reporter, create: GuestCreateOptions): void {

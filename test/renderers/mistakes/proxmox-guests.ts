@@ -312,6 +312,7 @@ export const proxmoxGuestMistakes: readonly Mistake[] = [
     /files1 is already in the placement "disks"/,
   ],
   ['error placed-without-ha', [office, placement('disks: { guests: [desk2] }')], /"desk2" is not an HA resource/],
+  ['warning features-without-nesting', [office, files('features: [fuse]')], /has no "nesting"/],
   ['error secure-boot-without-uefi', [...officeVm, desk('secureBoot: true')], /requires UEFI/],
   ['error source-for-vms-only', [office, files('iso: local:iso/a.iso')], /"iso" applies only to VMs/],
   removeKey('error source-for-vms-only', [], create, 'iso: local:iso/a.iso', 'remove it'),
