@@ -243,7 +243,7 @@ verb_holding() {
 }
 
 is_dpkg_consistent() {
-  [ -z "$(dpkg --audit 2>/dev/null)" ] && [ -z "$(ls -A "$R/var/lib/dpkg/updates" 2>/dev/null)" ]
+  [ -z "$(list_unconfigured_packages)" ] && [ -z "$(ls -A "$R/var/lib/dpkg/updates" 2>/dev/null)" ]
 }
 
 # Completes an interrupted dpkg run. It retries, because dpkg does not wait for its lock.
@@ -263,8 +263,9 @@ repair_dpkg() {
   done
 }
 
+# dpkg also lists packages that work, but whose entry in its database lacks a file or a known architecture.
 list_unconfigured_packages() {
-  dpkg --audit 2>/dev/null | sed -n 's/^ \([a-z0-9][a-z0-9.+-]*\).*/\1/p' | sort -u
+  dpkg --audit 2>/dev/null | sed -n '/^The following packages .*\(control file\|architecture\)/,/^$/d; s/^ \([a-z0-9][a-z0-9.+-]*\).*/\1/p' | sort -u
 }
 
 # A package that cannot be configured makes every later call of apt fail. So the packages that the unfinished installation has added, and that have never
@@ -276,7 +277,7 @@ remove_unconfigured_packages() {
     ! grep -qF "Inst $each (" "$packages/plan" || set -- "$@" "$each"
   done
   [ $# -gt 0 ] || return 0
-  (umask 022 && exec dpkg --force-remove-reinstreq --remove "$@") && printf 'W: removed again: %s\n' "$*"
+  if with_usual_umask dpkg --force-remove-reinstreq --remove "$@"; then printf 'W: removed again: %s\n' "$*"; else printf 'W: not removed again: %s\n' "$*"; fi
 }
 
 # Prints only a failure, because systemctl explains at length that a unit has no [Install] section.

@@ -8,6 +8,7 @@ import {
   finishInterruptedInstallation,
   installMissingPackages,
 } from '../../../scripts/lib/hosts/packages/install-packages.ts'
+import { packageInstallFailedError } from '../../../scripts/lib/hosts/packages/install-errors.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { renderSmallLab } from '../../deployment/labs/small-lab.ts'
 import {
@@ -89,6 +90,21 @@ test('an interrupted installation that cannot be finished fails only if the lab 
   }
   await assertRefused(finish('web'), 'package-install-failed', ['web', 'n1'])
   assert.equal((await finish('other')).unconfigured, ['other'])
+})
+
+test('the advice removes packages only if the failed installation has added all of them', () => {
+  const advise = (names: string) =>
+    packageInstallFailedError(
+      'n1',
+      ['web'],
+      [
+        'W: not removed again: libweb web',
+        `E: these packages are only partly installed, and cannot be configured: ${names}`,
+      ],
+    ).failure.next
+  assert.match(advise('libweb web'), 'apt-get remove libweb web')
+  assert.match(advise('qemu-server web'), /^repair the packages on n1/)
+  assert.not.match(advise('qemu-server web'), 'apt-get remove')
 })
 
 test.run()

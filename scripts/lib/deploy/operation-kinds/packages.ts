@@ -2,7 +2,6 @@
 import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import { estimatePackageInstall } from '../../hosts/operations/durations.ts'
 import { operationId } from '../../hosts/operations/operation.ts'
-import { adviseOnRemovingPackages } from '../../hosts/packages/install-errors.ts'
 import { finishInterruptedInstallation, installMissingPackages } from '../../hosts/packages/install-packages.ts'
 import { buildPackageInstallQueues } from '../../hosts/packages/install-queues.ts'
 import type { OperationKind, DeployOperation, DeployContext, PlanInput } from '../../engine/operation-kind.ts'
@@ -100,10 +99,10 @@ function queueSelectedHosts(run: DeploymentRun, hosts: string[], rollout?: Rollo
 }
 
 async function finishInstallation(run: LockedRun, host: string): Promise<'nothing-to-do' | void> {
-  const { installed, unconfigured } = await finishInterruptedInstallation(run, run.target, host)
-  if (unconfigured.length > 0)
+  const { installed, unconfigured, advice } = await finishInterruptedInstallation(run, run.target, host)
+  if (advice !== undefined)
     reportWarningsOnce(run, [
-      `apt cannot install anything on ${host}, because it cannot configure ${unconfigured.join(', ')}, which the lab does not need; ${adviseOnRemovingPackages(host, unconfigured)}`,
+      `apt cannot install anything on ${host}, because it cannot configure ${unconfigured.join(', ')}; ${advice}`,
     ])
   if (installed === null) return 'nothing-to-do'
   run.progress.installed.push(installed)

@@ -22,8 +22,10 @@ export function packageInstallFailedError(
   wanted: readonly string[],
   log: readonly string[],
 ): FailureError {
-  const errors = log.filter((line) => /^(?:E|Err|dpkg): ?/.test(line))
-  const aptErrors = truncateOutput(unique(errors).slice(-3).join(' | '), 600)
+  const errors = listErrors(log)
+  // dpkg's first error is the cause, and the others are usually about the packages that depend on that one.
+  const cause = errors.filter((line) => line.startsWith('dpkg: error')).slice(0, 1)
+  const aptErrors = truncateOutput(unique([...cause, ...unique(errors).slice(-3)]).join(' | '), 600)
   const names = wanted.join(', ') || 'the packages of an earlier run'
   const updateEnd = log.indexOf(updateFailedMarker)
   const sources = updateEnd < 0 ? null : describeAptSourceErrors(log.slice(0, updateEnd).join('\n'))
@@ -35,9 +37,17 @@ export function packageInstallFailedError(
   const unconfigured = listUnconfiguredPackages(log)
   const what = `${names} cannot be installed on ${host}: ${aptErrors || 'the installation was interrupted'}`
   const now = describeHostState(host, listPackagesAfter('W: removed again:', log), unconfigured)
-  const next =
-    unconfigured.length > 0 ? adviseOnRemovingPackages(host, unconfigured) : suggestFix(host, wanted, aptErrors)
+  const next = unconfigured.length > 0 ? adviseOnUnconfiguredPackages(host, log) : suggestFix(host, wanted, aptErrors)
   return installError('package-install-failed', host, what, now, next)
+}
+
+/** dpkg gives the reason for an error in an indented line below it. */
+function listErrors(log: readonly string[]): readonly string[] {
+  return log.flatMap((line, index) => {
+    if (!/^(?:E|Err|dpkg): ?/.test(line)) return []
+    const next = log[index + 1] ?? ''
+    return line.startsWith('dpkg') && next.startsWith(' ') ? `${line} ${next.trim()}` : line
+  })
 }
 
 /** For packages that apt reports as installed although the program that the lab needs is missing. */
@@ -107,8 +117,12 @@ function suggestFix(host: string, wanted: readonly string[], aptErrors: string):
     : `correct the cause, or remove ${wanted.join(', ')} from the lab; to see the full error, run ${manualInstallCommand(host, wanted)}`
 }
 
-export function adviseOnRemovingPackages(host: string, names: readonly string[]): string {
-  return `run on ${host}: apt-get remove ${names.join(' ')}`
+/** Advises removing only what the failed installation has added. Any other package may be Proxmox VE itself. */
+export function adviseOnUnconfiguredPackages(host: string, log: readonly string[]): string {
+  const names = listUnconfiguredPackages(log)
+  const added = listPackagesAfter('W: not removed again:', log)
+  if (names.every((name) => added.includes(name))) return `run on ${host}: apt-get remove ${names.join(' ')}`
+  return `repair the packages on ${host}: run "dpkg --configure -a", and fix the first error that it reports; if a package is incomplete or lacks a dependency, run "apt-get --fix-broken --no-remove install"`
 }
 
 function adviseOnAccess(host: string): string {

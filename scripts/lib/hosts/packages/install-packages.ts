@@ -13,6 +13,7 @@ import { HostRefusedCallError } from '../call-errors.ts'
 import { longJobHours, waitForHostJob, type HostJobContext } from '../wait-for-job.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import {
+  adviseOnUnconfiguredPackages,
   listUnconfiguredPackages,
   packageFilesMissingError,
   packageInstallFailedError,
@@ -76,7 +77,11 @@ export async function finishInterruptedInstallation(
   tools: AptContext,
   target: LabRendering,
   host: string,
-): Promise<{ readonly installed: PackageInstallResult | null; readonly unconfigured: readonly string[] }> {
+): Promise<{
+  readonly installed: PackageInstallResult | null
+  readonly unconfigured: readonly string[]
+  readonly advice?: string
+}> {
   const bundle = target.hosts[host]
   await waitForAptJob(tools, host)
   if (bundle === undefined || !(await queryMissingPackages(tools, target, bundle)).isHalfDone)
@@ -87,7 +92,7 @@ export async function finishInterruptedInstallation(
   const needed = bundle.parts.flatMap(({ needs }) => Object.keys(needs.packages))
   if (unconfigured.length === 0 || unconfigured.some((name) => needed.includes(name)))
     throw packageInstallFailedError(host, [], log)
-  return { installed: null, unconfigured }
+  return { installed: null, unconfigured, advice: adviseOnUnconfiguredPackages(host, log) }
 }
 
 async function queryMissingPackages({ session }: AptContext, target: LabRendering, { host, parts }: HostConfigBundle) {
