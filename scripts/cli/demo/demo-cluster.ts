@@ -15,7 +15,8 @@ import { pregenerateFakeSecrets } from '../../lib/secrets/fake-secrets.ts'
 import { listJumpHosts } from '../../lib/rollout/planner-options.ts'
 import { debianCodenames } from '../../lib/rehearsal/machines/image.ts'
 import { omitCeph, substituteGuestSources } from '../../lib/rehearsal/adapt-rendering.ts'
-import { simStateFolder, writeFileLines } from '../../lib/simulator/host-folder.ts'
+import { provideGuestImages } from '../../lib/simulator/guest-prerequisites.ts'
+import { readFileLines, simStateFolder, writeFileLines } from '../../lib/simulator/host-folder.ts'
 import { startSimulatedLab, type SimulatedLab } from '../../lib/simulator/lab.ts'
 import { createSimulatedDeployer } from '../../lib/simulator/deployer.ts'
 import { stripChecksDemoCannotSimulate } from './unsimulated-services.ts'
@@ -76,15 +77,18 @@ function provideDebianReleases(lab: SimulatedLab, { hosts }: LabRendering): void
     writeFileSync(join(lab.folder(host), 'etc/os-release'), `VERSION_CODENAME=${debianCodenames[debian]}\n`)
 }
 
-/** A lab may use storages that it does not create, such as the installer's local-zfs. The simulated nodes get them. */
-function provideGuestStorages(lab: SimulatedLab, { hosts }: LabRendering, { guests = {} }: LabRendering): void {
+/** A lab may use storages that it does not create, such as the installer's local-zfs. The nodes get them, and the images. */
+function provideGuestStorages(lab: SimulatedLab, { hosts }: LabRendering, target: LabRendering): void {
   const storages: string[] = []
-  for (const { storage, settings = [] } of Object.values(guests)) {
+  for (const { storage, settings = [] } of Object.values(target.guests ?? {})) {
     storages.push(storage ?? '')
     for (const [key, id] of parseGuestLines(settings.join('\n')))
       if (parseGuestKey(key).kind === storageKind) storages.push(id)
   }
   if (storages.length === 0) return
-  for (const { host } of Object.values(hosts).filter(({ kind }) => kind === 'node'))
-    writeFileLines(join(lab.folder(host), simStateFolder, 'storages'), storages)
+  for (const { host } of Object.values(hosts).filter(({ kind }) => kind === 'node')) {
+    const file = join(lab.folder(host), simStateFolder, 'storages')
+    writeFileLines(file, [...readFileLines(file), 'local-lvm', ...storages])
+    provideGuestImages(lab.folder(host), target)
+  }
 }

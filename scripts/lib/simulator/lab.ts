@@ -19,6 +19,7 @@ import { createSimulatedCluster, loadOrCreateSshHostKey, installSimulatedProxmox
 import { simStateFolder, readFileLines } from './host-folder.ts'
 import { isAuthorizedRootKey } from './authorized-keys.ts'
 import { createSimulatedGuestPowerSync, currentSimulatedGuestIps, writeSimulatedGuestConfig } from './created-guests.ts'
+import { provideGuestBridges, provideGuestImages } from './guest-prerequisites.ts'
 import { startSimulatedHost, type SimulatedHost, type SimulatedHostHandle } from './host.ts'
 import { startProcessManager } from './process-manager.ts'
 import { generateSshKeyPair, formatHostKeyLine } from './ssh-server.ts'
@@ -206,6 +207,8 @@ function installHosts(labFolder: string, options: SimulatedLabOptions, loginKey:
     installSimulatedDebian(folder, bundle, rendering, routed)
     if (isProxmoxNodeBundle(bundle)) {
       installSimulatedProxmox(folder, name, loginKey)
+      provideGuestImages(folder, rendering)
+      provideGuestBridges(folder, bundle, rendering)
       cluster?.addHost(folder)
     }
     if (configured !== undefined) preconfigureSimulatedHost(folder, bundle, rendering, configured)

@@ -13,6 +13,7 @@ import guestHardware from '../../simulator/bin/guest-hardware.sh'
 import guests from '../../simulator/bin/guests.sh'
 import newGuests from '../../simulator/bin/new-guests.sh'
 import replication from '../../simulator/bin/replication.sh'
+import storages from '../../simulator/bin/storages.sh'
 import members from '../proxmox/members.py'
 import pmxcfs from '../proxmox/pmxcfs.py'
 import pvecm from '../proxmox/pvecm.py'
@@ -76,7 +77,7 @@ exit 255
 export const proxmoxTestDoubleFiles: readonly MachineFile[] = [
   ...[clusterSetup, corosyncConf, group, members, pmxcfs, tree].map(libraryFile),
   machineFile('/usr/bin/pvecm', pvecm.text, 0o755),
-  ...[apiGet, containerNic, guestHardware, guests, newGuests, replication].map(libraryFile),
+  ...[apiGet, containerNic, guestHardware, guests, newGuests, replication, storages].map(libraryFile),
   machineFile('/usr/bin/pvesh', pveshScript, 0o755),
   machineFile('/usr/sbin/qm', guestToolScript('qm'), 0o755),
   machineFile('/usr/sbin/pct', guestToolScript('pct'), 0o755),

@@ -2,6 +2,8 @@
 # Simulates pvesh get PATH [--OPTION VALUE …] from /etc/pve and from what the pct and qm test doubles have created. The real responses are in test/proxmox/contract.
 # $1 is the API path. node_root is the directory of the node named in the path.
 set -u
+# shellcheck source=storages.sh
+. "${0%/*}/storages.sh"
 pve=${QUORATE_ROOT-}/etc/pve
 root=${node_root-}
 path=$1 vmid='' content='' task_type='' limit=50
@@ -24,16 +26,7 @@ json_list() { awk '{ all = all (NR > 1 ? "," : "") $0 } END { print "[" all "]" 
 # $1 is a file below /etc/pve, which need not exist.
 show() { [ ! -f "$pve/$1" ] || cat "$pve/$1"; }
 
-# Prints one line per storage of the node: ID, type, content, shared. Every node has the installer's two default storages.
-storages() {
-  show storage.cfg | awk -v "node=$node" '
-    BEGIN { type["local"] = "dir"; has["local"] = "backup,import,iso,snippets,vztmpl"; type["local-lvm"] = "lvmthin"; has["local-lvm"] = "images,rootdir" }
-    /^[a-z]+:/ { id = $2; type[id] = substr($1, 1, length($1) - 1); shared[id] = $1 ~ /^(nfs|cifs|pbs|rbd|cephfs|iscsi):/ }
-    $1 == "content" { has[id] = $2 }
-    $1 == "shared" { shared[id] = $2 != "0" }
-    $1 == "disable" && $2 != "0" || $1 == "nodes" && index("," $2 ",", "," node ",") == 0 { absent[id] }
-    END { for (id in type) if (!(id in absent)) print id, type[id], (id in has ? has[id] : "images"), shared[id] + 0 }' | sort
-}
+storages() { print_storages "$root" "$node"; }
 
 # $1 is the storage. If run/sim/offline-STORAGE has a line, such as a fingerprint, the storage is online once storage.cfg or its password has that text.
 is_offline() {
@@ -73,8 +66,15 @@ list_content() {
     owner=${file##*.vm-}
     [ ! -f "$file" ] || printf '{"content":"images","vmid":%s,"volid":"%s:vm-%s"}\n' "${owner%%-*}" "$1" "$owner"
   done
-  [ "$1" != local ] || for file in "$root"/var/lib/vz/import/*; do
-    [ ! -f "$file" ] || printf '{"content":"import","volid":"local:import/%s"}\n' "${file##*/}"
+  [ "$1" = local ] || return 0
+  list_files import import
+  [ -n "$vmid" ] || { list_files iso template/iso && list_files vztmpl template/cache; }
+}
+
+# $1 is the content type, $2 its folder.
+list_files() {
+  for file in "$root/var/lib/vz/$2"/*; do
+    [ ! -f "$file" ] || printf '{"content":"%s","volid":"local:%s/%s"}\n' "$1" "$1" "${file##*/}"
   done
 }
 
@@ -142,8 +142,11 @@ case $path in
   ! is_offline "$storage" || die "unable to activate storage '$storage'"
   list_content "$storage" | json_list
   ;;
-# Every image exists and has the minimum disk size.
-/nodes/*/storage/*/content/*:import/*) echo '{"size":1073741824}' ;;
+# Every file has the minimum disk size. A rehearsal cannot know the real nodes' files, so it has them all.
+/nodes/*/storage/*/content/*:*/*)
+  [ -z "$root" ] || has_file "$root" "${path#*/content/}" || die "volume_size_info on '${path#*/content/}' failed - no format"
+  echo '{"size":1073741824}'
+  ;;
 /nodes/*/status/current)
   id=${path%/status/current}
   status_of "$root" "${id##*/}"

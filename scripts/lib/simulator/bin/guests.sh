@@ -8,6 +8,8 @@ set -fu
 . "${0%/*}/container-nic.sh"
 # shellcheck source=guest-hardware.sh
 . "${0%/*}/guest-hardware.sh"
+# shellcheck source=storages.sh
+. "${0%/*}/storages.sh"
 R=${QUORATE_ROOT-}
 NL='
 '
@@ -48,6 +50,8 @@ install_keys() {
 # $1 is "STORE:GIB,mp=…". Sets `value` to the volume's configuration entry. A volume is a file that contains a random token.
 new_volume() {
   storage=${1%%:*} size=${1%%,*} number=1
+  # A rehearsal cannot know the storages of the real nodes.
+  [ ! -r "$R/run/sim/lab" ] || need_disk_storage "$program" "$storage"
   while [ -e "$R/run/volumes/$storage.vm-$vmid-disk-$number" ]; do number=$((number + 1)); done
   mkdir -p "$R/run/volumes"
   tr -d '\n' </proc/sys/kernel/random/uuid >"$R/run/volumes/$storage.vm-$vmid-disk-$number"

@@ -9,6 +9,8 @@ set -u
 . "${0%/*}/container-nic.sh"
 # shellcheck source=guest-hardware.sh
 . "${0%/*}/guest-hardware.sh"
+# shellcheck source=storages.sh
+. "${0%/*}/storages.sh"
 R=${QUORATE_ROOT-}
 SIM=$R/run/sim
 NL='
@@ -56,9 +58,12 @@ need_conf() {
 # $1 is "STORE:SIZE,…", $2 the key. Creates a volume and sets `volume` to its configuration entry.
 allocate() {
   storage=${1%%:*} rest=${1#*:}
-  case $storage in
-  local-lvm) ;;
-  *) grep -qs "^[a-z]*: $storage\$" "$R/etc/pve/storage.cfg" || grep -qsxF "$storage" "$SIM/storages" || die "storage '$storage' does not exist" ;;
+  # A rehearsal cannot know the content types and the images of the real nodes.
+  if [ -n "$lab" ]; then need_disk_storage "$program" "$storage"; else need_storage "$storage"; fi
+  case $rest in *import-from=*:import/*)
+    imported=${rest#*import-from=}
+    [ -z "$lab" ] || has_file "$R" "${imported%%,*}" || die "volume '${imported%%,*}' does not exist"
+    ;;
   esac
   size=${rest%%,*} more=
   case $rest in *,*) more=,${rest#*,} ;; esac
