@@ -33,12 +33,12 @@ function runIn(guest: keyof typeof guests, script: string, seconds = 90) {
 }
 
 const requestSite = (path: string) =>
-  runIn('ldap1', `busybox wget -T 5 -qO- --header "Host: site.example.lab" http://10.0.1.2${path}`)
+  runIn('ldap1', `wget -t 1 -T 5 -qO- --header "Host: site.example.lab" http://10.0.1.2${path}`)
 
 async function assertLabServes() {
   // Without the option, /etc/hosts would answer.
   assert.match(await runIn('site', 'getent --service=dns ahostsv4 monitor1'), '10.0.1.33')
-  await runIn('site', `busybox wget -T 5 -qO /dev/null ${mirrorUrl}Packages`)
+  await runIn('site', `wget -t 1 -T 5 -qO /dev/null ${mirrorUrl}Packages`)
   assert.is(await requestSite('/'), 'hello from site')
 }
 

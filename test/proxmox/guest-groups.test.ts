@@ -25,7 +25,7 @@ datacenter: { bandwidth: 200 }
 storage: { local-zfs: { zfspool: rpool/data, content: [images, rootdir] } }
 `
 /** The server starts late, so that a running container is not yet a healthy one. */
-const unit = String.raw`[Service]\nExecStartPre=sleep 10\nExecStart=busybox httpd -f -p 3000 -h /etc\n[Install]\nWantedBy=multi-user.target\n`
+const unit = String.raw`[Service]\nExecStartPre=sleep 10\nExecStart=python3 -m http.server -b 0.0.0.0 -d /etc 3000\n[Install]\nWantedBy=multi-user.target\n`
 const inGuest = (id: number, script: string) => nodes.sh(`pve${id}`, `pct exec 10${id} -- sh -c '${script}'`)
 /**
  * Replication freezes a container for its snapshot, which takes seconds with the ZFS test double. A frozen container

@@ -19,7 +19,7 @@ node: pve1
 os: other
 tags: [${tags}]
 addresses: { lan: { address: 192.0.2.110/32, gateway: 192.0.2.1, inherit: false } }
-create: { storage: local-zfs, disk: 1GiB, template: 'local:vztmpl/own template.tar.gz' }
+create: { storage: local-zfs, disk: 1GiB, template: 'local:vztmpl/own template.tar.zst' }
 `,
   'guests/desk.yaml': `type: vm
 vmid: 120
@@ -39,7 +39,7 @@ test('guests are created with any tag, and from files whose names have a space',
   await user.trust(nodes)
   await sh(`pvesm set local --content images,iso,vztmpl; mkdir -p /var/lib/vz/template/iso; cd /var/lib/vz/template
     truncate -s 1M 'iso/Setup (x64).iso' 'iso/Disc 1.iso' 'iso/Disc 2.iso'
-    cp cache/${templateVolume.split('/')[1]} 'cache/own template.tar.gz'`)
+    cp cache/${templateVolume.split('/')[1]} 'cache/own template.tar.zst'`)
   user.commit(guestFiles("Zone, _x, '24.04', c++", 'Disc 1.iso'))
   await user.deploy()
   assert.is(await readTags(), '24.04;_x;c++;zone\n24.04;_x;c++;zone')

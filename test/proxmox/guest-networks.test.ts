@@ -1,6 +1,6 @@
 /**
  * Guests in networks in which their node has no address, on one real node. The test bed's kernel has no VLANs, so
- * veth devices stand in for eno1.20 and eno1.30. Tagged traffic is tested in vm/vlans.test.ts.
+ * veth devices stand in for nic0.20 and nic0.30. Tagged traffic is tested in vm/vlans.test.ts.
  */
 import * as assert from 'uvu/assert'
 import { useOnlyArchiveScript } from '../tools/debian-archive.ts'
@@ -27,13 +27,13 @@ const resolver = (end: number) => ({ 'services/resolver.yaml': `hosts: [camera]\
 const assertDeployed = async (end: number) =>
   assert.match(await sh('pct exec 110 -- cat /etc/resolv.conf'), `nameserver 192.0.2.${end}`)
 
-/** Proxmox VE tags only physical ports, and eno1 is a veth device here, so ip is wrapped to leave that out. */
-const simulateVlans = String.raw`for tag in 20 30; do ip link add eno1.$tag type veth peer name switch$tag; done
+/** Proxmox VE tags only physical ports, and nic0 is a veth device here, so ip is wrapped to leave that out. */
+const simulateVlans = String.raw`for tag in 20 30; do ip link add nic0.$tag type veth peer name switch$tag; done
 mv /usr/bin/ip /usr/bin/ip.real
 cat >/usr/bin/ip <<'END'
 #!/bin/bash
 case "$*" in *-json*) ;; *) exec -a ip /usr/bin/ip.real "$@" ;; esac
-(exec -a ip /usr/bin/ip.real "$@") | sed 's/\("ifname":"eno1",[^{]*{\)"info_kind":"veth",/\1/'
+(exec -a ip /usr/bin/ip.real "$@") | sed 's/\("ifname":"nic0",[^{]*{\)"info_kind":"veth",/\1/'
 END
 chmod 755 /usr/bin/ip`
 
@@ -45,16 +45,6 @@ systemd-run --unit dhcp -p PrivateNetwork=yes dnsmasq -k -p 0 -C /dev/null -F 10
 sleep 2; pid=$(systemctl show -P MainPID dhcp)
 ip link add router type veth peer name eth0 netns $pid; ip link set router master tenant up
 nsenter -t $pid -n sh -c 'ip address add 10.40.0.1/24 dev eth0; ip link set eth0 up'`
-
-/** Unlike Proxmox's templates, the test bed's has no dhclient. BusyBox's client calls the same script with "bound". */
-const installDhcpClient = `cat >/tmp/dhclient <<'END'
-#!/bin/sh
-case $1 in
-bound) ip address add "$ip/$mask" dev "$interface" ;;
--pf) busybox udhcpc -q -n -i eth0 -s /usr/sbin/dhclient ;;
-esac
-END
-pct push 110 /tmp/dhclient /usr/sbin/dhclient --perms 755`
 
 test('a tagged container is created, and gets its files although its node has no address in the VLAN', async () => {
   user = await createLabUser(null)
@@ -97,7 +87,6 @@ test('a bridge that the lab does not manage must exist, and the container is rea
 })
 
 test('the container gets an address by DHCP, and is reached although the lab does not know it', async () => {
-  await sh(installDhcpClient)
   const addresses = "tenant: { dhcp: true, mac: 'bc:24:11:00:00:05' }"
   user.commit({ 'guests/camera.yaml': camera(addresses), ...resolver(54) })
   await user.deploy()

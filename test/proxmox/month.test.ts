@@ -83,7 +83,7 @@ test('fifteen guests are imported into a repository from init, and nothing chang
   nodes = await bootNodes(1)
   for (const command of buildByHand) await sh(command)
   pids = await readPids()
-  user = await createLabUser('--node pve1=192.0.2.11/24 --shape lan')
+  user = await createLabUser('--node pve1=192.0.2.11/24 --shape lan --port nic0')
   await user.trust(nodes)
   await user.quorate('import pve1=192.0.2.11 --known-hosts lab/known_hosts --out ../found')
   user.shell('rm -r lab; mv ../found lab; [ "$(ls lab/guests | wc -l)" = 15 ]')

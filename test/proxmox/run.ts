@@ -13,15 +13,22 @@ import {
   checkRehearsalPrerequisites,
   raiseInotifyLimit,
 } from '../../scripts/lib/rehearsal/machines/sandbox.ts'
-import { rehearsalImageAptPackages, buildLxcTemplateArchive } from '../../scripts/lib/rehearsal/machines/image.ts'
 import { inspectNodeImage } from '../../scripts/lib/rehearsal/node-image/image.ts'
 import { failSuite, launchDirectly, runSuite } from '../runner/run-suite.ts'
+import { ensureContainerTemplate } from '../tools/container-template.ts'
 import { ensureDebianArchive } from '../tools/debian-archive.ts'
 import { extraPackages, guestPackages } from './harness/extra-packages.ts'
 import { settingsVariable, type TestBedSettings } from './harness/settings.ts'
 
 const nodePackages = ['chrony', 'conntrack', 'corosync', 'ifupdown2', 'nftables', 'python3', 'rsync']
-const containerPackages = [...rehearsalImageAptPackages([]), 'busybox', 'dnsmasq', 'iputils-ping', 'isc-dhcp-client']
+
+/** Debian's ifupdown2 3.0.0 accepts files that the one in Proxmox VE 9 warns about. */
+function checkIfupdownVersion(root: string): void {
+  const query = [`--admindir=${join(root, 'var/lib/dpkg')}`, '--show', '--showformat=${Version}', 'ifupdown2']
+  const version = spawnSync('dpkg-query', query, { encoding: 'utf8' }).stdout
+  if (spawnSync('dpkg', ['--compare-versions', version, 'ge', '3.3.0']).status !== 0)
+    failSuite(`${root} has ifupdown2 ${version}`, 'install 3.3.0 or later there, as in Proxmox VE 9')
+}
 
 async function prepare(): Promise<Pick<TestBedSettings, 'archive' | 'image' | 'template'>> {
   const root = process.env['QUORATE_PVE_ROOT'] ?? ''
@@ -36,13 +43,10 @@ async function prepare(): Promise<Pick<TestBedSettings, 'archive' | 'image' | 't
   const image = await inspectNodeImage(root, nodePackages)
   if (image.missing.length > 0)
     failSuite(`${root} has no ${image.missing.join(', ')}`, 'install all of Proxmox VE there')
+  checkIfupdownVersion(root)
   process.stdout.write(`Proxmox VE ${image.version}\n`)
   await raiseInotifyLimit()
-  const onBuild = () => process.stdout.write('building a container template\n')
-  const template = await buildLxcTemplateArchive(containerPackages, 13, {
-    folder: '/var/cache/quorate/images',
-    onBuild,
-  })
+  const { archive: template } = await ensureContainerTemplate()
   const archive = await ensureDebianArchive([...extraPackages, ...guestPackages])
   return { image: { ...image, packages: nodePackages }, template, archive }
 }

@@ -30,7 +30,7 @@ export const extraPackages: readonly string[] = [
 ]
 
 /** The archive also has these for the containers, whose template lacks them. */
-export const guestPackages: readonly string[] = ['bind9-dnsutils', 'curl', 'ldap-utils', 'nftables']
+export const guestPackages: readonly string[] = ['curl', 'etcd-client', 'etcd-server', 'ldap-utils']
 
 /** Where a node sees the local archive. */
 export const archiveMountPoint: string = '/srv/debian'

@@ -13,7 +13,7 @@ export async function bootHomeLan(machines: Readonly<Record<string, number>>): P
     ([name, id]) =>
       [
         `nodes/${name}.yaml`,
-        `id: ${id}\naddresses:\n  lan: { port: eno1, address: 192.168.1.${id}/24, gateway: 192.168.1.1 }\n`,
+        `id: ${id}\naddresses:\n  lan: { port: nic0, address: 192.168.1.${id}/24, gateway: 192.168.1.1 }\n`,
       ] as const,
   )
   writeLab(lab, {

@@ -1,7 +1,7 @@
 /**
  * NFS servers for Proxmox VE's real storage plugin. The nodes share this machine's kernel, which need not have NFS, so
  * nfs.sh replaces the client programs. Unlike with NFS, a guest that is already running keeps its disks while the
- * server is down, and /proc/mounts shows a tmpfs.
+ * server is down, and /proc/mounts shows ext4.
  */
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { renderLabFolder } from '../../../scripts/lib/bundle/load-lab.ts'
-import { runProcess, type ProcessResult } from '../../../scripts/lib/rehearsal/run-process.ts'
+import { runProcess, runProcessOrThrow, type ProcessResult } from '../../../scripts/lib/rehearsal/run-process.ts'
 import type { RehearsalMachine } from '../../../scripts/lib/rehearsal/machines/machine.ts'
 import { buildRehearsalNetworkTopology } from '../../../scripts/lib/rehearsal/machines/topology.ts'
 import { mountRehearsalTmpfsFolders } from '../../../scripts/lib/rehearsal/rehearsal-context.ts'
@@ -17,7 +17,7 @@ import { archiveMountPoint, preinstallExtraPackages } from './extra-packages.ts'
 import { readTestBedSettings } from './settings.ts'
 import vma from './vma.sh'
 
-export const templateVolume = 'local:vztmpl/debian-13-standard_99.0-1_amd64.tar.gz'
+export const templateVolume = 'local:vztmpl/debian-13-standard_99.0-1_amd64.tar.zst'
 
 const installerStorageCfg = `dir: local
 \tpath /var/lib/vz
@@ -79,6 +79,7 @@ export async function bootLab(
     cached: null,
     realNodes: { image, storage: installerStorageCfg, datasets: ['rpool/data'], files },
   })
+  await mountSharedDisk(join(folder, '.shared'))
   await twin.startNodes(names)
   const run = (node: string, script: string, input?: string) => runScript(twin.machine(node), script, input)
   const until = async (node: string, script: string, seconds: number): Promise<string> => {
@@ -91,8 +92,8 @@ export async function bootLab(
     }
   }
   const prepare = async (node: string) => {
-    // A bridge without a fixed MAC address may take that of a new VM's port, which interrupts the deployer's connection.
-    await run(node, 'ip link set vmbr0 address "$(cat /sys/class/net/vmbr0/address)"')
+    // The template is larger than that of a rehearsal.
+    await runProcessOrThrow(['mount', '-o', 'remount,size=12g', dirname(twin.machine(node).root)])
     await run(node, 'cat >/usr/bin/vma; chmod 755 /usr/bin/vma', vma.text)
   }
   const reinstall = async (nodes: readonly string[]) => {
@@ -108,6 +109,16 @@ export async function bootLab(
   }
   for (const name of names) await prepare(name)
   return { twin, names, run, until, reinstall, sh: (node, script) => until(node, script, 0) }
+}
+
+/**
+ * Puts the nodes' /mnt/rehearsal on ext4. There, as on NFS, vzdump has its temporary folder in dump/, which a
+ * container's root must be able to enter. On tmpfs it uses /var/tmp.
+ */
+async function mountSharedDisk(mountPoint: string): Promise<void> {
+  const script = `disk=$(mktemp -p /var/tmp); trap 'rm "$disk"' EXIT
+    truncate -s 16G "$disk"; mkfs.ext4 -q -O ^has_journal "$disk"; mount -o loop "$disk" "$1"; rmdir "$1/lost+found"`
+  await runProcessOrThrow(['sh', '-ec', script, 'sh', mountPoint])
 }
 
 /**
@@ -134,7 +145,7 @@ export async function bootNodes(count: number): Promise<ProxmoxNodes> {
 export function lanLab(count: number): Readonly<Record<string, string>> {
   const numbers = Array.from({ length: count }, (_, index) => index + 1)
   const node = (id: number) =>
-    `id: ${id}\naddresses:\n  lan: { port: eno1, address: 192.0.2.${10 + id}/24, gateway: 192.0.2.1 }\n`
+    `id: ${id}\naddresses:\n  lan: { port: nic0, address: 192.0.2.${10 + id}/24, gateway: 192.0.2.1 }\n`
   return {
     'lab.yaml': 'name: bed\nplatform: proxmox\ndebian: 13\npackages: install\nmanagement: { network: lan }\n',
     'networks.yaml': 'lan: { carrier: physical, subnets: [192.0.2.0/24], bridge: vmbr0 }\n',

@@ -34,8 +34,8 @@ export async function startPackageMirror(nodes: ProxmoxNodes, archive?: string):
   await once(server.listen(80, address), 'listening')
   // quorate picks the newest template.
   const script = `rm -f /etc/apt/sources.list.d/*; echo '${sourcesList}' >/etc/apt/sources.list
-    template=$(pvesm path ${templateVolume}); newer=$(echo "\${template%.gz}" | sed s/_99/_100/)
-    zcat "$template" | tar --delete ./etc/apt/sources.list >"$newer"
+    template=$(pvesm path ${templateVolume}); newer=$(echo "\${template%.zst}" | sed s/_99/_100/)
+    zstdcat "$template" | tar --delete ./etc/apt/sources.list >"$newer"
     tar --append --file "$newer" -C / ./etc/apt/sources.list; zstd -q1 --rm "$newer"`
   for (const node of nodes.names) await nodes.sh(node, script)
   return {

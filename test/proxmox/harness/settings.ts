@@ -3,7 +3,7 @@ import type { PveNodeRootfsImage } from '../../../scripts/lib/rehearsal/node-ima
 
 export interface TestBedSettings {
   readonly image: PveNodeRootfsImage
-  /** A Debian container template with dnsmasq and busybox. */
+  /** The archive of test/tools/container-template.ts. */
   readonly template: string
   /** A local apt source with the packages of extra-packages.ts. */
   readonly archive: string

@@ -91,7 +91,11 @@ export async function createLabUser(
   }
 
   const useKeyOf = (nodes: ProxmoxNodes) => writeFileSync(identity, nodes.twin.privateKey, { mode: 0o600 })
-  if (servers !== undefined) useKeyOf(servers)
+  if (servers !== undefined) {
+    useKeyOf(servers)
+    // ssh-copy-id has recorded the host keys.
+    writeLab(home, { '.ssh/known_hosts': servers.twin.knownHosts })
+  }
   if (init === null) execFileSync('git', ['init', '--quiet', repository], { env })
   else await quorate(`init my-lab ${init}`)
   return {
