@@ -18,6 +18,7 @@ import { inspectHaState } from '../lib/hosts/state/inspect.ts'
 import { listDebianReleases } from '../lib/procedures/upkeep/migration-targets.ts'
 import { asFailure, FailureError, usageError, type ExitCode } from '../lib/failure.ts'
 import { formatMaintenanceReport } from '../lib/review/text/maintenance-text.ts'
+import { createDryRunFilter, filterHealthChecks } from '../lib/hosts/state/undeployed-commands.ts'
 import { createGroupHealthCheck } from '../lib/engine/step/soak.ts'
 import { printResult } from '../cli/print-result.ts'
 import type { InspectedHosts } from '../lib/procedures/inspected-hosts.ts'
@@ -60,7 +61,7 @@ export async function runMaintenanceCommand(
       ...given,
       ...hosts,
       ...(await detectCephForUpdate(session, target, facts, options.acceptCephCheck)),
-      target: liveTarget,
+      target: apply ? liveTarget : await omitUndeployedProbes(hosts, liveTarget),
       queryHaState: async () => (await inspectHaState(node, session)).ha,
       without: [...without, ...stopped.keys()],
       command: `maintenance ${action} ${node}`,
@@ -85,6 +86,15 @@ export async function runMaintenanceCommand(
   printResult(terminal, options.json && report, () => formatMaintenanceReport(report))
   if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
   return 0
+}
+
+async function omitUndeployedProbes({ facts, report }: InspectedHosts, target: LabRendering): Promise<LabRendering> {
+  const notes = new Set<string>()
+  const mayRun = await createDryRunFilter(target, facts, (note) => notes.add(note))
+  const filtered = filterHealthChecks(target, mayRun)
+
+  for (const note of notes) report({ kind: 'warning', detail: `not checked yet: ${note}` })
+  return filtered
 }
 
 function parseAlertHold({ holdAlerts }: MaintenanceCommandOptions): { readonly holdAlertsHours?: number } {

@@ -18,13 +18,17 @@ import { quoratePackageRoot } from '../roots.ts'
 export async function loadServiceRenderers(repoRoot: string): Promise<readonly Renderer[]> {
   const registry = join(repoRoot, 'renderers', 'index.ts')
   if (!existsSync(registry) || realpathSync(repoRoot) === realpathSync(quoratePackageRoot)) {
-    return (await import('../../../renderers/index.ts')).renderers
+    return await loadBuiltInRenderers()
   }
   const built = writeToCache(repoRoot, await bundleRegistry(repoRoot, registry))
   const loaded: unknown = await import(pathToFileURL(built).href).catch(rethrowFor(registry))
   const { renderers } = loaded as { renderers?: readonly Renderer[] }
   if (Array.isArray(renderers)) return renderers
   throw registryError(registry, 'it does not export an array named "renderers"')
+}
+
+export async function loadBuiltInRenderers(): Promise<readonly Renderer[]> {
+  return (await import('../../../renderers/index.ts')).renderers
 }
 
 async function bundleRegistry(repoRoot: string, registry: string): Promise<Uint8Array> {

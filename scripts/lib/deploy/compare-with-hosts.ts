@@ -25,6 +25,7 @@ import { rebuildDeployedState } from '../hosts/state/deployed-rendering.ts'
 import { refreshRemovalRules } from '../hosts/state/removals.ts'
 import { fileSerialNumbersByPath } from '../hosts/state/survey.ts'
 import { findCompletedManualServiceChanges } from '../engine/plan-or-refuse.ts'
+import { createCommandFilter } from '../hosts/state/undeployed-commands.ts'
 import type { DeploymentRun } from '../engine/run.ts'
 import { mapValues } from '../../../renderers/shared/collections.ts'
 
@@ -74,8 +75,9 @@ export async function compareTargetWithHostFiles(
   const checked = checkChangesAgainstHostState(facts, target, allChanges, run.secrets, liveSerials, run.override)
   const found = await keepEquivalentHandWrittenFiles(run.session, facts, target, checked, run.secrets, liveSerials)
   const adopted = findExistingFilesToAdopt(facts, found)
+  const mayRun = await createCommandFilter(run, facts)
   const completedManualServices = [
-    ...(await findCompletedManualServiceChanges(run.session, before, target, run)),
+    ...(await findCompletedManualServiceChanges(run.session, before, target, run, mayRun)),
     ...servicesWithClusterChangeDone(before, target, run.renderers, inspected),
   ]
   // A run that was killed while it formed the cluster has already changed the cluster's file.

@@ -22,13 +22,19 @@ import {
 } from '../hosts/state/assumed-state.ts'
 import { readLiveGuestSettings } from '../hosts/state/guest-options.ts'
 import { fileSerialNumbersByPath } from '../hosts/state/survey.ts'
-import { observeHosts, planSafeRolloutOrThrow, type RolloutPlannerInput } from '../engine/plan-or-refuse.ts'
+import {
+  observeHosts,
+  planRolloutOnHosts,
+  planSafeRolloutOrThrow,
+  type RolloutPlannerInput,
+} from '../engine/plan-or-refuse.ts'
 import type { Hosts } from '../hosts/hosts.ts'
 import { applyHolds } from './holds.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
 import { findPartsAwaitingPackages, listFailedParts, listUnfinishedGuests } from './retried-work.ts'
 import { compareTargetWithHostFiles, resolveDeployedAndTargetState, type HostComparison } from './compare-with-hosts.ts'
 import { planHostCommits } from './host-commits.ts'
+import { createCommandFilter } from '../hosts/state/undeployed-commands.ts'
 import { operationKinds } from './operation-kinds/index.ts'
 
 export interface RunPlan {
@@ -130,15 +136,23 @@ async function planDeployment(unrestricted: DeploymentRun, inspected: LabFacts):
   run.progress.adopted = comparison.adopted
   await refuseIfPreflightCheckFails('files', { run, comparison }, checks)
 
-  const running = await findRunningParts(run.session, comparison.facts, run.target)
+  const running = await findRunningParts(
+    run.session,
+    comparison.facts,
+    run.target,
+    await createCommandFilter(run, facts),
+  )
   const plannerInput = toPlannerInput(run, comparison, running)
   const target = await addUsersOfChangingGuests(run, facts, comparison)
   const { upToDateFiles } = comparison.assessment
+  const orderedRun = { ...run, deployLast: hostsToDeployLast(run, comparison.facts) }
   const { rollout, sequences } = await planRolloutWithLiveGuests(
-    { ...run, deployLast: hostsToDeployLast(run, comparison.facts) },
-    { ...plannerInput, before: markKeptFileSecretsUpToDate(plannerInput.before, upToDateFiles) },
+    orderedRun,
+    withKeptSecrets(plannerInput, comparison),
     target,
   )
+  const isReviewedOtherwise = run.apply && run.reviewed !== null && run.reviewed !== rollout.digest
+  const dryRunDigest = isReviewedOtherwise ? await findDryRunDigest(orderedRun, comparison) : null
 
   const manualServices = (rollout.byHand ?? []).map(({ service }) => service)
   const state: RolloutState = {
@@ -163,7 +177,19 @@ async function planDeployment(unrestricted: DeploymentRun, inspected: LabFacts):
     running,
     assumed: plannerInput.before.hosts,
   }
-  return (await refuseIfPreflightCheckFails('rollout', { run, comparison, plannerInput, state }, checks)).state
+  const checked = run.reviewed === dryRunDigest ? { ...run, reviewed: null } : run
+  return (await refuseIfPreflightCheckFails('rollout', { run: checked, comparison, plannerInput, state }, checks)).state
+}
+
+/** A dry run cannot know whether a new item of the lab already runs, so it may plan the same changes in other steps. */
+async function findDryRunDigest(run: DeploymentRun, comparison: HostComparison): Promise<string | null> {
+  const running = await findRunningParts(run.session, comparison.facts, run.target)
+  const result = planRolloutOnHosts(run, withKeptSecrets(toPlannerInput(run, comparison, running), comparison))
+  return result.kind === 'rollout' ? result.rollout.digest : null
+}
+
+function withKeptSecrets(input: RolloutPlannerInput, { assessment }: HostComparison): RolloutPlannerInput {
+  return { ...input, before: markKeptFileSecretsUpToDate(input.before, assessment.upToDateFiles) }
 }
 
 /** Asks the nodes only if the configuration of an existing guest changes, because no other step restarts a guest. */

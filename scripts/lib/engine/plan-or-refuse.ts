@@ -13,6 +13,7 @@ import type { LabFacts } from '../hosts/state/facts.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { resolveTransition } from '../rollout/steps/transition.ts'
 import { listProbeFailures } from '../hosts/probe.ts'
+import type { CommandFilter } from '../hosts/state/undeployed-commands.ts'
 import type { Session } from '../hosts/session.ts'
 import type { DeploymentRun } from './run.ts'
 import type { DeployRequest } from './request.ts'
@@ -74,13 +75,14 @@ function describeAlternatives(refusals: readonly PlanRefusal[]): string {
 /**
  * Returns the services that an administrator has finished changing by hand from `before` to `after`. The probe must
  * pass on every host that has the service, stays in the lab and was not declared lost. An unreachable host counts as
- * not done. Nothing is written.
+ * not done. If `mayRun` rejects the probe, the change counts as done, so that a dry run shows all that may be deployed.
  */
 export async function findCompletedManualServiceChanges(
   session: Session,
   before: LabRendering,
   after: LabRendering,
   { renderers, without }: Pick<DeployRequest, 'renderers' | 'without'>,
+  mayRun: CommandFilter,
 ): Promise<readonly string[]> {
   const checks = renderers.map(async ({ service }) => {
     const hasService = ({ hosts }: LabRendering, host: string) => hosts[host]?.services[service] !== undefined
@@ -90,7 +92,8 @@ export async function findCompletedManualServiceChanges(
     if (hosts.length === 0) return []
     const transition = resolveTransition(before, after, service, renderers, without)
     if (transition.kind !== 'by-hand') return []
-    const faults = await Promise.all(hosts.map((host) => listProbeFailures(host, session, [transition.done])))
+    const probed = hosts.filter((host) => mayRun(host, service, transition.done.run))
+    const faults = await Promise.all(probed.map((host) => listProbeFailures(host, session, [transition.done])))
     return faults.every((hostFailures) => hostFailures.length === 0) ? [service] : []
   })
   return (await Promise.all(checks)).flat()

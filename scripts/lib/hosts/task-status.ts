@@ -5,6 +5,7 @@ import { asFailure } from '../failure.ts'
 import { runReadOnlyHostCommand } from './client/commands.ts'
 import type { CommandResult } from './probe-failure.ts'
 import type { Session } from './session.ts'
+import type { CommandFilter } from './state/undeployed-commands.ts'
 import { truncateOutput } from './truncate-output.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 
@@ -23,11 +24,12 @@ const statusSeconds = 30
 export async function queryPartTasks(
   session: Session,
   bundles: readonly HostConfigBundle[],
+  mayRun: CommandFilter = () => true,
 ): Promise<readonly PartTaskStatus[]> {
   const byHost = await mapConcurrently(bundles, async ({ host, parts }) => {
     const statuses: PartTaskStatus[] = []
     for (const { id, task } of parts) {
-      if (task === undefined) continue
+      if (task === undefined || !mayRun(host, id, task.status)) continue
       const result = await runReadOnlyHostCommand(session, host, task.status, statusSeconds).catch(toFailedResult)
       const isDone = result.exit === 0
       const problem = isDone && result.stdout.trim() === '' ? null : describeTaskResult(result)

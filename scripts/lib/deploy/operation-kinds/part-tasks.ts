@@ -8,6 +8,7 @@ import type { CommandResult } from '../../hosts/probe-failure.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { describeTaskResult, queryPartTasks, toFailedResult, type PartTaskStatus } from '../../hosts/task-status.ts'
+import { createCommandFilter } from '../../hosts/state/undeployed-commands.ts'
 import { defineOperation } from './define.ts'
 
 const exitCodes = { done: 0, failsEverywhere: 3, postponed: 75 }
@@ -21,7 +22,8 @@ export const partTasks: OperationKind = {
     // A task may need a guest, such as a DNS server. The last deployment of a rebuild runs it.
     if (state === null || bundles.length === 0 || (run.unrestoredVmids ?? []).length > 0) return []
     const hasSteps = state.rollout.waves.length > 0
-    const statuses = hasSteps ? [] : await queryPartTasks(run.session, bundles)
+    const mayRun = await createCommandFilter(run, state.facts)
+    const statuses = hasSteps ? [] : await queryPartTasks(run.session, bundles, mayRun)
     const due = statuses.filter(({ isDone }) => !isDone).map(({ task }) => task)
     if (!run.apply || due.length === 0) reportTaskProblems(run, statuses)
     const tasks = hasSteps ? bundles.flatMap(({ parts }) => parts.flatMap(({ task }) => task ?? [])) : due

@@ -4,6 +4,7 @@ import { failed, refused } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
 import { runBatchedCommands } from '../../hosts/probe.ts'
+import { createCommandFilter } from '../../hosts/state/undeployed-commands.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import { omitNewGuestsFromGroup } from '../../rollout/groups.ts'
 import { findGroupsAtRiskOnAnyNode, isProbedMemberInterrupted } from '../../hosts/groups/moved-members.ts'
@@ -17,7 +18,9 @@ export async function refuseUnacceptedOutageRisks(run: DeploymentRun, comparison
   const { deployed, target } = comparison
   const accepted = new Set([...acceptOutage, ...listServicePartRisks(deployed).map(({ id }) => id)])
   const newRisks = listServicePartRisks(target).filter(({ id, host }) => !accepted.has(id) && !without.includes(host))
-  await mapConcurrently(newRisks, async ({ id, host, what, unless }) => {
+  const mayRun = await createCommandFilter(run, comparison.facts)
+  await mapConcurrently(newRisks, async ({ id, host, part, what, unless }) => {
+    if (!mayRun(host, part, unless.run)) return
     const [answer] = await runBatchedCommands(host, session, [unless.run])
     const why = describeProbeFailure(unless, answer as CommandResult, 'the check')
     if (why === null) return

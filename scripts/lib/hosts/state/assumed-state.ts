@@ -9,6 +9,7 @@ import { sortedEntries, mapValues } from '../../../../renderers/shared/collectio
 import type { Group } from '../../../../renderers/renderer.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
 import type { ChangeAssessment } from './assess.ts'
+import { createDryRunFilter, type CommandFilter } from './undeployed-commands.ts'
 import { mapBundleFiles } from './bundle-lookup.ts'
 
 /** By host, the IDs of parts that are not in its manifest but pass the target's probes. */
@@ -16,14 +17,21 @@ export type RunningParts = ReadonlyMap<string, ReadonlySet<string>>
 
 /**
  * Runs the parts' probes on each reachable host and writes nothing. A part without probes counts as running if any of
- * its files exists.
+ * its files exists. A part with a probe that `filter` rejects counts as not running, as it does in `quorate plan`.
+ * The default filter is that of a dry run.
  */
-export async function findRunningParts(session: Session, facts: LabFacts, target: LabRendering): Promise<RunningParts> {
+export async function findRunningParts(
+  session: Session,
+  facts: LabFacts,
+  target: LabRendering,
+  filter?: CommandFilter,
+): Promise<RunningParts> {
+  const mayRun = filter ?? (await createDryRunFilter(target, facts))
   const existing = [...facts.values()].filter(({ isUncreated }) => isUncreated !== true)
   const queries = existing.map(async (fact) => {
     const deployed = new Set(fact.manifest?.parts.map(({ id }) => id))
     const unmanaged = (target.hosts[fact.host]?.parts ?? []).filter(({ id }) => !deployed.has(id))
-    const isPartRunning = await Promise.all(unmanaged.map((part) => isRunning(session, fact, part)))
+    const isPartRunning = await Promise.all(unmanaged.map((part) => isRunning(session, fact, part, mayRun)))
     const parts = new Set(unmanaged.filter((_, index) => isPartRunning[index]).map(({ id }) => id))
     const complete = unmanaged.filter((part) =>
       unmanaged.every((other) => parts.has(other.id) || !isSameMember(part.id, other.id)),
@@ -33,8 +41,15 @@ export async function findRunningParts(session: Session, facts: LabFacts, target
   return new Map(await Promise.all(queries))
 }
 
-async function isRunning(session: Session, fact: HostFacts, { files, probe }: PartManifest): Promise<boolean> {
+async function isRunning(
+  session: Session,
+  fact: HostFacts,
+  part: PartManifest,
+  mayRun: CommandFilter,
+): Promise<boolean> {
+  const { id, files, probe } = part
   if (probe.length === 0) return files.some(({ path }) => fact.paths[path]?.kind === 'file')
+  if (!probe.every(({ run }) => mayRun(fact.host, id, run))) return false
   return (await listProbeFailures(fact.host, session, probe)).length === 0
 }
 
