@@ -25,6 +25,8 @@ import {
   type DemoContext,
   type DemoRun,
 } from './demo-output.ts'
+import { listLabAuthoredServices } from '../../lib/bundle/lab-authored-services.ts'
+import { describeSkippedCommands, startUserLabCluster } from './user-lab-cluster.ts'
 import { findServicesDemoCannotSimulate } from './unsimulated-services.ts'
 
 interface DemoOutcomes {
@@ -122,14 +124,15 @@ export async function runUserLabDemo(context: DemoContext, sides: BaseRevisionCo
   await writeHostBundlesToFolder(after, join(context.folder, 'bundles'))
   const hosts = { ...initial.hosts, ...after.hosts }
   const combined = { ...after, hosts, secrets: { ...initial.secrets, ...after.secrets } }
-  const cluster = await startDemoCluster(combined, renderers, join(context.folder, 'hosts'), 'bare')
+  const labServices = await listLabAuthoredServices(initial, after)
+  const cluster = await startUserLabCluster(combined, renderers, join(context.folder, 'hosts'), labServices)
   try {
     const count = Object.keys(initial.hosts).length
     printDemoHeading(context, 1, `The first deployment, to ${pluralize(count, 'freshly installed host')}`)
     context.print(`   (simulated hosts: no server is contacted, and time runs ${demoClockSpeedFactor} times faster)\n`)
     const unsimulated = findServicesDemoCannotSimulate(combined).join(', ')
     if (unsimulated !== '') context.print(`   (not simulated, so their checks are skipped: ${unsimulated})\n`)
-    context.print('\n')
+    context.print(`   (${describeSkippedCommands([initial, after], labServices)})\n\n`)
     return await deployUserLab({ ...context, renderers, cluster }, initial, own)
   } finally {
     await cluster.close()

@@ -6,15 +6,18 @@ import type { Probe } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import { substituteGuestSources } from '../rehearsal/adapt-rendering.ts'
 import { mapHostBundles } from '../simulator/bundles.ts'
+import { omitLabCommands } from '../simulator/skip-lab-commands.ts'
 
 const servicesWithoutTestDouble = ['k3s', 'prometheus']
 
 /**
  * Guests need no download, and the probes of daemons that have no test double run `true`. quorate creates a guest only if
- * it may install its packages, which a simulated host already has.
+ * it may install its packages, which a simulated host already has. Of the lab's own commands, only those for the test
+ * double of nft stay.
  */
 export function adaptRenderingToTestDoubles(rendering: LabRendering): LabRendering {
-  return substituteGuestSources({ ...mapHostBundles(rendering, adaptBundle), packages: 'install' })
+  const simulated = omitLabCommands(rendering, ['custom'], ([program]) => program === 'nft')
+  return substituteGuestSources({ ...mapHostBundles(simulated, adaptBundle), packages: 'install' })
 }
 
 function adaptBundle(bundle: HostConfigBundle): HostConfigBundle {

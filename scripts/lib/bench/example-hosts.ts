@@ -26,6 +26,7 @@ import { parseSopsFile } from '../secrets/sops-file.ts'
 import { unique, filterValues } from '../../../renderers/shared/collections.ts'
 import { adaptRenderingToTestDoubles } from './adapt-to-test-doubles.ts'
 import type { BenchmarkSshPortsAndKeys } from './loopback-connector.ts'
+import { disableLabScripts } from '../simulator/skip-lab-commands.ts'
 import { createInstalledLauncher, createBenchRepository, runBenchProgram } from './programs.ts'
 import {
   startSandboxedSshServers,
@@ -67,6 +68,7 @@ export async function startExampleLabHosts(
   const servers = await startSandboxedSshServers(folder, sandboxes)
   try {
     installHostKeys(hostsFolder, current, servers)
+    disableLabScripts(hostsFolder, current, ['custom'])
     await deployToNewSimulatedHosts(hostsFolder, current, renderers, secrets)
     renameSync(hostsFolder, snapshot)
   } catch (error) {
@@ -93,6 +95,7 @@ export async function startExampleLabHosts(
     async withChange({ sources: changed, after }, use) {
       copySimulatedHosts(snapshot, hostsFolder)
       installHostKeys(hostsFolder, after, servers)
+      disableLabScripts(hostsFolder, after, ['custom'])
       // The simulated lab powers a guest in `guests` off until its node starts it.
       const guests = filterValues(after.guests ?? {}, (_, name) => current.hosts[name] === undefined)
       const simulated = await startSimulatedLab({ rendering: { ...after, guests }, folder: hostsFolder, pace: 1 })

@@ -6,7 +6,7 @@ import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { availableParallelism, tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import pLimit from 'p-limit'
 import {
   warningFinding,
@@ -26,6 +26,8 @@ import { pregenerateFakeSecrets } from '../secrets/fake-secrets.ts'
 import { encodeArgv } from '../hosts/encode-command.ts'
 import { nodeBridgeName } from '../../../renderers/shared/network/attachments.ts'
 import { unique, filterValues } from '../../../renderers/shared/collections.ts'
+import { listLabAuthoredServices } from '../bundle/lab-authored-services.ts'
+import { formatWithPlaceholders } from '../bundle/text.ts'
 import script from './as-host.sh'
 
 /** promtool needs about 4 s of processor time for the alert tests, and a busy CI runner gives it only a small share. */
@@ -49,7 +51,10 @@ export async function runDaemonCheckers(
   fakeSecrets?: SecretValueProvider,
 ): Promise<readonly Finding[]> {
   const createFinding = required ? errorFinding : warningFinding
-  const all = uniqueChecks(lab, rendering)
+  const labServices = await listLabAuthoredServices(rendering)
+  const declared = uniqueChecks(lab, rendering)
+  const skipped = declared.filter((check) => runsLabCommand(check, rendering, labServices))
+  const all = declared.filter((check) => !skipped.includes(check))
   const runnable = all.filter(({ part }) => firstMissingPackage(part) === null)
   const [first] = runnable
   const reason = first === undefined ? null : await namespaceError()
@@ -73,12 +78,50 @@ export async function runDaemonCheckers(
         return await runHostChecks(folder, host, hostChecks)
       }),
     )
-    return [...missingCheckerFindings(all, createFinding), ...findings.flat()]
+    return [...missingCheckerFindings(all, createFinding), ...skippedCheckerFindings(skipped), ...findings.flat()]
   } catch (error) {
     return rethrowDiskError(error)
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
+}
+
+/** quorate runs these by itself before it changes their files, so an item that declares one adds no command. */
+const builtInChecks = ['nft -c -f /etc/nftables.conf', 'sshd -t', 'visudo -c']
+
+/** The lines that a checker would execute: dnsmasq's conf-script, and the Mako templates of ifupdown2. */
+const executedLines = new Map([
+  ['dnsmasq', { folder: '/etc/dnsmasq', pattern: /^\s*conf-script\s*=/m }],
+  ['ifup', { folder: '/etc/network/', pattern: /^\s*%|<%/m }],
+])
+
+/** The namespaces hide only some of this machine's files, so the lab's own commands could change the others. */
+function runsLabCommand(
+  check: DaemonCheck,
+  { hosts, contents }: LabRendering,
+  labServices: readonly string[],
+): boolean {
+  const { host, part, probe } = check
+  if (labServices.includes(part.service) && !builtInChecks.includes(probe.run.join(' '))) return true
+
+  const [program = ''] = probe.run
+  const files = hosts[host]!.parts.flatMap((each) => each.files)
+  if (files.some(({ path }) => dirname(path).endsWith('bin') && basename(path) === program)) return true
+
+  const executed = executedLines.get(program)
+  if (executed === undefined) return false
+  const read = files.filter(({ path }) => path.startsWith(executed.folder))
+  return read.some(({ content }) => executed.pattern.test(formatWithPlaceholders(contents[content] ?? [])))
+}
+
+function skippedCheckerFindings(skipped: readonly DaemonCheck[]): readonly Finding[] {
+  const parts = new Map(skipped.map(({ part }) => [part.id, part]))
+  return [...parts.values()].map((part) => {
+    const message = `a check of ${part.id} was skipped, because it would run your own command on this machine`
+    const help =
+      '"quorate rehearse" runs it on a disposable host, and "quorate deploy --apply" before it changes the files'
+    return warningFinding('checker-skipped', partLabPath(part), message, help)
+  })
 }
 
 /** A local file system error becomes a FailureError, because it is not an error in the lab. */

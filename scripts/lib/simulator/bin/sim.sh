@@ -50,6 +50,11 @@ is_refused() {
   has_line "$1" '# embedded: refuse'
 }
 
+# Whether the unit or script at this host path must not run, because the lab's author wrote it. See skip-lab-commands.ts.
+is_disabled_script() {
+  [ -e "$SIM/disabled-scripts" ] && has_line "$SIM/disabled-scripts" "$1"
+}
+
 # Sets `up` to the host's uptime in seconds, with two decimals.
 uptime_seconds() {
   up=0

@@ -1,0 +1,43 @@
+/** The simulated hosts of `demo --lab`, which run no command or script of the lab. */
+import { isDeepStrictEqual } from 'node:util'
+import type { Renderer } from '../../../renderers/renderer.ts'
+import type { LabRendering } from '../../lib/bundle/rendering.ts'
+import {
+  disableLabScripts,
+  omitLabCommands,
+  omitRendererCommands,
+  replaceAsFoundScripts,
+} from '../../lib/simulator/skip-lab-commands.ts'
+import { startDemoCluster, type DemoCluster } from './demo-cluster.ts'
+
+/** `services` are those whose commands the lab's author wrote. */
+export async function startUserLabCluster(
+  rendering: LabRendering,
+  renderers: readonly Renderer[],
+  folder: string,
+  services: readonly string[],
+): Promise<DemoCluster> {
+  const cluster = await startDemoCluster(rendering, omitRendererCommands(renderers, services), folder, 'bare')
+  return {
+    ...cluster,
+    deploy(target, report) {
+      const adapted = omitLabCommands(replaceAsFoundScripts(target, renderers), services)
+      disableLabScripts(folder, adapted, services)
+      return cluster.deploy(adapted, report)
+    },
+  }
+}
+
+/** Names the parts that have commands. Any file or option line may be a hook, so the note is never left out. */
+export function describeSkippedCommands(renderings: readonly LabRendering[], services: readonly string[]): string {
+  const listParts = ({ hosts }: LabRendering) => Object.values(hosts).flatMap(({ parts }) => parts)
+  const ids = new Set<string>()
+  for (const rendering of renderings) {
+    const adapted = listParts(omitLabCommands(rendering, services))
+    for (const [index, part] of listParts(rendering).entries())
+      if (!isDeepStrictEqual(part, adapted[index])) ids.add(part.id)
+  }
+
+  const examples = ids.size === 0 ? '' : `, such as those of ${[...ids].toSorted().join(', ')}`
+  return `your own commands and scripts are skipped${examples}`
+}
