@@ -17,7 +17,7 @@ jobs:
   # A fresh machine, as a contributor has it. npm test takes about five minutes.
   plain:
     runs-on: ubuntu-24.04
-    timeout-minutes: 15
+    timeout-minutes: 20
     permissions:
       contents: read # to check out the revision
     steps:
@@ -28,10 +28,15 @@ jobs:
       - uses: ./.github/actions/setup
       - run: npm test -- --no-skips
 
-  # Debian 12, as on the hosts, with the daemons installed. No test may be skipped. .ci/run takes up to 40 minutes on two cores.
+  # Debian 12, as on the hosts, with the daemons installed. No test may be skipped.
+  # Together, these jobs do the same as .ci/run, which takes up to 55 minutes on two cores.
   debian:
     runs-on: ubuntu-24.04
-    timeout-minutes: 75
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        mode: [quick, rest 1/3, rest 2/3, rest 3/3]
     container:
       image: node:20.20.2-bookworm
       # The daemons and rehearsal hosts run in their own namespaces, which an unprivileged container cannot create.
@@ -48,7 +53,12 @@ jobs:
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none
-      - run: .ci/run
+      - env:
+          MODE: ${{ matrix.mode }}
+        shell: bash
+        run: |
+          read -ra words <<<"$MODE"
+          .ci/run "${words[@]}"
 
   # The only check that a branch protection rule needs to require.
   ci-ok:

@@ -60,6 +60,14 @@ test('with a part such as 2/8, .ci/run runs that part of the long suite', () => 
   assert.equal([exit, suitesIn(out)], [0, ['run test:long -- --no-skips --part 2/8']])
 })
 
+test('the modes "quick" and "rest" divide the suites of a plain run', () => {
+  assert.equal(suitesIn(outcomeOf({}, 'quick').out), [
+    'test -- --no-skips',
+    'run test:workflows -- --again failed-merge',
+  ])
+  assert.equal(suitesIn(outcomeOf({}, 'rest', '2/3').out), ['run test:rest -- --no-skips --bare --part 2/3'])
+})
+
 for (const name of ['vm', 'guards', 'workflows']) {
   test(`with "${name}", .ci/run runs only test:${name}`, () => {
     const { exit, out } = outcomeOf({}, name)

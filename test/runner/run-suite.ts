@@ -75,7 +75,10 @@ export async function runSuite(suite: SuiteName, args: readonly string[], launch
   if (suite === 'long') included.push('quick', 'rest')
   if (suite === 'quick' && patterns.length > 0) included.push('rest')
   const all = listSuiteFiles(included, durations).map((file) => (isExclusive ? basename(file) : file))
-  const selected = selectFiles(all, patterns, values.part, estimate)
+  // These belong to several suites. They are divided together with this one's, so that only one part runs each.
+  const bareFiles = values.bare ? listBareFiles() : []
+  const part = selectFiles([...new Set([...all, ...bareFiles])], patterns, values.part, estimate)
+  const selected = part.filter((file) => all.includes(file))
   const progress = isExclusive || suite === 'long' ? await resumeSuite(suite, selected, values) : null
   const files = progress?.pending ?? selected
   if (suite === 'long') process.env['QUORATE_EVERY_CASE'] = '1'
@@ -98,7 +101,7 @@ export async function runSuite(suite: SuiteName, args: readonly string[], launch
 
   const extras = {
     isQuick: suite === 'quick',
-    bareFiles: values.bare ? filterByPatterns(listBareFiles(), patterns) : [],
+    bareFiles: bareFiles.filter((file) => part.includes(file)),
   }
   const outcomes = isExclusive
     ? await runSinglyOrInPairs(files, (file, isAlone) => runFiles([file], launch ?? launchDirectly, isAlone))
