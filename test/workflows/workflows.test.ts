@@ -663,4 +663,24 @@ test('every script and local action that a workflow uses exists', () => {
   )
 })
 
+test('every workflow gets Node.js 24 from the setup action', () => {
+  const choosing = [...workflows, ...actions].filter(({ text }) => /setup-node|node-version/.test(text))
+  const actionInputs = choosing.map(
+    ({ text }) => (parse(text) as { inputs?: Record<string, { default: string }> }).inputs,
+  )
+  assert.equal(
+    actionInputs.map((inputs) => inputs?.['node-version']?.default),
+    ['24'],
+  )
+})
+
+test('CI runs the quick mode and every part of test:rest', () => {
+  const { jobs } = parse(readFileSync(join(repositoryRoot, '.github/workflows/ci.yml'), 'utf8')) as {
+    jobs: { debian: { strategy: { matrix: { mode: string[] } } } }
+  }
+  const [first, ...parts] = jobs.debian.strategy.matrix.mode
+  assert.ok(parts.length > 1)
+  assert.equal([first, ...parts], ['quick', ...parts.map((_, index) => `rest ${index + 1}/${parts.length}`)])
+})
+
 test.run()

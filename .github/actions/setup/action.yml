@@ -3,8 +3,9 @@ name: Set up quorate
 description: Installs Node.js and the packages in the lock file, without running their install scripts
 inputs:
   node-version:
-    description: Node.js version. Defaults to the current LTS
-    default: lts/*
+    description: Node.js version
+    # Pinned, because a new major version may need libraries that a self-hosted runner lacks, as 26 needs libatomic1.
+    default: '24'
 runs:
   using: composite
   steps:
