@@ -352,4 +352,22 @@ test('a failure is reported once on every pull request that a merge queue merged
   )
 })
 
+for (const [status, fits] of [
+  [403, /\/deployments$/],
+  [404, /\/deployments$/],
+  [422, /\/deployments\/\d+\/statuses$/],
+] as const)
+  test(`${status} from the Deployments API is only a warning`, async (context) => {
+    const { github } = context
+    github.fault = { fits, status, json: { message: 'Not on this plan' } }
+    const result = await announceEnding(context, 'reverted')
+    assert.equal([result.exit, github.afterMerge.issues.length, github.afterMerge.statuses.length], [0, 1, 1])
+    assert.match(JSON.stringify(result), new RegExp(`warning: .*${status} for POST .*Not on this plan`))
+  })
+
+test('a refused commit status fails the command', async (context) => {
+  context.github.fault = { fits: /\/r\/statuses\//, status: 403, json: { message: 'Forbidden' } }
+  assert.is((await announceEnding(context, 'reverted')).failure?.code, 'github-refused')
+})
+
 test.run()

@@ -50,7 +50,7 @@ export async function reportDeploymentToGitHub(
   if (commit !== null) {
     tasks.push(() => commentOnce(commit))
     tasks.push(() => setCommitStatus(announcement, commit))
-    tasks.push(() => recordDeployment(announcement, commit))
+    tasks.push(() => recordDeployment(announcement, commit).catch(describeMissingRecord))
   }
   if (queuedCommits.at(-1) === commit)
     for (const earlier of queuedCommits.slice(0, -1)) tasks.push(() => commentOnce(earlier))
@@ -134,6 +134,12 @@ async function recordDeployment(announcement: Announcement, commit: string): Pro
   const link = context.run === null ? {} : { log_url: context.run }
   await github.send('POST', `${listing}/${String(id)}/statuses`, { state, description, environment, ...link })
   return `deployment ${String(id)} to ${environment} was recorded as ${state}`
+}
+
+/** GitHub does not promise the Deployments API on every plan, and nothing depends on the record. */
+function describeMissingRecord(error: unknown): string {
+  const { what } = asFailure(error).failure
+  return `warning: GitHub's list of deployments lacks this result, which does not affect the hosts: ${what}`
 }
 
 function environmentName(result: DeploymentExit): string {
