@@ -144,9 +144,16 @@ test('each retention period counts only the backups that the shorter periods do 
   const day = (date: string) => Date.parse(`${date}T02:00:00Z`) / 1000
   // A Wednesday and a Tuesday, the Sunday and Saturday before, and earlier months.
   const dates = ['2026-03-11', '2026-03-10', '2026-03-08', '2026-03-07', '2026-02-20', '2026-02-01', '2026-01-05']
-  const pruned = predictPrunedBackups(dates.map(day), parseBackupRetention('keep-daily=1,keep-weekly=1,keep-monthly=1'))
+  const pruned = predictPrunedBackups(
+    dates.map(day),
+    parseBackupRetention('keep-daily=1,keep-weekly=1,keep-monthly=1'),
+    (time) => time,
+  )
   assert.equal(pruned, ['2026-03-10', '2026-03-07', '2026-02-01', '2026-01-05'].map(day))
-  assert.equal(predictPrunedBackups(dates.map(day), parseBackupRetention('keep-all=1')), [])
+  assert.equal(
+    predictPrunedBackups(dates.map(day), parseBackupRetention('keep-all=1'), (time) => time),
+    [],
+  )
 })
 
 test.run()

@@ -74,6 +74,14 @@ export const storage: ContractSection = {
       doubles: shippedDoubles,
     },
     {
+      title: "a backup's time is the one in its name, read in the node's time zone",
+      given: 'echo data | write "$R/var/lib/vz/dump/vzdump-lxc-398-2026_05_12-21_00_00.tar"',
+      call: `TZ=MST7 pvesh get /nodes/pve1/storage/local/content --content backup --vmid 398 ${json}`,
+      json: { vmid: 398, ctime: Date.parse('2026-05-12T21:00:00-07:00') / 1000 },
+      doubles: [],
+      except: { simulated: "it reports the file's time", rehearsal: 'it has no backups' },
+    },
+    {
       title: 'an image has its virtual size in bytes',
       call: `pvesh get "/nodes/pve1/storage/local/content/$image" ${json}`,
       json: { size: Number },

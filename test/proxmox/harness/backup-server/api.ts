@@ -28,6 +28,7 @@ export interface BackupGroup {
 }
 
 export interface BackupServerState {
+  readonly timeZone: string
   readonly accounts: BackupAccounts
   /** Keyed by "DATASTORE" or "DATASTORE/NAMESPACE", and then by the group's name, such as "ct/110". */
   readonly places: ReadonlyMap<string, Map<string, BackupGroup>>
@@ -180,7 +181,7 @@ function pruneGroup(request: DatastoreRequest) {
   const group = openGroup(request, canRemove)
   const before = group.snapshots.toSorted((a, b) => a.time - b.time)
   const times = before.filter(({ isProtected }) => !isProtected).map(({ time }) => time)
-  const kept = selectTimesToKeep(times, request.params)
+  const kept = selectTimesToKeep(times, request.params, request.state.timeZone)
   const after = before.filter(({ time, isProtected }) => isProtected || kept.includes(time))
   if (!request.params.has('dry-run')) group.snapshots = after
   return before.map((snapshot) => ({

@@ -1,17 +1,24 @@
-/** The retention rules of the backup server's test double, whose time zone is UTC. */
+/** The retention rules of the backup server's test double. Like the real server, it counts in its local time. */
 
-const daySeconds = 86_400
-const isoPrefix = (length: number) => (time: number) => new Date(time * 1000).toISOString().slice(0, length)
+const formats = new Map<string, Intl.DateTimeFormat>()
+
+/** Returns a text such as "2026-03-01 21:00:00". */
+export function formatLocalTime(time: number, timeZone: string): string {
+  const format =
+    formats.get(timeZone) ?? new Intl.DateTimeFormat('sv', { timeZone, dateStyle: 'short', timeStyle: 'medium' })
+  formats.set(timeZone, format)
+  return format.format(time * 1000)
+}
 
 /** In the order in which they apply. Each function names the period that a time is in. */
-const periods: Readonly<Record<string, (time: number) => string>> = {
-  'keep-last': String,
-  'keep-hourly': isoPrefix(13),
-  'keep-daily': isoPrefix(10),
+const periods: Readonly<Record<string, (local: string, time: number) => string>> = {
+  'keep-last': (_local, time) => String(time),
+  'keep-hourly': (local) => local.slice(0, 13),
+  'keep-daily': (local) => local.slice(0, 10),
   // Weeks start on Monday, and the epoch was a Thursday.
-  'keep-weekly': (time) => String(Math.floor((time / daySeconds + 3) / 7)),
-  'keep-monthly': isoPrefix(7),
-  'keep-yearly': isoPrefix(4),
+  'keep-weekly': (local) => String(Math.floor((Date.parse(local.slice(0, 10)) / 86_400_000 + 3) / 7)),
+  'keep-monthly': (local) => local.slice(0, 7),
+  'keep-yearly': (local) => local.slice(0, 4),
 }
 
 /**
@@ -20,12 +27,18 @@ const periods: Readonly<Record<string, (time: number) => string>> = {
  * pbs-datastore/src/prune.rs, compute_prune_info and mark_selections). Without options, all are kept
  * (src/api2/admin/datastore.rs, prune).
  */
-export function selectTimesToKeep(times: readonly number[], options: URLSearchParams): readonly number[] {
+export function selectTimesToKeep(
+  times: readonly number[],
+  options: URLSearchParams,
+  timeZone: string,
+): readonly number[] {
   const rules = Object.entries(periods).filter(([option]) => Number(options.get(option)) > 0)
   if (rules.length === 0) return times
   const kept: number[] = []
   let undecided = times.toSorted((a, b) => b - a)
-  for (const [option, period] of rules) {
+  for (const [option, namePeriod] of rules) {
+    const names = new Map(times.map((time) => [time, namePeriod(formatLocalTime(time, timeZone), time)]))
+    const period = (time: number) => names.get(time)
     const covered = new Set(kept.map(period))
     const chosen = [...new Set(undecided.map(period))]
       .filter((name) => !covered.has(name))

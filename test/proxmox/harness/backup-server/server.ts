@@ -23,6 +23,8 @@ export interface BackupServerOptions {
   readonly accounts: BackupAccounts
   /** 8007 by default. A second server needs another one. */
   readonly port?: number
+  /** By default America/Chicago, because a real server need not be in UTC or in the nodes' time zone. */
+  readonly timeZone?: string
 }
 
 export interface StoredBackup {
@@ -58,8 +60,12 @@ export interface BackupServer {
 
 /** Starts the server, and installs proxmox-backup-client on the nodes. Call `stop` when the test ends. */
 export async function startBackupServer(nodes: ProxmoxNodes, options: BackupServerOptions): Promise<BackupServer> {
-  const { accounts, port = 8007 } = options
-  const state: BackupServerState = { accounts, places: new Map(options.places.map((place) => [place, new Map()])) }
+  const { accounts, port = 8007, timeZone = 'America/Chicago' } = options
+  const state: BackupServerState = {
+    accounts,
+    timeZone,
+    places: new Map(options.places.map((place) => [place, new Map()])),
+  }
   const tickets = new Map<string, string>()
   const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=pbs -keyout -'
   const pem = await runProcessOrThrow(['openssl', ...request.split(' ')])

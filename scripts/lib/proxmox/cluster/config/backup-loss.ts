@@ -13,6 +13,7 @@ import { readPauseTime, resumePruning } from '../../../../../renderers/shared/fo
 import { unique, unlessEmpty } from '../../../../../renderers/shared/collections.ts'
 import { formatTruncatedList } from '../../../../../renderers/shared/words.ts'
 import { backupJobStorage, coversGuest, mapGuestPools, parseBackupJobs, selectsGuest } from './backup-coverage.ts'
+import { listPossibleTimeZones, type ToLocalTime } from './backup-time-zones.ts'
 import type { PveConfigChange, PveConfigFiles, PveConfigProblem } from './config-files.ts'
 import {
   estimateRetentionSeconds,
@@ -194,13 +195,21 @@ export function findBackupsLostToRetention(
   const mayBeOwn =
     formerJob === 'same-place' ||
     (fitsPeriod && (formerJob === 'unreached-place' || (formerJob === 'other-server' && isRecent)))
-  if (mayBeOwn && backups !== null && predictPrunedBackups(times, retention).length === 0) return null
+  const zones = listPossibleTimeZones(all ?? [])
+  const fitsRetention = (zone: ToLocalTime) => predictPrunedBackups(times, retention, zone).length === 0
+  if (mayBeOwn && backups !== null && zones.some(fitsRetention)) return null
+
   // The job runs within a day. What an earlier job would prune by then is not lost to this one.
-  const pruneAtNextRun = (keepRules: BackupRetention) =>
-    predictPrunedBackups([...(all ?? []).map(({ time }) => time), Math.floor(now / 1000) + 86_400], keepRules)
-  const prunedAnyway = rules.flatMap((rule) => (rule.kind === 'job' ? pruneAtNextRun(rule.retention) : []))
-  const pruned = pruneAtNextRun(retention).filter((time) => !prunedAnyway.includes(time))
-  const prunedNextRun = guestBackups?.filter(({ time }) => pruned.includes(time)) ?? []
+  const nextTimes = [...(all ?? []).map(({ time }) => time), Math.floor(now / 1000) + 86_400]
+  const listLost = (zone: ToLocalTime) => {
+    const pruneAtNextRun = (keepRules: BackupRetention) => predictPrunedBackups(nextTimes, keepRules, zone)
+    const prunedAnyway = rules.flatMap((rule) => (rule.kind === 'job' ? pruneAtNextRun(rule.retention) : []))
+    const pruned = pruneAtNextRun(retention).filter((time) => !prunedAnyway.includes(time))
+    return guestBackups?.filter(({ time }) => pruned.includes(time)) ?? []
+  }
+  const zoneWithLoss = zones.find((zone) => listLost(zone).length > 0)
+  const prunedNextRun = zoneWithLoss === undefined ? [] : listLost(zoneWithLoss)
+
   const longer = rules.filter((rule) => retentionKeepsMoreBackups(rule.retention, retention))
   // Backups of a job outside the lab are always at risk, because that job keeps creating them. A storage's keep-all
   // setting is only the default, so it is no evidence that backups exist.
@@ -209,6 +218,7 @@ export function findBackupsLostToRetention(
     (guestBackups === undefined ? rule.kind === 'lab' || rule.retention !== null : guestBackups.length > 0)
   const isManual = rules[0]?.kind === 'storage' && guestBackups !== undefined && guestBackups.length > 0
   if (prunedNextRun.length === 0 && !isManual && !longer.some(isAtRisk)) return null
+
   const what = [
     `the job ${job} would prune the backups of guest ${vmid} on "${storage}" with ${formatBackupRetention(retention)}`,
     ...longer.map(describeRule),
@@ -216,14 +226,14 @@ export function findBackupsLostToRetention(
     ...listVolumes('later runs would remove', guestBackups?.filter((backup) => !prunedNextRun.includes(backup)) ?? []),
   ]
   const fixes = [
-    ...suggestRetentions(retention, longer, prunedNextRun.length > 0 ? times : []),
+    ...suggestRetentions(retention, longer, zoneWithLoss === undefined ? [] : times.map(zoneWithLoss)),
     'protect the backups that you want to keep (Backup, Change Protection)',
     'back up to another storage',
   ]
   return { what: what.join('; '), fix: fix ?? fixes.join(', or '), accept: `backups@${vmid}` }
 }
 
-/** `times` are those of the backups that the next run would thin out. */
+/** `times` are the local times of the backups that the next run would thin out. */
 function suggestRetentions(retention: BackupRetention, longer: readonly RetentionRule[], times: number[]): string[] {
   const write = (keep: string) => `write  keep: ${keep}  under "backups" in services/proxmox.yaml`
   const counts = longer.flatMap((rule) => rule.retention ?? [])

@@ -2,6 +2,7 @@
  * Computes which backups a retention setting keeps, as Proxmox VE does (pve-storage 9.1.7, Storage.pm
  * prune_mark_backup_group). Pure.
  */
+import type { ToLocalTime } from './backup-time-zones.ts'
 
 /** Listed in the order in which Proxmox VE applies them. */
 const periods = ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'] as const
@@ -52,9 +53,7 @@ export function estimateRetentionSeconds(retention: BackupRetention): number {
   return (7 * (countDays(retention) + weekly) + 31 * monthly + 366 * yearly) * daySeconds
 }
 
-/**
- * Maps a time to its period in UTC. A node in another time zone may assign a backup near midnight to a different day.
- */
+/** Maps a local time to its period. */
 const periodIds: Readonly<Record<Period, (seconds: number) => number | string>> = {
   last: (seconds) => seconds,
   hourly: (seconds) => Math.floor(seconds / 3600),
@@ -66,12 +65,16 @@ const periodIds: Readonly<Record<Period, (seconds: number) => number | string>> 
 }
 
 /** Takes the times (in seconds) of one guest's unprotected backups, and returns those that pruning removes. */
-export function predictPrunedBackups(times: readonly number[], retention: BackupRetention): readonly number[] {
+export function predictPrunedBackups(
+  times: readonly number[],
+  retention: BackupRetention,
+  toLocalTime: ToLocalTime,
+): readonly number[] {
   if (retention === null) return []
   const newestFirst = times.toSorted((a, b) => b - a)
   const marks = new Map<number, 'keep' | 'remove'>()
   for (const period of periods) {
-    const periodId = periodIds[period]
+    const periodId = (time: number) => periodIds[period](period === 'last' ? time : toLocalTime(time))
     const covered = new Set(newestFirst.filter((time) => marks.get(time) === 'keep').map(periodId))
     const kept = new Set<number | string>()
     for (const time of retention[period] === 0 ? [] : newestFirst) {
