@@ -961,6 +961,9 @@ const tested: GuardTable['tested'] = {
     ['requireCephDaemonsUp', 'noout stays on an OSD that'],
     ['restartDaemons', 'Ceph daemons are not restarted into a manually installed major release'],
   ],
+  'procedures/upkeep/leftover-volumes': [
+    ['refuseNeedlessShutdown', 'upkeep keeps a replicated VM running'],
+  ],
   'procedures/upkeep/packages': [
     ['planAndInstall: planned.exit !== 0', 'a failure of apt-get update is reported with its message'],
     ['planAndInstall: objection !== null', 'an installation that would remove or change other packages'],

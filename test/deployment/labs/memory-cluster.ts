@@ -74,6 +74,8 @@ export function createMemoryCluster(names: readonly string[], guests: Guest[], a
     /** The guests that ignore a request to shut down, and those whose migration fails. */
     stubborn: new Set<string>(),
     stuck: new Set<string>(),
+    /** By node, the cloud-init volumes that a failover has left there. */
+    leftovers: {} as Record<string, string[]>,
   }
   /** `changes` has every changing command, and `done` only installations, migrations and reboots. */
   const log = { changes: [] as string[], done: [] as string[], pinnedPorts: [] as string[] }
@@ -84,7 +86,11 @@ export function createMemoryCluster(names: readonly string[], guests: Guest[], a
     if (name === 'nas' && guests.some(({ storage, status }) => storage === 'share' && status !== 'stopped'))
       throw new Error('nas stopped under its clients')
   }
+  const listLeftovers = (node: string, { vmid }: Guest) =>
+    (setup.leftovers[node] ?? []).filter((volume) => volume.includes(`vm-${vmid}-`))
   const move = (guest: Guest, to: string) => {
+    if (listLeftovers(to, guest).some((volume) => guest.config.includes(volume)))
+      throw new Error(`a volume of ${guest.name} already exists on ${to}`)
     if (guest.type === 'lxc' && guest.node !== to) interrupt(guest.name)
     guest.node = to
   }
@@ -151,6 +157,12 @@ export function createMemoryCluster(names: readonly string[], guests: Guest[], a
       }))
     if (subject === 'status') return { memory: { total: (setup.spareGiB + 1) * 2 ** 30, used: 0 } }
     if (subject === 'tasks') return []
+    const [, holder, listed] = /^\/nodes\/(\w+)\/storage\/(local|tank)\/content$/.exec(path) ?? []
+    const owner = options[0] === '--vmid' ? byId(options[1]) : undefined
+    if (holder !== undefined && owner !== undefined && owner.node !== holder)
+      return listLeftovers(holder, owner)
+        .filter((volid) => volid.startsWith(`${listed}:`))
+        .map((volid) => ({ volid, vmid: owner.vmid }))
     if (subject === 'storage')
       return ['share', 'outside', 'local', 'vms', 'tank'].map((storage) => ({
         storage,

@@ -89,6 +89,33 @@ test('a snapshot on LVM-thin blocks a migration, also in the dry run, before the
   })
 })
 
+test('a cloud-init volume on the target blocks a migration, until it is freed as advised', () => {
+  const lab = (node: string) =>
+    renderGuestLab({
+      'guests/wiki.yaml': guestFile('vm', node, "create: { image: 'local:import/debian.qcow2', storage: tank }"),
+      'services/hosts.yaml': null,
+      'services/corosync.yaml': 'cluster: guests\nlinks: [public]\n',
+      'services/proxmox.yaml': 'version: 9\nstorage:\n  tank: { zfspool: tank, content: [images] }\n',
+    })
+  return withNodes(lab('pve1'), async (bench) => {
+    const onTarget = (path: string) => hostFilePath(bench, 'pve2', path)
+    await expectSuccess(bench.deploy(lab('pve1'), { adopt: true }))
+    writeFileSync(onTarget('run/sim/bridges'), 'vmbr0\n')
+    mkdirSync(onTarget('run/volumes'), { recursive: true })
+    writeFileSync(onTarget('run/volumes/tank.vm-110-cloudinit'), '')
+
+    for (const apply of [false, true]) {
+      const { failure } = await bench.deploy(lab('pve2'), { apply, relocatesGuests })
+      assertFailure(failure, 'guest-migration-blocked', ['cloud-init volume'])
+      assert.is(failure?.next, 'run "pvesm free tank:vm-110-cloudinit" on pve2; then deploy again')
+    }
+
+    rmSync(onTarget('run/volumes/tank.vm-110-cloudinit'))
+    await expectSuccess(bench.deploy(lab('pve2'), { relocatesGuests }))
+    assert.ok(existsSync(onTarget('etc/pve/nodes/pve2/qemu-server/110.conf')))
+  })
+})
+
 test('a VM that a killed run renamed but did not reboot is rebooted by the next run', () => {
   const file = guestFile('vm', 'pve1', "create: { image: 'local:import/debian.qcow2' }")
   const [before, renamed] = [

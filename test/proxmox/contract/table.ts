@@ -7,6 +7,7 @@ import { containerChanges, containerCreation, containerPower } from './rows/cont
 import { guestSources } from './rows/guest-sources.ts'
 import { guestDisks, guestHardware } from './rows/hardware.ts'
 import { highAvailability } from './rows/high-availability.ts'
+import { leftovers } from './rows/leftovers.ts'
 import { proxmoxConfigFiles, nodeApi } from './rows/node.ts'
 import { otherNode } from './rows/other-node.ts'
 import { replication } from './rows/replication.ts'
@@ -31,6 +32,7 @@ export const contractTable: readonly ContractSection[] = [
   configuration,
   clusterForming,
   otherNode,
+  leftovers,
   replication,
   highAvailability,
   clusterLeaving,

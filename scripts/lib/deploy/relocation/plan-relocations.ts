@@ -177,7 +177,12 @@ function adviseNextStep({ host, guest, node }: Relocation, obstacles: readonly M
   const restore = `restore  node: ${node}  in guests/${host}.yaml`
   if (obstacles.some(({ kind }) => kind === 'cluster'))
     return `${restore}, or back the guest up, restore it on ${guest.node} and remove it from ${node}`
-  if (obstacles.every(({ kind }) => outsideTheLab.includes(kind)))
-    return `fix the problem in Proxmox VE and deploy again, or ${restore}`
-  return `${restore}, fix the problem in a separate deployment, then migrate the guest`
+
+  const steps = obstacles.flatMap(({ fix }) => fix ?? [])
+  const others = obstacles.filter(({ fix }) => fix === undefined)
+  if (others.length === 0) steps.push('then deploy again')
+  else if (others.every(({ kind }) => outsideTheLab.includes(kind)))
+    steps.push(`fix the problem in Proxmox VE and deploy again, or ${restore}`)
+  else steps.push(`${restore}, fix the problem in a separate deployment, then migrate the guest`)
+  return steps.join('; ')
 }

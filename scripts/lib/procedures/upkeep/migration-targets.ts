@@ -14,11 +14,12 @@ import {
   findViolatedAntiAffinityRules,
 } from '../../proxmox/guests/mobility/ha-rules.ts'
 import { createMigrationCheck, type GuestMigrationCheck } from '../../proxmox/guests/mobility/migration-check.ts'
-import type { MigrationObstacleKind } from '../../proxmox/guests/mobility/migration-obstacles.ts'
+import type { MigrationObstacle, MigrationObstacleKind } from '../../proxmox/guests/mobility/migration-obstacles.ts'
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { listMigrationDependants } from './drain-dependants.ts'
+import { upkeepError } from './health-gates.ts'
 import { isAvailableNode, listAvailableNodes, type DowntimeRequest } from './request.ts'
 import type { GuestList } from './guest-operations.ts'
 
@@ -60,14 +61,22 @@ export async function findMigrationTarget(
     listMigrationDependants(request, guest).length > 0 &&
     parsePveSectionsById(search.check.files.get('ha/resources.cfg') ?? '').has(String(guest.vmid))
   const candidates = isHaServer ? await listBestHaTargets(search, guest) : unique([...replicaNodes, ...sharingNodes])
-  for (const to of candidates) if (await canMigrate(search, { guest, to }, handledByDrain)) return to
+
+  const blocked: (readonly MigrationObstacle[])[] = []
+  for (const to of candidates) {
+    const obstacles = await reportObstacles(search, { guest, to }, handledByDrain)
+    if (obstacles.length === 0) return to
+    blocked.push(obstacles)
+  }
+  for (const obstacles of blocked) refuseNeedlessShutdown(request, guest, obstacles)
   return null
 }
 
 /** An HA guest does not return to a node from which its rules would take it away again. */
 export async function canReturnToNode(request: DowntimeRequest, move: PlannedMove): Promise<boolean> {
   const ignored = withoutMemory.filter((kind) => kind !== 'ha-rule')
-  return await canMigrate(await startTargetSearch(request, move.guest.node, [move.guest]), move, ignored)
+  const search = await startTargetSearch(request, move.guest.node, [move.guest])
+  return (await reportObstacles(search, move, ignored)).length === 0
 }
 
 /** HA chooses the target itself, so a guest is left to HA only if every possible target is safe. */
@@ -81,9 +90,14 @@ export async function findUnmovableHaGuests(
   const unmovable: GuestSummary[] = []
   for (const guest of guests.filter(({ ha }) => ha === 'started')) {
     const targets = await listHaTargets(search, guest)
-    let obstacle = targets.length === 0 ? 'the HA rules allow no other node' : null
-    for (const to of targets) obstacle ??= await findObstacle(search, { guest, to }, withoutMemory)
-    if (obstacle === null) continue
+    const obstacles: MigrationObstacle[] = []
+    for (const to of targets)
+      if (obstacles.every(hasFix)) obstacles.push(...(await findObstacles(search, { guest, to }, withoutMemory)))
+    refuseNeedlessShutdown(request, guest, obstacles)
+
+    const obstacle =
+      targets.length === 0 ? 'the HA rules allow no other node' : obstacles.find((each) => !hasFix(each))?.what
+    if (obstacle === undefined) continue
     request.reportProgress(node, `${guest.vmid} stays on ${node}, and HA ignores it meanwhile: ${obstacle}`)
     unmovable.push(guest)
   }
@@ -101,16 +115,46 @@ export async function startTargetSearch(
   return { request, check: await createMigrationCheck(request.commands, node, guests, options) }
 }
 
-async function canMigrate(search: TargetSearch, { guest, to }: PlannedMove, ignored: Kinds): Promise<boolean> {
-  const obstacle = await findObstacle(search, { guest, to }, ignored)
-  if (obstacle !== null) search.request.reportProgress(guest.node, `${guest.vmid} cannot migrate to ${to}: ${obstacle}`)
-  return obstacle === null
+/** A guest that cannot migrate is shut down for a reboot. That outage is needless if a command clears its way. */
+function refuseNeedlessShutdown(
+  { command = 'upkeep' }: DowntimeRequest,
+  { vmid, node }: GuestSummary,
+  obstacles: readonly MigrationObstacle[],
+): void {
+  if (obstacles.length === 0 || !obstacles.every(hasFix)) return
+
+  const what = `guest ${vmid} cannot migrate away from ${node}: ${obstacles.map((each) => each.what).join('; ')}`
+  const next = `${obstacles.map(({ fix }) => fix).join('; ')}; then run "quorate ${command} --apply" again`
+  throw upkeepError('guest-migration-blocked', what, next)
 }
 
-async function findObstacle(search: TargetSearch, { guest, to }: PlannedMove, ignored: Kinds): Promise<string | null> {
+function hasFix({ fix }: MigrationObstacle): boolean {
+  return fix !== undefined
+}
+
+/** Reports the first obstacle, and returns all. */
+async function reportObstacles(
+  search: TargetSearch,
+  { guest, to }: PlannedMove,
+  ignored: Kinds,
+): Promise<readonly MigrationObstacle[]> {
+  const obstacles = await findObstacles(search, { guest, to }, ignored)
+  const [first] = obstacles
+  if (first === undefined) return []
+
+  const advice = first.fix === undefined ? '' : `; ${first.fix}`
+  search.request.reportProgress(guest.node, `${guest.vmid} cannot migrate to ${to}: ${first.what}${advice}`)
+  return obstacles
+}
+
+async function findObstacles(
+  search: TargetSearch,
+  { guest, to }: PlannedMove,
+  ignored: Kinds,
+): Promise<readonly MigrationObstacle[]> {
   if (guest.isRunning && isOlderTarget(search.request, guest.node, to))
-    return `${to} runs an older major version of Proxmox VE than ${guest.node}`
-  return (await search.check.findObstacles(guest, to)).find(({ kind }) => !ignored.includes(kind))?.what ?? null
+    return [{ kind: 'cluster', what: `${to} runs an older major version of Proxmox VE than ${guest.node}` }]
+  return (await search.check.findObstacles(guest, to)).filter(({ kind }) => !ignored.includes(kind))
 }
 
 /** Whether `to` is known to run an older major version than `from`. Proxmox does not support such a migration. */
@@ -126,7 +170,7 @@ export function listDebianReleases(facts: ReadonlyMap<string, Pick<HostFacts, 'd
 function hasOnlySharedDisks({ files }: GuestMigrationCheck, guest: GuestSummary): boolean {
   const storages = parsePveStorageCfg(files.get('storage.cfg') ?? '')
   const disks = listConfiguredVolumes(parseGuestConfig(files.get(pmxcfsGuestPath(guest)) ?? '').current)
-    // Proxmox VE generates a cloud-init drive again on the target.
+    // A local cloud-init volume is copied too, but has only 4 MiB.
     .filter(({ source, storage }) => storage !== undefined && !/-cloudinit\b/.test(source))
     .map(({ storage = '' }) => storages.get(storage))
   return disks.length > 0 && disks.every((storage) => storage !== undefined && isSharedStorageSection(storage))

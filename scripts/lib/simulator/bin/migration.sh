@@ -57,6 +57,9 @@ first_line "$SIM/replicating"
 locked=$(sed -n '/^\[/q;s/^lock: *//p' "$conf")
 [ -z "$locked" ] || fail_task "guest is locked ($locked)"
 [ ! -e "$SIM/fails-to-migrate" ] || fail_task "$(cat "$SIM/fails-to-migrate")"
+# Unlike a disk, a cloud-init volume cannot get another name on the target.
+drive=$(sed -n '/^\[/q;s/^[a-z]*[0-9]*: \([^:]*\):\(vm-[0-9]*-cloudinit\),.*/\1.\2/p' "$conf")
+[ ! -f "$there/run/volumes/$drive" ] || fail_task 'migration aborted'
 
 mkdir -p "$pve/nodes/$target/$kind" "$there/run/volumes" "$there/run/guests"
 for volume in "$QUORATE_ROOT/run/volumes/"*".vm-$vmid-"*; do [ ! -e "$volume" ] || mv "$volume" "$there/run/volumes/"; done

@@ -12,14 +12,20 @@ import { listClusterGuests, type GuestSummary } from '../../guests.ts'
 import { pmxcfsGuestPath, type LocatedGuest } from '../../guest-kinds.ts'
 import { listReplicationJobs } from '../../jobs.ts'
 import { querySpareMemoryBytes } from '../../spare-memory.ts'
-import { listNodeStorages } from '../../storages.ts'
+import { listNodeStorages, listStorageVolumes } from '../../storages.ts'
 import { readGuestStorageUses, listLentVolumes } from '../../storage-users.ts'
 import { cacheQueries, type PveQueryRunner } from '../../pvesh.ts'
 import type { GuestMigration } from '../../migrate-guest.ts'
 import { readPmxcfsFiles } from '../../../hosts/read-pmxcfs.ts'
 import { unique } from '../../../../../renderers/shared/collections.ts'
 import { parseAntiAffinityRules, findViolatedAntiAffinityRules } from './ha-rules.ts'
-import { findMigrationObstacles, listConfiguredBridges, type MigrationObstacle } from './migration-obstacles.ts'
+import {
+  findMigrationObstacles,
+  listConfiguredBridges,
+  listCopiedCloudInitVolumes,
+  type MigrationFacts,
+  type MigrationObstacle,
+} from './migration-obstacles.ts'
 
 export interface MigrationCheckOptions {
   /** The lab's anti-affinity rules, as VMIDs by rule name. */
@@ -55,7 +61,7 @@ export async function createMigrationCheck(
       const config = parseGuestConfig(text)
       const hasVolumes = listConfiguredVolumes([config.current, ...config.snapshots.values()].flat()).length > 0
       const needsSameProcessor = guest.isRunning && usesHostProcessor(config.current)
-      const obstacles = findMigrationObstacles({
+      const facts: MigrationFacts = {
         guest,
         config,
         files,
@@ -69,8 +75,13 @@ export async function createMigrationCheck(
           bridges: await queryBridges(commands, to, config),
           spareMemoryBytes: guest.isRunning ? await querySpareMemoryBytes(cached, to, options.earlier) : 0,
         },
-      })
-      return [...obstacles, ...(await queryLentVolumes(cached, guest))]
+      }
+
+      return [
+        ...findMigrationObstacles(facts),
+        ...(await queryLentVolumes(cached, guest)),
+        ...(await queryLeftoverVolumes(commands, facts)),
+      ]
     },
   }
 }
@@ -84,6 +95,26 @@ async function queryLentVolumes(commands: PveQueryRunner, { node, vmid }: Locate
     if (section !== undefined && isSharedStorageSection(section)) return []
     return [{ kind: 'device', what: `guest ${user} uses its local volume ${volume}` }]
   })
+}
+
+/**
+ * A failover leaves the cloud-init volume behind, and replication does not remove it. A migration renames a disk whose
+ * name is taken, but fails for this volume (qemu-server 9.2.6, QemuMigrate.pm).
+ */
+async function queryLeftoverVolumes(commands: PveQueryRunner, facts: MigrationFacts): Promise<MigrationObstacle[]> {
+  const { guest, target } = facts
+  // The volume on the target may belong to the migration that is under way.
+  if (guest.lock === 'migrate') return []
+
+  const obstacles: MigrationObstacle[] = []
+  for (const volume of listCopiedCloudInitVolumes(facts)) {
+    const [storage = ''] = volume.split(':')
+    const existing = await listStorageVolumes(commands, target.name, storage, { vmid: guest.vmid })
+    if (!existing.some(({ id }) => id === volume)) continue
+    const what = `${target.name} still has an old cloud-init volume, ${volume}, which holds no data`
+    obstacles.push({ kind: 'leftover', what, fix: `run "pvesm free ${volume}" on ${target.name}` })
+  }
+  return obstacles
 }
 
 /** Guests may swap nodes under the lab's rules, but HA checks its own rules at each migration. */

@@ -11,6 +11,7 @@ import {
   listConfiguredNodeTies,
   type ConfiguredNodeTie,
 } from '../../../../../renderers/shared/guests/node-ties.ts'
+import { hasCloudInitDrive } from '../../../../../renderers/shared/guests/disks.ts'
 import { isProxmoxNicKey } from '../../../../../renderers/shared/guests/nics.ts'
 import { isStuck } from '../../guest-power.ts'
 import type { GuestSummary } from '../../guests.ts'
@@ -38,11 +39,14 @@ export type MigrationObstacleKind =
   | 'ha-rule'
   | 'bandwidth'
   | 'replication'
+  | 'leftover'
 
 export interface MigrationObstacle {
   readonly kind: MigrationObstacleKind
   /** Completes "GUEST cannot migrate to NODE: ". */
   readonly what: string
+  /** What removes the obstacle, if one command does. */
+  readonly fix?: string
 }
 
 /** What the source and target nodes report right before the migration. */
@@ -169,6 +173,15 @@ function listLocalVolumes({ files, target }: Facts, settings: readonly GuestConf
     const hasVolumeChains = section?.isSet('snapshot-as-volume-chain') === true
     return isShared ? [] : { ...volume, type: section?.type ?? onTarget?.type, hasVolumeChains }
   })
+}
+
+/** The cloud-init volumes that the migration would copy to an active storage of the target. */
+export function listCopiedCloudInitVolumes(facts: Facts): readonly string[] {
+  const { config, target } = facts
+  const copied = listLocalVolumes(facts, [config.current, ...config.snapshots.values()].flat())
+    .filter(({ source, properties }) => properties.get('media') === 'cdrom' && hasCloudInitDrive(source))
+    .filter(({ storage }) => target.storages.some(({ id, isActive }) => id === storage && isActive))
+  return unique(copied.map(({ source }) => source))
 }
 
 export function listConfiguredBridges({ current }: ParsedGuestConfig): readonly string[] {
