@@ -130,6 +130,24 @@ test('a broken version stays on one host until a fixed one is downloaded with --
   assert.is(states(await run({ fresh: true })), 'updated updated updated')
 })
 
+test('a unit that fails at boot stops the update, which continues once the failure is reset as advised', async () => {
+  const { run, hosts, guests } = createFakeUpkeepHosts(everything)
+  const [before, { says }] = [structuredClone(guests), hosts['pve1']!]
+  const unit = String.raw`zfs-import@slow\x2ddisks.service`
+  says['look'] = 'failed old.service'
+  const reportProgress = () => void (hosts['pve1']?.boot === 1 && (says['look'] = `failed old.service\nfailed ${unit}`))
+
+  const { failure } = await run({ only: ['pve1'], reportProgress })
+  assertFailure(failure, 'upkeep-timeout', ['after its reboot', unit])
+  for (const advice of [`"systemctl status '${unit}'" on pve1`, `"systemctl reset-failed '${unit}'"`, '--only pve1'])
+    assert.match(failure?.next ?? '', advice)
+  assertFailure((await run({ only: ['pve1'] })).failure, 'upkeep-timeout', [unit])
+
+  says['look'] = 'failed old.service'
+  assert.is((await run({ only: ['pve1'] })).failure, null)
+  assert.equal([guests, hosts['pve1']?.boot], [before, 1])
+})
+
 test('a kernel that fails to boot leaves the old one pinned, and is not installed on any other node', async () => {
   const { run, hosts } = createFakeUpkeepHosts(everything)
   hosts['pve3']!.boots = false

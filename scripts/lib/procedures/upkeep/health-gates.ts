@@ -3,6 +3,7 @@ import type { Group, PerHost } from '../../../../renderers/renderer.ts'
 import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
+import { quoteShellWord } from '../../quote-shell-word.ts'
 import { createHostDowntimeModel, type HostDowntimeImpact } from '../../rollout/safety/host-downtime.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
@@ -88,6 +89,26 @@ export async function requireHostAndGroupsHealthy(
   await waitOrAbort(request, what, 60, check, 'group-unhealthy')
 }
 
+/** `known` had failed before. Only a person can tell whether a failure is harmless, as that of zfs-import@POOL often is. */
+export async function requireNoNewFailedUnits(
+  request: DowntimeRequest,
+  host: string,
+  what: string,
+  known: readonly string[],
+): Promise<void> {
+  await waitOrAbort(request, what, 30, async (_onFinalFailure, setAdvice) => {
+    const units = (await queryUpdateStatus(request, host)).failed.filter((unit) => !known.includes(unit))
+    if (units.length === 0) return null
+
+    const names = units.map(quoteShellWord).join(' ')
+    const accept = `accept a harmless failure with "systemctl reset-failed ${names}"`
+    setAdvice(
+      `see "systemctl status ${names}" on ${host}; fix the problem, or ${accept}; then run "quorate upkeep --apply" again`,
+    )
+    return `${units.join(', ')} failed`
+  })
+}
+
 /** Waits until the host has booted, its pools are healthy and /etc/pve is writable. */
 export async function waitUntilHostIsReady(request: DowntimeRequest, host: string, what: string): Promise<void> {
   const writeTest =
@@ -116,16 +137,19 @@ export async function waitOrAbort(
   request: DowntimeRequest,
   what: string,
   timeoutSeconds: number,
-  obstacle: (onFinalFailure: () => void) => Promise<string | null>,
+  obstacle: (onFinalFailure: () => void, setAdvice: (next: string) => void) => Promise<string | null>,
   code: FailureCode = 'upkeep-timeout',
 ): Promise<void> {
-  let advice = ''
+  let advice = adviseToRunAgain(request)
   const poll = () => {
-    advice = `; ${ifOnlyTooSlow}`
-    return obstacle(() => (advice = ''))
+    advice = `${adviseToRunAgain(request)}; ${ifOnlyTooSlow}`
+    return obstacle(
+      () => (advice = adviseToRunAgain(request)),
+      (next) => (advice = next),
+    )
   }
   const reason = await waitUntilClear(request, { problem: what }, timeoutSeconds, poll)
-  if (reason !== null) throw upkeepError(code, `${what}: ${reason}`, `${adviseToRunAgain(request)}${advice}`)
+  if (reason !== null) throw upkeepError(code, `${what}: ${reason}`, advice)
 }
 
 export function upkeepError(code: FailureCode, what: string, next = adviseToRunAgain()): FailureError {

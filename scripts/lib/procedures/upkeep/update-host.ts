@@ -28,6 +28,7 @@ import {
   waitOrAbort,
   requireHostAndGroupsHealthy,
   requireHostCanGoDown,
+  requireNoNewFailedUnits,
   upkeepError,
   waitUntilHostIsReady,
   locateLabGuests,
@@ -254,10 +255,7 @@ async function requireHealthyAfterChange({ request, host, turn }: HostUpdate, wh
   const down =
     turn.isCleared === true ? listGuestsDownWithHost(request.target, await locateLabGuests(request), host) : []
   await requireHostAndGroupsHealthy(request, host, what, down)
-  await waitOrAbort(request, what, 30, async () => {
-    const failed = (await queryUpdateStatus(request, host)).failed.filter((unit) => !turn.failed.includes(unit))
-    return failed.length === 0 ? null : `${failed.join(', ')} failed`
-  })
+  await requireNoNewFailedUnits(request, host, what, turn.failed)
 }
 
 async function recordUpdateResult(request: UpkeepRequest, host: string): Promise<UpdateStatus> {
