@@ -23,6 +23,7 @@ import type { RevertBranchState } from '../lib/review/github/revert-branch.ts'
 import { updateUpkeepIssue, rollingUpdateSummaryMarkdown } from '../lib/review/github/announce-upkeep.ts'
 import type { RollingUpdateOutcome } from '../lib/procedures/upkeep/rolling-update.ts'
 import { doesRevertHelp } from '../lib/review/github/next-steps.ts'
+import { isFirstRunForWindow, upkeepWorkflowPath } from '../lib/repository/upkeep-schedule.ts'
 import { setStepFlag } from '../cli/workflow-step.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printJsonLine } from '../cli/print-result.ts'
@@ -79,7 +80,7 @@ async function announce(request: Announcement, terminal: TerminalOutput): Promis
   if (upkeep !== undefined) {
     if ((outcome ?? drift) !== undefined)
       throw usageError('--upkeep cannot be used with --outcome or --drift', 'use only one of them')
-    const document = await readDocument<RollingUpdateOutcome>(upkeep, 'upkeep')
+    const document = await readUpkeepOutcome(upkeep, request.environment)
     if (!dryRun) log(await updateUpkeepIssue(document, run, await resolveReportTarget(request)))
     return rollingUpdateSummaryMarkdown(document, run)
   }
@@ -91,6 +92,18 @@ async function announce(request: Announcement, terminal: TerminalOutput): Promis
   }
   if (outcome === undefined) throw usageError('no file to report on was given', 'add --outcome FILE or --drift FILE')
   return await reportDeployment(request, outcome, terminal)
+}
+
+/** A late run does not count as a missed window if an earlier run of the schedule may have been in time. */
+async function readUpkeepOutcome(file: string, environment: NodeJS.ProcessEnv): Promise<RollingUpdateOutcome> {
+  const outcome = await readDocument<RollingUpdateOutcome>(file, 'upkeep')
+  const { missedWindow, ...rest } = outcome
+  if (missedWindow === undefined || outcome.hosts.length > 0) return outcome
+
+  const { GITHUB_EVENT_PATH: eventPath, GITHUB_WORKSPACE: root = '.' } = environment
+  const event = await readGitHubWorkflowEvent(eventPath).catch(() => null)
+  const workflow = await readFile(join(root, upkeepWorkflowPath), 'utf8').catch(() => '')
+  return event?.schedule === undefined || isFirstRunForWindow(event.schedule, workflow) ? outcome : rest
 }
 
 async function reportDeployment(request: Announcement, file: string, terminal: TerminalOutput): Promise<string> {

@@ -7,7 +7,7 @@ import { listDebianReleases } from '../lib/procedures/upkeep/migration-targets.t
 import type { UpkeepRequest } from '../lib/procedures/upkeep/request.ts'
 import { updateWithoutStoppedGuests, type RollingUpdateOutcome } from '../lib/procedures/upkeep/rolling-update.ts'
 import { createUnitObstacleCheck } from '../lib/procedures/upkeep/host-status.ts'
-import { isInMaintenanceWindow } from '../lib/procedures/upkeep/maintenance-window.ts'
+import { findJustEndedWindow, isInMaintenanceWindow } from '../lib/procedures/upkeep/maintenance-window.ts'
 import { asFailure, FailureError, usageError, type ExitCode } from '../lib/failure.ts'
 import { formatConfigSnippets } from '../lib/review/text/outcome-text.ts'
 import { formatHostUpdateRunOutcome } from '../lib/review/text/upkeep-text.ts'
@@ -39,9 +39,11 @@ export async function runUpkeepCommand(
     const next = 'add a window to lab.yaml, for example upkeep: { window: Sun 03:00-05:00 }'
     throw usageError('usage', 'lab.yaml', { what, next })
   }
-  if (options.unattended && !isInMaintenanceWindow(window, transport.clock.now())) {
+  if (options.unattended && window !== undefined && !isInMaintenanceWindow(window, transport.clock.now())) {
     terminal.note(`no host was contacted, because it is outside the maintenance window (${window} UTC)\n`)
-    if (options.json) printJsonLine(terminal, { format: 1, lab: lab.name, hosts: [], failure: null, exit: 0 })
+    const missedWindow = findJustEndedWindow(window, transport.clock.now())
+    if (options.json)
+      printJsonLine(terminal, { format: 1, lab: lab.name, hosts: [], missedWindow, failure: null, exit: 0 })
     return 0
   }
   const programs = renderers.flatMap((renderer) => renderer.program?.(lab) ?? [])

@@ -46,4 +46,22 @@ test('upkeep reports a host that needs a reboot', async ({ lab }) => {
   assert.not.match(readOnlyIssue(lab), '`n2`')
 })
 
+test('upkeep reports a missed window if its first run is too late, and in the weekly report', async ({ lab }) => {
+  const formatHoursAgo = (hours: number) => new Date(Date.now() - hours * 3_600_000).toUTCString()
+  const [start, end] = [formatHoursAgo(4), formatHoursAgo(2)]
+  const upkeep = `upkeep: { window: ${start.slice(0, 3)} ${start.slice(17, 22)}-${end.slice(17, 22)} }\n`
+  await lab.commitToMain({ 'lab/lab.yaml': `${await lab.clone.read('lab/lab.yaml')}${upkeep}` })
+  lab.quorate(['upgrade'])
+  await lab.commitToMain()
+  lab.variables['QUORATE_UPKEEP'] = 'true'
+  for (const issue of lab.listOpenIssues()) issue.state = 'closed'
+
+  assertSucceeded(await lab.schedule('upkeep', 2))
+  assert.equal(lab.listOpenIssues(), [])
+  assertSucceeded(await lab.schedule('upkeep', 1))
+  assert.match(readOnlyIssue(lab), 'The maintenance window was missed')
+  assertSucceeded(await lab.schedule('upkeep'))
+  assert.match(readOnlyIssue(lab), /No update ran in the last maintenance window[^]*`n1`/)
+})
+
 test.run()

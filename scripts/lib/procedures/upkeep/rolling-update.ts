@@ -3,7 +3,7 @@ import { failed, FailureError, asFailure, nullForFailure, type ExitCode, type Fa
 import { formatUpkeepCommand } from '../../hosts/open-work/list.ts'
 import { refuseIfStopped } from '../../hosts/stop.ts'
 import { hostsToInspect } from '../../bundle/select-hosts.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
+import { omitUndefined, unique } from '../../../../renderers/shared/collections.ts'
 import type { StoppedGuest } from '../../proxmox/guests/stopped-guests.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import {
@@ -26,6 +26,7 @@ import {
 import { refreshStorageUsers, planLeftDependantStart } from './drain-dependants.ts'
 import { runGuestOperations } from './guest-operations.ts'
 import { requireHostCanGoDown, locateLabGuests } from './health-gates.ts'
+import { findLastWindow, type PastWindow } from './maintenance-window.ts'
 import { noAptUpdates } from './pending-updates.ts'
 import {
   orderHostsForUpdate,
@@ -47,6 +48,8 @@ export interface RollingUpdateOutcome {
   readonly hosts: readonly HostUpdatePlan[]
   /** The guests that were passed over because they are stopped. Absent if there are none. */
   readonly stoppedGuests?: Readonly<Record<string, { readonly node: string }>>
+  /** The window that had just ended when an unattended run started, or in a dry run the last one if it went unused. */
+  readonly missedWindow?: PastWindow
   readonly failure: Failure | null
   readonly exit: ExitCode
 }
@@ -96,7 +99,19 @@ export async function runUpkeep(request: UpkeepRequest): Promise<RollingUpdateOu
     if (apply && error.exit !== 5) await cleanUpCephAfterFailure(run)
   }
   const failure = error === undefined ? null : addUnfinishedUpdate(run, keepSelection(run, error.failure))
-  return { format: 1, lab: target.lab, hosts: [...run.plans.values()], failure, exit: error?.exit ?? 0 }
+  const missed = omitUndefined({ missedWindow: apply ? undefined : findUnusedWindow(run) })
+  return { format: 1, lab: target.lab, hosts: [...run.plans.values()], ...missed, failure, exit: error?.exit ?? 0 }
+}
+
+/** The last window, if updates are pending and no host has recorded a download, an update or a reboot since it began. */
+function findUnusedWindow({ lab, clock, plans, surveys }: UpkeepRun): PastWindow | undefined {
+  const window = lab.upkeep?.window
+  if (window === undefined || ![...plans.values()].some(({ state }) => state === 'pending')) return undefined
+
+  const last = findLastWindow(window, clock.now())
+  const records = [...surveys.values()].map(({ progress }) => progress)
+  const times = records.flatMap(({ kept, current, updated, restarted }) => [kept, current, updated, restarted])
+  return times.some((time) => time !== undefined && time >= Date.parse(last.start)) ? undefined : last
 }
 
 /** Resumes nodes first, and then storage servers, because the guests that need them may be shut down. */

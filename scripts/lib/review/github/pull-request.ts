@@ -27,6 +27,8 @@ export interface GitHubWorkflowEvent {
   readonly queuedCommits: readonly string[]
   /** Set in a manual run. */
   readonly inputs?: ManualRunInputs
+  /** In a scheduled run, the cron expression that started it. */
+  readonly schedule?: string
 }
 
 /** A workflow run that a pull request started. */
@@ -60,8 +62,9 @@ export async function readGitHubWorkflowEvent(path: string | undefined): Promise
   }
 }
 
-/** Parses a `pull_request`, `workflow_run`, `merge_group` or `push` event. For any other event, only the repository is set. */
+/** Parses a `pull_request`, `workflow_run`, `merge_group`, `schedule` or `push` event. For any other, only the repository is set. */
 function parseGitHubWorkflowEvent(document: unknown): GitHubWorkflowEvent {
+  const schedule = nonEmptyString(getNested(document, 'schedule'))
   return {
     repository: nonEmptyString(getNested(document, 'repository', 'full_name')),
     pullRequest: parsePullRequest(getNested(document, 'pull_request')),
@@ -69,6 +72,7 @@ function parseGitHubWorkflowEvent(document: unknown): GitHubWorkflowEvent {
     isMergeGroup: getNested(document, 'merge_group') !== undefined,
     queuedCommits: parseQueuedCommits(document),
     ...(getNested(document, 'inputs') != null && { inputs: parseInputs(document) }),
+    ...(schedule !== null && { schedule }),
   }
 }
 

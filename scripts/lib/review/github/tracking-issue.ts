@@ -54,7 +54,8 @@ export async function updateTrackingIssue(target: ReportTarget, report: IssueRep
     const find = (bodies: readonly string[]) => findByMarker(bodies, lab, 'waiting')
     const buildBody = (before: string | null) => `${buildMarker(lab, before, 'waiting')}\n${summary}`
     const { action } = await upsertComment(github, { ...target, number, find }, buildBody)
-    return `the comment about blocked commits on issue ${number} was ${action}`
+    const subject = topic === 'upkeep' ? 'the missed window' : 'blocked commits'
+    return `the comment about ${subject} on issue ${number} was ${action}`
   }
   if (issue.title === title && issue.body.trimEnd() === body.trimEnd()) return `issue ${number} was unchanged`
   await github.send('PATCH', path, { title, body })

@@ -1,6 +1,7 @@
 /** Formats the hosts' pending updates, or the result of applying them, for a terminal. */
 import { formatExternalGroupCounts } from '../rollout-rows.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import type { PastWindow } from '../../procedures/upkeep/maintenance-window.ts'
 import type { PackageUpdate } from '../../procedures/upkeep/pending-updates.ts'
 import type { HostUpdatePlan } from '../../procedures/upkeep/plan-updates.ts'
 import type { RollingUpdateOutcome } from '../../procedures/upkeep/rolling-update.ts'
@@ -9,7 +10,8 @@ import { addDurations } from '../../rollout/typical-times.ts'
 import { alignPairs } from '../lists.ts'
 import { formatDurationEstimate } from './duration-text.ts'
 
-export function formatHostUpdateRunOutcome({ hosts, failure, stoppedGuests = {} }: RollingUpdateOutcome): string {
+export function formatHostUpdateRunOutcome(outcome: RollingUpdateOutcome): string {
+  const { hosts, failure, missedWindow, stoppedGuests = {} } = outcome
   const rows: [string, string][] = []
   const firstHostByPackages = new Map<string, string>()
   for (const update of hosts) {
@@ -23,11 +25,17 @@ export function formatHostUpdateRunOutcome({ hosts, failure, stoppedGuests = {} 
   for (const [name, { node }] of Object.entries(stoppedGuests))
     rows.push([name, `stopped on ${node}, so it is not updated and counts as down`])
   const lines = alignPairs(rows)
+  if (missedWindow !== undefined)
+    lines.push(`no update ran in the last maintenance window (${formatPastWindow(missedWindow)})`)
   const due = hosts.filter(({ state }) => state === 'pending' || state === 'unfinished')
   const totalTime = formatDurationEstimate(addDurations(due))
   if (due.length > 0 && failure === null)
     lines.push(`add --apply to update ${pluralize(due.length, 'host')} in this order, which takes ${totalTime}`)
   return [...lines, ''].map(sanitizeForDisplay).join('\n')
+}
+
+export function formatPastWindow({ start, end }: PastWindow): string {
+  return `${start.slice(0, 10)} ${start.slice(11, 16)}-${end.slice(11, 16)} UTC`
 }
 
 export function summarizeHostPackageUpdate({ state, packages, seconds, held = [] }: HostUpdatePlan): string {

@@ -240,10 +240,10 @@ export class GithubLab {
     return this.#runOnBranch(workflow, 'workflow_dispatch', { inputs }, branch)
   }
 
-  /** Starts a workflow as the first entry of its schedule does. */
-  schedule(workflow: string): Promise<WorkflowRun> {
-    const [first] = this.#readWorkflow('main', workflow).on.schedule ?? []
-    return this.#runOnBranch(workflow, 'schedule', { schedule: first?.cron }, 'main')
+  /** Starts a workflow as the entry of its schedule with this index does. */
+  schedule(workflow: string, index = 0): Promise<WorkflowRun> {
+    const entry = this.#readWorkflow('main', workflow).on.schedule?.[index]
+    return this.#runOnBranch(workflow, 'schedule', { schedule: entry?.cron }, 'main')
   }
 
   /** "Re-run all jobs" */
