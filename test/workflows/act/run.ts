@@ -34,7 +34,8 @@ process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
 await runSuite('workflows', process.argv.slice(2), (command, print, files) => {
   requirePrograms()
   installLab(folder, 'current')
-  if (files.includes('last-release.test.ts')) installLab(folder, 'released')
+  for (const release of ['last', 'earlier'] as const)
+    if (files.includes(`${release}-release.test.ts`)) installLab(folder, release)
   const variables = [`${installedLabsVariable}=${folder}`, `PATH=${appendSystemPath(process.env['PATH'] ?? '')}`]
   const argv = ['env', ...variables, ...unshare, 'sh', '-c', isolate, 'sh', tmpdir(), ...command]
   return launchDirectly(argv, print, files)

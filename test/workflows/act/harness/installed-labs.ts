@@ -7,22 +7,26 @@ import { repositoryRoot } from '../../../conventions/source-tree.ts'
 import { lastRelease } from '../../../release/intended-differences.ts'
 import { checkOutCommit } from '../../../release/versions.ts'
 
-/** This checkout, or the last release. */
-export type QuorateVersion = 'current' | 'released'
+const releases = { last: lastRelease, earlier: '1726e8c3' }
+
+export type Release = keyof typeof releases
+
+/** This checkout, or a release. */
+export type QuorateVersion = 'current' | Release
 
 /** Has the folder with one repository per version. It is set only inside the namespaces of the suite. */
 export const installedLabsVariable = 'QUORATE_INSTALLED_LABS'
 
 export const labSubnet = '192.0.2.0/24'
 
-/** Needs the npm registry, and for the release also the history of this repository. */
+/** Needs the npm registry, and for a release also the history of this repository. */
 export function installLab(folder: string, version: QuorateVersion): void {
   const target = join(folder, version)
   if (existsSync(target)) return
-  const sources = version === 'current' ? repositoryRoot : join(folder, '.sources')
-  if (version === 'released') {
+  const sources = version === 'current' ? repositoryRoot : join(folder, `.sources-${version}`)
+  if (version !== 'current') {
     mkdirSync(sources)
-    checkOutCommit(lastRelease, sources)
+    checkOutCommit(releases[version], sources)
   }
   const nodes = ['--node', 'n1=192.0.2.11/24', 'n2=192.0.2.12/24', '--platform', 'debian', '--vpn', 'none']
   execFileSync(process.execPath, [join(sources, 'scripts/launcher.js'), 'init', target, '--name', 'small', ...nodes])
