@@ -962,7 +962,9 @@ const tested: GuardTable['tested'] = {
     ['restartDaemons', 'Ceph daemons are not restarted into a manually installed major release'],
   ],
   'procedures/upkeep/leftover-volumes': [
-    ['refuseNeedlessShutdown', 'upkeep keeps a replicated VM running'],
+    ['refuseNeedlessShutdown', 'continues once its leftover volume is freed'],
+    ['findMigrationTarget', 'continues once its leftover volume is freed'],
+    ['findUnmovableHaGuests', 'continues once its leftover volume is freed'],
   ],
   'procedures/upkeep/packages': [
     ['planAndInstall: planned.exit !== 0', 'a failure of apt-get update is reported with its message'],
