@@ -75,9 +75,11 @@ export const storage: ContractSection = {
     },
     {
       title: "a backup's time is the one in its name, read in the node's time zone",
-      given: 'echo data | write "$R/var/lib/vz/dump/vzdump-lxc-398-2026_05_12-21_00_00.tar"',
-      call: `TZ=MST7 pvesh get /nodes/pve1/storage/local/content --content backup --vmid 398 ${json}`,
+      given:
+        'ln -sfb /usr/share/zoneinfo/America/Phoenix "$R/etc/localtime"; echo data | write "$R/var/lib/vz/dump/vzdump-lxc-398-2026_05_12-21_00_00.tar"',
+      call: `pvesh get /nodes/pve1/storage/local/content --content backup --vmid 398 ${json}`,
       json: { vmid: 398, ctime: Date.parse('2026-05-12T21:00:00-07:00') / 1000 },
+      effect: ['mv "$R/etc/localtime~" "$R/etc/localtime"; rm "$R"/var/lib/vz/dump/*-398-*', /^$/],
       doubles: [],
       except: { simulated: "it reports the file's time", rehearsal: 'it has no backups' },
     },
