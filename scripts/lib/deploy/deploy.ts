@@ -19,6 +19,7 @@ import { refuseIfPreflightCheckFails } from './preflight.ts'
 import { withLockedRun, listSkippedHosts, inspectHostsBeforeLocking } from './start.ts'
 import { nameCommand } from './holds.ts'
 import { tryPlanWithoutLease } from './plan-run.ts'
+import { warnAboutStepObstacles } from './step-obstacles.ts'
 
 const nothingToDo = 'nothing to do, so nothing was written'
 
@@ -48,6 +49,7 @@ async function deployRun(requested: DeploymentRun, describeTime: () => string): 
   if (plan !== null) {
     reportPlan(run, plan.state.rollout)
     if (run.apply) run.report({ kind: 'done', detail: nothingToDo })
+    else await warnAboutStepObstacles(run, plan.state)
     return buildDeploymentOutcome(run, run.apply ? exitInfoForPendingManualSteps(plan.state.rollout) : null)
   }
   await run.onFirstWrite?.()

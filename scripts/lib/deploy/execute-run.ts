@@ -11,6 +11,7 @@ import type { LockedRun } from '../engine/run.ts'
 import { isStop } from '../hosts/stop.ts'
 import { executeRollout } from '../engine/waves.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
+import { warnAboutOfflineStorages } from './offline-storages.ts'
 import { planAndCheckRun, planResumption, type RunPlan } from './plan-run.ts'
 import { refuseStepClosingUsedPorts } from './refusals/blocked-traffic.ts'
 import { refuseStepWithMissingPaths } from './refusals/node-resources.ts'
@@ -78,6 +79,7 @@ export async function executePlan(run: LockedRun, { state, operations }: RunPlan
   const required = last.filter(({ isOptional }) => isOptional !== true)
   const optional = last.filter(({ isOptional }) => isOptional === true)
   const final = await runner.run(required, { run, state })
+  await warnAboutOfflineStorages(run, state)
   const failure = await runner.run(optional, final).then(() => null, toRunFailure)
   return { runFailure: exitInfoForPendingManualSteps(state.rollout) ?? failure, hasRolloutFailed: false }
 }

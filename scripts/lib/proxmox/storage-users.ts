@@ -13,7 +13,9 @@ import { parsePvePropertyString } from '../../../renderers/shared/formats/parse-
 import type { PveSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
 import { parsePveStorageCfg } from '../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
-import { isProxmoxKeyOfKind } from '../../../renderers/shared/guests/keys.ts'
+import { isProxmoxKeyOfKind, parseGuestLines } from '../../../renderers/shared/guests/keys.ts'
+import type { GuestLines } from '../../../renderers/shared/guests/kind.ts'
+import { normalizeGuestConfig } from '../../../renderers/shared/guests/view.ts'
 import { nicKind } from '../../../renderers/shared/guests/nics.ts'
 import type { LabRendering, LiveGuest } from '../bundle/rendering.ts'
 import { FailureError } from '../failure.ts'
@@ -57,10 +59,7 @@ const printConfigsScript = [
 
 /** Covers all guests in the node's cluster, including those outside the lab. */
 export async function readGuestStorageUses(commands: PveQueryRunner, node: string): Promise<ClusterStorageUses> {
-  const argv = ['sh', '-c', printConfigsScript]
-  const output = await queryOrFail(commands, node, argv, "reading the guests' configuration")
-  const parts = output.split('\n==> ').slice(1)
-  const files = new Map(parts.map((part) => [part.split('\n', 1)[0]!, part.replace(/^.*\n?/, '')]))
+  const files = await readConfigFiles(commands, node)
   const storages = parsePveStorageCfg(files.get('storage.cfg') ?? '')
   const guests: ConfiguredGuest[] = []
   for (const [path, text] of files) {
@@ -75,6 +74,33 @@ export async function readGuestStorageUses(commands: PveQueryRunner, node: strin
   }
   const members = (files.get('corosync.conf') ?? '').matchAll(/^\s*name:\s*(\S+)/gm)
   return { nodes: unique([node, ...[...members].map(([, name]) => name!)]), storages, guests }
+}
+
+export interface GuestView extends Pick<ConfiguredGuest, 'node' | 'vmid' | 'tool' | 'isTemplate'> {
+  /** Without pending changes. */
+  readonly view: GuestLines
+}
+
+/** Covers all guests in the node's cluster, including those outside the lab. */
+export async function readGuestViews(commands: PveQueryRunner, node: string): Promise<readonly GuestView[]> {
+  const guests: GuestView[] = []
+  for (const [path, text] of await readConfigFiles(commands, node)) {
+    const location = parseGuestConfigPath(`/etc/pve/${path}`)
+    if (location === null) continue
+
+    const view = parseGuestLines(normalizeGuestConfig(text))
+    const tool = location.type === 'lxc' ? 'pct' : 'qm'
+    guests.push({ node: location.node, vmid: location.vmid, tool, isTemplate: view.get('template') === '1', view })
+  }
+  return guests
+}
+
+/** By path below /etc/pve. */
+async function readConfigFiles(commands: PveQueryRunner, node: string): Promise<ReadonlyMap<string, string>> {
+  const argv = ['sh', '-c', printConfigsScript]
+  const output = await queryOrFail(commands, node, argv, "reading the guests' configuration")
+  const parts = output.split('\n==> ').slice(1)
+  return new Map(parts.map((part) => [part.split('\n', 1)[0]!, part.replace(/^.*\n?/, '')]))
 }
 
 function listUses(config: ParsedGuestConfig, node: string, storages: StorageConfig, mappings: string): StorageUse[] {

@@ -89,7 +89,7 @@ test('a damaged record is listed, and work that is over is not', () => {
  * of a cell are for --apply on pve1, a dry run on pve1, and --apply on pve2.
  */
 const expected: Record<ChangingCommand, string> = {
-  deploy: 'SSS ... ... RRR SSS RRR RRR X.X',
+  deploy: 'SSS ... ... RRR SSS RRR RRR XXX',
   upkeep: 'XXX RRR RRR ... ... ... ... X.X',
   'maintenance start': 'RRX XXX ... ... ... ... ... X.X',
   'maintenance end': 'RR. ... ... ... ... ... ... X.X',

@@ -21,6 +21,7 @@ import {
   type TestBench,
 } from '../../deployment/bench.ts'
 import { recordChangingCalls } from '../changing-calls.ts'
+import { customItemFiles } from '../../deployment/labs/custom-items.ts'
 import { guestLabYaml, renderGuestLab } from '../../deployment/labs/guest-lab.ts'
 import { renderSmallLab, webRenderer } from '../../deployment/labs/small-lab.ts'
 import { uninstallSimulatedPackage } from '../../deployment/without-package.ts'
@@ -144,6 +145,7 @@ test('a missing storage that the steps may provide is checked only after the ste
       'services/proxmox.yaml': `version: 9\nstorage: { more: { dir: /srv, content: [${content}] } }\n`,
       'guests/wiki.yaml': null,
       'guests/router.yaml': installer,
+      ...customItemFiles({ prepare: { hosts: ['pve1'], files: { '/etc/prepare': 'a\n' }, onChange: [{ run: ['true'] }] } }),
     })
   const lab = withStorage('vztmpl')
   return useAndClose(
@@ -151,7 +153,7 @@ test('a missing storage that the steps may provide is checked only after the ste
     async (bench) => {
       writeHostFile(bench, 'pve1', 'etc/pve/storage.cfg', withoutIsoContent)
       const planned = await expectSuccess(bench.deploy(lab, { apply: false }))
-      assert.match(planned.unchecked?.join() ?? '', 'content type iso, but the steps may resolve that')
+      assert.match(planned.unchecked?.join() ?? '', /content type iso; pve1 has .*, but the steps may resolve that/)
       const { failure } = await bench.deploy(lab)
       assert.equal([failure?.code, failure?.now.includes('nothing was changed')], ['guest-create-failed', false])
       await expectSuccess(bench.deploy(withStorage('vztmpl, iso')))

@@ -136,7 +136,6 @@ test('an image is not mistaken for a leftover volume, and an image larger than t
   return onHosts(
     async (bench, { write }) => {
       const storage = 'run/sim/api/nodes/pve1/storage'
-      write(`${storage}.json`, '[{ "storage": "local" }]')
       write(`${storage}/local/content/110.json`, '[{ "content": "import", "volid": "local:import/debian.qcow2" }]')
       write(`${storage}/local/content/local:import/debian.qcow2.json`, `{ "size": ${20 * 2 ** 30 + 1} }`)
       assert.match((await bench.deploy(vm)).failure?.next ?? '', 'disk: 21GiB')

@@ -24,6 +24,8 @@ sub PVE::API2::Storage::Content::index { get("/$_[1]{storage}/content" . ($_[1]{
 sub PVE::API2::Storage::Content::info { get("/$_[1]{storage}/content/$_[1]{volume}") }
 1;
 `
+/** Once for each node that gets a VM. */
+const memoryQuery = 'pvesh get'
 const storageCfg = 'dir: local\n\tpath /var/lib/vz\n\tcontent import,snippets,vztmpl\n'
 const template = (version: string) => `var/lib/vz/template/cache/debian-13-standard_${version}_amd64.tar.zst`
 
@@ -91,7 +93,7 @@ test('the guests of one run share the query of the storages', () =>
     async ({ deploy, calls }) => {
       await expectSuccess(deploy())
       const vm = ['qm create', 'qm disk', 'qm start', 'qm guest']
-      assert.equal(calls(), ['storage API', 'pct create', 'pct start', 'pct exec', ...vm])
+      assert.equal(calls(), ['storage API', memoryQuery, 'pct create', 'pct start', 'pct exec', ...vm])
     },
   ))
 
@@ -101,7 +103,7 @@ test('pvesm is not asked for a download or a vendor file that is already there',
     write(`var/lib/vz/import/quorate-${'a'.repeat(64)}.raw`, '')
     await expectSuccess(deploy())
     // The one call is for writing the new vendor file.
-    assert.equal(calls(), ['storage API', 'pvesm path', 'qm create', 'qm disk', 'qm start', 'qm guest'])
+    assert.equal(calls(), ['storage API', memoryQuery, 'pvesm path', 'qm create', 'qm disk', 'qm start', 'qm guest'])
   })
 })
 

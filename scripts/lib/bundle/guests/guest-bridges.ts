@@ -37,13 +37,15 @@ function listBridgesOnNode(lab: Lab, guest: Host | undefined, nodeName: string):
   return bridges
 }
 
+type NodeBridge = Pick<GuestBridge, 'node' | 'name'>
+
 /** Whether the node's files create the bridge for one of the node's own networks. */
-export function isBridgeGenerated(bundles: HostBundles, { node, name }: GuestBridge): boolean {
+export function isBridgeGenerated(bundles: HostBundles, { node, name }: NodeBridge): boolean {
   const members = bundles[node]?.groups.flatMap((group) => group.members) ?? []
   return members.some(({ provides }) => provides.includes(`bridge:${name}@${node}`))
 }
 
-export function isBridgeDefined(bundles: HostBundles, bridge: GuestBridge): boolean {
+export function isBridgeDefined(bundles: HostBundles, bridge: NodeBridge): boolean {
   return isBridgeGenerated(bundles, bridge) || hasBridgeInOptions(bundles[bridge.node]?.services ?? {}, bridge.name)
 }
 

@@ -12,7 +12,7 @@ import { refuseNewGuestWithMissingPaths } from '../refusals/node-resources.ts'
 import { createAndStartGuest, stopUnusedNewGuest, prepareEmptyGuest } from '../../proxmox/guests/create-guest.ts'
 import {
   findBackupPolicy,
-  listCreationChecks,
+  listConflictChecks,
   startCreationQueries,
   type GuestCreationQueries,
   type GuestCreationCheck,
@@ -29,6 +29,7 @@ import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
 import { refuseRejectedOptions } from '../refusals/guest-hardware.ts'
 import type { Step } from '../../rollout/rollout.ts'
+import { checkGuestNeeds, reportNeedFindings } from '../guest-needs/check-needs.ts'
 import { awaitFirstAttempt, isUnusedGuest, planPackageRetries } from './packages.ts'
 import { defineOperation } from './define.ts'
 
@@ -54,9 +55,10 @@ export const newGuests: OperationKind = {
     const missing = [...state.facts.values()]
       .filter(({ host, isUncreated }) => isUncreated === true && isSelectedByOnly(run, host))
       .map(({ host }) => locateGuest(state, host))
-    if (missing.length === 0) return []
     const absent = missing.filter(({ guest, exists }) => state.facts.has(guest.node) && !exists)
-    const checked = await checkNewGuests(input, state, absent)
+    const checked = await checkGuests(input, state, absent)
+    if (missing.length === 0) return []
+
     const findNeededGuests = createNeededGuestLookup(state.target.guests ?? {})
     const needs = state.rollout.waves.flat().map(({ id, writes }) => ({ id, guests: findNeededGuests(writes) }))
     const retries = planPackageRetries(input)
@@ -99,36 +101,60 @@ function locateGuest({ target, facts }: RolloutState, host: string): NewGuest {
   return { host, guest: { ...guest, node: node ?? guest.node }, exists: node != null }
 }
 
-/** A problem that the steps may resolve is reported as unchecked. Returns the queries if every check has passed. */
-async function checkNewGuests(
-  { run, checks }: PlanInput,
+/**
+ * Also checks what existing guests gain, because they share the nodes' space and memory with the new `guests`. Returns
+ * the queries if every check has passed.
+ */
+async function checkGuests(
+  input: PlanInput,
   state: RolloutState,
   guests: readonly NewGuest[],
 ): Promise<GuestCreationQueries | null> {
+  const { run, checks } = input
   const plans = guests.map(({ guest }) => guest)
   const queries = startCreationQueries(run, plans, state.facts)
-  const mayResolve = mayChangeStorages(state, state.rollout.waves.flat())
-  let havePassed = true
+  const findings = (await checks.attempt(() => checkGuestNeeds(input, state, guests, queries.commands))) ?? []
+
+  let havePassed = findings.length === 0
   for (const { host, guest } of guests) {
     await run.keepLease?.()
+    const own = findings.filter((finding) => finding.guest === host)
     const backupPolicy = findBackupPolicy(state.target, run.createEmpty, host)
-    const all = listCreationChecks(queries, host, guest, state.facts, backupPolicy)
+    const conflicts = listConflictChecks(queries, host, guest, state.facts, backupPolicy).filter(
+      ({ needsFile }) => needsFile === undefined || own.every(({ volume }) => volume !== needsFile),
+    )
     const options: GuestCreationCheck = {
       check: () => refuseRejectedOptions(host, guest, parseGuestLines(guest.settings?.join('\n') ?? '')),
     }
-    for (const { check, needsStorage = false } of [options, ...all])
-      await checks.attempt(async () => {
-        try {
-          await check()
-        } catch (error) {
-          havePassed = false
-          const { code, what } = asFailure(error).failure
-          if (!mayResolve || (!needsStorage && code !== 'command-failed')) throw error
-          checks.addUnchecked(`${what}, but the steps may resolve that`)
-        }
-      })
+
+    for (const check of [options, ...conflicts]) if (!(await attemptCheck(input, state, check))) havePassed = false
+    await reportNeedFindings(input, own)
   }
+
+  const ofExisting = findings.filter((finding) => guests.every(({ host }) => host !== finding.guest))
+  await reportNeedFindings(input, ofExisting)
   return havePassed ? queries : null
+}
+
+/** Returns whether it has passed. A problem that the steps may resolve is reported as unchecked. */
+async function attemptCheck(
+  { checks }: PlanInput,
+  state: RolloutState,
+  { check, needsStorage = false }: GuestCreationCheck,
+): Promise<boolean> {
+  const hasPassed = await checks.attempt<boolean>(async () => {
+    try {
+      await check()
+      return true
+    } catch (error) {
+      const { code, what } = asFailure(error).failure
+      const mayResolve = mayChangeStorages(state, state.rollout.waves.flat())
+      if (!mayResolve || (!needsStorage && code !== 'command-failed')) throw error
+      checks.addUnchecked(`${what}, but the steps may resolve that`)
+      return false
+    }
+  })
+  return hasPassed === true
 }
 
 /** Any action may mount a share, start its server or download an image. */

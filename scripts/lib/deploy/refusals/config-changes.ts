@@ -66,7 +66,7 @@ export function planPveConfigChanges(session: Session, state: RolloutState): Pro
   })
 }
 
-function isStorageSecret(path: string): boolean {
+export function isStorageSecret(path: string): boolean {
   return path.startsWith('/etc/pve/priv/storage/')
 }
 

@@ -18,6 +18,7 @@ import {
   type NodeDevices,
 } from '../../proxmox/guests/passthrough/node-devices.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
+import { describeNodeBridges } from '../guest-needs/missing-bridges.ts'
 import { changesGuestConfig, listPlannedChanges } from '../step-writes.ts'
 
 type Run = DeploymentRun
@@ -27,7 +28,7 @@ type GuestStep = Pick<Step, 'writes' | 'restarts'>
  * Checks the bridges that guests need, but in whose network their node has no address. Refuses if such a bridge neither
  * exists nor is created, or if the rollout would remove it with the node's address.
  */
-export async function refuseMissingGuestBridges({ session }: DeploymentRun, state: RolloutState): Promise<void> {
+export async function refuseMissingGuestBridges({ session, commands }: Run, state: RolloutState): Promise<void> {
   const { before, target, facts, rollout } = state
   const bridges = (target.guestBridges ?? []).filter(({ node }) => facts.has(node))
   const removed = bridges.find((bridge) => isBridgeGenerated(before, bridge) && !isBridgeDefined(target.hosts, bridge))
@@ -49,7 +50,7 @@ export async function refuseMissingGuestBridges({ session }: DeploymentRun, stat
   if (missing === undefined) return
   const { node, network, name, guest, isForFailover } = missing
   throw refused('bridge-missing', node, {
-    what: `${node} has no bridge ${name}, which ${guest} needs for the network "${network}"${isForFailover === true ? ' after a failover' : ''}`,
+    what: `${node} has no bridge ${name}, which ${guest} needs for the network "${network}"${isForFailover === true ? ' after a failover' : ''}${await describeNodeBridges(commands, node)}`,
     next: `create the bridge on ${node} (for an SDN VNet, apply the configuration: pvesh set /cluster/sdn), correct "bridge" in networks.yaml, or define the bridge under "options" in services/interfaces.yaml so that quorate creates it`,
   })
 }

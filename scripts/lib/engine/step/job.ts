@@ -99,13 +99,7 @@ export async function prepareRolloutStep(
     checks: Object.fromEntries(writes.map((write) => [write.host, listChecks(state, step, write)])),
     nodesWithPeers: isRollback ? [] : writes.flatMap((write) => findNodeWithPeers(state, write)),
     hostHealthChecks: [...writes.map((write) => buildHostCheck(state, step, write)), ...listGuestChecks(state, step)],
-    gateHealthChecks: buildGroupSpecs(state, [...step.gate, ...unplanned], (id) => [
-      ...unprobed,
-      // The restart may be what repairs a probed guest.
-      ...probedMembersOnGuests(state.target, step.restarts ?? []),
-      ...groupMembersOnReaddressedGuests(step),
-      ...membersUnderRepair(state, writtenHosts({ writes }), id),
-    ]),
+    gateHealthChecks: buildGateSpecs(state, step),
     verifyHealthChecks: buildGroupSpecs(
       markRolloutStepConfirmed(state, step),
       unique([...step.whole, ...unplanned]),
@@ -124,6 +118,19 @@ export async function prepareRolloutStep(
     reconfiguredVms: findVmsWithChangedNics(state, sharedWrites),
     nodes: nodesSharingPmxcfs(state.facts, pmxcfsWriters),
   }
+}
+
+/** The groups that must be healthy before the step starts. */
+export function buildGateSpecs(state: RolloutState, step: MergedStep): readonly HealthCheckSpec[] {
+  const writes = step.writes.filter(({ changes }) => changes.length > 0)
+  return buildGroupSpecs(state, [...step.gate, ...listUnplannedGroups(state, step)], (id) => [
+    ...step.missing,
+    ...(step.beside ?? []),
+    // The restart may be what repairs a probed guest.
+    ...probedMembersOnGuests(state.target, step.restarts ?? []),
+    ...groupMembersOnReaddressedGuests(step),
+    ...membersUnderRepair(state, writtenHosts({ writes }), id),
+  ])
 }
 
 /** A probed guest may be on any node. Groups that the plan already covers are left to the plan. */

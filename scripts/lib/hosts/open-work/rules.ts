@@ -86,7 +86,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     relocation: 'resume',
     // Its plan is refused if it would repeat the failed step unchanged.
     'failed-run': 'resume',
-    shutdown: refuseToApply,
+    shutdown: 'refuse',
   },
   upkeep: {
     maintenance: 'refuse',

@@ -14,6 +14,7 @@ import { Cluster } from '../../proxmox/cluster.ts'
 import { listDisks, listRestoreNeeds, type GuestDisk, type StorageNeed } from '../../proxmox/restore-command.ts'
 import { isBackupVolume } from '../../proxmox/backups.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
+import { findStorageProblem } from '../../proxmox/storage-problem.ts'
 import { listNodeStorages, listStorageVolumes } from '../../proxmox/storages.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 import { runOrFail } from '../../hosts/command-runner.ts'
@@ -38,23 +39,18 @@ export async function checkRestoreStorages(
   const otherStorageAdvice = `or choose another storage: quorate restore ${name} --storage STORAGE --apply`
   const needs = listRestoreNeeds(backup.config, vmid, chosen)
   const space = needs.map(({ storage, neededBytes }) => {
-    const found = storages.find(({ id, content }) => id === storage && content.includes(kindOf({ tool }).content))
-    if (found?.isActive === true) return { storage, neededBytes, freeBytes: found.freeBytes || 0 }
-    const what = `${name} needs the storage "${storage}", which is ${found === undefined ? 'not defined for its disks' : 'offline'} on ${node}`
-    const next = `${adviseOnStorage(found?.type)}, and run again; ${otherStorageAdvice}`
-    throw refused('storage-unavailable', name, { what, next })
+    const problem = findStorageProblem(storages, name, { node, storage, content: kindOf({ tool }).content })
+    if (problem !== null) {
+      const next = `${problem.fix}, and run again; ${otherStorageAdvice}`
+      throw refused('storage-unavailable', name, { what: problem.what, next })
+    }
+    return { storage, neededBytes, freeBytes: storages.find(({ id }) => id === storage)?.freeBytes || 0 }
   })
   const freeBytes = space.reduce((sum, each, index) => sum + (needs[index]!.getsData ? each.freeBytes : 0), 0)
   // Proxmox Backup Server reports the full size of a VM's disks, and not that of its data.
   if (space.length === 0 || backup.sizeBytes <= freeBytes || backup.id.includes(':backup/vm/')) return space
   const what = `the backup of ${name} has ${formatGibibytes(backup.sizeBytes)}, but only ${formatGibibytes(freeBytes)} are free on ${node}`
   throw refused('restore-no-capacity', name, { what, next: `enlarge the storage and run again, ${otherStorageAdvice}` })
-}
-
-function adviseOnStorage(type: string | undefined): string {
-  if (type === undefined) return 'define it in services/proxmox.yaml or in the web interface'
-  if (type === 'zfspool') return 'import its pool with "zpool import -f POOL", or create the pool if its disks are new'
-  return type === 'rbd' ? 'set up Ceph and its pool' : 'bring it online'
 }
 
 /** Lists the disks with the guest's VMID on all online storages. A shared storage is read on the guest's node. */

@@ -19,6 +19,7 @@ import { readPveConfigFiles } from '../../proxmox/cluster/config/config-files.ts
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { refuseUnavailableDevices } from '../../deploy/refusals/node-resources.ts'
+import { findAnsweringAddresses } from '../../proxmox/guests/needs/addresses.ts'
 import { queryNodeDevices } from '../../proxmox/guests/passthrough/node-devices.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
@@ -27,6 +28,7 @@ import type { RestoreContext } from './request.ts'
 import { listSurvivingSharedDisks } from './restore-volumes.ts'
 
 const bootSeconds = 300
+const pingSeconds = 2
 const hasDataScript = 'path=${QUORATE_ROOT-}$1; [ -e "$path" ] && [ -n "$(ls -A "$path" | head -n 1)" ]'
 
 /** Says what the guest would miss if it started now. */
@@ -116,11 +118,11 @@ async function refuseGaps({ session, target }: RestoreContext, guest: OrderedGue
 }
 
 async function refuseAddressInUse(context: RestoreContext, { name, node, addresses }: OrderedGuest): Promise<void> {
-  for (const address of addresses) {
-    if ((await context.commands.query(node, ['ping', '-c', '1', '-W', '2', address])).exit !== 0) continue
-    const next = `switch off the machine that has this address, which may be the old ${name}, and run again`
-    throw refused('address-in-use', name, { what: `${name} was not started, because ${address} already answers`, next })
-  }
+  const [used] = await findAnsweringAddresses(context.commands, node, addresses, pingSeconds)
+  if (used === undefined) return
+
+  const next = `switch off the machine that has this address, which may be the old ${name}, and run again`
+  throw refused('address-in-use', name, { what: `${name} was not started, because ${used.ip} already answers`, next })
 }
 
 async function applyLabSettings(context: RestoreContext, { guest, config }: GuestRestore): Promise<void> {

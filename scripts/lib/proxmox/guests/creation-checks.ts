@@ -12,18 +12,15 @@ import {
 } from '../storages.ts'
 import { cacheQueries, type PveQueryRunner } from '../pvesh.ts'
 import { createQueryRunner } from '../../hosts/command-runner.ts'
-import { describeGuestKeyWithoutArticle, isDiskKey, parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
-import { normalizeGuestConfig } from '../../../../renderers/shared/guests/view.ts'
-import { findLargerDisks, parseMebibytes } from '../../bundle/guests/guest-disks.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { refused } from '../../failure.ts'
 import { isBackupVolume } from '../backups.ts'
-import { pmxcfsGuestPath, kindOf } from '../guest-kinds.ts'
-import { findClusterGuest } from '../guests.ts'
-import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
+import { readGuestViews } from '../storage-users.ts'
 import { formatTruncatedList } from '../../../../renderers/shared/words.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { adviseOnLostGuests } from './missing-guests.ts'
+import { listCreationFiles, listCreationNeeds } from './needs/list-needs.ts'
+import { findUnmetNeeds, type NodeOutlook } from './needs/unmet-needs.ts'
 
 export type RunHosts = Pick<ReadonlySet<string>, 'has'>
 
@@ -45,8 +42,9 @@ export function startCreationQueries(
   const nodes = new Map<string, StoragePrefetch>()
   for (const node of guests.flatMap(({ vendorData }) => vendorData?.nodes ?? []))
     if (hostsInRun.has(node)) nodes.set(node, { volumesOf: 'none', images: [] })
-  for (const { node, vmid, image } of guests) {
-    const images = new Set([...(nodes.get(node)?.images ?? []), ...(image === undefined ? [] : [image.volume])])
+  for (const guest of guests) {
+    const { node, vmid } = guest
+    const images = new Set([...(nodes.get(node)?.images ?? []), ...listCreationFiles(guest)])
     nodes.set(node, { volumesOf: listsAllVmids ? 'all' : vmid, images: [...images] })
   }
   const commands = cacheQueries(prefetchStorages(createQueryRunner(session), nodes))
@@ -58,6 +56,8 @@ export interface GuestCreationCheck {
   readonly check: () => Promise<void> | void
   /** A step that sets up a storage may resolve its refusal. */
   readonly needsStorage?: true
+  /** The volume that it reads. */
+  readonly needsFile?: string | undefined
 }
 
 /** What protects the backups of an earlier guest with the same VMID. */
@@ -66,6 +66,8 @@ export interface NewGuestBackupPolicy {
   readonly backupStorage?: string | undefined
   /** The user has asked for an empty guest, whatever backups there are. */
   readonly isEmptyWanted?: boolean
+  /** The node has neither the backups nor the storages of the real one. */
+  readonly isRehearsal?: boolean
 }
 
 export function findBackupPolicy(
@@ -75,7 +77,7 @@ export function findBackupPolicy(
 ): NewGuestBackupPolicy {
   const backupStorage =
     isRehearsal === true ? undefined : guestOrder?.find(({ name }) => name === host)?.backup?.storage
-  return { backupStorage, isEmptyWanted: createEmpty?.includes(host) === true }
+  return { backupStorage, isEmptyWanted: createEmpty?.includes(host) === true, isRehearsal: isRehearsal === true }
 }
 
 interface NewGuest extends GuestCreationQueries {
@@ -83,7 +85,21 @@ interface NewGuest extends GuestCreationQueries {
   readonly guest: GuestCreationPlan
 }
 
+/** For the moment before the creation, when the node must have everything. */
 export function listCreationChecks(
+  queries: GuestCreationQueries,
+  host: string,
+  guest: GuestCreationPlan,
+  hostsInRun: RunHosts,
+  policy: NewGuestBackupPolicy = {},
+): readonly GuestCreationCheck[] {
+  const conflicts = listConflictChecks(queries, host, guest, hostsInRun, policy)
+  if (policy.isRehearsal === true) return conflicts
+  return [{ check: () => refuseUnmetNeeds({ ...queries, host, guest }, hostsInRun) }, ...conflicts]
+}
+
+/** Leaves out what the node lacks, because a plan must also count what the run adds. */
+export function listConflictChecks(
   queries: GuestCreationQueries,
   host: string,
   guest: GuestCreationPlan,
@@ -91,18 +107,11 @@ export function listCreationChecks(
   { isEmptyWanted = false, backupStorage }: NewGuestBackupPolicy = {},
 ): readonly GuestCreationCheck[] {
   const subject: NewGuest = { ...queries, host, guest }
-  const { download, vendorData } = guest
   const checks: GuestCreationCheck[] = [{ check: () => refuseLeftoverVolumes(subject, isEmptyWanted) }]
   if (!isEmptyWanted && backupStorage !== undefined)
     checks.push({ check: () => refuseUnreadableBackups(subject, backupStorage), needsStorage: true })
-  checks.push({ check: () => refuseLargeImage(subject) })
-  checks.push({ check: () => refuseLargeTemplate(subject) })
+  checks.push({ check: () => refuseLargeImage(subject), needsFile: guest.image?.volume })
   checks.push({ check: () => refuseExcludedVendorNodes(subject, hostsInRun) })
-  const needContent = (node: string, storage: string, content: string) =>
-    checks.push({ check: () => refuseUnsuitableStorage(subject, node, storage, content), needsStorage: true })
-  if (download !== undefined) needContent(guest.node, download.storage, download.content)
-  for (const node of vendorData?.nodes ?? [])
-    if (hostsInRun.has(node)) needContent(node, vendorData?.volume.split(':')[0] ?? '', 'snippets')
   return checks
 }
 
@@ -146,22 +155,6 @@ async function refuseLargeImage({ commands, host, guest: { node, image } }: NewG
   })
 }
 
-/** A clone gets the disks of its template, and they cannot shrink. The creation reports a template that is missing. */
-async function refuseLargeTemplate({ commands, host, guest }: NewGuest): Promise<void> {
-  const { node, tool, clone, settings = [] } = guest
-  if (clone === undefined || ![...parseGuestLines(settings.join('\n')).keys()].some(isDiskKey)) return
-  const template = await findClusterGuest(commands, node, clone.source)
-  if (template?.type !== kindOf({ tool }).type) return
-  const [config = ''] = (await readPmxcfsFiles(commands, node, [pmxcfsGuestPath(template)])).values()
-  const [disk] = findLargerDisks(`${settings.join('\n')}\n`, normalizeGuestConfig(config))
-  if (disk === undefined) return
-  const label = describeGuestKeyWithoutArticle(disk.key)
-  throw refused('guest-create-failed', host, {
-    what: `the ${label} of ${host} would have ${disk.wanted}iB, but that of template ${clone.source} has ${disk.size}iB, and a disk cannot shrink`,
-    next: `write  disk: ${Math.ceil(parseMebibytes(disk.size) / 1024)}GiB  or more for that disk in guests/${host}.yaml`,
-  })
-}
-
 function refuseExcludedVendorNodes({ host, guest: { vendorData } }: NewGuest, hostsInRun: RunHosts): void {
   const excluded = (vendorData?.nodes ?? []).filter((node) => !hostsInRun.has(node)).join(', ')
   if (excluded === '') return
@@ -171,16 +164,15 @@ function refuseExcludedVendorNodes({ host, guest: { vendorData } }: NewGuest, ho
   })
 }
 
-/** The query also mounts a network storage, so that no file is written below its empty mount point. */
-async function refuseUnsuitableStorage(subject: NewGuest, node: string, id: string, content: string): Promise<void> {
-  const { commands, host } = subject
-  const found = (await listNodeStorages(commands, node)).find((each) => each.id === id && each.isActive)
-  if (found?.content.includes(content) === true) return
-  const problem = found === undefined ? 'is not available' : `does not have the content type ${content}`
-  const what = `${host} needs the storage "${id}" on ${node}, which ${problem}`
-  const next =
-    found === undefined
-      ? `check the storage on ${node} (pvesm status), or use another one, then deploy again`
-      : `run on ${node}, then deploy again: pvesm set ${id} --content ${[...found.content, content].join(',')}`
-  throw refused('guest-create-failed', host, { what, next })
+async function refuseUnmetNeeds({ commands, host, guest }: NewGuest, hostsInRun: RunHosts): Promise<void> {
+  const outlook: NodeOutlook = {
+    commands,
+    isInRun: (node) => hostsInRun.has(node),
+    listStorages: (node) => listNodeStorages(commands, node),
+    listGuests: (node) => readGuestViews(commands, node),
+  }
+
+  const [unmet] = await findUnmetNeeds(outlook, listCreationNeeds(host, guest))
+  if (unmet === undefined) return
+  throw refused('guest-create-failed', host, { what: unmet.what, next: `${unmet.next}; then deploy again` })
 }
