@@ -136,6 +136,8 @@ deployedTest('a file that fails validation is never installed', async ({ bench }
 
 deployedTest('a step is refused if its group is unhealthy', async ({ bench }) => {
   writeFileSync(join(bench.lab.folder('n3'), 'run/sim/units/web.service'), 'ActiveState=failed\n')
+  const { warnings = [] } = await bench.deploy(two, { apply: false })
+  assert.match(warnings.join(), /^--apply would refuse step 1 .*web@n3/)
   const outcome = await bench.deploy(two)
   assert.is(outcome.exit, 4)
   assertFailure(outcome.failure, 'group-unhealthy', ['web@n3'])
