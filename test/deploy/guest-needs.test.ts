@@ -73,7 +73,9 @@ test('a joining node gets the storages of its cluster, and keeps its own', () =>
       write('etc/pve/storage.cfg', `${section('all')}\n${section('first')}\tnodes pve1\n`)
       write('etc/pve/storage.cfg', section('own'), 'pve2')
       await expectSuccess(dryRun({ mail: on('all'), chat: on('own') }, undefined, cluster))
-      assertFailure((await dryRun({ mail: on('first') }, undefined, cluster)).failure, 'guest-create-failed', ['"first"'])
+      assertFailure((await dryRun({ mail: on('first') }, undefined, cluster)).failure, 'guest-create-failed', [
+        '"first"',
+      ])
     },
     render({}, undefined, cluster),
     { proxmox: 'as-installed' },

@@ -28,7 +28,10 @@ test('a dry run names everything that the node lacks, and what it has', async ()
   await user.trust(nodes)
 
   user.commit({
-    'guests/mail.yaml': container({ template: 'local:vztmpl/mail.tar.zst' }, { address: '192.0.2.110', bridge: 'vmbr5' }),
+    'guests/mail.yaml': container(
+      { template: 'local:vztmpl/mail.tar.zst' },
+      { address: '192.0.2.110', bridge: 'vmbr5' },
+    ),
     'guests/pbx.yaml': tinyVm(120, pbx),
     'guests/copy.yaml': tinyVm(121, { storage: 'local', image: undefined, clone: 900 }),
   })

@@ -79,8 +79,9 @@ export async function executePlan(run: LockedRun, { state, operations }: RunPlan
   const required = last.filter(({ isOptional }) => isOptional !== true)
   const optional = last.filter(({ isOptional }) => isOptional === true)
   const final = await runner.run(required, { run, state })
-  await warnAboutOfflineStorages(run, state)
   const failure = await runner.run(optional, final).then(() => null, toRunFailure)
+  // Comes last, because a storage that hangs may outlast the lease.
+  await warnAboutOfflineStorages(run, state)
   return { runFailure: exitInfoForPendingManualSteps(state.rollout) ?? failure, hasRolloutFailed: false }
 }
 

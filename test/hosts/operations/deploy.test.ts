@@ -145,7 +145,9 @@ test('a missing storage that the steps may provide is checked only after the ste
       'services/proxmox.yaml': `version: 9\nstorage: { more: { dir: /srv, content: [${content}] } }\n`,
       'guests/wiki.yaml': null,
       'guests/router.yaml': installer,
-      ...customItemFiles({ prepare: { hosts: ['pve1'], files: { '/etc/prepare': 'a\n' }, onChange: [{ run: ['true'] }] } }),
+      ...customItemFiles({
+        prepare: { hosts: ['pve1'], files: { '/etc/prepare': 'a\n' }, onChange: [{ run: ['true'] }] },
+      }),
     })
   const lab = withStorage('vztmpl')
   return useAndClose(
