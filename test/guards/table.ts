@@ -385,7 +385,8 @@ const tested: GuardTable['tested'] = {
     ['createAndStartGuest: «await check()»', 'a missing storage that the steps may provide is checked only after the steps'],
     ['refuseLeftoverVolumes', 'the dry run reports every obstacle'],
     ['refuseLargeImage', 'the dry run reports every obstacle'],
-    ['refuseUnsuitableStorage', 'the dry run reports every obstacle'],
+    ['reportNeedFindings', 'the dry run reports every obstacle'],
+    ['refuseUnmetNeeds', 'a missing storage that the steps may provide is checked only after the steps'],
     ['planAndCheckRun: «checks.finish()»', 'a guest is not renamed if'],
     ['runPartTasks', 'a failed task leaves the steps applied'],
     ["preflightChecks: «refuseOverwritingUnmanagedFiles(run, comparison, 'edited')» → undefined", 'one run reports all refusals'],
@@ -505,7 +506,6 @@ const tested: GuardTable['tested'] = {
   ],
   'proxmox-api/guests/guest-sources': [
     ['createAndStartGuest: guest-not-installed', 'a managed VM with an ISO is started'],
-    ['refuseLargeTemplate', 'a clone needs a template'],
     ['refuseExcludedVendorNodes', 'a VM with cloud-init data is created only once'],
     ['addUncreatedGuests: missingExistingGuestsError', 'a guest with existing: true is never created'],
   ],
