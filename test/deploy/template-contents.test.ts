@@ -103,4 +103,13 @@ test('the same holds for a guest without files from an earlier run, unless quora
     await expectSuccess(bench.deploy(render({ ids: needing('uuidd') })))
   }))
 
+test("a package's file also returns if the lab began with a copy of it", () =>
+  withTemplate(async (bench) => {
+    const copy = { ...rotation, files: { '/etc/logrotate.conf': stock } }
+    await expectSuccess(bench.deploy(render({ motd })))
+    for (const items of [{ motd, rotation: copy }, { motd, rotation }, { motd }])
+      await expectSuccess(bench.deploy(render(items)))
+    assert.is(readRotation(bench), stock)
+  }))
+
 test.run()

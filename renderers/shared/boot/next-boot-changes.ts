@@ -88,7 +88,7 @@ function describeFile(file: ChangedFile, calls: readonly SystemctlCall[], loader
   if (path === nftablesMainPath) {
     const note =
       file.kind === 'removed'
-        ? 'Disable nftables.service too, because it fails without this file.'
+        ? "Disable nftables.service too, because it fails without this file, and the package's version flushes all rules."
         : 'The boot loads it only if nftables.service is enabled. "quorate check" prints the onChange line that loads it at once.'
     return { ...change, note }
   }

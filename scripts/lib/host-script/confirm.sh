@@ -62,6 +62,7 @@ archive_adopted_files() {
   read_plan
   for line in $plan; do
     parse_file_line "$line" || continue
+    case $f_store:$f_op in disk:put | disk:keep) was_path_managed || record_packaged_file || return 1 ;; esac
     case $f_op in
     copy) continue ;;
     keep)
@@ -72,7 +73,6 @@ archive_adopted_files() {
       continue
       ;;
     esac
-    [ "$f_store" != disk ] || was_path_managed || record_packaged_file || return 1
     if [ -f "$G/old/$f_index.edited" ]; then
       archive_file "$G/old/$f_index.edited" "${G##*/}-$f_index-edited" "$f_path" || return 1
       record kept "$f_path" "/var/lib/quorate/adopted/$kept_as"
@@ -81,6 +81,19 @@ archive_adopted_files() {
     archive_file "$G/old/$f_index" "${G##*/}-$f_index" "$f_path" || return 1
     record kept "$f_path" "/var/lib/quorate/adopted/$kept_as"
   done
+}
+
+# For the current file of the plan, which quorate did not manage before. See packaged-files.sh.
+record_packaged_file() {
+  if [ "$f_op" = keep ]; then packaged_file=$f_live; else packaged_file=$G/old/$f_index; fi
+  if [ -f "$packaged_file" ] && is_packaged_content "$packaged_file" "$f_path"; then
+    select_packaged_marker
+    if [ "$f_op" = keep ]; then packaged_line="$f_hash $f_mode $f_owner"; else IFS= read -r packaged_line <"$packaged_file.is"; fi &&
+      archive_file "$packaged_file" "${G##*/}-$f_index" "$f_path" && mkdir -p "$S/packaged" && write_line_atomically "$packaged_marker" "$packaged_line"
+  elif [ -d "$S/packaged" ] && [ "$f_from" = - ]; then
+    select_packaged_marker
+    [ ! -f "$packaged_marker" ] || rm -f "$packaged_marker"
+  fi
 }
 
 # Whether quorate had written the file that f_path replaces. A pmxcfs file is matched by path only, because another node may have written it since. The deployer

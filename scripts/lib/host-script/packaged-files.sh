@@ -10,17 +10,6 @@ is_packaged_content() {
 # Sets packaged_marker for f_path.
 select_packaged_marker() { packaged_marker=$S/packaged/$(printf '%s' "$f_path" | tr / %); }
 
-# For the current file of a confirmed plan, which quorate did not manage before.
-record_packaged_file() {
-  if [ -f "$G/old/$f_index" ] && is_packaged_content "$G/old/$f_index" "$f_path"; then
-    select_packaged_marker
-    mkdir -p "$S/packaged" && write_atomically "$packaged_marker" <"$G/old/$f_index.is"
-  elif [ -d "$S/packaged" ]; then
-    select_packaged_marker
-    [ ! -f "$packaged_marker" ] || rm -f "$packaged_marker"
-  fi
-}
-
 # For a file that the staged step removes. If it replaced a package's version, the step writes that instead, and stops managing the file.
 stage_packaged_file() {
   [ -d "$S/packaged" ] && [ "$f_expect" != absent ] || return 0
