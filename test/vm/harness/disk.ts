@@ -20,10 +20,16 @@ export interface DiskContents {
 
 const mebibyte = 1024 * 1024
 /** In MiB. GRUB's core image is in the gap before the first partition. */
-const partitions = { root: { start: 1, size: 3072 }, data: { start: 3073, size: 1024 } }
+const partitions = { root: { start: 1, size: 3071 }, data: { start: 3072, size: 1024 } }
 
 /** Under emulation, norandmaps lets QEMU reuse translated code, so that processes start several times faster. */
 const kernelOptions = 'console=ttyS0,115200 norandmaps mitigations=off init_on_alloc=0 audit=0'
+
+const grubFiles = {
+  // Used until a kernel package runs update-grub, which reads the next file.
+  '/boot/grub/grub.cfg': `linux /vmlinuz root=LABEL=root ro ${kernelOptions}\ninitrd /initrd.img\nboot\n`,
+  '/etc/default/grub.d/vm.cfg': `GRUB_TIMEOUT=0\nGRUB_CMDLINE_LINUX="${kernelOptions}"\n`,
+}
 
 /**
  * These generators are not needed in the VM and would slow down every `systemctl daemon-reload`. An empty file masks a
@@ -42,10 +48,11 @@ export async function createDisk(path: string, contents: DiskContents): Promise<
   const [root, data] = [`${path}.root`, `${path}.data`]
   try {
     await execute(['cp', '--archive', '--reflink=auto', await debianSystem(system), root])
-    await writeFiles(root, { ...bootFiles(dataMount), ...maskedGenerators, ...consoleShellFiles, ...files })
+    const fstab = `LABEL=root / ext4 defaults 0 1\nLABEL=data ${dataMount.path} ext4 ${dataMount.options} 0 2\n`
+    await writeFiles(root, { '/etc/fstab': fstab, ...grubFiles, ...maskedGenerators, ...consoleShellFiles, ...files })
     for (const [to, from] of Object.entries(folders)) await execute(['cp', '--archive', from, join(root, to)])
     await execute(['chroot', root, 'systemctl', 'enable', 'console-shell.service', ...units])
-    await writePartitionTable(path)
+    await writePartitionTable(path, [partitions.root, partitions.data])
     await installGrub(path, join(root, 'boot/grub/i386-pc'))
     await rename(join(root, dataMount.path), data)
     await mkdir(join(root, dataMount.path))
@@ -56,12 +63,18 @@ export async function createDisk(path: string, contents: DiskContents): Promise<
   }
 }
 
-function bootFiles({ path, options }: DiskContents['dataMount']): DiskContents['files'] {
-  return {
-    '/etc/fstab': `LABEL=root / ext4 defaults 0 1\nLABEL=data ${path} ext4 ${options} 0 2\n`,
-    // Used until a kernel package runs update-grub, which reads the next file.
-    '/boot/grub/grub.cfg': `linux /vmlinuz root=LABEL=root ro ${kernelOptions}\ninitrd /initrd.img\nboot\n`,
-    '/etc/default/grub.d/vm.cfg': `GRUB_TIMEOUT=0\nGRUB_CMDLINE_LINUX="${kernelOptions}"\n`,
+/** Writes a raw image with one partition, which has the folder `system` with `files` on top, and can grow. */
+export async function createRootDisk(path: string, system: string, files: DiskContents['files']): Promise<void> {
+  const root = `${path}.root`
+  try {
+    await execute(['cp', '--archive', '--reflink=auto', system, root])
+    await writeFiles(root, { '/etc/fstab': 'LABEL=root / ext4 x-systemd.growfs 0 1\n', ...grubFiles, ...files })
+
+    await writePartitionTable(path, [partitions.root])
+    await installGrub(path, join(root, 'boot/grub/i386-pc'))
+    await createFileSystem(path, 'root', root)
+  } finally {
+    await rm(root, { recursive: true, force: true })
   }
 }
 
@@ -75,10 +88,10 @@ async function writeFiles(root: string, files: DiskContents['files']): Promise<v
   }
 }
 
-async function writePartitionTable(path: string): Promise<void> {
+async function writePartitionTable(path: string, table: readonly { start: number; size: number }[]): Promise<void> {
   await writeFile(path, '')
-  await truncate(path, (partitions.data.start + partitions.data.size) * mebibyte)
-  const lines = Object.values(partitions).map(({ start, size }) => `start=${start}MiB, size=${size}MiB, type=linux\n`)
+  await truncate(path, Math.max(...table.map(({ start, size }) => start + size)) * mebibyte)
+  const lines = table.map(({ start, size }) => `start=${start}MiB, size=${size}MiB, type=linux\n`)
   await execute(['sfdisk', '--quiet', '--no-tell-kernel', path], `label: dos\n${lines.join('')}`)
 }
 

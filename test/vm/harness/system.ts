@@ -15,6 +15,15 @@ const packages = [
   ['ca-certificates', 'conntrack', 'wireguard-tools'],
 ].flat()
 
+/**
+ * grub-install needs a block device, whereas grub-mkimage only writes a file, which installGrub copies to the start of
+ * the disk.
+ */
+export const grubRecipe = [
+  '--customize-hook=mkdir -p "$1"/boot/grub && cp -r "$1"/usr/lib/grub/i386-pc "$1"/boot/grub/',
+  '--customize-hook=chroot "$1" grub-mkimage -O i386-pc -o /boot/grub/i386-pc/core.img -p "(hd0,msdos1)/boot/grub" biosdisk part_msdos ext2',
+]
+
 const plainRecipe = [
   '--variant=minbase',
   '--architectures=amd64',
@@ -24,10 +33,7 @@ const plainRecipe = [
   '--essential-hook=mkdir -p "$1"/etc/initramfs-tools/conf.d && echo MODULES=list >"$1"/etc/initramfs-tools/conf.d/modules',
   String.raw`--customize-hook=printf '%s\n' virtio_pci virtio_blk virtio_net ext4 >>"$1"/etc/initramfs-tools/modules`,
   '--customize-hook=chroot "$1" update-initramfs -u',
-  // grub-install needs a block device, whereas grub-mkimage only writes a file, which createDisk copies to the start of
-  // the disk.
-  '--customize-hook=mkdir -p "$1"/boot/grub && cp -r "$1"/usr/lib/grub/i386-pc "$1"/boot/grub/',
-  '--customize-hook=chroot "$1" grub-mkimage -O i386-pc -o /boot/grub/i386-pc/core.img -p "(hd0,msdos1)/boot/grub" biosdisk part_msdos ext2',
+  ...grubRecipe,
   '--customize-hook=rm -f "$1"/etc/ssh/ssh_host_* "$1"/etc/resolv.conf',
 ]
 
@@ -43,9 +49,12 @@ const storageRecipe = [
 /** `storage` has OpenZFS and LVM as well. */
 export type SystemKind = 'plain' | 'storage'
 
+export function debianSystem(kind: SystemKind): Promise<string> {
+  return installSystem(kind === 'storage' ? [...plainRecipe, ...storageRecipe] : plainRecipe)
+}
+
 /** Returns the folder of the system, which must not be changed. The first call installs it, in a few minutes. */
-export async function debianSystem(kind: SystemKind): Promise<string> {
-  const recipe = kind === 'storage' ? [...plainRecipe, ...storageRecipe] : plainRecipe
+export async function installSystem(recipe: readonly string[]): Promise<string> {
   const { suite, sources } = await resolveImageSources(13)
   const system = join(cache, sha256(canonicalJson({ suite, recipe })).slice(0, 16))
   if (existsSync(system)) return system
