@@ -31,7 +31,7 @@ export type EtcHostsSettings = {
   readonly kind: 'node' | 'guest'
   readonly network: string
   readonly isContainerOfProxmox: boolean
-  /** Set for a VM with `create`, and absent for all other hosts. */
+  /** Set for a VM, which may run cloud-init even if quorate did not create it. */
   readonly hasCloudInit?: true
   readonly lines: readonly { readonly ip: string; readonly names: readonly string[] }[]
 }
@@ -81,7 +81,7 @@ function etcHostsSettingsByHost(lab: Lab): PerHost<EtcHostsSettings> {
     const addressCount = host.addresses[network]?.addresses.length ?? 0
     if (addressCount === 0) continue
     const lines = addressCount > 1 && runsProxmox(host) ? hostLines(lab, network, host) : common
-    const cloudInit = guest?.type === 'vm' && guest.create !== undefined && { hasCloudInit: true as const }
+    const cloudInit = guest?.type === 'vm' && !hasOwnTemplate(lab, host) && { hasCloudInit: true as const }
     byHost[name] = { kind, network, isContainerOfProxmox: isProxmoxContainer(lab, host), ...cloudInit, lines }
   }
   return byHost
@@ -102,6 +102,15 @@ function hostLines(lab: Lab, network: string, ownNode: Host | null): HostsLines 
 
 /** cloud-init writes /etc/hosts from this file at every boot, because Proxmox VE always sets manage_etc_hosts (qemu-server 9.2.6, Cloudinit.pm). */
 const cloudInitTemplate = '/etc/cloud/templates/hosts.debian.tmpl'
+
+type CustomItem = { readonly hosts: readonly string[]; readonly files: readonly (string | { readonly path: string })[] }
+
+function hasOwnTemplate(lab: Lab, { name }: Host): boolean {
+  const items = Object.values(serviceDefinition<Record<string, CustomItem>>(lab, 'custom') ?? {})
+  return items
+    .filter(({ files }) => files.some((each) => (typeof each === 'string' ? each : each.path) === cloudInitTemplate))
+    .some((item) => selectServiceHosts(lab, item.hosts).some((host) => host.name === name))
+}
 
 function hostsPart(host: string, { kind, network, isContainerOfProxmox, hasCloudInit, lines }: EtcHostsSettings): Part {
   const addresses = hostLabPath({ name: host, kind }, 'addresses', network)
