@@ -36,6 +36,7 @@ import { layers } from '../shared/model/part.ts'
 import { noEffect } from '../shared/model/host-effect.ts'
 import type { FileContent } from '../shared/model/managed-file.ts'
 import { defineMember, definePool } from '../shared/service-members.ts'
+import { renderDefaultUpstreamFiles } from './default-upstream.ts'
 import conf from './dnsmasq.conf.njk'
 import names from './names.njk'
 import ownConf from './own.conf.njk'
@@ -117,6 +118,7 @@ function renderFiles(host: string, settings: DnsmasqSettings, from: readonly Lab
     defineFile({ path: dnsmasqConfPath, text: renderConf(settings), from, onChange: restart, syntax }),
     listFile(namesPath, template(names, { hosts: settings.hosts, domain: settings.domain })),
     listFile(reservationsPath, template(reservations, { reservations: settings.reservations })),
+    ...(settings.defaultUpstream ? renderDefaultUpstreamFiles(settings.defaultUpstream, memberId(host)) : []),
   ]
 }
 

@@ -230,6 +230,7 @@ function isCoveredByLab(option: DnsmasqOption, all: readonly DnsmasqOption[], la
     'bind-dynamic': /^$/,
     'bind-interfaces': /^$/,
     'bogus-priv': /^$/,
+    'conf-script': /^\/etc\/dnsmasq\.upstream$/,
     'dhcp-authoritative': /^$/,
     'dhcp-host': /^(?=.*\w\w(?::\w\w){5})(?=.*\d\.\d+\.)/,
     'dhcp-hostsfile': /^\/etc\/dnsmasq\.reservations$/,

@@ -17,6 +17,7 @@ import {
 } from '../renderer.ts'
 import { subnetToNetmask, findContainingSubnet } from '../shared/network/subnet.ts'
 import { sortedEntries } from '../shared/collections.ts'
+import { findDefaultUpstream } from './default-upstream.ts'
 import type { DnsmasqService } from './schema.ts'
 
 export type DnsmasqSettings = {
@@ -32,6 +33,8 @@ export type DnsmasqSettings = {
   readonly domain: string | null
   /** If empty, dnsmasq uses the host's own resolvers. */
   readonly upstream: readonly string[]
+  /** See `findDefaultUpstream`. Absent if the host needs no script, or its configuration is hand-written. */
+  readonly defaultUpstream?: readonly string[]
   /** Extra configuration lines from the user. Absent if there are none. */
   readonly options?: readonly string[]
   readonly ranges: readonly Readonly<Record<'first' | 'last' | 'netmask' | 'lease', string>>[]
@@ -69,6 +72,7 @@ function serverSettings(lab: Lab, service: DnsmasqService, host: Host): DnsmasqS
   const reservations = sortedReservations(lab, service)
   const dhcpServers = Object.values(service.servers).filter(({ ranges = [] }) => ranges.length > 0)
   const isByHand = isAsFound(lab, host.name, dnsmasqConfPath) || service.additions === false
+  const defaultUpstream = isByHand ? null : findDefaultUpstream(lab, service, host)
   return {
     kind: host.kind,
     network: service.network,
@@ -78,6 +82,7 @@ function serverSettings(lab: Lab, service: DnsmasqService, host: Host): DnsmasqS
     addresses: listIpsInNetwork(host, service.network),
     domain: lab.domain,
     upstream: service.upstream ?? [],
+    ...(defaultUpstream === null ? {} : { defaultUpstream }),
     ...(service.options === undefined ? {} : { options: service.options }),
     ranges: (server.ranges ?? []).map((range) => {
       const [first, last] = splitIpRange(range)
