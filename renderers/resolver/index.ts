@@ -1,4 +1,4 @@
-/** Renders /etc/resolv.conf, or configures systemd-resolved, which owns that file on Ubuntu. */
+/** Renders /etc/resolv.conf, and configures systemd-resolved, which owns that file on Ubuntu and in cloud images. */
 import { createReportOnlyReader } from '../shared/report-only-reader.ts'
 import { renderPveIgnoreMarkerFile, isProxmoxContainer } from '../shared/lxc-on-proxmox.ts'
 import {
@@ -15,12 +15,13 @@ import {
   type Finding,
   type Lab,
   type PerHost,
+  type HostAction,
   type HostEffect,
   type Host,
   type FileSyntax,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { definePart, defineFile } from '../shared/model/defaults.ts'
+import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
 import { unknownHostErrors } from '../shared/unknown-name.ts'
@@ -40,6 +41,8 @@ export type ResolvConfSettings = {
   readonly byDhcp?: true
   /** Set if /etc/resolv.conf is a link to a file of systemd-resolved. Proxmox VE writes that file in its containers. */
   readonly usesResolved?: true
+  /** Set for a Debian VM. The lab does not say whether it comes from a cloud image, so it gets both files. */
+  readonly mayUseResolved?: true
 }
 
 export const resolver: Renderer<ResolvConfSettings> = {
@@ -48,7 +51,7 @@ export const resolver: Renderer<ResolvConfSettings> = {
   schema,
   problems: validateResolverService,
   settings: resolvConfSettingsByHost,
-  parts: (host, settings) => [(settings.usesResolved ? systemdResolvedPart : resolverPart)(host, settings)],
+  parts: resolverParts,
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
@@ -101,17 +104,37 @@ function resolvConfSettingsByHost(lab: Lab): PerHost<ResolvConfSettings> {
     servers,
     ...(Object.values(host.addresses).some(({ byDhcp }) => byDhcp) && { byDhcp: true }),
     ...(host.guest?.os === 'ubuntu' && !isProxmoxContainer(lab, host) && { usesResolved: true }),
+    ...(host.guest?.type === 'vm' && host.guest.os !== 'ubuntu' && { mayUseResolved: true }),
   })
   return Object.fromEntries(selectServiceHosts(lab, hosts).map((host) => [host.name, hostSettings(host)]))
 }
 
-function resolverPart(host: string, { kind, isContainerOfProxmox, domain, servers, byDhcp }: ResolvConfSettings): Part {
+function resolverParts(host: string, settings: ResolvConfSettings): readonly Part[] {
+  if (settings.usesResolved) return [systemdResolvedPart(host, settings)]
+  return [resolverPart(host, settings), ...(settings.mayUseResolved ? [systemdResolvedPart(host, settings)] : [])]
+}
+
+/** The files that /etc/resolv.conf can be linked to (systemd-resolved(8)), also by their older and relative paths. */
+const resolvedLinks = [
+  '/run/systemd/resolve/stub-resolv.conf',
+  '/run/systemd/resolve/resolv.conf',
+  '/var/run/systemd/resolve/stub-resolv.conf',
+  '/var/run/systemd/resolve/resolv.conf',
+  '/usr/lib/systemd/resolv.conf',
+  '/lib/systemd/resolv.conf',
+].flatMap((path) => [path, `..${path}`])
+
+function resolverPart(host: string, settings: ResolvConfSettings): Part {
+  const { kind, isContainerOfProxmox, domain, servers, byDhcp, mayUseResolved } = settings
   const from = [serviceLabPath('resolver'), hostLabPath({ name: host, kind })]
   const text = template(file, { domain, servers })
   // A keyword must start the line (resolv.conf(5)).
   const syntax: FileSyntax = { comments: '#;', between: ' ', order: 'lines' }
+  const links = mayUseResolved && { acceptedLinks: resolvedLinks }
   // glibc checks the file for changes before a lookup.
-  const files = [defineFile({ path: '/etc/resolv.conf', text, from, syntax, onChange: noEffect, stays: true })]
+  const files = [
+    defineFile({ path: '/etc/resolv.conf', text, from, syntax, onChange: noEffect, stays: true, ...links }),
+  ]
   if (isContainerOfProxmox) files.push(renderPveIgnoreMarkerFile('resolv.conf', from))
   if (byDhcp) files.push(dhclientHookFile(from))
   // There is no DNS probe, because a new lab's own resolvers do not exist yet, and external resolvers may be
@@ -125,15 +148,31 @@ function dhclientHookFile(from: readonly LabPath[]): ManagedFile {
   return defineFile({ path: '/etc/dhcp/dhclient-enter-hooks.d/quorate', text: [hook], from, onChange: noEffect })
 }
 
+const unit = 'systemd-resolved.service'
+
+const restartIfUsed: HostAction = {
+  run: [
+    'sh',
+    '-c',
+    `if systemctl -q is-active ${unit} || systemctl -q is-enabled ${unit} 2>/dev/null; then systemctl restart ${unit}; fi`,
+  ],
+}
+
+const activeIfLinked = defineProbe({
+  title: `${unit} is active if /etc/resolv.conf is a link (enable the unit, or remove the link)`,
+  run: ['sh', '-c', `[ ! -L "\${QUORATE_ROOT-}/etc/resolv.conf" ] || systemctl is-active ${unit}`],
+  withinSeconds: 10,
+})
+
 /** The part has its own ID, so that an /etc/resolv.conf that was deployed earlier stays on the host. */
-function systemdResolvedPart(host: string, { kind, domain, servers }: ResolvConfSettings): Part {
-  const unit = 'systemd-resolved.service'
-  const restart: HostEffect = { acts: [{ unit, do: 'restart' }], interrupts: [], maxSeconds: 1 }
+function systemdResolvedPart(host: string, { kind, domain, servers, usesResolved }: ResolvConfSettings): Part {
+  const action: HostAction = usesResolved ? { unit, do: 'restart' } : restartIfUsed
+  const restart: HostEffect = { acts: [action], interrupts: [], maxSeconds: 1 }
   const from = [serviceLabPath('resolver'), hostLabPath({ name: host, kind })]
   // "~." makes these servers take precedence over those that netplan sets for an interface (resolved.conf(5)).
   const text = template(resolvedConf, { servers, domains: domain === null ? ['~.'] : [domain, '~.'] })
   const files = [defineFile({ path: '/etc/systemd/resolved.conf.d/quorate.conf', text, from, onChange: restart })]
-  const probe = [unitActiveProbe(unit, 10)]
+  const probe = [usesResolved ? unitActiveProbe(unit, 10) : activeIfLinked]
   // No package is needed. Every Ubuntu has systemd-resolved, and in 22.04 it is not a package of its own.
   return definePart({ id: 'resolver.resolved', layer: layers.nameServices, files, onRemove: restart, probe })
 }

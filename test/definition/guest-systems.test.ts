@@ -159,10 +159,7 @@ test('Ubuntu gets its resolver through systemd-resolved and its SSH ports throug
   const changes = listRenderedFileChanges(debian.rendering, ubuntu.rendering)
   assert.equal(
     changes.map((change) => [change.path, change.stays]),
-    [
-      ['/etc/resolv.conf', true],
-      [path, undefined],
-    ],
+    [['/etc/resolv.conf', true]],
   )
   assert.equal(
     omitWhatNeedsOtherSystems(ubuntu.rendering).hosts['web']?.parts.map(({ id }) => id),

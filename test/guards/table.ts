@@ -17,6 +17,11 @@ const tested: GuardTable['tested'] = {
     ['createCephStepScheduler', 'the time limit ends the wait'],
     ['preflightChecks: «refuseStepsThatCephCannotSpare» → () => {}', 'a run is refused before any change if Ceph is degraded'],
   ],
+  'deployment/services/resolver-links': [
+    ['refuseLinksAtManagedPaths', 'another link is refused by a dry run'],
+    ['preflightChecks: «refuseLinksAtManagedPaths» → () => {}', 'another link is refused by a dry run'],
+    ['stageLink', 'another link in a new guest'],
+  ],
   'proxmox-api/ceph/gate': [
     ['parseCephReport', 'garbage in any part of the report'],
     ['readMonitors', 'no monitor is listed'],
@@ -40,6 +45,7 @@ const tested: GuardTable['tested'] = {
     ['verb_lease: a rollback timer may still fire', 'no lease is granted while a rollback timer can still fire'],
     ['verb_record: only files that are already up', 'record refuses a generation that writes or removes a file'],
     ['roll_back: overtaken "generation', 'a timer that fires after the confirmation'],
+    ['stage_file: is_recorded_link', 'a link is not recorded if'],
     ['stage_file: is not a regular file', 'a path that is not a regular file is refused'],
     ['validateStagedFiles: faults.length > 0', 'validators see the staged content at the real paths'],
   ],

@@ -397,6 +397,14 @@ test('a path that is not a regular file is refused', async ({ host }) => {
   assert.match(error.message, 'not a regular file')
 })
 
+test('a link is not recorded if it has been replaced since it was inspected', async ({ host }) => {
+  const link = { ...put('/etc/web/changed.conf', '', 'link:other.conf'), op: 'keep' } as const
+  const error = await expectFailure(
+    uploadAndStageHostFiles(host.session, { ...wanted, files: [{ ...link, hash: '-', renderHash: '-' }] }),
+  )
+  assert.match(error.message, 'inspected')
+})
+
 const reading = (path: string) => ({
   title: 'reads',
   run: ['sh', '-c', 'cat "$QUORATE_ROOT$1"', 'x', path],

@@ -76,6 +76,11 @@ export interface ManagedFile {
    * "tested": a step can test the host without the file, so it is removed after all if quorate created it.
    */
   readonly removal?: 'tested' | 'manual'
+  /**
+   * If the path is a symbolic link with exactly one of these targets, the link is left alone and counts as this file.
+   * Any other link is refused.
+   */
+  readonly acceptedLinks?: readonly string[]
   /** Lets quorate recognize a hand-written file as equivalent. If absent, files are compared byte by byte. */
   readonly syntax?: FileSyntax
 }

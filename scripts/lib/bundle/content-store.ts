@@ -125,6 +125,7 @@ function buildFileManifest(file: RenderedServiceFile, analyzed: AnalyzedText): F
   if (syntax !== undefined) manifest.syntax = syntax
   if (stays !== undefined) manifest.stays = stays
   if (removal !== undefined) manifest.removal = removal
+  if (file.acceptedLinks !== undefined) manifest.acceptedLinks = file.acceptedLinks
   if (copy !== undefined) manifest.copy = copy
   if (own !== undefined) {
     manifest.own = own

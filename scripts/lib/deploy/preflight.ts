@@ -43,6 +43,7 @@ import {
   refuseGuestStorageMismatch,
 } from './refusals/guest-hardware.ts'
 import {
+  refuseLinksAtManagedPaths,
   refuseNeedlessOverrides,
   refuseOverrideOnUnselectedHost,
   refuseOverwritingUnmanagedFiles,
@@ -100,6 +101,7 @@ const preflightChecks: { [Stage in keyof PreflightContexts]: readonly PreflightC
   files: [
     ({ run, comparison }) => refuseClusterChangesInMaintenance(run, comparison),
     ({ run, comparison }) => refusePveAccountConflicts(run, comparison),
+    ({ run, comparison }) => refuseLinksAtManagedPaths(run, comparison),
     ({ run, comparison }) => refuseNeedlessOverrides(run, comparison),
     ({ run, comparison }) => refuseDiskProblems(run, comparison),
     ({ run, comparison }) => refuseOverwritingUnmanagedFiles(run, comparison, 'edited'),

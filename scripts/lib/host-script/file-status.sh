@@ -18,6 +18,11 @@ has_hash() {
   hash_file "$1" && [ "$content" = "$2" ]
 }
 
+# $1 file, $2 a recorded hash. Whether that is "link:TARGET", and the file is a symbolic link with this target.
+is_recorded_link() {
+  [ -L "$1" ] && [ "link:$(readlink "$1")" = "$2" ]
+}
+
 # $1 file. Sets `access` to its mode and owner, such as "0644 root:root". Only root can change owners, so on a simulated host without root every file counts as
 # root's.
 read_access() {

@@ -82,6 +82,8 @@ read_file_status() {
 show_managed() {
   if [ "$seen_content" = absent ]; then
     intact=missing
+  elif is_recorded_link "$resolved_path" "$6"; then
+    intact=yes
   elif [ "$seen_content" != "$6" ]; then
     intact=edited
   elif [ "$4" != pmxcfs ] && [ "$seen_access" != "$2 $3" ]; then
@@ -104,6 +106,7 @@ show_path() {
   absent | other) record path "$path" "$seen_content" ;;
   *) record path "$path" "$seen_content" "${seen_access% *}" "${seen_access#* }" ;;
   esac
+  [ ! -L "$resolved_path" ] || record symlink "$path" "$(readlink -n "$resolved_path" | base64 -w0)"
 }
 
 # Answers the input lines other than "path".

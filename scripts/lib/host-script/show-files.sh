@@ -50,7 +50,7 @@ find_deployed_content() {
   written=$(printf '%s\n' "$input" | awk -F "$TAB" -v "sums=$T/written" '
     function found(path, file) { print sum[path] "  " file >sums; print "written\tpath\t" path "\t" file }
     part == "asked" && $1 == "path" { asked[$2] }
-    part == "known" && $1 in asked { sum[$1] = $6 }
+    part == "known" && $1 in asked && $6 !~ /^link:/ { sum[$1] = $6 }
     part == "plan" && $1 == "file" && $3 == "put" && $4 in sum && $8 == sum[$4] { found($4, at "/" $2) }
     part == "adopted" && $2 in sum { found($2, at "/" $1) }
   ' "$@")

@@ -116,18 +116,20 @@ cache_input_access() {
 # refuse_hash_mismatch checks the hashes later, all at once. It checks the saved copies, which also reveals a live file that has changed since it was inspected.
 stage_file() {
   case $f_op:$f_render:$f_from in
+  keep:-:-) save_managed_files ;;
   keep:*:-) ;;
   keep:*) find_earlier_hash && return ;;
   put:-:* | remove:*) save_managed_files ;;
   esac
   ! is_guest_config "$f_path" || write_guest_views "$f_path" || refuse state "cannot process a guest configuration (is /run full?)"
   case $f_expect in
+  link:*) is_recorded_link "$f_live" "$f_expect" || refuse_concurrent_write "$f_path" inspected ;;
   absent | other) has_hash "$f_live" "$f_expect" || refuse_concurrent_write "$f_path" inspected ;;
   *) if [ -L "$f_live" ] || [ ! -f "$f_live" ]; then refuse_concurrent_write "$f_path" inspected; fi ;;
   esac
   # A file that is only recorded is neither written nor rolled back.
   if [ "$f_op" = keep ]; then
-    expect_hash "$f_live" "$f_expect"
+    [ -L "$f_live" ] || expect_hash "$f_live" "$f_expect"
     return
   fi
   case $f_expect in

@@ -5,7 +5,7 @@ import { isProbedGuestGroup } from '../rollout/groups.ts'
 import { replaceDhcpWithStaticAddresses } from '../../../renderers/shared/formats/interfaces.ts'
 import { canonicalJson, sha256 } from '../bundle/canonical.ts'
 import { createContentStore } from '../bundle/content-store.ts'
-import { mapHostBundles } from '../simulator/bundles.ts'
+import { isCloudVm, mapHostBundles } from '../simulator/bundles.ts'
 import { mapValues, filterValues } from '../../../renderers/shared/collections.ts'
 
 type StorageSection = { readonly type: string; readonly id: string; readonly properties: readonly string[] }
@@ -89,7 +89,7 @@ function useDebianTemplate(guest: GuestCreationPlan): GuestCreationPlan {
   return { ...guest, template: { name: 'debian-13-standard', storage: 'local' } }
 }
 
-/** These configure daemons that Debian does not install by default. */
+/** These configure daemons that Debian has only in its cloud images. */
 const ubuntuOnlyParts = new Set(['resolver.resolved'])
 
 /**
@@ -101,7 +101,8 @@ export function omitWhatNeedsOtherSystems(rendering: LabRendering): LabRendering
   const canRehearse = ({ id, members }: Group) =>
     id.startsWith('guest@') || members.every(({ host }) => rendering.hosts[host]?.os !== 'other')
   return mapHostBundles(rendering, (bundle) => {
-    const parts = bundle.parts.filter(({ id }) => !ubuntuOnlyParts.has(id))
+    const lacksDaemons = bundle.os === 'ubuntu' && !isCloudVm(rendering, bundle.host)
+    const parts = bundle.parts.filter(({ id }) => !lacksDaemons || !ubuntuOnlyParts.has(id))
     return { ...bundle, parts, groups: bundle.groups.filter(canRehearse) }
   })
 }

@@ -6,6 +6,13 @@ export function isProxmoxNodeBundle({ kind, platform }: HostConfigBundle): boole
   return kind === 'node' && platform === 'proxmox'
 }
 
+/** Whether the guest is created from a cloud image or cloned for cloud-init. Such a system runs systemd-resolved. */
+export function isCloudVm({ guests }: Pick<LabRendering, 'guests'>, host: string): boolean {
+  const guest = guests?.[host]
+  if (guest?.tool !== 'qm' || guest.unmanaged === true || guest.lacksCloudInit === true) return false
+  return guest.existing === undefined && guest.installer === undefined
+}
+
 export function mapHostBundles(
   rendering: LabRendering,
   change: (bundle: HostConfigBundle) => HostConfigBundle,

@@ -10,6 +10,7 @@ import { listLabUnits } from '../hosts/state/boot-units.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { fillPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import { replaceDhcpWithStaticAddresses } from '../../../renderers/shared/formats/interfaces.ts'
+import { isCloudVm } from './bundles.ts'
 import { ensureSymlink, simStateFolder, writeFileLines, writeWithFolders } from './host-folder.ts'
 
 const folders = [
@@ -47,6 +48,7 @@ export function installSimulatedDebian(
     for (const path of programs) writeProgramStub(join(folder, path))
   }
   writeUnitStubs(folder, bundle)
+  if (isCloudVm(rendering, bundle.host)) installSystemdResolved(folder)
   writeSimulatedPackageDatabase(sim, bundle)
   writeProviderNetwork(sim, bundle, rendering)
   writeFileLines(join(sim, 'host'), [bundle.host])
@@ -61,6 +63,18 @@ export function installSimulatedDebian(
     .filter(({ node, isCreatedOnDemand }) => node === bundle.host && isCreatedOnDemand === undefined)
     .map(({ name }) => name)
   if (bridges.length > 0) writeFileLines(join(sim, 'bridges'), bridges)
+}
+
+/** The unit starts at the next boot. An existing /etc/resolv.conf is kept, because a host's folder may be reused. */
+export function installSystemdResolved(folder: string): void {
+  const unit = 'systemd-resolved.service'
+  writeFileSync(join(folder, 'lib/systemd/system', unit), '[Install]\nWantedBy=multi-user.target\n')
+  enableSimulatedUnit(folder, unit)
+
+  writeWithFolders(join(folder, 'run/systemd/resolve/stub-resolv.conf'), 'nameserver 127.0.0.53\n')
+  ensureSymlink(folder, 'etc/resolv.conf', '../run/systemd/resolve/stub-resolv.conf')
+  writeProgramStub(join(folder, 'usr/bin/resolvectl'))
+  ensureSymlink(folder, 'sbin/resolvconf', '../usr/bin/resolvectl')
 }
 
 function writeProgramStub(path: string): void {
@@ -128,7 +142,8 @@ export function preconfigureSimulatedHost(
   secrets: SecretValueProvider,
 ): void {
   const files = bundle.parts.flatMap((part) => part.files)
-  for (const { path, content, mode } of files) {
+  for (const { path, content, mode, acceptedLinks } of files) {
+    if (acceptedLinks !== undefined && isCloudVm(rendering, bundle.host)) continue
     const text = rendering.contents[content] ?? []
     const serials: Record<string, number> = {}
     for (const piece of text) if (typeof piece === 'object' && 'serial' in piece) serials[piece.serial] = 1

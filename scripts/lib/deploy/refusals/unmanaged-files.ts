@@ -26,6 +26,8 @@ import {
   type SettingDifference,
 } from '../../hosts/state/setting-drift.ts'
 import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
+import { describeBlockingLinks, findAcceptedLink, findLinkTarget, type BlockingLink } from '../../hosts/state/links.ts'
+import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { inflect, formatNamesWithHasOrHave, pluralize } from '../../../../renderers/shared/words.ts'
 import { attachDiskKind } from '../operation-kinds/guest-disks.ts'
@@ -58,6 +60,21 @@ export function refuseNeedlessOverrides({ override, progress }: DeploymentRun, {
   throw refused('nothing-to-override', needless.join(', '), { what, next, exit: 2 })
 }
 
+/** Throws a FailureError if the lab has a file where a host has a symbolic link. No option overrides that. */
+export function refuseLinksAtManagedPaths(run: DeploymentRun, { facts, target, assessment }: HostComparison): void {
+  const links = new Map<string, BlockingLink>()
+  for (const { host, path } of [...assessment.changes, ...assessment.drifted]) {
+    const linkTarget = findLinkTarget(facts.get(host), path)
+    if (linkTarget === null || !isSelectedByOnly(run, host)) continue
+    if (findAcceptedLink(facts.get(host), findBundleFile(target.hosts[host], path)) !== null) continue
+    links.set(`${host}:${path}`, { host, path, target: linkTarget })
+  }
+  if (links.size === 0) return
+
+  const { code, where, what, next } = describeBlockingLinks([...links.values()])
+  throw refused(code, where, { what, next })
+}
+
 /**
  * Throws a FailureError if a host to be changed has files that were edited after deployment, or files that quorate
  * never wrote ("foreign"). Records their content in the run's progress. With --only, files on other hosts are ignored.
@@ -73,9 +90,10 @@ export async function refuseOverwritingUnmanagedFiles(
   const disks = findDiskProblems(listGuestHardwareStates(facts, target))
   const listDisks = ({ path }: ManuallyEditedFile) =>
     disks.filter(({ guest }) => isSamePathIgnoringGuestNode(guest.path, path))
-  // Such a guest has a refusal of its own, which no option overrides.
+  // A link and such a guest have refusals of their own, which no option overrides.
   const unmanaged = dedupeFilesSharedByPmxcfs(facts, blocking[kind]).filter(
-    (file) => !listDisks(file).some(({ isBlocking }) => isBlocking),
+    (file) =>
+      findLinkTarget(facts.get(file.host), file.path) === null && !listDisks(file).some(({ isBlocking }) => isBlocking),
   )
   if (unmanaged.length === 0) return
   const edits = await diffManualEdits(run.session, facts, target, unmanaged, run.secrets)

@@ -124,6 +124,7 @@ const fileStatus = {
     mode: optionalLastField(anyTextField),
     owner: optionalLastField(anyTextField),
   }),
+  symlink: repeatedRecord({ path: nonEmptyField, target: base64TextField }),
   packaged: repeatedRecord({ path: nonEmptyField }),
   text: repeatedRecord({ path: nonEmptyField, content: base64BytesField }),
   missing: repeatedRecord({ path: nonEmptyField }),

@@ -18,6 +18,7 @@ import {
   isPackagedFile,
   type ChangeAssessment,
 } from './assess.ts'
+import { findLinkTarget } from './links.ts'
 import type { LabFacts, InspectedPathState } from './facts.ts'
 import { findBundleFile, filesOfBundle } from './bundle-lookup.ts'
 import { inspectFilesOnHost } from './inspect.ts'
@@ -38,6 +39,7 @@ export function findExistingFilesToAdopt(
   for (const [host, files] of Object.entries(upToDateFiles)) {
     const managedPaths = new Set(facts.get(host)?.managed.map(({ path }) => path))
     for (const kept of files) {
+      if (findLinkTarget(facts.get(host), kept.file.path) !== null) continue
       const equal = kept.isHandWritten || isCoManagedFile(kept.file) ? 'meaning' : 'bytes'
       if (!managedPaths.has(kept.file.path)) adopted.push({ host, path: kept.file.path, equal })
     }
@@ -206,7 +208,7 @@ export function overwrittenUnmanagedFiles(
 function isAdopted(facts: LabFacts, target: PerHost<HostConfigBundle>, { host, path }: PathOnHost): boolean {
   const file = findBundleFile(target[host], path)
   if (file !== null && isCoManagedFile(file)) return wouldOverwriteUnmanagedFile(facts, file, host)
-  if (isPackagedFile(facts.get(host), path)) return false
+  if (isPackagedFile(facts.get(host), path) || findLinkTarget(facts.get(host), path) !== null) return false
   const pathKind = facts.get(host)?.paths[path]?.kind ?? 'absent'
   const managed = hostsSharingPmxcfs(facts, host).flatMap((fact) =>
     fact.managed.filter(({ store }) => fact.host === host || store === 'pmxcfs'),

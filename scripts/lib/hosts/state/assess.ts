@@ -11,6 +11,7 @@ import {
   isFileCreatedByOtherProgram,
 } from './shared-entries.ts'
 import { findBundleFile } from './bundle-lookup.ts'
+import { findAcceptedLink } from './links.ts'
 import { hostsSharingPmxcfs, pmxcfsInstanceId } from './pmxcfs-sharing.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
 import { buildDesiredFile, type DesiredFile } from './desired-file.ts'
@@ -52,8 +53,10 @@ export function checkChangesAgainstHostState(
   const foreign: string[] = []
   const remaining: FileChange[] = []
   const changed = new Set(changes.map(formatHostPath))
+  const isAcceptedLink = ({ host, path }: PathOnHost) =>
+    findAcceptedLink(facts.get(host), findBundleFile(target.hosts[host], path)) !== null
   const overridden = drifted.filter(
-    (file) => override.includes(formatHostPath(file)) && !changed.has(formatHostPath(file)),
+    (file) => (override.includes(formatHostPath(file)) || isAcceptedLink(file)) && !changed.has(formatHostPath(file)),
   )
   const rewrites = [...overrideChanges(facts, target, overridden), ...newlyCreatedFileChanges(facts, target, changed)]
   for (const change of [...changes, ...rewrites]) {
@@ -66,7 +69,7 @@ export function checkChangesAgainstHostState(
     if (file !== null) {
       const live = liveCoManagedFile(facts, host, file)
       const wanted = hasValuesForAllFileSecrets(file, secrets)
-        ? buildDesiredFile(target, file, secrets ?? emptySecretSource, serials, live)
+        ? (findAcceptedLink(fact, file) ?? buildDesiredFile(target, file, secrets ?? emptySecretSource, serials, live))
         : null
       if (wanted !== null && isFileUpToDate(fact, wanted)) {
         upToDateFiles[host] = [...(upToDateFiles[host] ?? []), wanted]
@@ -138,6 +141,7 @@ export function hasValuesForAllFileSecrets(file: FileManifest, secrets: SecretVa
 /** Compares content, mode and owner. */
 export function isFileUpToDate(host: HostFacts, wanted: DesiredFile): boolean {
   const fact = host.paths[wanted.file.path]
+  if (fact?.kind === 'other') return findAcceptedLink(host, wanted.file)?.hash === wanted.hash
   if (fact?.kind !== 'file' || fact.content !== wanted.hash) return false
   return wanted.file.store === 'pmxcfs' || (fact.mode === wanted.file.mode && fact.owner === wanted.file.owner)
 }

@@ -176,7 +176,7 @@ export interface ManagedFileStatus {
 
 /** `content` is the SHA-256 of the file. "other" means that the path is not a regular file. */
 export type InspectedPathState =
-  | { readonly kind: 'absent' | 'other' }
+  | { readonly kind: 'absent' | 'other'; readonly linkTarget?: string }
   | {
       readonly kind: 'file'
       readonly content: string

@@ -140,9 +140,12 @@ function toGenerations(status: HostStatusReply): readonly HostConfigGeneration[]
 
 function toFileFacts(host: string, status: FileStatusReply): InspectedHostFiles {
   const packaged = new Set(status.packaged.map(({ path }) => path))
+  const paths = Object.fromEntries(status.path.map((record) => [record.path, toPathFact(host, record, packaged)]))
+  for (const { path, target } of status.symlink) paths[path] = { kind: 'other', linkTarget: target }
+
   return {
     managed: status.managed,
-    paths: Object.fromEntries(status.path.map((record) => [record.path, toPathFact(host, record, packaged)])),
+    paths,
     texts: Object.fromEntries(status.text.map(({ path, content }) => [path, content.toString('latin1')])),
   }
 }

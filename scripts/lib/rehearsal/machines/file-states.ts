@@ -1,10 +1,11 @@
 /** Determines whether each machine ends up with the files of the old or the new revision. */
-import { readFile } from 'node:fs/promises'
+import { readFile, readlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { listRenderedFileChanges } from '../../bundle/compare.ts'
 import { fillPlaceholders, type SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import { isEquivalentConfig } from '../../bundle/equivalent-config.ts'
 import type { FileManifest, LabRendering } from '../../bundle/rendering.ts'
+import { filesOfBundle } from '../../hosts/state/bundle-lookup.ts'
 import type { RehearsalEnvironment } from '../twin.ts'
 import type { FileContent } from '../../../../renderers/renderer.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
@@ -20,6 +21,7 @@ type Revisions = Readonly<Record<'before' | 'after', RenderedLabWithSecrets>>
 interface ExpectedFile {
   readonly text: FileContent
   readonly syntax: FileManifest['syntax']
+  readonly acceptedLinks: FileManifest['acceptedLinks']
   readonly secrets: SecretValueProvider
 }
 
@@ -52,19 +54,21 @@ export async function classifyHostFilesAsOldOrNew(
 
 function diskFiles({ rendering, secrets }: RenderedLabWithSecrets, host: string): ReadonlyMap<string, ExpectedFile> {
   const files = new Map<string, ExpectedFile>()
-  for (const { path, store, content, syntax } of rendering.hosts[host]?.parts.flatMap((part) => part.files) ?? []) {
+  for (const { path, store, content, syntax, acceptedLinks } of filesOfBundle(rendering.hosts[host])) {
     const text = rendering.contents[content]
     // Skip files that the nodes share, because they are not on a node's own disk.
-    if (store === 'disk' && text !== undefined) files.set(path, { text, syntax, secrets })
+    if (store === 'disk' && text !== undefined) files.set(path, { text, syntax, acceptedLinks, secrets })
   }
   return files
 }
 
-/** Returns null if the file is the same in both revisions. */
+/** Returns null if the file is the same in both revisions, or is a link that is left alone. */
 async function classifyFile(path: string, before?: ExpectedFile, after?: ExpectedFile): Promise<FileState | null> {
   const old = before && expectedPattern(before)
   const next = after && expectedPattern(after)
   if (old?.source === next?.source) return null
+  if ((after ?? before)?.acceptedLinks?.includes(await readlink(path).catch(() => ''))) return null
+
   const content = await readFile(path, 'utf8').catch(() => null)
   const matches = (pattern?: RegExp) => (content === null ? pattern === undefined : pattern?.test(content))
   if (matches(next) && !(matches(old) && next?.source.includes(anyRsaKeyPattern))) return 'new'

@@ -12,7 +12,7 @@ import { canonicalJson, sha256 } from '../../bundle/canonical.ts'
 import { runProcessOrThrow } from '../run-process.ts'
 import { defaultDebianRelease, type DebianRelease } from '../../../../renderers/shared/model/lab.ts'
 import { failed } from '../../failure.ts'
-import { isProxmoxNodeBundle } from '../../simulator/bundles.ts'
+import { isCloudVm, isProxmoxNodeBundle } from '../../simulator/bundles.ts'
 
 /** The root file system that a machine boots from. */
 export interface RootfsImage {
@@ -36,27 +36,34 @@ const maxUnusedDays = 30
 
 /** Packages that every server has before any service is installed. */
 const basePackages = ['dbus', 'iproute2', 'openssh-server', 'procps', 'systemd', 'systemd-sysv']
+/** As in Debian's cloud images. They make /etc/resolv.conf and /sbin/resolvconf links to systemd-resolved. */
+const cloudVmPackages = ['libnss-resolve', 'systemd-resolved']
 /** Needed by the test double that provides /etc/pve. */
 const pmxcfsDoublePackages = ['python3-fusepy']
 
 /**
  * Returns an image for each host of the given revisions. If a host is in several revisions, the last one applies. Hosts
- * of the same kind and Debian release share an image. Throws a FailureError if an image cannot be built.
+ * of the same kind and Debian release share an image, but cloud VMs have their own. Throws a FailureError if an image
+ * cannot be built.
  */
 export async function ensureHostImages(
-  renderings: readonly Pick<LabRendering, 'hosts'>[],
+  renderings: readonly Pick<LabRendering, 'hosts' | 'guests'>[],
   cache: ImageCache,
 ): Promise<Readonly<Record<string, RootfsImage>>> {
   const bundles = renderings.flatMap(({ hosts }) => Object.values(hosts))
   const latest = new Map(bundles.map((bundle) => [bundle.host, bundle]))
   const shared = new Map<string, Promise<RootfsImage>>()
-  const build = async ({ kind, debian }: HostConfigBundle): Promise<RootfsImage> => {
-    const packages = rehearsalImageAptPackages(bundles.filter((bundle) => bundle.kind === kind))
+  const imageKind = ({ host, kind }: HostConfigBundle) =>
+    renderings.some((rendering) => isCloudVm(rendering, host)) ? 'cloud' : kind
+
+  const build = async (kind: string, debian: HostConfigBundle['debian']): Promise<RootfsImage> => {
+    const needed = rehearsalImageAptPackages(bundles.filter((bundle) => imageKind(bundle) === kind))
+    const packages = kind === 'cloud' ? unique([...needed, ...cloudVmPackages]).toSorted() : needed
     return { packages, folder: await ensureRootfsImage({ packages, debian }, cache) }
   }
   const all = [...latest].map(async ([host, bundle]) => {
-    const key = `${bundle.kind} ${bundle.debian ?? ''}`
-    const image = shared.get(key) ?? build(bundle)
+    const key = `${imageKind(bundle)} ${bundle.debian ?? ''}`
+    const image = shared.get(key) ?? build(imageKind(bundle), bundle.debian)
     shared.set(key, image)
     return [host, await image] as const
   })

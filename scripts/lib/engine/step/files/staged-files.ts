@@ -27,6 +27,7 @@ import {
 import { inspectFilesOnHost, type InspectedHostFiles } from '../../../hosts/state/inspect.ts'
 import { buildMidRolloutHostBundle } from '../../../hosts/state/mid-rollout.ts'
 import { findDriftedFiles, wouldOverwriteUnmanagedFile } from '../../../hosts/state/assess.ts'
+import { describeBlockingLinks, findAcceptedLink, findLinkTarget } from '../../../hosts/state/links.ts'
 import { canonicalJson } from '../../../bundle/canonical.ts'
 import { revertSharedFile } from '../../../bundle/entries/merge.ts'
 import type { FileChange } from '../../../bundle/compare.ts'
@@ -157,6 +158,7 @@ function buildStagedFile(state: RolloutState, change: FileChange, fresh: Inspect
   const { host, path } = change
   const file = manifestOfChangedFile(state, change)
   if (state.unmanagedBySteps?.has(`${host}:${path}`) === true) return stageManagedAgain(state, change, file)
+  if (findLinkTarget(fresh, path) !== null) return stageLink(state, change, file, fresh)
   if (isCoManagedFile(file)) return buildStagedSharedFile(state, change, file, fresh)
   const expectedHash = expectedContent(state, change, fresh)
   const base = { path, mode: file.mode, owner: file.owner, store: file.store, expectedHash }
@@ -180,6 +182,21 @@ function buildStagedFile(state: RolloutState, change: FileChange, fresh: Inspect
   const wanted = buildDesiredFile(state.target, file, state.secrets, next, current)
   const serial = wanted.serial && { prefix: wanted.serial.prefix, onRevert: (state.serials[wanted.serial.id] ?? 0) + 2 }
   return { ...base, op: 'put', hash: wanted.hash, renderHash: file.renderHash, source: wanted.source, serial }
+}
+
+/** Only changes the host's record. The plan cannot know of a link in a new guest, or at a path that leaves the lab. */
+function stageLink(state: RolloutState, change: FileChange, file: FileManifest, fresh: InspectedHostFiles): StagedFile {
+  const { path, mode, owner, store } = file
+  if (change.kind === 'removed')
+    return { path, mode, owner, store, expectedHash: 'other', op: 'keep', hash: '-', renderHash: '-' }
+
+  const accepted = findAcceptedLink(fresh, file)
+  if (accepted !== null) return stageUnchangedFile(accepted)
+
+  const { code, where, what, next } = describeBlockingLinks([{ ...change, target: findLinkTarget(fresh, path) ?? '' }])
+  const guest = state.target.guests?.[change.host]
+  const start = guest && `; if ${change.host} is shut down, "${guest.tool} start ${guest.vmid}" on its node starts it`
+  throw notStartedError(code, where, what, `${next}${start ?? ''}`)
 }
 
 /**
