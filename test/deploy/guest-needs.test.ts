@@ -148,8 +148,14 @@ test('an existing guest is checked only for what the run adds to it', () => {
       await expectSuccess(dryRun({ chat, mail: { addresses: { public: '192.0.2.140' } } }))
       assertFailure((await dryRun({ chat })).failure, 'address-in-use', ['container 131 (mail)'])
 
+      const config = hostFilePath(bench, 'pve1', 'etc/pve/nodes/pve1/lxc/131.conf')
+      appendFileSync(config, 'net4: name=eth4,bridge=vmbr0,tag=9,ip=192.0.2.132/24\n')
+      const inVlan = { addresses: { public: { address: '192.0.2.132', vlan: 9 } } }
+      const byHand = await dryRun({ chat: inVlan, mail: { create: { cores: 3 } } })
+      assertFailure(byHand.failure, 'address-in-use', ['container 131 (mail)'])
+
       write('run/sim/storages', '')
-      appendFileSync(hostFilePath(bench, 'pve1', 'etc/pve/nodes/pve1/lxc/131.conf'), 'lock: snapshot\n')
+      appendFileSync(config, 'lock: snapshot\n')
       assert.match(await warningsOf(dryRun({ mail: { create: { cores: 3 } } })), 'while mail is locked (snapshot)')
       assert.is(await warningsOf(dryRun({ mail: {} })), '')
     },

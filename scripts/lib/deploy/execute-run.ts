@@ -80,7 +80,6 @@ export async function executePlan(run: LockedRun, { state, operations }: RunPlan
   const optional = last.filter(({ isOptional }) => isOptional === true)
   const final = await runner.run(required, { run, state })
   const failure = await runner.run(optional, final).then(() => null, toRunFailure)
-  // Comes last, because a storage that hangs may outlast the lease.
   await warnAboutOfflineStorages(run, state)
   return { runFailure: exitInfoForPendingManualSteps(state.rollout) ?? failure, hasRolloutFailed: false }
 }

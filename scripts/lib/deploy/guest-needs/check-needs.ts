@@ -31,7 +31,6 @@ export async function checkGuestNeeds(
   const finders = [findStorageObstacles, findMissingBridges, findUsedAddresses]
   const findings = await mapConcurrently(finders, (find) => find(survey))
 
-  if (survey.needs.length > 0) await input.run.keepLease?.()
   reportWarningsOnce(input.run, await describeShortages(survey))
   return findings.flat()
 }

@@ -1,5 +1,7 @@
 /** Finds the guests and other machines that already have an address which the run gives to a guest. */
 import { groupByKey } from '../../../../renderers/shared/collections.ts'
+import { formatGuestKey } from '../../../../renderers/shared/guests/keys.ts'
+import { nicKind } from '../../../../renderers/shared/guests/nics.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { formatGuestLabel, kindOf } from '../../proxmox/guest-kinds.ts'
 import { isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
@@ -28,10 +30,18 @@ export async function findUsedAddresses(survey: NeedsSurvey): Promise<readonly N
 }
 
 /** Whether the same run takes the address away from a guest of the lab. */
-function isGivenUp({ changing }: NeedsSurvey, { ip }: AddressClaim): boolean {
-  const hasAddress = (lines: GuestView['view']) => listNicAddresses(lines).some((each) => each.ip === ip)
-  // A guest that leaves the lab wants nothing, and keeps running as it is.
-  return changing.some(({ actual, wanted }) => wanted.size > 0 && hasAddress(actual) && !hasAddress(wanted))
+function isGivenUp({ state, changing }: NeedsSurvey, { ip }: AddressClaim): boolean {
+  return changing.some(({ name, tool, actual, deployed, wanted }) => {
+    const plan = state.target.guests?.[name]
+    // A guest that leaves the lab keeps running as it is, and a VM keeps its address until it restarts.
+    if (plan === undefined || (tool === 'qm' && plan.keepsRunning === true)) return false
+
+    const held = listNicAddresses(actual).find((each) => each.ip === ip)
+    if (held === undefined || listNicAddresses(wanted).some((each) => each.ip === ip)) return false
+
+    // A NIC that was added by hand stays.
+    return [deployed, wanted].some((lines) => lines.has(formatGuestKey(nicKind, held.nic)))
+  })
 }
 
 async function checkClaimsOnNode(survey: NeedsSurvey, node: string, claims: readonly AddressClaim[]) {
