@@ -14,6 +14,8 @@ import { formatHostUpdateRunOutcome } from '../lib/review/text/upkeep-text.ts'
 import { findDeployerHosts, sshTransport } from '../cli/host-transport.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { parseTimeLimit, type TimeLimitOptions } from '../cli/options.ts'
+import type { Lab, Renderer, UpgradableProgram } from '../../renderers/renderer.ts'
+import { listLabAuthoredServices } from '../lib/bundle/lab-authored-services.ts'
 import { createGroupHealthCheck } from '../lib/engine/step/soak.ts'
 import { printJsonLine, printResult } from '../cli/print-result.ts'
 
@@ -46,7 +48,7 @@ export async function runUpkeepCommand(
       printJsonLine(terminal, { format: 1, lab: lab.name, hosts: [], missedWindow, failure: null, exit: 0 })
     return 0
   }
-  const programs = renderers.flatMap((renderer) => renderer.program?.(lab) ?? [])
+  const programs = listPrograms(lab, renderers, options.apply ? [] : await listLabAuthoredServices(target), terminal)
   const deployerHosts = await findDeployerHosts(target, transport)
   const request = { ...options, ...limit, lab, target, programs, deployerHosts }
   const outcome = await onHosts(async (hosts) => {
@@ -72,4 +74,15 @@ export async function runUpkeepCommand(
   printResult(terminal, options.json && outcome, () => formatHostUpdateRunOutcome(outcome))
   if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
   return 0
+}
+
+/** No manifest records the command that asks for a program's version, so a dry run cannot tell if it is deployed. */
+function listPrograms(lab: Lab, renderers: readonly Renderer[], skipped: readonly string[], terminal: TerminalOutput) {
+  const programs: UpgradableProgram[] = []
+  for (const renderer of renderers)
+    for (const program of [renderer.program?.(lab) ?? []].flat())
+      if (skipped.includes(renderer.service))
+        terminal.note(`not checked yet: the version of ${program.name}, because a dry run skips your own commands\n`)
+      else programs.push(program)
+  return programs
 }
