@@ -75,9 +75,10 @@ export async function runInitCommand(
     const paths = Object.keys(files).toSorted()
     const gitNote = git === 'there' && ci === 'none' ? '' : gitStatusNotes[git]
     const created = `created ${pluralize(paths.length, 'file')} in ${folder}${gitNote}`
-    const formatText = () => `${created}\n\n${describeNewLab(answers)}\n${nextSteps(folderArg)}`
+    const description = describeNewLab(answers, options.port === undefined && options.node.length > 0)
+    const formatText = () => `${created}\n\n${description}\n${nextSteps(folderArg)}`
     printResult(terminal, options.json && { format: 1, folder, git, files: paths }, formatText)
-    if (options.json) terminal.note(describeNewLab(answers))
+    if (options.json) terminal.note(description)
     return 0
   } finally {
     prompter?.close()
@@ -104,11 +105,16 @@ const gitStatusNotes: Readonly<Record<GitInitResult, string>> = {
 }
 
 /** Lets the user see every guessed value before it is deployed. */
-function describeNewLab(answers: InitAnswers): string {
+function describeNewLab(answers: InitAnswers, isPortGuessed: boolean): string {
   const { nodes, shape, witness } = answers
   const device = witness === null ? '' : `, and a quorum device at ${witness}`
   const lines = [`${pluralize(nodes.length, 'node')} (shape: ${shape ?? 'rented'})${device}`]
-  for (const node of nodes) lines.push(`  ${describeNode(node, answers.port)}`)
+  const port = isPortGuessed ? `${answers.port} (guessed)` : answers.port
+  for (const node of nodes) lines.push(`  ${describeNode(node, port)}`)
+  if (isPortGuessed)
+    lines.push(
+      'Compare the guessed NIC with "ip link" on the servers, and correct "port" in lab/nodes/. It is often nic0.',
+    )
   if (nodes.some(({ isGatewayGuessed }) => isGatewayGuessed === true))
     lines.push('Compare the guessed gateways with "ip route" on the servers, and correct them in lab/.')
   if (answers.installed === undefined) lines.push(describeGuessedRelease(answers))

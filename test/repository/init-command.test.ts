@@ -48,6 +48,7 @@ test('init prints each gateway, and marks those that it guessed', async ({ folde
   const { out } = await runInit({ positionals: [folder], node }, null)
   assert.match(out, /pve1: .* gateway 192\.168\.1\.1 \(guessed\)\n {2}pve2: .* gateway 192\.168\.1\.254\n/)
   assert.match(out, 'local-lvm (guessed')
+  assert.match(out, /on eno1 \(guessed\), [^]*"ip link"/)
 })
 
 test('init suggests --shape lan for three nodes in one private subnet, unless they have that shape', async ({
