@@ -50,6 +50,13 @@ const units = [
   'tinc@services.service',
 ]
 
+const packages = {
+  corosync: '/usr/sbin/corosync',
+  dnsmasq: '/usr/sbin/dnsmasq',
+  keepalived: '/usr/sbin/keepalived',
+  tinc: '/usr/sbin/tincd',
+}
+
 function createBundle(host: string, way: SshRoute, texts: Readonly<Record<string, string>>): HostConfigBundle {
   const acts: readonly HostAction[] = [...units, 'nftables.service'].map((unit) => ({ unit, do: 'restart' }))
   const file = (path: string): FileManifest => ({
@@ -80,7 +87,7 @@ function createBundle(host: string, way: SshRoute, texts: Readonly<Record<string
         reach: 'host',
         files: Object.keys(texts).map(file),
         onRemove: noEffect,
-        needs: { packages: { corosync: '/usr/sbin/corosync' }, directories: ['/etc/keepalived'] },
+        needs: { packages, directories: ['/etc/keepalived'] },
         check: [],
         probe: [],
       },

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, rmSync, watch, writeFileSync } from 'node:fs'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { randomUUID } from 'node:crypto'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { once } from 'node:events'
 import { markBusyForProgram, openTimeFiles, type SimulatedClock } from './clock.ts'
@@ -12,6 +12,7 @@ import { pipeProcessToSshChannel, createSshServer, type SimulatedExecChannel, ty
 import { simStateFolder, readFileLines } from './host-folder.ts'
 import type { SimulatedProcessManager } from './process-manager.ts'
 import { serveSftp } from './sftp-server.ts'
+import { linkSystemPrograms } from './system-programs.ts'
 import { runTransientServices, runTransientTimers } from './transient-units.ts'
 
 /** A message is one client request: a command, the start of SFTP, a jump to another host, or one SFTP request. */
@@ -90,7 +91,7 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
   let failure: { readonly exit: number; readonly stderr: string } | null = null
 
   const env = {
-    PATH: `${options.shims}:/usr/bin:/bin`,
+    PATH: `${options.shims}:${linkSystemPrograms(dirname(options.shims))}`,
     QUORATE_ROOT: folder,
     // If the current user cannot change file owners, chown and similar tools are test doubles that record the owner.
     QUORATE_OWNERS: 'noted',

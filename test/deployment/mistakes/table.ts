@@ -118,6 +118,7 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
   },
   "an item's check rejects its file": {
     change: (ok) => item({ check: probe(['haproxy', '-c', '-f', '/etc/app.conf']) }, { '/etc/app.conf': syntax(ok) }),
+    hostFiles: { 'pve1:/usr/sbin/haproxy': '' },
     says: /haproxy -c/,
   },
   'a directory is misspelt': { change: (ok) => item({ directories: [ok ? '/etc' : '/ect'] }), says: /\/ect/ },

@@ -31,6 +31,19 @@ first_line "$SIM/lab"
 LAB=$line
 [ -d "$SIM/units" ] || mkdir -p "$SIM/units" "$SIM/ip" "$SIM/link" "$SIM/timers" "$SIM/firing" "$SIM/loaded"
 
+# All hosts share one folder of test doubles, so a double refuses to run on a host that lacks its program.
+# require_program NAME [KIND]: hosts of that kind always have the program, and so does a folder that is not part of a lab.
+require_program() {
+  first_line "$SIM/kind"
+  [ -n "$line" ] && [ "$line" != "${2-}" ] && [ ! -e "$QUORATE_ROOT/usr/bin/$1" ] && [ ! -e "$QUORATE_ROOT/usr/sbin/$1" ] || return 0
+  printf 'sh: 1: %s: not found\n' "$1" >&2
+  exit 127
+}
+case ${0##*/} in
+  dnsmasq | haproxy | keepalived | tincd) require_program "${0##*/}" ;;
+  ceph | curl | pct | pvecm | pvesh | pvesm | pvesr | qm | vzdump) require_program "${0##*/}" node ;;
+esac
+
 # Sets `path` to the real location of a host path. Accepts both "/etc/x" and "$QUORATE_ROOT/etc/x". Executables resolve to those of the real machine.
 on_host() {
   case $1 in
