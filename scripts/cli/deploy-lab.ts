@@ -100,7 +100,7 @@ export async function deployLab(
   const range = formatDeploymentCommitRange(refs.since, target.commit, target.uncommitted)
   terminal.note(range + (await describeMissingHistory(refs)))
 
-  const { wholeLab, ...hosts } = await selectHostsToDeploy(refs, options.cells)
+  const { wholeLab, oldNodeNames, ...hosts } = await selectHostsToDeploy(refs, options.cells)
   const connect = await transport.connect(mergeSshRoutes(wholeLab, hosts.previousRoutes), options)
   const secrets = await loadDeploySecrets(hosts.target, options, terminal)
   const printer = await createDeployProgressPrinter(refs, options, terminal)
@@ -122,6 +122,7 @@ export async function deployLab(
     connect,
     clock: transport.clock,
     onFirstWrite: refUpdater.markUnfinished,
+    without: options.without.filter((host) => !oldNodeNames.includes(host)),
     report: printer.report,
   })
 

@@ -72,6 +72,17 @@ test('a renamed node can be deployed once its manifest is removed and its old na
     assert.is(lab.read('n2', 'etc/motd.d/banner'), 'one\n')
   }))
 
+test('the only node can be renamed once it is released, and is not also deployed to under its old name', () =>
+  useAndClose(startDeployedLab('root'), async (lab) => {
+    const { 'nodes/n1.yaml': node = '', ...others } = lab.files
+    await lab.run('release n1 --apply')
+    await lab.commit({ ...others, 'nodes/attic.yaml': node })
+
+    const { exit, printed } = await lab.run('deploy --apply')
+    assert.is(exit, 0, printed)
+    assert.not.match(printed, /\bn1\b/)
+  }))
+
 test('a lost node that cannot be released is removed from the lab and skipped', () =>
   useAndClose(startDeployedLab('root', ['n1', 'n2', 'n3']), async (lab) => {
     await lab.hosts.node('n3').kill()

@@ -1,5 +1,5 @@
 /** Selects the hosts of a deployment: the whole lab, or some of its cells, so that it can run alongside others. */
-import type { LabRendering } from '../bundle/rendering.ts'
+import type { HostBundles, LabRendering } from '../bundle/rendering.ts'
 import { loadHostsFromEarlierRevisions } from '../bundle/revisions/previous-hosts.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import { listHostsWithManagedFiles, addRemovedNodes } from '../hosts/state/removals.ts'
@@ -11,7 +11,7 @@ import { renderLabAtGitRevision, tryRenderLabAtGitRevision } from '../bundle/rev
 import { partitionHostsForSeparateDeploys } from '../rollout/ordering/step-sequences.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
 import { planRollout } from '../rollout/plan.ts'
-import { unique } from '../../../renderers/shared/collections.ts'
+import { filterValues, unique } from '../../../renderers/shared/collections.ts'
 import { usageError } from '../failure.ts'
 import type { DeploymentGitRefs } from './git-refs.ts'
 
@@ -20,6 +20,8 @@ interface SelectedHosts extends Required<
 > {
   /** All hosts of the lab, including those that are not selected. Any host may be needed as a jump host. */
   readonly wholeLab: LabRendering
+  /** The old names of nodes that were only renamed. --without may name them, to no effect. */
+  readonly oldNodeNames: readonly string[]
 }
 
 /** Includes the hosts that were removed from the lab since the last deployment. No `cells` means all hosts. */
@@ -30,9 +32,14 @@ export async function selectHostsToDeploy(refs: DeploymentGitRefs, cells: readon
   const commits = { commit: uncommitted ? null : commit, head, deployed, unfinished }
   const earlier = git && (await loadHostsFromEarlierRevisions(revisionRequest, git, commits, rendering.hosts))
   const previous = earlier?.all ?? {}
-  const wholeLab = addRemovedNodes(rendering, previous)
+  const oldNodeNames = listOldNodeNames(previous, rendering)
+  const wholeLab = addRemovedNodes(
+    rendering,
+    filterValues(previous, ({ host }) => !oldNodeNames.includes(host)),
+  )
   return {
     wholeLab,
+    oldNodeNames,
     target: cells.length === 0 ? wholeLab : await selectCells({ ...refs, unfinished }, wholeLab, cells),
     previousRoutes: Object.fromEntries(Object.values(previous).map(({ host, way }) => [host, way])),
     deployedCommit: deployed,
@@ -42,6 +49,24 @@ export async function selectHostsToDeploy(refs: DeploymentGitRefs, cells: readon
     ),
     hostsWithManagedFiles: listHostsWithManagedFiles(previous),
   }
+}
+
+/**
+ * A removed node whose address another node now has is the same server, which a run must not manage under two names. A
+ * node that shares a group with other nodes still has to leave that group.
+ */
+function listOldNodeNames(previous: HostBundles, { hosts }: LabRendering): readonly string[] {
+  const routes = Object.values(hosts).flatMap(({ kind, way }) => (kind === 'node' ? way : []))
+  const names: string[] = []
+
+  for (const { host, kind, way, groups } of Object.values(previous)) {
+    if (kind !== 'node' || Object.hasOwn(hosts, host)) continue
+    const isSameServer = routes.some(({ port, addresses }) => port === way.port && addresses[0] === way.addresses[0])
+    const members = groups.flatMap((group) => group.members.map((member) => member.host))
+    if (isSameServer && members.every((member) => member === host || previous[member]?.kind !== 'node'))
+      names.push(host)
+  }
+  return names
 }
 
 /**
