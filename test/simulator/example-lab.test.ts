@@ -11,6 +11,7 @@ import { renderLabOrThrow } from '../../scripts/lib/bundle/load-lab.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { loadServiceRenderers } from '../../scripts/lib/definition/load-renderers.ts'
 import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
+import { addSimulatedNics } from '../../scripts/lib/simulator/nics.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
 import { applyDemoEdits, type DemoLabEdit } from '../../scripts/cli/demo/demo-folder.ts'
 import { startTestBench, type TestBench } from '../deployment/bench.ts'
@@ -44,6 +45,7 @@ test.before(async (context) => {
   context.renderers = await loadServiceRenderers(quoratePackageRoot)
   context.held = await rendered(context)
   context.bench = await startTestBench(context.held, 12, context.renderers)
+  addSimulatedNics(context.bench.lab.folder('pve2'), ['eno2'])
 })
 test.after(async ({ bench }) => {
   await bench?.close()

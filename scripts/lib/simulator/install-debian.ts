@@ -12,6 +12,7 @@ import { fillPlaceholders, type SecretValueProvider } from '../bundle/fill-place
 import { replaceDhcpWithStaticAddresses } from '../../../renderers/shared/formats/interfaces.ts'
 import { isCloudVm } from './bundles.ts'
 import { ensureSymlink, simStateFolder, writeFileLines, writeWithFolders } from './host-folder.ts'
+import { installSimulatedNics, nameFirstNic } from './nics.ts'
 
 const folders = [
   'etc/network',
@@ -50,6 +51,7 @@ export function installSimulatedDebian(
   writeUnitStubs(folder, bundle)
   if (isCloudVm(rendering, bundle.host)) installSystemdResolved(folder)
   writeSimulatedPackageDatabase(sim, bundle)
+  installSimulatedNics(folder, bundle, rendering)
   writeProviderNetwork(sim, bundle, rendering)
   writeFileLines(join(sim, 'host'), [bundle.host])
   writeFileLines(join(sim, 'lab'), [dirname(folder)])
@@ -168,7 +170,7 @@ interface Stanza {
 /**
  * Records the network that a rented server is delivered with. It cannot be changed, and a host that leaves it becomes
  * unreachable. It is read from the rendered /etc/network/interfaces (interfaces(5)), and defaults to the management
- * addresses on eth0. Only the ports in "cables" have a link.
+ * addresses on the first NIC. Only the ports in "cables" have a link.
  */
 function writeProviderNetwork(sim: string, bundle: HostConfigBundle, rendering: LabRendering): void {
   const stanzas = parseStanzas(renderedInterfaces(bundle, rendering))
@@ -184,7 +186,8 @@ function writeProviderNetwork(sim: string, bundle: HostConfigBundle, rendering: 
     for (const port of optionValues(stanza, 'bridge-ports')) cables.push(...physicalPorts(port, stanzas))
   }
   if (addresses.length === 0)
-    for (const address of bundle.way.addresses) addresses.push(`eth0 ${address}/${address.includes(':') ? 64 : 24}`)
+    for (const address of bundle.way.addresses)
+      addresses.push(`${nameFirstNic(bundle)} ${address}/${address.includes(':') ? 64 : 24}`)
   writeFileLines(join(sim, 'public'), addresses)
   writeFileLines(join(sim, 'gateways'), gateways)
   writeFileLines(join(sim, 'cables'), cables)
