@@ -176,6 +176,7 @@ export const failureCodeDescriptions = {
   'passthrough-unsafe': 'A PCI or USB device cannot be passed through, for example because the node uses it.',
   'guest-path-missing': 'A node lacks the folder of a bind mount, or a device of a container.',
   'guest-relocation-timeout': 'A guest did not stop or arrive in time for a migration or rename.',
+  'nic-missing': 'A node lacks a network interface that its new network configuration uses.',
   'bridge-missing': 'A node lacks a bridge that one of its guests needs.',
   'hardware-conflict':
     "A guest's slot or mount point holds something else than the lab says, or Proxmox VE would reject an option.",

@@ -675,7 +675,13 @@ const tested: GuardTable['tested'] = {
     ['requireNodeInRun', 'a guest is not created on a'],
     ['createAndInspectGuest: refuseHostsNotReadyToDeploy', 'a new guest gets no files if its disk is full'],
   ],
+  'deploy/refusals/nics': [
+    ['preflightChecks: «checkNodeNics» → () => {}', 'a NIC that the node lacks is refused'],
+    ['refuseMissingNics', 'a NIC that the node lacks is refused'],
+  ],
   'deploy/refusals/identity': [
+    ['preflightChecks: «checkStandaloneHostNames» → () => {}', 'a single node under another name'],
+    ['checkStandaloneHostNames', 'a single node under another name'],
     ['verb_parse', 'parsers cannot be loaded'],
     ['preflightChecks: «refuseHostNameMismatch» → () => {}', 'another host name'],
     ['preflightChecks: «refuseNodeAddressChange» → () => {}', "changing the address of a cluster member's name in /etc/hosts needs --accept-outage"],

@@ -35,6 +35,7 @@ export const oneNodeFiles: readonly string[] = [
   'major-upgrade',
   'merge-loop',
   'month',
+  'node-checks',
   'option-table',
   'other-guests',
   'published-guest',

@@ -51,7 +51,8 @@ import {
 import { refuseUnreviewedRollout } from './refusals/unreviewed.ts'
 import { refuseLockoutAtNextBoot, refuseSshKeyLockout } from './refusals/lockout.ts'
 import { refuseLostRootParameter } from './refusals/lost-root.ts'
-import { refuseHostNameMismatch, refuseNodeAddressChange } from './refusals/node-identity.ts'
+import { checkNodeNics } from './refusals/missing-nics.ts'
+import { checkStandaloneHostNames, refuseHostNameMismatch, refuseNodeAddressChange } from './refusals/node-identity.ts'
 import { refuseClusterDamage } from './refusals/cluster-damage.ts'
 import { collectWrittenHosts } from './step-writes.ts'
 
@@ -99,6 +100,7 @@ const preflightChecks: { [Stage in keyof PreflightContexts]: readonly PreflightC
     ({ run }) => refuseOverrideOnUnselectedHost(run),
   ],
   files: [
+    ({ run, comparison }) => checkStandaloneHostNames(run, comparison),
     ({ run, comparison }) => refuseClusterChangesInMaintenance(run, comparison),
     ({ run, comparison }) => refusePveAccountConflicts(run, comparison),
     ({ run, comparison }) => refuseLinksAtManagedPaths(run, comparison),
@@ -123,6 +125,7 @@ const preflightChecks: { [Stage in keyof PreflightContexts]: readonly PreflightC
       refuseGuestStorageMismatch(state)
       reportWarningsOnce(run, refuseGuestHardwareConflict(state))
     },
+    ({ run, state }) => checkNodeNics(run, state),
     ({ run, state }) => refuseMissingGuestBridges(run, state),
     ({ run, state }) => checkGuestPaths(run, state),
     ({ run, state }) => refuseOutageOfMovedGuests(run, state),

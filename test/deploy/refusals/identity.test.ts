@@ -44,6 +44,21 @@ test('a server cannot join the cluster if it has another host name, or users of 
     assertFailure(failure, 'node-identity-mismatch', ['pve2', '"node2"'])
   }))
 
+test('a single node under another name gets a warning, and no guest or /etc/hosts', () => {
+  const single = { 'nodes/pve2.yaml': null }
+  const [noGuest, noHosts] = [{ 'guests/wiki.yaml': null }, { 'services/hosts.yaml': null }]
+  return useAndClose(startTestBench(renderGuestLab(single), 40, renderers), async (bench) => {
+    editMembers(bench, 'pve1', (text) => text.replace('"pve1"', '"attic"'))
+    const first = await expectSuccess(bench.deploy(renderGuestLab(single, noGuest, noHosts)))
+    assert.match(String(first.warnings), '"attic"')
+
+    const withGuest = await bench.deploy(renderGuestLab(single, noHosts), { apply: false })
+    assertFailure(withGuest.failure, 'node-identity-mismatch', ['"attic"', 'wiki'])
+    const withHosts = await bench.deploy(renderGuestLab(single, noGuest), { adopt: true })
+    assertFailure(withHosts.failure, 'node-identity-mismatch', ['"attic"', 'pve-cluster'])
+  })
+})
+
 test("changing the address of a cluster member's name in /etc/hosts needs --accept-outage", () =>
   useAndClose(startTestBench(labOf({}), 40, renderers, { configured: true }), async (bench) => {
     await expectSuccess(bench.deploy(labOf({}), { adopt: true }))

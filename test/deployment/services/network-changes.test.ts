@@ -1,20 +1,24 @@
 /** Changing the ports and addresses of nodes, on simulated hosts. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { addSimulatedNics } from '../../../scripts/lib/simulator/nics.ts'
 import { startEditedLab } from '../labs/edited-lab.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { unneededForClusterTests, unneededForNodeTests } from '../labs/demo-copy.ts'
 
-test('a port can become a bond and a port again; a bond without ports cuts off only one host, which is rolled back', () =>
+test('a port can become a bond and a port again; a bond without ports is refused, and an unplugged NIC cuts off only one host', () =>
   useAndClose(startEditedLab(unneededForClusterTests), async (lab) => {
     const onAll = (from: string | RegExp, to: string) => {
       for (const node of ['pve1', 'pve2', 'pve3']) lab.edit(`nodes/${node}.yaml`, from, to)
     }
     await lab.commit({ adopt: true })
-    onAll('port: eno1', 'port: bond0')
+    for (const node of ['pve1', 'pve2', 'pve3']) addSimulatedNics(lab.bench.lab.folder(node), ['eno2'])
+    onAll('port: eno1', 'port: eno2')
     const cut = await lab.deploy()
     assert.is(cut.exit, 3)
     assert.is(Object.values(cut.hosts).filter(({ outcome }) => outcome === 'reverted').length, 1)
+    onAll('port: eno2', 'port: bond0')
+    assert.is((await lab.deploy()).failure?.code, 'nic-missing')
     onAll('port: bond0', 'port: bond0\n    bond: { ports: [eno1, eno2] }')
     await lab.commit()
     onAll('[eno1, eno2] }', '[eno1, eno2], mode: 802.3ad }')

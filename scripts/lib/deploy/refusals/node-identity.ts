@@ -5,9 +5,14 @@ import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import type { ClusterMembershipPlan } from '../../proxmox/cluster/plan-membership.ts'
 import { parsePmxcfsMembersFile, readPmxcfsMembersFile } from '../../proxmox/cluster/quorum.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
-import type { DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import { isSelectedByOnly } from '../../hosts/host-selection.ts'
+import type { HostComparison } from '../compare-with-hosts.ts'
 import { isFirstDeployment } from '../host-commits.ts'
 import { listPlannedChanges, plannedFileText } from '../step-writes.ts'
+
+const orRenameServer =
+  "or, if the server has no guests, write the lab's name for it in /etc/hostname and /etc/hosts and reboot it"
 
 /** A server must join the cluster under its name in the lab, and pvecm has no option to set the name. */
 export async function refuseHostNameMismatch(run: DeploymentRun, plan: ClusterMembershipPlan | null): Promise<void> {
@@ -23,7 +28,48 @@ export async function refuseHostNameMismatch(run: DeploymentRun, plan: ClusterMe
   )
   throw refused('node-identity-mismatch', mismatched.map(({ host }) => host).join(', '), {
     what: problems.join('; '),
-    next: "rename the node in the lab, or, if the server has no guests, write the lab's name for it in /etc/hostname and /etc/hosts and reboot it",
+    next: `rename the node in the lab, ${orRenameServer}`,
+  })
+}
+
+/**
+ * Compares the host name of each node outside a cluster with the lab. Proxmox VE forwards a request for any other name to
+ * that node (pve-manager, CLI/pvesh.pm), and pve-cluster starts only if the host name resolves. Other changes work under
+ * either name, so the first deployment only warns. Later runs ask a node only if they depend on its name.
+ */
+export async function checkStandaloneHostNames(run: DeploymentRun, comparison: HostComparison): Promise<void> {
+  const { facts, membershipPlan: plan, assessment, target } = comparison
+  const joining = [plan?.founder ?? [], plan?.joiningNodes ?? []].flat().map(({ host }) => host)
+  const newGuests = Object.entries(target.guests ?? {}).filter(
+    ([guest]) => facts.get(guest)?.isUncreated === true && isSelectedByOnly(run, guest),
+  )
+
+  await mapConcurrently([...facts.values()], async ({ host, pve, manifest }) => {
+    if (pve?.isMounted !== true || pve.nodes.includes(host) || joining.includes(host)) return
+    if (target.hosts[host]?.leaves === true) return
+
+    const guests = newGuests.filter(([, { node }]) => node === host).map(([guest]) => guest)
+    const getsHostsFile = assessment.changes.some(
+      (change) => change.host === host && change.path === '/etc/hosts' && change.kind === 'new',
+    )
+    const isFirst = manifest === null && isSelectedByOnly(run, host)
+    if (!isFirst && !getsHostsFile && guests.length === 0) return
+
+    const { name } = parsePmxcfsMembersFile(await readPmxcfsMembersFile(run.session, host))
+    if (name === host) return
+    if (name === '') return reportWarningsOnce(run, [`the host name of ${host} cannot be read from /etc/pve/.members`])
+
+    const effects = guests.length === 0 ? [] : [`Proxmox VE cannot create ${guests.join(', ')} on a node named ${host}`]
+    if (getsHostsFile && resolveName(plannedFileText(target, host, '/etc/hosts') ?? '', name) === undefined)
+      effects.push('pve-cluster would not start with the new /etc/hosts, which lacks that name')
+
+    const problem = `${host} has the host name ${JSON.stringify(name)}`
+    const isRecorded = manifest !== null || (run.apply && effects.length === 0)
+    const release = isRecorded ? `run "quorate release ${host} --apply", then ` : ''
+    const next = `${release}rename the node to ${name} in the lab, ${orRenameServer}`
+    if (effects.length > 0)
+      throw refused('node-identity-mismatch', host, { what: `${problem}, so ${effects.join(', and ')}`, next })
+    reportWarningsOnce(run, [`${problem}, so quorate cannot manage its guests and storages; ${next}`])
   })
 }
 
