@@ -191,7 +191,7 @@ export const failureCodeDescriptions = {
   'guest-dependency-missing': 'A guest needs another one that has not been restored.',
   'dependant-not-stopped': 'A guest cannot be shut down before the server of its storage restarts.',
   'dependant-not-started': 'A guest that was shut down for the restart of its storage server is not running again.',
-  'address-in-use': "Another machine answers at a restored guest's address.",
+  'address-in-use': "Another machine already has a guest's address.",
   'node-backup-unreadable': 'A node backup cannot be found, decrypted or unpacked.',
   'node-backup-failed': 'A node gave no backup of itself.',
   'restore-no-capacity': 'The node has no room for the restored guest.',

@@ -31,6 +31,7 @@ export const oneNodeFiles: readonly string[] = [
   'guest-names',
   'guest-networks',
   'guest-options',
+  'guest-needs',
   'guest-sources',
   'major-upgrade',
   'merge-loop',

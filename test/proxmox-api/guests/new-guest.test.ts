@@ -209,7 +209,8 @@ test('if the node lacks the storage, the guest is not created and nothing is lef
   })
   return onHosts(async (bench) => {
     const outcome = await bench.deploy(wrong)
-    assertFailure(outcome.failure, 'guest-create-failed', ['pve1', 'wiki', "storage 'elsewhere' does not exist"])
+    assertFailure(outcome.failure, 'guest-create-failed', ['pve1', 'wiki', '"elsewhere"', 'pve1 has local ('])
+    assert.is(outcome.failure?.now, 'nothing was changed on any host')
     assert.equal([existsSync(join(bench.lab.folder('pve1'), definition)), disksOn(bench)], [false, {}])
     assert.is((await bench.deploy(lab)).exit, 0)
   })
