@@ -12,7 +12,14 @@ import { loadServiceRenderers } from '../../scripts/lib/definition/load-renderer
 import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/simulator/lab.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { createTempFolder } from '../tools/folders.ts'
-import { containerSteps, impliedSteps, initOptions, mergeLines, preparationSteps } from './first-day.ts'
+import {
+  containerSteps,
+  impliedSteps,
+  initOptions,
+  mergeLines,
+  preparationSteps,
+  replaceServerOption,
+} from './first-day.ts'
 import {
   firstDayTasks,
   pullRequestPage,
@@ -91,11 +98,11 @@ async function wholeLab(folder: string, { steps, allNodes }: Walkthrough): Promi
 function installNodes(lab: SimulatedLab, options: string): void {
   for (const [, host = '', address = ''] of options.matchAll(/(\w+)=([\d.]+)/g)) {
     const gateway = address.replace(/\d+$/, '1')
-    const bridge = `auto vmbr0\niface vmbr0 inet static\n\taddress ${address}/24\n\tgateway ${gateway}\n\tbridge-ports eno1\n\tbridge-stp off\n\tbridge-fd 0\n`
+    const bridge = `auto vmbr0\niface vmbr0 inet static\n\taddress ${address}/24\n\tgateway ${gateway}\n\tbridge-ports nic0\n\tbridge-stp off\n\tbridge-fd 0\n`
     mkdirSync(join(lab.folder(host), 'etc/network'), { recursive: true })
     writeFileSync(
       join(lab.folder(host), 'etc/network/interfaces'),
-      `auto lo\niface lo inet loopback\n\niface eno1 inet manual\n\n${bridge}`,
+      `auto lo\niface lo inet loopback\n\niface nic0 inet manual\n\n${bridge}`,
     )
   }
 }
@@ -155,7 +162,7 @@ async function typeWalkthrough(walkthrough: Walkthrough): Promise<void> {
       if (step.task !== task) before[step.task]?.(lab)
       task = step.task
       if (testedElsewhere[step.line] !== undefined) continue
-      const line = withKeys(step.line, lab, rendering)
+      const line = withKeys(replaceServerOption(step.line), lab, rendering)
       const [, words] = /^quorate (.*)$/.exec(line) ?? []
       if (line.startsWith('ssh -J ')) await logInThroughNode(line, folder, lab, rendering)
       else if (words === undefined) inShell(line, lab)

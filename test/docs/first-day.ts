@@ -14,7 +14,8 @@ export interface FirstDayWorkstation {
   fingerprint(host: string): Promise<string>
 }
 
-export function initOptions(shape: FirstDayShape): string {
+/** The options of "init" as the manual has them. They need running servers. */
+export function serverInitOptions(shape: FirstDayShape): string {
   const page = shape === 'Rented' ? rentedPage : firstLabPage
   const hasCommand = shape === 'Rented' || shape === 'Three nodes'
   const pattern = hasCommand ? /^quorate init \S+ (.+)$/m : new RegExp(`^\\| ${shape}.*\\| \`(.+)\` +\\|$`, 'm')
@@ -23,7 +24,23 @@ export function initOptions(shape: FirstDayShape): string {
   return options
 }
 
-function readSection(page: string, heading: string): readonly Step[] {
+/** The options that describe the same servers without logging in to them. */
+export function initOptions(shape: FirstDayShape): string {
+  return replaceServerOption(serverInitOptions(shape))
+}
+
+/** Simulated hosts are made from a lab, and do not report their routes, so "init --server" cannot read them. */
+export function replaceServerOption(line: string): string {
+  return line.replace(/--server((?: [\d.]+)+)/, (_, addresses: string) => {
+    const nodes = addresses
+      .trim()
+      .split(' ')
+      .map((address, index) => `pve${index + 1}=${address}/24`)
+    return `--port nic0 --node ${nodes.join(' ')}`
+  })
+}
+
+export function readSection(page: string, heading: string): readonly Step[] {
   const steps = stepsOf(readPage(page)).filter(({ task }) => task === heading)
   assert.ok(steps.length > 0, `${page} has no commands under "${heading}"`)
   return steps
@@ -53,10 +70,15 @@ export function preparationSteps(shape: FirstDayShape): readonly Step[] {
     .map((step) => ({ ...step, line: step.line.replace(/pve1=SHA256.*/, pins) }))
 }
 
-/** The commands after "init". */
+/** The commands after "init --node". */
 export function firstDaySteps(shape: FirstDayShape): readonly Step[] {
   const deployment = readSection(shape === 'Rented' ? rentedPage : firstLabPage, firstDayTasks.deploy)
   return [...preparationSteps(shape), ...deployment, ...containerSteps]
+}
+
+/** The commands after "init --server", which has pinned the host keys of the nodes, but not that of a quorum device. */
+export function stepsAfterServerInit(shape: FirstDayShape): readonly Step[] {
+  return firstDaySteps(shape).filter(({ task }) => shape === 'Two nodes' || task !== 'Pin the SSH host keys')
 }
 
 export const growthSteps = readSection('docs/operate/nodes.md', firstDayTasks.growth)

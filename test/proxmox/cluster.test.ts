@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { runProcess } from '../../scripts/lib/rehearsal/run-process.ts'
+import { initOptions } from '../docs/first-day.ts'
 import { samplePackageScript } from '../rehearsal/machines/inside/sample-package.ts'
 import { bootLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { installerSourcesScript } from './harness/package-servers.ts'
@@ -66,12 +67,8 @@ const inApp = (address: string, command: string) =>
     300,
   )
 
-test('three fresh nodes become a cluster, by the commands of docs/start/rented-servers.md', async () => {
-  user = await createLabUser(
-    Object.entries(addresses)
-      .map(([name, address]) => `--node ${name}=${address}/24`)
-      .join(' '),
-  )
+test('three fresh nodes become a cluster', async () => {
+  user = await createLabUser(initOptions('Rented'))
   await user.quorate('check')
   nodes = await bootLab(user.lab)
   for (const node of nodes.names) await nodes.sh(node, installerSourcesScript)

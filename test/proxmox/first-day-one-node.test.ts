@@ -1,7 +1,7 @@
 /** One node at home, described by "init --server", gets a container and then grows to three nodes. */
 import * as assert from 'uvu/assert'
-import { firstDaySteps, growthSteps, typeSteps } from '../docs/first-day.ts'
-import { assertExampleGuestWorks, bootHomeLan, createWorkstation, readFingerprint } from './harness/first-day.ts'
+import { growthSteps, serverInitOptions, stepsAfterServerInit, typeSteps } from '../docs/first-day.ts'
+import { assertExampleGuestWorks, bootHomeLan, createWorkstation } from './harness/first-day.ts'
 import type { ProxmoxNodes } from './harness/nodes.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
@@ -12,10 +12,8 @@ let nodes: ProxmoxNodes
 
 test('the commands of docs/start/ lead to a running container', async () => {
   nodes = await bootHomeLan({ pve1: 11, pve2: 12, pve3: 13 })
-  user = await createLabUser(`--server 192.168.1.11=${await readFingerprint(nodes, 'pve1')}`, nodes)
-  // init has pinned the host key.
-  const steps = firstDaySteps('One node').filter(({ task }) => task !== 'Pin the SSH host keys')
-  await typeSteps(steps, createWorkstation(user, nodes))
+  user = await createLabUser(serverInitOptions('One node'), nodes)
+  await typeSteps(stepsAfterServerInit('One node'), createWorkstation(user, nodes))
   await assertExampleGuestWorks(user, nodes)
 })
 

@@ -1,6 +1,6 @@
 /** Two nodes, and a quorum device that has a sudo user like a Raspberry Pi. */
 import * as assert from 'uvu/assert'
-import { firstDaySteps, initOptions, typeSteps } from '../docs/first-day.ts'
+import { serverInitOptions, stepsAfterServerInit, typeSteps } from '../docs/first-day.ts'
 import { assertExampleGuestWorks, bootHomeLan, createWorkstation } from './harness/first-day.ts'
 import type { ProxmoxNodes } from './harness/nodes.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
@@ -18,8 +18,8 @@ test('the commands of docs/start/ lead to three votes and a running container', 
     useradd -m -p '*' pi; install -d -o pi /home/pi/.ssh; cat /root/.ssh/authorized_keys* >/home/pi/.ssh/authorized_keys
     echo 'pi ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/pi`,
   )
-  const user = await createLabUser(`${initOptions('Two nodes')} --storage local-zfs`)
-  await typeSteps(firstDaySteps('Two nodes'), createWorkstation(user, nodes))
+  const user = await createLabUser(serverInitOptions('Two nodes'), nodes)
+  await typeSteps(stepsAfterServerInit('Two nodes'), createWorkstation(user, nodes))
   assert.match(await nodes.sh('pve2', 'pvecm status'), /Total votes: +3\n[^]*Flags: +Quorate Qdevice/)
   await assertExampleGuestWorks(user, nodes)
 })

@@ -60,7 +60,7 @@ test('the commands of docs/start/rented-servers.md form the cluster', async () =
 })
 
 test("the manual's container serves a file that was written in it", async () => {
-  const [wiki] = /^# lab\/guests\/wiki\.yaml\n[^`]+/m.exec(readPage(rentedPage)) ?? []
+  const [wiki] = /^# lab\/guests\/wiki\.yaml\ntype:[^`]+/m.exec(readPage(rentedPage)) ?? []
   assert.ok(wiki, `${rentedPage} has no lab/guests/wiki.yaml`)
   const web = webServerService('wiki', '10.1.0.20')
   user.commit({
