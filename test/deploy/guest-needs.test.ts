@@ -8,6 +8,7 @@ import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
 import { writeWithFolders } from '../../scripts/lib/simulator/host-folder.ts'
 import { hostFilePath, startTestBench, type TestBench, type TestBenchOptions } from '../deployment/bench.ts'
 import { interceptMessages } from '../deployment/intercept-messages.ts'
+import { customItemFiles } from '../deployment/labs/custom-items.ts'
 import { renderGuestLab } from '../deployment/labs/guest-lab.ts'
 import { assertFailure } from '../tools/assert-refused.ts'
 import { useAndClose } from '../tools/closing.ts'
@@ -62,6 +63,26 @@ test('a new guest needs a storage that its node has, or that the same run adds',
 
     const added = await expectSuccess(dryRun({ mail: {} }, { ssd: { dir: '/srv/ssd', content: ['rootdir'] } }))
     assert.not.match(added.unchecked?.join() ?? '', 'ssd')
+  }))
+
+test('only a custom action that could add the storage postpones the refusal', () =>
+  onNodes(async ({ dryRun }) => {
+    const withActions = (...onChange: readonly object[]) => {
+      const item = { hosts: ['pve1'], layer: 'router', files: { '/etc/site.conf': 'a\n' }, onChange }
+      return dryRun({ mail: { create: { storage: 'hdd' } } }, undefined, customItemFiles({ site: item }))
+    }
+
+    const { failure } = await withActions(
+      ...['enable', 'start', 'reload'].map((verb) => ({ unit: 'nftables.service', do: verb })),
+      { unit: 'systemd-sysctl.service', do: 'restart' },
+      { unit: 'add-disks.service', do: 'enable' },
+      { run: ['systemctl', 'daemon-reload'] },
+      { run: ['/usr/sbin/nft', 'list', 'tables'] },
+    )
+    assertFailure(failure, 'guest-create-failed', ['"hdd"'])
+
+    const { unchecked = [] } = await expectSuccess(withActions({ unit: 'add-disks.service', do: 'start' }))
+    assert.match(unchecked.join(), '"hdd"')
   }))
 
 test('a joining node gets the storages of its cluster, and keeps its own', () => {

@@ -1,4 +1,6 @@
 /** What the nodes will have once the run's steps and joins are done, as far as that can be known beforehand. */
+import { basename } from 'node:path/posix'
+import type { HostAction } from '../../../../renderers/renderer.ts'
 import { getOrCompute } from '../../../../renderers/shared/collections.ts'
 import { parsePveSectionsById, type PveSection } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { isSharedStorageSection, isStorageOnNode } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
@@ -75,6 +77,20 @@ export function runsCustomActions({ rollout, target }: RolloutState): boolean {
   const servers = (target.guestOrder ?? []).filter(({ serves }) => serves !== undefined).map(({ name }) => name)
   const writes = rollout.waves.flat().flatMap((step) => (isCustomPart(step.part) ? step.writes : []))
   return writes.some(
-    ({ host, acts }) => acts.length > 0 && (target.hosts[host]?.kind === 'node' || servers.includes(host)),
+    ({ host, acts }) => acts.some(mayAddResources) && (target.hosts[host]?.kind === 'node' || servers.includes(host)),
   )
+}
+
+const unrelatedPrograms = /^(?:nft|ip6?tables(?:-restore)?|sysctl|sshd|update-(?:grub|initramfs|ca-certificates))$/
+const unrelatedUnits =
+  /^(?:nftables|sshd?|systemd-(?:sysctl|journald)|chrony|fail2ban|postfix|rsyslog)(?:\.service|\.socket)?$/
+
+/** A program or unit that is not known may do anything. */
+function mayAddResources(action: HostAction): boolean {
+  const [program = '', verb = '', ...rest] = 'unit' in action ? ['systemctl', action.do, action.unit] : action.run
+  if (basename(program) !== 'systemctl') return !unrelatedPrograms.test(basename(program))
+
+  const startsNothing =
+    ['daemon-reload', 'disable', 'stop'].includes(verb) || (verb === 'enable' && !rest.includes('--now'))
+  return !startsNothing && rest.some((word) => !word.startsWith('-') && !unrelatedUnits.test(word))
 }
