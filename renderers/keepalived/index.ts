@@ -122,10 +122,19 @@ function renderInstance({ answering = [], password, ...instance }: VrrpInstance,
     missed: null,
     called: instance.name,
     ...instance,
+    peers: listUnicastPeers(instance),
     lines: indentKeepalivedLines(instance.lines ?? []),
     scripts: answering.map(trackScriptName),
     password: password === null ? null : { secret: password, kind: 'vrrp-password', half: 'whole' },
   })
+}
+
+/**
+ * keepalived rejects unicast without peers, and drops the virtual IPs when it switches between multicast and unicast
+ * (2.2.7, measured). A router's only host therefore sends its adverts to the virtual IP, so they never leave the host.
+ */
+function listUnicastPeers({ peers, addresses }: Pick<VrrpInstance, 'peers' | 'addresses'>): readonly string[] {
+  return peers.length > 0 ? peers : addresses.slice(0, 1).map((address) => address.replace(/\/.*/, ''))
 }
 
 function trackScriptName(name: string): string {

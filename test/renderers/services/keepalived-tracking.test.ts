@@ -5,6 +5,7 @@ import { renderers } from '../../../renderers/index.ts'
 import { keepalived } from '../../../renderers/keepalived/index.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import { formatWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
 import { addServiceNetworkFlowsToLab } from '../../../scripts/lib/definition/service-settings.ts'
 import { expectRollout } from '../../rollout/lab.ts'
 import { withLabValue } from '../with-lab-value.ts'
@@ -43,5 +44,12 @@ test('HAProxy is added before keepalived tracks it, and removed after keepalived
 })
 
 const rendered = (lab: Lab) => renderLab(lab, renderers, {}).rendering
+
+test("a router's only host has its virtual IP as the peer, because keepalived rejects an empty list", () => {
+  const single = withLabValue(front, ['services', 'keepalived', 'routers', 'mail', 'priorities'], { mail1: 250 })
+  const [part] = keepalived.parts('mail1', keepalived.settings(single)['mail1']!)
+  const text = part!.files.map((file) => formatWithPlaceholders(file.text)).join('')
+  assert.match(text, /unicast_peer \{\s+(\S+)\s+\}\s+virtual_ipaddress \{\s+\1\//)
+})
 
 test.run()
