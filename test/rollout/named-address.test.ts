@@ -50,4 +50,10 @@ test('removing a virtual IP that files still refer to is refused, unless the out
   assert.match(because?.join() ?? '', 'no host has 10.0.0.1 after')
 })
 
+test('a rollback can remove a new virtual IP together with the files that refer to it', () => {
+  const deployed = lab('10.0.0.1', 'go by 10.0.0.1')
+  const rollout = expectRollout(deployed, { ...lab(null, 'go by itself'), contents: deployed.contents })
+  assert.is(rollout.waves.flat().length, 3)
+})
+
 test.run()

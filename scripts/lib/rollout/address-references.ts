@@ -60,7 +60,8 @@ export function findRemovedButReferencedIps(
   const dangling = new Map<Id, RemovedButReferencedIps>()
   for (const [id, dropped] of abandoned) {
     if (after.has(id)) continue
-    const addresses = dropped.filter((address) => findContentsMentioningIps(rendering, [address]).size > 0).toSorted()
+    // In a rollback, the rendering also has the contents of the files that are being removed.
+    const addresses = dropped.filter((address) => describeReferringFiles(rendering, [address]).length > 0).toSorted()
     if (addresses.length > 0)
       dangling.set(id, { addresses, referencedBy: describeReferringFiles(rendering, addresses) })
   }
