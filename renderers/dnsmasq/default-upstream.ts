@@ -4,6 +4,7 @@
  * resolvconf writes. Only the host knows which of them it has, so a script decides when dnsmasq starts.
  */
 import {
+  runsProxmox,
   selectServiceHosts,
   serviceDefinition,
   serviceLabPath,
@@ -26,16 +27,27 @@ const header = '# Written by quorate: edit the lab, not this file.\n'
 /** With no-poll, dnsmasq refuses a second resolv-file. */
 const upstreamOption = /^\s*(?:no-resolv|no-poll|resolv-file|server\s*=\s*[^/\s])/
 
-/**
- * Returns the host's servers from services/resolver.yaml, which may be none. The lab's dnsmasq servers are left out,
- * because they would send a query back. Returns null if the host needs no script.
- */
+/** Returns the servers that the script prefers, which may be none. Returns null if the host needs no script. */
 export function findDefaultUpstream(lab: Lab, service: DnsmasqService, host: Host): readonly string[] | null {
-  if (service.upstream !== undefined || service.options?.some((line) => upstreamOption.test(line))) return null
-  if (host.guest?.type !== 'vm' && host.guest?.os !== 'ubuntu') return null
+  // A rented Debian server may have been installed from a cloud image too.
+  const mayHaveResolved =
+    host.guest === null ? !runsProxmox(host) : host.guest.type === 'vm' || host.guest.os === 'ubuntu'
+  if (!mayHaveResolved || hasOwnUpstream(service)) return null
 
+  return listOutsideResolvers(lab, service, host.name) ?? []
+}
+
+export function hasOwnUpstream({ upstream, options = [] }: DnsmasqService): boolean {
+  return upstream !== undefined || options.some((line) => upstreamOption.test(line))
+}
+
+/**
+ * Returns the host's servers from services/resolver.yaml, or null if that does not include the host. The lab's dnsmasq
+ * servers are left out, because they would send a query back.
+ */
+export function listOutsideResolvers(lab: Lab, service: DnsmasqService, host: string): readonly string[] | null {
   const resolver = serviceDefinition<Record<'hosts' | 'servers', readonly string[]>>(lab, 'resolver')
-  if (resolver === null || !selectServiceHosts(lab, resolver.hosts).some(({ name }) => name === host.name)) return []
+  if (resolver === null || !selectServiceHosts(lab, resolver.hosts).some(({ name }) => name === host)) return null
 
   const own = Object.keys(service.servers).flatMap((name) => listIpsInNetwork(lab.hosts[name], service.network))
   return resolver.servers.filter((ip) => !own.includes(ip) && !['127.0.0.1', '127.0.0.53', '::1'].includes(ip))

@@ -17,6 +17,7 @@ import {
 import { unknownHostError, unknownNetworkError } from '../shared/unknown-name.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { groupByKey } from '../shared/collections.ts'
+import { hasOwnUpstream, listOutsideResolvers } from './default-upstream.ts'
 import { splitIpRange } from './settings.ts'
 import type { DnsmasqService } from './schema.ts'
 import { isReservedDnsmasqOption } from './parse-conf.ts'
@@ -35,6 +36,7 @@ export function validateDnsmasqService(lab: Lab): readonly Finding[] {
     checkOptions(report.at('options'), service)
     for (const name of Object.keys(service.servers)) checkServer(report.at('servers', name), lab, service, name)
     checkUpstream(report.at('upstream'), lab, service)
+    checkDefaultUpstream(report.at('servers'), lab, service)
     checkRanges(report.at('servers'), lab, service, network)
     checkReservations(report.at('reservations'), lab, service, network)
     checkDhcpGuests(report, lab, service)
@@ -99,6 +101,15 @@ function checkUpstream(report: Reporter, lab: Lab, { network, servers, upstream 
     const message = `${entry} is dnsmasq itself on ${server}, so it cannot be an upstream server`
     report.at(index).warning('upstream-is-self', message, "use your router's or a public DNS server instead")
   }
+}
+
+function checkDefaultUpstream(report: Reporter, lab: Lab, service: DnsmasqService): void {
+  if (hasOwnUpstream(service)) return
+
+  const server = Object.keys(service.servers).find((name) => listOutsideResolvers(lab, service, name)?.length === 0)
+  if (server === undefined) return
+  const message = `dnsmasq on ${server} forwards to the servers in services/resolver.yaml, but those are all dnsmasq itself`
+  report.at(server).warning('upstream-is-self', message, `set "upstream" to your router's or a public DNS server`)
 }
 
 function checkRanges(report: Reporter, lab: Lab, service: DnsmasqService, network: Network): void {

@@ -75,5 +75,11 @@ export const dnsmasqMistakes: readonly Mistake[] = [
   ],
   ['error unknown-host', [example, dnsmasq('servers: { dns3: {}, dns1: null, dns2: null }')], /no host "dns3"/],
   ['error unknown-network', [example, dnsmasq('network: servces')], /no network "servces"/],
+  [
+    'warning upstream-is-self',
+    [example, dnsmasq('upstream: null'), 'services/resolver.yaml: { hosts: [dns1], servers: [10.0.1.53, 10.0.1.54] }'],
+    'set "upstream"',
+    dnsmasq('upstream: [203.0.113.53]'),
+  ],
   ['warning upstream-is-self', [dnsWith('10.9.0.1')], 'DNS server', dnsWith('10.9.0.9'), dnsWith('10.9.0.1#5335')],
 ]

@@ -8,7 +8,7 @@ import * as assert from 'uvu/assert'
 import { formatWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
 import { filesOfBundle } from '../../../scripts/lib/hosts/state/bundle-lookup.ts'
 import { customItemFiles } from '../../deployment/labs/custom-items.ts'
-import { renderGuestLab } from '../../deployment/labs/guest-lab.ts'
+import { guestLabFiles, guestLabYaml, renderGuestLab } from '../../deployment/labs/guest-lab.ts'
 
 type Files = Readonly<Record<string, string>>
 
@@ -67,6 +67,21 @@ test('a lab that chooses the upstream servers itself gets no script', () => {
   for (const keys of ['upstream: [203.0.113.1]', 'options: [no-resolv]', 'options: [server=203.0.113.1]'])
     assert.not(script in renderVm(dnsmasq(keys)), keys)
   assert.ok(script in renderVm(dnsmasq('options: [server=/corp/203.0.113.1]')))
+})
+
+test('a Debian node gets the script too, but a Proxmox VE node and a Debian container do not', () => {
+  const listHosts = (files: Readonly<Record<string, string | null>>) =>
+    Object.values(renderGuestLab(dnsmasq(), files).hosts)
+      .filter((bundle) => filesOfBundle(bundle).some(({ path }) => path === script))
+      .map(({ host }) => host)
+  const debian = {
+    'lab.yaml': guestLabYaml.replace('proxmox', 'debian'),
+    'guests/wiki.yaml': guestLabFiles['guests/wiki.yaml'].replace('create: {}', ''),
+    'services/proxmox.yaml': null,
+  }
+
+  assert.equal(listHosts({}), [])
+  assert.equal(listHosts(debian), ['pve1'])
 })
 
 test("a VM without create gets cloud-init's template of /etc/hosts, unless the lab has its own", () => {
