@@ -38,8 +38,8 @@ const maxUnusedDays = 30
 const basePackages = ['dbus', 'iproute2', 'openssh-server', 'procps', 'systemd', 'systemd-sysv']
 /** As in Debian's cloud images. They make /etc/resolv.conf and /sbin/resolvconf links to systemd-resolved. */
 const cloudVmPackages = ['libnss-resolve', 'systemd-resolved']
-/** Needed by the test double that provides /etc/pve. */
-const pmxcfsDoublePackages = ['python3-fusepy']
+/** The installer's bridge needs ifupdown2, and the test double that provides /etc/pve needs FUSE. */
+const proxmoxNodePackages = ['ifupdown2', 'python3-fusepy']
 
 /**
  * Returns an image for each host of the given revisions. If a host is in several revisions, the last one applies. Hosts
@@ -72,8 +72,8 @@ export async function ensureHostImages(
 
 /** Returns the sorted packages for these hosts: a minimal server plus what their parts need. */
 export function rehearsalImageAptPackages(bundles: readonly HostConfigBundle[]): readonly string[] {
-  const doubles = bundles.some(isProxmoxNodeBundle) ? pmxcfsDoublePackages : []
-  return unique([...basePackages, ...requiredServicePackages(bundles), ...doubles]).toSorted()
+  const platform = bundles.some(isProxmoxNodeBundle) ? proxmoxNodePackages : []
+  return unique([...basePackages, ...requiredServicePackages(bundles), ...platform]).toSorted()
 }
 
 /**
