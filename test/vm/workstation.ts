@@ -40,6 +40,10 @@ export class Workstation {
     return { exit, output }
   }
 
+  async setSecret(name: string, value: string): Promise<void> {
+    await execute(this.#commandLine(this.#repository, [process.execPath, launcher, 'secrets', 'set', name]), value)
+  }
+
   async git(...args: readonly string[]): Promise<string> {
     return (await execute(this.#commandLine(this.#repository, ['git', ...args]))).trim()
   }

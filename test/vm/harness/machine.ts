@@ -56,7 +56,7 @@ export async function startMachine(hardware: Hardware): Promise<Machine> {
  * Raises QEMU's priority, because the VM's timers run in real time however little CPU time it gets. With autogroups
  * (sched(7)), a nice value counts only within a session, so QEMU has its own session, whose group gets the same value.
  */
-function raisePriority(pid: number): void {
+export function raisePriority(pid: number): void {
   const niceness = -5
   setPriority(pid, niceness)
   if (existsSync(`/proc/${pid}/autogroup`)) writeFileSync(`/proc/${pid}/autogroup`, String(niceness))
