@@ -98,4 +98,5 @@ test('a further disk needs its storage, which the same run may add; a storage th
   assert.not.match((await user.deploy()).output, 'offline')
 })
 
+test.after(async () => {
 test.run()
