@@ -43,7 +43,7 @@ function reportHostStates({ apply, report, target }: DeploymentRun, hosts: reado
     note(describeGuestChangeNeedingRestart(change))
   for (const { host, unavailable = [] } of hosts) {
     const names = unavailable.join(', ')
-    const detail = `${host} needs ${names}, which none of its package sources provides; check "apt-get update" and /etc/apt there`
+    const detail = `${host} needs ${names}, which none of its package lists has; --apply updates the lists first, and stops if the sources in /etc/apt lack a package`
     if (!apply && names !== '') note(detail)
   }
   const releaseWarning = describeDebianReleaseMismatches(hosts, target.hosts)

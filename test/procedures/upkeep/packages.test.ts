@@ -58,7 +58,10 @@ test('a dry run lists missing packages, and --apply installs them without starti
     assert.match(formatDeploymentOutcome(looked, false), 'n1  missing web; --apply installs it')
     assert.not.ok(existsSync(hostFilePath(bench, 'n1', 'usr/sbin/web')))
     const isUnknown = () =>
-      bench.events.some((event) => event.kind === 'waiting' && event.detail.startsWith('n1 needs web, which none'))
+      bench.events.some(
+        (event) =>
+          event.kind === 'waiting' && /^n1 needs web, which none.* --apply updates the lists/.test(event.detail),
+      )
     assert.not(isUnknown())
     const archive = hostFilePath(bench, 'n1', 'run/sim/archive/web')
     const description = readFileSync(archive, 'utf8')
