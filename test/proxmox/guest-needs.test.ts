@@ -99,4 +99,7 @@ test('a further disk needs its storage, which the same run may add; a storage th
 })
 
 test.after(async () => {
+  await nodes.run('pve1', 'pct stop 110; qm stop 120; qm stop 121')
+  await nodes.twin.close()
+})
 test.run()
