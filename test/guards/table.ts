@@ -298,6 +298,7 @@ const tested: GuardTable['tested'] = {
     ['stage_from_host: invalid path of a saved file', 'saved content is not read from outside'],
     ['stage_from_host: no longer exists on this host', 'a file is not staged if its key'],
     ['stage_from_host: is no longer stored on this', 'a rollback is not staged if the'],
+    ['stage_packaged_file', "a removal is not staged without the package's version"],
     ['stage_local_copy: $f_path does not exist', 'a file that pmxcfs copies is not staged if it does not exist'],
     ['stage_local_copy: cannot prepare the old $f_path for', 'is not staged without its rollback version'],
     ['verb_discard: state "generation', 'an armed generation is not discarded'],

@@ -88,6 +88,16 @@ refuses('a file is not staged if its key is gone', {
   says: `state: the key for ${managedFilePath} no longer exists on this host`,
 })
 
+refuses("a removal is not staged without the package's version of the file", {
+  given: [
+    opened,
+    givenFile(`${hostStateFolder}/packaged/%etc%web%web.conf`, `${contentSha256('old\n')} 0644 root:root\n`),
+    givenFailingProgram('cp'),
+  ],
+  call: ['stage g1', stagedFileLine({ op: 'remove' })],
+  says: `state: cannot stage the package's version of ${managedFilePath}`,
+})
+
 refuses('a rollback is not staged if the saved content is gone', {
   given: [opened],
   call: ['stage g1', stagedFileLine({ from: 'g0/old/0' })],

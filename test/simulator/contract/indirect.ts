@@ -51,6 +51,10 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
   'proxmox/restore-command.ts': {
     'pvesh set /nodes/*/storage/*/content/*': () => [['pvesh', 'set', '/nodes/*/storage/*/content/*', '--protected']],
   },
+  // These only recognise the program's name.
+  'host-script/base.sh': { qmrestore: none },
+  'host-script/probe.sh': { qmrestore: none },
+  'host-script/task.sh': { qmrestore: none },
   // This is cluster_tell, which only change-membership.ts uses.
   'host-script/cluster.sh': { 'pvecm *': none },
   'host-script/cluster-leave.sh': { pveproxy: none },
