@@ -69,6 +69,9 @@ const path = '/etc/chrony/sources.d/quorate.sources'
  */
 const restart: HostAction = { unit, do: 'restart' }
 
+/** A check may get a copy of the file outside /etc/chrony, which AppArmor does not let chronyd open (4.6, measured). */
+const checkThroughPipe = `text=$(cat "\${QUORATE_ROOT-}$1") && printf '%s\\n' "$text" | chronyd -p -f /dev/stdin`
+
 function chronyPart(host: string, { kind, servers }: TimeSyncSettings): Part {
   const from = [serviceLabPath('time'), hostLabPath({ name: host, kind })]
   const onChange: HostEffect = { ...noEffect, acts: [{ unit, do: 'enable' }, restart] }
@@ -89,7 +92,7 @@ function chronyPart(host: string, { kind, servers }: TimeSyncSettings): Part {
         title: `chronyd accepts ${path}`,
         // Checks this file directly. A check of chrony.conf does not read sources.d, and the daemon later skips unknown
         // lines there (4.3, measured).
-        run: ['chronyd', '-p', '-f', path],
+        run: ['sh', '-c', checkThroughPipe, 'sh', path],
         stderrNot: 'error|invalid|could not|fatal',
       }),
     ],
