@@ -105,13 +105,17 @@ function runsLabCommand(
   if (labServices.includes(part.service) && !builtInChecks.includes(probe.run.join(' '))) return true
 
   const [program = ''] = probe.run
+  const words = program === 'sh' ? probe.run.join(' ').split(/[^\w.-]+/) : [program]
   const files = hosts[host]!.parts.flatMap((each) => each.files)
-  if (files.some(({ path }) => dirname(path).endsWith('bin') && basename(path) === program)) return true
+  if (files.some(({ path }) => dirname(path).endsWith('bin') && words.includes(basename(path)))) return true
 
   const executed = executedLines.get(program)
   if (executed === undefined) return false
   const read = files.filter(({ path }) => path.startsWith(executed.folder))
-  return read.some(({ content }) => executed.pattern.test(formatWithPlaceholders(contents[content] ?? [])))
+  const lines = read.flatMap(({ content }) => formatWithPlaceholders(contents[content] ?? []).split('\n'))
+  const builtInScripts = part.files.filter(({ mode, asFound }) => mode === '0755' && asFound === undefined)
+  const builtInLines = builtInScripts.map(({ path }) => `conf-script=${path}`)
+  return lines.some((line) => executed.pattern.test(line) && !builtInLines.includes(line))
 }
 
 function skippedCheckerFindings(skipped: readonly DaemonCheck[]): readonly Finding[] {

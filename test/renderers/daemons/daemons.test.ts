@@ -12,6 +12,9 @@ import type { PartManifest, LabRendering } from '../../../scripts/lib/bundle/ren
 import { runDaemonCheckers } from '../../../scripts/lib/deploy/daemon-checks.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { renderVariant } from '../../analysis/variant.ts'
+import { parseValidLab, renderLabFiles } from '../../definition/valid-lab.ts'
+import { guestLabFiles } from '../../deployment/labs/guest-lab.ts'
+import { labValuesToSources } from '../../settings/lab-files.ts'
 import { cachedFakeSecrets } from '../../quick-secrets.ts'
 import { labFolders, loadTestLab } from '../lab-folder.ts'
 import { daemonSkipReason } from './namespace.ts'
@@ -215,6 +218,26 @@ testWithCheckers(
       if (before === undefined) delete process.env['TMPDIR']
       else process.env['TMPDIR'] = before
     }
+  },
+)
+
+const dnsInVm = (options: readonly string[]) => {
+  const files = {
+    ...guestLabFiles,
+    'guests/wiki.yaml': { type: 'vm', vmid: 110, node: 'pve1', addresses: { public: '192.0.2.110' } },
+    'services/dnsmasq.yaml': { network: 'public', servers: { wiki: {} }, options },
+  }
+  return [parseValidLab(labValuesToSources(files)), renderLabFiles(files)] as const
+}
+const builtInScript = dnsInVm(['log-queries'])
+testWithCheckers(
+  partsIn(builtInScript[1]),
+  "dnsmasq's checker runs quorate's conf-script, but not the lab's",
+  async () => {
+    assert.equal(await runDaemonCheckers(...builtInScript, true, secrets), [])
+
+    const [finding] = await runDaemonCheckers(...dnsInVm(['conf-script=/bin/true']), true, secrets)
+    assert.is(finding?.rule, 'checker-skipped')
   },
 )
 
