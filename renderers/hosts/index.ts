@@ -31,8 +31,8 @@ export type EtcHostsSettings = {
   readonly kind: 'node' | 'guest'
   readonly network: string
   readonly isContainerOfProxmox: boolean
-  /** Set for a VM, which may run cloud-init even if quorate did not create it. */
-  readonly hasCloudInit?: true
+  /** true for a VM with `create`, and "maybe" for another VM. Absent if the lab has its own template. */
+  readonly hasCloudInit?: true | 'maybe'
   readonly lines: readonly { readonly ip: string; readonly names: readonly string[] }[]
 }
 
@@ -81,7 +81,8 @@ function etcHostsSettingsByHost(lab: Lab): PerHost<EtcHostsSettings> {
     const addressCount = host.addresses[network]?.addresses.length ?? 0
     if (addressCount === 0) continue
     const lines = addressCount > 1 && runsProxmox(host) ? hostLines(lab, network, host) : common
-    const cloudInit = guest?.type === 'vm' && !hasOwnTemplate(lab, host) && { hasCloudInit: true as const }
+    const hasCloudInit = guest?.create === undefined ? ('maybe' as const) : (true as const)
+    const cloudInit = guest?.type === 'vm' && !hasOwnTemplate(lab, host) && { hasCloudInit }
     byHost[name] = { kind, network, isContainerOfProxmox: isProxmoxContainer(lab, host), ...cloudInit, lines }
   }
   return byHost
@@ -132,7 +133,8 @@ function hostsPart(host: string, { kind, network, isContainerOfProxmox, hasCloud
     stays: true,
   })
   const files = [config]
-  if (hasCloudInit) files.push({ ...config, path: cloudInitTemplate })
+  if (hasCloudInit)
+    files.push({ ...config, path: cloudInitTemplate, ...(hasCloudInit === 'maybe' && { unlessHandWritten: true }) })
   if (isContainerOfProxmox) files.push(renderPveIgnoreMarkerFile('hosts', from))
   // Catches the 127.0.1.1 that the Debian installer writes for the host name, which prevents pmxcfs from starting.
   const stdout = String.raw`^(?:${ownAddresses.map((ip) => ip.replaceAll('.', String.raw`\.`)).join('|')})\s`

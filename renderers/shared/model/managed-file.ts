@@ -81,6 +81,8 @@ export interface ManagedFile {
    * Any other link is refused.
    */
   readonly acceptedLinks?: readonly string[]
+  /** A hand-written file at this path is left alone and unmanaged, instead of needing --adopt. Set it with `stays`. */
+  readonly unlessHandWritten?: true
   /** Lets quorate recognize a hand-written file as equivalent. If absent, files are compared byte by byte. */
   readonly syntax?: FileSyntax
 }

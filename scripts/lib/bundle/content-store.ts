@@ -126,6 +126,7 @@ function buildFileManifest(file: RenderedServiceFile, analyzed: AnalyzedText): F
   if (stays !== undefined) manifest.stays = stays
   if (removal !== undefined) manifest.removal = removal
   if (file.acceptedLinks !== undefined) manifest.acceptedLinks = file.acceptedLinks
+  if (file.unlessHandWritten !== undefined) manifest.unlessHandWritten = file.unlessHandWritten
   if (copy !== undefined) manifest.copy = copy
   if (own !== undefined) {
     manifest.own = own

@@ -4,6 +4,7 @@ import { existsSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from 'no
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
+import { writeWithFolders } from '../../../scripts/lib/simulator/host-folder.ts'
 import { installSystemdResolved } from '../../../scripts/lib/simulator/install-debian.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
@@ -15,11 +16,12 @@ import { renderGuestLab } from '../labs/guest-lab.ts'
 const labWith =
   (create: string) =>
   (server: string | null, files = {}) =>
-    renderGuestLab(files, {
+    renderGuestLab({
       'nodes/pve2.yaml': null,
       'services/hosts.yaml': null,
       'guests/wiki.yaml': `type: vm\nvmid: 110\nnode: pve1\naddresses: { public: 192.0.2.110 }\n${create}`,
       'services/resolver.yaml': server && `hosts: [wiki]\nservers: [${server}]\n`,
+      ...files,
     })
 const cloud = labWith('create: { image: "local:import/debian.qcow2" }\n')
 const handMade = labWith('')
@@ -120,6 +122,16 @@ test('another link in a new guest is refused before its step', () =>
     const { failure } = await bench.deploy(cloud(first))
     assertFailure(failure, 'path-is-link', ['NetworkManager'])
     assert.match(failure?.next ?? '', 'qm start 110')
+  }))
+
+test("a hand-written template of cloud-init's /etc/hosts is left alone in a VM without create", () =>
+  withVm(handMade, async (bench) => {
+    const path = 'etc/cloud/templates/hosts.debian.tmpl'
+    writeWithFolders(hostFilePath(bench, 'wiki', path), 'mine\n')
+
+    await expectSuccess(bench.deploy(handMade(null, { 'services/hosts.yaml': 'network: public\nhosts: [wiki]\n' })))
+    await expectSuccess(bench.deploy(handMade(null)))
+    assert.is(read(bench, path), 'mine\n')
   }))
 
 test.run()

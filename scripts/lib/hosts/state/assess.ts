@@ -78,8 +78,9 @@ export function checkChangesAgainstHostState(
       // The render hash does not cover keys. If the hash is the same before and after, the change is a new key and must
       // not be skipped.
       if (wanted === null && change.before !== change.after && isReportedUpToDate(fact, file)) continue
-      if (!isAbsent && !isPackagedFile(fact, path) && wouldOverwriteUnmanagedFile(facts, file, host))
-        foreign.push(formatHostPath(change))
+      const isForeign = !isAbsent && !isPackagedFile(fact, path) && wouldOverwriteUnmanagedFile(facts, file, host)
+      if (isForeign && file.unlessHandWritten === true) continue
+      if (isForeign) foreign.push(formatHostPath(change))
     }
     remaining.push(change)
   }
