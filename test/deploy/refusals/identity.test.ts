@@ -59,6 +59,15 @@ test('a single node under another name gets a warning, and no guest or /etc/host
   })
 })
 
+test('the only member of a cluster gets that warning too', () => {
+  const lab = renderGuestLab({ 'nodes/pve2.yaml': null, 'guests/wiki.yaml': null, 'services/hosts.yaml': null })
+  return useAndClose(startTestBench(lab, 40, renderers, { proxmox: 'clustered' }), async (bench) => {
+    await expectSuccess(bench.deploy(lab, { apply: false }))
+    editMembers(bench, 'pve1', (text) => text.replace('"pve1"', '"attic"'))
+    assert.match(String((await bench.deploy(lab, { apply: false })).warnings), '"attic"')
+  })
+})
+
 test("changing the address of a cluster member's name in /etc/hosts needs --accept-outage", () =>
   useAndClose(startTestBench(labOf({}), 40, renderers, { configured: true }), async (bench) => {
     await expectSuccess(bench.deploy(labOf({}), { adopt: true }))

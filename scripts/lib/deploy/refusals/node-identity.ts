@@ -45,8 +45,9 @@ export async function checkStandaloneHostNames(run: DeploymentRun, comparison: H
   )
 
   await mapConcurrently([...facts.values()], async ({ host, pve, manifest }) => {
-    if (pve?.isMounted !== true || pve.nodes.includes(host) || joining.includes(host)) return
-    if (target.hosts[host]?.leaves === true) return
+    if (pve?.isMounted !== true || joining.includes(host) || target.hosts[host]?.leaves === true) return
+    // The only member of a cluster counts as a single node.
+    if (pve.nodes.length > 1 && pve.nodes.includes(host)) return
 
     const guests = newGuests.filter(([, { node }]) => node === host).map(([guest]) => guest)
     const getsHostsFile = assessment.changes.some(
