@@ -3,7 +3,7 @@
  * line of its own when the command has been silent for a while.
  */
 import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
-import { listCurrentWaits, listLongWaits } from '../lib/waits.ts'
+import { forgetWaits, listCurrentWaits, listLongWaits } from '../lib/waits.ts'
 import type { TerminalOutput } from './terminal.ts'
 import { stoppableCommands } from './interruption.ts'
 
@@ -26,6 +26,7 @@ export async function reportWaitsDuring<T>(
   terminal: TerminalOutput,
   run: (terminal: TerminalOutput) => Promise<T>,
 ): Promise<T> {
+  forgetWaits()
   const status = terminal.live ? createStatusLine(terminal) : null
   const output = status?.terminal ?? terminal
   let [seconds, silentSeconds] = [0, 0]

@@ -33,6 +33,12 @@ export async function whileWaiting<T>(
   }
 }
 
+/** For the start of a command, because an earlier one in the same process may have abandoned a call. */
+export function forgetWaits(): void {
+  active.clear()
+  lastCall = null
+}
+
 /** The subjects of the most informative level, oldest first. Between two polls, that of the last call. */
 export function listCurrentWaits(): readonly string[] {
   const recent = lastCall !== null && performance.now() - lastCall.endedAt < maxPauseMs ? [lastCall.wait] : []

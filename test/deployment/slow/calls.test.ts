@@ -12,6 +12,7 @@ import { remoteHostFromSshClient } from '../../../scripts/lib/ssh/connection.ts'
 import { HostTooSlowError, queryWithoutLab } from '../../../scripts/lib/ssh/too-slow.ts'
 import { inspectHost } from '../../../scripts/lib/hosts/state/inspect.ts'
 import { rollBackStepOnHost } from '../../../scripts/lib/engine/step/roll-back-step.ts'
+import { whileWaiting } from '../../../scripts/lib/waits.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { neverSettles } from '../intercept-messages.ts'
 import { askReply, createScriptedHosts, encodeBase64Text } from '../scripted-hosts.ts'
@@ -112,6 +113,7 @@ async function linesDuring(
 }
 
 test('a long command on a host is reported at least every 30 s, without its arguments', async () => {
+  void whileWaiting('call', 'a call that an earlier command has abandoned', () => neverSettles)
   const lines = await linesDuring('upkeep', (pass) => {
     const { session, clock, keepLease } = createScriptedHosts({
       tasked: () => (pass(60), [['ended', '0', encodeBase64Text('ok')]]),
