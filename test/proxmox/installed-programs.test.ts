@@ -43,7 +43,7 @@ const publishAddon = (version: number) => String.raw`mkdir -p /srv/own; cd /srv/
 
 async function checkInterfaces(text: string) {
   const check = interfaces.parts('pve1', { links: [], networks: [] })[0]!.check.at(-1)!
-  const result = await nodes.run('pve1', `cat >/tmp/file; ${check.run.with(-1, '/tmp/file').join(' ')}`, text)
+  const result = await nodes.run('pve1', `cat >/tmp/file; ${check.run.slice(0, -1).join(' ')} /tmp/file`, text)
   return { stderr: result.stderr, failure: describeProbeFailure(check, { ...result, exit: result.exit ?? 255 }) }
 }
 

@@ -38,7 +38,7 @@ function expectAll(paths: Awaited<ReturnType<typeof seen>>) {
     assert.is(fact?.kind === 'file' ? fact.content : fact?.kind, sha256(content), path)
     assert.is(fact?.kind === 'file' ? fact.mode : null, path.endsWith('two') ? '0600' : '0644', path)
   }
-  assert.equal(paths['/etc/web/link'], { kind: 'other' })
+  assert.equal(paths['/etc/web/link'], { kind: 'other', linkTarget: 'one' })
   assert.equal(paths['/etc/web/folder'], { kind: 'other' })
   assert.equal(paths['/etc/web/absent'], { kind: 'absent' })
 }
