@@ -38,7 +38,7 @@ async function refuseMissingNics(run: DeploymentRun, state: RolloutState, networ
   const paths = listPlannedChanges(state.rollout).filter(({ host, path }) => host === node && isInterfacesPath(path))
   throw refused('nic-missing', `${node}:${paths[0]?.path}`, {
     what: `${node} has no interface ${missing.map(describeNic).join(' and no ')}; it has ${describeLinks(links)}`,
-    next: `write the name of one of these in place of ${unique(missing.map(({ name }) => name)).join(' and ')}: under "port" or "bond" in nodes/${node}.yaml, or in the stanza that you wrote yourself`,
+    next: `write the name of the right NIC in place of ${unique(missing.map(({ name }) => name)).join(' and ')}: under "port" or "bond" in nodes/${node}.yaml, or in the stanza that you wrote yourself`,
   })
 }
 
