@@ -135,6 +135,8 @@ export function addGuestServiceTests(test: SequentialSuite, getBed: () => GuestB
     await bed.sh('systemctl is-system-running --wait || true')
 
     for (const stage of stages) await assertStageWorks(bed, stage)
+    // A timer's job can time out while an emulated guest starts all its daemons. Its next run must succeed.
+    await bed.sh('for try in $(seq 40); do systemctl is-system-running && exit; sleep 3; done; true')
     assert.is(await bed.sh('systemctl --failed --no-legend'), '')
     assert.not.match(await bed.sh('journalctl --boot _PID=1'), 'ordering cycle')
     await bed.quorate('drift')
