@@ -140,7 +140,7 @@ async function checkGuests(
 async function attemptCheck(
   { checks }: PlanInput,
   state: RolloutState,
-  { check, needsStorage = false }: GuestCreationCheck,
+  { check, needsStorage }: GuestCreationCheck,
 ): Promise<boolean> {
   const hasPassed = await checks.attempt<boolean>(async () => {
     try {
@@ -149,7 +149,7 @@ async function attemptCheck(
     } catch (error) {
       const { code, what } = asFailure(error).failure
       const mayResolve = mayChangeStorages(state, state.rollout.waves.flat())
-      if (!mayResolve || (!needsStorage && code !== 'command-failed')) throw error
+      if (!mayResolve || (needsStorage !== true && code !== 'command-failed')) throw error
       checks.addUnchecked(`${what}, but the steps may resolve that`)
       return false
     }
