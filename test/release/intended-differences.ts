@@ -18,7 +18,72 @@ export const newHistoryCommands: readonly string[] = []
 /** quorate's own programs that this version replaces in the histories' lab, after the release has deployed it. */
 export const replacedPrograms: readonly string[] = []
 
+const manifests = /: (?:render --json: stdout|out\/[^/]+\/manifest\.json)$/
+
 /** By the first eight digits of the commit that this checkout is compared with. */
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
-  [lastRelease]: [],
+  [lastRelease]: [
+    {
+      reason: 'The host script has another hash.',
+      where: /: calls to \w+$/,
+      lines: /^[-+] +sum \| host\.sh \| \w{64}$/,
+    },
+    {
+      reason: "ifupdown2's warning about bridge-fd 0 is tolerated.",
+      where: manifests,
+      lines:
+        /^[-+] +"stderrNot": ".*bridge inherits mtu from its ports\|(?:bridge-fd: value of out range \\"0\\":\|)?brctl/,
+    },
+    {
+      reason: "chronyd's check reads from a pipe, because of AppArmor.",
+      where: manifests,
+      lines: /^- +"(?:chronyd|-p|-f)",$|^\+ +"(?:sh|-c|text=.* chronyd -p -f \/dev\/stdin)",$/,
+    },
+    {
+      reason: 'Three keys have better descriptions.',
+      where: /^help: lab\.schema\.json$/,
+      lines:
+        /^[-+] +"description": "The (?:container features|addresses of the upstream DNS|DNS servers that hosts use)/,
+    },
+    {
+      reason: 'Simulated nodes have a NIC named nic0.',
+      where: /: imported nodes\/\w+\.yaml$/,
+      lines: /^- +port: eth0$|^\+ +port: nic0$/,
+    },
+    {
+      reason: 'Simulated nodes have their images, and simulated cloud VMs have systemd-resolved.',
+      where:
+        /:\/(?:var\/lib\/vz\/import\/debian\.qcow2|etc\/resolv\.conf|.*\/systemd-resolved\.service|sbin\/resolvconf|usr\/bin\/resolvectl)$/,
+      lines: /^-\(absent\)$|^\+(?:mode (?:644|755)|link to \S*resolve\S*|#!\/bin\/sh|# Stands for the program.*)?$/,
+    },
+    {
+      reason: "A Debian VM's /etc/resolv.conf may be a link to systemd-resolved.",
+      where: manifests,
+      lines: /^\+ +(?:"acceptedLinks": \[|"\S*\/systemd\/\S*resolv\.conf",?|\],|"mayUseResolved": true,)$/,
+    },
+    {
+      reason: "The example's Debian VMs get the drop-in for systemd-resolved.",
+      where:
+        /^labs\/lab: (?:out\/kube\d\/etc\/systemd\/resolved\.conf\.d\/quorate\.conf|diff(?: --format markdown)?: stdout|render --out out: stderr)$/,
+      lines:
+        /^[-+ ]+(?:\(absent\)|mode 644|# Written by quorate.*|\[Resolve\]|DNS=10\.0\.1\.53 .*|Domains=example\.lab ~\.|```(?:diff)?|@@ -1,0 \+1,4 @@|(?:wrote )?4(?:27|30) files (?:on|for) 16 hosts.*)?$|resolved\.conf\.d\/quorate\.conf`? +new/,
+    },
+    {
+      reason: 'That drop-in is a new part of their manifests, with a step for each.',
+      where: /^labs\/lab: (?:(?:render|plan|diff) --json: stdout|out\/kube\d\/manifest\.json)$/,
+      lines:
+        /^[-+] .*(?:resolved|"(?:services\/)?resolver\b|\[Resolve\]|"(?:1ccbc1f6|885f2be8)\w{56}")|^[-+] +(?:(?:"host": )?"(?:kube|vdi)\d"|"file": "guests\/kube\d\.yaml"|"kind": "new"|"added": 4|"removed": 0|"(?:notes|hosts)": \[\]?|[{}\]]),?$|^\+ +(?:"(?:sh|-c)"|0|"\w+": (?:\[\]?|\{\}?|null)|"(?:mode|owner|store|reach)": "(?:0644|root:root|disk|host)"|"seconds": 3|"(?:layer|maxSeconds|withinSeconds|soakSeconds)": \d+),?$/,
+    },
+    {
+      reason: "So the later steps of the example's plan have other numbers.",
+      where: /^labs\/lab: plan --json: stdout$/,
+      lines: /^[-+] +(?:(?:"id": )?(?:[7-9]\d|1[0-5]\d)|"digest": "(?:85cbc65c|2befdc80)\w+"),?$/,
+    },
+    {
+      reason: "The plan's text and diagram show those numbers. The steps themselves are compared in its JSON.",
+      where: /^labs\/lab: plan(?: --format mermaid)?: stdout$/,
+      lines:
+        /^[-+](?:rollout (?:85cbc65c|2befdc80)$|16 hosts, 41[03] files|(?:steps? | +s)(?:44|[7-9]\d|1[0-5]\d)\b| +etcd and [23] more$| +steps 15 to 20 and 11[47] |A rollback of steps (?:44|89|92)\b)/,
+    },
+  ],
 }

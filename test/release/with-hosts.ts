@@ -102,6 +102,9 @@ const hostsFolder = ({ hosts }: HistoryBench) => dirname(hosts.folder('pve1'))
 const ignoredFiles =
   /:\/(dev|lib|proc|run|tmp|var\/lib\/(pve-cluster|quorate\/generations))\/|\/etc\/pve(\/\.\w+)?$|\.log$|\/(authkey|id_rsa|ssh_host_)[^/]*$/
 
+/** The copies of the host script are source code. Its calls and their effects are compared instead. */
+const hostScriptCopies = /:\/var\/lib\/quorate\/(?:(?:packages\/)?host|making\/\d+)\.sh$/
+
 function readHosts(harness: Harness, bench: HistoryBench): Observations {
   const files = readFiles(join(bench.hosts.folder('pve1'), 'etc/pve'), 'cluster:/etc/pve/')
   for (const entry of readdirSync(hostsFolder(bench), { withFileTypes: true })) {
@@ -114,7 +117,9 @@ function readHosts(harness: Harness, bench: HistoryBench): Observations {
       `${vmid} ${isRunning ? 'runs' : 'is stopped'} on ${node}: ${Object.keys(volumes).toSorted().join(' ')}\n`,
   )
   return {
-    ...Object.fromEntries(Object.entries(files).filter(([label]) => !ignoredFiles.test(label))),
+    ...Object.fromEntries(
+      Object.entries(files).filter(([label]) => !ignoredFiles.test(label) && !hostScriptCopies.test(label)),
+    ),
     guests: states.join(''),
     backups: `${Object.keys(backups).toSorted().join('\n')}\n`,
   }
