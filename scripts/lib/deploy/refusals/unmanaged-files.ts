@@ -16,7 +16,6 @@ import type { DeploymentRun } from '../../engine/run.ts'
 import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import type { DeployRequest } from '../../engine/request.ts'
 import { findRunningParts } from '../../hosts/state/assumed-state.ts'
-import type { Session } from '../../hosts/session.ts'
 import {
   areEditsKept,
   isPullablePath,
@@ -27,6 +26,7 @@ import {
 } from '../../hosts/state/setting-drift.ts'
 import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
 import { describeBlockingLinks, findAcceptedLink, findLinkTarget, type BlockingLink } from '../../hosts/state/links.ts'
+import { createCommandFilter } from '../../hosts/state/undeployed-commands.ts'
 import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { inflect, formatNamesWithHasOrHave, pluralize } from '../../../../renderers/shared/words.ts'
@@ -185,7 +185,7 @@ async function suggestUnblockedHosts(run: DeploymentRun, comparison: HostCompari
   }
   const selected = [...facts.keys()].filter((host) => isSelectedByOnly(run, host))
   const unblocked = selected.filter((host) => !blocked.has(host))
-  const idle = await findIdleHosts(run.session, new Map([...facts].filter(([host]) => blocked.has(host))), target)
+  const idle = await findIdleHosts(run, new Map([...facts].filter(([host]) => blocked.has(host))), target)
   const groups = unblocked.flatMap((host) => target.hosts[host]?.groups ?? [])
   // A guest that does not exist yet is created by its node.
   const needsBlocked = unblocked.some(
@@ -202,9 +202,9 @@ async function suggestUnblockedHosts(run: DeploymentRun, comparison: HostCompari
  * Finds the hosts that were never deployed to and that do not already run all their services. A group cannot become
  * healthy without those hosts.
  */
-async function findIdleHosts(session: Session, facts: LabFacts, target: LabRendering): Promise<readonly string[]> {
+async function findIdleHosts(run: DeploymentRun, facts: LabFacts, target: LabRendering): Promise<readonly string[]> {
   const neverDeployed = new Map([...facts].filter(([, { manifest }]) => manifest === null))
-  const running = await findRunningParts(session, neverDeployed, target)
+  const running = await findRunningParts(run.session, neverDeployed, target, await createCommandFilter(run, facts))
   return [...neverDeployed.keys()].filter(
     (host) => (running.get(host)?.size ?? 0) < (target.hosts[host]?.parts.length ?? 0),
   )
