@@ -41,9 +41,10 @@ test('a new guest that does not answer stops the run', () => {
 
 async function checkAndCreateGuests(run: object, withoutSteps: RolloutState): Promise<void> {
   const context = {
-    run,
+    run: { ...run, progress: {} },
     checks: collectChecks(),
-    state: { ...withoutSteps, rollout: { waves: [] } },
+    earlier: [],
+    state: { ...withoutSteps, before: {}, rollout: { waves: [] } },
   } as unknown as PlanInput & DeployContext
   for (const operation of await newGuests.plan!(context)) {
     await operation.check?.()
@@ -53,8 +54,8 @@ async function checkAndCreateGuests(run: object, withoutSteps: RolloutState): Pr
 
 test('a guest is not created on a node that is left out of the run', async () => {
   const hosts = createScriptedHosts({}, ['n1', 'wiki'])
-  const facts = new Map([['wiki', { host: 'wiki', isUncreated: true }]])
-  const course = { facts, target: { guests: { wiki } } } as unknown as RolloutState
+  const facts = new Map([['wiki', { host: 'wiki', isUncreated: true, managed: [] }]])
+  const course = { facts, target: { hosts: {}, guests: { wiki } } } as unknown as RolloutState
   await assertRefused(checkAndCreateGuests({ ...hosts, only: [] }, course), 'node-excluded', ['n1', 'wiki'])
   assert.equal(hosts.verbs, [])
 })
@@ -66,7 +67,7 @@ test('a new guest gets no files if its disk is full', () => {
   )
   const facts = new Map([
     ['n1', { host: 'n1' }],
-    ['wiki', { host: 'wiki', isUncreated: true }],
+    ['wiki', { host: 'wiki', isUncreated: true, managed: [] }],
   ])
   const course = {
     facts,

@@ -213,6 +213,7 @@ const changes: readonly Change[] = [
   { what: 'a title', says: { title: 'All that we know' }, kind: 'nothing' },
   {
     what: 'an additional network whose name sorts before the existing one',
+    first: ({ lab }) => writeFileSync(join(lab.folder('pve2'), 'run/sim/bridges'), 'vmbr0\nvmbr1\n'),
     files: { ...second, ...nodes },
     says: { addresses: '{ inner: 10.0.3.110, public: 192.0.2.110 }' },
     kind: 'live',
