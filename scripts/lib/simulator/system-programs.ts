@@ -14,7 +14,7 @@ const programsByPackage = {
     md5sum mkdir mkfifo mktemp mv nice nl nohup nproc od paste printenv printf pwd readlink realpath rm rmdir seq sha1sum
     sha256sum sha512sum sleep sort split tac tail timeout touch tr true truncate uname uniq unlink wc whoami yes`,
   dash: 'dash sh',
-  diffutils: 'cmp diff',
+  diffutils: 'cmp diff diff3',
   findutils: 'find xargs',
   grep: 'grep',
   gzip: 'gzip',
