@@ -1,4 +1,4 @@
-"""Lets test/simulator/contract/memory.test.ts call the cluster's test double. Each request and reply is a line of JSON."""
+"""Lets simulator/contract/memory.test.ts call the cluster's test double. Each request and reply is a line of JSON."""
 import json
 import sys
 import tempfile
