@@ -28,6 +28,11 @@ const labOf = (files: Readonly<Record<string, string>>) =>
     ...files,
   })
 
+function renameServer(bench: TestBench, host: string, name: string) {
+  writeFileSync(join(bench.lab.folder(host), 'etc/hostname'), `${name}\n`)
+  editMembers(bench, host, (text) => text.replace(`"nodename": "${host}"`, `"nodename": "${name}"`))
+}
+
 function editMembers({ lab }: TestBench, host: string, edit: (text: string) => string) {
   const path = join(lab.folder(host), 'etc/pve/.members')
   writeFileSync(path, edit(readFileSync(path, 'utf8')))
@@ -48,7 +53,7 @@ test('a single node under another name gets a warning, and no guest or /etc/host
   const single = { 'nodes/pve2.yaml': null }
   const [noGuest, noHosts] = [{ 'guests/wiki.yaml': null }, { 'services/hosts.yaml': null }]
   return useAndClose(startTestBench(renderGuestLab(single), 40, renderers), async (bench) => {
-    editMembers(bench, 'pve1', (text) => text.replace('"pve1"', '"attic"'))
+    renameServer(bench, 'pve1', 'attic')
     const first = await expectSuccess(bench.deploy(renderGuestLab(single, noGuest, noHosts)))
     assert.match(String(first.warnings), '"attic"')
 
@@ -63,7 +68,7 @@ test('the only member of a cluster gets that warning too', () => {
   const lab = renderGuestLab({ 'nodes/pve2.yaml': null, 'guests/wiki.yaml': null, 'services/hosts.yaml': null })
   return useAndClose(startTestBench(lab, 40, renderers, { proxmox: 'clustered' }), async (bench) => {
     await expectSuccess(bench.deploy(lab, { apply: false }))
-    editMembers(bench, 'pve1', (text) => text.replace('"pve1"', '"attic"'))
+    renameServer(bench, 'pve1', 'attic')
     assert.match(String((await bench.deploy(lab, { apply: false })).warnings), '"attic"')
   })
 })
