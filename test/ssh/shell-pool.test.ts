@@ -1,8 +1,10 @@
 import { spawn } from 'node:child_process'
-import { Duplex } from 'node:stream'
+import { Duplex, PassThrough } from 'node:stream'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { createRemoteShellPool, type SshExecChannel } from '../../scripts/lib/ssh/shell-pool.ts'
+import { remoteHostFromSshClient } from '../../scripts/lib/ssh/connection.ts'
+import { neverSettles } from '../deployment/intercept-messages.ts'
 
 const started: (() => void)[] = []
 test.after(() => started.forEach((end) => end()))
@@ -85,6 +87,19 @@ test('an answer that is too long is refused', async () => {
     (failed: unknown) => failed,
   )
   assert.match((error as Error).message, 'it printed more than 1000 bytes')
+})
+
+test('a command keeps its exit code if it has ended before its channel is handed over', async () => {
+  const exec = (_command: string, done: (error: undefined, channel: SshExecChannel) => void) => {
+    const channel = Object.assign(new PassThrough({ emitClose: false }), { stderr: new PassThrough() })
+    done(undefined, channel)
+    channel.emit('exit', 127)
+    setImmediate(() => channel.emit('close', 127))
+  }
+  const endpoint = { address: '192.0.2.1', port: 22, user: 'root' }
+  const remote = remoteHostFromSshClient('n1', endpoint, { exec } as never, neverSettles, () => neverSettles, 1)
+  assert.is((await remote.exec('missing', '', 30_000)).exit, 127)
+  assert.is((await remote.exec('missing', '', 30_000, [say])).exit, 127)
 })
 
 test.run()

@@ -166,8 +166,13 @@ function runOnChannel(channel: ClientChannel, stdin: string): Promise<RemoteComm
     channel.stderr.on('data', collect(errors))
     channel.on('error', reject)
     channel.on('exit', (code: number | null) => (exit = code))
-    channel.on('close', () =>
-      resolve({ exit, stdout: Buffer.concat(output).toString(), stderr: Buffer.concat(errors).toString() }),
+    // A quick command's "exit" event can come before its listener, so "close" repeats the code.
+    channel.on('close', (code?: number | null) =>
+      resolve({
+        exit: exit ?? code ?? null,
+        stdout: Buffer.concat(output).toString(),
+        stderr: Buffer.concat(errors).toString(),
+      }),
     )
     channel.end(stdin)
   })

@@ -69,9 +69,9 @@ function wrapShell(channel: SshExecChannel, maxOutputBytes: number): Shell {
   channel.stderr.on('data', (chunk: Buffer) => collect(errors, chunk))
   channel.on('exit', (code: number | null) => (exit = code))
   channel.on('error', (error: Error) => pendingCall?.reject(error))
-  channel.on('close', () => {
+  channel.on('close', (code?: number | null) => {
     isClosed = true
-    pendingCall?.resolve({ exit, stdout: bufferedOutput().toString() })
+    pendingCall?.resolve({ exit: exit ?? code ?? null, stdout: bufferedOutput().toString() })
   })
   return {
     run: (text, parts) =>
