@@ -1,6 +1,6 @@
 /**
  * Guests in networks in which their node has no address, on one real node. The test bed's kernel has no VLANs, so
- * veth devices stand in for nic0.20 and nic0.30. Tagged traffic is tested in vm/vlans.test.ts.
+ * veth devices simulate nic0.20 and nic0.30. Tagged traffic is tested in vm/vlans.test.ts.
  */
 import * as assert from 'uvu/assert'
 import { useOnlyArchiveScript } from '../tools/debian-archive.ts'
