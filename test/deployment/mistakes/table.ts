@@ -274,7 +274,7 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
   },
   "a new guest's template does not exist": {
     change: (ok) => shop({ create: { template: ok ? 'debian-13-standard' : 'debian-13-standart' } }),
-    says: /standart/,
+    says: /standart.*it offers .*debian-13-standard/,
   },
   "a new guest's storage does not exist": {
     change: (ok) => shop({ create: { storage: ok ? 'local-lvm' : 'local-zfs' } }),
