@@ -22,6 +22,10 @@ const tested: GuardTable['tested'] = {
     ['preflightChecks: «refuseLinksAtManagedPaths» → () => {}', 'another link is refused by a dry run'],
     ['stageLink', 'another link in a new guest'],
   ],
+  'deploy/recorded-lab': [
+    ['withSelectedHosts: «throw new OutdatedSelectionError»', 'a removed node is found without the ref'],
+    ['loadRecordedHosts: «git.isInHistory(revision, head)» → true', 'but not on another branch'],
+  ],
   'proxmox-api/ceph/gate': [
     ['parseCephReport', 'garbage in any part of the report'],
     ['readMonitors', 'no monitor is listed'],

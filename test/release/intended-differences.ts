@@ -24,6 +24,11 @@ const manifests = /: (?:render --json: stdout|out\/[^/]+\/manifest\.json)$/
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
   [lastRelease]: [
     {
+      reason: 'A deployment without a current ref takes the previous commit from the hosts.',
+      where: /deploy/,
+      lines: /^\+ *according to the hosts, the previous commit is \S+$/,
+    },
+    {
       reason: 'The host script has another hash.',
       where: /: calls to \w+$/,
       lines: /^[-+] +sum \| host\.sh \| \w{64}$/,

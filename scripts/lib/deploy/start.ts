@@ -76,10 +76,16 @@ function listRunHosts({ target, without, hostsWithManagedFiles = [], progress }:
 
 /** A repeated inspection is reported only if a host is unreachable or the amount of drift has changed. */
 async function inspectAndCheckHosts(run: DeploymentRun, time: 'first' | 'again', checks: Checks): Promise<LabFacts> {
-  const { session, target, previousRoutes = {}, progress, report } = run
+  const { session, target, progress, report } = run
   const inspect = (hosts: readonly string[]) => inspectHostsConcurrently(session, target, hosts)
   const isIncluded = (host: string) => !run.without.includes(host)
   const found = await inspectLabHosts(session, target, listRunHosts(run), inspect, isIncluded)
+  const {
+    previousRoutes = {},
+    deployedCommit = null,
+    deployedVmids = [],
+  } = (await run.confirmPreviousLab?.(found)) ?? run
+
   // A guest may have been started since an earlier first inspection.
   if (time === 'first') delete progress.stoppedGuests
   if (time === 'again') refuseNewMaintenance(run, found)
@@ -88,8 +94,9 @@ async function inspectAndCheckHosts(run: DeploymentRun, time: 'first' | 'again',
   refuseUnreachableRestoredGuests(run, all)
   const excused = { ...all, facts: excuseRecreatedGuests(run, all.facts) }
   const isCommitUnknown = run.deployedCommit == null && !isFirstDeployment(run, all.facts)
-  const existing = addUncreatedGuests(excused, { ...run, without, previousRoutes, isCommitUnknown })
-  const inspection = time === 'first' ? await skipStoppedGuests(run, existing, without) : existing
+  const existing = addUncreatedGuests(excused, { ...run, without, previousRoutes, deployedVmids, isCommitUnknown })
+  const inspection =
+    time === 'first' ? await skipStoppedGuests({ ...run, deployedCommit }, existing, without) : existing
   const count = (facts: LabFacts) => dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).length
   const driftCount = count(inspection.facts)
   const hasChanged = inspection.unreachable.size > 0 || driftCount !== count(progress.facts)
