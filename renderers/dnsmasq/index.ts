@@ -45,8 +45,10 @@ import reservations from './reservations.njk'
 import schema from './schema.json' with { type: 'json' }
 import { dnsmasqConfPath, dnsmasqSettingsByHost, type DnsmasqSettings } from './settings.ts'
 import type { DnsmasqService } from './schema.ts'
+import { describeOutdatedLeases } from './outdated-leases.ts'
+import type { DhcpHooks } from '../shared/model/dhcp.ts'
 
-export const dnsmasq: Renderer<DnsmasqSettings> = {
+export const dnsmasq: Renderer<DnsmasqSettings> & DhcpHooks<DnsmasqSettings> = {
   service: 'dnsmasq',
   version: 1,
   schema,
@@ -58,6 +60,8 @@ export const dnsmasq: Renderer<DnsmasqSettings> = {
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
   reloadCheck,
+  effects: describeOutdatedLeases,
+  dhcpServer: ({ network, ranges, reservations }) => (ranges.length === 0 ? null : { network, reservations }),
   reader: async () => (await import('./read.ts')).dnsmasqImportReader,
 }
 

@@ -144,6 +144,10 @@ function addNodeSteps(run: Run, own: HostDeployOutcome, steps: readonly Step[], 
   }
   const awaited = describeAwaitedReboot(run, nodeSteps, vmid, reboots.length > 0)
   if (awaited !== null) heldBack.push(awaited)
+  if (run.apply && nodeSteps.some((step) => keepsOldLease(run, step, host)))
+    heldBack.push(
+      `its new DHCP lease is held back until "${run.target.guests?.[host]?.tool} reboot ${vmid}" on its node`,
+    )
   const postponed = progress.postponedRelocations?.get(host)
   if (postponed !== undefined) heldBack.push(postponed)
   return {
@@ -152,6 +156,11 @@ function addNodeSteps(run: Run, own: HostDeployOutcome, steps: readonly Step[], 
     ...(reboots.length > 0 && { rebooted: true }),
     ...(heldBack.length > 0 && { heldBack: true }),
   }
+}
+
+function keepsOldLease({ progress }: Run, { id, renews = [], restarts = [] }: Step, guest: string): boolean {
+  const isApplied = progress.stepResults.get(id)?.kind === 'confirmed' && !progress.rollbackResults.has(id)
+  return isApplied && renews.includes(guest) && !restarts.includes(guest)
 }
 
 function describeReboots({ progress }: Run, steps: readonly Step[], host: string): readonly string[] {

@@ -28,7 +28,7 @@ import {
   planSafeRolloutOrThrow,
   type RolloutPlannerInput,
 } from '../engine/plan-or-refuse.ts'
-import type { Hosts } from '../hosts/hosts.ts'
+import { addRenewalChanges, findLeaseRenewals } from '../rollout/steps/lease-renewals.ts'
 import { applyHolds } from './holds.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
 import { findPartsAwaitingPackages, listFailedParts, listUnfinishedGuests } from './retried-work.ts'
@@ -36,6 +36,8 @@ import { compareTargetWithHostFiles, resolveDeployedAndTargetState, type HostCom
 import { planHostCommits } from './host-commits.ts'
 import { createCommandFilter } from '../hosts/state/undeployed-commands.ts'
 import { operationKinds } from './operation-kinds/index.ts'
+import { isDiskFull } from '../hosts/state/readiness.ts'
+import { refuseWritesToFullDisks } from './refusals/full-disks.ts'
 
 export interface RunPlan {
   readonly state: RolloutState
@@ -63,7 +65,9 @@ export async function tryPlanWithoutLease(run: DeploymentRun, facts: LabFacts): 
  * So if another run started and ended during the inspection, the hosts report different numbers.
  */
 function isNoOtherRunActive(facts: readonly HostFacts[]): boolean {
-  const fences = new Set(facts.filter(({ isUncreated }) => isUncreated !== true).map(({ fence }) => fence))
+  const fences = new Set(
+    facts.filter((fact) => fact.isUncreated !== true && !isDiskFull(fact)).map(({ fence }) => fence),
+  )
   return fences.size <= 1 && facts.every(({ lease }) => lease === null)
 }
 
@@ -99,6 +103,7 @@ export async function planAndCheckRun(
   if (state === null) checks.addUnchecked('everything that depends on the steps, which could not be planned')
   if (state !== null) await refuseIfPreflightCheckFails('access', { run, state }, checks)
   const operations = await planOperations({ run, facts }, state)
+  if (state !== null) await checks.attempt(() => refuseWritesToFullDisks(run, state, operations))
   progress.operations.setPlan([...unfinished, ...operations])
   checks.finish()
   if (state === null) throw new Error('the rollout was neither planned nor refused')
@@ -193,8 +198,14 @@ function withKeptSecrets(input: RolloutPlannerInput, { assessment }: HostCompari
 }
 
 /** Asks the nodes only if the configuration of an existing guest changes, because no other step restarts a guest. */
-async function addUsersOfChangingGuests(run: Hosts, facts: LabFacts, found: HostComparison): Promise<LabRendering> {
-  const vmids = found.assessment.changes.flatMap(({ path }) => parseGuestConfigPath(path)?.vmid ?? [])
+async function addUsersOfChangingGuests(
+  run: DeploymentRun,
+  facts: LabFacts,
+  found: HostComparison,
+): Promise<LabRendering> {
+  const renewals = findLeaseRenewals(found.before.hosts, found.target.hosts, run.renderers, run.without)
+  const changes = addRenewalChanges(found.assessment.changes, renewals)
+  const vmids = changes.flatMap(({ path }) => parseGuestConfigPath(path)?.vmid ?? [])
   if (vmids.length === 0) return found.target
   const isAvailable = (node: string) => facts.get(node)?.pve?.isMounted === true
   return await addLiveStorageUsers(run.commands, found.target, isAvailable, vmids)

@@ -63,7 +63,9 @@ run_action() {
     if [ -n "$sshd_verb" ]; then set -- systemctl "$sshd_verb" "$3"; else set -- true; fi
   fi
   if is_guest_reboot "$@"; then
-    restart_guest "$left" "$3" "${5:-60}" </dev/null >"$T/out" 2>"$T/err" && report_pve_warnings "$3" "$T/out" "$T/err"
+    needs_lease=no
+    ! plan_has "renew$TAB$3" || needs_lease=yes
+    restart_guest "$left" "$3" "${5:-60}" "$needs_lease" </dev/null >"$T/out" 2>"$T/err" && report_pve_warnings "$3" "$T/out" "$T/err"
   elif is_pve_program "$1"; then
     with_usual_umask timeout -k 1 "$left" "$@" </dev/null >"$T/out" 2>"$T/err" && report_pve_warnings - "$T/out" "$T/err"
   else

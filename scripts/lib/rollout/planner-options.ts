@@ -3,6 +3,7 @@ import type { Id, PerHost } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import type { Step } from './rollout.ts'
+import type { LeaseRenewal } from './steps/lease-renewals.ts'
 
 export interface PlannerOptions {
   /**
@@ -31,6 +32,8 @@ export interface PlannerOptions {
   readonly acceptOutage?: readonly Id[]
   /** Do not restart any guest; report the changes that wait for a restart instead. */
   readonly postponeRestarts?: boolean
+  /** The guests that need a new DHCP lease. Unless a rollback names them, the planner finds them. */
+  readonly leaseRenewals?: readonly LeaseRenewal[]
   /** For a rollback, the confirmed steps that it undoes. */
   readonly undoneSteps?: readonly Step[]
 }

@@ -151,6 +151,8 @@ export interface Step {
    * step, which runs alone. Absent if there are none.
    */
   readonly dependants?: readonly string[]
+  /** Guests that need a new DHCP lease. Those that are not in `restarts` keep the old one. Absent if there are none. */
+  readonly renews?: readonly string[]
   /** Guests whose addresses the step changes. Absent if there are none. */
   readonly readdresses?: readonly GuestAddressChange[]
   /** Present only if the old and new settings are incompatible, so that the hosts must change in a fixed sequence. */

@@ -27,13 +27,14 @@ export function refuseHostsNotReadyToDeploy(
 ): void {
   refuseUnreachableHosts(inspection, target, without)
   for (const check of hostReadinessChecks) check(inspection.facts, target)
+  refuseFullDisks(inspection.facts, target, [...inspection.facts.keys()])
 }
 
 /** The checks of hosts that have answered. */
 export const hostReadinessChecks: readonly ((facts: LabFacts, target: LabRendering) => void)[] = [
   refusePendingNetworkChanges,
   refuseMissingPrerequisites,
-  refuseFullDisks,
+  (facts, target) => refuseFullDisks(facts, target, [...facts.keys()]),
 ]
 
 export function refuseUnreachableHosts(
@@ -129,12 +130,34 @@ function requiredPackages(bundle: HostConfigBundle | undefined): readonly (reado
   return bundle?.parts.flatMap(({ needs }) => Object.entries(needs.packages)) ?? []
 }
 
-function refuseFullDisks(facts: LabFacts): void {
-  const full = [...facts.values()]
-    .filter(({ freeKib }) => freeKib < minFreeKib)
-    .map(({ host, freeKib }) => ({ host, what: `${host} has only ${freeKib} KiB free for /var/lib/quorate` }))
-  if (full.length > 0)
-    throw unreadyError('host-disk-full', full, [`make sure that at least ${minFreeKib} KiB are free`])
+export function isDiskFull({ freeKib }: HostFacts): boolean {
+  return freeKib < minFreeKib
+}
+
+export function listFullHosts(facts: LabFacts): readonly string[] {
+  return [...facts.values()].filter(isDiskFull).map(({ host }) => host)
+}
+
+/** `written` are the hosts that need free space. */
+export function refuseFullDisks(facts: LabFacts, target: LabRendering, written: readonly string[]): void {
+  const full = listFullHosts(facts).filter((host) => written.includes(host))
+  if (full.length === 0) return
+
+  const problems = full.map((host) => ({
+    host,
+    what: `${host} has only ${facts.get(host)?.freeKib} KiB free for /var/lib/quorate`,
+  }))
+  const enlargements = full.flatMap((host) => {
+    const tool = target.guests?.[host]?.tool
+    const inVm = tool === 'qm' ? ', and grow the file system in the VM, as cloud-init does at a reboot' : ''
+    return tool === undefined
+      ? []
+      : `or raise "create.disk" in guests/${host}.yaml (with --without ${host}, a run enlarges the disk and writes nothing to it)${inVm}`
+  })
+  throw unreadyError('host-disk-full', problems, [
+    `make sure that at least ${minFreeKib} KiB are free`,
+    ...enlargements,
+  ])
 }
 
 /** `remedies` must be done first. `retry` says how to proceed after that. */

@@ -33,7 +33,10 @@ export function explainStepOrder(
   for (const restart of draft.restarts) reasons.push(explainGuestRestart(restart))
   for (const { guest, gains } of draft.readdresses) {
     const addresses = inflect(gains, 'that address', 'those addresses')
-    if (gains.length > 0) reasons.push(`${guest} gets ${gains.join(', ')} before any file refers to ${addresses}`)
+    const when = draft.restarts.some(({ renewsLease }) => renewsLease)
+      ? 'from its DHCP server, before any other file'
+      : 'before any file'
+    if (gains.length > 0) reasons.push(`${guest} gets ${gains.join(', ')} ${when} refers to ${addresses}`)
   }
   if (draft.reach === 'cluster') reasons.push(`${part} is shared by all its hosts, so it is deployed in one step`)
   if (declaredLayer !== draft.layer)

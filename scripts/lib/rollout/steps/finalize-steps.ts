@@ -91,6 +91,7 @@ export function finalizeDraftRolloutSteps(
         ...omitUndefined({
           restarts: unlessEmpty(restartedGuestNames(draft.restarts)),
           dependants: unlessEmpty(stoppedDependantNames(draft.restarts)),
+          renews: unlessEmpty(draft.restarts.flatMap(({ guest, renewsLease }) => (renewsLease ? [guest] : []))),
           readdresses: unlessEmpty(draft.readdresses),
           lockstep: buildLockstep(draft),
         }),

@@ -45,6 +45,7 @@ function mergeSteps(steps: readonly Step[]): MergedStep {
   const writes = steps.flatMap((step) => step.writes)
   const restarts = unlessEmpty(union((step) => step.restarts ?? []))
   const readdresses = unlessEmpty(steps.flatMap((step) => step.readdresses ?? []))
+  const renews = unlessEmpty(union((step) => step.renews ?? []))
   const beside = unlessEmpty(union((step) => step.beside ?? []))
   const batchGroups = unlessEmpty(union((step) => step.batchGroups ?? []))
   // A reload check says nothing about another step's files for the same unit.
@@ -76,7 +77,7 @@ function mergeSteps(steps: readonly Step[]): MergedStep {
     whole: union(({ whole }) => whole),
     completes: union(({ completes }) => completes),
     ways: steps.flatMap(({ ways }) => ways),
-    ...omitUndefined({ restarts, readdresses }),
+    ...omitUndefined({ restarts, renews, readdresses }),
     because: unique(steps.flatMap(({ because }) => because)),
   }
 }
