@@ -1,4 +1,5 @@
 /** Describes guests that are created, changed, moved, renamed, connected to other networks or no longer managed. */
+import { formatGuestPlacement } from '../../shared/model/lab-effect.ts'
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, serviceDefinition, type Lab, type LabEffect } from '../../renderer.ts'
 import { listGuestNodeTies } from '../../shared/guests/node-ties.ts'
