@@ -22,6 +22,7 @@ export const exclusiveSuites = new Map<SuiteName, string>([
 export const oneNodeFiles: readonly string[] = [
   'advice',
   'backup-server',
+  'broken-services',
   'ceph-storage',
   'guest-access',
   'guest-changes',

@@ -1,5 +1,6 @@
 /** The hooks that only some services implement, by role, and what they return. */
 import type { OrderedGuest } from './ordered-guest.ts'
+import type { BackendQuery } from './backend-query.ts'
 import type { Flow } from './flow.ts'
 import type { PciDevice, UsbDevice } from './guest-create-options.ts'
 import type { GuestSourcePlan } from './guest-source-plan.ts'
@@ -23,6 +24,11 @@ export interface OptionalRendererHooks<S extends Json>
    * waits for these pools.
    */
   pools?(lab: Lab): Readonly<Record<Id, readonly string[]>>
+  /**
+   * For a proxy: returns how to ask one instance about its backends. A deployment reports those that it has left without
+   * a working server. Also called with the settings that are stored on the host, if they have the renderer's version.
+   */
+  backendQuery?(settings: S): BackendQuery
   /** Returns the problems that depend on `lab.flows`. Only called with a lab without other errors. */
   flowProblems?(lab: Lab): readonly Finding[]
   /**

@@ -14,6 +14,7 @@ import { escapeInvisibleChars } from '../escape-invisible.ts'
 import type { ConfigSnippet } from '../../../../renderers/renderer.ts'
 import type { ManualFileEditDiff } from '../../hosts/state/manual-edits.ts'
 import { alignPairs, textSection, formatLabelCounts, limitList } from '../lists.ts'
+import { formatBreakages } from './breakage-text.ts'
 import { formatPendingChanges } from './stopped-guests-text.ts'
 import { formatFurtherRefusals, formatFailure } from './error-text.ts'
 
@@ -31,11 +32,13 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
     textSection('packages:', alignPairs(packages.map((entry) => [entry.host, describeInstallState(entry, apply)]))),
     formatConfigSnippets(outcome.snippets ?? []),
   ].join('')
-  if (failure === null) return `${apply ? formatHostDeployResultCounts(outcome) : formatDryRun(outcome)}\n${details}`
+  const broken = formatBreakages(outcome)
+  if (failure === null)
+    return `${apply ? formatHostDeployResultCounts(outcome) : formatDryRun(outcome)}\n${details}${broken}`
   const headline = `error: ${deploymentFailureHeading(outcome)} (exit ${exit})`
   const error = formatFailure(headline, { ...failure, why: failure.what, logs })
   const diffs = edits.map(formatManualFileEditDiff).join('')
-  return [...error, ...formatFurtherRefusals(refusals), `${details}${diffs}`].join('\n')
+  return [...error, ...formatFurtherRefusals(refusals), `${details}${diffs}${broken}`].join('\n')
 }
 
 const hostLabels = ['applied', 'rebooted', 'pending', 'unchanged', 'reverted', 'unknown'] as const
