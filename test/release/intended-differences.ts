@@ -13,7 +13,7 @@ export const lastRelease = '054aba69'
 export const newLabKeys: readonly RegExp[] = []
 
 /** The release's own harness runs its histories, and lacks these commands. */
-export const newHistoryCommands: readonly string[] = []
+export const newHistoryCommands: readonly string[] = ['changePool']
 
 /** quorate's own programs that this version replaces in the histories' lab, after the release has deployed it. */
 export const replacedPrograms: readonly string[] = []

@@ -68,7 +68,7 @@ export function planRollout(
   const byHand = pendingManualTasks(transitions, options)
   const postponed = byHand.map(({ service }) => service)
   const target = keepServicesAtOldRevision(before, after, postponed)
-  const model = buildPlannerModel(before, target, options.lost, Object.keys(guests))
+  const model = buildPlannerModel(before, target, options.lost, Object.keys(guests), options.downMembers)
   const due = changes.filter((change) => !postponed.includes(change.service) && !isNewGuestConfig(change, guests))
   const { refusals, steps } = draftAllSteps(model, due, transitions, renderers, { ...options, leaseRenewals })
   if (refusals.length > 0) return refusedPlan(refusals)

@@ -14,6 +14,8 @@ export interface PlannerOptions {
   readonly lost?: readonly string[]
   /** The guests in `lost` that are known to be stopped. They need no restart to get new settings. */
   readonly stoppedGuests?: readonly string[]
+  /** The members that fail their probes before the first step. They are changed first within their groups. */
+  readonly downMembers?: readonly Id[]
   /** Services whose manual task has already been done. */
   readonly completedManualServices?: readonly string[]
   /** Identifies each host's /etc/pve. Hosts with the same value share it. If absent, all hosts do. */

@@ -118,6 +118,11 @@ export interface Step {
    */
   readonly missing: readonly Id[]
   /**
+   * Members that were down before the run, and must be healthy after this step. Sorted, and absent if there are none.
+   * Only a deployment knows them, so they are never in the output of `plan`.
+   */
+  readonly repairs?: readonly Id[]
+  /**
    * Members of the `gate` groups that other steps of the same batch change, sorted. Those steps probe them, and `groups`
    * counts their interruptions too. Absent if there are none.
    */

@@ -1,6 +1,7 @@
 /** Defines which steps should, and which must, come before others, and sorts them into their default order. */
 import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
+import { listRepairCandidates } from '../safety/down-members.ts'
 import { stepRiskRank } from '../safety/step-risk.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import { groupByKey, compareStrings } from '../../../../renderers/shared/collections.ts'
@@ -45,8 +46,9 @@ export interface StepOrderingRules {
  * Sorts by risk layer, except that a part is added after the new parts that it needs, and removed before the parts that
  * it needed. Within a part, the rules are:
  * 1. Additions come first, so that a group grows before it is interrupted. Removals come last.
- * 2. The hosts in `last` go at the end, preceded by steps that interrupt a master.
- * 3. Ties follow the group's member order (standbys first), then the host name.
+ * 2. Members that are down come before healthy ones.
+ * 3. The hosts in `last` go at the end, preceded by steps that interrupt a master.
+ * 4. Ties follow the group's member order (standbys first), then the host name.
  */
 export function sortStepsByOrderingRules({ batches, waitsFor, compare }: StepOrderingRules): readonly DraftStep[] {
   const remaining = batches.toSorted(
@@ -220,9 +222,10 @@ function sortKeys(model: PlannerModel, drafts: readonly DraftStep[], last: reado
   return new Map(
     drafts.map((draft) => {
       const isLast = draft.writes.some(({ host }) => last.includes(host))
+      const isRepair = listRepairCandidates(model, draft).length > 0
       const isMaster = masters.some((id) => draft.down.has(id))
       const rank = Math.min(...draft.ownMembers.map((id) => ranks.get(id) ?? 0), Number.MAX_SAFE_INTEGER)
-      return [draft, [kinds[draft.kind], Number(isLast), Number(isMaster), rank]]
+      return [draft, [kinds[draft.kind], Number(!isRepair), Number(isLast), Number(isMaster), rank]]
     }),
   )
 }

@@ -46,6 +46,7 @@ function mergeSteps(steps: readonly Step[]): MergedStep {
   const restarts = unlessEmpty(union((step) => step.restarts ?? []))
   const readdresses = unlessEmpty(steps.flatMap((step) => step.readdresses ?? []))
   const renews = unlessEmpty(union((step) => step.renews ?? []))
+  const repairs = unlessEmpty(union((step) => step.repairs ?? []))
   const beside = unlessEmpty(union((step) => step.beside ?? []))
   const batchGroups = unlessEmpty(union((step) => step.batchGroups ?? []))
   // A reload check says nothing about another step's files for the same unit.
@@ -73,7 +74,7 @@ function mergeSteps(steps: readonly Step[]): MergedStep {
     groups: smallestMargins(steps.flatMap(({ groups }) => groups)),
     gate: union(({ gate }) => gate),
     missing: union(({ missing }) => missing),
-    ...omitUndefined({ beside, batchGroups, reloaded: unlessEmpty(reloaded) }),
+    ...omitUndefined({ repairs, beside, batchGroups, reloaded: unlessEmpty(reloaded) }),
     whole: union(({ whole }) => whole),
     completes: union(({ completes }) => completes),
     ways: steps.flatMap(({ ways }) => ways),
