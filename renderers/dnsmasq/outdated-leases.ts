@@ -1,13 +1,34 @@
-/** Warns if the leases that clients already have name a router, DNS server or domain that goes away. */
+/** Warns if the leases that clients already have name a router, DNS server or domain that goes away, or block a reservation. */
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, serviceDefinition, setDifference, type Host, type Lab, type LabEffect } from '../renderer.ts'
 import { inflect, joinWithAnd } from '../shared/words.ts'
 import type { DnsmasqService } from './schema.ts'
-import { dnsmasqSettingsByHost, type DnsmasqSettings } from './settings.ts'
+import { dnsmasqSettingsByHost, sortedReservations, type DnsmasqSettings } from './settings.ts'
 
 const outdated = defineEffect('lease-outdated', 'notice', 'Outdates the DHCP leases in', 'network')
+const blocked = defineEffect('lease-outdated', 'notice', 'Reserves a leased address for', 'guest')
 
 export function describeOutdatedLeases(before: Lab, after: Lab): readonly LabEffect[] {
+  return [...describeLostOptions(before, after), ...describeBlockedReservations(before, after)]
+}
+
+/** dnsmasq ignores a reservation while another client has a lease of its address (rfc2131.c). */
+function describeBlockedReservations(before: Lab, after: Lab): readonly LabEffect[] {
+  const old = serviceDefinition<DnsmasqService>(before, 'dnsmasq')
+  const next = serviceDefinition<DnsmasqService>(after, 'dnsmasq')
+  if (old === null || next === null) return []
+
+  const holders = new Map(sortedReservations(before, old).map(({ ip, mac }) => [ip, mac]))
+  return sortedReservations(after, next).flatMap(({ name, ip, mac }) => {
+    const holder = holders.get(ip) ?? mac
+    if (holder === mac || after.hosts[name]?.addresses[next.network]?.byDhcp !== true) return []
+
+    const advice = `Reserve a free address instead, or end that lease on the server first (package dnsmasq-utils): dhcp_release INTERFACE ${ip} ${holder}`
+    return [blocked(name, `${name} does not get ${ip} while it is leased to ${holder}. ${advice}`)]
+  })
+}
+
+function describeLostOptions(before: Lab, after: Lab): readonly LabEffect[] {
   if (isDeepStrictEqual(listLeaseInputs(before), listLeaseInputs(after))) return []
   const old = Object.values(dnsmasqSettingsByHost(before)).filter(({ ranges }) => ranges.length > 0)
   if (old[0] === undefined) return []

@@ -22,7 +22,7 @@ export function describeHidingMounts(before: Lab, after: Lab, renderers: readonl
       const content = findDeployedContent(before, next.name, folder, renderers)
       if (content === undefined) continue
 
-      const detail = `The new mount at ${folder} in ${next.name} hides ${content}. Nothing is copied or deleted, so move the folder's files away before the deployment, and back afterwards.`
+      const detail = `The new mount at ${folder} in ${next.name} hides ${content}. The files stay on the old disk, so copy them elsewhere before the deployment, and back afterwards (cp -a).`
       effects.push(hidden(next.name, detail))
     }
   }

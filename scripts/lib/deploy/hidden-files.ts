@@ -53,6 +53,6 @@ async function checkFolder(
       ? ''
       : `; if the lab's own files are then missing, deploy with --override ${managed.map(({ path }) => `${name}:${path}`).join(' ')}`
   reportWarningsOnce(run, [
-    `the new mount at ${folder} in ${name} ${what}; they are neither copied nor deleted, so move them away before the deployment and back afterwards${rewrite}`,
+    `the new mount at ${folder} in ${name} ${what}; they stay on the old disk, so copy them elsewhere before the deployment and back afterwards (cp -a)${rewrite}`,
   ])
 }

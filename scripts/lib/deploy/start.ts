@@ -7,7 +7,12 @@ import { dedupeFilesSharedByPmxcfs } from '../hosts/state/pmxcfs-sharing.ts'
 import { describeGuestChangeNeedingRestart } from '../hosts/state/guest-options.ts'
 import { findSelectedUnitBootProblems } from '../hosts/state/boot-units.ts'
 import type { LockedRun, DeploymentRun } from '../engine/run.ts'
-import { hostReadinessChecks, refuseUnreachableHosts } from '../hosts/state/readiness.ts'
+import {
+  hostReadinessChecks,
+  listFullHosts,
+  refuseFullDisks,
+  refuseUnreachableHosts,
+} from '../hosts/state/readiness.ts'
 import { inspectHostsConcurrently, inspectLabHosts } from '../hosts/state/survey.ts'
 import { addUncreatedGuests } from '../proxmox/guests/missing-guests.ts'
 import { skipStoppedGuests } from '../engine/stopped-guests.ts'
@@ -25,6 +30,7 @@ import {
   refuseNewMaintenance,
   skipHostsInMaintenance,
 } from './holds.ts'
+import { listHostsNeededToStart } from './refusals/full-disks.ts'
 
 /** Reads every host's facts before the lease is taken. Throws a FailureError if a host does not answer. */
 export async function inspectHostsBeforeLocking(run: DeploymentRun, checks = uncollectedChecks): Promise<LabFacts> {
@@ -57,11 +63,20 @@ function reportHostStates({ apply, report, target }: DeploymentRun, hosts: reado
 }
 
 /** Takes over from a killed run. Throws a FailureError if the facts under the lease show that the run must not start. */
-export function withLockedRun<T>(run: DeploymentRun, work: (run: LockedRun) => Promise<T>): Promise<T> {
+export async function withLockedRun<T>(run: DeploymentRun, work: (run: LockedRun) => Promise<T>): Promise<T> {
+  const { facts: known } = run.progress
+  refuseFullDisks(known, run.target, listHostsNeededToStart(run, known))
+
   const inspectHosts = () => inspectAndCheckHosts(run, 'again', uncollectedChecks)
   const inspect = async () => ({ facts: await inspectHosts() })
-  const options = { known: run.progress.facts, inspect, ifTimerPending: 'wait', fence: listRunHosts(run) } as const
-  return withLease(run, options, (hosts, { facts }) => work({ ...run, ...hosts, facts, inspectHosts }))
+  const options = {
+    known,
+    inspect,
+    full: listFullHosts(known),
+    ifTimerPending: 'wait',
+    fence: listRunHosts(run),
+  } as const
+  return await withLease(run, options, (hosts, { facts }) => work({ ...run, ...hosts, facts, inspectHosts }))
 }
 
 /** The hosts of --without and, after the first inspection, those that are down for maintenance or stopped. */
@@ -113,6 +128,8 @@ async function inspectAndCheckHosts(run: DeploymentRun, time: 'first' | 'again',
   refuseUnreachableHosts(inspection, target, without, run.outerCommand)
   const expected = assumeQuorumDeviceSetUp(facts, run)
   for (const check of hostReadinessChecks) await checks.attempt(() => check(expected, target))
+  // Only a deployment plans all its writes before the first one.
+  if (run.outerCommand === 'replace') refuseFullDisks(facts, target, [...facts.keys()])
   return facts
 }
 

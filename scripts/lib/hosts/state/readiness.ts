@@ -34,7 +34,6 @@ export function refuseHostsNotReadyToDeploy(
 export const hostReadinessChecks: readonly ((facts: LabFacts, target: LabRendering) => void)[] = [
   refusePendingNetworkChanges,
   refuseMissingPrerequisites,
-  (facts, target) => refuseFullDisks(facts, target, [...facts.keys()]),
 ]
 
 export function refuseUnreachableHosts(
