@@ -7,6 +7,7 @@ import type { DeployCommandOptions } from '../../scripts/cli/deploy-lab.ts'
 import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
 import { refused } from '../../scripts/lib/failure.ts'
 import { interceptMessages } from '../deployment/intercept-messages.ts'
+import { runCommandLine } from '../deployment/labs/cli-lab.ts'
 import { buildGitLabFiles, startGitLab, type GitLab, type GitLabFiles } from '../deployment/labs/git-lab.ts'
 import { formatContainer, guestLabFiles } from '../deployment/labs/guest-lab.ts'
 import { assertFailure } from '../tools/assert-refused.ts'
@@ -61,6 +62,8 @@ test('a removed node is found without the ref, with a stale ref and after a squa
     for (const ref of [start, null]) {
       setRef(lab, ref)
       assert.equal((await deploy(lab)).hosts, hosts)
+      const status = await runCommandLine(lab.reach, `status --lab ${lab.lab}`)
+      assert.match(status.out, `the last deployed commit is ${deployed.slice(0, 7)}; 1 later`)
     }
 
     // The removal changes nothing on n1 and n2, so it may have been deployed before n3 was switched off.
