@@ -17,7 +17,7 @@ import type { DowntimeRequest } from '../../scripts/lib/procedures/upkeep/reques
 import { findBackupPolicy } from '../../scripts/lib/proxmox/guests/creation-checks.ts'
 import { fakeSession } from '../deployment/raw-calls.ts'
 import { fakeRingMember } from '../engine/ring-member.ts'
-import { createClusterDouble, maintenanceLab } from '../procedures/maintenance/cluster-double.ts'
+import { createClusterDouble, createFakeUpkeepHosts, maintenanceLab } from '../procedures/maintenance/cluster-double.ts'
 import { everydayLab, wiki } from '../review/everyday-lab.ts'
 import { applyMergePatch } from '../settings/lab-files.ts'
 import { renderLabValues } from '../settings/state.ts'
@@ -78,6 +78,18 @@ test("accepting a node's pools covers neither another node's pools, nor its own 
     listReasonsToWait(request, { host, busy: ['boot'], poolProblems: ['pool'] } as unknown as UpdateStatus)
 
   assert.equal(['pve1', 'pve2'].map(listReasons), [['boot'], ['boot', 'pool']])
+})
+
+test("--retry-kernel does not replace --power-switch-tried, and neither reboots quorate's own host", async () => {
+  const { run, hosts } = createFakeUpkeepHosts({ 'linux-image-2': '2' })
+  const countBoots = () => ['pve1', 'pve2', 'pve3'].map((host) => hosts[host]?.boot)
+  hosts['pve3']!.way = 'none'
+
+  await run({ retryKernel: true, deployerHosts: ['pve1'] })
+  assert.equal(countBoots(), [0, 1, 0])
+
+  await run({ powerSwitchTried: true, deployerHosts: ['pve1'] })
+  assert.equal(countBoots(), [0, 1, 1])
 })
 
 test('a maintenance does not shut down a router or an HA guest because another outage is accepted', async () => {

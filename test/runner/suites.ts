@@ -56,6 +56,9 @@ export const bareScript = join(testFolder, '../.ci/bare')
 export const alwaysQuick: readonly string[] = [
   'demo/demo.test.ts',
   'deployment/histories/histories.test.ts',
+  // How far the options reach that lift a guard.
+  'guards/exceptions.test.ts',
+  'guards/exceptions-on-hosts.test.ts',
   // The quorum gate.
   'deploy/without.test.ts',
   // Lockouts, and their rollback by the timer.
