@@ -17,6 +17,7 @@ import { withBackedUpLab } from '../procedures/restore/recovery-bench.ts'
 import { ageLines, writeSopsText } from '../secrets/sops-writer.ts'
 import { assertFailure } from '../tools/assert-refused.ts'
 import { useAndClose } from '../tools/closing.ts'
+import { assertContract } from '../contracts/contract.ts'
 
 const changed = renderSmallLab({ body: 'two' })
 
@@ -25,8 +26,12 @@ const withSmallLab = (use: (bench: TestBench) => Promise<void>) =>
 
 test('--override, --adopt, --without and an accepted risk cover nothing else', () =>
   withSmallLab(async (bench) => {
+    const suggestions: object[] = []
     const refuse = async (options: Partial<DeployRequest>, target = changed) => {
-      const { failure } = await bench.deploy(target, { apply: false, ...options })
+      const outcome = await bench.deploy(target, { apply: false, ...options })
+      assertContract('outcome', outcome)
+      const { failure } = outcome
+      if (failure?.suggests !== undefined) suggestions.push(failure.suggests)
       return `${failure?.code} ${failure?.where}`
     }
 
@@ -44,6 +49,7 @@ test('--override, --adopt, --without and an accepted risk cover nothing else', (
     const connect: TestBench['connect'] = (host, route) =>
       host === 'n1' ? bench.connect(host, route) : Promise.reject(noAnswer)
     assert.is(await refuse({ connect, without: ['n3'] }), 'host-unreachable n2')
+    await refuse({ connect: (host, route) => (host === 'n3' ? connect : bench.connect)(host, route) })
 
     for (const host of ['n1', 'n2']) writeFileSync(hostFilePath(bench, host), 'edited\n')
     const override = ['n1:/etc/web/web.conf']
@@ -53,6 +59,7 @@ test('--override, --adopt, --without and an accepted risk cover nothing else', (
     writeFileSync(hostFilePath(bench, 'n1', '/etc/web/key.priv'), 'by hand\n')
     const withKey = renderSmallLab({ body: 'two', more: true })
     assert.is(await refuse({ override }, withKey), 'unmanaged-files n1:/etc/web/key.priv')
+    assert.equal(suggestions, [{ without: ['n3'] }, { override: ['n2:/etc/web/web.conf'] }])
   }))
 
 test('a host whose rollback is unknown does not count as rolled back', () =>

@@ -24,6 +24,12 @@ const manifests = /: (?:render --json: stdout|out\/[^/]+\/manifest\.json)$/
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
   [lastRelease]: [
     {
+      reason: 'A failure lists the options that it suggests, and a host says that it is in maintenance.',
+      where: /: outcome$/,
+      lines:
+        /^\+ +(?:"suggests": \{|"(?:override|without)": \[|"[a-z][\w-]*(?::\/\S+)?",?|"(?:identity|inMaintenance)": true,?|[\]}],?)$|^[-+] +"detail": "skipped \(maintenance\)",?$/,
+    },
+    {
       reason: 'A deployment without a current ref takes the previous commit from the hosts.',
       where: /deploy/,
       lines: /^\+ *according to the hosts, the previous commit is \S+$/,

@@ -78,7 +78,7 @@ function describeNew(lab: Lab, host: GuestWithCreateOptions): LabEffect {
   const source = resolveGuestSource(lab, host)
   const hardware = listNewHardware(create)
   const sentences = [
-    `${host.name} is created as ${type === 'vm' ? 'VM' : 'container'} ${vmid} on ${node}, with ${disks} on ${storage}.`,
+    `${host.name} is created as ${type === 'vm' ? 'VM' : 'container'} ${formatGuestPlacement(vmid, node)}, with ${disks} on ${storage}.`,
     source.kind !== 'template' && `It is created ${describeGuestSource(source)}.`,
     create.cloudInit !== undefined && 'Its cloud-init data is readable on every node.',
     hardware.length > 0 && `It gets ${hardware.join(', ')}.`,

@@ -107,7 +107,7 @@ async function inspectOrStartDependants(run: DeploymentRun): Promise<LabFacts> {
     if (!run.apply) {
       const what = `an earlier run has shut down ${names} for the restart of a storage server`
       const next = `"quorate deploy --apply" starts ${names} first; to see the plan now, add --without ${stopped.join(' ')}`
-      throw refused('dependant-not-started', names, { what, next })
+      throw refused('dependant-not-started', names, { what, next, suggests: { without: stopped } })
     }
   }
   await resumeWithoutGuests({ ...run, without: [...listSkippedHosts(run), ...stopped] })

@@ -123,6 +123,7 @@ export function refuseUnreachableRestoredGuests({ target }: DeploymentRun, inspe
   throw refused('guest-incomplete', names.join(', '), {
     what: `the restore of ${names.join(', ')} is not finished`,
     next: `run "quorate restore ${names.join(' ')}" to see what is left, or deploy with --without ${names.join(' ')}`,
+    suggests: { without: names },
   })
 }
 
@@ -175,6 +176,7 @@ export function refuseClusterChangesInMaintenance(run: DeploymentRun, comparison
   throw refused('node-in-maintenance', node, {
     what: `${[...changed].join(', ')} cannot be changed while ${node} is in maintenance, because ${node} might not be able to rejoin`,
     next: `run "quorate maintenance end ${node} --apply" first, or undo that change; if ${node} will not come back, add --without ${node}`,
+    suggests: { without: [node] },
   })
 }
 

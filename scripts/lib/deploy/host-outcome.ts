@@ -14,9 +14,6 @@ import { changesGuestConfig } from './step-writes.ts'
 type Run = DeploymentOutcomeInput
 type StepState = 'none' | 'confirmed' | 'reverted' | 'unknown'
 
-/** The detail in a host's outcome. */
-export const skippedForMaintenance = 'skipped (maintenance)'
-
 export function buildHostOutcomes(run: Run, steps: readonly Step[]): DeployOutcome['hosts'] {
   const { facts, operations, recorded } = run.progress
   const outdated = findOutdatedHosts(run)
@@ -102,7 +99,7 @@ export function stateOfUndoneStep({ hosts }: Extract<StepResult, { kind: 'undone
 
 function uninspectedHostOutcome({ target, without, skipReasons = {}, progress }: Run, host: string): HostDeployOutcome {
   if (progress.maintenance?.skipped.includes(host) === true)
-    return { outcome: 'unknown', detail: skippedForMaintenance }
+    return { outcome: 'unknown', detail: 'skipped (maintenance)', inMaintenance: true }
   const pending = progress.stoppedGuests?.get(host)?.status.pendingChanges.length
   if (pending === 0) return { outcome: 'unchanged', detail: 'stopped; nothing is pending' }
   if (pending !== undefined)

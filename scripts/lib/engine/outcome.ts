@@ -119,6 +119,8 @@ export interface HostDeployOutcome {
   readonly rebooted?: true
   /** Set if a change to the guest is not in effect, because it waits for a reboot or its step was not started. */
   readonly heldBack?: true
+  /** Set if the host was skipped, because it is down for the maintenance of a node. */
+  readonly inMaintenance?: true
 }
 
 export interface HostPackageInstallOutcome {

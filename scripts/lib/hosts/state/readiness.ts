@@ -1,6 +1,6 @@
 /** Decides whether the hosts are ready for a deployment, and which packages it must install first. Pure. */
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { refused, type FailureError, type Failure } from '../../failure.ts'
+import { mergeSuggestions, refused, type FailureError, type Failure } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { UnusableHostError } from '../../ssh/remote.ts'
 import { HostRefusedCallError } from '../call-errors.ts'
@@ -50,11 +50,14 @@ export function refuseUnreachableHosts(
   const advice = [...hosts.flatMap((host) => remedies?.get(host) ?? []), ...reachableHostRemedies(errors)]
   if (unexplained.length > 0) advice.push(unreachableHostRemedy(unexplained, target))
   let retry = command === 'deploy' ? 'deploy again' : 'run again'
-  if (unresponsive.length > 0 && command !== 'rebuild' && canLockWithout(target, [...without, ...unresponsive]))
+  const canSkip =
+    unresponsive.length > 0 && command !== 'rebuild' && canLockWithout(target, [...without, ...unresponsive])
+  if (canSkip)
     retry += `; or use --without ${unresponsive.join(' ')} to treat ${inflect(unresponsive, 'it', 'them')} as down and continue if that is safe`
   const problems = hosts.map((host) => ({ host, what: unreachable.get(host)! }))
+  const suggestions = [...errors.map(({ failure }) => failure.suggests), { without: canSkip ? unresponsive : [] }]
   // Prefer the error of a host that did respond, because its cause is more specific.
-  throw unreadyError(errors[0]?.failure.code ?? 'host-unreachable', problems, advice, retry)
+  throw unreadyError(errors[0]?.failure.code ?? 'host-unreachable', problems, advice, retry, suggestions)
 }
 
 /** How to regain access to hosts that responded with an error. */
@@ -165,9 +168,11 @@ function unreadyError(
   problems: readonly HostProblem[],
   remedies: readonly string[],
   retry = 'deploy again',
+  suggestions: readonly Failure['suggests'][] = [],
 ): FailureError {
   return refused(code, unique(problems.map(({ host }) => host)).join(', '), {
     what: problems.map(({ what }) => what).join('; '),
     next: `${unique(remedies).join('; ')}; then ${retry}`,
+    ...mergeSuggestions(suggestions),
   })
 }

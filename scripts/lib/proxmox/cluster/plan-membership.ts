@@ -94,6 +94,7 @@ function findLeavingNodes(
     throw refused('node-excluded', names, {
       what: `${names} would leave the cluster but cannot be contacted, and a removed node must never come back online with its old corosync configuration`,
       next: `${unknown === '' ? '' : fetch}after powering off ${names} permanently, run on ${peer}: ${unreachable.map((host) => `pvecm delnode ${host}`).join('; ')}; then run quorate deploy ${unreachable.map((host) => `--without ${host}`).join(' ')} --apply. If the remaining nodes lack quorum, first run "pvecm expected N" with their number of votes`,
+      suggests: { without: unreachable },
     })
   }
   const nodesWithGuests = removed.filter((host) => (facts.get(host)?.pve?.guests[host] ?? 0) > 0)
@@ -210,6 +211,7 @@ function nodesHaveGuestsError(nodesWithGuests: Nodes, first: NodeState, target: 
   return refused('node-has-guests', names, {
     what: `${names} cannot join the cluster of ${first.member.host}: Proxmox VE does not accept a node that has guests (${counts}), because joining replaces the node's /etc/pve`,
     next: `back up these guests with all their disks, remove them from the node, run "${deploy}", and restore them after the node has joined${restore}`,
+    suggests: { without: inLab.map(({ name }) => name) },
   })
 }
 
