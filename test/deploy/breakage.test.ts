@@ -116,7 +116,7 @@ scenario("another host's step counts, even if the proxy notices late; a short ou
   assertBroken(await bench.deployOnce(render(), short), 0)
 })
 
-scenario("a step of the access layer waits for the proxy's next check if it changes a server", async (bench) => {
+scenario("in the access layer, a step for the lab's own files waits for the proxy's next check", async (bench) => {
   const target = render({
     'services/custom.yaml': app('access'),
     'files/wiki/etc/app': 'two\n',

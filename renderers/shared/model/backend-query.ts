@@ -16,7 +16,7 @@ export interface ProxyBackend {
   readonly name: string
   /** Names the requests that it receives. They identify a backend that was renamed. */
   readonly routes: readonly string[]
-  /** Address and port by server. A server that is a host of the lab has that host's name. */
+  /** Address and port by server. */
   readonly servers: Readonly<Record<string, string>>
 }
 

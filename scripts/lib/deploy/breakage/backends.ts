@@ -28,8 +28,8 @@ export interface ProxyBaseline extends ProxyInstance {
 interface FinishedRun {
   readonly outcome: DeployOutcome
   readonly graceSeconds: number
-  /** The time of the last change that may have affected one of these hosts. */
-  readonly findLastChange: (hosts: readonly string[]) => number
+  /** The time of the last change that may have affected a backend. */
+  readonly lastChangeAt: number
 }
 
 interface BackendFault {
@@ -102,8 +102,7 @@ async function findLastingFaults(run: DeploymentRun, proxy: ProxyBaseline, finis
   if (query === null || expected.length === 0) return []
 
   // An earlier result may be from before the change. The soak of the last step has usually taken longer than this.
-  const lastChange = finished.findLastChange([host, ...expected.flatMap(({ servers }) => Object.keys(servers))])
-  const staleMs = lastChange + query.lagSeconds * 1000 - clock.now()
+  const staleMs = finished.lastChangeAt + query.lagSeconds * 1000 - clock.now()
   if (staleMs > 0) await clock.sleep(staleMs)
 
   const faults = await pollUntil(clock, {

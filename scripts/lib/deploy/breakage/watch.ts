@@ -1,5 +1,6 @@
 /** Finds what worked before a run changed the hosts, and does not work afterwards. It never changes the exit code. */
 import { layers } from '../../../../renderers/shared/model/part.ts'
+import { listLabAuthoredServices } from '../../bundle/lab-authored-services.ts'
 import type { Breakage, DeployOutcome } from '../../engine/outcome.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import type { DeployEvent, DeployEventListener } from '../../hosts/event.ts'
@@ -22,20 +23,22 @@ const graceSeconds = { usual: 10, afterBoot: 90 }
 
 export function watchForBreakages(run: DeploymentRun): BreakageWatch {
   let baseline: [readonly ProxyBaseline[], readonly AnsweringGuest[]] | null = null
-  const changes: { readonly at: number; readonly hosts: readonly string[] | 'all' }[] = []
-  const findLastChange = (watched: readonly string[]) =>
-    changes.findLast(({ hosts }) => hosts === 'all' || hosts.some((host) => watched.includes(host)))?.at ?? -Infinity
+  let ownServices: readonly string[] = []
+  let lastChangeAt = -Infinity
 
   return {
     report(event) {
       run.report(event)
-      const hosts = findChangedHosts(run, event)
-      if (hosts !== null) changes.push({ at: run.clock.now(), hosts })
+      if (mayBreakBackends(run, event, ownServices)) lastChangeAt = run.clock.now()
     },
 
     async recordBaseline({ state, operations }) {
       const hasWork = state.rollout.waves.length > 0 || operations.some(({ isRoutine }) => isRoutine !== true)
-      if (hasWork) baseline ??= await Promise.all([readWorkingBackends(run, state), listAnsweringGuests(run, state)])
+      if (!hasWork || baseline !== null) return
+
+      const [proxies, guests] = await Promise.all([readWorkingBackends(run, state), listAnsweringGuests(run, state)])
+      baseline = [proxies, guests]
+      if (proxies.length > 0) ownServices = await listLabAuthoredServices(state.target)
     },
 
     async findBreakages(outcome) {
@@ -46,7 +49,7 @@ export function watchForBreakages(run: DeploymentRun): BreakageWatch {
       const [proxies, guests] = baseline
       const grace = mayBeBooting(run, outcome) ? graceSeconds.afterBoot : graceSeconds.usual
       const found = await Promise.all([
-        findBrokenBackends(run, proxies, { outcome, graceSeconds: grace, findLastChange }),
+        findBrokenBackends(run, proxies, { outcome, graceSeconds: grace, lastChangeAt }),
         findUnreachableGuests(run, guests, outcome, grace),
       ])
       return found.flat()
@@ -55,17 +58,20 @@ export function watchForBreakages(run: DeploymentRun): BreakageWatch {
 }
 
 /**
- * Returns the hosts on which a service may just have failed. Most changes can reach any host, as that of a database or
- * a router does. Those of the access layer, such as sshd's, count only for their own hosts.
+ * Whether a change is worth waiting for the proxies' next check. It may be on any host, such as a database or a router.
+ * Nothing that worked depends on a new guest, and the built-in services of the access layer, such as sshd, serve no backend.
  */
-function findChangedHosts({ progress }: DeploymentRun, event: DeployEvent): readonly string[] | 'all' | null {
-  if (event.kind === 'guest' || event.kind === 'installing' || event.kind === 'reverted') return 'all'
-  if (event.kind !== 'phase' || event.phase !== 'activated') return null
-  if (event.isRollback) return 'all'
+function mayBreakBackends({ progress }: DeploymentRun, event: DeployEvent, ownServices: readonly string[]): boolean {
+  if (event.kind === 'guest' || event.kind === 'installing' || event.kind === 'reverted') return true
+  if (event.kind !== 'phase' || event.phase !== 'activated') return false
+  if (event.isRollback) return true
+
+  const { waves = [], makes = [] } = progress.rollout ?? {}
+  if (event.hosts.every((name) => makes.some(({ host }) => host === name))) return false
 
   const ids = [event.step, ...(event.mergedSteps ?? [])]
-  const steps = progress.rollout?.waves.flat().filter(({ id }) => ids.includes(id)) ?? []
-  return steps.every(({ layer }) => layer === layers.access) ? event.hosts : 'all'
+  const steps = waves.flat().filter(({ id }) => ids.includes(id))
+  return steps.some(({ layer, service }) => layer !== layers.access || ownServices.includes(service))
 }
 
 function hasStartedWork({ steps, operations = [] }: DeployOutcome): boolean {
