@@ -46,9 +46,8 @@ import schema from './schema.json' with { type: 'json' }
 import { dnsmasqConfPath, dnsmasqSettingsByHost, type DnsmasqSettings } from './settings.ts'
 import type { DnsmasqService } from './schema.ts'
 import { describeOutdatedLeases } from './outdated-leases.ts'
-import type { DhcpHooks } from '../shared/model/dhcp.ts'
 
-export const dnsmasq: Renderer<DnsmasqSettings> & DhcpHooks<DnsmasqSettings> = {
+export const dnsmasq: Renderer<DnsmasqSettings> = {
   service: 'dnsmasq',
   version: 1,
   schema,

@@ -139,6 +139,7 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   cluster: 'no',
   quorumDevice: 'no',
   withoutQuorumDevice: 'no',
+  dhcpServer: 'no',
   failover: 'no',
   diskGroups: 'no',
   antiAffinity: 'no',

@@ -26,6 +26,7 @@ export const oneNodeFiles: readonly string[] = [
   'ceph-storage',
   'guest-access',
   'guest-changes',
+  'guest-dependencies',
   'guest-disks',
   'guest-hardware',
   'guest-import',

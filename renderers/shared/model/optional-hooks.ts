@@ -8,6 +8,7 @@ import type { DebianRelease, Json, Lab, Id, PerHost, LabPath, Platform } from '.
 import type { FileContent, SecretPlaceholder } from './managed-file.ts'
 import type { FlowSnippet, PacketFilter, SuggestedFlow } from './packet-filter.ts'
 import type { Finding } from './findings.ts'
+import type { DhcpHooks } from './dhcp.ts'
 
 /**
  * The renderer methods that most renderers omit.
@@ -17,7 +18,7 @@ import type { Finding } from './findings.ts'
  * implement them.
  */
 export interface OptionalRendererHooks<S extends Json>
-  extends NewLabHooks, GuestHooks, ClusterHooks<S>, FirewallHooks<S>, VpnHooks {
+  extends NewLabHooks, GuestHooks, ClusterHooks<S>, FirewallHooks<S>, VpnHooks, DhcpHooks<S> {
   /**
    * Returns pools of redundant hosts that only this service knows about, such as the backends of a proxy, keyed by name
    * ("haproxy.wiki"). A member that is not a lab host is an external server. Used only for failure analysis; no step

@@ -39,7 +39,6 @@ const causedElsewhere: ReadonlySet<FailureCode> = new Set([
   'age-identity-malformed',
   'age-identity-missing',
   'host-busy',
-  'host-disk-full',
   'lease-held',
   'lease-lost',
   'run-interrupted',

@@ -5,7 +5,7 @@
 import { setDifference, type HostEffect, type Renderer } from '../../../../renderers/renderer.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { isSamePathIgnoringGuestNode } from '../../../../renderers/shared/guests/config-path.ts'
-import type { DhcpHooks, DhcpNic, DhcpServer } from '../../../../renderers/shared/model/dhcp.ts'
+import type { DhcpNic, DhcpServer } from '../../../../renderers/shared/model/dhcp.ts'
 import { sha256OfCanonicalJson } from '../../bundle/canonical.ts'
 import type { FileChange } from '../../bundle/compare.ts'
 import type { HostBundles, PartManifest } from '../../bundle/rendering.ts'
@@ -71,7 +71,7 @@ function listNodeParts(hosts: HostBundles): readonly { readonly node: string; re
   )
 }
 
-function listServers(hosts: HostBundles, renderers: readonly (Renderer & DhcpHooks<unknown>)[]) {
+function listServers(hosts: HostBundles, renderers: readonly Renderer[]) {
   const servers: (DhcpServer & { readonly host: string })[] = []
   for (const renderer of renderers.filter(({ dhcpServer }) => dhcpServer !== undefined)) {
     for (const { host, services } of Object.values(hosts)) {
