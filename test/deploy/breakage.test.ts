@@ -1,5 +1,5 @@
 /** What a deployment to simulated hosts reports as broken. */
-import { rmSync, writeFileSync } from 'node:fs'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
@@ -54,6 +54,9 @@ function scenario(title: string, run: (bench: TestBench) => Promise<void>): void
 }
 
 function setServers(bench: TestBench, state: string, ...ports: readonly number[]): void {
+  // A timer may outlive a failed test.
+  if (!existsSync(bench.lab.folder('pve1'))) return
+
   const lines = ports.map((port) => `192.0.2.110:${port} ${state}\n`)
   writeFileSync(hostFilePath(bench, 'pve1', 'run/sim/servers'), lines.join(''))
 }
