@@ -35,6 +35,18 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       lines: /^\+ *according to the hosts, the previous commit is \S+$/,
     },
     {
+      reason: "A node's manifest records the DHCP NICs of its guests.",
+      where: manifests,
+      lines:
+        /^\+ +(?:"(?:dhcp|dhcpClient|nics|iot)": \{\}?|"address": "10\.2\d\.0\.\d+",?|"mac": "bc:24:11:[\d:]+"|\},?)$/,
+    },
+    {
+      reason: "A node's manifest has the restart that renews a guest's lease.",
+      where: manifests,
+      lines:
+        /^\+ {12,}(?:"(?:renewal|restarts)": \{|"(?:acts|run)": \[|\{|\]|"(?:pct|reboot|141)"|"interrupts": \[\]|"maxSeconds": 90|"brings": "its DHCP reservation"|"command": "pct reboot 141"|"guest": "sensor"),?$/,
+    },
+    {
       reason: 'The host script has another hash.',
       where: /: calls to \w+$/,
       lines: /^[-+] +sum \| host\.sh \| \w{64}$/,
