@@ -60,7 +60,7 @@ export const dnsmasq: Renderer<DnsmasqSettings> = {
   rollback: filesAndUnitsRollback,
   reloadCheck,
   effects: describeOutdatedLeases,
-  dhcpServer: ({ network, ranges, reservations }) => (ranges.length === 0 ? null : { network, reservations }),
+  dhcpServer: (settings) => (settings.ranges.length === 0 ? null : settings),
   reader: async () => (await import('./read.ts')).dnsmasqImportReader,
 }
 

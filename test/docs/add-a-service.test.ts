@@ -125,6 +125,7 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   hasNamedMembers: 'no',
   reader: 'no',
   pools: 'no',
+  backendQuery: 'no',
   carrying: 'no',
   routing: 'no',
   hosting: 'no',

@@ -40,7 +40,7 @@ const withoutRecords = (lab: LabRendering) => ({
   ...lab,
   hosts: mapValues(lab.hosts, (bundle) => ({
     ...bundle,
-    parts: bundle.parts.map(({ dhcpClient: _, ...part }) => part),
+    parts: bundle.parts.map(({ dhcpClient: _record, ...part }) => part),
   })),
 })
 

@@ -21,7 +21,7 @@ export const guestSpace: OperationKind = {
         async run(context) {
           const fresh = await prepareForWrites(context, guest)
           const isHidden = (path: string) => isInAnyFolder(path, mounted) && fresh.paths[path]?.kind === 'absent'
-          return { update: (current) => acceptFileStates(current, fresh, isHidden) }
+          return { update: (current) => updateHostFacts(current, fresh, isHidden) }
         },
       })
     }),
@@ -37,11 +37,11 @@ export async function prepareForWrites({ run, state }: DeployContext, host: stri
   return fact
 }
 
-/** The other files keep the state that the plan saw, because the steps detect edits by it. */
-export function acceptFileStates(
+/** Unless its change `isExpected`, a file keeps the state that the plan saw, because the steps detect edits by it. */
+export function updateHostFacts(
   context: DeployContext,
   fresh: HostFacts,
-  isExpected: (path: string) => boolean,
+  isExpected: (path: string) => boolean = () => false,
 ): DeployContext {
   const { host, freeKib, missing, heldBack = [], units } = fresh
   const { units: _, ...planned } = context.state.facts.get(host)!

@@ -19,10 +19,9 @@ import { unique } from '../../../../renderers/shared/collections.ts'
 import { listPlannedChanges } from '../step-writes.ts'
 import { findUnstartedUnits } from '../outcome.ts'
 import { defineOperation, defineResumption, defineBookkeeping } from './define.ts'
-import { isPackagedFile } from '../../hosts/state/assess.ts'
 import { findBundlePart } from '../../hosts/state/bundle-lookup.ts'
 import { findReconfiguredGuests, type ReconfiguredGuest } from '../reconfigured-guests.ts'
-import { acceptFileStates, prepareForWrites } from './guest-space.ts'
+import { updateHostFacts, prepareForWrites } from './guest-space.ts'
 
 /** Configures Proxmox's package repositories before any package is installed. */
 export const aptSources: OperationKind = {
@@ -238,10 +237,9 @@ async function retryInstallation({ run, state }: DeployContext, host: string): R
   return await inspectAfterInstallation({ run, state }, host)
 }
 
-/** The steps may replace the files that the packages have brought. */
 async function inspectAfterInstallation(context: DeployContext, host: string): ReturnType<DeployOperation['run']> {
   const fresh = await prepareForWrites(context, host)
-  return { hosts: [host], update: (current) => acceptFileStates(current, fresh, (path) => isPackagedFile(fresh, path)) }
+  return { hosts: [host], update: (current) => updateHostFacts(current, fresh) }
 }
 
 /**
