@@ -53,7 +53,6 @@ export const longFiles: readonly string[] = [
   'simulator/corosync-change',
   'simulator/example-lab',
   'rehearsal/machines/faults',
-  'rehearsal/machines/repair',
   'rehearsal/machines/installed-services',
   'rehearsal/machines/peers',
   'rehearsal/machines/fourth-node',

@@ -31,7 +31,6 @@ export async function takeLeaseOnceExpired(
   run: WaitingRun,
   nodes: readonly string[],
   holder: LeaseHolder,
-  full: readonly string[] = [],
 ): Promise<LeaseAttempt> {
   const { session, clock, report } = run
   const isRenewed = createRenewalDetector(clock)
@@ -39,7 +38,7 @@ export async function takeLeaseOnceExpired(
   const attempt = async (): Promise<LeaseAttempt | null> => {
     const askedAt = clock.now()
     try {
-      return await takeLeaseOnMajority(session, nodes, holder, full)
+      return await takeLeaseOnMajority(session, nodes, holder)
     } catch (error) {
       if (!(error instanceof LeaseHeldError) || isRenewed(error.node, error.lease.leftSeconds, askedAt)) throw error
       const { owner, leftSeconds } = error.lease
