@@ -140,7 +140,10 @@ function checkDevicePlacement(report: Reporter, lab: Lab, device: QdeviceDefinit
     report.at('host').error('device-on-node', message, help)
   } else if (host !== undefined && host.addresses[network] === undefined) {
     const help = `give ${host.name} an address in "${network}", or choose another network`
-    report.at('network').error('device-without-address', `${host.name} has no address in "${network}"`, help)
+    report
+      .at('network')
+      .missingAddress(host.name, network)
+      .error('device-without-address', `${host.name} has no address in "${network}"`, help)
   }
   const unconnected = nodes.filter((node) => node.addresses[network] === undefined).map(({ name }) => name)
   if (unconnected.length === 0) return

@@ -45,6 +45,7 @@ import reservations from './reservations.njk'
 import schema from './schema.json' with { type: 'json' }
 import { dnsmasqConfPath, dnsmasqSettingsByHost, type DnsmasqSettings } from './settings.ts'
 import type { DnsmasqService } from './schema.ts'
+import { describeOutdatedLeases } from './outdated-leases.ts'
 
 export const dnsmasq: Renderer<DnsmasqSettings> = {
   service: 'dnsmasq',
@@ -58,6 +59,8 @@ export const dnsmasq: Renderer<DnsmasqSettings> = {
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
   reloadCheck,
+  effects: describeOutdatedLeases,
+  dhcpServer: (settings) => (settings.ranges.length === 0 ? null : settings),
   reader: async () => (await import('./read.ts')).dnsmasqImportReader,
 }
 

@@ -77,7 +77,10 @@ function checkServer(report: Reporter, lab: Lab, { network, servers }: DnsmasqSe
   if (listIpsInNetwork(host, network).length === 0) {
     const message = `${name} serves "${network}" but has no address in that network`
     const help = `give ${name} an address in "${network}"`
-    return report.about(hostLabPath(host, 'addresses')).keyError('server-without-address', message, help)
+    return report
+      .about(hostLabPath(host, 'addresses'))
+      .missingAddress(name, network)
+      .keyError('server-without-address', message, help)
   }
   // The deployment looks for the host's address on the configured interface.
   const configured = servers[name]?.interface

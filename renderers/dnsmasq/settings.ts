@@ -136,7 +136,7 @@ export function splitIpRange(range: string): readonly [string, string] {
 }
 
 /** Includes the guests that use DHCP and have both an address and a MAC address in their own file. */
-function sortedReservations(lab: Lab, service: DnsmasqService): DnsmasqSettings['reservations'] {
+export function sortedReservations(lab: Lab, service: DnsmasqService): DnsmasqSettings['reservations'] {
   const guests: Record<string, { mac: string; address: string }> = {}
   for (const host of Object.values(lab.hosts)) {
     const { byDhcp, mac } = host.addresses[service.network] ?? {}

@@ -40,7 +40,10 @@ function checkAddresses(report: Reporter, lab: Lab, hosts: readonly Host[], netw
     if (firstIpInNetwork(host, network, family) !== null) continue
     const message = `${host.name} is an etcd member but has no IPv${family} address in "${network}"`
     const help = `give ${host.name} an IPv${family} address, because all members must use the same IP version`
-    report.about(hostLabPath(host, 'addresses')).keyError('member-without-address', message, help)
+    report
+      .about(hostLabPath(host, 'addresses'))
+      .missingAddress(host.name, network)
+      .keyError('member-without-address', message, help)
   }
 }
 

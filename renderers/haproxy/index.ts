@@ -20,6 +20,7 @@ import { unique, sortedEntries } from '../shared/collections.ts'
 import { definePool, selectHostsInOrder } from '../shared/service-members.ts'
 import type { Traffic } from '../shared/model/flow.ts'
 import { haproxyMemberId, haproxyStatusCommand, haproxyUnit, renderHaproxyPart, haproxyReloadCheck } from './part.ts'
+import { buildBackendQuery } from './backend-query.ts'
 import { validateHaproxyService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import {
@@ -48,6 +49,7 @@ export const haproxy: Renderer<HaproxySettings> = {
   reloadCheck: haproxyReloadCheck,
   hasIndependentSecrets: true,
   pools,
+  backendQuery: buildBackendQuery,
   reader: createReportOnlyReader('/etc/haproxy/haproxy.cfg'),
 }
 

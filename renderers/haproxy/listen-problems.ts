@@ -94,7 +94,10 @@ function checkListenAddress(report: Reporter, lab: Lab, instances: readonly Host
     if ((host.addresses[name]?.addresses ?? []).length > 0) continue
     const message = `${host.name} runs HAProxy for clients in "${name}" but has no address in that network`
     const help = `give ${host.name} an address in "${name}"`
-    report.about(hostLabPath(host, 'addresses')).keyError('instance-without-address', message, help)
+    report
+      .about(hostLabPath(host, 'addresses'))
+      .missingAddress(host.name, name)
+      .keyError('instance-without-address', message, help)
   }
 }
 

@@ -175,6 +175,9 @@ function checkServerAddress(report: Reporter, lab: Lab, backend: BackendDefiniti
   } else if (backendServerTarget(lab, backend, server) === null) {
     const message = `${server} is a backend server in "${backend.network}" but has no address in that network`
     const help = `give ${server} an address in "${backend.network}"`
-    report.about(hostLabPath(host, 'addresses')).keyError('server-without-address', message, help)
+    report
+      .about(hostLabPath(host, 'addresses'))
+      .missingAddress(server, backend.network)
+      .keyError('server-without-address', message, help)
   }
 }

@@ -63,7 +63,10 @@ function validateHostsFileService(lab: Lab): readonly Finding[] {
       if (host.addresses[network] !== undefined) continue
       const message = `${host.name} has no address in "${network}", so its /etc/hosts would not contain its own name`
       const help = `give ${host.name} an address in "${network}", or choose another network for /etc/hosts`
-      report.about(hostLabPath(host, 'addresses')).keyError('name-without-address', message, help)
+      report
+        .about(hostLabPath(host, 'addresses'))
+        .missingAddress(host.name, network)
+        .keyError('name-without-address', message, help)
     }
   })
 }

@@ -43,7 +43,10 @@ function checkAddresses(report: Reporter, lab: Lab, { network: name, api }: K3sS
     if (firstIpInNetwork(host, name) !== null) continue
     const message = `${host.name} runs k3s but has no IPv4 address in "${name}"`
     const help = `give ${host.name} an IPv4 address in "${name}"`
-    report.about(hostLabPath(host, 'addresses')).keyError('k3s-without-address', message, help)
+    report
+      .about(hostLabPath(host, 'addresses'))
+      .missingAddress(host.name, name)
+      .keyError('k3s-without-address', message, help)
   }
   if (api !== undefined && virtualIps(network, api).length === 0) {
     const help = formatDidYouMean(api, Object.keys(network.virtual ?? {}), 'name under "virtual:" in networks.yaml')

@@ -71,7 +71,9 @@ function checkMemberAddresses(report: Reporter, router: VrrpRouter, host: Host, 
   for (const family of unique(virtualIps(lab.networks[network], vip).map((ip) => (ip.includes(':') ? 6 : 4)))) {
     if (firstIpInNetwork(host, network, family) !== null) continue
     const message = `${host.name} ${role} in "${network}" but has no IPv${family} address there, which VRRP requires`
-    report.keyError('router-without-address', message, `give ${host.name} an IPv${family} address in "${network}"`)
+    report
+      .missingAddress(host.name, network)
+      .keyError('router-without-address', message, `give ${host.name} an IPv${family} address in "${network}"`)
   }
 }
 

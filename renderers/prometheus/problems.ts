@@ -88,7 +88,7 @@ function reportMissingAddress(report: Reporter, lab: Lab, host: Host, network: s
   if (host.addresses[network] === undefined) {
     const message = `${host.name} ${role} over the "${network}" network but has no address in it`
     const help = `give ${host.name} an address in "${network}", or remove it from services/prometheus.yaml`
-    return report.keyError('monitor-without-address', message, help)
+    return report.missingAddress(host.name, network).keyError('monitor-without-address', message, help)
   }
   // All hosts use one address family, so another, IPv6-only host can force the choice of IPv6.
   const attached = Object.values(lab.hosts).filter(({ addresses }) => addresses[network] !== undefined)

@@ -17,7 +17,7 @@ import { isRestartOptional } from '../shared/guests/changes.ts'
 import { definePart } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import { filterValues } from '../shared/collections.ts'
-import { planGuestRestartForChanges } from './guests/guest-transition.ts'
+import { planGuestRestartForChanges, planLeaseRenewal } from './guests/guest-transition.ts'
 import {
   guestConfigYamlLocations,
   guestHomeNode,
@@ -45,12 +45,16 @@ export function renderProxmoxParts(host: string, settings: ProxmoxSettings): rea
   // guest or node.
   for (const guest of guests)
     if (guest.made !== undefined && guestHomeNode(guest) === host)
-      add(guestConfigServicePartId(guest), 'host', [renderPveGuestConfigFile(guest)])
+      add(guestConfigServicePartId(guest), 'host', [renderPveGuestConfigFile(guest)], describeDhcpClient(guest))
   add('proxmox.guests', 'cluster', guests.filter(({ made }) => made === undefined).map(renderPveGuestConfigFile))
   add('proxmox.ha', 'cluster', renderPveHaConfigFiles(settings), survivors && { risk: haWatchdogRisk })
   if (promises !== undefined) parts.push(...renderHealthCheckAndRescueUnits(host, promises))
   for (const use of certificates) if (use.host === host) parts.push(renderWebCertificatePart(use.certificate))
   return parts
+}
+
+function describeDhcpClient(guest: ManagedPveGuestConfig): Pick<Part, 'dhcpClient'> {
+  return guest.dhcp === undefined ? {} : { dhcpClient: { nics: guest.dhcp, renewal: planLeaseRenewal(guest) } }
 }
 
 /** Renders the datacenter options, realms, backup jobs, storage, permissions and the secrets that they need. */

@@ -81,7 +81,7 @@ function checkNfsNetwork(report: Reporter, { id, nfs, nodes }: Storage, lab: Lab
   if (nfsServerAddress(lab, nfs) === undefined && !isInSubnet) {
     const message = `"${server}" is neither a host in the network "${name}" nor an address in its subnets`
     const help = formatDidYouMean(server, Object.keys(lab.hosts).filter(isConnected), `host in "${name}"`)
-    return report.at('nfs', 'server').error('share-not-in-network', message, help)
+    return report.at('nfs', 'server').missingAddress(server, name).error('share-not-in-network', message, help)
   }
   const unconnected = proxmoxNodeNames(lab).filter((node) => (nodes?.includes(node) ?? true) && !isConnected(node))
   if (unconnected.length === 0) return

@@ -71,7 +71,10 @@ function validateSlapdService(lab: Lab): readonly Finding[] {
     for (const host of missing) {
       const message = `${host.name} runs slapd for "${network}" but has no ${kind} in that network`
       const help = `give ${host.name} an ${kind} in "${network}", or choose another network`
-      report.about(hostLabPath(host, 'addresses')).keyError('directory-without-address', message, help)
+      report
+        .about(hostLabPath(host, 'addresses'))
+        .missingAddress(host.name, network)
+        .keyError('directory-without-address', message, help)
     }
   })
 }

@@ -76,7 +76,10 @@ function checkAccessTargets(report: Reporter, lab: Lab, name: string, rule: Zero
     if (host.addresses[network] !== undefined) continue
     const message = `the access rule "${name}" allows access to ${host.name} in "${network}", but ${host.name} has no address in that network`
     const help = `give ${host.name} an address in "${network}"`
-    report.about(hostLabPath(host, 'addresses')).keyError('visited-without-address', message, help)
+    report
+      .about(hostLabPath(host, 'addresses'))
+      .missingAddress(host.name, network)
+      .keyError('visited-without-address', message, help)
   }
   if (address === undefined || virtualIps(labNetwork, address).length > 0) return
   const help = formatDidYouMean(address, ['router', ...Object.keys(labNetwork.virtual ?? {})], 'virtual IP')

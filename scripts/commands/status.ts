@@ -30,11 +30,31 @@ export async function runStatusCommand(
   const document = buildStatusJsonOutput(state, since, unfinished)
   const exit = haveAllHostsAnswered(state) && !hasStuckRollback(state) ? 0 : 4
   if (options.json) return printResult(terminal, sortKeysDeep(document), () => formatLabStatus(state, Date.now()), exit)
+
   const isAnyBehind = Object.values(state.hosts).some(({ behind }) => behind !== undefined)
-  const deployed = isAnyBehind ? '' : formatDeployedCommit(since)
+  const isWholeLab = options.host.length === 0 && exit === 0 && unfinished === null
+  const recorded =
+    isWholeLab && git !== null && head !== null ? await findCommitAfterRef(state, git, head, since) : null
+  const sinceHosts = recorded === null ? since : await commitsSinceDeployment(options.lab, head, git, recorded)
+  const deployed = isAnyBehind ? '' : formatDeployedCommit(sinceHosts)
   terminal.out(`${formatLabStatus(state, Date.now())}${deployed}${formatUnfinishedDeployment(unfinished)}`)
   if (git !== null && head !== null) terminal.out(await formatUnknownCommits(state, git, head))
   return exit
+}
+
+/** The hosts' newest commit, if the ref is missing or older. Null unless every host is at a commit. */
+async function findCommitAfterRef(
+  { hosts }: LabDriftStatus,
+  git: GitRepository,
+  head: string,
+  since: CommitsSinceDeployment | null,
+): Promise<string | null> {
+  const records = Object.values(hosts).filter(({ deployedAt }) => deployedAt !== null)
+  const newest = records.toSorted((a, b) => (a.deployedAt! < b.deployedAt! ? 1 : -1))[0]?.commit ?? null
+  if (newest === null || records.some(({ commit }) => commit === null)) return null
+
+  const isKnown = since?.deployed != null && (await git.isInHistory(newest, since.deployed))
+  return !isKnown && (await git.isAncestor(newest, head)) ? newest : null
 }
 
 /** Empty if every host's commit is in the local history. */

@@ -1,5 +1,6 @@
 /** The error that ends a run, and the message it shows to the user. */
 import type { FailureCode } from './failure-codes.ts'
+import { omitUndefined, unique, unlessEmpty } from '../../renderers/shared/collections.ts'
 
 /**
  * The exit codes of the CLI:
@@ -23,6 +24,24 @@ export interface Failure {
   readonly now: string
   /** What the user should do next. */
   readonly next: string
+  readonly suggests?: SuggestedOptions
+}
+
+/** The options of `deploy` that a failure's advice offers, as far as a workflow has an equivalent. */
+export interface SuggestedOptions {
+  /** As "host:path". */
+  readonly override?: readonly string[]
+  readonly without?: readonly string[]
+  /** Another login key may help. */
+  readonly identity?: true
+}
+
+/** For a failure whose advice combines that of others. Returns the key `suggests`, or nothing. */
+export function mergeSuggestions(all: readonly (SuggestedOptions | undefined)[]): Pick<Failure, 'suggests'> {
+  const collect = (option: 'override' | 'without') => unlessEmpty(unique(all.flatMap((each) => each?.[option] ?? [])))
+  const identity = all.find((each) => each?.identity)?.identity
+  const suggests = omitUndefined({ override: collect('override'), without: collect('without'), identity })
+  return Object.keys(suggests).length === 0 ? {} : { suggests }
 }
 
 /** Ends a run with a message for the user. The stack trace is only shown with --debug. */
@@ -44,7 +63,7 @@ export class FailureError extends Error {
 /** The text for `Failure.now` if the run fails before it changes anything. */
 export const nothingChangedMessage = 'nothing was changed on any host'
 
-interface FailureDetails extends Pick<Failure, 'what' | 'now' | 'next'> {
+interface FailureDetails extends Pick<Failure, 'what' | 'now' | 'next' | 'suggests'> {
   readonly exit?: ExitCode
   readonly cause?: unknown
   readonly host?: string
@@ -54,8 +73,8 @@ interface FailureDetails extends Pick<Failure, 'what' | 'now' | 'next'> {
 
 /** Creates the error that ends a run. The exit code is 4 unless `details` has another. */
 export function failed(code: FailureCode, where: string, details: FailureDetails): FailureError {
-  const { what, now, next, exit = 4, errorClass = FailureError, ...options } = details
-  return new errorClass({ code, what, where, now, next }, exit, options)
+  const { what, now, next, suggests, exit = 4, errorClass = FailureError, ...options } = details
+  return new errorClass({ code, what, where, now, ...mergeSuggestions([suggests]), next }, exit, options)
 }
 
 /** For a run that is refused before it changes anything. */

@@ -14,10 +14,14 @@ const item = (name: string, keys: object = {}) =>
 const probe = (...run: string[]) => ({ probe: [{ title: 'it is well', run, withinSeconds: 0 }] })
 /** The item "other" is deployed first, and then the banner to n1 alone. */
 const labWith = (text: string, keys: object = {}, other = 'one') =>
-  buildGitLabFiles(['n1', 'n2'], item('banner', keys) + item('other', { layer: 'monitoring' }), {
-    'nodes/etc/banner': `${text}\n`,
-    'nodes/etc/other': `${other}\n`,
-  })
+  buildGitLabFiles(
+    ['n1', 'n2'],
+    item('banner', { onChange: [{ run: ['true'] }], ...keys }) + item('other', { layer: 'monitoring' }),
+    {
+      'nodes/etc/banner': `${text}\n`,
+      'nodes/etc/other': `${other}\n`,
+    },
+  )
 const failing = probe('sh', '-c', 'test -e "$QUORATE_ROOT/etc/repaired"')
 
 test.before.each(async (context) => {
@@ -90,6 +94,8 @@ test('a commit that amends an earlier step of the failed commit is not held', as
 })
 
 test('a correction is deployed although the failed run kept its earlier steps', async ({ lab }) => {
+  await lab.commit(labWith('old', {}, 'old'))
+  await deploy(lab, 0)
   await lab.commit(labWith('one', failing))
   await deploy(lab, 4, { keep: true })
   await lab.commit(labWith('one', failing, 'unrelated'))
@@ -167,6 +173,13 @@ test('after a deployed branch is squashed, a clone without that branch deploys t
   await lab.commit(labWith('three'))
   await deploy(lab, 0)
   assert.is(banner(lab), 'three\n')
+})
+
+test('a commit that changes only a probe deploys, and warns if that probe fails', async ({ lab }) => {
+  await lab.commit(labWith('one'))
+  await deploy(lab, 0)
+  await lab.commit(labWith('one', failing))
+  assert.match(String((await deployOutcome(lab, 0)).warnings), 'custom.banner on n2 fails its changed probes')
 })
 
 test.run()

@@ -55,7 +55,7 @@ test('a run without a lost host is refused if another member is down too', async
   await withLab(4, async (bench) => {
     await bench.lab.node('n4').kill()
     fail(bench, 'n3')
-    const outcome = await bench.deploy(rendered(4, 'two'), { without: ['n4'] })
+    const outcome = await bench.deploy(rendered(4, 'two', { n3: { body: 'one' } }), { without: ['n4'] })
     assert.is(outcome.exit, 4)
     assertFailure(outcome.failure, 'group-unhealthy', ['web@n3'])
     assert.equal(bodies(bench, 4), ['one', 'one', 'one', 'one'])
@@ -99,7 +99,7 @@ test('after a half-finished run, the gate checks every member that the earlier r
     assert.is((await bench.deploy(all, { keep: true })).exit, 4)
     for (const host of ['n2', 'n3', 'n4']) fail(bench, host)
     bench.events.length = 0
-    const outcome = await bench.deploy(rendered(5, 'two'))
+    const outcome = await bench.deploy(rendered(5, 'one', { n1: { body: 'two' } }))
     assert.is(outcome.exit, 4, JSON.stringify(gates(bench)))
     assert.match(outcome.failure?.what ?? '', 'web@n2')
     assert.equal(bodies(bench, 4), ['one', 'one', 'one', 'one'])

@@ -136,9 +136,10 @@ deployedTest('a file that fails validation is never installed', async ({ bench }
 
 deployedTest('a step is refused if its group is unhealthy', async ({ bench }) => {
   writeFileSync(join(bench.lab.folder('n3'), 'run/sim/units/web.service'), 'ActiveState=failed\n')
-  const { warnings = [] } = await bench.deploy(two, { apply: false })
-  assert.match(warnings.join(), /^--apply would refuse step 1 .*web@n3/)
-  const outcome = await bench.deploy(two)
+  const withoutRepair = renderSmallLab({ body: 'two' }, { n3: { body: 'one' } })
+  const { warnings = [] } = await bench.deploy(withoutRepair, { apply: false })
+  assert.match(warnings.at(-1) ?? '', /^--apply would refuse step 1, .*web@n3/)
+  const outcome = await bench.deploy(withoutRepair)
   assert.is(outcome.exit, 4)
   assertFailure(outcome.failure, 'group-unhealthy', ['web@n3'])
   for (const host of hosts) assert.is(readHostFile(bench, host), 'one\n')

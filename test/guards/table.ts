@@ -22,6 +22,10 @@ const tested: GuardTable['tested'] = {
     ['preflightChecks: «refuseLinksAtManagedPaths» → () => {}', 'another link is refused by a dry run'],
     ['stageLink', 'another link in a new guest'],
   ],
+  'deploy/recorded-lab': [
+    ['withSelectedHosts: «throw new OutdatedSelectionError»', 'a removed node is found without the ref'],
+    ['loadRecordedHosts: «git.isInHistory(revision, head)» → true', 'but not on another branch'],
+  ],
   'proxmox-api/ceph/gate': [
     ['parseCephReport', 'garbage in any part of the report'],
     ['readMonitors', 'no monitor is listed'],
@@ -674,6 +678,7 @@ const tested: GuardTable['tested'] = {
     ['findRestorableBackup: Number.isNaN(diskBytes)', 'a backup whose disks have no size'],
     ['findOriginalGuest: guest-missing', 'a restore test fails for a guest that'],
     ['requireNodeInRun', 'a guest is not created on a'],
+    ['refuseHostsNotReadyToDeploy: refuseFullDisks', 'a new guest gets no files if its disk is full'],
     ['createAndInspectGuest: refuseHostsNotReadyToDeploy', 'a new guest gets no files if its disk is full'],
   ],
   'deploy/refusals/nics': [
@@ -755,6 +760,14 @@ const tested: GuardTable['tested'] = {
     ['validateManifest', 'a host that belongs to another lab'],
     ['refusePendingNetworkChanges', 'a deployment is refused while a network'],
     ['refuseFullDisks', 'a deployment is refused if a disk'],
+    ['withLockedRun', 'a deployment is refused if a disk'],
+    ['inspectAndCheckHosts: refuseFullDisks', 'a replacement is refused by any full disk'],
+  ],
+  'deploy/refusals/full-disks': [
+    ['refuseWritesToFullDisks', 'a full disk refuses only a run that writes there'],
+  ],
+  'proxmox-api/guests/guest-dependencies': [
+    ['prepareForWrites', 'a full guest gets its larger disk'],
   ],
   'deploy/refusals/secrets': [
     ['runKeyCommand: program === undefined', 'a SOPS_AGE_KEY_CMD with an open quote is'],
@@ -931,7 +944,7 @@ const tested: GuardTable['tested'] = {
     ['buildStagedSharedFile', 'between planning and staging'],
   ],
   'hosts/state/unready-hosts': [
-    ['refuseHostsNotReadyToDeploy', 'a host that stops answering during a run'],
+    ['refuseHostsNotReadyToDeploy: refuseUnreachableHosts', 'a host that stops answering during a run'],
     ['refuseUnreachableHosts', '--without is suggested only for a host that does not respond at all'],
   ],
   'engine/disarm': [
@@ -1029,7 +1042,6 @@ const untested: GuardTable['untested'] = [
   ['verb_activate: remove_undone_ceph_keys', 'needs a pmxcfs that writes storage.cfg and then refuses to remove a file'],
   ['cluster_tell', 'needs a host without a root folder'],
   ['setUpQuorumDevice', 'repeats checkSetup, because installing packages may have taken minutes'],
-  ['retryInstallation', 'repeats the checks of every inspection, for the paths that the packages should have brought'],
   ['create_sudo_upload_folder', 'a failed write to /run, only on a real host that is reached with sudo'],
   ['import_sudo_uploads', 'a failed write to /run, only on a real host that is reached with sudo'],
   ['computeDeadlineDisarmingHaIfNeeded: withoutHa.why', 'unreachable, because computeStepRollbackDeadline refuses nothing without fencing'],

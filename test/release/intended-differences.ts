@@ -13,7 +13,7 @@ export const lastRelease = '054aba69'
 export const newLabKeys: readonly RegExp[] = []
 
 /** The release's own harness runs its histories, and lacks these commands. */
-export const newHistoryCommands: readonly string[] = []
+export const newHistoryCommands: readonly string[] = ['changePool']
 
 /** quorate's own programs that this version replaces in the histories' lab, after the release has deployed it. */
 export const replacedPrograms: readonly string[] = []
@@ -23,6 +23,29 @@ const manifests = /: (?:render --json: stdout|out\/[^/]+\/manifest\.json)$/
 /** By the first eight digits of the commit that this checkout is compared with. */
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
   [lastRelease]: [
+    {
+      reason: 'A failure lists the options that it suggests, and a host says that it is in maintenance.',
+      where: /: outcome$/,
+      lines:
+        /^\+ +(?:"suggests": \{|"(?:override|without)": \[|"[a-z][\w-]*(?::\/\S+)?",?|"(?:identity|inMaintenance)": true,?|[\]}],?)$|^[-+] +"detail": "skipped \(maintenance\)",?$/,
+    },
+    {
+      reason: 'A deployment without a current ref takes the previous commit from the hosts.',
+      where: /deploy/,
+      lines: /^\+ *according to the hosts, the previous commit is \S+$/,
+    },
+    {
+      reason: "A node's manifest records the DHCP NICs of its guests.",
+      where: manifests,
+      lines:
+        /^\+ +(?:"(?:dhcp|dhcpClient|nics|iot)": \{\}?|"address": "10\.2\d\.0\.\d+",?|"mac": "bc:24:11:[\d:]+"|\},?)$/,
+    },
+    {
+      reason: "A node's manifest has the restart that renews a guest's lease.",
+      where: manifests,
+      lines:
+        /^\+ {12,}(?:"(?:renewal|restarts)": \{|"(?:acts|run)": \[|\{|\]|"(?:pct|reboot|141)"|"interrupts": \[\]|"maxSeconds": 90|"brings": "its DHCP reservation"|"command": "pct reboot 141"|"guest": "sensor"),?$/,
+    },
     {
       reason: 'The host script has another hash.',
       where: /: calls to \w+$/,

@@ -123,6 +123,32 @@ test('a failure is reported on the merged pull request and in one issue, which t
   )
 })
 
+test('what a successful deployment broke gets one comment, which a repeated run leaves in place', async (context) => {
+  const outcome = join(context.folder, 'broken.json')
+  const broken = ['no working server', ...hostileTexts].map((what) => ({
+    kind: 'backend',
+    name: 'site',
+    hosts: ['pve1'],
+    state: 'down',
+    what,
+    next: what,
+  }))
+  await writeFile(outcome, JSON.stringify({ ...sampleEndings['applied']!.outcome, broken }))
+
+  const { out: summary } = await runAnnounce(context, { outcome, dryRun: true })
+  assert.match(summary, /^### ⚠️ deployed, but 1 backend stopped answering[^]*no working server/)
+
+  assert.match(
+    (await runAnnounce(context, { outcome })).note,
+    /^the warning on pull request 8 was created\n.* success\n/,
+  )
+  assert.match((await runAnnounce(context, { outcome })).note, 'pull request 8 was unchanged')
+  await announceEnding(context, 'applied')
+  const bodies = context.github.afterMerge.comments.map(({ body }) => body)
+  assert.equal(bodies, [`<!-- quorate broken of example -->\n${summary}`])
+  assertSafeMarkdown(bodies[0]!, 65_536)
+})
+
 test('a blocked commit is reported in one comment on the open issue, and gets no deployment record', async (context) => {
   const { afterMerge } = context.github
   await announceEnding(context, 'reverted')

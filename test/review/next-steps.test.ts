@@ -13,6 +13,7 @@ import { doesRevertHelp } from '../../scripts/lib/review/github/next-steps.ts'
 import { commit, deployedCommit, sampleEndings, sampleSurroundings } from './endings.ts'
 import { assertSafeMarkdown } from './markdown-rules.ts'
 import { hostileTexts } from './reviews.ts'
+import { createSshLoginError } from '../../scripts/lib/ssh/connect-errors.ts'
 
 function refusal(code: FailureCode, next: string, what = 'the cause', where = 'pve1'): Failure {
   return { code, what, where, now: 'nothing was changed on any host', next }
@@ -31,8 +32,11 @@ function report(outcome: DeployOutcome, context: Partial<ReportContext> = {}, he
 
 const file = 'pve1:/etc/app.conf'
 const existing = refusal('unmanaged-files', 'use --adopt; or deploy the rest with --only pve2', `exists: ${file}`, file)
-const edited = refusal('files-drifted', 'overwrite it with --override pve1:/etc/a --override pve2:/etc/b (saved)')
-const down = refusal('host-unreachable', 'check them; or use --without pve2 pve3 to treat them as down')
+const edited = { ...refusal('files-drifted', 'overwrite them'), suggests: { override: ['pve1:/etc/a', 'pve2:/etc/b'] } }
+const down = {
+  ...refusal('host-unreachable', 'check them; or use --without pve1 only as a last resort'),
+  suggests: { without: ['pve2', 'pve3'] },
+}
 
 test('a file that exists is adopted by a manual run that names the commit, and is named once', () => {
   const { text, labels } = report(refusedBy(existing))
@@ -87,7 +91,7 @@ test('a revert helps only if the changes of the commit were tried and failed', (
 })
 
 test('advice about --identity is translated into the secret of the workflow', () => {
-  const rejected = refusal('host-unreachable', 'add the public key on pve1, or use another key with --identity')
+  const rejected = createSshLoginError('pve1', '192.0.2.11', 'root', new Error('authentication methods failed')).failure
   assert.match(report(refusedBy(rejected)).text, 'logs in with the secret `SSH_KEY`')
   assert.not.match(report(refusedBy(down)).text, 'SSH_KEY')
 })

@@ -102,6 +102,7 @@ test("replacing a host's only SSH endpoint in one commit is refused, unless it i
     [['b', 'way@b']],
   )
   assert.match(refused[0]?.why ?? '', 'only 192.0.2.98 port 2222')
+  assert.equal(expectRefusals(...sides, { acceptOutage: ['way@c', 'b'] }), refused)
   const accepted = expectRollout(...sides, { acceptOutage: ['way@b'] })
   assert.equal(wayOf(accepted.waves[0]?.[0]), {
     keeps: '',

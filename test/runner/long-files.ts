@@ -53,6 +53,7 @@ export const longFiles: readonly string[] = [
   'simulator/corosync-change',
   'simulator/example-lab',
   'rehearsal/machines/faults',
+  'rehearsal/machines/repair',
   'rehearsal/machines/installed-services',
   'rehearsal/machines/peers',
   'rehearsal/machines/fourth-node',

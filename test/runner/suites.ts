@@ -22,9 +22,11 @@ export const exclusiveSuites = new Map<SuiteName, string>([
 export const oneNodeFiles: readonly string[] = [
   'advice',
   'backup-server',
+  'broken-services',
   'ceph-storage',
   'guest-access',
   'guest-changes',
+  'guest-dependencies',
   'guest-disks',
   'guest-hardware',
   'guest-import',
@@ -55,6 +57,9 @@ export const bareScript = join(testFolder, '../.ci/bare')
 export const alwaysQuick: readonly string[] = [
   'demo/demo.test.ts',
   'deployment/histories/histories.test.ts',
+  // How far the options reach that lift a guard.
+  'guards/exceptions.test.ts',
+  'guards/exceptions-on-hosts.test.ts',
   // The quorum gate.
   'deploy/without.test.ts',
   // Lockouts, and their rollback by the timer.

@@ -1,4 +1,5 @@
 /** Describes guests that are created, changed, moved, renamed, connected to other networks or no longer managed. */
+import { formatGuestPlacement } from '../../shared/model/lab-effect.ts'
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, serviceDefinition, type Lab, type LabEffect } from '../../renderer.ts'
 import { listGuestNodeTies } from '../../shared/guests/node-ties.ts'
@@ -10,7 +11,7 @@ import {
   hasCreateOptions,
   type GuestWithCreateOptions,
 } from '../guests/guest-spec.ts'
-import { describeNicOrder, buildGuestNics } from '../guests/nics.ts'
+import { describeNicOrder, buildGuestNics, findDhcpNics } from '../guests/nics.ts'
 import type { VmOrContainerHost } from '../definition.ts'
 import { addedRemovedOrReaddressedNics } from '../../shared/guests/changes.ts'
 import { formatNicId, macKind, nicKind } from '../../shared/guests/nics.ts'
@@ -59,6 +60,7 @@ export function describeGuestChangeImpact(before: Lab, after: Lab, pair: GuestBe
     ...describeMove(after, old, next),
     ...describeSizeChanges(change),
     ...describeNicChanges(change),
+    ...describeReservations(old, next),
     ...describeSettingChanges(change),
     ...listIgnoredEdits(change).map((detail) => ignored(name, detail)),
     ...describeRisks(after, next, change.lines),
@@ -76,7 +78,7 @@ function describeNew(lab: Lab, host: GuestWithCreateOptions): LabEffect {
   const source = resolveGuestSource(lab, host)
   const hardware = listNewHardware(create)
   const sentences = [
-    `${host.name} is created as ${type === 'vm' ? 'VM' : 'container'} ${vmid} on ${node}, with ${disks} on ${storage}.`,
+    `${host.name} is created as ${type === 'vm' ? 'VM' : 'container'} ${formatGuestPlacement(vmid, node)}, with ${disks} on ${storage}.`,
     source.kind !== 'template' && `It is created ${describeGuestSource(source)}.`,
     create.cloudInit !== undefined && 'Its cloud-init data is readable on every node.',
     hardware.length > 0 && `It gets ${hardware.join(', ')}.`,
@@ -102,7 +104,9 @@ function describeUnmanagedEdits(old: VmOrContainerHost, next: VmOrContainerHost)
   if (old.guest.node !== guest.node) ignore(`is not moved. On ${old.guest.node}, run: ${migrateCommand(next)}`)
   if (old.name !== name)
     ignore(`is not renamed. Run: quorate release ${old.name} --apply before the merge, and ${rename}`)
-  if (!isDeepStrictEqual(old.addresses, next.addresses))
+  const reservations = describeReservations(old, next)
+  effects.push(...reservations)
+  if (reservations.length === 0 && !isDeepStrictEqual(old.addresses, next.addresses))
     ignore('keeps its network settings. Change them in Proxmox VE.')
   return effects
 }
@@ -138,6 +142,26 @@ function describeMove(lab: Lab, old: GuestWithCreateOptions, next: GuestWithCrea
 }
 
 const readdressed = defineEffect('guest-readdressed', 'info', 'Changes the network of', 'guest')
+
+const leaseKept = defineEffect('lease-outdated', 'notice', 'Outdates the DHCP lease of', 'guest')
+
+/** The step says whether a guest reboots for its new address. */
+function describeReservations(old: VmOrContainerHost, next: VmOrContainerHost): readonly LabEffect[] {
+  const { name, guest } = next
+  const oldNics = findDhcpNics(old) ?? {}
+
+  return Object.entries(findDhcpNics(next) ?? {}).flatMap(([network, { address }]) => {
+    const oldNic = oldNics[network]
+    if (oldNic === undefined || address === undefined || oldNic.address === address) return []
+
+    const change = `${name} gets ${address} by DHCP in "${network}".`
+    if (guest.create !== undefined && guest.create.restart !== false) return [readdressed(name, change)]
+
+    const reason = guest.create === undefined ? 'no "create"' : '"restart: false"'
+    const kept = `It has ${reason}, so it keeps ${oldNic.address ?? 'its address'} until it renews its lease.`
+    return [leaseKept(name, `${change} ${kept} After the deployment, run: ${guestTool(next)} reboot ${guest.vmid}`)]
+  })
+}
 
 /** The host script gives the NICs of networks that go to those that come (guest-nics.sh). */
 function describeNicChanges(change: GuestChange): readonly LabEffect[] {

@@ -15,6 +15,8 @@ import { inflect } from '../../shared/words.ts'
 import { findReplicatedGuests } from '../ha/ha-guests.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
 import { listGuestsWithCreateOptions, toLabGuest, type GuestWithCreateOptions } from './guest-spec.ts'
+import type { DhcpNic } from '../../shared/model/dhcp.ts'
+import { findDhcpNics } from './nics.ts'
 
 /**
  * The configuration keys that quorate manages for a guest. Disks, NICs and snapshots are left to Proxmox VE and the
@@ -37,6 +39,8 @@ export type ManagedPveGuestConfig = {
   readonly otherContainer?: number
   /** The keys of `create.options`. Absent if there are none. */
   readonly options?: readonly string[]
+  /** The NICs that use DHCP, by network. Absent if there are none. */
+  readonly dhcp?: Readonly<Record<string, DhcpNic>>
   /** "key: value" lines. Keys that contain "/" are specific to quorate, and are explained in guest-config.sh. */
   readonly lines: readonly string[]
 }
@@ -64,10 +68,12 @@ export function buildCreatedGuestConfig(lab: Lab, host: GuestWithCreateOptions):
   const own = [...formatGuestLines(keys), ...formatSubOptionLines(keys)].map((line) => line.join(': '))
   const lines = new Map([...own, ...listServiceOptionLines(lab, host)].map((line) => [lineKey(line), line]))
   const { restart, options } = host.guest.create
+  const dhcp = findDhcpNics(host)
   return {
     path: formatGuestConfigPath(host.guest),
     lines: [...lines.values()],
     made: host.name,
+    ...(dhcp && { dhcp }),
     ...(restart === false ? { byHand: true } : {}),
     ...(options === undefined ? {} : { options: Object.keys(options).toSorted() }),
   }

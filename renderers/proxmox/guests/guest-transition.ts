@@ -149,12 +149,27 @@ export function planGuestRestartForChanges(
   keys: readonly string[],
   listReasons = (pending: readonly string[]) => pending.map(describeRestartReason),
 ): HostEffect {
-  const { type, vmid } = parseGuestConfigPath(guest.path)!
+  const { type } = parseGuestConfigPath(guest.path)!
   const lines = parseConfig(guest)
   const pendingKeys = keys.filter((key) => canKeyNeedRestart(key, { type, lines, options: guest.options ?? [] }))
   if (pendingKeys.length === 0) return noEffect
+  return planRestart(guest, listReasons(pendingKeys), pendingKeys.every(isRestartOptional), lines)
+}
+
+/** A restart works with every DHCP client, and without a login. */
+export function planLeaseRenewal(guest: ManagedPveGuestConfig): HostEffect {
+  return planRestart(guest, ['its DHCP reservation'], false, parseConfig(guest))
+}
+
+function planRestart(
+  guest: GuestEntry,
+  reasons: readonly string[],
+  isOptional: boolean,
+  lines: GuestLines,
+): HostEffect {
+  const { type, vmid } = parseGuestConfigPath(guest.path)!
   const tool = type === 'lxc' ? 'pct' : 'qm'
-  const isManual = guest.byHand === true || pendingKeys.every(isRestartOptional)
+  const isManual = guest.byHand === true || isOptional
   const timeout = Math.max(stopSeconds, Number(/down=(\d+)/.exec(lines.get('startup') ?? '')?.[1] ?? 0))
   return {
     acts: [{ run: [tool, 'reboot', String(vmid), ...(timeout > stopSeconds ? ['--timeout', String(timeout)] : [])] }],
@@ -162,7 +177,7 @@ export function planGuestRestartForChanges(
     maxSeconds: timeout + bootSeconds[type],
     restarts: {
       guest: guest.made ?? '',
-      brings: listReasons(pendingKeys).join(', '),
+      brings: reasons.join(', '),
       command: `${tool} reboot ${vmid}`,
       ...(isManual ? { byHand: true } : {}),
     },

@@ -24,6 +24,7 @@ import { formatNicId } from '../../shared/guests/nics.ts'
 import type { VmOrContainerHost } from '../definition.ts'
 import { listSetProperties, type PveProperties } from '../config-format.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
+import type { DhcpNic } from '../../shared/model/dhcp.ts'
 
 export function buildGuestNics(lab: Lab, host: VmOrContainerHost): readonly GuestNic[] {
   const defaultRoutes = { 4: findGateway(lab, host, 4), 6: findGateway(lab, host, 6) }
@@ -68,6 +69,16 @@ function findGateway(lab: Lab, host: Host, family: 4 | 6): { network: string; ad
       if (!router.includes(address) || findContainingSubnet(address, subnets) !== null) return { network, address }
   }
   return null
+}
+
+/** By network. Undefined if no NIC uses DHCP. */
+export function findDhcpNics({ addresses }: Host): Readonly<Record<string, DhcpNic>> | undefined {
+  const nics = Object.values(addresses).filter(({ byDhcp }) => byDhcp === true)
+  if (nics.length === 0) return undefined
+
+  const describe = (nic: Attachment) =>
+    omitUndefined({ address: nic.addresses.find(({ family }) => family === 4)?.ip, mac: nic.mac?.toLowerCase() })
+  return Object.fromEntries(nics.map((nic) => [nic.network, describe(nic)]))
 }
 
 /** For example "net0 is in lan, net1 is in wan". Some systems assign their interfaces by these numbers. */

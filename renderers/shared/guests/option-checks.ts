@@ -18,16 +18,19 @@ import {
   type OptionScope,
 } from './option-table.ts'
 import { formatOptionValue, optionKind, type GuestOptionValue } from './options.ts'
-import type { OptionRefusal } from './sub-options.ts'
+import { setByHand, type OptionRefusal } from './sub-options.ts'
 import { pciKind } from './devices.ts'
 import { nicKind } from './nics.ts'
 import { formatFlag } from './properties.ts'
 
-function refuseAll(keys: string, reason: string, help: string): readonly (readonly [string, OptionRefusal])[] {
-  return keys.split(/\s+/).map((key) => [key, { reason, help }])
+function refuseAll(
+  keys: string,
+  reason: string,
+  help: string | typeof setByHand,
+): readonly (readonly [string, OptionRefusal])[] {
+  const advice = typeof help === 'string' ? { help } : help
+  return keys.split(/\s+/).map((key) => [key, { reason, ...advice }])
 }
-
-const byHand = 'remove it, and set it in Proxmox VE, where quorate leaves it alone'
 
 /** What to write in the lab instead of each key of Proxmox VE, or of a line, that the description has. */
 const labKeys = new Map([
@@ -51,15 +54,15 @@ const refusals: ReadonlyMap<string, OptionRefusal> = new Map([
     'is a parameter of the call, not a configuration key',
     'remove it',
   ),
-  ...refuseAll('args hookscript', 'can run commands as root on the node', byHand),
+  ...refuseAll('args hookscript', 'can run commands as root on the node', setByHand),
   ...refuseAll(
     'lxc',
     'is raw LXC configuration, which Proxmox VE cannot set or validate',
     'remove it, and add it to /etc/pve/lxc/VMID.conf, where quorate leaves it alone',
   ),
-  ...refuseAll('cipassword env password', 'can hold a secret, which would be readable in git', byHand),
+  ...refuseAll('cipassword env password', 'can hold a secret, which would be readable in git', setByHand),
   ...refuseAll('ciuser ssh-public-keys sshkeys', "controls quorate's SSH access to the guest", 'remove it'),
-  ...refuseAll('parallel# serial# unused# virtiofs#', 'is a disk or a device of the node', byHand),
+  ...refuseAll('parallel# serial# unused# virtiofs#', 'is a disk or a device of the node', setByHand),
   ...refuseAll(
     `lock meta parent pending running-nets-host-mtu runningcpu runningmachine snapshots snapstate snaptime template
      vmgenid vmstate`,

@@ -62,11 +62,6 @@ export function readSubOptions(
 }
 
 const refusals: readonly SubOptionRefusal[] = [
-  [
-    /^(?:file|import-from|mp|path|romfile|volume|\w*script)$/,
-    'names a volume, a path or a command',
-    'remove it, and set it in Proxmox VE, where quorate leaves it alone',
-  ],
   [/^media$/, 'would make the disk a CD drive', "remove it; a VM's CD drives go under create.cdroms"],
   [
     /^format$/,
@@ -89,13 +84,23 @@ export interface OptionRefusal {
   /** Completes a sentence that starts with the key. */
   readonly reason: string
   readonly help: string
+  /** Set if the option has no place in the lab, but can be set in Proxmox VE. */
+  readonly isSetByHand?: true
 }
+
+export const setByHand = {
+  help: 'remove it, and set it in Proxmox VE, where quorate leaves it alone',
+  isSetByHand: true,
+} as const
 
 /** Returns null if Proxmox VE gets the option, and validates it. */
 export function findSubOptionRefusal(kind: GuestKeyKind, name: string): OptionRefusal | null {
   const { properties = {}, refusedOptions = [] } = kind
   if (Object.hasOwn(properties, name))
     return { reason: 'has a key of its own', help: `use "${properties[name]?.labKey}", one level further out` }
+  if (/^(?:file|import-from|mp|path|romfile|volume|\w*script)$/.test(name))
+    return { reason: 'names a volume, a path or a command', ...setByHand }
+
   const found = [...refusals, ...refusedOptions].find(([pattern]) => pattern.test(name))
   return found === undefined ? null : { reason: found[1], help: found[2] }
 }

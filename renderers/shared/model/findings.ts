@@ -16,6 +16,8 @@ export interface Finding {
   readonly subject?: string
   /** Set if a guest can do without the value. If it comes from guest-defaults.yaml, the help then says how. */
   readonly canBeUnset?: true
+  /** Set if the problem is that this host has no address in this network. */
+  readonly missingAddress?: { readonly host: string; readonly network: string }
 }
 
 /** Reports findings about one value of the lab. */
@@ -25,6 +27,8 @@ export interface Reporter {
   at(...path: LabPath['path']): Reporter
   /** The reporter for a value anywhere in the lab. */
   about(location: LabPath): Reporter
+  /** The reporter for the lack of an address. Its errors also apply to a guest that uses DHCP without a reservation. */
+  missingAddress(host: string, network: string): Reporter
   error(rule: string, message: string, help: string): void
   /** Points at the YAML key instead of at its value. */
   keyError(rule: string, message: string, help: string): void
@@ -36,12 +40,13 @@ export interface Reporter {
 /** Returns what `check` reports, in that order. */
 export function collectFindings(root: LabPath, check: (report: Reporter) => void): readonly Finding[] {
   const findings: Finding[] = []
-  const about = (location: LabPath): Reporter => ({
+  const about = (location: LabPath, cause: Pick<Finding, 'missingAddress'> = {}): Reporter => ({
     location,
-    about,
+    about: (other) => about(other),
+    missingAddress: (host, network) => about(location, { missingAddress: { host, network } }),
     at: (...path) => about({ ...location, path: [...location.path, ...path] }),
-    error: (rule, message, help) => findings.push(errorFinding(rule, location, message, help)),
-    keyError: (rule, message, help) => findings.push(keyErrorFinding(rule, location, message, help)),
+    error: (rule, message, help) => findings.push({ ...errorFinding(rule, location, message, help), ...cause }),
+    keyError: (rule, message, help) => findings.push({ ...keyErrorFinding(rule, location, message, help), ...cause }),
     warning: (rule, message, help) => findings.push(warningFinding(rule, location, message, help)),
     keyWarning: (rule, message, help) => findings.push(keyWarningFinding(rule, location, message, help)),
     add: (more) => more.forEach((finding) => findings.push(finding)),

@@ -45,6 +45,8 @@ export interface GuestRestart {
   readonly byHand?: true
   /** Set if the guest has no network until the restart, so that the restart cannot be left to the administrator. */
   readonly isRequired?: true
+  /** Set if the guest needs a new DHCP lease, so that it restarts even if Proxmox VE has no pending change. */
+  readonly renewsLease?: true
   /** Set by the planner: the guests that lose a storage during the restart, in the order in which they start. */
   readonly dependants?: readonly string[]
   /** Set by the planner: a dependant with `restart: false`, because of which the restart is left to the administrator. */

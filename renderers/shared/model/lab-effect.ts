@@ -24,7 +24,7 @@ export interface LabEffect {
   readonly action: string
   readonly subject: string
   readonly noun: string
-  /** An explanation in complete sentences. */
+  /** An explanation in complete sentences. "run:" is markup, which says that the rest is a command. */
   readonly detail: string
   /** The approximate downtime of the subject. Absent if there is none. */
   readonly seconds?: number
@@ -32,6 +32,22 @@ export interface LabEffect {
   readonly secondary?: true
   /** The roles or privileges that the subject gains or loses. Absent for other effects. */
   readonly permissions?: readonly { readonly path: string; readonly right: string; readonly propagate: boolean }[]
+}
+
+/** Separates an effect's detail from the command with which it ends. */
+export function splitEffectCommand(detail: string): { readonly text: string; readonly command: string | null } {
+  const [text = '', command = null] = detail.split(/(?<=\b[Rr]un:) (.*)/s)
+  return { text, command }
+}
+
+/** The part of the detail of "guest-created" in which otherwise equal guests differ. */
+export function formatGuestPlacement(vmid: number | string, node: string): string {
+  return `${vmid} on ${node}`
+}
+
+export function findGuestPlacement({ kind, severity, detail }: LabEffect): string | undefined {
+  if (kind !== 'guest-created' || severity !== 'info') return undefined
+  return new RegExp(formatGuestPlacement('\\b\\d+', '[\\w-]+')).exec(detail)?.[0]
 }
 
 /** Something that the user changed in the lab, in the words of a headline: "Sends alerts to" + "phone". */

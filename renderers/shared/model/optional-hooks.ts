@@ -1,5 +1,6 @@
 /** The hooks that only some services implement, by role, and what they return. */
 import type { OrderedGuest } from './ordered-guest.ts'
+import type { BackendQuery } from './backend-query.ts'
 import type { Flow } from './flow.ts'
 import type { PciDevice, UsbDevice } from './guest-create-options.ts'
 import type { GuestSourcePlan } from './guest-source-plan.ts'
@@ -7,6 +8,7 @@ import type { DebianRelease, Json, Lab, Id, PerHost, LabPath, Platform } from '.
 import type { FileContent, SecretPlaceholder } from './managed-file.ts'
 import type { FlowSnippet, PacketFilter, SuggestedFlow } from './packet-filter.ts'
 import type { Finding } from './findings.ts'
+import type { DhcpHooks } from './dhcp.ts'
 
 /**
  * The renderer methods that most renderers omit.
@@ -16,13 +18,18 @@ import type { Finding } from './findings.ts'
  * implement them.
  */
 export interface OptionalRendererHooks<S extends Json>
-  extends NewLabHooks, GuestHooks, ClusterHooks<S>, FirewallHooks<S>, VpnHooks {
+  extends NewLabHooks, GuestHooks, ClusterHooks<S>, FirewallHooks<S>, VpnHooks, DhcpHooks<S> {
   /**
    * Returns pools of redundant hosts that only this service knows about, such as the backends of a proxy, keyed by name
    * ("haproxy.wiki"). A member that is not a lab host is an external server. Used only for failure analysis; no step
    * waits for these pools.
    */
   pools?(lab: Lab): Readonly<Record<Id, readonly string[]>>
+  /**
+   * For a proxy: returns how to ask one instance about its backends. A deployment reports those that it has left without
+   * a working server. Also called with the settings that are stored on the host, if they have the renderer's version.
+   */
+  backendQuery?(settings: S): BackendQuery
   /** Returns the problems that depend on `lab.flows`. Only called with a lab without other errors. */
   flowProblems?(lab: Lab): readonly Finding[]
   /**

@@ -2,6 +2,7 @@
 import type { HostEffect } from './host-effect.ts'
 import type { ManagedFile } from './managed-file.ts'
 import type { Probe } from './group.ts'
+import type { GuestDhcp } from './dhcp.ts'
 
 /** The files of one service on one host that are deployed together in one step. */
 export interface Part {
@@ -31,6 +32,8 @@ export interface Part {
   /** Health probes that run after the part's actions. */
   readonly probe: readonly Probe[]
   readonly task?: PartTask
+  /** Set for the configuration of a guest that uses DHCP. Absent in manifests that predate this field. */
+  readonly dhcpClient?: GuestDhcp
 }
 
 /** Whether the user wrote the part's commands, so that quorate cannot know what they do. */

@@ -23,7 +23,7 @@ export const helpLayout: HelpConfiguration = {
   optionDescription,
   subcommandTerm: (command) => command.name(),
   // The footer and the command's own help say this.
-  subcommandDescription: (command) => command.description().replace(' (a dry run without --apply)', ''),
+  subcommandDescription: (command) => command.description().replace(/ \([^()]*--apply[^()]*\)/, ''),
   visibleOptions: (command) => sortByList(defaultHelp.visibleOptions(command), sharedOptions, ({ long }) => long ?? ''),
   visibleCommands(command) {
     const commands = defaultHelp.visibleCommands(command).filter((each) => each.name() !== 'help')

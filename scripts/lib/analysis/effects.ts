@@ -22,6 +22,7 @@ import { cachedServiceSettings, enabledRenderers } from '../definition/service-s
 import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
 import { allOtherPortsLabel, diffAllowedTraffic, type TrafficRule } from './reachability.ts'
 import { describeLeftoverFiles } from './leftover-effects.ts'
+import { describeHidingMounts } from './mount-effects.ts'
 
 const nodeJoins = defineEffect('node-joins', 'info', 'Adds the node', 'node', false)
 const nodeLeaves = defineEffect('node-leaves', 'notice', 'Removes the node', 'node', false)
@@ -76,6 +77,7 @@ function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): 
     ...setDifference(oldNodes, nodes).map((node) => nodeLeaves(node, `${node} leaves the lab, and its services stop.`)),
     ...renderers.flatMap((renderer) => renderer.effects?.(before, after) ?? []),
     ...describeGuestSystemChanges(before, after, renderers),
+    ...describeHidingMounts(before, after, renderers),
     ...describePorts(before, after, renderers),
     ...(oldNodes.length === 0 ? [] : describePolicies(before, after, renderers)),
   ]

@@ -87,7 +87,9 @@ function describeServices({ before, after, rollout, effects, renderers }: LabEdi
         .filter(({ part }) => part === undefined || steps.length === 0 || parts.has(part))
     const { service } = renderer
     const [old, next] = [before.services[service], after.services[service]]
-    if (isDeepStrictEqual(old, next) || (renderer.effects?.(before, after) ?? []).length > 0) return []
+    // A warning about leases does not say what was edited.
+    const isDescribed = () => renderer.effects?.(before, after).some(({ kind }) => kind !== 'lease-outdated') === true
+    if (isDeepStrictEqual(old, next) || isDescribed()) return []
     // The ports that open or close say more than the name of their packet filter.
     if (renderer.filtering !== undefined && old !== undefined && hasPortEffects) return []
     const action = next === undefined ? 'Removes' : services.has(service) ? 'Configures' : 'Changes the settings of'

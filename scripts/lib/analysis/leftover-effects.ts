@@ -27,5 +27,5 @@ export function describeLeftoverFiles(
 /** The shell command with which the effect's detail ends. Null for an effect that is not about such a file. */
 export function findLeftoverCommand({ subject, detail }: LabEffect): string | null {
   const command = leftoverFileCommand(subject)
-  return detail.endsWith(`: ${command}`) ? command : null
+  return detail.endsWith(command) ? command : null
 }

@@ -4,6 +4,7 @@ import {
   networkAttachmentId,
   listNodes,
   type Finding,
+  type Host,
   type Lab,
   type Network,
   type LabPath,
@@ -53,17 +54,26 @@ function addUnknownAddressErrors(lab: Lab, check: (lab: Lab) => readonly Finding
   for (const guest of guests)
     hosts[guest.name] = { ...guest, addresses: filterValues(guest.addresses, (each) => !hasUnknownAddress(each)) }
   const errors = check({ ...lab, hosts }).flatMap((finding) => {
-    const words = finding.message.split(/[^\w-]+/)
-    const guest = guests.find(({ name }) => words.includes(name))
-    const unknown = Object.values(guest?.addresses ?? {}).filter(hasUnknownAddress)
-    const network = unknown.find((attachment) => words.includes(attachment.network))?.network
-    if (finding.severity !== 'error' || guest === undefined || network === undefined) return []
-    if (!words.includes('address')) return []
+    const { host, network = '' } = finding.missingAddress ?? guessMissingAddress(finding, guests) ?? {}
+    const guest = guests.find(({ name }) => name === host)
+    const attachment = guest?.addresses[network]
+    if (guest === undefined || attachment === undefined || !hasUnknownAddress(attachment)) return []
     const help = `${guest.name} uses DHCP, so reserve an address for it and write  ${network}: { dhcp: true, address: ADDRESS }  in guests/${guest.name}.yaml`
     return [{ ...finding, help }]
   })
   const isReplaced = ({ at }: Finding) => errors.some((error) => JSON.stringify(error.at) === JSON.stringify(at))
   return [...findings.filter((finding) => !isReplaced(finding)), ...errors]
+}
+
+/** For a lab's own renderers, which may not set `missingAddress`. Goes by the rule, and by the names in the message. */
+function guessMissingAddress({ severity, rule, message }: Finding, guests: readonly Host[]): Finding['missingAddress'] {
+  if (severity !== 'error' || !/(?:without|no|missing)-address$/.test(rule)) return undefined
+
+  const names = message.split(/[^\w-]+/)
+  const guest = guests.find(({ name }) => names.includes(name))
+  const unknown = Object.values(guest?.addresses ?? {}).filter(hasUnknownAddress)
+  const network = unknown.find((attachment) => names.includes(attachment.network))?.network
+  return guest === undefined || network === undefined ? undefined : { host: guest.name, network }
 }
 
 function isFullyResolved({ hosts, networks, services, files }: UnresolvedItems): boolean {

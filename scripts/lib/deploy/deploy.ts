@@ -13,6 +13,7 @@ import type { LabFacts } from '../hosts/state/facts.ts'
 import { refuseStartedGuests } from '../engine/stopped-guests.ts'
 import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
 import type { Rollout } from '../rollout/rollout.ts'
+import { watchForBreakages, type BreakageWatch } from './breakage/watch.ts'
 import { executePlan, prepareRollout, resumeEarlierRuns, toRunFailure } from './execute-run.ts'
 import { buildDeploymentOutcome, estimateRemainingRun } from './outcome.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
@@ -30,17 +31,24 @@ const nothingToDo = 'nothing to do, so nothing was written'
 export async function runDeployment(request: DeployRequest): Promise<DeployOutcome> {
   const timing = trackDeploymentTimeByActivity(request.clock, request.report)
   return await withDeploymentRun({ ...request, report: timing.report }, async (run) => {
-    const outcome = await deployRun(run, timing.text).catch((error: unknown) => {
+    const watch = watchForBreakages(run)
+    const outcome = await deployRun({ ...run, report: watch.report }, watch, timing.text).catch((error: unknown) => {
       const { checks, rollout } = run.progress
       // The steps help to understand a refusal that only concerns what comes around them.
       if (checks.refusals.length > 0 && rollout !== null) reportPlan(run, rollout)
       return buildDeploymentOutcome(run, toRunFailure(error))
     })
-    return { ...outcome, ...run.progress.notices }
+
+    const broken = await watch.findBreakages(outcome)
+    return { ...outcome, ...run.progress.notices, ...(broken.length > 0 && { broken }) }
   })
 }
 
-async function deployRun(requested: DeploymentRun, describeTime: () => string): Promise<DeployOutcome> {
+async function deployRun(
+  requested: DeploymentRun,
+  watch: BreakageWatch,
+  describeTime: () => string,
+): Promise<DeployOutcome> {
   const { checks } = requested.progress
   const facts = await checks.require(() => inspectAfterKilledRun(requested, () => inspectOrStartDependants(requested)))
   const run = { ...requested, without: listSkippedHosts(requested) }
@@ -53,16 +61,20 @@ async function deployRun(requested: DeploymentRun, describeTime: () => string): 
     return buildDeploymentOutcome(run, run.apply ? exitInfoForPendingManualSteps(plan.state.rollout) : null)
   }
   await run.onFirstWrite?.()
-  return await withLockedRun(run, (locked) => deployWithLease(locked, describeTime))
+  return await withLockedRun(run, (locked) => deployWithLease(locked, watch, describeTime))
 }
 
-async function deployWithLease(run: LockedRun, describeTime: () => string): Promise<DeployOutcome> {
+async function deployWithLease(
+  run: LockedRun,
+  watch: BreakageWatch,
+  describeTime: () => string,
+): Promise<DeployOutcome> {
   const { progress, report } = run
   await refuseStartedGuests(run)
   const facts = await resumeEarlierRuns(run)
   // Check again, because another run may have deployed before this run took the deployment lease.
   await refuseIfPreflightCheckFails('ownership', { request: run, facts, command: nameCommand(run) }, progress.checks)
-  const plan = await prepareRollout(run, facts)
+  const plan = await prepareRollout(run, facts, watch.recordBaseline)
   reportPlan(run, plan.state.rollout)
   const { runFailure, hasRolloutFailed } = await executePlan(run, plan)
   const outcome = buildDeploymentOutcome(run, runFailure)
@@ -95,7 +107,7 @@ async function inspectOrStartDependants(run: DeploymentRun): Promise<LabFacts> {
     if (!run.apply) {
       const what = `an earlier run has shut down ${names} for the restart of a storage server`
       const next = `"quorate deploy --apply" starts ${names} first; to see the plan now, add --without ${stopped.join(' ')}`
-      throw refused('dependant-not-started', names, { what, next })
+      throw refused('dependant-not-started', names, { what, next, suggests: { without: stopped } })
     }
   }
   await resumeWithoutGuests({ ...run, without: [...listSkippedHosts(run), ...stopped] })

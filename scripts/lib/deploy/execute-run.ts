@@ -28,18 +28,24 @@ export async function resumeEarlierRuns(run: LockedRun, kinds = operationKinds):
 
 /**
  * Plans and checks the whole run, and then runs the operations that the rollout's plan depends on. Returns the plan
- * that follows from their results.
+ * that follows from their results. `onPlanned` receives each plan before any part of it runs.
  */
-export async function prepareRollout(run: LockedRun, facts: LabFacts): Promise<RunPlan> {
+export async function prepareRollout(
+  run: LockedRun,
+  facts: LabFacts,
+  onPlanned: (plan: RunPlan) => Promise<void>,
+): Promise<RunPlan> {
   const runner = run.progress.operations
   const { state, operations } = await planAndCheckRun(run, facts)
+  await onPlanned({ state, operations })
+
   const pending = selectOperations(operations, 'before-rollout').filter((operation) => !runner.hasStarted(operation))
   const preparation = pending.slice(0, pending.findLastIndex(({ needsFreshFacts }) => needsFreshFacts === true) + 1)
   if (preparation.length === 0) return { state, operations }
   run.progress.rollout = null
   await runner.run(preparation, { run, state })
   const reviewed = preparation.some(({ supersedesReview }) => supersedesReview === true) ? null : run.reviewed
-  return await prepareRollout({ ...run, reviewed }, await run.inspectHosts())
+  return await prepareRollout({ ...run, reviewed }, await run.inspectHosts(), onPlanned)
 }
 
 export interface RunEnding {

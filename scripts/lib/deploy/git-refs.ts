@@ -12,7 +12,6 @@ import { hasStartedStep } from '../engine/after-failure/failed-files.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { abbreviateHostList, isSelectedByOnly } from '../hosts/host-selection.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
-import { skippedForMaintenance } from './host-outcome.ts'
 
 /** The repository as it was when the run began. */
 export interface DeploymentGitRefs {
@@ -101,8 +100,7 @@ export function checkAllHostsReachedCommit(
   // A failed task leaves every file deployed, and must not hold back the commit that fixes it.
   const areFilesDeployed = outcome.exit === 0 || outcome.failure?.code === 'task-failed'
   if (!request.apply || !areFilesDeployed) return { kind: 'partial', why: null }
-  const isSkipped = (host: string) =>
-    request.without.includes(host) || outcome.hosts[host]?.detail === skippedForMaintenance
+  const isSkipped = (host: string) => request.without.includes(host) || outcome.hosts[host]?.inMaintenance === true
   const omitted = hosts.filter((host) => isSkipped(host) || !isSelectedByOnly(request, host))
   const isUpToDate = (host: string) => ['applied', 'unchanged'].includes(outcome.hosts[host]?.outcome ?? '')
   const unknown = hosts.filter((host) => !omitted.includes(host) && !isUpToDate(host))

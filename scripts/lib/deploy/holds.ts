@@ -26,6 +26,7 @@ import { abbreviateHostList } from '../hosts/host-selection.ts'
 import { chooseAction, refuseOpenWork, type ChangingCommand } from '../hosts/open-work/rules.ts'
 import type { ResumeInput } from '../engine/operation-kind.ts'
 import type { HostComparison } from './compare-with-hosts.ts'
+import { isLossAccepted } from './refusals/backups.ts'
 
 export async function applyHolds(unrestricted: DeploymentRun, inspected: LabFacts): Promise<ResumeInput> {
   const run = await applyGuestHolds(unrestricted, inspected)
@@ -46,7 +47,7 @@ export async function applyHolds(unrestricted: DeploymentRun, inspected: LabFact
  * notes their VMIDs in the run's progress.
  */
 async function applyGuestHolds(run: DeploymentRun, facts: LabFacts): Promise<DeploymentRun> {
-  const { target, acceptLoss = [] } = run
+  const { target } = run
   // The list is older than the lease, so another run may have restored some of them.
   const restored = [...collectRecoveries(facts).values()].filter(
     ({ node, record }) => node !== null && !unfinishedStates.includes(record.state),
@@ -62,7 +63,7 @@ async function applyGuestHolds(run: DeploymentRun, facts: LabFacts): Promise<Dep
     const { name, vmid } = guest
     if (unfinished.includes(vmid) && !unrestoredVmids.includes(vmid))
       reportWarningsOnce(run, [`${name} has no backups, HA or pool until "quorate restore ${name}" has finished`])
-    if (!empty.includes(vmid) || acceptLoss === 'all' || acceptLoss.includes(`backups@${vmid}`)) continue
+    if (!empty.includes(vmid) || isLossAccepted(run, `backups@${vmid}`)) continue
     const risk = await findPruningRisk(cachingRun, facts, guest)
     if (risk === null) continue
     withoutBackups.push(vmid)
@@ -122,6 +123,7 @@ export function refuseUnreachableRestoredGuests({ target }: DeploymentRun, inspe
   throw refused('guest-incomplete', names.join(', '), {
     what: `the restore of ${names.join(', ')} is not finished`,
     next: `run "quorate restore ${names.join(' ')}" to see what is left, or deploy with --without ${names.join(' ')}`,
+    suggests: { without: names },
   })
 }
 
@@ -174,6 +176,7 @@ export function refuseClusterChangesInMaintenance(run: DeploymentRun, comparison
   throw refused('node-in-maintenance', node, {
     what: `${[...changed].join(', ')} cannot be changed while ${node} is in maintenance, because ${node} might not be able to rejoin`,
     next: `run "quorate maintenance end ${node} --apply" first, or undo that change; if ${node} will not come back, add --without ${node}`,
+    suggests: { without: [node] },
   })
 }
 

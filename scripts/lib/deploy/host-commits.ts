@@ -23,7 +23,7 @@ export interface HostDeployedCommit {
 }
 
 /** The last commit that was completely deployed to the host, or that passed over it while it was stopped. */
-function readLastCommit({ deployed, missed }: Pick<HostFacts, 'deployed' | 'missed'>): string | null {
+export function readLastCommit({ deployed, missed }: Pick<HostFacts, 'deployed' | 'missed'>): string | null {
   return missed?.commit ?? deployed?.commit ?? deployed?.lastCommit ?? null
 }
 

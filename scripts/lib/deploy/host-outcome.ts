@@ -14,9 +14,6 @@ import { changesGuestConfig } from './step-writes.ts'
 type Run = DeploymentOutcomeInput
 type StepState = 'none' | 'confirmed' | 'reverted' | 'unknown'
 
-/** The detail in a host's outcome. */
-export const skippedForMaintenance = 'skipped (maintenance)'
-
 export function buildHostOutcomes(run: Run, steps: readonly Step[]): DeployOutcome['hosts'] {
   const { facts, operations, recorded } = run.progress
   const outdated = findOutdatedHosts(run)
@@ -102,7 +99,7 @@ export function stateOfUndoneStep({ hosts }: Extract<StepResult, { kind: 'undone
 
 function uninspectedHostOutcome({ target, without, skipReasons = {}, progress }: Run, host: string): HostDeployOutcome {
   if (progress.maintenance?.skipped.includes(host) === true)
-    return { outcome: 'unknown', detail: skippedForMaintenance }
+    return { outcome: 'unknown', detail: 'skipped (maintenance)', inMaintenance: true }
   const pending = progress.stoppedGuests?.get(host)?.status.pendingChanges.length
   if (pending === 0) return { outcome: 'unchanged', detail: 'stopped; nothing is pending' }
   if (pending !== undefined)
@@ -144,6 +141,10 @@ function addNodeSteps(run: Run, own: HostDeployOutcome, steps: readonly Step[], 
   }
   const awaited = describeAwaitedReboot(run, nodeSteps, vmid, reboots.length > 0)
   if (awaited !== null) heldBack.push(awaited)
+  if (run.apply && nodeSteps.some((step) => keepsOldLease(run, step, host)))
+    heldBack.push(
+      `its new DHCP lease is held back until "${run.target.guests?.[host]?.tool} reboot ${vmid}" on its node`,
+    )
   const postponed = progress.postponedRelocations?.get(host)
   if (postponed !== undefined) heldBack.push(postponed)
   return {
@@ -152,6 +153,11 @@ function addNodeSteps(run: Run, own: HostDeployOutcome, steps: readonly Step[], 
     ...(reboots.length > 0 && { rebooted: true }),
     ...(heldBack.length > 0 && { heldBack: true }),
   }
+}
+
+function keepsOldLease({ progress }: Run, { id, renews = [], restarts = [] }: Step, guest: string): boolean {
+  const isApplied = progress.stepResults.get(id)?.kind === 'confirmed' && !progress.rollbackResults.has(id)
+  return isApplied && renews.includes(guest) && !restarts.includes(guest)
 }
 
 function describeReboots({ progress }: Run, steps: readonly Step[], host: string): readonly string[] {

@@ -6,10 +6,7 @@ import { findStaleHostManifests, isHostManifestUpToDate } from '../engine/host-r
 import type { LabFacts, HostFacts } from '../hosts/state/facts.ts'
 import type { DeploymentRun } from '../engine/run.ts'
 import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
-import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
-import { listRenderedGroups } from '../bundle/list-groups.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
-import { FailureError } from '../failure.ts'
 import { keepServicesAtOldRevision } from '../rollout/steps/withheld-changes.ts'
 import { listExistingGuests } from '../proxmox/guests/missing-guests.ts'
 import { addLiveStorageUsers } from '../proxmox/storage-users.ts'
@@ -22,13 +19,9 @@ import {
 } from '../hosts/state/assumed-state.ts'
 import { readLiveGuestSettings } from '../hosts/state/guest-options.ts'
 import { fileSerialNumbersByPath } from '../hosts/state/survey.ts'
-import {
-  observeHosts,
-  planRolloutOnHosts,
-  planSafeRolloutOrThrow,
-  type RolloutPlannerInput,
-} from '../engine/plan-or-refuse.ts'
-import type { Hosts } from '../hosts/hosts.ts'
+import { observeHosts, planRolloutOnHosts, type RolloutPlannerInput } from '../engine/plan-or-refuse.ts'
+import { addRenewalChanges, findLeaseRenewals } from '../rollout/steps/lease-renewals.ts'
+import { planLiveRollout } from './live-rollout.ts'
 import { applyHolds } from './holds.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
 import { findPartsAwaitingPackages, listFailedParts, listUnfinishedGuests } from './retried-work.ts'
@@ -36,6 +29,8 @@ import { compareTargetWithHostFiles, resolveDeployedAndTargetState, type HostCom
 import { planHostCommits } from './host-commits.ts'
 import { createCommandFilter } from '../hosts/state/undeployed-commands.ts'
 import { operationKinds } from './operation-kinds/index.ts'
+import { isDiskFull } from '../hosts/state/readiness.ts'
+import { refuseWritesToFullDisks } from './refusals/full-disks.ts'
 
 export interface RunPlan {
   readonly state: RolloutState
@@ -63,7 +58,9 @@ export async function tryPlanWithoutLease(run: DeploymentRun, facts: LabFacts): 
  * So if another run started and ended during the inspection, the hosts report different numbers.
  */
 function isNoOtherRunActive(facts: readonly HostFacts[]): boolean {
-  const fences = new Set(facts.filter(({ isUncreated }) => isUncreated !== true).map(({ fence }) => fence))
+  const fences = new Set(
+    facts.filter((fact) => fact.isUncreated !== true && !isDiskFull(fact)).map(({ fence }) => fence),
+  )
   return fences.size <= 1 && facts.every(({ lease }) => lease === null)
 }
 
@@ -99,6 +96,7 @@ export async function planAndCheckRun(
   if (state === null) checks.addUnchecked('everything that depends on the steps, which could not be planned')
   if (state !== null) await refuseIfPreflightCheckFails('access', { run, state }, checks)
   const operations = await planOperations({ run, facts }, state)
+  if (state !== null) await checks.attempt(() => refuseWritesToFullDisks(run, state, operations))
   progress.operations.setPlan([...unfinished, ...operations])
   checks.finish()
   if (state === null) throw new Error('the rollout was neither planned nor refused')
@@ -146,10 +144,10 @@ async function planDeployment(unrestricted: DeploymentRun, inspected: LabFacts):
   const target = await addUsersOfChangingGuests(run, facts, comparison)
   const { upToDateFiles } = comparison.assessment
   const orderedRun = { ...run, deployLast: hostsToDeployLast(run, comparison.facts) }
-  const { rollout, sequences } = await planRolloutWithLiveGuests(
+  const { rollout, sequences, downMembers } = await planLiveRollout(
     orderedRun,
     withKeptSecrets(plannerInput, comparison),
-    target,
+    { ...comparison, target },
   )
   const isReviewedOtherwise = run.apply && run.reviewed !== null && run.reviewed !== rollout.digest
   const dryRunDigest = isReviewedOtherwise ? await findDryRunDigest(orderedRun, comparison) : null
@@ -167,6 +165,8 @@ async function planDeployment(unrestricted: DeploymentRun, inspected: LabFacts):
     facts: comparison.facts,
     upToDateFiles,
     lost: new Set(run.without),
+    downMembers,
+    acceptOutage: run.acceptOutage,
     rollbackSources: null,
     confirmedParts: new Map(),
     // While a manual step is still to be done, no host is recorded as being at the commit.
@@ -193,42 +193,17 @@ function withKeptSecrets(input: RolloutPlannerInput, { assessment }: HostCompari
 }
 
 /** Asks the nodes only if the configuration of an existing guest changes, because no other step restarts a guest. */
-async function addUsersOfChangingGuests(run: Hosts, facts: LabFacts, found: HostComparison): Promise<LabRendering> {
-  const vmids = found.assessment.changes.flatMap(({ path }) => parseGuestConfigPath(path)?.vmid ?? [])
+async function addUsersOfChangingGuests(
+  run: DeploymentRun,
+  facts: LabFacts,
+  found: HostComparison,
+): Promise<LabRendering> {
+  const renewals = findLeaseRenewals(found.before.hosts, found.target.hosts, run.renderers, run.without)
+  const changes = addRenewalChanges(found.assessment.changes, renewals)
+  const vmids = changes.flatMap(({ path }) => parseGuestConfigPath(path)?.vmid ?? [])
   if (vmids.length === 0) return found.target
   const isAvailable = (node: string) => facts.get(node)?.pve?.isMounted === true
   return await addLiveStorageUsers(run.commands, found.target, isAvailable, vmids)
-}
-
-/** The digest stays that of the lab's own plan, so that a disk that is moved by hand does not void a review. */
-async function planRolloutWithLiveGuests(run: DeploymentRun, input: RolloutPlannerInput, live: LabRendering) {
-  const { liveGuests, guestOrder = [] } = live
-  const describeDependants = (lab: LabRendering) =>
-    guestOrder.map(({ name }) => findStorageDependants(lab, [name]).map((guest) => guest.name)).join(';')
-  if (liveGuests === undefined || describeDependants(live) === describeDependants(input.after))
-    return await planRolloutToCheck(run, input)
-  const planned = await planRolloutToCheck(run, { ...input, after: { ...input.after, liveGuests } })
-  try {
-    return { ...planned, rollout: { ...planned.rollout, digest: planSafeRolloutOrThrow(run, input).rollout.digest } }
-  } catch (error) {
-    // The lab has no plan of its own.
-    if (!(error instanceof FailureError)) throw error
-    return planned
-  }
-}
-
-/** If the planner refuses, the other checks get the rollout that would run with every outage accepted. */
-async function planRolloutToCheck(run: DeploymentRun, input: RolloutPlannerInput) {
-  const safe = await run.progress.checks.attempt(() => planSafeRolloutOrThrow(run, input))
-  if (safe !== undefined) return safe
-  const groups = [input.before, input.after].flatMap((rendering) => listRenderedGroups(rendering))
-  const acceptOutage = [...run.acceptOutage, ...groups.map(({ id }) => id)]
-  try {
-    return planSafeRolloutOrThrow({ ...run, acceptOutage }, input)
-  } catch {
-    // Repeats the refusal that is already collected, instead of adding a shorter one.
-    return planSafeRolloutOrThrow(run, input)
-  }
 }
 
 function toPlannerInput(

@@ -55,6 +55,7 @@ import { checkNodeNics } from './refusals/missing-nics.ts'
 import { checkStandaloneHostNames, refuseHostNameMismatch, refuseNodeAddressChange } from './refusals/node-identity.ts'
 import { refuseClusterDamage } from './refusals/cluster-damage.ts'
 import { collectWrittenHosts } from './step-writes.ts'
+import { warnAboutHiddenFiles } from './hidden-files.ts'
 
 /** What the checks of each stage are given. */
 interface PreflightContexts {
@@ -128,6 +129,7 @@ const preflightChecks: { [Stage in keyof PreflightContexts]: readonly PreflightC
     ({ run, state }) => checkNodeNics(run, state),
     ({ run, state }) => refuseMissingGuestBridges(run, state),
     ({ run, state }) => checkGuestPaths(run, state),
+    ({ run, state }) => warnAboutHiddenFiles(run, state),
     ({ run, state }) => refuseOutageOfMovedGuests(run, state),
     ({ run, state }) => refuseUnsafePassthrough(run, state),
     ({ run, state }) => refuseNodeAddressChange(run, state),

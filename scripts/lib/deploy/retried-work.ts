@@ -56,7 +56,7 @@ export function findPartsAwaitingPackages(
   return waitingParts
 }
 
-function lacksPackages({ missing, isUncreated }: HostFacts, { needs }: PartManifest): boolean {
+export function lacksPackages({ missing, isUncreated }: HostFacts, { needs }: PartManifest): boolean {
   return Object.values(needs.packages).some((path) => isUncreated === true || missing.includes(path))
 }
 

@@ -1,4 +1,5 @@
 /** Selects the hosts of a deployment: the whole lab, or some of its cells, so that it can run alongside others. */
+import { isDeepStrictEqual } from 'node:util'
 import type { HostBundles, LabRendering } from '../bundle/rendering.ts'
 import { loadHostsFromEarlierRevisions } from '../bundle/revisions/previous-hosts.ts'
 import type { DeployRequest } from '../engine/request.ts'
@@ -6,14 +7,17 @@ import { listHostsWithManagedFiles, addRemovedNodes } from '../hosts/state/remov
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { listRenderedFileChanges } from '../bundle/compare.ts'
 import { lastDeployedCommitGitRef } from '../bundle/revisions/git.ts'
-import { restrictRenderingToHosts } from '../bundle/select-hosts.ts'
+import { hostsToInspect, restrictRenderingToHosts } from '../bundle/select-hosts.ts'
 import { renderLabAtGitRevision, tryRenderLabAtGitRevision } from '../bundle/revisions/render-revision.ts'
 import { partitionHostsForSeparateDeploys } from '../rollout/ordering/step-sequences.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
 import { planRollout } from '../rollout/plan.ts'
-import { filterValues, unique } from '../../../renderers/shared/collections.ts'
+import { filterValues, mapValues, unique } from '../../../renderers/shared/collections.ts'
 import { usageError } from '../failure.ts'
 import type { DeploymentGitRefs } from './git-refs.ts'
+import type { LabInspection } from '../hosts/state/survey.ts'
+import { mergeSshRoutes } from '../ssh/routes.ts'
+import { applyRecordedCommits, listRemovedHosts, type PreviousLab } from './recorded-lab.ts'
 
 interface SelectedHosts extends Required<
   Pick<DeployRequest, 'target' | 'previousRoutes' | 'hostsWithManagedFiles' | 'deployedCommit' | 'deployedVmids'>
@@ -24,30 +28,103 @@ interface SelectedHosts extends Required<
   readonly oldNodeNames: readonly string[]
 }
 
-/** Includes the hosts that were removed from the lab since the last deployment. No `cells` means all hosts. */
-export async function selectHostsToDeploy(refs: DeploymentGitRefs, cells: readonly string[]): Promise<SelectedHosts> {
+/** Ends an attempt right after its first inspection, before anything is checked or written. */
+class OutdatedSelectionError extends Error {}
+
+export interface SelectionListener {
+  warn(detail: string): void
+  /** Called if the hosts show that the last deployed commit is another than the ref's. */
+  onDeployedCommit(commit: string): Promise<void>
+}
+
+/**
+ * Calls `deploy` with the lab's hosts and those that were removed since the last deployment. No `cells` means all hosts.
+ * The first selection comes from git. `deploy` is called again only if the hosts' records lead to other hosts or routes.
+ */
+export async function withSelectedHosts<T>(
+  refs: DeploymentGitRefs,
+  cells: readonly string[],
+  listener: SelectionListener,
+  deploy: (hosts: SelectedHosts & Pick<DeployRequest, 'confirmPreviousLab'>) => Promise<T>,
+): Promise<T> {
+  const guess = await guessPreviousLab(refs)
+
+  const confirm = async (known: PreviousLab, inspection: LabInspection): Promise<PreviousLab> => {
+    const lab = known === guess ? await applyRecordedCommits(refs, guess, inspection) : known
+    if (lab.commit !== null && lab.commit !== known.commit) await listener.onDeployedCommit(lab.commit)
+
+    const removed = listRemovedHosts(refs.target.rendering.lab, lab, inspection)
+    for (const host of removed.filter((each) => inspection.unreachable.has(each)))
+      listener.warn(`${host} has no files in the lab any more and does not answer, so quorate leaves it as it is`)
+    return removed.length === 0 ? lab : { ...lab, hosts: filterValues(lab.hosts, (_, host) => !removed.includes(host)) }
+  }
+
+  let previous = guess
+  for (;;) {
+    const used = previous
+    const selected = await selectHosts(refs, used, cells)
+    const selectAgain = async (inspection: LabInspection) => {
+      // Runs that deploy other cells must divide the lab alike, so they all go by the ref.
+      if (cells.length === 0) previous = await confirm(used, inspection)
+      if (previous === used) return selected
+      const confirmed = await selectHosts(refs, previous, cells)
+      if (!isDeepStrictEqual(listContacts(confirmed), listContacts(selected))) throw new OutdatedSelectionError()
+      return confirmed
+    }
+
+    let result: Promise<SelectedHosts> | undefined
+    try {
+      return await deploy({ ...selected, confirmPreviousLab: (inspection) => (result ??= selectAgain(inspection)) })
+    } catch (error) {
+      if (!(error instanceof OutdatedSelectionError)) throw error
+    }
+  }
+}
+
+/** The hosts that a run inspects, and how it reaches them. */
+function listContacts({ target, previousRoutes, hostsWithManagedFiles }: SelectedHosts) {
+  const routes = mergeSshRoutes(target, { ...mapValues(target.hosts, ({ way }) => way), ...previousRoutes })
+  return hostsToInspect(target, hostsWithManagedFiles).map((host) => [host, routes[host]])
+}
+
+async function guessPreviousLab(refs: DeploymentGitRefs): Promise<PreviousLab> {
   const { deployed, head } = refs
   const { rendering, git, commit, uncommitted, revisionRequest } = refs.target
-  const unfinished = refs.unfinished === commit ? null : refs.unfinished
-  const commits = { commit: uncommitted ? null : commit, head, deployed, unfinished }
+  const commits = { commit: uncommitted ? null : commit, head, deployed, unfinished: findOtherUnfinishedCommit(refs) }
   const earlier = git && (await loadHostsFromEarlierRevisions(revisionRequest, git, commits, rendering.hosts))
-  const previous = earlier?.all ?? {}
-  const oldNodeNames = listOldNodeNames(previous, rendering)
+
+  // A guest that was deployed without "create" has no VMID in its old route.
+  const vmids = Object.values(earlier?.deployed ?? {}).flatMap(
+    ({ host, way }) => (way.guest ?? rendering.guests?.[host])?.vmid ?? [],
+  )
+  return { commit: deployed, hosts: earlier?.all ?? {}, vmids, possiblyRemoved: [] }
+}
+
+function findOtherUnfinishedCommit({ unfinished, target }: DeploymentGitRefs): string | null {
+  return unfinished === target.commit ? null : unfinished
+}
+
+async function selectHosts(
+  refs: DeploymentGitRefs,
+  previous: PreviousLab,
+  cells: readonly string[],
+): Promise<SelectedHosts> {
+  const { rendering } = refs.target
+  const oldNodeNames = listOldNodeNames(previous.hosts, rendering)
   const wholeLab = addRemovedNodes(
     rendering,
-    filterValues(previous, ({ host }) => !oldNodeNames.includes(host)),
+    filterValues(previous.hosts, ({ host }) => !oldNodeNames.includes(host)),
   )
+
+  const unfinished = findOtherUnfinishedCommit(refs)
   return {
     wholeLab,
     oldNodeNames,
     target: cells.length === 0 ? wholeLab : await selectCells({ ...refs, unfinished }, wholeLab, cells),
-    previousRoutes: Object.fromEntries(Object.values(previous).map(({ host, way }) => [host, way])),
-    deployedCommit: deployed,
-    // A guest that was deployed without "create" has no VMID in its old route.
-    deployedVmids: Object.values(earlier?.deployed ?? {}).flatMap(
-      ({ host, way }) => (way.guest ?? rendering.guests?.[host])?.vmid ?? [],
-    ),
-    hostsWithManagedFiles: listHostsWithManagedFiles(previous),
+    previousRoutes: mapValues(previous.hosts, ({ way }) => way),
+    deployedCommit: previous.commit,
+    deployedVmids: previous.vmids,
+    hostsWithManagedFiles: listHostsWithManagedFiles(previous.hosts),
   }
 }
 

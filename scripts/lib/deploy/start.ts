@@ -7,7 +7,12 @@ import { dedupeFilesSharedByPmxcfs } from '../hosts/state/pmxcfs-sharing.ts'
 import { describeGuestChangeNeedingRestart } from '../hosts/state/guest-options.ts'
 import { findSelectedUnitBootProblems } from '../hosts/state/boot-units.ts'
 import type { LockedRun, DeploymentRun } from '../engine/run.ts'
-import { hostReadinessChecks, refuseUnreachableHosts } from '../hosts/state/readiness.ts'
+import {
+  hostReadinessChecks,
+  listFullHosts,
+  refuseFullDisks,
+  refuseUnreachableHosts,
+} from '../hosts/state/readiness.ts'
 import { inspectHostsConcurrently, inspectLabHosts } from '../hosts/state/survey.ts'
 import { addUncreatedGuests } from '../proxmox/guests/missing-guests.ts'
 import { skipStoppedGuests } from '../engine/stopped-guests.ts'
@@ -25,6 +30,7 @@ import {
   refuseNewMaintenance,
   skipHostsInMaintenance,
 } from './holds.ts'
+import { listHostsNeededToStart } from './refusals/full-disks.ts'
 
 /** Reads every host's facts before the lease is taken. Throws a FailureError if a host does not answer. */
 export async function inspectHostsBeforeLocking(run: DeploymentRun, checks = uncollectedChecks): Promise<LabFacts> {
@@ -57,11 +63,20 @@ function reportHostStates({ apply, report, target }: DeploymentRun, hosts: reado
 }
 
 /** Takes over from a killed run. Throws a FailureError if the facts under the lease show that the run must not start. */
-export function withLockedRun<T>(run: DeploymentRun, work: (run: LockedRun) => Promise<T>): Promise<T> {
+export async function withLockedRun<T>(run: DeploymentRun, work: (run: LockedRun) => Promise<T>): Promise<T> {
+  const { facts: known } = run.progress
+  refuseFullDisks(known, run.target, listHostsNeededToStart(run, known))
+
   const inspectHosts = () => inspectAndCheckHosts(run, 'again', uncollectedChecks)
   const inspect = async () => ({ facts: await inspectHosts() })
-  const options = { known: run.progress.facts, inspect, ifTimerPending: 'wait', fence: listRunHosts(run) } as const
-  return withLease(run, options, (hosts, { facts }) => work({ ...run, ...hosts, facts, inspectHosts }))
+  const options = {
+    known,
+    inspect,
+    full: listFullHosts(known),
+    ifTimerPending: 'wait',
+    fence: listRunHosts(run),
+  } as const
+  return await withLease(run, options, (hosts, { facts }) => work({ ...run, ...hosts, facts, inspectHosts }))
 }
 
 /** The hosts of --without and, after the first inspection, those that are down for maintenance or stopped. */
@@ -76,10 +91,16 @@ function listRunHosts({ target, without, hostsWithManagedFiles = [], progress }:
 
 /** A repeated inspection is reported only if a host is unreachable or the amount of drift has changed. */
 async function inspectAndCheckHosts(run: DeploymentRun, time: 'first' | 'again', checks: Checks): Promise<LabFacts> {
-  const { session, target, previousRoutes = {}, progress, report } = run
+  const { session, target, progress, report } = run
   const inspect = (hosts: readonly string[]) => inspectHostsConcurrently(session, target, hosts)
   const isIncluded = (host: string) => !run.without.includes(host)
   const found = await inspectLabHosts(session, target, listRunHosts(run), inspect, isIncluded)
+  const {
+    previousRoutes = {},
+    deployedCommit = null,
+    deployedVmids = [],
+  } = (await run.confirmPreviousLab?.(found)) ?? run
+
   // A guest may have been started since an earlier first inspection.
   if (time === 'first') delete progress.stoppedGuests
   if (time === 'again') refuseNewMaintenance(run, found)
@@ -88,8 +109,9 @@ async function inspectAndCheckHosts(run: DeploymentRun, time: 'first' | 'again',
   refuseUnreachableRestoredGuests(run, all)
   const excused = { ...all, facts: excuseRecreatedGuests(run, all.facts) }
   const isCommitUnknown = run.deployedCommit == null && !isFirstDeployment(run, all.facts)
-  const existing = addUncreatedGuests(excused, { ...run, without, previousRoutes, isCommitUnknown })
-  const inspection = time === 'first' ? await skipStoppedGuests(run, existing, without) : existing
+  const existing = addUncreatedGuests(excused, { ...run, without, previousRoutes, deployedVmids, isCommitUnknown })
+  const inspection =
+    time === 'first' ? await skipStoppedGuests({ ...run, deployedCommit }, existing, without) : existing
   const count = (facts: LabFacts) => dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).length
   const driftCount = count(inspection.facts)
   const hasChanged = inspection.unreachable.size > 0 || driftCount !== count(progress.facts)
@@ -106,6 +128,8 @@ async function inspectAndCheckHosts(run: DeploymentRun, time: 'first' | 'again',
   refuseUnreachableHosts(inspection, target, without, run.outerCommand)
   const expected = assumeQuorumDeviceSetUp(facts, run)
   for (const check of hostReadinessChecks) await checks.attempt(() => check(expected, target))
+  // Only a deployment plans all its writes before the first one.
+  if (run.outerCommand === 'replace') refuseFullDisks(facts, target, [...facts.keys()])
   return facts
 }
 

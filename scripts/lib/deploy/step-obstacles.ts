@@ -8,7 +8,8 @@ import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-pa
 import { parseGuestLines } from '../../../renderers/shared/guests/keys.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import { buildGateSpecs } from '../engine/step/job.ts'
-import type { RolloutState } from '../engine/step/rollout-state.ts'
+import { findOutageBesideDownMembers } from '../engine/step/quorum-gate.ts'
+import { markRolloutStepConfirmed, listUnrepairedMembers, type RolloutState } from '../engine/step/rollout-state.ts'
 import { diagnoseProbeFailures } from '../hosts/groups/diagnosis.ts'
 import { probeGroupHealth, type HealthCheckSpec } from '../hosts/groups/group-health.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
@@ -17,7 +18,11 @@ import { mergeSameHostStepsInWave } from '../rollout/steps/merge-steps.ts'
 import { listChangesOfStep } from './step-writes.ts'
 
 export async function warnAboutStepObstacles(run: DeploymentRun, state: RolloutState): Promise<void> {
-  reportWarningsOnce(run, [...describeLockedGuests(state), ...(await describeUnhealthyGroups(run, state))])
+  reportWarningsOnce(run, [
+    ...describeLockedGuests(state),
+    ...describeOutages(state),
+    ...(await describeUnhealthyGroups(run, state)),
+  ])
 }
 
 function describeLockedGuests({ rollout, facts, target }: RolloutState): readonly string[] {
@@ -35,6 +40,26 @@ function describeLockedGuests({ rollout, facts, target }: RolloutState): readonl
       warnings.push(`--apply would refuse step ${step.id} while ${name} is locked (${lock}); ${next}`)
     }
   return warnings
+}
+
+/** Names the first step that the members which are down would block, if every planned repair succeeds. */
+function describeOutages(planned: RolloutState): readonly string[] {
+  const { rollout, lost, acceptOutage = [] } = planned
+  let state = planned
+  for (const step of rollout.waves.flatMap((wave) => mergeSameHostStepsInWave(wave))) {
+    const unrepaired = listUnrepairedMembers(state)
+    if (unrepaired.length === 0) break
+
+    const gateHealthChecks = buildGateSpecs(state, step)
+    const onLostHosts = gateHealthChecks.flatMap(({ members }) => members).filter(({ host }) => lost.has(host))
+    const down = new Map(
+      [...unrepaired, ...onLostHosts.map(({ id }) => id)].map((id) => [id, 'no earlier step changes it']),
+    )
+    const outage = findOutageBesideDownMembers({ step, gateHealthChecks, acceptOutage }, down)?.failure
+    if (outage !== undefined) return [`--apply would refuse step ${step.id}, because ${outage.what}; ${outage.next}`]
+    state = markRolloutStepConfirmed(state, step)
+  }
+  return []
 }
 
 /** Probes each group once, as the gate of its first step would. */
@@ -55,7 +80,11 @@ async function describeUnhealthyGroups({ session }: DeploymentRun, state: Rollou
   }
 
   const warnings = await mapConcurrently([...gates.values()], async ({ step, spec }) => {
-    const problem = diagnoseProbeFailures([], [[spec, await probeGroupHealth(spec, session, lost)]], lost)
+    const problem = diagnoseProbeFailures(
+      [],
+      [[spec, await probeGroupHealth({ ...spec, newProbes: new Map() }, session, lost)]],
+      lost,
+    )
     return problem === null
       ? []
       : [`--apply would refuse step ${step} unless this has cleared by then: ${problem.text}`]

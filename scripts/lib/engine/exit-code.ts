@@ -5,7 +5,7 @@
 import { mergeSameHostStepsInWave, type MergedStep } from '../rollout/steps/merge-steps.ts'
 import { listIrreversibleChanges } from '../rollout/steps/rollback.ts'
 import type { Rollout } from '../rollout/rollout.ts'
-import type { Failure } from '../failure.ts'
+import { mergeSuggestions, type Failure } from '../failure.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import type { RunFailure } from './outcome.ts'
 import type { RolloutState } from './step/rollout-state.ts'
@@ -38,6 +38,7 @@ function describeHaLeftDisarmed(step: number, haFailure: Failure, stepFailure: F
     where: stepFailure.where,
     now: `${stepFailure.now}; ${haFailure.now}`,
     next: `${haFailure.next}; then: ${stepFailure.next}`,
+    ...mergeSuggestions([haFailure.suggests, stepFailure.suggests]),
   }
 }
 
@@ -45,7 +46,10 @@ function stepExitInfo({ ids, parts, writes }: MergedStep, result: FailedStepResu
   const where = `${inflect(ids, 'step')} ${ids.join(', ')}, ${parts.join(', ')} on ${writes.map(({ host }) => host).join(', ')}`
   const cause = { code: result.code, what: result.why, where }
   if (result.kind === 'not-started')
-    return { failure: { ...cause, now: 'the step was not started', next: result.next }, exit: result.exit }
+    return {
+      failure: { ...cause, now: 'the step was not started', ...mergeSuggestions([result.suggests]), next: result.next },
+      exit: result.exit,
+    }
   const now = [
     ...Object.entries(result.hosts).map(([host, { detail }]) => `${host}: ${detail}`),
     ...listIrreversibleChanges([{ writes }]).map((what) => `the rollback does not undo ${what}`),

@@ -16,6 +16,7 @@ import { formatGenerationName } from './step/job.ts'
 import type { DeploymentRun } from './run.ts'
 import { stageUnchangedFile, listAdoptedFilePaths } from './step/files/staged-files.ts'
 import { buildDeployedRecord, type RolloutState } from './step/rollout-state.ts'
+import { isDiskFull } from '../hosts/state/readiness.ts'
 
 /**
  * Rewrites stale manifests and removes saved file versions (generations) that are no longer needed. Hosts that are up
@@ -74,6 +75,8 @@ export function findStaleHostManifests(state: RolloutState, facts: LabFacts): re
     const bundle = state.target.hosts[host]
     // A newly created guest without files has nothing to record.
     if (bundle === undefined || (fact.isUncreated === true && bundle.parts.length === 0)) continue
+    // The first run that finds free space there catches up.
+    if (isDiskFull(fact)) continue
     const files = findUnrecordedFiles(current, fact, bundle)
     const isStale = files.length > 0 || state.staleRecords?.has(host) === true || !isHostManifestUpToDate(fact, bundle)
     if (isStale) stale.push({ host, bundle, files })

@@ -76,6 +76,22 @@ export interface DeployOutcome {
   readonly snippets?: readonly ConfigSnippet[]
   /** Set if the run was refused because it would repeat a failed step. */
   readonly held?: UnfinishedDeployment
+  /** What worked before the run and does not work now. It does not affect `exit`. Absent if there is nothing. */
+  readonly broken?: readonly Breakage[]
+}
+
+/** A proxy's backend without a working server, or a guest that does not answer at the lab's address. */
+export interface Breakage {
+  readonly kind: 'backend' | 'guest'
+  readonly name: string
+  /** For a backend, the service of its proxy. */
+  readonly service?: string
+  /** The proxy's hosts on which the backend is broken, or the guest itself. */
+  readonly hosts: readonly string[]
+  /** "unknown" if the proxy could not be asked, or has no result. */
+  readonly state: 'down' | 'unknown'
+  readonly what: string
+  readonly next: string
 }
 
 /** A deployment that did not bring all hosts to its commit, and the commits that the next deployment would include. */
@@ -103,6 +119,8 @@ export interface HostDeployOutcome {
   readonly rebooted?: true
   /** Set if a change to the guest is not in effect, because it waits for a reboot or its step was not started. */
   readonly heldBack?: true
+  /** Set if the host was skipped, because it is down for the maintenance of a node. */
+  readonly inMaintenance?: true
 }
 
 export interface HostPackageInstallOutcome {

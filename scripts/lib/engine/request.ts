@@ -8,6 +8,7 @@ import type { UnfinishedDeployment } from './outcome.ts'
 import type { SshHostConnector } from '../ssh/remote.ts'
 import type { HostSelection } from '../hosts/host-selection.ts'
 import type { LeaseRequest } from '../hosts/lease/with-lease.ts'
+import type { LabInspection } from '../hosts/state/survey.ts'
 
 /** Once the run has to stop, no step starts, not even to roll back earlier steps. */
 export interface DeployRequest extends HostSelection, LeaseRequest {
@@ -80,6 +81,13 @@ export interface DeployRequest extends HostSelection, LeaseRequest {
    * more.
    */
   readonly hostsWithManagedFiles?: readonly string[]
+  /**
+   * Corrects the fields that come from git, with the hosts' records. The run must let its errors through, because the
+   * caller starts again if other hosts have to be inspected.
+   */
+  confirmPreviousLab?(
+    inspection: LabInspection,
+  ): Promise<Pick<DeployRequest, 'previousRoutes' | 'deployedCommit' | 'deployedVmids'>>
   /** Hosts that are deployed last. */
   readonly deployLast: readonly string[]
   /** The hosts in `deployLast` that this process runs on or connects through. */

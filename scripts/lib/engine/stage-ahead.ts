@@ -12,6 +12,7 @@ import type { RolloutState } from './step/rollout-state.ts'
 import { prepareRolloutStep, type StepJob } from './step/job.ts'
 import { discardStagedFiles, stageStepFiles, validateStepFiles } from './step/files/stage-step.ts'
 import type { ValidationResult } from './step/files/validate.ts'
+import { findGuestSettingsChanges } from '../rollout/ordering/guest-settings.ts'
 
 export interface NextStepFileUploader {
   /**
@@ -39,6 +40,7 @@ const maxConcurrentSteps = 16
 export function createNextStepFileUploader(session: Session): NextStepFileUploader {
   const limit = pLimit(maxConcurrentSteps)
   const prestaged = new Map<number, Promise<PrestagedStep | null>>()
+  let reconfigured: readonly { readonly guest: string }[] | undefined
   let discarding: Promise<unknown> = Promise.resolve()
   const prestage = async (state: RolloutState, step: MergedStep): Promise<PrestagedStep | null> => {
     // Errors are ignored here, because the step retries when it runs and reports them then.
@@ -51,6 +53,9 @@ export function createNextStepFileUploader(session: Session): NextStepFileUpload
     prestage(state, soaking, next) {
       // Skips busy hosts, because a host handles one step at a time and may currently be unreachable.
       const busy = new Set(soaking.flatMap(({ affects }) => affects))
+      // A guest's files are validated with its new settings.
+      reconfigured ??= findGuestSettingsChanges(state.before, state.target, state.rollout.waves.flat())
+      for (const { guest } of reconfigured) busy.add(guest)
       for (const step of next) {
         const isFree = step.writes.every(({ host }) => !busy.has(host))
         if (isFree && arePrerequisitesReady(state, step)) prestaged.set(step.id, limit(prestage, state, step))

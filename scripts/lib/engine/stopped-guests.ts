@@ -50,6 +50,7 @@ export function refuseLockstepWithoutStoppedGuests(
     throw refused('no-safe-order', name, {
       what: `${change.service} must change on all its hosts together, but ${name} is stopped, and would start with settings that conflict with the new ones`,
       next: `${adviseToStart(name, guest)} and deploy again; if it will not be started with its old files, remove it from the lab, or add --without ${name}`,
+      suggests: { without: [name] },
     })
   }
 }

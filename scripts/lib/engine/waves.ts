@@ -208,7 +208,7 @@ async function areBatchGroupsHealthy(
 ): Promise<boolean> {
   const groups = unique(wave.flatMap(({ batchGroups = [] }) => batchGroups))
   if (groups.length === 0) return true
-  const problems = await mapConcurrently(buildGroupSpecs(state, groups), async (spec) =>
+  const problems = await mapConcurrently(buildGroupSpecs({ ...state, downMembers: [] }, groups), async (spec) =>
     describeUnhealthyGroup(spec, await probeGroupHealth(spec, session, state.lost), state.lost),
   )
   const problem = problems.find((found) => found !== null)

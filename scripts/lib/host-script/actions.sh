@@ -61,9 +61,15 @@ run_action() {
   if is_sshd_load "$@"; then
     choose_sshd_verb "$2" "$3" || fail_action "sshd -t rejects the new configuration: $(print_excerpt "$T/sshd")"
     if [ -n "$sshd_verb" ]; then set -- systemctl "$sshd_verb" "$3"; else set -- true; fi
+  elif [ -z "$is_optional" ] && is_load_of_down_unit "$@"; then
+    # systemd neither reloads such a unit, nor starts one that has reached its start limit.
+    systemctl reset-failed "$3" >/dev/null 2>&1 </dev/null
+    [ "$2" != reload ] || set -- systemctl restart "$3"
   fi
   if is_guest_reboot "$@"; then
-    restart_guest "$left" "$3" "${5:-60}" </dev/null >"$T/out" 2>"$T/err" && report_pve_warnings "$3" "$T/out" "$T/err"
+    needs_lease=no
+    ! plan_has "renew$TAB$3" || needs_lease=yes
+    restart_guest "$left" "$3" "${5:-60}" "$needs_lease" </dev/null >"$T/out" 2>"$T/err" && report_pve_warnings "$3" "$T/out" "$T/err"
   elif is_pve_program "$1"; then
     with_usual_umask timeout -k 1 "$left" "$@" </dev/null >"$T/out" 2>"$T/err" && report_pve_warnings - "$T/out" "$T/err"
   else
@@ -90,6 +96,19 @@ run_action() {
   ! has_action_timed_out || fail_action "$* exited with $action_exit, because it did not finish in the $left s that remained on the rollback timer" slow
   [ "$action_exit" -eq 0 ] || fail_action "$* exited with $action_exit$([ ! -s "$T/err" ] || printf ': ')$(print_excerpt "$T/err")"
   append_journal "$action_kind $number done" || refuse state 'cannot write the journal'
+}
+
+# $1 … an action. Whether it starts or reloads a unit that should have been running before the step, and is still down.
+is_load_of_down_unit() {
+  case "$# $1 ${2-}" in '3 systemctl start' | '3 systemctl restart' | '3 systemctl reload') ;; *) return 1 ;; esac
+  [ -f "$G/units" ] && ! plan_has "undoes$TAB*" || return 1
+  while IFS= read -r saved_unit; do
+    case $saved_unit in
+    "$3 inactive enabled") unit_is active "$3" || return 0 ;;
+    "$3 inactive disabled") ! unit_is failed "$3" || return 0 ;;
+    esac
+  done <"$G/units"
+  return 1
 }
 
 # $1 … an action in the rollback of confirmed steps. Sets opposite_verb if those steps found its unit stopped or disabled.

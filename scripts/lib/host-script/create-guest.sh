@@ -170,9 +170,13 @@ find_template() {
   [ -z "$create_template" ] || return 0
   # "pveam update" and "pveam download" exit 0 if they fail, so their output stays in the log and their result is checked.
   pveam update || return
-  template_file=$(pveam available --section system | print_newest_template "$1" 2)
+  offered_templates=$(pveam available --section system)
+  template_file=$(printf '%s\n' "$offered_templates" | print_newest_template "$1" 2)
   [ -n "$template_file" ] || {
-    echo "Proxmox VE offers no template $1 (pveam available --section system)"
+    similar_templates=$(printf '%s\n' "$offered_templates" | awk -v "name=$1" '
+      { sub(/_.*/, "", $2) }
+      substr($2, 1, 3) == substr(name, 1, 3) && !seen[$2]++ { printf "%s%s", count++ ? ", " : "; it offers ", $2 }')
+    echo "Proxmox VE offers no template $1 (pveam available --section system)$similar_templates"
     return 1
   }
   pveam download "$2" "$template_file" || return

@@ -1,11 +1,13 @@
 # Reboots a guest to apply its pending changes. The action in the plan is "pct reboot VMID" or "qm reboot VMID". It runs on whichever node has the guest, and
-# only if changes are pending. Based on pve-container 6.1.10 (LXC.pm vm_reboot, which kills a container that does not stop in time) and qemu-server 9.2.6
+# only if changes are pending or the guest needs a new DHCP lease.
+# Based on pve-container 6.1.10 (LXC.pm vm_reboot, which kills a container that does not stop in time) and qemu-server 9.2.6
 # (QemuServer.pm vm_reboot, which gives up instead; qmeventd starts the VM some seconds later).
 
 # $1 … an action of the plan.
 is_guest_reboot() { case "$*" in 'pct reboot '* | 'qm reboot '*) ;; *) return 1 ;; esac }
 
-# $1 timeout in seconds, $2 VMID, $3 the seconds to shut down. Does nothing if the guest is stopped, gone, or has been restarted meanwhile. Sets is_guest_off if it is stopped.
+# $1 timeout in seconds, $2 VMID, $3 the seconds to shut down, $4 yes if it needs a new lease.
+# Does nothing if the guest is stopped, gone, or has been restarted meanwhile. Sets is_guest_off if it is stopped.
 restart_guest() {
   read_uptime
   restart_until=$((up_seconds + $1))
@@ -13,7 +15,7 @@ restart_guest() {
   [ -n "$guest_at" ] || return 0
   read_power_state "$2"
   [ "$power_state" != stopped ] || is_guest_off=yes
-  { [ "$is_guest_off" = no ] && { has_pending_changes || journal_has "nics $2"; }; } || return 0
+  { [ "$is_guest_off" = no ] && { [ "$4" = yes ] || has_pending_changes || journal_has "nics $2"; }; } || return 0
   wake_guest "$2" || return
   # $1 is what remains on the rollback timer, which already includes the factor.
   append_journal "restarting $2" && run_power_command $(($1 > timeout_factor ? $1 / timeout_factor : 1)) "$2" reboot --timeout $(($3 * timeout_factor)) && wait_for_restart "$2"

@@ -19,7 +19,7 @@ save_unit_states() {
   done >"$G/units.tmp" && commit_temp_files "$G/units"
 }
 
-# $1 active or enabled, $2 unit.
+# $1 active, failed or enabled, $2 unit.
 unit_is() { systemctl "is-$1" "$2" >/dev/null 2>&1 </dev/null; }
 
 # systemd lists a failed unit even after its file is gone. reset-failed fails for a unit that is not listed.

@@ -1,7 +1,7 @@
 /** The errors for a host that has answered a call, but has refused it or sent a reply that cannot be decoded. */
 import { UnusableHostError } from '../ssh/remote.ts'
 import { timeoutAdvice, raiseTimeoutFactor } from '../ssh/too-slow.ts'
-import { failed, type Failure } from '../failure.ts'
+import { type SuggestedOptions, failed, type Failure } from '../failure.ts'
 
 /** The host answered and refused the call. After any other FailureError from a call, it is unknown what the host did. */
 export class HostRefusedCallError extends UnusableHostError {
@@ -52,11 +52,13 @@ export function malformedReplyError(
   what: string,
   cause?: unknown,
   next?: string,
+  suggests: SuggestedOptions = {},
 ): MalformedHostReplyError {
   return failed('malformed-reply', host, {
     what: `cannot parse the response from ${host}: ${what}`,
     now: 'the state of the host is unknown',
     next: next ?? `check that /, /run and /var/lib/quorate are not full on ${host}`,
+    suggests,
     cause,
     errorClass: MalformedHostReplyError,
   })

@@ -63,7 +63,10 @@ export function findNewestDeployedCommit(facts: readonly HostFacts[]): string | 
 }
 
 /** Also considers the hosts' own records, because the clone's ref may be out of date. */
-async function findExpectedCommit(facts: readonly HostFacts[], history: DeployedCommitHistory): Promise<string | null> {
+export async function findExpectedCommit(
+  facts: readonly HostFacts[],
+  history: DeployedCommitHistory,
+): Promise<string | null> {
   const newest = findNewestDeployedCommit(facts)
   const { deployed } = history
   return deployed !== null && (newest === null || (await history.isAncestor(newest, deployed))) ? deployed : newest

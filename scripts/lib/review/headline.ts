@@ -6,6 +6,7 @@ import { pluralize } from '../../../renderers/shared/words.ts'
 import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { limitList } from './lists.ts'
+import { findGuestPlacement, splitEffectCommand } from '../../../renderers/shared/model/lab-effect.ts'
 
 const maxSentences = 4
 const maxEditSentences = 3
@@ -110,16 +111,14 @@ export function describeLabChangeEffect({ detail, undoable, severity }: LabEffec
 }
 
 const maxSubjects = 12
-/** What new guests that are otherwise equal differ in. */
-const placementPattern = /(?<=is created as \w+ )\d+ on [^,]+/
 
 /** Puts effects that differ only in their subject on one line. */
 export function mergeSimilarEffects(effects: readonly LabEffect[]): readonly LabEffect[] {
   return [...groupByKey(effects, describeShape).values()].flatMap(([first, ...rest]) => {
     if (first === undefined || rest.length === 0) return first ?? []
-    const others = rest.slice(0, maxSubjects).map(({ subject, detail }) => {
-      const placement = placementPattern.exec(detail)?.[0]
-      return placement === undefined ? subject : `${subject} (${placement})`
+    const others = rest.slice(0, maxSubjects).map((effect) => {
+      const placement = findGuestPlacement(effect)
+      return placement === undefined ? effect.subject : `${effect.subject} (${placement})`
     })
     const more = rest.length > maxSubjects ? ` and ${rest.length - maxSubjects} more` : ''
     return { ...first, detail: `${first.detail} The same applies to ${others.join(', ')}${more}.` }
@@ -127,8 +126,9 @@ export function mergeSimilarEffects(effects: readonly LabEffect[]): readonly Lab
 }
 
 /** An effect that loses data or ends in a command keeps its own line. */
-function describeShape({ kind, severity, undoable, subject, detail }: LabEffect): string {
-  const parts = ` ${detail.replace(placementPattern, '')}`.split(` ${subject} `)
-  const isMergeable = severity !== 'loss' && parts.length === 2 && !/\brun:/i.test(detail)
+function describeShape(effect: LabEffect): string {
+  const { kind, severity, undoable, subject, detail } = effect
+  const parts = ` ${detail.replace(findGuestPlacement(effect) ?? '', '')}`.split(` ${subject} `)
+  const isMergeable = severity !== 'loss' && parts.length === 2 && splitEffectCommand(detail).command === null
   return JSON.stringify([kind, severity, undoable, isMergeable ? parts : [subject, detail, null]])
 }

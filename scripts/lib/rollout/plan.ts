@@ -32,6 +32,7 @@ import { assumeGuestsWithoutCloudInit, resolveTransition } from './steps/transit
 import { keepServicesAtOldRevision, omitFilesOfOtherGuests } from './steps/withheld-changes.ts'
 import { buildPlannerModel, type PlannerModel } from './planner-model.ts'
 import { buildWaves } from './ordering/waves.ts'
+import { addRenewalChanges, findLeaseRenewals } from './steps/lease-renewals.ts'
 
 export type PlannerResult =
   | Extract<RolloutPlan, { readonly kind: 'refused' }>
@@ -52,17 +53,24 @@ export function planRollout(
   renderers: readonly Renderer[],
   options: PlannerOptions,
 ): PlannerResult {
-  const { before, changes } = omitFilesOfOtherGuests(deployed, after, allChanges)
+  const { before, changes: fileChanges } = omitFilesOfOtherGuests(deployed, after, allChanges)
+  const guests = guestsToCreate(before, after, options)
+  const leaseRenewals =
+    options.leaseRenewals ??
+    findLeaseRenewals(before.hosts, after.hosts, renderers, options.lost).filter(
+      ({ guest }) => !Object.hasOwn(guests, guest),
+    )
+  const changes = addRenewalChanges(fileChanges, leaseRenewals)
+
   const carrierRefusals = findNetworkCarrierChangeRefusals(before, after, renderers)
   if (carrierRefusals.length > 0) return { kind: 'refused', refusals: carrierRefusals }
   const transitions = serviceTransitions(before, after, changes, renderers, options)
   const byHand = pendingManualTasks(transitions, options)
   const postponed = byHand.map(({ service }) => service)
-  const guests = guestsToCreate(before, after, options)
   const target = keepServicesAtOldRevision(before, after, postponed)
-  const model = buildPlannerModel(before, target, options.lost, Object.keys(guests))
+  const model = buildPlannerModel(before, target, options.lost, Object.keys(guests), options.downMembers)
   const due = changes.filter((change) => !postponed.includes(change.service) && !isNewGuestConfig(change, guests))
-  const { refusals, steps } = draftAllSteps(model, due, transitions, renderers, options)
+  const { refusals, steps } = draftAllSteps(model, due, transitions, renderers, { ...options, leaseRenewals })
   if (refusals.length > 0) return refusedPlan(refusals)
 
   const precedence = buildStepOrderingRules(model, steps, options.last)

@@ -39,6 +39,8 @@ export interface PlannerModel {
   readonly danglingAddresses: ReadonlyMap<Id, RemovedButReferencedIps>
   /** Everything that is down because of the lost hosts. */
   readonly lostIds: ReadonlySet<Id>
+  /** The deployed members that fail their probes before the first step. Only a deployment knows them. */
+  readonly downMembers: ReadonlySet<Id>
 }
 
 export interface PlannerRevision {
@@ -63,6 +65,7 @@ export function buildPlannerModel(
   after: LabRendering,
   lost: readonly string[] = [],
   newGuests: readonly string[] = [],
+  downMembers: readonly Id[] = [],
 ): PlannerModel {
   const memberParts = indexMemberParts(before, after)
   const nextGroups = collectAvailabilityGroups(after)
@@ -82,8 +85,9 @@ export function buildPlannerModel(
   const losses = indexIdsLostWithEachHost(members)
   const abandonedAddresses = findIpsDroppedByRollout(oldGroups, nextGroups)
   const lostIds = interruption(lost.flatMap((host) => [...(losses.get(host) ?? [])]))
+  const deployedBefore = deployedIds(oldGroups, wasDeployed)
   return {
-    before: { rendering: before, groups: oldGroups, deployed: deployedIds(oldGroups, wasDeployed) },
+    before: { rendering: before, groups: oldGroups, deployed: deployedBefore },
     after: { rendering: after, groups: nextGroups, deployed: deployedIds(nextGroups, willBeDeployed) },
     groups,
     members,
@@ -96,6 +100,7 @@ export function buildPlannerModel(
     abandonedAddresses,
     danglingAddresses: findRemovedButReferencedIps(abandonedAddresses, nextGroups, after),
     lostIds,
+    downMembers: new Set(downMembers.filter((id) => deployedBefore.has(id))),
   }
 }
 

@@ -3,6 +3,7 @@ import type { Id, PerHost } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import type { Step } from './rollout.ts'
+import type { LeaseRenewal } from './steps/lease-renewals.ts'
 
 export interface PlannerOptions {
   /**
@@ -13,6 +14,8 @@ export interface PlannerOptions {
   readonly lost?: readonly string[]
   /** The guests in `lost` that are known to be stopped. They need no restart to get new settings. */
   readonly stoppedGuests?: readonly string[]
+  /** The members that fail their probes before the first step. They are changed first within their groups. */
+  readonly downMembers?: readonly Id[]
   /** Services whose manual task has already been done. */
   readonly completedManualServices?: readonly string[]
   /** Identifies each host's /etc/pve. Hosts with the same value share it. If absent, all hosts do. */
@@ -31,6 +34,8 @@ export interface PlannerOptions {
   readonly acceptOutage?: readonly Id[]
   /** Do not restart any guest; report the changes that wait for a restart instead. */
   readonly postponeRestarts?: boolean
+  /** The guests that need a new DHCP lease. Unless a rollback names them, the planner finds them. */
+  readonly leaseRenewals?: readonly LeaseRenewal[]
   /** For a rollback, the confirmed steps that it undoes. */
   readonly undoneSteps?: readonly Step[]
 }

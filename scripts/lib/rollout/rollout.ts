@@ -118,6 +118,11 @@ export interface Step {
    */
   readonly missing: readonly Id[]
   /**
+   * Members that were down before the run, and must be healthy after this step. Sorted, and absent if there are none.
+   * Only a deployment knows them, so they are never in the output of `plan`.
+   */
+  readonly repairs?: readonly Id[]
+  /**
    * Members of the `gate` groups that other steps of the same batch change, sorted. Those steps probe them, and `groups`
    * counts their interruptions too. Absent if there are none.
    */
@@ -151,6 +156,8 @@ export interface Step {
    * step, which runs alone. Absent if there are none.
    */
   readonly dependants?: readonly string[]
+  /** Guests that need a new DHCP lease. Those that are not in `restarts` keep the old one. Absent if there are none. */
+  readonly renews?: readonly string[]
   /** Guests whose addresses the step changes. Absent if there are none. */
   readonly readdresses?: readonly GuestAddressChange[]
   /** Present only if the old and new settings are incompatible, so that the hosts must change in a fixed sequence. */

@@ -8,8 +8,11 @@ sync() {
     }
   done
 }
-# A simulated host always has 10 GiB free, regardless of the real disk.
-df() { printf 'Filesystem 1024-blocks Used Available Capacity Mounted on\n/dev/sda1 20971520 10485760 10485760 50%% /\n'; }
+# A simulated host has 10 GiB free, regardless of the real disk, or nothing while run/sim/disk-full exists.
+df() {
+  if [ -e "$QUORATE_ROOT/run/sim/disk-full" ]; then set -- '20971520 0 100%'; else set -- '10485760 10485760 50%'; fi
+  printf 'Filesystem 1024-blocks Used Available Capacity Mounted on\n/dev/sda1 20971520 %s /\n' "$1"
+}
 # pmxcfs decides which changes are allowed below /etc/pve. In a plain directory, root may change anything.
 sim_may() {
   case " $*" in *" $QUORATE_ROOT/etc/pve/"*) ;; *) return 0 ;; esac

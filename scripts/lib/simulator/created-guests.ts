@@ -54,7 +54,10 @@ export function currentSimulatedGuestIps(
   for (const key of /^added: (.*)/m.exec(booted)?.[1]?.split(',') ?? []) nics.delete(key)
   const parseAddresses = (text: string): readonly string[] => text.match(/(?<=\bip6?=)[^/,]+/g) ?? []
   const created = parseAddresses((guest.substitute ?? guest).commands.flat().join())
-  return [...parseAddresses([...nics.values()].join()), ...planned.filter((address) => !created.includes(address))]
+  const configured = parseAddresses([...nics.values()].join())
+  const leases = configured.includes('dhcp') ? nodes.map((folder) => join(folder, `run/sim/lease-${guest.vmid}`)) : []
+  const leased = readFirst(leases)?.match(/\S+/g)
+  return [...configured, ...(leased ?? planned.filter((address) => !created.includes(address)))]
 }
 
 /** Reads the first file that exists. Looks twice, because a migration may just have moved it to an earlier node. */

@@ -56,7 +56,7 @@ export function omitRendererCommands(renderers: readonly Renderer[], services: r
   return renderers.map((renderer): Renderer => {
     if (!services.includes(renderer.service)) return renderer
 
-    const { reloadCheck: _check, packetFilter: _filter, ...rest } = renderer
+    const { reloadCheck: _check, packetFilter: _filter, backendQuery: _query, ...rest } = renderer
     const transition: Renderer['transition'] = (...sides) => {
       const planned = renderer.transition(...sides)
       return planned.kind === 'refuse' ? planned : { kind: 'rolling' }

@@ -42,7 +42,7 @@ export function createSshLoginError(host: string, address: string, user: string,
   const text = errorMessageOrCode(error)
   const server = `${host} (${describeSshAddress(address)})`
   const now = 'nothing was changed on this host'
-  const details = { now, cause: error, host, errorClass: UnusableHostError }
+  const details = { now, cause: error, host, errorClass: UnusableHostError, suggests: { identity: true } } as const
   if (level === 'agent') {
     const what = `the ssh-agent did not sign the login to ${server}: ${text}`
     const next = 'unlock the agent and confirm its request, or specify another key with --identity'
@@ -124,7 +124,7 @@ export function hostUnreachableError(
   const isThrottled = causes.some(({ failure }) => failure.code === 'ssh-throttled')
   if (isThrottled) return failed('ssh-throttled', where, { what, now: unknownState, next: sshRetryLaterHint })
   const next = `check that ${host} is up and its sshd is responding; if it is permanently lost, deploy and upkeep can skip it with --without ${host} (after a node, also list its guests)`
-  return failed('host-unreachable', where, { what, now: unknownState, next })
+  return failed('host-unreachable', where, { what, now: unknownState, next, suggests: { without: [host] } })
 }
 
 /** The hint shown for an error that concerns several SSH host keys. */

@@ -181,7 +181,14 @@ export async function missingLoginKeyError(keys: SshLoginKeys, host?: string): P
     skipped[0]?.next ??
     'specify a private key with --identity FILE or with IdentityFile in ~/.ssh/config, or add it to an ssh-agent'
   if (host === undefined) return usageError(code, '--identity', { what, next })
-  return failed(code, host, { what, now: nothingSentMessage, next, host, errorClass: UnusableHostError })
+  return failed(code, host, {
+    what,
+    now: nothingSentMessage,
+    next,
+    suggests: { identity: true },
+    host,
+    errorClass: UnusableHostError,
+  })
 }
 
 export async function explainRefusedLogin(refusal: FailureError, keys: SshLoginKeys): Promise<FailureError> {

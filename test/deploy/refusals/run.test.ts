@@ -72,6 +72,12 @@ test('a deployment is refused while a network change from the web interface is p
 test('a deployment is refused if a disk is full', () =>
   assertStops(() => [['free', '12']], ['host-disk-full', ['n1', '12 KiB', '/var/lib/quorate'], 4]))
 
+test('a replacement is refused by any full disk, even in a dry run', () =>
+  assertStops((host) => (host === 'n1' ? [['free', '12']] : []), ['host-disk-full', ['n1'], 4], {
+    apply: false,
+    outerCommand: 'replace',
+  }))
+
 test('a deployment is refused while an update of an earlier run is running', () =>
   assertStops(() => [['task-running']], ['host-busy', ['n1'], 5]))
 

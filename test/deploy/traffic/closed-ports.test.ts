@@ -25,6 +25,7 @@ interface Case {
   readonly isStopped?: boolean
   readonly request?: Partial<DeployRequest>
   readonly asked?: string[]
+  readonly mayRun?: () => boolean
 }
 
 async function check(given: Case): Promise<TrafficFindings> {
@@ -51,7 +52,7 @@ async function check(given: Case): Promise<TrafficFindings> {
     answer,
     request: given.request ?? {},
   }
-  return (await checkClosedPorts(...trafficCheckArguments(scene))).findings
+  return (await checkClosedPorts(...trafficCheckArguments(scene), given.mayRun)).findings
 }
 
 function verdict({ blockers, warnings }: TrafficFindings): string {
@@ -273,6 +274,14 @@ test('no host is queried without a firewall step, and sockets are not queried if
   assert.equal(asked, [])
   await check({ before: flow('pve2'), after: flow('anywhere', '5000-6000'), asked })
   assert.equal(asked, ['probe'])
+})
+
+test("a dry run that may not run a packet filter's probe takes the deployed filter to be enforced", async () => {
+  const scene = { before: firewallServiceFile(), after: flow('pve3'), sockets: fromPve2, isStopped: true }
+  assert.is(verdict(await check(scene)), 'stop')
+
+  const asked: string[] = []
+  assert.equal([verdict(await check({ ...scene, asked, mayRun: () => false })), asked], ['nothing', []])
 })
 
 test.run()

@@ -184,6 +184,7 @@ const cases: readonly (readonly [string, Case, string])[] = [
     { before: database, after: flow('192.0.2.12', 'tcp: [5432, 22]') },
     'warning',
   ],
+  ['another accepted outage', { request: { acceptOutage: ['pve-firewall@pve2', 'ports@pve1'] } }, 'stop'],
   ['an accepted flow', { request: { acceptOutage: ['pve-firewall@pve1'] } }, 'warning'],
   ['a file that cannot be read', { records: [commandOutputRecord('/etc/pve/firewall/cluster.fw', '', 1)] }, 'warning'],
   ['a guest with its firewall', guest('firewall=1,', '[OPTIONS]\nenable: 1'), 'stop'],

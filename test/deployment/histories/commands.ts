@@ -18,6 +18,7 @@ import {
 } from './lab-model.ts'
 import { deployRepair, recover } from './recovery.ts'
 import type { DeployerFlags, RunFault } from './run-deployer.ts'
+import { setMemberState } from './pool.ts'
 import { pullAndCheck } from './pull.ts'
 
 export type HistoryCommand = fc.AsyncCommand<HistoryModel, HistorySystem>
@@ -129,6 +130,26 @@ export const editFileByHand = (host: ModelNode | ModelVmid): HistoryCommand =>
     (_model, { bench }) => {
       const path = join(bench.hosts.folder(typeof host === 'number' ? guestSlots[host].names[0] : host), 'etc/hosts')
       if (existsSync(path)) appendFileSync(path, '192.0.2.99 printer\n')
+    },
+  )
+
+/** The members on the nodes `down` crash, and those on `changed` get a new file. Deploys the pool first if it is new. */
+export const changePool = (changed: readonly ModelNode[], down: readonly ModelNode[]): HistoryCommand =>
+  command(
+    'changePool',
+    [changed, down],
+    () => true,
+    async (model, system) => {
+      const pool = { pve1: 0, pve2: 0, ...model.lab.pool }
+      if (model.commits.slice(model.deployed).some((lab) => lab.pool === undefined)) {
+        model.lab = { ...model.lab, pool: { ...pool } }
+        await deploy({}, null, 'recover').run(model, system)
+      }
+
+      await settleAndCheck(model, system)
+      for (const node of down) setMemberState(system.bench.hosts, node, 'down')
+      for (const node of changed) pool[node] += 1
+      model.lab = { ...model.lab, pool }
     },
   )
 
@@ -285,6 +306,12 @@ export const commandArbitraries: fc.Arbitrary<HistoryCommand>[] = [
   ...weighted(
     2,
     fc.constantFrom('failing probe', 'failing probe', 'closed port', 'closed port', 'short retention').map(makeMistake),
+  ),
+  ...weighted(
+    3,
+    fc
+      .tuple(fc.subarray([...nodeNames], { minLength: 1 }), fc.subarray([...nodeNames]))
+      .map((args) => changePool(...args)),
   ),
   fc.oneof(anyNode, anyVmid).map(editFileByHand),
   fc.tuple(anyVmid, fc.constantFrom(...manualChanges)).map((args) => editGuestByHand(...args)),

@@ -4,6 +4,7 @@ import { findEmptiedDisks, rememberDiskData, type DiskData } from './disk-data.t
 import type { HistoryBench } from './history-bench.ts'
 import { findLosses, findViolations, isMoveReportedAsPending } from './invariants.ts'
 import { findModelGuest, initialLab, type ModelLab, type ModelNode, type ModelVmid } from './lab-model.ts'
+import { findPoolOutages } from './pool.ts'
 import { runDeployer, type DeployerFlags, type DeployerRun, type RunFault } from './run-deployer.ts'
 
 export interface HistoryModel {
@@ -99,7 +100,7 @@ export async function deployAndCheck(
     beforeKilledRun: model.lastQuietState ?? before,
     after,
     wasAlone: model.isQuiet,
-  }).concat(findEmptiedDisks(model.diskData, after))
+  }).concat(findEmptiedDisks(model.diskData, after), findPoolOutages(bench.hosts))
   if (violations.length > 0) throw new Error(`${violations.join('\n')}\n\nThe run printed:\n${run.printed}`)
   model.failed = run.outcome?.exit === 0 ? null : { ...run, lab, wasAlone: model.isQuiet }
   if (run.outcome?.failedFiles !== undefined) model.hasFaultFailedStep = run.wasDisturbed || !model.isQuiet

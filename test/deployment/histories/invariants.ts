@@ -134,6 +134,9 @@ function compareFiles({ lab, deployed, outcome, after: { files, guests } }: Obse
     ),
     ...greeted.flatMap((host) => differ(`${host}:/etc/motd`, files[`${host}:/etc/motd`], lab.motd?.text)),
     ...ungreeted.flatMap((host) => differ(`${host}:/etc/motd`, files[`${host}:/etc/motd`], undefined)),
+    ...nodeNames.flatMap((node) =>
+      differ(`${node}:/etc/pool.conf`, files[`${node}:/etc/pool.conf`], lab.pool && `${lab.pool[node]}\n`),
+    ),
     ...nodeNames.flatMap((node) => differ(`${node}:/etc/late`, files[`${node}:/etc/late`], undefined)),
   ].filter((difference) => !pending.some((file) => difference.startsWith(file)))
 }

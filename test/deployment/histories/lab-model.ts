@@ -1,4 +1,5 @@
 /** The lab that histories edit, as plain values, and its files. */
+import { poolItem } from './pool.ts'
 
 export const nodeNames = ['pve1', 'pve2'] as const
 export type ModelNode = (typeof nodeNames)[number]
@@ -30,6 +31,8 @@ export interface ModelLab {
   /** The hosts that get /etc/hosts. */
   readonly hostsOn: 'nodes' | 'all'
   readonly motd: { readonly on: 'nodes' | 'all'; readonly text: string } | null
+  /** By node, the version of the file of pool.ts. */
+  readonly pool?: Readonly<Record<ModelNode, number>>
   /** The mistakes: a late step that fails, an SSH port on which nothing listens, and a retention that prunes backups. */
   readonly hasFailingProbe: boolean
   readonly hasClosedPort: boolean
@@ -62,6 +65,7 @@ export function formatLabFiles(lab: ModelLab): Readonly<Record<string, string>> 
     ...(lab.motd !== null && {
       motd: { title: 'The greeting', layer: 'monitoring', hosts: [lab.motd.on], files: ['/etc/motd'] },
     }),
+    ...(lab.pool !== undefined && { pool: poolItem }),
     ...(lab.hasFailingProbe && { late: failingItem }),
   }
   const documents = {
@@ -85,6 +89,9 @@ export function formatLabFiles(lab: ModelLab): Readonly<Record<string, string>> 
   return {
     ...Object.fromEntries(Object.entries(documents).map(([path, value]) => [path, `${JSON.stringify(value)}\n`])),
     ...(lab.motd !== null && { 'files/all/etc/motd': lab.motd.text }),
+    ...Object.fromEntries(
+      Object.entries(lab.pool ?? {}).map(([node, version]) => [`files/${node}/etc/pool.conf`, `${version}\n`]),
+    ),
     ...(lab.hasFailingProbe && { 'files/all/etc/late': 'late\n' }),
   }
 }

@@ -7,7 +7,8 @@ import type { Failure } from '../../../scripts/lib/failure.ts'
 import { diskGiB, firstDiskKey, readClusterState } from './cluster-state.ts'
 import type { HistoryBench } from './history-bench.ts'
 import { deployAndCheck, settleAndCheck, type HistoryModel, type HistorySystem } from './history.ts'
-import type { ModelLab } from './lab-model.ts'
+import { nodeNames, type ModelLab } from './lab-model.ts'
+import { setMemberState } from './pool.ts'
 import type { DeployerFlags, DeployerRun } from './run-deployer.ts'
 
 interface Advice {
@@ -30,6 +31,15 @@ const decisions: Readonly<Partial<Record<FailureCode, Advice>>> = {
     says: /--accept-loss backups@/,
     flags: (next) => ({ acceptLoss: next.match(/backups@\d+/g) ?? [] }),
   },
+}
+
+/** A person also decides about an outage, if the commit does not change the member that is down. */
+function findDecision({ code, next }: Failure, { pool }: ModelLab, { hosts }: HistoryBench): Advice | undefined {
+  const node = nodeNames.find((name) => code === 'group-unhealthy' && next.startsWith(`repair custom.pool@${name} `))
+  if (node === undefined) return decisions[code]
+
+  const isUnchanged = readClusterState(hosts).files[`${node}:/etc/pool.conf`] === `${pool?.[node]}\n`
+  return isUnchanged ? { says: /on the host/, act: () => setMemberState(hosts, node, 'up') } : undefined
 }
 
 function startVm(next: string, bench: HistoryBench): void {
@@ -89,7 +99,9 @@ function listFailures({ outcome }: DeployerRun): readonly Failure[] {
 export async function deployRepair(model: HistoryModel, system: HistorySystem, flags: DeployerFlags): Promise<void> {
   await settleAndCheck(model, system)
   const run = await deployAndCheck(model, system, flags, null)
-  const isExcused = ({ code }: Failure) => code in decisions || (code === 'deployment-held' && model.hasFaultFailedStep)
+  const isExcused = (failure: Failure) =>
+    findDecision(failure, model.lab, system.bench) !== undefined ||
+    (failure.code === 'deployment-held' && model.hasFaultFailedStep)
   if (!listFailures(run).every(isExcused))
     throw new Error(`a revert or a correction did not deploy. The run printed:\n${run.printed}`)
 }
@@ -113,9 +125,11 @@ export async function recover(model: HistoryModel, system: HistorySystem, chosen
       flags = chosen
     } else {
       const wasFault = model.failed.wasDisturbed || !model.failed.wasAlone
-      for (const { code, next } of listFailures(model.failed)) {
+      for (const failure of listFailures(model.failed)) {
+        const { code, next } = failure
         const isAfterFault = wasFault || (code === 'deployment-held' && model.hasFaultFailedStep)
-        const advice = decisions[code] ?? (isAfterFault ? adviceAfterFaults[code] : undefined)
+        const advice =
+          findDecision(failure, model.lab, system.bench) ?? (isAfterFault ? adviceAfterFaults[code] : undefined)
         if (advice?.says.test(next) !== true) throw fail(`${code} has neither a mistake as its cause nor known advice`)
         flags = { ...flags, ...advice.flags?.(next) }
         advice.act?.(next, system.bench)

@@ -5,6 +5,7 @@
 import {
   addGuest,
   changeGuest,
+  changePool,
   changeService,
   deploy,
   editAndPull,
@@ -62,5 +63,10 @@ export const writtenHistories: Readonly<Record<string, readonly HistoryCommand[]
     changeService('motd on nodes'),
     removeGuest(110),
     addGuest(130, 'pve1'),
+  ],
+  'a member of a pool is down while the other one changes, and then while both do': [
+    changePool(['pve1'], ['pve2']),
+    deploy({}, null, 'go on'),
+    changePool(['pve2'], []),
   ],
 }

@@ -59,13 +59,17 @@ async function offerPackages(bench: HistoryBench, patches: readonly LabPatch[]):
   }
 }
 
-async function makeMistake(bench: HistoryBench, mistake: Mistake): Promise<void> {
-  const { before = {}, hostFiles = {} } = mistake
-  await offerPackages(bench, [before, mistake.change(true)])
-  for (const [name, text] of Object.entries(hostFiles)) {
+function writeHostFiles(bench: HistoryBench, files: Readonly<Record<string, string>>): void {
+  for (const [name, text] of Object.entries(files)) {
     const [host = '', path = ''] = name.split(':')
     writeFile(join(bench.hosts.folder(host), path), text)
   }
+}
+
+async function makeMistake(bench: HistoryBench, mistake: Mistake): Promise<void> {
+  const { before = {}, hostFiles = {} } = mistake
+  await offerPackages(bench, [before, mistake.change(true)])
+  writeHostFiles(bench, hostFiles)
   if (mistake.offlineWith !== undefined) {
     const apt = join(bench.hosts.folder('pve1'), '../.lab/bin/apt-get')
     const configs = `'${bench.hosts.folder('pve1')}'/etc/pve/nodes/*/lxc/*.conf`
@@ -80,13 +84,18 @@ async function makeMistake(bench: HistoryBench, mistake: Mistake): Promise<void>
     assert.is(first.outcome?.exit, 0, first.printed)
   }
   const { outcome, printed } = await commitAndDeploy(bench, [before, mistake.change(false)])
+  if (mistake.later !== undefined) {
+    assert.is(outcome?.exit, 0, printed)
+    return writeHostFiles(bench, mistake.later)
+  }
   assert.ok(outcome?.exit === 3 || outcome?.exit === 4, printed)
   assert.match(outcome?.failure?.what ?? '', mistake.says, printed)
 }
 
-async function assertRepairs(bench: HistoryBench, patches: readonly LabPatch[]): Promise<void> {
+async function assertRepairs(bench: HistoryBench, mistake: Mistake, patches: readonly LabPatch[]): Promise<void> {
   const repair = await commitAndDeploy(bench, patches)
   assert.is(repair.outcome?.exit, 0, repair.printed)
+  if (mistake.later !== undefined) assert.match(repair.printed, mistake.says)
   const again = await runDeployer(bench, {}, null)
   assert.equal([again.outcome?.exit, again.calls], [0, []], again.printed)
   const status = await runCommandLine(createTransport(bench.hosts, null).transport, `status --lab ${bench.lab}`)
@@ -102,7 +111,7 @@ for (const [title, mistake] of Object.entries(mistakes))
       test(name, () =>
         useAndClose(startHistoryBench(), async (bench) => {
           await makeMistake(bench, mistake)
-          await assertRepairs(bench, patches)
+          await assertRepairs(bench, mistake, patches)
         }),
       )
   }

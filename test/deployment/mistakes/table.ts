@@ -15,7 +15,9 @@ export interface Mistake {
   readonly offlineWith?: string
   /** The change, with its mistake or corrected. */
   change(ok: boolean): LabPatch
-  /** Must match the reason of the failed deployment. */
+  /** The mistake deploys, and takes its service down once the hosts have these files, by "host:path". */
+  readonly later?: Readonly<Record<string, string>>
+  /** Must match the reason of the failed deployment or, with `later`, what the repair prints. */
   readonly says: RegExp
 }
 
@@ -63,6 +65,32 @@ const shop = (keys: object) => ({
     ...keys,
   },
 })
+
+/** Works with a bad file until the host is under load. */
+const pool = (ok: boolean, version: number, keys: object = {}) =>
+  item(
+    {
+      hosts: ['nodes'],
+      minimum: 1,
+      soak: 0,
+      onChange: [{ run: ['true'] }],
+      probe: probe(onHost('test ! -e /var/load || grep -q good /etc/app.conf')),
+      ...keys,
+    },
+    config(ok, version),
+  )
+const server = (admits: string) => item({}, { '/etc/server.conf': `${admits}\n` }, 'server')
+const isAdmitted = onHost('grep -q wiki /../pve1/etc/server.conf')
+const client = (keys: object, version = 1) =>
+  item({ hosts: ['wiki'], onChange: [{ run: ['true'] }], probe: probe(isAdmitted), ...keys }, config(true, version))
+const daemon = (text: string) =>
+  combine(
+    installing,
+    item(
+      { packages: { haproxy: '/usr/sbin/haproxy' }, onChange: [{ unit: 'haproxy.service', do: 'reload' }] },
+      { '/etc/haproxy/haproxy.cfg': `# ${text}\n` },
+    ),
+  )
 
 export const mistakes: Readonly<Record<string, Mistake>> = {
   "a new item's command fails on its file": {
@@ -274,7 +302,7 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
   },
   "a new guest's template does not exist": {
     change: (ok) => shop({ create: { template: ok ? 'debian-13-standard' : 'debian-13-standart' } }),
-    says: /standart/,
+    says: /standart.*it offers .*debian-13-standard/,
   },
   "a new guest's storage does not exist": {
     change: (ok) => shop({ create: { storage: ok ? 'local-lvm' : 'local-zfs' } }),
@@ -304,5 +332,62 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     }),
     hostFiles: { 'pve1:/run/sim/bridges': 'vmbr0\nvmbr1\n' },
     says: /vmbr7/,
+  },
+  'an edit later takes all members of a group down': {
+    before: pool(true, 1),
+    change: (ok) => pool(ok, 2),
+    later: { 'pve1:/var/load': '', 'pve2:/var/load': '' },
+    says: /custom\.app@pve1 was down[^]*custom\.app@pve2 was down/,
+  },
+  'an edit later takes down the member that is changed last': {
+    before: pool(true, 1),
+    change: (ok) => pool(ok, 2),
+    later: { 'pve2:/var/load': '' },
+    says: /custom\.app@pve2 was down/,
+  },
+  'a new group later goes down': {
+    change: (ok) => pool(ok, 1),
+    later: { 'pve1:/var/load': '', 'pve2:/var/load': '' },
+    says: /custom\.app@pve1 was down/,
+  },
+  'an edit that also restarts its guest later takes a service down': {
+    before: pool(true, 1, { hosts: ['wiki', 'pve1'] }),
+    change: (ok) =>
+      combine(
+        pool(ok, 2, { hosts: ['wiki', 'pve1'] }),
+        wiki({ create: { features: ['nesting', ok ? 'fuse' : 'keyctl'] } }),
+      ),
+    later: { 'wiki:/var/load': '' },
+    says: /custom\.app@wiki was down/,
+  },
+  "a guest's service goes down after it has migrated": {
+    before: pool(true, 1, { hosts: ['wiki', 'pve1'] }),
+    change: (ok) => combine(pool(ok, 2, { hosts: ['wiki', 'pve1'] }), wiki({ node: 'pve2' })),
+    later: { 'wiki:/var/load': '' },
+    says: /custom\.app@wiki was down/,
+  },
+  'a daemon that is only reloaded later crashes': {
+    before: daemon('first'),
+    change: (ok) => daemon(ok ? 'stable' : 'unstable'),
+    later: { 'pve1:/run/sim/units/haproxy.service': 'ActiveState=failed\n' },
+    says: /reload haproxy\.service/,
+  },
+  'a probe is misspelt in a commit that changes no file': {
+    before: pool(true, 1),
+    change: (ok) => (ok ? pool(true, 2) : pool(true, 1, { probe: probe(onHost('grep -q good /etc/pap.conf')) })),
+    later: {},
+    says: /confirmed in/,
+  },
+  'the server on another host does not admit a new client': {
+    before: server('nobody'),
+    change: (ok) => combine(server(ok ? 'wiki' : 'nobody'), client({})),
+    says: /server\.conf/,
+  },
+  "an edit of the server on another host locks out a group's member": {
+    before: combine(server('wiki'), client({ minimum: 0, soak: 0, layer: 'names' })),
+    change: (ok) =>
+      combine(server(ok ? 'shop wiki' : 'shop'), client({ minimum: 0, soak: 0, layer: 'names' }, ok ? 2 : 1)),
+    later: {},
+    says: /confirmed in/,
   },
 }

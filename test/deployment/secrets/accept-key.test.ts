@@ -92,6 +92,12 @@ for (const [what, fact, said] of [
   })
 }
 
+test('accepting one changed key accepts no other', async () => {
+  const facts = [hostFacts('n1'), hostFacts('n2', other), hostFacts('n3', other)]
+  const { failure, exit } = await refusal(facts, { acceptKey: [idOf('n2')] })
+  assert.equal([exit, failure.what.includes(idOf('n2')), failure.what.includes(idOf('n3'))], [4, false, true])
+})
+
 test("a lost host's public key is taken from its peers, and the run is refused if they lack it or disagree", async () => {
   const without = { without: ['n3'] }
   const request = await loadKeys([hostFacts('n1'), hostFacts('n2')], without)

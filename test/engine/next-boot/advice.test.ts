@@ -41,7 +41,7 @@ test('after a failed step, a commit that gives the step more time is deployed wi
     const probe = [{ title: 'never', run: ['false'], withinSeconds: 0 }]
     const item = (maxSeconds: number, keys: object = { probe }) =>
       labWithItem({ '/etc/app.conf': 'a\n' }, { onChange: [{ run: ['true'] }], maxSeconds, ...keys })
-    await deploy(lab, labWithItem({}), 0)
+    await deploy(lab, labWithItem({ '/etc/app.conf': 'old\n' }), 0)
     await deploy(lab, item(20), 3)
     assert.match(await deploy(lab, item(10), 4), 'would repeat its failed step unchanged')
     await deploy(lab, item(30), 3)

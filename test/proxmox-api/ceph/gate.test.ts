@@ -115,6 +115,8 @@ test('accepting one health check or one outage does not accept any other', async
   const answers = { ...health('OSD_NEARFULL'), 'mon ok-to-stop': 16 }
   assert.equal((await ask(answers, ['n1'], { acceptedChecks: ['OSD_NEARFULL'] })).outages, ['ceph.monitors'])
   assert.equal((await ask(answers, ['n1'], { acceptOutage: ['ceph.monitors'] })).outages, ['ceph.data'])
+  const others = { acceptedChecks: ['OSD_FULL'], acceptOutage: ['corosync'] }
+  assert.equal((await ask(health('OSD_NEARFULL'), ['n1'], others)).outages, ['ceph.data'])
 })
 
 test('the gate refuses after a failure, a timeout or garbage in any part of the report', async () => {

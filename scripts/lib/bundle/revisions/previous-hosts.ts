@@ -56,7 +56,7 @@ export async function loadHostsFromEarlierRevisions(
 }
 
 /** Later definitions take precedence. Addresses are combined, with the later ones first. */
-function mergeHosts(definitions: readonly HostBundles[]): HostBundles {
+export function mergeHosts(definitions: readonly HostBundles[]): HostBundles {
   const all: Record<string, HostConfigBundle> = {}
   for (const [host, bundle] of definitions.flatMap((hosts) => Object.entries(hosts))) {
     const addresses = unique([...bundle.way.addresses, ...(all[host]?.way.addresses ?? [])])

@@ -16,18 +16,19 @@ export interface CommitsSinceDeployment {
 
 /**
  * Compares `commit` with the deployed commit. `opened` is the lab's repository, if it is already open. Returns null if
- * there is no commit to compare with.
+ * there is no commit to compare with. `recorded` is the hosts' commit, which replaces the ref's.
  */
 export async function commitsSinceDeployment(
   labFolder: string,
   commit: string | null,
   opened?: GitRepository | null,
+  recorded?: string,
 ): Promise<CommitsSinceDeployment | null> {
   const lab = resolve(labFolder)
   const repoRoot = findRepoRoot(lab)
   const git = opened === undefined ? await openGitRepository(repoRoot) : opened
   if (git === null || commit === null) return null
-  const deployed = await git.deployedCommit()
+  const deployed = recorded ?? (await git.deployedCommit())
   if (deployed === null || deployed === commit) return { deployed, ahead: [], behind: [] }
   const labPath = relative(repoRoot, lab).split(sep).join('/')
   const [ahead, behind] = await Promise.all([

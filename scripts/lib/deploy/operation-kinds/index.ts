@@ -1,5 +1,5 @@
 import type { OperationKind } from '../../engine/operation-kind.ts'
-import { aptSources, heldBackUnits, packageRetries, packages } from './packages.ts'
+import { aptSources, heldBackUnits, packageRetries, packages, packagesAfterSettings } from './packages.ts'
 import { backUpFirst, detachedDisks } from './guest-disks.ts'
 import { bootUnitsAfterRollout, bootUnitsBeforeRollout } from './boot-units.ts'
 import { clusterMembership } from './cluster-membership.ts'
@@ -14,6 +14,7 @@ import { quorumDevice } from './quorum-device.ts'
 import { realmSync } from './realm-sync.ts'
 import { finishedRelocations, relocations } from './relocations.ts'
 import { subordinateIds, vendorFiles } from './guest-prerequisites.ts'
+import { guestSpace } from './guest-space.ts'
 
 /** Every kind of change that `deploy` makes outside a step. Operations with the same timing run in this order. */
 export const operationKinds: readonly OperationKind[] = [
@@ -30,6 +31,8 @@ export const operationKinds: readonly OperationKind[] = [
   guestRecords,
   clusterMembership,
   newGuests,
+  guestSpace,
+  packagesAfterSettings,
   packageRetries,
   dependants,
   vendorFiles,

@@ -6,20 +6,22 @@ import { finishInterruptedInstallation, installMissingPackages } from '../../hos
 import { buildPackageInstallQueues } from '../../hosts/packages/install-queues.ts'
 import type { OperationKind, DeployOperation, DeployContext, PlanInput } from '../../engine/operation-kind.ts'
 import { reportWarningsOnce, type LockedRun, type DeploymentRun } from '../../engine/run.ts'
-import { packagesToInstall, refuseHostsNotReadyToDeploy } from '../../hosts/state/readiness.ts'
+import { isDiskFull, packagesToInstall } from '../../hosts/state/readiness.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { setProxmoxRepository, updateUnitsDisabledUntilDeployed } from '../../hosts/client/packages.ts'
 import { FailureError, nullForFailure } from '../../failure.ts'
 import type { Step, Rollout } from '../../rollout/rollout.ts'
-import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
-import { findPartsAwaitingPackages } from '../retried-work.ts'
-import { inspectHostsConcurrently } from '../../hosts/state/survey.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
+import { findPartsAwaitingPackages, lacksPackages } from '../retried-work.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { listPlannedChanges } from '../step-writes.ts'
 import { findUnstartedUnits } from '../outcome.ts'
 import { defineOperation, defineResumption, defineBookkeeping } from './define.ts'
+import { findBundlePart } from '../../hosts/state/bundle-lookup.ts'
+import { findReconfiguredGuests, type ReconfiguredGuest } from '../reconfigured-guests.ts'
+import { updateHostFacts, prepareForWrites } from './guest-space.ts'
 
 /** Configures Proxmox's package repositories before any package is installed. */
 export const aptSources: OperationKind = {
@@ -52,7 +54,9 @@ export const aptSources: OperationKind = {
 export const packages: OperationKind = {
   // The files of an interrupted installation could be mistaken for unmanaged ones.
   resume({ run, facts }) {
-    const interrupted = [...facts.keys()].filter((host) => facts.get(host)?.halfInstalled === true)
+    const interrupted = [...facts.values()]
+      .filter((fact) => fact.halfInstalled === true && !isDiskFull(fact))
+      .map(({ host }) => host)
     return queueSelectedHosts(run, interrupted).map(({ host, queue }) =>
       defineResumption('resume-packages', host, {
         title: 'finish an interrupted package installation',
@@ -71,7 +75,8 @@ export const packages: OperationKind = {
     const { run, facts, state, earlier } = input
     const missing = new Map([...facts].map(([host, fact]) => [host, packagesToInstall(fact, run.target).join(', ')]))
     const retries = planPackageRetries(input)
-    const hosts = [...facts.keys()].filter((host) => missing.get(host) !== '')
+    const postponed = findGuestsAwaitingSettings(input)
+    const hosts = [...facts.keys()].filter((host) => missing.get(host) !== '' && !postponed.has(host))
     return queueSelectedHosts(run, hosts, state?.rollout).map(({ host, queue }) =>
       defineOperation('packages', host, {
         title: `install ${missing.get(host)}`,
@@ -90,6 +95,51 @@ export const packages: OperationKind = {
       }),
     )
   },
+}
+
+/** Installs a guest's packages once it has its new disks and other settings. */
+export const packagesAfterSettings: OperationKind = {
+  plan(input) {
+    const { run, facts, state } = input
+    const guests = findGuestsAwaitingSettings(input)
+    if (guests.size === 0) return []
+
+    const retries = planPackageRetries(input)
+    return queueSelectedHosts(run, [...guests.keys()], state?.rollout).map(({ host, queue }) => {
+      const names = packagesToInstall(facts.get(host)!, run.target).join(', ')
+      const steps = guests.get(host)!.later.map(({ id }) => id)
+      return defineOperation('packages', host, {
+        title: `install ${names}`,
+        done: `installed ${names}`,
+        notDone: `${names} not installed`,
+        hosts: [host],
+        ...(steps.length === 0 ? { when: 'after-rollout' } : { when: 'before-step', steps }),
+        queue,
+        unchecked: 'what apt would change, and whether the packages bring files that the lab has too',
+        duration: estimatePackageInstall(host),
+        async run(context) {
+          const { halfInstalled } = await prepareForWrites(context, host)
+          if (halfInstalled === true) await finishInstallation(context.run, host)
+
+          const result = await awaitFirstAttempt(context.run, install(context.run, facts, host), retries.has(host))
+          if (result === 'nothing-to-do' && halfInstalled !== true) return result
+          return await inspectAfterInstallation(context, host)
+        },
+      })
+    })
+  },
+}
+
+/** Leaves out the guests that need a missing package earlier: for a step, a running service or the quorum device. */
+function findGuestsAwaitingSettings({ run, facts, state }: PlanInput): ReadonlyMap<string, ReconfiguredGuest> {
+  const awaiting = [...findReconfiguredGuests(state)].filter(([host, { earlier }]) => {
+    const fact = facts.get(host)!
+    if (packagesToInstall(fact, run.target).length === 0 || run.target.quorumDevice?.host === host) return false
+
+    const earlierParts = earlier.flatMap(({ part }) => findBundlePart(run.target.hosts[host], part) ?? [])
+    return ![...earlierParts, ...(fact.manifest?.parts ?? [])].some((part) => lacksPackages(fact, part))
+  })
+  return new Map(awaiting)
 }
 
 function queueSelectedHosts(run: DeploymentRun, hosts: string[], rollout?: Rollout): { host: string; queue: string }[] {
@@ -184,18 +234,12 @@ async function retryInstallation({ run, state }: DeployContext, host: string): R
   if (mustSwitch) await setProxmoxRepository(run.session, host, repository)
   if ((await install(run, state.facts, host)) === 'nothing-to-do')
     return mustSwitch ? { done: `switched to the ${repository} repositories`, hosts: [host] } : 'nothing-to-do'
-  const inspection = await inspectHostsConcurrently(run.session, state.target, [host])
-  refuseHostsNotReadyToDeploy(inspection, state.target, [])
-  const { missing, heldBack = [], units } = inspection.facts.get(host) as HostFacts
-  return {
-    hosts: [host],
-    update(context) {
-      // The files keep the state that the plan saw, because the steps detect edits by it.
-      const { units: _, ...planned } = context.state.facts.get(host) as HostFacts
-      const fact = { ...planned, missing, heldBack, ...(units !== undefined && { units }) }
-      return { ...context, state: { ...context.state, facts: new Map([...context.state.facts, [host, fact]]) } }
-    },
-  }
+  return await inspectAfterInstallation({ run, state }, host)
+}
+
+async function inspectAfterInstallation(context: DeployContext, host: string): ReturnType<DeployOperation['run']> {
+  const fresh = await prepareForWrites(context, host)
+  return { hosts: [host], update: (current) => updateHostFacts(current, fresh) }
 }
 
 /**

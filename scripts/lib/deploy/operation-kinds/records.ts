@@ -13,6 +13,9 @@ import { updateHostManifests } from '../../engine/host-records.ts'
 import { writeRecoveryRecords } from '../../hosts/client/recovery.ts'
 import { collectRecoveries } from '../../hosts/open-work/list.ts'
 import { defineBookkeeping } from './define.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import { raiseFenceIfPossible } from '../../hosts/lease/with-lease.ts'
+import { listFullHosts } from '../../hosts/state/readiness.ts'
 
 /**
  * Records existing guests that no deployment created. If such a guest is lost later, the record stops quorate from
@@ -63,7 +66,9 @@ export const hostRecords: OperationKind = {
       done: 'recorded what is deployed',
       when: 'after-rollout',
       async run({ run, state }) {
+        for (const host of listFullHosts(state.facts)) await raiseFenceIfPossible(run, host)
         const facts = await updateHostManifests(run, state)
+        warnAboutFullDisks(run, facts)
         const updated = listVolumeRecordUpdates(run, { ...state, facts })
         await writeGuestRecords(run, [...stoppedGuests, ...updated, ...listUpdatesOfInspectedGuests(run, facts)])
         return { update: (context) => ({ ...context, state: { ...context.state, facts } }) }
@@ -71,6 +76,16 @@ export const hostRecords: OperationKind = {
     })
     return urgent.length === 0 ? [recordState] : [recordVolumes, recordState]
   },
+}
+
+function warnAboutFullDisks(run: DeploymentRun, facts: LabFacts): void {
+  for (const host of listFullHosts(facts)) {
+    const inVm =
+      run.target.guests?.[host]?.tool === 'qm' ? ' and its file system, which cloud-init grows at a reboot' : ''
+    reportWarningsOnce(run, [
+      `the disk of ${host} is full, so a run that writes there is refused; free some space, or enlarge the disk${inVm}`,
+    ])
+  }
 }
 
 /** Records that restored and recreated guests are up to date, so that later changes to them count as drift again. */

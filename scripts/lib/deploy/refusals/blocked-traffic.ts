@@ -5,6 +5,7 @@
 import { refused, type ExitCode } from '../../failure.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
+import { createCommandFilter } from '../../hosts/state/undeployed-commands.ts'
 import { checkClosedPorts, type PortCheck } from '../traffic/check-closed-ports.ts'
 import type { TrafficFindings } from '../traffic/traffic-check.ts'
 import { checkFlowsPassPveFirewall } from '../traffic/proxmox-firewall/check-pve-firewall.ts'
@@ -18,7 +19,7 @@ const portChecks = new WeakMap<RolloutState, PortCheck>()
  * of the lab uses, or introduces a flow that Proxmox VE's firewall drops.
  */
 export async function refuseFirewallBlockingLabTraffic(run: DeploymentRun, state: RolloutState): Promise<void> {
-  const ports = await checkClosedPorts(run, state)
+  const ports = await checkClosedPorts(run, state, await createCommandFilter(run, state.facts))
   portChecks.set(state, ports)
   refuseFindings(run, [ports.findings, await checkFlowsPassPveFirewall(run, state)], 4)
 }

@@ -45,6 +45,7 @@ export async function refuseSshKeyLockout(session: Session, target: LabRendering
   throw refused('ssh-lockout', lost.map(({ host, path }) => `${host}:${path}`).join(', '), {
     what: `quorate would lose SSH access to ${names}, because this change removes its key from ${first.path}, the only file that has it`,
     next: 'keep that key in the lab; to replace it, add the new key and deploy, then remove the old key and deploy with "--identity NEW-KEY"',
+    suggests: { identity: true },
   })
 }
 

@@ -36,7 +36,9 @@ export async function refuseUnacceptedOutageRisks(run: DeploymentRun, comparison
  * Repeats the planner's minimum check with the nodes that the probed guests are on now. Asks the cluster only if a step
  * interrupts the network of such a guest.
  */
-export async function refuseOutageOfMovedGuests(run: DeploymentRun, { rollout, target }: RolloutState): Promise<void> {
+export async function refuseOutageOfMovedGuests(run: DeploymentRun, state: RolloutState): Promise<void> {
+  const { rollout, target } = state
+  const unrepaired = new Set(state.downMembers)
   let live: readonly GuestSummary[] | undefined
   for (const step of rollout.waves.flat()) {
     for (const group of findGroupsAtRiskOnAnyNode(target, step.interrupts)) {
@@ -45,16 +47,20 @@ export async function refuseOutageOfMovedGuests(run: DeploymentRun, { rollout, t
       const queriedNode = endpoint?.nodes.find((node) => !run.without.includes(node))
       if (queriedNode === undefined || members.length < minimum || run.acceptOutage.includes(id)) continue
       const guests = (live ??= await listClusterGuests(run.commands, queriedNode))
-      const down = members.flatMap((member) => {
+      const healthy = members.filter((member) => !unrepaired.has(member.id))
+      const down = healthy.flatMap((member) => {
         const node = guests.find(({ vmid }) => vmid === member.endpoint?.vmid)?.node ?? member.endpoint?.nodes[0] ?? ''
         const isLost = run.without.includes(node) || run.without.includes(member.host)
         return isLost || isProbedMemberInterrupted(member, node, step) ? [`${member.host} on ${node}`] : []
       })
-      if (members.length - down.length >= minimum) continue
+      if (down.length === 0 || healthy.length - down.length >= minimum) continue
+      const failed = members.filter((member) => unrepaired.has(member.id)).map(({ host }) => host)
+      const remedy = failed.length > 0 ? `repair ${failed.join(', ')}` : 'migrate the guests back to their nodes'
       throw refused('group-below-minimum', id, {
-        what: `in step ${step.id}, ${id} would drop to ${members.length - down.length}, below its minimum of ${minimum}, without ${down.join(', ')}`,
-        next: `migrate the guests back to their nodes, or add --accept-outage ${id}`,
+        what: `in step ${step.id}, ${id} would drop to ${healthy.length - down.length}, below its minimum of ${minimum}, without ${[...failed, ...down].join(', ')}`,
+        next: `${remedy}, or add --accept-outage ${id}`,
       })
     }
+    for (const id of step.repairs ?? []) unrepaired.delete(id)
   }
 }

@@ -1,11 +1,17 @@
 /**
  * Holds a commit that would repeat the step on which the last deployment failed, so that an unrelated merge does not
- * interrupt the same service again. Repeating a step is safe, so in doubt nothing is held.
+ * interrupt the same service again. Repeating a step is safe, so in doubt nothing is held, and neither is a step that
+ * interrupts nothing healthy.
  */
 import { canonicalJson } from '../../bundle/canonical.ts'
 import type { LabRendering, PartManifest } from '../../bundle/rendering.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { layers } from '../../../../renderers/shared/model/part.ts'
 import { refused } from '../../failure.ts'
+import { probeGroupHealth } from '../../hosts/groups/group-health.ts'
+import { buildHostHealthCheckSpec } from '../../hosts/groups/host-health.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { createOutagePropagationModel } from '../../rollout/safety/interruption.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { abbreviateFileList, findRepeatedChanges } from '../../engine/after-failure/failed-files.ts'
@@ -32,8 +38,15 @@ export async function refuseRepeatedFailure(run: DeploymentRun, state: RolloutSt
   }))
   const failed = candidates.length === 0 ? null : ((await run.renderCommit?.(record.commit)) ?? null)
   if (failed === null) return
-  const repeated = candidates.filter(({ steps }) => !isCorrected(steps, state, { failed, next: hold.rendering }))
+
+  const repeated: typeof candidates = []
+  for (const candidate of candidates) {
+    if (isCorrected(candidate.steps, state, { failed, next: hold.rendering })) continue
+    const interrupts = await mapConcurrently(candidate.steps, (step) => interruptsHealthyService(run, state, step))
+    if (interrupts.includes(true)) repeated.push(candidate)
+  }
   if (repeated.length === 0) return
+
   const files = abbreviateFileList(repeated.flatMap(({ names }) => names))
   const what = `the deployment of ${record.commit.slice(0, 7)} failed, and this commit would repeat its failed step unchanged (${files})`
   if (!run.apply && run.removedNode === undefined)
@@ -42,6 +55,26 @@ export async function refuseRepeatedFailure(run: DeploymentRun, state: RolloutSt
   if (progress.checks.refusals.length === 0) progress.notices = { ...progress.notices, held }
   const next = `correct or revert that change, commit, and deploy again; if the cause was elsewhere and is fixed, run "quorate deploy --apply --at ${commit.slice(0, 7)}"`
   throw refused('deployment-held', files, { what, next })
+}
+
+/** A part outside a group declares no interruption, so any action counts as one while the deployed part is healthy. */
+async function interruptsHealthyService({ session }: DeploymentRun, state: RolloutState, step: Step): Promise<boolean> {
+  const { downMembers = [], assumed, before } = state
+  const members = step.affects.flatMap((host) => assumed[host]?.groups ?? []).flatMap((group) => group.members)
+  const down = createOutagePropagationModel(members)(downMembers)
+  if (step.restarts !== undefined || step.interrupts.some((id) => !down.has(id))) return true
+  // These layers change a network, the cluster or who may log in, even with a new part.
+  if (step.layer > layers.access) return true
+  if (step.repairs !== undefined) return false
+
+  const isHealthy = await mapConcurrently(step.writes, async ({ host, acts }) => {
+    const deployed = findPart({ hosts: before }, host, step.part)
+    if (deployed === undefined || acts.length === 0) return false
+    const actions = deployed.files.flatMap(({ onChange }) => onChange.acts)
+    const health = await probeGroupHealth(buildHostHealthCheckSpec(host, deployed.probe, actions), session, state.lost)
+    return health.down.size === 0 || health.unreachable.size > 0
+  })
+  return isHealthy.includes(true)
 }
 
 /** Whether the commit changes anything on which the result of these steps depends, besides their files. */

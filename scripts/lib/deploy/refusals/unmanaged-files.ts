@@ -99,10 +99,10 @@ export async function refuseOverwritingUnmanagedFiles(
   const edits = await diffManualEdits(run.session, facts, target, unmanaged, run.secrets)
   run.progress.edits = [...(run.progress.edits ?? []), ...edits]
   const detachedVolumes = unmanaged.flatMap(listDisks).flatMap(({ repair }) => repair?.volume ?? [])
-  const { code, where, what, next } = describeRefusal(input, unmanaged, detachedVolumes)
+  const { code, where, next, ...details } = describeRefusal(input, unmanaged, detachedVolumes)
   const alternative =
     run.outerCommand === undefined ? await suggestUnblockedHosts(run, input, Object.values(blocking).flat()) : ''
-  throw refused(code, where, { what, next: `${next}${alternative}` })
+  throw refused(code, where, { ...details, next: `${next}${alternative}` })
 }
 
 function findBlockingFiles(run: DeploymentRun, comparison: HostComparison): Record<'edited' | 'foreign', Files> {
@@ -154,7 +154,7 @@ function describeRefusal(input: HostComparison, files: Files, detachedVolumes: s
     detachedVolumes.length === 0
       ? `${copy}, or ${overwrite}`
       : `to attach ${detachedVolumes.join(', ')} again, ${overwrite}; or, to leave that data detached and without backups, ${copy}`
-  return { code: 'files-drifted', where, what, next }
+  return { code: 'files-drifted', where, what, next, suggests: { override: names } }
 }
 
 function describeOverwrittenSettings(input: HostComparison, edited: ManuallyEditedFile, labFiles: LabFiles): string[] {

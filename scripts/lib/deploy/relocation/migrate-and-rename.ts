@@ -1,5 +1,8 @@
 /** Renames and migrates guests. These changes run without a rollback timer and are never rolled back. */
-import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
+import type { Group } from '../../../../renderers/renderer.ts'
+import { describeDownMembers, excuseMembers, findDownMembers } from '../../hosts/groups/find-down-members.ts'
+import { findPoolShortfalls, needsAllMembers } from '../../rollout/safety/down-members.ts'
+import { findStorageDependants, listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
@@ -10,7 +13,7 @@ import { Cluster } from '../../proxmox/cluster.ts'
 import { migrateGuest } from '../../proxmox/migrate-guest.ts'
 import { disableHostKeyRegeneration } from '../../proxmox/guests/prepare-system.ts'
 import { waitForLogin } from '../../hosts/wait-for-login.ts'
-import type { DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import type { GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
 import { rebuildDeployedState } from '../../hosts/state/deployed-rendering.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
@@ -35,11 +38,12 @@ export async function migrateOrRenameGuest(run: DeploymentRun, facts: LabFacts, 
   const { host, guest, node, needsMove, needsRename, restarts, live } = relocation
   if (!needsMove && !needsRename) return
   const touched = new Set(listGroupMargins(run, facts, relocation).map(({ group }) => group))
-  const groups = listRenderedGroups(deployedLab(run, facts)).filter(
+  const gated = listRenderedGroups(deployedLab(run, facts)).filter(
     ({ id }) => touched.has(id) && !run.acceptOutage.includes(id),
   )
   // A VM that is paused stays so when it migrates, and does not answer.
   const isServing = live.isRunning && live.runState === undefined
+  const groups = isServing ? await omitDownMembers(run, gated, host) : gated
   const waitForHealth = (what: string, seconds: number) =>
     waitOrFail(run, host, what, seconds, async () =>
       isServing ? await createGroupHealthCheck(run.session, run.clock)(groups, run.without) : null,
@@ -52,6 +56,28 @@ export async function migrateOrRenameGuest(run: DeploymentRun, facts: LabFacts, 
   run.session.reconnect(host)
   if (facts.has(host) && isServing) await requireLogin(run, host)
   await waitForHealth(`the services of ${host} are not healthy on ${destination}`, 180)
+}
+
+/** As in a step, members that are already down block only if a group cannot spare the guest's healthy member. */
+async function omitDownMembers(run: DeploymentRun, groups: readonly Group[], guest: string): Promise<readonly Group[]> {
+  if (findStorageDependants(run.target, [guest]).length > 0) return groups
+
+  const pools = groups.filter((group) => !needsAllMembers(group, run.target))
+  const specs = pools.map((group) => ({ group, members: group.members }))
+  const down = await findDownMembers(run.session, specs, new Set(run.without))
+  if (down.size === 0) return groups
+
+  const listMembersOn = (hosts: readonly string[]) =>
+    pools.flatMap(({ members }) => members.flatMap(({ id, host }) => (hosts.includes(host) ? [id] : [])))
+  const demands = pools.map(({ id, members, minimum }) => ({ group: id, members, needs: minimum }))
+  const unavailable = new Set([...down.keys(), ...listMembersOn(run.without)])
+  if (findPoolShortfalls(demands, unavailable, listMembersOn([guest])).length > 0) return groups
+
+  reportWarningsOnce(run, describeDownMembers(down))
+  return groups.flatMap((group) => {
+    const members = excuseMembers({ group, members: group.members }, down).members.filter(({ id }) => !down.has(id))
+    return members.length === 0 ? [] : [{ ...group, members }]
+  })
 }
 
 async function renameAndMigrate(run: DeploymentRun, relocation: Relocation): Promise<void> {

@@ -5,6 +5,7 @@ import type { HostWrite } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { listProbeFailures } from '../../hosts/probe.ts'
 import { maxConcurrentHosts } from '../../hosts/state/survey.ts'
+import type { CommandFilter } from '../../hosts/state/undeployed-commands.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import type { ServiceNetworkFlow } from '../../bundle/lab-traffic.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
@@ -42,9 +43,13 @@ interface CheckContext {
 }
 
 /** Queries no host unless the rollout changes a packet filter. */
-export async function checkClosedPorts(run: TrafficRun, state: RolloutState): Promise<PortCheck> {
+export async function checkClosedPorts(
+  run: TrafficRun,
+  state: RolloutState,
+  mayRun: CommandFilter = () => true,
+): Promise<PortCheck> {
   const renderer = run.renderers.find(({ packetFilter }) => packetFilter !== undefined)
-  const closingHosts = renderer === undefined ? [] : await findClosingHosts({ run, state, renderer })
+  const closingHosts = renderer === undefined ? [] : await findClosingHosts({ run, state, renderer }, mayRun)
   if (renderer === undefined || closingHosts.length === 0)
     return { findings: noTrafficFindings, repeat: () => Promise.resolve(noTrafficFindings) }
   const existing = [...state.facts.values()].filter(({ isUncreated }) => isUncreated !== true).map(({ host }) => host)
@@ -70,7 +75,10 @@ function closesPorts(write: HostWrite, { host, before, after, isEnforced, parts 
   return write.host === host && write.changes.some(({ part }) => part === closingPart)
 }
 
-async function findClosingHosts({ run, state, renderer }: CheckContext): Promise<readonly ClosingHost[]> {
+async function findClosingHosts(
+  { run, state, renderer }: CheckContext,
+  mayRun: CommandFilter,
+): Promise<readonly ClosingHost[]> {
   const limit = pLimit(maxConcurrentHosts)
   const networkSteps = state.rollout.waves.flat().filter(({ layer }) => networkLayers.includes(layer))
   const readdressed = collectWrittenHosts(networkSteps)
@@ -78,7 +86,9 @@ async function findClosingHosts({ run, state, renderer }: CheckContext): Promise
   const all = await mapConcurrently(findPacketFilterChanges(state, renderer), async (change): Promise<ClosingHost> => {
     const { host, before } = change
     const canProbe = before !== null && state.facts.has(host)
-    const isEnforced = canProbe && (await limit(listProbeFailures, host, run.session, [before.isEnforced])).length === 0
+    // A deployed filter that a dry run may not probe counts as enforced, so that only its new rules can be refused.
+    const probes = canProbe && mayRun(host, renderer.service, before.isEnforced.run) ? [before.isEnforced] : []
+    const isEnforced = canProbe && (await limit(listProbeFailures, host, run.session, probes)).length === 0
     const routes = [state.before[host]?.way, state.target.hosts[host]?.way].flatMap((route) => route ?? [])
     const sshPorts = routes.flatMap(({ port, otherPorts = [] }) => [port, ...otherPorts])
     const deployerHosts = [...(run.deployerHosts ?? []), ...routes.flatMap(({ via }) => via)]

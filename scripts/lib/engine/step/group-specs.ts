@@ -1,5 +1,5 @@
 /** Decides which members of a group are probed, and how, at the current point of a rollout. */
-import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
+import type { Id, Group, GroupMember } from '../../../../renderers/renderer.ts'
 import { buildGroupHealthCheckSpec } from '../../hosts/groups/rollout-checks.ts'
 import type { HealthCheckSpec } from '../../hosts/groups/group-health.ts'
 import { isServicePartOfGroupMember } from '../../hosts/state/mid-rollout.ts'
@@ -7,21 +7,25 @@ import { sumBy } from '../../../../renderers/shared/collections.ts'
 import { findBundlePart } from '../../hosts/state/bundle-lookup.ts'
 import { hasGuestSshAddressBeenRemoved } from '../../bundle/ssh-route.ts'
 import { guestsLosingAddress } from '../../rollout/rollout.ts'
-import { currentRolloutPosition, isStepConfirmed, type RolloutState } from './rollout-state.ts'
+import { needsAllMembers } from '../../rollout/safety/down-members.ts'
+import { addNewProbes, excuseMembers } from '../../hosts/groups/find-down-members.ts'
+import { currentRolloutPosition, isStepConfirmed, listUnrepairedMembers, type RolloutState } from './rollout-state.ts'
 
 /** Builds the health checks of the groups, without removed members and without the `missing` ones. */
 export function buildGroupSpecs(
   state: RolloutState,
   ids: readonly Id[],
-  missing: (group: Id) => readonly Id[] = () => [],
+  missing: (group: Group) => readonly Id[] = () => [],
 ): readonly HealthCheckSpec[] {
   const position = currentRolloutPosition(state)
   const removedMembers = findRemovedGroupMembers(state)
+  const down = new Set(listUnrepairedMembers(state))
   return ids
     .flatMap((id) => buildGroupHealthCheckSpec(id, position) ?? [])
     .filter((spec) => !isAvailabilityGroupDissolved(spec, state, removedMembers))
-    .map((spec) => omitAbsentGroupMembers(spec, { missing: missing(spec.group.id), removedMembers, lost: state.lost }))
+    .map((spec) => omitAbsentGroupMembers(spec, { missing: missing(spec.group), removedMembers, lost: state.lost }))
     .map((spec) => omitProbesOfReaddressedGuests(spec, state))
+    .map((spec) => (needsAllMembers(spec.group, state.target) ? spec : excuseMembers(addNewProbes(spec), down)))
 }
 
 export interface RemovedGroupMember extends Pick<GroupMember, 'id' | 'host'> {

@@ -13,7 +13,14 @@ import type { Session } from '../../hosts/session.ts'
 import type { FileStagingRequest, StagedFile } from '../../hosts/client/stage.ts'
 import { findBundlePart } from '../../hosts/state/bundle-lookup.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import type { PartManifest } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, PartManifest } from '../../bundle/rendering.ts'
+import { nullForFailure } from '../../failure.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { needsAllMembers } from '../../rollout/safety/down-members.ts'
+import { extractHostFromMemberId } from '../../rollout/safety/interruption.ts'
+import { omitProbesOfPeers } from '../../hosts/groups/find-down-members.ts'
+import { listProbeFailures } from '../../hosts/probe.ts'
+import { isServicePartOfGroupMember } from '../../hosts/state/mid-rollout.ts'
 import {
   findChangedGuests,
   groupMembersOnReaddressedGuests,
@@ -28,6 +35,8 @@ import {
   markRolloutStepConfirmed,
   currentRolloutPosition,
   createBundleLookup,
+  isStepConfirmed,
+  listUnrepairedMembers,
   type RolloutState,
 } from './rollout-state.ts'
 import { listAccessFileChecks } from './access/access-checks.ts'
@@ -56,6 +65,8 @@ export interface StepJob {
   readonly verifyHealthChecks: readonly HealthCheckSpec[]
   /** The hosts that are considered down. */
   readonly lost: ReadonlySet<string>
+  /** The groups that may fall below their minimum. */
+  readonly acceptOutage: readonly Id[]
   /** The hosts with an HA resource manager. Whether HA is armed is checked again before the step. */
   readonly haHosts: readonly string[]
   /** The files in /etc/pve that the step writes and that other programs also write. */
@@ -90,6 +101,7 @@ export async function prepareRolloutStep(
   const pmxcfsWriters = written.filter(({ files }) => files.some(isWrittenForAll)).map(({ host }) => host)
   const unplanned = listUnplannedGroups(state, step)
   const unprobed = [...step.missing, ...(step.beside ?? [])]
+  const guestChecks = await listGuestChecks(session, state, step)
   const allSteps = state.rollout.waves.flat()
   return {
     step,
@@ -98,14 +110,15 @@ export async function prepareRolloutStep(
     stages,
     checks: Object.fromEntries(writes.map((write) => [write.host, listChecks(state, step, write)])),
     nodesWithPeers: isRollback ? [] : writes.flatMap((write) => findNodeWithPeers(state, write)),
-    hostHealthChecks: [...writes.map((write) => buildHostCheck(state, step, write)), ...listGuestChecks(state, step)],
+    hostHealthChecks: [...writes.map((write) => buildHostCheck(state, step, write)), ...guestChecks],
     gateHealthChecks: buildGateSpecs(state, step),
     verifyHealthChecks: buildGroupSpecs(
       markRolloutStepConfirmed(state, step),
       unique([...step.whole, ...unplanned]),
-      (id) => (step.completes.includes(id) ? [] : unprobed),
+      ({ id }) => (step.completes.includes(id) ? [] : unprobed),
     ),
     lost: state.lost,
+    acceptOutage: state.acceptOutage ?? [],
     haHosts: [...state.facts.values()].filter(({ ha }) => ha !== 'none').map(({ host }) => host),
     sharedWrites,
     readBacks: sharedWrites.flatMap(({ host, path }) => {
@@ -123,14 +136,16 @@ export async function prepareRolloutStep(
 /** The groups that must be healthy before the step starts. */
 export function buildGateSpecs(state: RolloutState, step: MergedStep): readonly HealthCheckSpec[] {
   const writes = step.writes.filter(({ changes }) => changes.length > 0)
-  return buildGroupSpecs(state, [...step.gate, ...listUnplannedGroups(state, step)], (id) => [
-    ...step.missing,
-    ...(step.beside ?? []),
+  const absent = [...step.missing, ...(step.beside ?? []), ...groupMembersOnReaddressedGuests(step)]
+  const restartsStorageServer = step.dependants !== undefined
+  const gated = restartsStorageServer ? { ...state, downMembers: [] } : state
+
+  return buildGroupSpecs(gated, [...step.gate, ...listUnplannedGroups(state, step)], (group) => {
+    if (!restartsStorageServer && !needsAllMembers(group, state.target)) return absent
     // The restart may be what repairs a probed guest.
-    ...probedMembersOnGuests(state.target, step.restarts ?? []),
-    ...groupMembersOnReaddressedGuests(step),
-    ...membersUnderRepair(state, writtenHosts({ writes }), id),
-  ])
+    const restarted = probedMembersOnGuests(state.target, step.restarts ?? [])
+    return [...absent, ...restarted, ...membersUnderRepair(state, writtenHosts({ writes }), group.id)]
+  })
 }
 
 /** A probed guest may be on any node. Groups that the plan already covers are left to the plan. */
@@ -157,7 +172,7 @@ function buildHostCheck(state: RolloutState, step: MergedStep, write: HostWrite)
   const { host, acts } = write
   // After an interrupted update, the gate does not require the daemon to be running.
   const reloaded = state.facts.get(host)?.isUpkeepOpen === true ? [] : step.reloaded
-  const probes = listWrittenParts(state, step, host).flatMap(({ probe }) => probe)
+  const probes = listWrittenParts(state, step, host).flatMap((part) => listPartProbes(state, host, part))
   // If nothing was ever deployed to the host and none of the parts runs there, there is nothing to roll back to.
   const isRunning = (part: string) => findBundlePart(state.assumed[host], part) !== undefined
   const isFresh = state.before[host] === undefined && !step.parts.some(isRunning)
@@ -166,7 +181,13 @@ function buildHostCheck(state: RolloutState, step: MergedStep, write: HostWrite)
   return { ...buildHostHealthCheckSpec(host, probes, acts, isFresh, reloaded), endsSoak }
 }
 
-function listGuestChecks(state: RolloutState, step: MergedStep): readonly HealthCheckSpec[] {
+/** Omits the probes that need another member of the service, which is still down. */
+function listPartProbes(state: RolloutState, host: string, { id, probe }: PartManifest): readonly Probe[] {
+  const down = listUnrepairedMembers(state).filter((member) => isServicePartOfGroupMember(id, member))
+  return omitProbesOfPeers(probe, host, down.map(extractHostFromMemberId))
+}
+
+async function listGuestChecks(session: Session, state: RolloutState, step: MergedStep): Promise<HealthCheckSpec[]> {
   const checks: HealthCheckSpec[] = []
   for (const guest of step.restarts ?? []) {
     const target = state.target.hosts[guest]
@@ -174,9 +195,32 @@ function listGuestChecks(state: RolloutState, step: MergedStep): readonly Health
     if (target === undefined || target.parts.length === 0) continue
     // The services of a guest that loses an address are probed in their own steps.
     const bundle = guestsLosingAddress(step).includes(guest) ? null : createBundleLookup(state)(target, guest)
-    checks.push(buildRestartedGuestHealthCheck(guest, target.way.guest?.tool ?? 'pct', bundle))
+    const working = bundle && (await omitPartsAwaitingRepair(session, state, bundle))
+    checks.push(buildRestartedGuestHealthCheck(guest, target.way.guest?.tool ?? 'pct', working))
   }
   return checks
+}
+
+/**
+ * A guest restarts before it gets its files, so a part that is already down is left to its own step. A rollback need not
+ * repair it either.
+ */
+async function omitPartsAwaitingRepair(
+  session: Session,
+  state: RolloutState,
+  bundle: HostConfigBundle,
+): Promise<HostConfigBundle> {
+  const { host } = bundle
+  const isRollback = state.rollbackSources !== null
+  const pending = state.rollout.waves
+    .flat()
+    .filter((step) => writtenHosts(step).includes(host) && !isStepConfirmed(state, step))
+  const parts = await mapConcurrently(bundle.parts, async (part) => {
+    if (!isRollback && !pending.some((step) => step.part === part.id)) return [part]
+    const failures = await listProbeFailures(host, session, part.probe).catch(nullForFailure)
+    return failures !== null && failures.length > 0 ? [] : [part]
+  })
+  return { ...bundle, parts: parts.flat() }
 }
 
 /** A rollback gets only the declared checks, because it must also restore a file that was invalid. */

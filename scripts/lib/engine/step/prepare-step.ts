@@ -5,7 +5,7 @@ import { preserveVmSshHostKeys } from './changed-guests.ts'
 import { isConcurrentWriteError } from './files/concurrent-writes.ts'
 import { findWorkingPeerLogins, type PeerLogin } from './access/peer-logins.ts'
 import { computeDeadlineDisarmingHaIfNeeded, type HaDisarmWindow, type StepTimer } from './proxmox-ha/disarm.ts'
-import { assertStepSafeToStart, UnhealthyGroupError } from './quorum-gate.ts'
+import { assertStepSafeToStart, listChecksAfterGate, UnhealthyGroupError } from './quorum-gate.ts'
 import { discardStagedFiles, stageStepFiles, validateStepFiles } from './files/stage-step.ts'
 import { sshEndpointsRequiredAfterStep, type RequiredSshEndpoints } from './access/deployer-logins.ts'
 import type { StepContext } from './context.ts'
@@ -22,6 +22,8 @@ import {
 export interface PreparedStep extends StepTimer {
   readonly endpoints: RequiredSshEndpoints
   readonly peerLogins: readonly PeerLogin[]
+  /** The checks of the groups after the activation. */
+  readonly groupChecks: StepJob['verifyHealthChecks']
 }
 
 export async function prepareStep(context: StepContext, job: StepJob, ha: HaDisarmWindow): Promise<PreparedStep> {
@@ -41,16 +43,18 @@ export async function prepareStep(context: StepContext, job: StepJob, ha: HaDisa
   await mapConcurrently(job.reconfiguredVms, (vm) => preserveVmSshHostKeys(context, vm))
   // Ceph comes first, because its gate may wait for minutes.
   const cephSummary = (await context.ceph?.assertMayStart()) ?? []
-  await assertStepSafeToStart(context, job)
+  const downMembers = await assertStepSafeToStart(context, job)
   const groupSummary =
-    job.gateHealthChecks.length === 0 ? [] : `${formatGroupNames(job.gateHealthChecks)} ${describeGateHealth(job)}`
+    job.gateHealthChecks.length === 0
+      ? []
+      : `${formatGroupNames(job.gateHealthChecks)} ${describeGateHealth(job, downMembers)}`
   reportPhase(context, job, 'gated', [groupSummary, cephSummary].flat().join('; ') || 'no group is affected')
   const time = await computeDeadlineDisarmingHaIfNeeded(context, job, ha)
   // Checks the gate again, because disarming HA may have taken a minute.
   if (ha.isOpen()) await context.ceph?.assertMayStart()
   if (ha.isOpen()) await assertStepSafeToStart(context, job)
   ha.refuseLate()
-  return { ...time, endpoints, peerLogins }
+  return { ...time, endpoints, peerLogins, groupChecks: listChecksAfterGate(job, downMembers) }
 }
 
 export async function abortBeforeActivation(context: StepContext, job: StepJob, error: unknown): Promise<StepResult> {

@@ -31,9 +31,18 @@ export function formatGroupNames(specs: readonly HealthCheckSpec[]): string {
   return specs.map(({ group }) => group.id).join(', ')
 }
 
-export function describeGateHealth({ step }: StepJob): string {
-  const health = step.missing.length === 0 ? 'healthy' : `healthy except for ${step.missing.join(', ')}`
+export function describeGateHealth({ step }: StepJob, down: readonly string[]): string {
+  const health = describeHealth([...step.missing, ...down])
   return step.beside === undefined ? health : `${health}, in a batch with ${step.beside.join(', ')}`
+}
+
+export function describeProbedGroups(specs: readonly HealthCheckSpec[]): string {
+  const excused = specs.flatMap(({ mayBeDown = [] }) => [...mayBeDown])
+  return specs.length === 0 ? 'probes ok' : `probes ok, ${formatGroupNames(specs)} ${describeHealth(excused)}`
+}
+
+function describeHealth(exceptions: readonly string[]): string {
+  return exceptions.length === 0 ? 'healthy' : `healthy except for ${exceptions.join(', ')}`
 }
 
 /** The step's ids and the total number of steps, as reported in events. */

@@ -47,6 +47,10 @@ export interface RolloutState {
   /** The files that are already correct and only need to be recorded, by host. */
   readonly upToDateFiles: Readonly<Record<string, readonly DesiredFile[]>>
   readonly lost: ReadonlySet<string>
+  /** The members that were down before the first step, except in groups that need all their members. */
+  readonly downMembers?: readonly Id[]
+  /** The values of --accept-outage. */
+  readonly acceptOutage?: readonly Id[]
   /**
    * In a rollback, the location on the host of each file's previous version, by "host:path". Null in a forward rollout.
    */
@@ -88,6 +92,15 @@ export function markRolloutStepConfirmed(
 
 export function isStepConfirmed({ confirmedParts }: RolloutState, { writes, part }: Step): boolean {
   return writes.every(({ host }) => confirmedParts.get(host)?.has(part) === true)
+}
+
+/** The members that were down before the run, and that no confirmed step has repaired. */
+export function listUnrepairedMembers(state: RolloutState): readonly Id[] {
+  const { downMembers = [], rollout } = state
+  if (downMembers.length === 0) return []
+
+  const repaired = rollout.waves.flat().flatMap((step) => (isStepConfirmed(state, step) ? (step.repairs ?? []) : []))
+  return downMembers.filter((id) => !repaired.includes(id))
 }
 
 export function currentRolloutPosition(state: RolloutState): RolloutProgressLookup {

@@ -1,5 +1,5 @@
 /** How a step can end: confirmed, not started, or rolled back. */
-import { failed, type ExitCode, type Failure, type FailureError } from '../../failure.ts'
+import { failed, type ExitCode, type Failure, type FailureError, type SuggestedOptions } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { ActionFailure, GuestChangeAwaitingRestart } from '../../hosts/client/generation.ts'
 import type { EntryOwnership } from '../../../../renderers/renderer.ts'
@@ -39,7 +39,7 @@ interface StepFailure extends StepEnd {
 }
 
 /** Nothing was activated on any host. */
-interface NotStartedStep extends StepFailure {
+interface NotStartedStep extends StepFailure, Pick<Failure, 'suggests'> {
   readonly kind: 'not-started'
   readonly exit: ExitCode
   readonly next: string
@@ -90,10 +90,16 @@ export interface CoManagedFileWrite {
   readonly logins?: Readonly<Record<string, string>>
 }
 
-export function notStartedError(code: FailureCode, where: string, what: string, next: string): FailureError {
-  return failed(code, where, { what, now: 'the step was not started', next })
+export function notStartedError(
+  code: FailureCode,
+  where: string,
+  what: string,
+  next: string,
+  suggests: SuggestedOptions = {},
+): FailureError {
+  return failed(code, where, { what, now: 'the step was not started', next, suggests })
 }
 
-export function toNotStarted({ failure: { code, what, next }, exit }: FailureError): NotStartedStep {
-  return { kind: 'not-started', code, why: what, faults: [], exit, next }
+export function toNotStarted({ failure: { code, what, next, suggests }, exit }: FailureError): NotStartedStep {
+  return { kind: 'not-started', code, why: what, faults: [], exit, next, ...(suggests && { suggests }) }
 }

@@ -30,7 +30,7 @@ import { rollBackStepOnAllHosts } from './roll-back-step.ts'
 import type { StepContext } from './context.ts'
 import type { StepJob } from './job.ts'
 import type { HostActionFailure, StepResult, UndoneStep } from './step-result.ts'
-import { describeActions, formatGroupNames, reportPhase, reportStepFailure } from './report-phase.ts'
+import { describeActions, describeProbedGroups, reportPhase, reportStepFailure } from './report-phase.ts'
 import { abortBeforeActivation, prepareStep, type PreparedStep } from './prepare-step.ts'
 import { describeFailedPeerLogins, type PeerLogin } from './access/peer-logins.ts'
 import { describeGroupUnhealthyAgain, waitUntilGroupsStayHealthy } from './soak.ts'
@@ -53,7 +53,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
   } catch (error) {
     return abortBeforeActivation(context, job, error)
   }
-  const { seconds, soakSeconds, endpoints, peerLogins, isAtHaLimit = false } = ready
+  const { seconds, soakSeconds, endpoints, peerLogins, groupChecks, isAtHaLimit = false } = ready
   const armedAt = new Date(clock.now()).toISOString()
   const until = clock.now() + seconds * 1000
   let phase: 'arming' | 'activating' | 'probing' = 'arming'
@@ -109,7 +109,12 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
       .filter(({ group }) => !stopped.includes(group.id))
       .map((spec) => omitUnitChecks(spec, idleUnits.get(spec.group.id) ?? []))
     const checks = [
-      verifyHealth(context, { ...job, hostHealthChecks: runningHostChecks }, until, soakSeconds),
+      verifyHealth(
+        context,
+        { ...job, hostHealthChecks: runningHostChecks, verifyHealthChecks: groupChecks },
+        until,
+        soakSeconds,
+      ),
       detectLockout(context, endpoints, until, peerLogins),
     ]
     const newAddresses = running.map(({ host, newEndpoints }) => ({ host, endpoints: newEndpoints }))
@@ -133,8 +138,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
       const result = await rollBack('validation-failed', reasons.join('; '), reasons)
       return { ...result, next: adviseOnPveConfigProblems(losses) }
     }
-    const healthy = job.verifyHealthChecks.length === 0 ? '' : `, ${formatGroupNames(job.verifyHealthChecks)} healthy`
-    reportPhase(context, job, 'probed', `probes ok${healthy}`)
+    reportPhase(context, job, 'probed', describeProbedGroups(groupChecks))
     try {
       if (lockstep !== undefined) await confirmLockstepChange(context, chooseLockstepLeader(job, lockstep))
       else for (const item of job.stages) await confirmStepOnHost(context, item)

@@ -26,6 +26,8 @@ export interface FileStagingRequest extends GenerationRef {
    * also restores the running state that those generations changed.
    */
   readonly undoneGenerations?: readonly string[]
+  /** The VMIDs of the guests that their action reboots even without pending changes, to get a new DHCP lease. */
+  readonly renewedVmids?: readonly number[]
   /** Folders that are created before any action runs, and are never removed. */
   readonly folders?: readonly string[]
   /** Actions to run if a rollback had to restore a file of kind "copy", which is a local copy of a pmxcfs file. */
@@ -153,6 +155,7 @@ function planLines(request: FileStagingRequest): readonly TabSeparatedFields[] {
     ...files.map(fileLine),
     ...(lockstep ? [['lockstep'], ...lockstep.preActions.map((action) => actionLine('first', action))] : []),
     ...folders.map((path) => ['made', path]),
+    ...(request.renewedVmids ?? []).map((vmid) => ['renew', String(vmid)]),
     ...request.actions.map((action) => actionLine('act', action)),
     ...request.copyRestoreActions.map((action) => actionLine('copied', action)),
     ...(actionNotes ? actionNoteLines(actionNotes) : []),

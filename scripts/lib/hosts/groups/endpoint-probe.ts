@@ -82,7 +82,7 @@ export async function probeGuestEndpoints(
   session: Session,
   endpoints: readonly [GuestEndpoint, ...GuestEndpoint[]],
   lost: ReadonlySet<string>,
-): Promise<GuestEndpointHealth> {
+): Promise<GuestEndpointHealth & { readonly wasAsked?: true }> {
   const { nodes, vmid } = endpoints[0]
   const queue = nodes.filter((node) => !lost.has(node))
   const queriedNodes = new Set<string>()
@@ -101,7 +101,7 @@ export async function probeGuestEndpoints(
       const faults = probes.map((probe, index) =>
         describeProbeFailure(probe, results[index] as CommandResult, `the probe from ${node}`),
       )
-      return { node, fault: faults.includes(null) ? null : faults.join('; ') }
+      return { node, fault: faults.includes(null) ? null : faults.join('; '), wasAsked: true }
     }
     const current = nodes.find((each) => each === results[0]?.stdout.trim())
     if (current === undefined) health = { node: null, fault: `${node} finds no guest ${vmid} on the lab's nodes` }
@@ -126,9 +126,10 @@ export async function queryGuestGroupStatus(
 ): Promise<Readonly<Record<Id, GuestGroupStatus>>> {
   const groups = listRenderedGroups(rendering).filter(isProbedGuestGroup)
   const all = groups.map(async ({ id, minimum, members }) => {
-    const results = members.map(
-      async ({ host, endpoint }) => [host, await probeGuestEndpoints(session, [endpoint!], unreachable)] as const,
-    )
+    const results = members.map(async ({ host, endpoint }) => {
+      const { node, fault } = await probeGuestEndpoints(session, [endpoint!], unreachable)
+      return [host, { node, fault }] as const
+    })
     return [id, { minimum, members: Object.fromEntries(await Promise.all(results)) }] as const
   })
   return Object.fromEntries(await Promise.all(all))

@@ -26,6 +26,10 @@ export interface HealthCheckSpec {
   readonly oldAgreementChecks?: PerHost<readonly AgreementCheck[]>
   /** By member, the deployed endpoints that the rollout changes. Either the old or the new one has to respond. */
   readonly oldEndpoints?: ReadonlyMap<Id, GuestEndpoint>
+  /** By member, the new commit's probes, if that commit replaces some. Either the old or the new ones have to pass. */
+  readonly newProbes?: ReadonlyMap<Id, readonly Probe[]>
+  /** The members that may fail their probes. One that cannot be asked is still a fault. */
+  readonly mayBeDown?: ReadonlySet<Id>
   /** Probes whose failure is no fault. They run on every member. */
   readonly optionalProbes?: readonly Probe[]
   /**
@@ -42,6 +46,8 @@ export interface HealthCheckSpec {
 export interface GroupHealth {
   /** Unhealthy members, with the reason. */
   readonly down: ReadonlyMap<Id, string>
+  /** The members of `mayBeDown` that are down, with the reason. They are not in `down`. Absent if there are none. */
+  readonly excused?: ReadonlyMap<Id, string>
   /** The probed guests in `down` whose node is known to be down. Absent if there are none. */
   readonly onLostNodes?: ReadonlySet<Id>
   /** Unreachable hosts of members, with the reason. */
@@ -76,8 +82,12 @@ export async function probeGroupHealth(
   const members = spec.members
     .filter(({ host }) => host !== '')
     .map((member) => ({ ...member, up: member.up.filter(canPass) }))
-  const results = await Promise.all(members.map((member) => probeMember(spec, session, lost, member)))
-  const health = summarizeHealth(spec, results)
+  const probing = members.map(async (member) => {
+    const result = await probeMember(spec, session, lost, member)
+    const up = result.isDown === true ? spec.newProbes?.get(member.id)?.filter(canPass) : undefined
+    return up === undefined ? result : await probeMember(spec, session, lost, { ...member, up })
+  })
+  const health = summarizeWithExcuses(spec, await Promise.all(probing))
   spec.onResult?.(health)
   return health
 }
@@ -86,6 +96,8 @@ interface MemberResult {
   readonly member: GroupMember
   /** Null if the member is up. */
   readonly fault: string | null
+  /** The member was asked, and failed a probe. With any other fault, its state is unknown. */
+  readonly isDown?: boolean
   readonly isUnreachable?: true
   readonly isOnLostNode?: boolean
   readonly isFinal?: boolean
@@ -107,8 +119,12 @@ async function probeMember(
   if (lost.has(host)) return { member, fault: 'assumed to be down' }
   if (endpoint !== undefined) {
     const old = spec.oldEndpoints?.get(member.id)
-    const { node, fault } = await probeGuestEndpoints(session, old === undefined ? [endpoint] : [endpoint, old], lost)
-    return { member, fault, isOnLostNode: node !== null && lost.has(node) }
+    const { node, fault, wasAsked } = await probeGuestEndpoints(
+      session,
+      old === undefined ? [endpoint] : [endpoint, old],
+      lost,
+    )
+    return { member, fault, isDown: wasAsked === true && fault !== null, isOnLostNode: node !== null && lost.has(node) }
   }
   const { optionalProbes = [] } = spec
   const agreements = agreementChecks(spec, member)
@@ -123,6 +139,7 @@ async function probeMember(
   return {
     member,
     fault: failures.length > 0 ? failures.map(({ reason }) => reason).join('; ') : null,
+    isDown: failures.length > 0,
     isFinal: failures.some(({ probe }) => isProbeFailureFinal(probe, outputOf(probe))),
     values: new Map(agreements.map((check) => [check.title, extractAgreedValue(check, outputOf(check))])),
     pauses: failures.map(({ probe }) => probe.pausesSeconds ?? 0),
@@ -132,6 +149,32 @@ async function probeMember(
 
 function agreementChecks(spec: HealthCheckSpec, { host }: GroupMember): readonly AgreementCheck[] {
   return spec.oldAgreementChecks?.[host] ?? spec.group.agree
+}
+
+function summarizeWithExcuses(spec: HealthCheckSpec, results: readonly MemberResult[]): GroupHealth {
+  const { mayBeDown } = spec
+  if (mayBeDown === undefined) return summarizeHealth(spec, results)
+
+  // If no member is active, the service is down on all of them, whatever their probes say.
+  const asked = results.filter(({ values }) => values !== undefined)
+  const isVacant = ({ across, title }: AgreementCheck) =>
+    across === 'one' && asked.every(({ values }) => values?.get(title) === '')
+  const checks = results.some(({ isUnreachable }) => isUnreachable)
+    ? []
+    : asked.map(({ member }) => agreementChecks(spec, member))
+  const vacant = checks.flat().find(isVacant)
+
+  const excused = new Map<Id, string>()
+  for (const { member, fault, isDown, values } of results) {
+    if (!mayBeDown.has(member.id)) continue
+    if (isDown === true && fault !== null) excused.set(member.id, fault)
+    else if (vacant !== undefined && values !== undefined) excused.set(member.id, `no host is ${vacant.title}`)
+  }
+  if (excused.size === 0) return summarizeHealth(spec, results)
+
+  const others = results.filter(({ member }) => !excused.has(member.id))
+  const canAgree = others.some(({ values }) => values !== undefined)
+  return { ...summarizeHealth(spec, others), ...(!canAgree && { disagreements: [] }), excused }
 }
 
 function summarizeHealth(spec: HealthCheckSpec, results: readonly MemberResult[]): GroupHealth {

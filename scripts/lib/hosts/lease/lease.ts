@@ -30,12 +30,13 @@ export type LeaseAttempt =
  * Takes the lease on the nodes. The first reachable node decides between competing deployers, so that they cannot each
  * take half. The other nodes are then contacted concurrently. The returned `fence` is one above the highest number that
  * any node has seen. Throws a FailureError with exit 5 if another run holds the lease, or exit 4 if too few nodes
- * respond.
+ * respond. A node in `full` that cannot store the lease counts as unreachable.
  */
 export async function takeLeaseOnMajority(
   session: Session,
   nodes: readonly string[],
   holder: LeaseHolder,
+  full: readonly string[] = [],
 ): Promise<LeaseAttempt> {
   const sorted = nodes.toSorted()
   const needed = majorityCount(sorted.length)
@@ -50,6 +51,8 @@ export async function takeLeaseOnMajority(
       return null
     })
     if (response === null) return
+    if (response.kind === 'refused' && full.includes(node) && isStateUnwritable(response.refusal))
+      return void unreachable.push(`${node}: its disk is full`)
     if (response.kind !== 'granted') return void refusals.push({ node, denial: response })
     lockedNodes.push(node)
     fence = Math.max(fence, response.fence)
@@ -86,6 +89,10 @@ export async function fenceOutOlderRuns(
 ): Promise<void> {
   const denial = await tryRaiseFence(session, host, fence, holder.token)
   if (denial !== null) throw denialError(host, denial)
+}
+
+export function isStateUnwritable(error: unknown): boolean {
+  return error instanceof HostRefusedCallError && error.reason === 'state'
 }
 
 function denialError(node: string, denial: FenceDenial): FailureError {

@@ -31,6 +31,7 @@ export async function takeLeaseOnceExpired(
   run: WaitingRun,
   nodes: readonly string[],
   holder: LeaseHolder,
+  full: readonly string[] = [],
 ): Promise<LeaseAttempt> {
   const { session, clock, report } = run
   const isRenewed = createRenewalDetector(clock)
@@ -38,7 +39,7 @@ export async function takeLeaseOnceExpired(
   const attempt = async (): Promise<LeaseAttempt | null> => {
     const askedAt = clock.now()
     try {
-      return await takeLeaseOnMajority(session, nodes, holder)
+      return await takeLeaseOnMajority(session, nodes, holder, full)
     } catch (error) {
       if (!(error instanceof LeaseHeldError) || isRenewed(error.node, error.lease.leftSeconds, askedAt)) throw error
       const { owner, leftSeconds } = error.lease

@@ -12,7 +12,7 @@ import { inspectHost } from '../state/inspect.ts'
 import { describeKilledRunLeftovers } from '../state/unfinished-steps.ts'
 import { maxConcurrentHosts } from '../state/survey.ts'
 import { refuseIfStopped, type StopConditions } from '../stop.ts'
-import { keepLeaseAlive, fenceOutOlderRuns, type LeaseRenewer } from './lease.ts'
+import { keepLeaseAlive, fenceOutOlderRuns, isStateUnwritable, type LeaseRenewer } from './lease.ts'
 import {
   takeLeaseOnceExpired,
   waitForRollbacksOfKilledRun,
@@ -41,6 +41,8 @@ export interface LeaseOptions<Found> {
    * first command, because it may be down now.
    */
   readonly fence: readonly string[] | 'on-first-use'
+  /** Hosts that may have no space for the lease or the fencing number. Without that number, a host rejects every write. */
+  readonly full?: readonly string[]
   /** Waits and queries continue without a majority, as while one of two nodes reboots. `commands.run` still needs one. */
   readonly toleratesNoMajority?: boolean
 }
@@ -61,11 +63,11 @@ export async function withLease<Found extends { readonly facts: LabFacts }, T>(
   work: (hosts: LeasedHosts, found: Found) => Promise<T>,
 ): Promise<T> {
   const { session, clock, report, target, leaseSeconds = 60 } = run
-  const { known, ifTimerPending } = options
+  const { known, ifTimerPending, full = [] } = options
   const holder = { owner: run.owner, run: run.run, token: run.token, seconds: leaseSeconds * timeoutFactor(session) }
   const nodes = Object.keys(target.hosts).filter((host) => target.hosts[host]?.kind === 'node')
   const listed = options.fence === 'on-first-use' ? [] : options.fence
-  const lease = await takeLease(run, nodes.length > 0 ? nodes : listed, holder, ifTimerPending)
+  const lease = await takeLease(run, nodes.length > 0 ? nodes : listed, holder, options)
   const leasedNodes = lease.hosts
   // A restored guest may bring a higher number from an earlier cluster.
   const fence = Math.max(lease.fence, ...[...known.values()].map((fact) => fact.fence + 1))
@@ -79,7 +81,9 @@ export async function withLease<Found extends { readonly facts: LabFacts }, T>(
     const existing = listed.filter((host) => known.get(host)?.isUncreated !== true)
     if (ifTimerPending === 'wait') await waitForRollbacksOfKilledRun(run, known, existing)
     const limit = pLimit(maxConcurrentHosts)
-    await mapConcurrently(existing, (host) => limit(raiseFence, host))
+    await mapConcurrently(existing, (host) =>
+      limit(() => (full.includes(host) ? raiseFenceIfPossible(hosts, host) : raiseFence(host))),
+    )
     if (options.fence === 'on-first-use') hosts = await fenceOnFirstUse(hosts, keep)
     report({ kind: 'lease', hosts: leasedNodes, fence, seconds: holder.seconds })
     const found = await options.inspect()
@@ -90,15 +94,24 @@ export async function withLease<Found extends { readonly facts: LabFacts }, T>(
   }
 }
 
+/** For a host whose disk was full. Any failure other than that of the write is thrown. */
+export async function raiseFenceIfPossible({ raiseFence }: LeasedHosts, host: string): Promise<void> {
+  try {
+    await raiseFence(host)
+  } catch (error) {
+    if (!isStateUnwritable(error)) throw error
+  }
+}
+
 async function takeLease(
   run: Hosts & StopConditions,
   nodes: readonly string[],
   holder: LeaseHolder,
-  ifTimerPending: LeaseOptions<unknown>['ifTimerPending'],
+  { ifTimerPending, full }: LeaseOptions<unknown>,
 ): Promise<{ readonly hosts: readonly string[]; readonly fence: number }> {
   for (;;) {
     if (ifTimerPending === 'wait') refuseIfStopped(run, 'lock', nothingChangedMessage)
-    const result = await takeLeaseOnceExpired(run, nodes, holder)
+    const result = await takeLeaseOnceExpired(run, nodes, holder, full)
     if (result.kind === 'held') return result
     if (ifTimerPending !== 'wait') throw ifTimerPending(result.host, result.seconds)
     await waitForRollbackTimer(run, result.host, result.seconds)

@@ -55,11 +55,15 @@ export function findUnsafeAptInstallReason(
   const notInstalled = wanted.filter((name) => !installed.includes(name))
   if (notInstalled.length > 0)
     return `would install ${formatNames(installed) || 'nothing'} instead of ${formatNames(notInstalled)}`
-  // Extra free disk space to require, for files that dpkg and the daemons write.
-  const reserveKib = 64 * 1024
-  if (room !== null && room.freeKib < room.neededKib + reserveKib)
+  if (room !== null && isDiskTooFull(room))
     return `would use ${kibToMib(room.neededKib)} MiB of the ${kibToMib(room.freeKib)} MiB of free disk space`
   return null
+}
+
+export function isDiskTooFull(room: AptJobResult['room']): boolean {
+  // Extra free disk space to require, for files that dpkg and the daemons write.
+  const reserveKib = 64 * 1024
+  return room !== null && room.freeKib < room.neededKib + reserveKib
 }
 
 function formatNames(names: readonly string[]): string {

@@ -4,14 +4,20 @@ import type { FailureCode } from '../../failure-codes.ts'
 import { truncateOutput } from '../truncate-output.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
+import { isDiskTooFull } from './apt-simulation.ts'
 
 /** packages.sh prints this line and continues with the existing package lists. */
 const updateFailedMarker = 'W: some package lists could not be updated'
 
 /** `objection` describes what the installation would do, for example "would remove exim4". */
-export function packageInstallRefusedError(host: string, wanted: readonly string[], objection: string): FailureError {
+export function packageInstallRefusedError(
+  host: string,
+  wanted: readonly string[],
+  objection: string,
+  room: Parameters<typeof isDiskTooFull>[0],
+): FailureError {
   const what = `${host} needs ${wanted.join(', ')}, but installing ${inflect(wanted, 'it', 'them')} ${objection}`
-  const resize = objection.includes('disk space') ? `give ${host} a larger disk, or ` : ''
+  const resize = isDiskTooFull(room) ? `give ${host} a larger disk, or ` : ''
   const next = `${resize}review the installation by running it manually ${manualInstallCommand(host, wanted)}`
   return installError('package-plan-refused', host, what, 'nothing was installed on this host', next)
 }
@@ -31,7 +37,7 @@ export function packageInstallFailedError(
   const sources = updateEnd < 0 ? null : describeAptSourceErrors(log.slice(0, updateEnd).join('\n'))
   if (sources !== null) {
     const what = `${names} cannot be installed on ${host} because "apt-get update" failed: ${sources.what}; ${truncateOutput(errors.at(-1) ?? '', 200)}`
-    const next = sources.what.includes('cannot be read') ? `${adviseOnAccess(host)}; or ${sources.next}` : sources.next
+    const next = sources.isUnreadable === true ? `${adviseOnAccess(host)}; or ${sources.next}` : sources.next
     return installError('package-sources-failed', host, what, 'no package was installed', next)
   }
   const unconfigured = listUnconfiguredPackages(log)
@@ -66,8 +72,13 @@ function installError(code: FailureCode, host: string, what: string, hostState: 
   return failed(code, host, { what, now: hostState, next: `${next}; then deploy again` })
 }
 
+interface AptSourceProblem extends Pick<Failure, 'what' | 'next'> {
+  /** Set if the host's network may be the cause. */
+  readonly isUnreadable?: true
+}
+
 /** Interprets the errors of "apt-get update". Returns null if every source was read. */
-export function describeAptSourceErrors(output: string): Pick<Failure, 'what' | 'next'> | null {
+export function describeAptSourceErrors(output: string): AptSourceProblem | null {
   const errors = output.match(/(?<=^E: )(?:Failed to fetch|The repository|Could not get lock \S*\/lists\/).*/gm)
   if (errors === null) return null
   // The host script prints this line for each file that lists a failing source.
@@ -85,7 +96,11 @@ export function describeAptSourceErrors(output: string): Pick<Failure, 'what' | 
   }
   // Strip credentials, because a URL may contain a password.
   const what = `${source} cannot be read: ${truncateOutput(errors[0].replaceAll(/(?<=:\/\/)[^/@\s]*@/g, ''), 300)}`
-  return { what, next: 'check that the host can reach the source, or correct the source in /etc/apt' }
+  return {
+    what,
+    next: 'check that the host can reach the source, or correct the source in /etc/apt',
+    isUnreadable: true,
+  }
 }
 
 export function listUnconfiguredPackages(log: readonly string[]): readonly string[] {

@@ -116,7 +116,7 @@ async function planAndInstall(
     const simulation = parseAptSimulation(planned.plan)
     const affected = isUnused ? { ...planned, running: [] } : planned
     const objection = findUnsafeAptInstallReason(simulation, wanted, affected, replacedPackages(bundle, wanted))
-    if (objection !== null) throw packageInstallRefusedError(host, wanted, objection)
+    if (objection !== null) throw packageInstallRefusedError(host, wanted, objection, planned.room)
     const job: AptJob = { action: 'install', packages: wanted, ...managedUnitsAndPaths(bundle) }
     const result = await runAptJob(tools, host, job)
     if (result.exit === 0) return { host, packages: simulation.installed, heldBack: result.heldBack }

@@ -235,7 +235,7 @@ function parseHostManifest(host: string, json: string, vmid?: number): HostConfi
     'its /var/lib/quorate/manifest.json was deployed under another host name, or has a format that this version of quorate cannot read'
   const otherHost = isThisHost ? undefined : value?.host
   const next = typeof otherHost === 'string' ? otherHostHint(host, otherHost) : removalHint(host, 'manifest.json')
-  throw malformedReplyError(host, what, undefined, next)
+  throw malformedReplyError(host, what, undefined, next, { without: typeof otherHost === 'string' ? [otherHost] : [] })
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Decides whether the hosts are ready for a deployment, and which packages it must install first. Pure. */
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { refused, type FailureError, type Failure } from '../../failure.ts'
+import { mergeSuggestions, refused, type FailureError, type Failure } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { UnusableHostError } from '../../ssh/remote.ts'
 import { HostRefusedCallError } from '../call-errors.ts'
@@ -27,13 +27,13 @@ export function refuseHostsNotReadyToDeploy(
 ): void {
   refuseUnreachableHosts(inspection, target, without)
   for (const check of hostReadinessChecks) check(inspection.facts, target)
+  refuseFullDisks(inspection.facts, target, [...inspection.facts.keys()])
 }
 
 /** The checks of hosts that have answered. */
 export const hostReadinessChecks: readonly ((facts: LabFacts, target: LabRendering) => void)[] = [
   refusePendingNetworkChanges,
   refuseMissingPrerequisites,
-  refuseFullDisks,
 ]
 
 export function refuseUnreachableHosts(
@@ -50,11 +50,14 @@ export function refuseUnreachableHosts(
   const advice = [...hosts.flatMap((host) => remedies?.get(host) ?? []), ...reachableHostRemedies(errors)]
   if (unexplained.length > 0) advice.push(unreachableHostRemedy(unexplained, target))
   let retry = command === 'deploy' ? 'deploy again' : 'run again'
-  if (unresponsive.length > 0 && command !== 'rebuild' && canLockWithout(target, [...without, ...unresponsive]))
+  const canSkip =
+    unresponsive.length > 0 && command !== 'rebuild' && canLockWithout(target, [...without, ...unresponsive])
+  if (canSkip)
     retry += `; or use --without ${unresponsive.join(' ')} to treat ${inflect(unresponsive, 'it', 'them')} as down and continue if that is safe`
   const problems = hosts.map((host) => ({ host, what: unreachable.get(host)! }))
+  const suggestions = [...errors.map(({ failure }) => failure.suggests), { without: canSkip ? unresponsive : [] }]
   // Prefer the error of a host that did respond, because its cause is more specific.
-  throw unreadyError(errors[0]?.failure.code ?? 'host-unreachable', problems, advice, retry)
+  throw unreadyError(errors[0]?.failure.code ?? 'host-unreachable', problems, advice, retry, suggestions)
 }
 
 /** How to regain access to hosts that responded with an error. */
@@ -129,12 +132,34 @@ function requiredPackages(bundle: HostConfigBundle | undefined): readonly (reado
   return bundle?.parts.flatMap(({ needs }) => Object.entries(needs.packages)) ?? []
 }
 
-function refuseFullDisks(facts: LabFacts): void {
-  const full = [...facts.values()]
-    .filter(({ freeKib }) => freeKib < minFreeKib)
-    .map(({ host, freeKib }) => ({ host, what: `${host} has only ${freeKib} KiB free for /var/lib/quorate` }))
-  if (full.length > 0)
-    throw unreadyError('host-disk-full', full, [`make sure that at least ${minFreeKib} KiB are free`])
+export function isDiskFull({ freeKib }: HostFacts): boolean {
+  return freeKib < minFreeKib
+}
+
+export function listFullHosts(facts: LabFacts): readonly string[] {
+  return [...facts.values()].filter(isDiskFull).map(({ host }) => host)
+}
+
+/** `written` are the hosts that need free space. */
+export function refuseFullDisks(facts: LabFacts, target: LabRendering, written: readonly string[]): void {
+  const full = listFullHosts(facts).filter((host) => written.includes(host))
+  if (full.length === 0) return
+
+  const problems = full.map((host) => ({
+    host,
+    what: `${host} has only ${facts.get(host)?.freeKib} KiB free for /var/lib/quorate`,
+  }))
+  const enlargements = full.flatMap((host) => {
+    const tool = target.guests?.[host]?.tool
+    const inVm = tool === 'qm' ? ', and grow the file system in the VM, as cloud-init does at a reboot' : ''
+    return tool === undefined
+      ? []
+      : `or raise "create.disk" in guests/${host}.yaml (with --without ${host}, a run enlarges the disk and writes nothing to it)${inVm}`
+  })
+  throw unreadyError('host-disk-full', problems, [
+    `make sure that at least ${minFreeKib} KiB are free`,
+    ...enlargements,
+  ])
 }
 
 /** `remedies` must be done first. `retry` says how to proceed after that. */
@@ -143,9 +168,11 @@ function unreadyError(
   problems: readonly HostProblem[],
   remedies: readonly string[],
   retry = 'deploy again',
+  suggestions: readonly Failure['suggests'][] = [],
 ): FailureError {
   return refused(code, unique(problems.map(({ host }) => host)).join(', '), {
     what: problems.map(({ what }) => what).join('; '),
     next: `${unique(remedies).join('; ')}; then ${retry}`,
+    ...mergeSuggestions(suggestions),
   })
 }

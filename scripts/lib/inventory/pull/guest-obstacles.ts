@@ -105,9 +105,7 @@ function findOptionObstacle({ host }: PulledGuest, line: GuestKey, change: Setti
   const next = 'it stays on the guest'
   // The other refused keys are pulled through a key of their own, or are maintained by Proxmox VE.
   if (wanted === undefined && refusal !== null)
-    return refusal.help.includes('set it in Proxmox VE') && !isGuestVolumeKey(name)
-      ? { reason: `it ${refusal.reason}`, next }
-      : null
+    return refusal.isSetByHand === true && !isGuestVolumeKey(name) ? { reason: `it ${refusal.reason}`, next } : null
   if (wanted === undefined && name === 'link_down') return { reason: 'it is usually temporary', next }
   if (mayOptionContainSecret(name, value)) return { reason: 'it may contain a secret' }
   return isValidOptionValue(name, value) ? null : { reason: 'it has a character that the lab does not allow' }

@@ -7,7 +7,7 @@ import { backupJobsPath } from '../../bundle/guests/withhold-guests.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { queryCephStatus, type CephStatus } from '../../proxmox/ceph/read-cluster.ts'
 import { queryGuestGroupStatus, type GuestGroupStatus } from '../../hosts/groups/endpoint-probe.ts'
-import { findHostsOnOlderCommit, type DeployedCommitHistory } from '../../hosts/outdated-hosts.ts'
+import { findExpectedCommit, findHostsOnOlderCommit, type DeployedCommitHistory } from '../../hosts/outdated-hosts.ts'
 import { queryRemovedGuests } from '../../proxmox/guests/removed-guests.ts'
 import { holdHaFiles } from '../../proxmox/cluster/major-upgrade-hold.ts'
 import { findDriftedFiles } from '../../hosts/state/assess.ts'
@@ -114,7 +114,11 @@ export async function queryLabDriftStatus(
     const selected = only.length > 0 ? only.filter((host) => !isOther(host)) : null
     const all = await inspectSelectedHosts(session, rendering, selected)
     const renderCommit = async (commit: string) => (await history?.render(commit)) ?? null
-    const versions = { target: rendering, renderers, deployedCommit: history?.deployed, renderCommit }
+    const deployedCommit =
+      history === undefined || all.stopped.size === 0
+        ? null
+        : await findExpectedCommit([...all.facts.values()], history)
+    const versions = { target: rendering, renderers, deployedCommit, renderCommit }
     const stoppedGuests = await listPendingChanges(session, versions, all)
     const hosts = (selected ?? [...all.facts.keys(), ...all.unreachable.keys(), ...all.stopped.keys()]).toSorted()
     const hold = holdHaFiles(rendering, new Map([...all.facts].filter(([host]) => selected?.includes(host) !== false)))

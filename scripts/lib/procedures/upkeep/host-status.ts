@@ -136,7 +136,11 @@ export class AptSourceError extends FailureError {}
 function refuseSourceError(host: string, { exit, stdout }: CommandResult): void {
   const found = exit === 0 ? null : describeAptSourceErrors(stdout)
   const now = 'nothing was installed on any host'
-  if (found !== null) throw new AptSourceError({ code: 'package-sources-failed', ...found, where: host, now }, 4)
+  if (found !== null)
+    throw new AptSourceError(
+      { code: 'package-sources-failed', what: found.what, next: found.next, where: host, now },
+      4,
+    )
 }
 
 /**

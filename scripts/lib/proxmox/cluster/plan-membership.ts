@@ -54,7 +54,12 @@ export function planClusterMembership(
       const pve = facts.get(member.host)?.pve
       return pve == null ? [] : { ...pve, member }
     })
-    const leavingNodes = findLeavingNodes(listDroppedNodes(renderedCluster(before, renderer), cluster), states, facts)
+    const leavingNodes = findLeavingNodes(
+      listDroppedNodes(renderedCluster(before, renderer), cluster),
+      states,
+      facts,
+      target,
+    )
     if (states.every((node) => node.cluster !== null) && leavingNodes.length === 0) continue
     return { service: renderer.service, cluster, ...planJoinOrder(cluster, states, facts, target), leavingNodes }
   }
@@ -73,15 +78,23 @@ function listDroppedNodes(old: ProxmoxCluster | null, next: ProxmoxCluster | nul
 }
 
 /** Returns those of the `dropped` nodes that are still members. Throws a FailureError if one cannot be removed. */
-function findLeavingNodes(dropped: readonly string[], states: Nodes, facts: LabFacts): readonly string[] {
+function findLeavingNodes(
+  dropped: readonly string[],
+  states: Nodes,
+  facts: LabFacts,
+  target: LabRendering,
+): readonly string[] {
   const removed = dropped.filter((host) => states.some((node) => node.cluster !== null && node.nodes.includes(host)))
   const peer = states[0]?.member.host ?? ''
   const unreachable = removed.filter((host) => !facts.has(host))
   if (unreachable.length > 0) {
     const names = unreachable.join(', ')
+    const unknown = unreachable.filter((host) => !Object.hasOwn(target.hosts, host)).join(', ')
+    const fetch = `quorate has not tried to reach ${unknown}, because this clone lacks the deployed commit; run "git pull" ("git fetch --unshallow" in a shallow clone) and "git fetch origin '+refs/quorate/*:refs/quorate/*'", and deploy again. Only for a node that is lost: `
     throw refused('node-excluded', names, {
       what: `${names} would leave the cluster but cannot be contacted, and a removed node must never come back online with its old corosync configuration`,
-      next: `after powering off ${names} permanently, run on ${peer}: ${unreachable.map((host) => `pvecm delnode ${host}`).join('; ')}; then run quorate deploy ${unreachable.map((host) => `--without ${host}`).join(' ')} --apply. If the remaining nodes lack quorum, first run "pvecm expected N" with their number of votes`,
+      next: `${unknown === '' ? '' : fetch}after powering off ${names} permanently, run on ${peer}: ${unreachable.map((host) => `pvecm delnode ${host}`).join('; ')}; then run quorate deploy ${unreachable.map((host) => `--without ${host}`).join(' ')} --apply. If the remaining nodes lack quorum, first run "pvecm expected N" with their number of votes`,
+      suggests: { without: unreachable },
     })
   }
   const nodesWithGuests = removed.filter((host) => (facts.get(host)?.pve?.guests[host] ?? 0) > 0)
@@ -198,6 +211,7 @@ function nodesHaveGuestsError(nodesWithGuests: Nodes, first: NodeState, target: 
   return refused('node-has-guests', names, {
     what: `${names} cannot join the cluster of ${first.member.host}: Proxmox VE does not accept a node that has guests (${counts}), because joining replaces the node's /etc/pve`,
     next: `back up these guests with all their disks, remove them from the node, run "${deploy}", and restore them after the node has joined${restore}`,
+    suggests: { without: inLab.map(({ name }) => name) },
   })
 }
 

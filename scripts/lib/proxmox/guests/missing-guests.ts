@@ -6,9 +6,11 @@ import { refused, type FailureError } from '../../failure.ts'
 import type { GuestCreationStatus, HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
 import type { LabInspection } from '../../hosts/state/survey.ts'
-import { unique, filterValues, groupByKey } from '../../../../renderers/shared/collections.ts'
+import { unique, filterValues, groupByKey, mapValues } from '../../../../renderers/shared/collections.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { formatGuestLabel, isNamedAs } from '../guest-kinds.ts'
+import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { filesOfBundle } from '../../hosts/state/bundle-lookup.ts'
 
 /** A guest that the lab can create, with what the cluster reports about it. */
 interface DeclaredGuest {
@@ -44,8 +46,9 @@ export function addUncreatedGuests(survey: LabInspection, input: ExistenceInput)
     ({ host, guest, fact }) => fact === null && survey.facts.has(guest.node) && !survey.facts.has(host),
   )
   if (undetermined.length > 0) throw existenceUnknownError(undetermined)
-  const changed = declared.filter((each) => hasChangedIdentity(each, survey.facts, input))
-  if (changed.length > 0) throw identityChangedError(changed, input.previousRoutes)
+  const identities = findPreviousIdentities(survey.facts, input)
+  const changed = declared.filter((each) => hasChangedIdentity(each, identities[each.host], survey.facts, input))
+  if (changed.length > 0) throw identityChangedError(changed, identities)
   const deployedVmids = listDeployedVmids(declared, input)
   const existedBefore = new Set([...deployedVmids, ...listVmidsInState(survey.facts, unfinishedStates)])
   const lost = declared.filter((each) => isLost(each, input, existedBefore))
@@ -110,11 +113,35 @@ function existenceUnknownError(undetermined: readonly DeclaredGuest[]): FailureE
   })
 }
 
+type GuestIdentity = SshRoute['guest']
+
+/** The VMID and type of each guest before this run. What the nodes still manage counts more than git's history. */
+function findPreviousIdentities(facts: LabFacts, { target, previousRoutes }: ExistenceInput): PerHost<GuestIdentity> {
+  const identities = { ...mapValues(previousRoutes, ({ guest }) => guest) }
+  const inLab = new Set([...Object.values(target.guests ?? {}), ...(target.guestOrder ?? [])].map(({ vmid }) => vmid))
+  const departed = listReportedGuests(facts).filter(({ vmid }) => !inLab.has(vmid))
+  if (departed.length === 0) return identities
+
+  const files = [...facts.values()].flatMap(({ manifest }) =>
+    manifest?.kind === 'node' ? filesOfBundle(manifest) : [],
+  )
+  const managed = new Set(files.map(({ path }) => parseGuestConfigPath(path)?.vmid))
+  for (const { vmid, tool, name, recordedName } of departed) {
+    const host = name ?? recordedName
+    if (managed.has(vmid) && host !== null && tool !== null) identities[host] = { vmid, tool }
+  }
+  return identities
+}
+
 /** Whether the lab changes the guest's VMID or type. Either change would create a second guest next to the old one. */
-function hasChangedIdentity(declared: DeclaredGuest, facts: LabFacts, input: ExistenceInput): boolean {
+function hasChangedIdentity(
+  declared: DeclaredGuest,
+  previous: GuestIdentity,
+  facts: LabFacts,
+  input: ExistenceInput,
+): boolean {
   const { host, guest, fact } = declared
   if (fact?.tool != null && fact.recordedState !== null && fact.tool !== guest.tool) return true
-  const previous = input.previousRoutes[host]?.guest
   if (previous === undefined || (previous.vmid === guest.vmid && previous.tool === guest.tool)) return false
   // If an earlier run ended before it created the guest, the lab may still change the VMID and the type.
   const wasCreated = ({ vmid, recordedState, node }: GuestCreationStatus) =>
@@ -122,9 +149,9 @@ function hasChangedIdentity(declared: DeclaredGuest, facts: LabFacts, input: Exi
   return input.without.length > 0 || facts.has(host) || listReportedGuests(facts).some(wasCreated)
 }
 
-function identityChangedError(changed: readonly DeclaredGuest[], previousRoutes: PerHost<SshRoute>): FailureError {
+function identityChangedError(changed: readonly DeclaredGuest[], identities: PerHost<GuestIdentity>): FailureError {
   const messages = changed.map(({ host, guest, fact }) => {
-    const previous = previousRoutes[host]?.guest ?? { vmid: guest.vmid, tool: fact?.tool ?? guest.tool }
+    const previous = identities[host] ?? { vmid: guest.vmid, tool: fact?.tool ?? guest.tool }
     return `${host} is ${formatGuestLabel(previous)} and cannot be changed to ${formatGuestLabel(guest)}`
   })
   const names = changed.map(({ host }) => host).join(', ')
@@ -136,12 +163,14 @@ function identityChangedError(changed: readonly DeclaredGuest[], previousRoutes:
 
 /**
  * If the deployed commit is unknown, the previous lab is the best guess. It matters only for guests that were created by
- * hand, because the cluster has a record of the others.
+ * hand, because the cluster has a record of the others. The hosts' commits cannot replace the guess, because no host
+ * records a commit that only adds a guest without files.
  */
 function listDeployedVmids(declared: readonly DeclaredGuest[], input: ExistenceInput): readonly number[] {
   if (!input.isCommitUnknown) return input.deployedVmids ?? []
   const handMade = filterValues(input.previousRoutes, ({ guest }) => guest === undefined)
-  return declared.filter(({ host }) => Object.hasOwn(handMade, host)).map(({ guest }) => guest.vmid)
+  const guessed = declared.filter(({ host }) => Object.hasOwn(handMade, host)).map(({ guest }) => guest.vmid)
+  return [...(input.deployedVmids ?? []), ...guessed]
 }
 
 /** A missing guest is lost if it once existed. Either the cluster or git has a record of it, or its file says so. */

@@ -44,7 +44,8 @@ export async function reportDeploymentToGitHub(
     const number = await findMergedPullRequest(merged, target.repository, target.github)
     if (number === null || commented.has(number)) return null
     commented.add(number)
-    return await commentOnPullRequest(announcement, number)
+    const line = await commentOnPullRequest(announcement, number)
+    return status.kind === 'broken' ? await commentOnBreakages(announcement, number) : line
   }
   const tasks = [() => updateIssue(announcement)]
   if (commit !== null) {
@@ -93,6 +94,16 @@ async function commentOnPullRequest(announcement: Announcement, number: number):
     before === null && isDeploymentSuccessful(status) ? null : deploymentReportBody(result, context, before)
   const { action } = await upsertComment(github, { repository, number, author, find }, buildBody)
   return action === 'unchanged' ? null : `the comment on pull request ${number} was ${action}`
+}
+
+/** This comment has its own marker, because a repeated run finds nothing to do, and must not replace it with that. */
+async function commentOnBreakages({ result, context, ...target }: Announcement, number: number): Promise<string> {
+  const lab = deploymentLabName(result)
+  const find = (bodies: readonly string[]) => findByMarker(bodies, lab, 'broken')
+  const body = `${buildMarker(lab, null, 'broken')}\n${deploymentSummaryMarkdown(result, context)}`
+
+  const { action } = await upsertComment(target.github, { ...target, number, find }, () => body)
+  return `the warning on pull request ${number} was ${action}`
 }
 
 async function setCommitStatus(announcement: Announcement, commit: string): Promise<string> {
@@ -148,6 +159,7 @@ function environmentName(result: DeploymentExit): string {
 
 const statusIcons: Readonly<Record<DeploymentStatus['kind'], string>> = {
   deployed: '✅',
+  broken: '⚠️',
   nothing: '✅',
   reverted: '↩️',
   'needs-attention': '❌',

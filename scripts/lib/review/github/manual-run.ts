@@ -10,16 +10,16 @@ export const manualRunInputNames = ['at', 'adopt', 'override', 'without'] as con
 export type ManualRunInputs = Readonly<Partial<Record<(typeof manualRunInputNames)[number], string>>>
 
 /** Empty if no input answers this failure. `commit` is the hash that was being deployed. */
-export function findAnsweringInputs({ code, next }: Failure, outcome: DeployOutcome, commit: string): ManualRunInputs {
+export function findAnsweringInputs(
+  { code, suggests }: Failure,
+  outcome: DeployOutcome,
+  commit: string,
+): ManualRunInputs {
   if (code === 'unmanaged-files') return { adopt: commit }
   if (code === 'deployment-held' || code === 'hosts-ahead') return { at: commit }
-  const files = [...next.matchAll(/--override ([a-z][a-z0-9-]*:\/\S*[^\s,;"])/g)].map(([, file]) => file)
-  // The names are followed by the rest of the sentence.
-  const down = [...next.matchAll(/--without((?: [a-z][a-z0-9-]*)+)/g)].flatMap(([, words = '']) => {
-    const names = [...words.trim().split(' '), '']
-    const end = names.findIndex((name) => !Object.hasOwn(outcome.hosts, name))
-    return names.slice(0, end)
-  })
+
+  const files = suggests?.override ?? []
+  const down = suggests?.without?.filter((host) => Object.hasOwn(outcome.hosts, host)) ?? []
   return mergeManualRunInputs([{ override: files.join(' '), without: down.join(' ') }])
 }
 

@@ -39,7 +39,6 @@ const causedElsewhere: ReadonlySet<FailureCode> = new Set([
   'age-identity-malformed',
   'age-identity-missing',
   'host-busy',
-  'host-disk-full',
   'lease-held',
   'lease-lost',
   'run-interrupted',
@@ -65,6 +64,7 @@ const inputEffects: Readonly<Record<string, string>> = {
   without: 'treats these hosts as down',
 }
 
+/** Released names, which no rewording changes. The step only comments on those that the printed advice mentions. */
 const workstationPattern =
   /--(?:accept-(?:ceph-check|incomplete|key|loss|outage)|backup-first|create-empty|only|postpone-restarts)\b|\bquorate (?:drift|maintenance|pull|rebuild|release|replace|restore|secrets|startup|status|trust|upkeep)\b/g
 
@@ -143,7 +143,7 @@ function listFixSteps({ outcome, exit }: DeploymentExit, { inputs = {} }: Recove
       ? 'if the cause is in the lab, merge a commit that corrects or reverts it'
       : `merge a commit that corrects the failed step (${truncatedSpan(files, 300)})`
   const fixes = failures.flatMap(({ code }) => (causedElsewhere.has(code) ? [] : [replacedAdvice[code] ?? general]))
-  if (failures.some(({ next }) => next.includes('--identity')))
+  if (failures.some(({ suggests }) => suggests?.identity === true))
     fixes.unshift('the workflow logs in with the secret `SSH_KEY`, which must be a private key that the hosts accept')
   return unique(fixes).map((fix) => `Fix: ${fix}`)
 }

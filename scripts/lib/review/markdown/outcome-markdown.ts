@@ -11,6 +11,7 @@ import {
   describeInstallState,
   formatConfigSnippets,
 } from '../text/outcome-text.ts'
+import { listBreakageLines, summarizeBreakages } from '../text/breakage-text.ts'
 import { formatPendingChanges } from '../text/stopped-guests-text.ts'
 import { formatCommitList } from '../text/deployed-commit-text.ts'
 import type { Failure } from '../../failure.ts'
@@ -23,6 +24,7 @@ import { truncatedSpan, withHeading, collapsedSection } from './markdown.ts'
 const maxSectionChars = {
   failure: 6000,
   refusals: 3000,
+  broken: 3000,
   carries: 3000,
   warnings: 2000,
   snippets: 2000,
@@ -46,7 +48,7 @@ export function deployOutcomeMarkdownBlocks(
   artifactHint: string,
   isAdviceReplaced: FailureFilter = () => false,
 ): readonly string[] {
-  const { logs = [], edits = [], snippets = [], stoppedGuests = {} } = outcome
+  const { logs = [], edits = [], snippets = [], stoppedGuests = {}, broken = [] } = outcome
   const warnings = [...(outcome.warnings ?? []), ...describeFilesStillInEffect(outcome.left ?? [])]
   const commits = outcome.held?.carries ?? []
   const pending = formatPendingChanges(stoppedGuests)
@@ -54,11 +56,13 @@ export function deployOutcomeMarkdownBlocks(
     ? '⚠️ Changes are pending on stopped guests, and some of them revoke access:'
     : 'Changes are pending on stopped guests:'
   const commitsHead = `This would also deploy ${pluralize(commits.length, 'commit')}:`
+  const brokenHead = `⚠️ ${summarizeBreakages(broken)} during this run:`
   const codeBlock = (section: keyof typeof maxSectionChars, text: string) =>
     truncatedCodeBlock(text, maxSectionChars[section], artifactHint)
   return [
     failureBlock(outcome, artifactHint, isAdviceReplaced),
     furtherRefusalsBlock(outcome, artifactHint, isAdviceReplaced),
+    broken.length === 0 ? '' : `${brokenHead}\n\n${codeBlock('broken', listBreakageLines(outcome).join('\n'))}`,
     warnings.length === 0 ? '' : `Warnings:\n\n${codeBlock('warnings', warnings.join('\n'))}`,
     snippets.length === 0 ? '' : codeBlock('snippets', formatConfigSnippets(snippets).trim()),
     commits.length === 0 ? '' : `${commitsHead}\n\n${codeBlock('carries', formatCommitList(commits))}`,

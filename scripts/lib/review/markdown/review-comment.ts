@@ -39,6 +39,7 @@ import { labMermaidDiagram } from './mermaid.ts'
 import { truncatedSpan, trustedMarkdown, collapsedSection, joinBlocks, withHeading } from './markdown.ts'
 import { rehearsalReportMarkdownBlocks } from './rehearsal-markdown.ts'
 import { formatRolloutAsMarkdown } from './rollout-markdown.ts'
+import { splitEffectCommand } from '../../../../renderers/shared/model/lab-effect.ts'
 
 /** GitHub's limit is 65,536 characters. This leaves a margin. */
 export const maxGitHubCommentChars = 60_000
@@ -163,9 +164,9 @@ function effectsSection({ plan, changes }: ReviewData, artifactHint: string): st
     all.filter(({ kind }) => changes?.reach === undefined || !kind.startsWith('port-')),
   )
   const lines = effects.slice(0, maxEffects).map((effect) => {
-    const [text = '', command] = describeLabChangeEffect(effect).split(/(?<=\b[Rr]un:) (.*)/s)
+    const { text, command } = splitEffectCommand(describeLabChangeEffect(effect))
     const line = `- ${effect.severity === 'info' ? '' : '⚠️ '}${trustedMarkdown(text, 450)}`
-    return command === undefined ? line : `${line} ${truncatedSpan(command, 200)}`
+    return command === null ? line : `${line} ${truncatedSpan(command, 200)}`
   })
   const more = effects.length - maxEffects
   if (more > 0) lines.push(`- ${truncationNote(more, 'effect', artifactHint)}`)

@@ -1,5 +1,6 @@
 /** Classifies how a deployment ended, from its outcome or, if it left none, from the command's exit code. */
 import type { DeployOutcome } from '../../engine/outcome.ts'
+import { summarizeBreakages } from './breakage-text.ts'
 import { deploymentFailureHeading, formatNothingToDeploy, formatHostDeployResultCounts } from './outcome-text.ts'
 
 /** The available evidence about a finished deployment. */
@@ -17,6 +18,7 @@ export interface DeploymentExit {
 export interface DeploymentStatus {
   /**
    * The less obvious kinds:
+   * - broken: deployed, but something that worked before does not work now
    * - held: the commit would repeat a failed step
    * - superseded: the run of a later commit came first
    * - untouched: no host was contacted
@@ -24,14 +26,23 @@ export interface DeploymentStatus {
    * - unknown: the run was aborted
    */
   readonly kind:
-    'deployed' | 'nothing' | 'reverted' | 'needs-attention' | 'held' | 'busy' | 'superseded' | 'untouched' | 'unknown'
+    | 'deployed'
+    | 'broken'
+    | 'nothing'
+    | 'reverted'
+    | 'needs-attention'
+    | 'held'
+    | 'busy'
+    | 'superseded'
+    | 'untouched'
+    | 'unknown'
   /** Contains only fixed wording and numbers, and no untrusted text. */
   readonly description: string
 }
 
 /** True if the hosts were deployed or were already up to date. */
 export function isDeploymentSuccessful({ kind }: DeploymentStatus): boolean {
-  return kind === 'deployed' || kind === 'nothing'
+  return kind === 'deployed' || kind === 'broken' || kind === 'nothing'
 }
 
 /** A run without an outcome counts as unknown, unless it is certain that no host was touched. */
@@ -42,6 +53,8 @@ export function classifyDeploymentResult({ outcome, exit, commit, head }: Deploy
     return { kind: 'superseded', description: 'skipped: the hosts are ahead of this commit, and main has a later one' }
   if (outcome.held !== undefined) return { kind: 'held', description: deploymentFailureHeading(outcome) }
   if (outcome.exit !== 0) return { kind: kindsByExit[outcome.exit], description: deploymentFailureHeading(outcome) }
+  if (outcome.broken !== undefined)
+    return { kind: 'broken', description: `deployed, but ${summarizeBreakages(outcome.broken)}` }
   return Object.values(outcome.hosts).every((host) => host.outcome === 'unchanged')
     ? { kind: 'nothing', description: formatNothingToDeploy(outcome.hosts) }
     : { kind: 'deployed', description: formatHostDeployResultCounts(outcome) }

@@ -14,6 +14,7 @@ import { escapeInvisibleChars } from '../escape-invisible.ts'
 import type { ConfigSnippet } from '../../../../renderers/renderer.ts'
 import type { ManualFileEditDiff } from '../../hosts/state/manual-edits.ts'
 import { alignPairs, textSection, formatLabelCounts, limitList } from '../lists.ts'
+import { formatBreakages } from './breakage-text.ts'
 import { formatPendingChanges } from './stopped-guests-text.ts'
 import { formatFurtherRefusals, formatFailure } from './error-text.ts'
 
@@ -28,14 +29,24 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
     textSection('not checked yet:', unchecked.map(sanitizeForDisplay)),
     ...formatPendingChanges(outcome.stoppedGuests).map((line) => `${line}\n`),
     formatNoLongerManagedFiles(outcome.left ?? []),
-    textSection('packages:', alignPairs(packages.map((entry) => [entry.host, describeInstallState(entry, apply)]))),
+    textSection(
+      'packages:',
+      alignPairs(
+        packages.map((entry) => [
+          entry.host,
+          describeInstallState(entry, apply, findInstallTiming(outcome, entry.host)),
+        ]),
+      ),
+    ),
     formatConfigSnippets(outcome.snippets ?? []),
   ].join('')
-  if (failure === null) return `${apply ? formatHostDeployResultCounts(outcome) : formatDryRun(outcome)}\n${details}`
+  const broken = formatBreakages(outcome)
+  if (failure === null)
+    return `${apply ? formatHostDeployResultCounts(outcome) : formatDryRun(outcome)}\n${details}${broken}`
   const headline = `error: ${deploymentFailureHeading(outcome)} (exit ${exit})`
   const error = formatFailure(headline, { ...failure, why: failure.what, logs })
   const diffs = edits.map(formatManualFileEditDiff).join('')
-  return [...error, ...formatFurtherRefusals(refusals), `${details}${diffs}`].join('\n')
+  return [...error, ...formatFurtherRefusals(refusals), `${details}${diffs}${broken}`].join('\n')
 }
 
 const hostLabels = ['applied', 'rebooted', 'pending', 'unchanged', 'reverted', 'unknown'] as const
@@ -150,12 +161,21 @@ export function formatPlannedOperations(outcome: DeployOutcome): string {
   return textSection('operations:', lines)
 }
 
+/** Undefined unless the packages wait for a step. */
+function findInstallTiming(outcome: DeployOutcome, host: string): string | undefined {
+  const install = listNotableOperations(outcome).find(({ kind, subject }) => kind === 'packages' && subject === host)
+  return install === undefined || install.when === 'before-rollout' ? undefined : describeOperationTiming(install)
+}
+
 /** For example "missing tinc; --apply installs it before the first step". */
-export function describeInstallState({ state, packages, off = [] }: HostPackageInstallOutcome, apply: boolean): string {
+export function describeInstallState(
+  { state, packages, off = [] }: HostPackageInstallOutcome,
+  apply: boolean,
+  when = 'before the first step',
+): string {
   const names = packages.map(escapeInvisibleChars).join(', ')
   if (state === 'lacking' && apply) return `still missing ${names}`
-  if (state === 'lacking')
-    return `missing ${names}; --apply installs ${inflect(packages, 'it', 'them')} before the first step`
+  if (state === 'lacking') return `missing ${names}; --apply installs ${inflect(packages, 'it', 'them')} ${when}`
   const units = off.map(escapeInvisibleChars).join(', ')
   const are = inflect(off, 'is', 'are')
   const installed = names === '' ? 'an interrupted installation was completed' : `${names} installed`

@@ -134,9 +134,11 @@ export function formatStepLayout(table: RolloutStepTextTable, columns: number, p
   return table.sources.map((source, index) => formatListItem(source, rows[index] ?? [], columns, paint)).join('')
 }
 
+const shortfallSuffix = ' too few'
+
 /** Says how many more failures are tolerable during the step. */
 function formatMargin(margin: number): string {
-  if (margin < 0) return `${-margin} too few`
+  if (margin < 0) return `${-margin}${shortfallSuffix}`
   return margin === 0 ? 'none to spare' : `${margin} to spare`
 }
 
@@ -146,7 +148,7 @@ function cellStyle(text: string, column: number): TextStyle | null {
 }
 
 function votesStyle(text: string): TextStyle | null {
-  return text.endsWith(' too few') ? 'red' : text.endsWith(formatMargin(0)) ? 'yellow' : null
+  return text.endsWith(shortfallSuffix) ? 'red' : text.endsWith(formatMargin(0)) ? 'yellow' : null
 }
 
 /** Omits empty fields, and quorums that keep all their votes. */

@@ -8,6 +8,7 @@ import type { PlannerModel } from '../planner-model.ts'
 import type { Group, Id } from '../../../../renderers/renderer.ts'
 import type { LockLookup } from '../safety/claims.ts'
 import type { Sha256 } from '../../bundle/rendering.ts'
+import { listLeasePrerequisites } from '../steps/new-guests.ts'
 
 /**
  * Keeps the steps that bring up an address and the steps that refer to it in separate waves, even if their hosts are
@@ -41,14 +42,17 @@ export interface GuestIpChangeSteps {
   readonly referringSteps: ReadonlySet<DraftStep>
 }
 
-export function findGuestIpChangeSteps({ after }: PlannerModel, drafts: readonly DraftStep[]): GuestIpChangeSteps[] {
+export function findGuestIpChangeSteps(model: PlannerModel, drafts: readonly DraftStep[]): GuestIpChangeSteps[] {
   const found: GuestIpChangeSteps[] = []
   for (const nic of drafts) {
     for (const { guest, gains } of nic.readdresses) {
       if (gains.length === 0) continue
-      const contents = findContentsMentioningIpOrSocket(after.rendering, gains)
+      const contents = findContentsMentioningIpOrSocket(model.after.rendering, gains)
       const guestSteps = new Set(drafts.filter(({ writes }) => writes.some(({ host }) => host === guest)))
-      const referringSteps = new Set(drafts.filter((draft) => draft !== nic && writesContent(draft, contents)))
+      // The DHCP server names the address before the guest can have it.
+      const needed = listLeasePrerequisites(model, nic)
+      const mayWait = (draft: DraftStep) => draft !== nic && !draft.ownMembers.some((id) => needed.includes(id))
+      const referringSteps = new Set(drafts.filter((draft) => mayWait(draft) && writesContent(draft, contents)))
       found.push({ guest, nic, guestSteps, referringSteps })
     }
   }

@@ -5,7 +5,7 @@
 import type { Id } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { unique, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
-import { findHostBundle, hasDeployedFiles, type PlannerModel } from '../planner-model.ts'
+import { findHostBundle, groupsOfMembers, hasDeployedFiles, type PlannerModel } from '../planner-model.ts'
 import type { PlannerOptions } from '../planner-options.ts'
 import { createBatchGroupRules, type BatchGroupRules } from '../safety/batch-groups.ts'
 import { groupsAffectedByStep, stepAffectedHosts, type LockLookup } from '../safety/claims.ts'
@@ -73,7 +73,10 @@ export function batchGuestSteps(
   return { ordered: reordered, batchByStep }
 }
 
-/** Only a step that affects nothing but one existing guest qualifies, and only if no SSH route or storage needs that guest. */
+/**
+ * Only a step that affects nothing but one existing guest qualifies, and only if no SSH route or storage needs that guest
+ * and no member of its groups is down.
+ */
 function createBatchableTest(model: PlannerModel, last: readonly string[]): (draft: DraftStep) => boolean {
   const { before, after } = model
   const excluded = new Set([
@@ -83,8 +86,10 @@ function createBatchableTest(model: PlannerModel, last: readonly string[]): (dra
       role === 'router' || serves !== undefined ? [name] : [],
     ),
   ])
+  const degraded = new Set(groupsOfMembers(model, [...model.downMembers]).map(({ id }) => id))
   return (draft) => {
     const host = firstHost(draft)
+    if (degraded.size > 0 && groupsAffectedByStep(model, draft, true).some((id) => degraded.has(id))) return false
     return (
       findHostBundle(after.rendering, host)?.kind === 'guest' &&
       hasDeployedFiles(model, host) &&

@@ -1,12 +1,13 @@
 /** Defines which steps should, and which must, come before others, and sorts them into their default order. */
 import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
+import { listRepairCandidates } from '../safety/down-members.ts'
 import { stepRiskRank } from '../safety/step-risk.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import { groupByKey, compareStrings } from '../../../../renderers/shared/collections.ts'
 import { findFailoverGroupMasters, membersOfGroups, type PlannerModel } from '../planner-model.ts'
 import { createNewGuestPrerequisiteLookup, listFulfilledIds } from '../steps/new-guests.ts'
-import { restartedGuestNames } from '../steps/guest-restarts.ts'
+import { orderGuestSettings } from './guest-settings.ts'
 import { firstHost } from '../rollout.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
 import {
@@ -45,8 +46,9 @@ export interface StepOrderingRules {
  * Sorts by risk layer, except that a part is added after the new parts that it needs, and removed before the parts that
  * it needed. Within a part, the rules are:
  * 1. Additions come first, so that a group grows before it is interrupted. Removals come last.
- * 2. The hosts in `last` go at the end, preceded by steps that interrupt a master.
- * 3. Ties follow the group's member order (standbys first), then the host name.
+ * 2. Members that are down come before healthy ones.
+ * 3. The hosts in `last` go at the end, preceded by steps that interrupt a master.
+ * 4. Ties follow the group's member order (standbys first), then the host name.
  */
 export function sortStepsByOrderingRules({ batches, waitsFor, compare }: StepOrderingRules): readonly DraftStep[] {
   const remaining = batches.toSorted(
@@ -78,9 +80,11 @@ export function buildStepOrderingRules(
   const batches = [...byPart.values()].map((steps) => createBatch(model, steps))
   const batchByStep = new Map(batches.flatMap((batch) => batch.drafts.map((draft) => [draft, batch] as const)))
   const readdressed = findGuestIpChangeSteps(model, drafts)
-  const needsRestart = restartDependency(drafts)
+  const guestSettings = orderGuestSettings(model, drafts)
+  const needsDisk = (steps: readonly DraftStep[], others: readonly DraftStep[]) =>
+    guestSettings.waitsForDisk(steps, others) && others.every((other) => prerequisites(other).size === 0)
   const needsGuestChange = (steps: readonly DraftStep[], others: readonly DraftStep[]) =>
-    needsRestart(steps, others) || mustWaitForGuestNicChange(readdressed, steps, others)
+    guestSettings.waitsFor(steps, others) || mustWaitForGuestNicChange(readdressed, steps, others)
   const newDependents = newDependentsLookup(model)
   const carried = new Map(
     drafts.map((draft) => {
@@ -93,7 +97,7 @@ export function buildStepOrderingRules(
     (listFulfilledIds(draft).some((id) => prerequisites(other).has(id)) ||
       [...prerequisites(other)].some((id) => carried.get(draft)?.has(id) === true))
   const dependsOn = (draft: DraftStep, other: DraftStep) => {
-    if (isPrerequisite(other, draft)) return true
+    if (isPrerequisite(other, draft) || needsDisk([draft], [other])) return true
     if (draft === other || isForcedEarlier(draft, other) || isPrerequisite(draft, other)) return false
     if (needsGuestChange([other], [draft])) return false
     if (isForcedEarlier(other, draft) || needsGuestChange([draft], [other])) return true
@@ -123,7 +127,7 @@ export function buildStepOrderingRules(
     batches.filter((batch) => !needsGuest(batch) && guestBatches.some((other) => hasPrerequisite(batch, other))),
   )
   const waitsFor = (batch: PartBatch, other: PartBatch) => {
-    if (hasPrerequisite(other, batch)) return true
+    if (hasPrerequisite(other, batch) || needsDisk(batch.drafts, other.drafts)) return true
     if (batch === other || isForcedEarlier(batch, other) || hasPrerequisite(batch, other)) return false
     if (needsGuestChange(other.drafts, batch.drafts)) return false
     if (isForcedEarlier(other, batch)) return !(beforeGuests.has(batch) && needsGuest(other))
@@ -141,23 +145,6 @@ export function buildStepOrderingRules(
   const keys = sortKeys(model, drafts, last)
   const compare = (a: DraftStep, b: DraftStep) => compareKeys(keys.get(a) ?? [], keys.get(b) ?? [])
   return { batches, batchByStep, waitsFor, dependsOn, compare }
-}
-
-/**
- * Tests whether any of `steps` writes to a guest that `others` restart. The guest's services may need what the restart
- * applies, such as more memory or a feature.
- */
-function restartDependency(
-  drafts: readonly DraftStep[],
-): (steps: readonly DraftStep[], others: readonly DraftStep[]) => boolean {
-  const restartedByStep = new Map(
-    drafts.map((draft) => [draft, restartedGuestNames(draft.restarts)] as const).filter(([, { length }]) => length > 0),
-  )
-  if (restartedByStep.size === 0) return () => false
-  return (steps, others) => {
-    const guests = new Set(others.flatMap((other) => restartedByStep.get(other) ?? []))
-    return guests.size > 0 && steps.some(({ writes }) => writes.some(({ host }) => guests.has(host)))
-  }
 }
 
 /**
@@ -235,9 +222,10 @@ function sortKeys(model: PlannerModel, drafts: readonly DraftStep[], last: reado
   return new Map(
     drafts.map((draft) => {
       const isLast = draft.writes.some(({ host }) => last.includes(host))
+      const isRepair = listRepairCandidates(model, draft).length > 0
       const isMaster = masters.some((id) => draft.down.has(id))
       const rank = Math.min(...draft.ownMembers.map((id) => ranks.get(id) ?? 0), Number.MAX_SAFE_INTEGER)
-      return [draft, [kinds[draft.kind], Number(isLast), Number(isMaster), rank]]
+      return [draft, [kinds[draft.kind], Number(!isRepair), Number(isLast), Number(isMaster), rank]]
     }),
   )
 }

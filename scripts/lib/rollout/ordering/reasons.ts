@@ -6,6 +6,7 @@ import { explainGuestRestart } from '../steps/guest-restarts.ts'
 import { requireServicePartManifest } from '../steps/host-changes.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { writtenHosts, firstHost } from '../rollout.ts'
+import { listRepairCandidates } from '../safety/down-members.ts'
 import { hasSingleMaster } from '../groups.ts'
 
 /** `steps` has all steps of the rollout, in order. */
@@ -23,17 +24,22 @@ export function explainStepOrder(
   const jump = writtenHosts(draft).filter((host) => last.includes(host))
   const { layer: declaredLayer, afterwards } = requireServicePartManifest(model, firstHost(draft), part)
   const reasons: string[] = []
-  if (jump.length > 0 && lockstep === null && steps.some(isOnOtherHost)) {
+  const down = listRepairCandidates(model, draft)
+  for (const id of down) reasons.push(`${id} is down, so it is changed before the healthy members`)
+  if (down.length === 0 && jump.length > 0 && lockstep === null && steps.some(isOnOtherHost)) {
     const because = `quorate connects to other hosts through ${inflect(jump, 'it', 'them')}`
     reasons.push(`${jump.join(', ')} ${inflect(jump, 'is', 'are')} changed last, because ${because}`)
   }
-  if (jump.length === 0 && !later.some(isSibling) && steps.some(isSibling))
+  if (down.length === 0 && jump.length === 0 && !later.some(isSibling) && steps.some(isSibling))
     reasons.push(...masterLastReasons(model, draft))
   if (draft.preparation !== null) reasons.push(draft.preparation)
   for (const restart of draft.restarts) reasons.push(explainGuestRestart(restart))
   for (const { guest, gains } of draft.readdresses) {
     const addresses = inflect(gains, 'that address', 'those addresses')
-    if (gains.length > 0) reasons.push(`${guest} gets ${gains.join(', ')} before any file refers to ${addresses}`)
+    const when = draft.restarts.some(({ renewsLease }) => renewsLease)
+      ? 'from its DHCP server, before any other file'
+      : 'before any file'
+    if (gains.length > 0) reasons.push(`${guest} gets ${gains.join(', ')} ${when} refers to ${addresses}`)
   }
   if (draft.reach === 'cluster') reasons.push(`${part} is shared by all its hosts, so it is deployed in one step`)
   if (declaredLayer !== draft.layer)

@@ -1,8 +1,10 @@
 /**
  * Steps that have failed before, or wait for work that has, run last, because any other step may be the correction: a
- * gateway, a DNS server, a firewall rule or a package source.
+ * gateway, a DNS server, a firewall rule or a package source. The healthy members of a group wait for those that are
+ * down.
  */
-import type { PlannerModel } from '../planner-model.ts'
+import { groupsOfMembers, type PlannerModel } from '../planner-model.ts'
+import { findRepairSteps, listRepairCandidates } from '../safety/down-members.ts'
 import type { PlannerOptions } from '../planner-options.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import { createNeededGuestLookup } from '../steps/new-guests.ts'
@@ -10,18 +12,19 @@ import { layers } from '../../../../renderers/shared/model/part.ts'
 import type { StepOrderingRules } from './precedence.ts'
 
 /** A guest has to exist before the steps that prepare the installation of its packages. */
-const phases = { ordinary: 0, needsGuest: 1, needsPackages: 2, hasFailed: 3 }
+const phases = { ordinary: 0, needsGuest: 1, needsPackages: 2, hasFailed: 3, needsPeers: 4, needsRepair: 5 }
 
 /** Returns the phase of each step, or an empty map if nothing is retried. `ordered` has all steps, in the default order. */
 export function assignRetryPhases(
-  { after }: PlannerModel,
+  model: PlannerModel,
   ordered: readonly DraftStep[],
   { batchByStep, waitsFor, dependsOn }: StepOrderingRules,
   { failedParts = [], unfinishedGuests = [], partsAwaitingPackages = new Map() }: PlannerOptions,
 ): ReadonlyMap<DraftStep, number> {
   const phaseByStep = new Map<DraftStep, number>()
-  if (failedParts.length + unfinishedGuests.length + partsAwaitingPackages.size === 0) return phaseByStep
-  const findNeededGuests = createNeededGuestLookup(after.rendering.guests ?? {})
+  const waiting = findStepsWaitingForRepairs(model, ordered)
+  if (failedParts.length + unfinishedGuests.length + partsAwaitingPackages.size + waiting.size === 0) return phaseByStep
+  const findNeededGuests = createNeededGuestLookup(model.after.rendering.guests ?? {})
   // Steps that may be merged with a failed one, such as those of a node's guests, stay with it.
   const mergeKey = ({ service, layer, writes }: DraftStep) => `${service} ${layer} ${writes[0]?.host}`
   const failed = new Set(ordered.filter(({ part }) => failedParts.includes(part)).map(mergeKey))
@@ -39,15 +42,33 @@ export function assignRetryPhases(
     return dependsOn(draft, earlier) || (batch === other ? draft.ownMembers.length > 0 : waitsFor(batch, other))
   }
   for (const draft of ordered) {
-    let phase = findOwnPhase(draft)
+    let phase = waiting.get(draft) ?? findOwnPhase(draft)
     for (const [earlier, earlierPhase] of phaseByStep) {
       if (earlierPhase <= phase) continue
-      const reliesOnFailed = earlierPhase === phases.hasFailed && reliesOnLayer(draft, earlier)
+      const reliesOnFailed = earlierPhase >= phases.hasFailed && reliesOnLayer(draft, earlier)
       if (mustFollow(draft, earlier) || reliesOnFailed) phase = earlierPhase
     }
     phaseByStep.set(draft, phase)
   }
   return phaseByStep
+}
+
+/** Returns the phases of the steps that have to wait because a member is down. */
+function findStepsWaitingForRepairs(model: PlannerModel, ordered: readonly DraftStep[]): Map<DraftStep, number> {
+  const waiting = new Map<DraftStep, number>()
+  const groups = groupsOfMembers(model, [...findRepairSteps(model, ordered).keys()])
+  if (groups.length === 0) return waiting
+
+  const members = [...new Set(groups)].flatMap((group) => group.members)
+  const healthy = members.filter(({ id }) => !model.downMembers.has(id) && model.before.deployed.has(id))
+  // A proxy may be down because of its backends, which another step may correct.
+  const probesPeers = new Set(members.filter(({ up }) => up.some(({ peers }) => peers?.length)).map(({ id }) => id))
+  for (const draft of ordered) {
+    if (healthy.some(({ id }) => draft.down.has(id) || draft.ownMembers.includes(id)))
+      waiting.set(draft, phases.needsRepair)
+    else if (listRepairCandidates(model, draft).some((id) => probesPeers.has(id))) waiting.set(draft, phases.needsPeers)
+  }
+  return waiting
 }
 
 /** Every layer relies on the new firewall openings, the cluster on its networks, and revoking access on all new access. */

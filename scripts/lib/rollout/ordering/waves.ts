@@ -21,6 +21,7 @@ import { batchGuestSteps, type BatchMembership } from './batches.ts'
 import { computeIndependentHostCells } from './cells.ts'
 import { canaryOrderingLocks } from './canary.ts'
 import { addressOrderingLocks } from './address-changes.ts'
+import { orderGuestSettings } from './guest-settings.ts'
 
 export interface DraftWaves {
   readonly waves: readonly (readonly DraftStep[])[]
@@ -42,6 +43,7 @@ export function buildWaves(
   const canaryLocks = canaryOrderingLocks(model, accessChanges)
   const newQuorumLocks = newQuorumOrderingLocks(model, ordered)
   const addressLocks = addressOrderingLocks(model, ordered)
+  const settingsLocks = orderGuestSettings(model, ordered).locks
   const prerequisites = createNewGuestPrerequisiteLookup(model)
   const claims = new Map<DraftStep, StepLocks>()
   for (const draft of ordered) {
@@ -55,6 +57,7 @@ export function buildWaves(
       ...relatedGuestLocks(draft),
       ...jumpHostOrderingLocks(model, touched),
       ...addressLocks(draft),
+      ...settingsLocks(draft),
     ])
     if (retryPhases.has(draft)) locks.set('retry', `phase ${retryPhases.get(draft)}`)
     claims.set(draft, locks)

@@ -28,6 +28,7 @@ import {
   type EffectOverrides,
 } from './host-changes.ts'
 import { matchEffectsToUndoneSteps } from './undo-effects.ts'
+import { addRenewalEffect } from './lease-renewals.ts'
 
 export interface DraftStep {
   readonly service: string
@@ -111,8 +112,10 @@ function buildDraft(context: ServiceContext, changes: readonly FileChange[]): Dr
   const first = changes[0]!
   const { service, part } = first
   const lockstep = findLockstepMove(transition, first)
+  const renewal = options.leaseRenewals?.find(({ change }) => change.part === part)
   const all = splitFileChangesByHost(model, changes, options.last, effectOverrides(transition, lockstep))
     .map((change) => matchEffectsToUndoneSteps(change, undoneByPart.get(part) ?? []))
+    .map((change) => addRenewalEffect(change, renewal))
     .map((change) => applyGuestRestartPolicy(change, model.after.rendering, options))
   const hostChanges = masterFirst(all, lockstep)
   const effects = hostChanges.flatMap((change) => change.effects)

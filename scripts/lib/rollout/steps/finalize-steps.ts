@@ -14,6 +14,7 @@ import {
 import { findBatchPeers } from '../ordering/batches.ts'
 import { explainCanarySteps } from '../ordering/canary.ts'
 import { stepAffectedHosts, groupsAffectedByStep } from '../safety/claims.ts'
+import { findRepairSteps } from '../safety/down-members.ts'
 import { isGroupOutageAccepted, labelExternalGroup } from '../groups.ts'
 import { estimateRolloutStepSeconds } from '../duration.ts'
 import { findSshLockoutRefusals, findSshAccessChanges } from '../safety/ssh-access.ts'
@@ -42,7 +43,7 @@ export function finalizeDraftRolloutSteps(
   model: PlannerModel,
   { waves, batchByStep }: DraftWaves,
   renderers: readonly Renderer[],
-  { last, lost = [], acceptOutage = [] }: PlannerOptions,
+  { last, lost = [], acceptOutage = [], undoneSteps }: PlannerOptions,
 ): FinalizedRolloutWaves {
   const all = waves.flat()
   const reloadChecks = findReloadChecks(model, waves, renderers)
@@ -53,6 +54,9 @@ export function finalizeDraftRolloutSteps(
   const refusals = findSshLockoutRefusals(accessChanges, acceptOutage)
   const isOutage = ({ margin }: MarginWithTotal) =>
     margin.during < margin.needs && !isGroupOutageAccepted(acceptOutage, margin.group, margin.external)
+  // A rollback restores the files with which the member was down.
+  const repairSteps = [...findRepairSteps(model, undoneSteps === undefined ? all : [])]
+  const stillDown = new Set(model.downMembers)
   const done = new Set<DraftStep>()
   const steps = waves.map((wave) => {
     const firstId = done.size + 1
@@ -62,13 +66,17 @@ export function finalizeDraftRolloutSteps(
       const peers = findBatchPeers(model, draft, batchByStep.get(draft), inWave)
       const results = groupMargins(model, state, margins(peers.down), draft)
       const groups = results.map(({ margin }) => margin)
-      for (const outage of results.filter(isOutage)) refusals.push(groupOutageRefusal(model, draft, outage))
+      const harmless = groups.filter(({ group }) => touchesOnlyDownMembers(model, group, draft, stillDown))
+      for (const outage of results.filter(isOutage))
+        if (!harmless.includes(outage.margin)) refusals.push(groupOutageRefusal(model, draft, outage))
       // A group that is already below its minimum, with the outage accepted, cannot be required to be healthy.
-      const failedGroups = groups.filter((margin) => margin.before < margin.needs).map((margin) => margin.group)
+      const failedGroups = groups
+        .filter((margin) => margin.before < margin.needs && !harmless.includes(margin))
+        .map((margin) => margin.group)
       const gate = groups.map((margin) => margin.group).filter((group) => !failedGroups.includes(group))
       const completes = (completed.get(draft) ?? []).filter((group) => !failedGroups.includes(group))
       const missing = unique(gate.flatMap((group) => state.missingMembers(group, draft))).toSorted()
-      const isRunning = gate.length > 0 && !draft.ownMembers.some((id) => missing.includes(id))
+      const isRunning = gate.length > 0 && !draft.ownMembers.some((id) => missing.includes(id) || stillDown.has(id))
       const reloaded = isRunning ? reloadChecks.get(draft) : undefined
       return {
         id: firstId + index,
@@ -89,17 +97,28 @@ export function finalizeDraftRolloutSteps(
         ways: accessChanges.get(draft) ?? [],
         because: explainStepOrder(model, draft, all, last).concat(canaryReasons.get(draft) ?? []),
         ...omitUndefined({
+          repairs: unlessEmpty(repairSteps.flatMap(([id, step]) => (step === draft ? [id] : [])).toSorted()),
           restarts: unlessEmpty(restartedGuestNames(draft.restarts)),
           dependants: unlessEmpty(stoppedDependantNames(draft.restarts)),
+          renews: unlessEmpty(draft.restarts.flatMap(({ guest, renewsLease }) => (renewsLease ? [guest] : []))),
           readdresses: unlessEmpty(draft.readdresses),
           lockstep: buildLockstep(draft),
         }),
       }
     })
     for (const draft of wave) done.add(draft)
+    for (const id of finalized.flatMap(({ repairs = [] }) => repairs)) stillDown.delete(id)
     return finalized
   })
   return { waves: steps, refusals }
+}
+
+function touchesOnlyDownMembers({ before }: PlannerModel, group: Id, draft: DraftStep, down: ReadonlySet<Id>): boolean {
+  if (down.size === 0) return false
+
+  const members = before.groups.get(group)?.members ?? []
+  const touched = members.filter(({ id }) => draft.down.has(id) || draft.ownMembers.includes(id))
+  return touched.length > 0 && touched.every(({ id }) => down.has(id))
 }
 
 /** A host with nothing to write is not stopped. */

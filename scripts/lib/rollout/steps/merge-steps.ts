@@ -45,6 +45,8 @@ function mergeSteps(steps: readonly Step[]): MergedStep {
   const writes = steps.flatMap((step) => step.writes)
   const restarts = unlessEmpty(union((step) => step.restarts ?? []))
   const readdresses = unlessEmpty(steps.flatMap((step) => step.readdresses ?? []))
+  const renews = unlessEmpty(union((step) => step.renews ?? []))
+  const repairs = unlessEmpty(union((step) => step.repairs ?? []))
   const beside = unlessEmpty(union((step) => step.beside ?? []))
   const batchGroups = unlessEmpty(union((step) => step.batchGroups ?? []))
   // A reload check says nothing about another step's files for the same unit.
@@ -72,11 +74,11 @@ function mergeSteps(steps: readonly Step[]): MergedStep {
     groups: smallestMargins(steps.flatMap(({ groups }) => groups)),
     gate: union(({ gate }) => gate),
     missing: union(({ missing }) => missing),
-    ...omitUndefined({ beside, batchGroups, reloaded: unlessEmpty(reloaded) }),
+    ...omitUndefined({ repairs, beside, batchGroups, reloaded: unlessEmpty(reloaded) }),
     whole: union(({ whole }) => whole),
     completes: union(({ completes }) => completes),
     ways: steps.flatMap(({ ways }) => ways),
-    ...omitUndefined({ restarts, readdresses }),
+    ...omitUndefined({ restarts, renews, readdresses }),
     because: unique(steps.flatMap(({ because }) => because)),
   }
 }

@@ -51,7 +51,8 @@ export function createNeededGuestLookup(
 /**
  * Returns a function that lists the prerequisites for creating a step's new guests: their attachments to the node's
  * networks, their router and DHCP servers, and their other dependencies. A step that creates or changes a guest also
- * needs the new bridges of its node. The set is empty for any other step.
+ * needs the new bridges of its node, and one that restarts a guest needs its DHCP servers. The set is empty for any
+ * other step.
  */
 export function createNewGuestPrerequisiteLookup(model: PlannerModel): (draft: DraftStep) => ReadonlySet<Id> {
   const { before, after } = model
@@ -70,10 +71,13 @@ export function createNewGuestPrerequisiteLookup(model: PlannerModel): (draft: D
     }),
   )
   const requiredGuests = createNeededGuestLookup(newGuests)
-  return ({ writes }) => {
+  return (draft) => {
+    const { writes } = draft
+    const forLease = listLeasePrerequisites(model, draft)
     const changed = newBridges.size === 0 ? [] : writes.flatMap(({ changes }) => changes)
     const [first = none, ...more] = [
       ...requiredGuests(writes).flatMap((guest) => prerequisites.get(guest) ?? []),
+      ...(forLease.length === 0 ? [] : [new Set(forLease)]),
       ...changed.flatMap(({ path }) => newBridges.get(parseGuestConfigPath(path)?.node ?? '') ?? []),
     ]
     return more.length === 0 ? first : new Set([first, ...more].flatMap((ids) => [...ids]))
@@ -109,6 +113,19 @@ function listNewRoutingParts(model: PlannerModel, newGuests: readonly string[]):
 }
 
 const maySetForwarding = ({ path }: { readonly path: string }) => path.startsWith('/etc/sysctl.')
+
+/** A guest asks for a lease when it restarts. In a renumbered network, its node needs a new address to reach it. */
+export function listLeasePrerequisites(model: PlannerModel, { part, restarts, readdresses }: DraftStep): readonly Id[] {
+  return restarts.flatMap(({ guest, renewsLease }) => {
+    const { dhcpNetworks = [], node = '' } = model.after.rendering.guests?.[guest] ?? {}
+    // In a rollback, only the part has the networks that the guest returns to.
+    const { nics = {} } = findServicePartOnHost(model.after.rendering, node, part)?.dhcpClient ?? {}
+    const servers = unique([...dhcpNetworks, ...Object.keys(nics)]).flatMap((network) =>
+      listDhcpServers(model, network, guest),
+    )
+    return renewsLease === true && readdresses.length > 0 ? [...servers, interfacesMemberId(node)] : servers
+  })
+}
 
 /** A server needs a guest's reservation before the guest's first request, or it leases another address to it. */
 function listDhcpServers({ after }: PlannerModel, network: string, guest: string): readonly Id[] {

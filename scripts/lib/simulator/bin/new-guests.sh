@@ -239,6 +239,10 @@ run_inside() {
     name=$(sed -n 's/^hostname: *//p' "$conf" | head -n 1)
     [ -z "$lab" ] || [ ! -d "$lab/$name" ] || { mkdir -p "$lab/$name/root/.ssh" && cat >>"$lab/$name/root/.ssh/authorized_keys"; }
     ;;
+  'sh -c [ ! -d "$1" ] || find '*)
+    name=$(sed -n 's/^hostname: *//p' "$conf" | head -n 1)
+    [ -z "$lab" ] || sh -c "$3" sh "$lab/$name$5" | sed "s|^$lab/$name||"
+    ;;
   'sh -c cat /etc/ssh/ssh_host_*_key.pub')
     name=$(sed -n 's/^\(host\)*name: *//p' "$conf" | head -n 1)
     set +f
@@ -248,8 +252,16 @@ run_inside() {
   esac
 }
 
+# A guest keeps the address that a simulated dnsmasq has reserved for its MAC address until its next start.
+take_lease() {
+  { [ -n "$lab" ] && grep -q ip=dhcp "$conf"; } || return 0
+  (set +f && cat "$lab"/*/run/sim/dhcp-reservations 2>/dev/null) | while IFS=, read -r mac leased _; do
+    ! grep -qiF "=$mac" "$conf" || echo "$leased"
+  done >"$SIM/lease-$vmid"
+}
+
 # Each start gets a unique ID.
-switch_on() { mkdir -p "${runs%/*}" && tr -d '\n' </proc/sys/kernel/random/uuid >"$runs"; }
+switch_on() { take_lease && mkdir -p "${runs%/*}" && tr -d '\n' </proc/sys/kernel/random/uuid >"$runs"; }
 
 refuse_paused() { ! grep -qsx -e paused -e suspended -e prelaunch "$halted" || die 'VM is paused - cannot shutdown'; }
 

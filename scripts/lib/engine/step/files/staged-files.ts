@@ -85,6 +85,7 @@ export async function buildStagingRequest(
     files: [...files, ...loginFiles, ...upToDateFiles.map(stageUnchangedFile)],
     actions,
     actionNotes: buildActionNotes(state, step, host, actions),
+    ...(step.renews && { renewedVmids: step.renews.flatMap((guest) => state.target.guests?.[guest]?.vmid ?? []) }),
     folders: step.parts.flatMap((part) => findPart(part)?.needs.made ?? []),
     ...(write.rollback !== undefined && { rollback: write.rollback }),
     undoneGenerations: undoneGenerations(state, step.layer, write),
