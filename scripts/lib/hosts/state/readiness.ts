@@ -156,10 +156,9 @@ export function refuseFullDisks(facts: LabFacts, target: LabRendering, written: 
       ? []
       : `or raise "create.disk" in guests/${host}.yaml (with --without ${host}, a run enlarges the disk and writes nothing to it)${inVm}`
   })
-  throw unreadyError('host-disk-full', problems, [
-    `make sure that at least ${minFreeKib} KiB are free`,
-    ...enlargements,
-  ])
+  const remedies = [`make sure that at least ${minFreeKib} KiB are free`, ...enlargements]
+  const without = full.filter((host) => target.guests?.[host] !== undefined)
+  throw unreadyError('host-disk-full', problems, remedies, 'deploy again', [{ without }])
 }
 
 /** `remedies` must be done first. `retry` says how to proceed after that. */
