@@ -140,7 +140,7 @@ scenario('a failed run reports what its rollback has not repaired', async (bench
   const fail = onActivation(() => setServers(bench, 'DOWN L7STS', 3000))
   const outcome = await bench.deployOnce(withFailingProbe(editOn('wiki'), 'custom'), fail)
   assertBroken(outcome, 3, 'backend site down')
-  assert.match(formatDeploymentOutcome(outcome, true), /wrong HTTP status\)\n +next: .*\n$/)
+  assert.match(formatDeploymentOutcome(outcome, true), /wrong HTTP status\)\n +next {2}.*\n$/)
 })
 
 scenario('a guest that refuses new connections is reported, but not one that the run skips', async (bench) => {

@@ -22,6 +22,19 @@ const tested: GuardTable['tested'] = {
     ['preflightChecks: «refuseLinksAtManagedPaths» → () => {}', 'another link is refused by a dry run'],
     ['stageLink', 'another link in a new guest'],
   ],
+  'engine/down-members': [
+    ['assertStepSafeToStart: «throw outage»', 'a healthy member is interrupted only if its group keeps its minimum'],
+    ['needsAllMembers: «kind === \'quorum\'» → false', 'groups that vote, networks, Ceph and storage servers'],
+    ['summarizeWithExcuses: «isDown === true» → true', 'a member that cannot be asked is unknown'],
+    ['summarizeWithExcuses: «!mayBeDown.has(member.id)» → false', 'a member that goes down during the run stops it'],
+  ],
+  'deploy/repair': [
+    ['rollBackConfirmedSteps: «repaired.length > 0» → false', 'a repair is not rolled back if a later step fails'],
+  ],
+  'deploy/refusals/repeated-failure': [
+    ['interruptsHealthyService: «isHealthy.includes(true)» → false', 'a changed item is held only if'],
+    ['interruptsHealthyService: «step.layer > layers.access» → false', 'a new item is held only if'],
+  ],
   'deploy/recorded-lab': [
     ['withSelectedHosts: «throw new OutdatedSelectionError»', 'a removed node is found without the ref'],
     ['loadRecordedHosts: «git.isInHistory(revision, head)» → true', 'but not on another branch'],

@@ -54,10 +54,10 @@ export async function refuseOutageOfMovedGuests(run: DeploymentRun, state: Rollo
         return isLost || isProbedMemberInterrupted(member, node, step) ? [`${member.host} on ${node}`] : []
       })
       if (down.length === 0 || healthy.length - down.length >= minimum) continue
-      const failed = members.filter((member) => unrepaired.has(member.id)).map(({ host }) => host)
-      const remedy = failed.length > 0 ? `repair ${failed.join(', ')}` : 'migrate the guests back to their nodes'
+      const failing = members.filter((member) => unrepaired.has(member.id)).map(({ host }) => host)
+      const remedy = failing.length > 0 ? `repair ${failing.join(', ')}` : 'migrate the guests back to their nodes'
       throw refused('group-below-minimum', id, {
-        what: `in step ${step.id}, ${id} would drop to ${healthy.length - down.length}, below its minimum of ${minimum}, without ${[...failed, ...down].join(', ')}`,
+        what: `in step ${step.id}, ${id} would drop to ${healthy.length - down.length}, below its minimum of ${minimum}, without ${[...failing, ...down].join(', ')}`,
         next: `${remedy}, or add --accept-outage ${id}`,
       })
     }

@@ -3,6 +3,7 @@ import { pluralize } from '../../../../renderers/shared/words.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { Breakage, DeployOutcome } from '../../engine/outcome.ts'
 import { textSection } from '../lists.ts'
+import { formatFailure } from './error-text.ts'
 
 /** The last lines of a run. Empty if it has broken nothing. */
 export function formatBreakages(outcome: DeployOutcome): string {
@@ -20,7 +21,7 @@ export function summarizeBreakages(broken: readonly Breakage[]): string {
 
 /** After a failure, that failure says what state the hosts are in. */
 export function listBreakageLines({ broken = [], failure }: DeployOutcome): readonly string[] {
-  const lines = broken.flatMap(({ what, next }) => [sanitizeForDisplay(what), `  next: ${sanitizeForDisplay(next)}`])
+  const lines = broken.flatMap(({ what, next }) => formatFailure(sanitizeForDisplay(what), { next }))
   if (lines.length === 0 || failure !== null) return lines
   return [...lines, 'The change stays deployed. If you did not intend this, revert or correct it, and deploy again.']
 }

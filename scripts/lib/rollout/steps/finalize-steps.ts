@@ -71,7 +71,7 @@ export function finalizeDraftRolloutSteps(
         if (!harmless.includes(outage.margin)) refusals.push(groupOutageRefusal(model, draft, outage))
       // A group that is already below its minimum, with the outage accepted, cannot be required to be healthy.
       const failedGroups = groups
-        .filter((margin) => margin.before < margin.needs && !harmless.includes(margin))
+        .filter((margin) => !harmless.includes(margin) && margin.before < margin.needs)
         .map((margin) => margin.group)
       const gate = groups.map((margin) => margin.group).filter((group) => !failedGroups.includes(group))
       const completes = (completed.get(draft) ?? []).filter((group) => !failedGroups.includes(group))

@@ -80,8 +80,8 @@ await deploy(app('worse'), 3)
 for (const guest of guests) assert.is(await sh(guest, 'cat /etc/app.conf'), 'bad')
 
 assert.is(await deploy(app('good')), 'dns1,dns2')
-await twin.powerOff('dns2')
-await twin.powerOn('dns2')
+await twin.powerOff('pve2')
+await twin.powerOn('pve2')
 await waitUntil(() => sh('dns2', 'systemctl is-active app && systemctl is-active dnsmasq && systemctl is-active ssh'))
 assert.is(await deploy(app('good')), '', 'a second run has nothing to do')
 
