@@ -13,7 +13,7 @@ import type { SimulatorJob } from './simulator/job.ts'
 import type { PlannerCase } from './simulator/lab-case.ts'
 import { randomPlannerCase } from './simulator/random-lab.ts'
 
-const seeds = [...Array(isExhaustiveRun ? 500 : 40).keys()]
+const seeds = [...Array(isExhaustiveRun ? 500 : 80).keys()]
 
 function withProbes(rendering: LabRendering): LabRendering {
   const hosts = mapValues(rendering.hosts, (bundle) => ({
