@@ -80,7 +80,7 @@ function checkFile(report: Reporter, lab: Lab, hosts: readonly Host[], item: str
       return report.error('template-fails', `${cause.message} (for ${host.name})`, 'fix the template')
     }
     // Most hosts share a source, so each source is scanned only once.
-    const finding = scanned.has(source) ? null : scanSource(lab, source, path, report.location)
+    const finding = scanned.has(source) ? null : scanSource(lab, item, source, path, report.location)
     if (finding !== null) return report.add([finding])
     scanned.add(source)
   }
@@ -93,26 +93,40 @@ function reportMissingSource(report: Reporter, lab: Lab, host: Host, path: strin
   report.error('source-missing', `lab/files/ has no source file for ${path} on ${host.name}`, help)
 }
 
+const privateKeyPattern = /^-----BEGIN [A-Z ]*PRIVATE KEY-----/im
+
 /**
- * Matches private keys and lines that assign a password, token or similar. Ignores values that are paths, variables,
- * placeholders or booleans.
+ * Matches lines that assign a password, token or similar. Ignores values that are paths, variables, placeholders or
+ * booleans.
  */
 const plaintextSecretPattern =
-  /^[ \t]*(?:export[ \t]+)?[\w.-]*(?:password|passwd|secret|token|api[_-]?key)["']?[ \t]*[=:][ \t]*["']?(?!(?:yes|no|true|false|none|null|on|off)\b)[^\s"'{}<>$/%*][^\s"']{3,}|^-----BEGIN [A-Z ]*PRIVATE KEY-----/im
+  /^[ \t]*(?:export[ \t]+)?[\w.-]*(?:password|passwd|secret|token|api[_-]?key)["']?[ \t]*[=:][ \t]*["']?(?!(?:yes|no|true|false|none|null|on|off)\b)[^\s"'{}<>$/%*][^\s"']{3,}/im
 
 /** Finds a plaintext secret, which would end up in git, pull request comments and every diff, or a merge conflict. */
-function scanSource(lab: Lab, source: string, path: string, at: LabPath): Finding | null {
+function scanSource(lab: Lab, item: string, source: string, path: string, at: LabPath): Finding | null {
   const text = lab.files[source] ?? ''
-  const secret = plaintextSecretPattern.exec(text)
+  const key = privateKeyPattern.exec(text)
+  const secret = key ?? plaintextSecretPattern.exec(text)
   if (secret !== null) {
     const line = text.slice(0, secret.index).split('\n').length
     const message = `line ${line} of lab/files/${source} looks like a plaintext secret, which would be stored in git and shown in diffs`
-    const help = `declare it here as { path: ${path}, secrets: [password] }, write {{ secrets.password }} in ${source.replace(/\.njk$/, '')}.njk, and set its value: quorate secrets set custom.ITEM.password`
+    const template = `${source.replace(/\.njk$/, '')}.njk`
+    const help =
+      key === null
+        ? `declare it here as { path: ${path}, secrets: [password] }, write {{ secrets.password }} in ${template}, and set its value: quorate secrets set custom.ITEM.password`
+        : formatKeyFileHelp(item, path, template)
     return warningFinding('secret-in-file', at, message, help)
   }
   if (!/^<{7} [^]*^>{7} /m.test(text)) return null
   const help = 'keep one side, and remove the three marker lines'
   return warningFinding('merge-conflict', at, `lab/files/${source} contains an unresolved merge conflict`, help)
+}
+
+/** A key has several lines, so the whole file must become the secret. It gets the file's name, as an item may have two. */
+function formatKeyFileHelp(item: string, path: string, template: string): string {
+  const fileName = path.slice(path.lastIndexOf('/') + 1).toLowerCase()
+  const name = fileName.replace(/^[^a-z]+/, '').replaceAll(/[^a-z\d]+/g, '_').slice(0, 30) || 'key'
+  return `move the file out of the repository, declare it here as { path: ${path}, secrets: [${name}] }, write only {{ secrets.${name} }} in lab/files/${template}, and store the whole file: quorate secrets set custom.${item}.${name} <FILE`
 }
 
 /** Maps a path to the first Debian release that ignores it, and to the file that replaces it. */
