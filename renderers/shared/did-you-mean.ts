@@ -1,6 +1,7 @@
-/** Suggests corrections for misspelled names. */
+/** Suggests corrections for misspelled names. A name of the opposite meaning is never a correction. */
 import { joinWithOr } from './words.ts'
 import { unique } from './collections.ts'
+import { flattenName, listOpposites } from './opposite-names.ts'
 
 /** Returns the closest candidate within `limit` edits, or null. Ties go to the first candidate in code-unit order. */
 export function findClosestName(
@@ -25,6 +26,30 @@ export function formatDidYouMean(word: string, candidates: readonly string[], ki
   return `choose one of ${listed.slice(0, 12).join(', ')}${listed.length > 12 ? ', …' : ''}`
 }
 
+/** Whether a negation or an antonym explains some of the difference between two similar names. */
+export function hasOppositeMeaning(word: string, name: string): boolean {
+  const distance = editDistance(flattenName(word), flattenName(name))
+  const isCloser = (one: string, other: string) =>
+    listOpposites(one).some((opposite) => editDistance(opposite, flattenName(other)) < distance)
+  return isCloser(word, name) || isCloser(name, word)
+}
+
+/** Returns the candidate that `word` negates, or null. Only a long name may have a typo as well. */
+export function findOppositeName(word: string, candidates: readonly string[]): string | null {
+  const opposites = listOpposites(truncate(word))
+  const isNegated = (name: string) =>
+    opposites.some((opposite) => editDistance(opposite, flattenName(name)) <= (name.length < 7 ? 0 : 1))
+  return candidates.find((name) => isNegated(name) && hasOppositeMeaning(truncate(word), name)) ?? null
+}
+
+/** `value` was written for the opposite of the switch `name`. `parent` is the map that takes the switch. */
+export function formatOppositeHelp(name: string, value: string, parent?: string): string {
+  const place = parent === undefined ? 'instead' : `under ${parent} instead`
+  const isOff = /^(?:0|false|no|off)$/i.test(value)
+  if (!isOff && !/^(?:1|true|yes|on)$/i.test(value)) return `use "${name}" ${place}, which has the opposite meaning`
+  return `write  ${name}: ${isOff}  ${place}, because that key has the opposite meaning`
+}
+
 function truncate(word: string): string {
   return word.length > 60 ? `${word.slice(0, 59)}…` : word
 }
@@ -33,7 +58,9 @@ function truncate(word: string): string {
 function closestMatches(word: string, candidates: readonly string[], limit: number): readonly string[] {
   // The edit distance is at least the difference in length.
   const possible = unique(candidates).filter(({ length }) => Math.abs(length - word.length) <= limit)
-  const scored = possible.map((name) => ({ name, distance: editDistance(word.toLowerCase(), name.toLowerCase()) }))
+  const scored = possible
+    .map((name) => ({ name, distance: editDistance(word.toLowerCase(), name.toLowerCase()) }))
+    .filter(({ name, distance }) => distance <= limit && !hasOppositeMeaning(word, name))
   const best = Math.min(limit, ...scored.map(({ distance }) => distance))
   const closest = scored.filter(({ distance }) => distance === best)
   return closest.map(({ name }) => name).toSorted()

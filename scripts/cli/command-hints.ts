@@ -1,5 +1,17 @@
-/** Hints for commands that people know from Terraform, Ansible or apt, and that quorate does not have. */
+/** Hints for commands and options that quorate does not have. */
+import { hasOppositeMeaning } from '../../renderers/shared/did-you-mean.ts'
 
+/** commander would suggest --apply for --no-apply, and has no hook for its suggestions but the finished message. */
+export function dropOppositeSuggestions(message: string): string {
+  const [, error, typed = '', names = ''] = /^(.* '(.+)')\n\(Did you mean (?:one of )?(.+)\?\)\n$/.exec(message) ?? []
+  if (error === undefined) return message
+
+  const kept = names.split(', ').filter((name) => !hasOppositeMeaning(typed, name))
+  if (kept.length === 0) return `${error}\n(Use --help to list the valid ones.)\n`
+  return `${error}\n(Did you mean ${kept.length > 1 ? 'one of ' : ''}${kept.join(', ')}?)\n`
+}
+
+/** For commands that people know from Terraform, Ansible or apt. */
 export const commandHints: readonly { readonly words: readonly string[]; readonly hint: string }[] = [
   {
     words: ['update', 'upgrade-hosts', 'dist-upgrade', 'full-upgrade', 'patch'],

@@ -14,7 +14,7 @@ import { registerHostCliCommands } from './commands/hosts.ts'
 import { registerSecretsCliCommands } from './commands/secrets.ts'
 import { watchForInterruption, type InterruptListener } from './interruption.ts'
 import { reportWaitsDuring } from './report-waits.ts'
-import { commandHints } from './command-hints.ts'
+import { commandHints, dropOppositeSuggestions } from './command-hints.ts'
 
 /** What the CLI needs from the process that it runs in. */
 export interface CliProcessEnvironment {
@@ -126,6 +126,7 @@ function createProgram(terminal: TerminalOutput): Command {
     .configureOutput({
       writeOut: (text) => terminal.out(text),
       writeErr: (text) => terminal.note(text),
+      outputError: (text, write) => write(dropOppositeSuggestions(text)),
       getOutHelpWidth: () => Math.min(terminal.columns, helpColumns),
       getErrHelpWidth: () => Math.min(terminal.columns, helpColumns),
     })

@@ -96,6 +96,8 @@ const wrong: readonly (readonly [args: readonly string[], says: string])[] = [
   [['next', 'adress'], 'Allowed choices are address, vmid, vrid, port'],
   [['explain', 'haproxi.backends'], 'did you mean "quorate explain haproxy.backends"?'],
   [['check', '--jsn'], 'Did you mean --json?'],
+  [['deploy', '--no-apply'], "'--no-apply'\n(Use --help"],
+  [['untrust'], "'untrust'\n(Use --help"],
   [['check', 'lab'], 'too many arguments'],
   [['plan', '--format', 'html'], 'Allowed choices are text, mermaid, json'],
   [['render', '--out'], 'argument missing'],

@@ -40,7 +40,7 @@ const disk = '{ device: /dev/disk/by-id/a }'
 for (const [type, create, more, expected] of [
   [
     'vm',
-    'diskOptions: { discard: on, ssd: true, newer_option: 1 }',
+    'diskOptions: { discard: on, ssd: true }',
     nic('bridge: vmbr1, vlan: 10, options: { trunks: 1;2 }'),
     '',
   ],
@@ -51,6 +51,7 @@ for (const [type, create, more, expected] of [
     'error option-refused',
   ]),
   ['vm', 'diskOptions: { serial: "a,file=/dev/sda" }', '', 'error malformed'],
+  ['vm', 'diskOptions: { newer_option: 1 }', '', 'warning option-unknown'],
   ['vm', 'diskOptions: { cache: unsafe }', '', 'warning option-risky'],
   ['vm', 'diskOptions: { snapshot: yes }', '', 'warning option-risky'],
   ['vm', 'diskOptions: { backup: off }', '', 'warning option-risky'],

@@ -13,6 +13,17 @@ const cases: readonly (readonly [string, readonly string[], string | null])[] = 
   ['x', ['id'], null],
   ['', ['id'], null],
   ['id', [], null],
+  ['unencrypted', ['encrypted'], null],
+  ['unencrpyted', ['encrypted'], null],
+  ['managed', ['unmanaged'], null],
+  ['include', ['exclude'], null],
+  ['maxSize', ['minSize'], null],
+  ['stdoutNot', ['stdout'], null],
+  ['rw', ['ro'], null],
+  ['create.nopreempt', ['create.preempt'], null],
+  ['unatended', ['attended', 'unattended'], 'unattended'],
+  ['nterface', ['interface'], 'interface'],
+  ['onboot', ['boot'], 'boot'],
 ]
 
 for (const [word, candidates, meant] of cases) {

@@ -69,7 +69,7 @@ function findTypeProblems(lab: Lab, host: GuestWithCreateOptions, option: Declar
   const { key, value, at } = option
   const { type, create } = host.guest
   const fault =
-    findOptionFault({ name: host.name, type }, key, value) ??
+    findOptionFault({ name: host.name, type }, key, value, at.path.slice(0, -1).map(String)) ??
     (key === 'balloon' ? findLargeBalloon(lab, host, value) : null)
   if (fault === null) return findRetypedSwitch(lab, host, option)
   const { kind, message, help } = fault

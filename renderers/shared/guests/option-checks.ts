@@ -1,10 +1,11 @@
 /**
  * Decides which keys and values `create.options` accepts, and compares a passed-through option with option-table.ts, for
- * `check` and for the dry run. A key that is not listed is passed on, and Proxmox VE validates it. Based on qemu-server
- * 9.2.6 and pve-container 6.1.10.
+ * `check` and for the dry run. A key that is not listed is passed on with a warning, and
+ * Proxmox VE validates it. Based on qemu-server 9.2.6 and pve-container 6.1.10.
  */
 import { joinWithAnd, joinWithOr } from '../words.ts'
-import { findClosestName } from '../did-you-mean.ts'
+import { findClosestName, findOppositeName, formatOppositeHelp } from '../did-you-mean.ts'
+import { findNearestPlaces, formatMoveHelp } from '../key-places.ts'
 import { parsePvePropertyString } from '../formats/parse-property-string.ts'
 import { driveKeyPattern, rootDiskKind } from './disks.ts'
 import { guestKeyKinds, describeGuestKey, driveKinds, parseGuestKey, type GuestKey } from './keys.ts'
@@ -20,6 +21,7 @@ import {
 import { formatOptionValue, optionKind, type GuestOptionValue } from './options.ts'
 import { setByHand, type OptionRefusal } from './sub-options.ts'
 import { pciKind } from './devices.ts'
+import { listGuestKeyPlaces, listOwnKeyPlaces } from './misplaced-keys.ts'
 import { nicKind } from './nics.ts'
 import { formatFlag } from './properties.ts'
 
@@ -85,12 +87,45 @@ export function findOptionKeyRefusal(type: GuestType, key: string, value?: Guest
   const stripSeparators = (name: string) => name.replaceAll(/[-_]/g, '')
   const name = stripSeparators(key.replace(/\..*/, '').replace(/\d+$/, '#'))
   const exact = [...refusals].find(([refused]) => stripSeparators(refused) === name)
-  if (exact !== undefined) return exact[1]
+  if (exact !== undefined) return { ...exact[1], help: findOwnKeyHelp(type, exact[0], String(value)) ?? exact[1].help }
   if (!/^[a-z][a-z_-]*\d*$/.test(key)) return { reason: 'is not a configuration key', help: 'remove it' }
   const fullName = [...fullNames, ...refusals.keys()].find((full) => stripSeparators(full).startsWith(name))
   if (fullName === undefined) return null
   const reason = `is an abbreviation or another spelling of "${fullName.replace('#', '0')}"`
-  return { reason, help: refusals.get(fullName)?.help ?? `write ${fullName}` }
+  const refusal = refusals.get(fullName)
+  if (refusal === undefined) return { reason, help: `write ${fullName}` }
+  return { reason, help: findRenamedKeyHelp(fullName, String(value)) ?? refusal.help }
+}
+
+const optionsPath = ['create', 'options']
+
+/** For a key in `create.options` that the lab has elsewhere. */
+function findOwnKeyHelp(type: GuestType, key: string, value: string): string | null {
+  // As a switch, it turns the guest itself into a template.
+  if (key === 'template' && /^[01]$/.test(formatFlag(value))) return null
+  return findRenamedKeyHelp(key, value) ?? formatMoveHelp(key, optionsPath, listOwnKeyPlaces(key, type))
+}
+
+/** The parameters of "qm create" and "pct create" that the lab has under other names. */
+const labKeysByParameter: ReadonlyMap<string, string> = new Map([
+  ['ostemplate', 'create.template'],
+  ['pool', '"pools" in services/proxmox.yaml'],
+])
+
+/** Says what to write for a key of a whole guest in Proxmox VE. Null unless the lab has it under another name. */
+export function findRenamedKeyHelp(key: string, value: string): string | null {
+  // With a typo in its prefix, it would pass for a misspelling of "privileged".
+  if (findClosestName(key, ['unprivileged'], 1) !== null) return formatOppositeHelp('privileged', value, 'create')
+
+  if (['nesting', 'keyctl', 'fuse', 'mknod', 'force_rw_sys'].includes(key)) {
+    if (formatFlag(value) === '0') return 'remove it, and list only the features that you want in create.features'
+    // The list replaces the default, which is nesting.
+    const features = key === 'nesting' ? key : `nesting, ${key}`
+    return `write  features: [${features}]  under create instead, or add ${key} to the list that is there`
+  }
+
+  const labKey = findKeyForValue(key, value) ?? labKeys.get(key.replace(/\d+$/, '#')) ?? labKeysByParameter.get(key)
+  return labKey === undefined || labKey === key || labKey === `create.${key}` ? null : `use ${labKey}`
 }
 
 function findKeyForValue(key: string, value: string): string | null {
@@ -162,26 +197,48 @@ function findScope(type: GuestType, { kind, owner }: GuestKey): OptionScope | un
 
 type NamedGuest = { readonly name: string; readonly type: GuestType }
 
-/** `key` and `value` are any line of the guest. */
-export function findOptionFault({ name: guest, type }: NamedGuest, key: string, value: string): OptionFault | null {
+/** `key` and `value` are any line of the guest. `from` is the path of the map that has the option in its file. */
+export function findOptionFault(
+  { name: guest, type }: NamedGuest,
+  key: string,
+  value: string,
+  from: readonly string[] = optionsPath,
+): OptionFault | null {
   const line = parseGuestKey(key)
   const { name, owner } = line
   const scope = findScope(type, line)
-  if (scope === undefined) return null
+  // The table lacks ip6, because a VM has it in ipconfigN. `check` has a rule of its own for it.
+  if (scope === undefined || (owner?.kind === nicKind && name === 'ip6')) return null
   const option = findOption(scope, name)
   if (option !== undefined) return findValueFault(option, value)
+
+  const ownKeyHelp = owner === undefined ? findOwnKeyHelp(type, name, value) : null
   const others = listOptionsNamed(isGuestScope(scope) ? 'guest' : 'hardware', name)
   if (others.length > 0) {
     const labels = others.map((each) => scopeLabels[each.scope])
     const place = owner === undefined ? guest : `${describeGuestKey(owner.key)} of ${guest}`
     const message = `"${name}" works only for ${joinWithAnd(labels)}, and not for ${place}`
-    return { kind: 'misplaced', message, help: 'remove it' }
+    return { kind: 'misplaced', message, help: ownKeyHelp ?? 'remove it' }
   }
-  const names = knownOptions.flatMap((each) => (each.scope === scope ? each.name.replace('#', '0') : []))
-  const similar = findClosestName(name, names, name.length < 6 ? 1 : 2)
-  if (similar === null) return null
+
   const message = `quorate does not know the option "${name}", and passes it to Proxmox VE as it is`
-  return { kind: 'unknown', message, help: `did you mean "${similar}"?` }
+  const help =
+    ownKeyHelp ??
+    formatMoveHelp(name, from, findNearestPlaces(name, from, listGuestKeyPlaces(name, type))) ??
+    suggestOption(scope, name, value) ??
+    `remove it, or accept this warning if ${type === 'vm' ? 'qm' : 'pct'}.conf(5) on your nodes lists it`
+  return { kind: 'unknown', message, help }
+}
+
+function suggestOption(scope: OptionScope, name: string, value: string): string | null {
+  const options = knownOptions.filter((each) => each.scope === scope)
+  const switches = options.filter(({ kind }) => kind === 'boolean').map((each) => each.name)
+  const opposite = findOppositeName(name, switches)
+  if (opposite !== null) return formatOppositeHelp(opposite, value)
+
+  const names = options.map((each) => each.name.replace('#', '0'))
+  const similar = findClosestName(name, names, name.length < 6 ? 1 : 2)
+  return similar === null ? null : `did you mean "${similar}"?`
 }
 
 function findValueFault(option: KnownOption, text: string): OptionFault | null {

@@ -5,7 +5,6 @@ import { showValue, sanitizeForDisplay } from '../display-value.ts'
 import { joinWithOr, pluralize } from '../../../../renderers/shared/words.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { findClosestName } from '../../../../renderers/shared/did-you-mean.ts'
-import { listOptionsNamed } from '../../../../renderers/shared/guests/option-table.ts'
 import { findYamlTypoInLine } from '../yaml/yaml-errors.ts'
 import { getOwn } from '../../../../renderers/shared/collections.ts'
 import { keyErrorFinding, errorFinding } from '../../../../renderers/shared/model/findings.ts'
@@ -14,6 +13,7 @@ import { findExampleValue, valuesUnderKey } from './example-value.ts'
 import { explainPatternMismatch, suggestSizeSpelling, findOddCharacter } from './explain-pattern-mismatch.ts'
 import { findExplainTopic } from './explain-topics.ts'
 import { allowsText, resolveSchemaRef, type JsonSchemaNode, type SchemaDefinitions } from './schema-forms.ts'
+import { formatUnknownKeyHelp, type ValueInFile } from './unknown-key-help.ts'
 
 type ErrorText = Pick<Finding, 'rule' | 'message' | 'help'>
 
@@ -31,6 +31,9 @@ export function schemaErrorToFinding(
   const path = parseJsonPointer(error.instancePath)
   const { propertyName, keyword, params } = error
   const context: ErrorContext = {
+    file,
+    root,
+    path,
     schema: error.parentSchema as JsonSchemaNode,
     value: propertyName ?? error.data,
     params,
@@ -52,16 +55,13 @@ export function schemaErrorToFinding(
   return (isOnKey ? keyErrorFinding : errorFinding)(text.rule, at, text.message, help)
 }
 
-interface ErrorContext {
-  readonly schema: JsonSchemaNode
+interface ErrorContext extends ValueInFile {
   readonly value: unknown
   readonly params: Readonly<Record<string, unknown>>
   /** Describes the value's position, or the map that has an unknown or missing key. */
   readonly where: string
   /** The key of the value or of its list. Undefined for a whole file, and if the value is itself a key. */
   readonly key: string | undefined
-  readonly def: string
-  readonly defs: SchemaDefinitions
 }
 
 const describersByKeyword: Readonly<Record<string, (found: ErrorContext) => ErrorText>> = {
@@ -95,7 +95,8 @@ function otherError(context: ErrorContext, { message: reason = 'does not match t
   return { rule: 'not-allowed', message, help: schemaHelp(context) }
 }
 
-function unknownKey({ schema, params, where }: ErrorContext): ErrorText {
+function unknownKey(context: ErrorContext): ErrorText {
+  const { schema, params, where } = context
   const key = String(params['additionalProperty'] ?? params['unevaluatedProperty'])
   const known = Object.keys(schema.properties ?? {})
   if (known.includes('publicKey') && /^private[-_]?key$/i.test(key))
@@ -104,12 +105,7 @@ function unknownKey({ schema, params, where }: ErrorContext): ErrorText {
       message: `a private key must not be in the repository, but ${where} has one`,
       help: 'remove it, and set "publicKey" to the output of  wg pubkey <FILE. If it was ever committed, generate a new key',
     }
-  const suggestion = findClosestName(key, known)
-  let help = `use one of these keys: ${known.toSorted().join(', ')}`
-  if (where === '"create"' && listOptionsNamed('guest', key).length > 0)
-    help = "move it under create.options, which takes Proxmox VE's own keys"
-  else if (suggestion !== null) help = `did you mean "${suggestion}"?`
-  else if (known.length === 0) help = `remove it. ${schema.description ?? ''}`.trim()
+  const help = formatUnknownKeyHelp(key, context)
   return { rule: 'unknown-key', message: `unknown key ${showValue(key)} in ${where}`, help }
 }
 
