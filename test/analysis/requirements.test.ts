@@ -147,6 +147,18 @@ for (const [check, found, edits] of asked) {
   })
 }
 
+test('a requirement for a tag in another case is met with the spelling of its help', async () => {
+  const evaluateTag = async (tag: string) => {
+    const text = `- { priority: should, text: It is so, check: { tagged: ${tag} } }\n`
+    const edits = { 'nodes/pve4.yaml': `${fourth}tags: [Spare]\n`, 'requirements.yaml': text }
+    return (await evaluateVariant(edits)).evaluated[0]!
+  }
+
+  const { kept, help } = await evaluateTag('spare')
+  assert.not.ok(kept)
+  assert.ok((await evaluateTag(help.split('"')[1]!)).kept)
+})
+
 test('the schema offers exactly the requirement checks that are implemented', () => {
   const { $defs } = assembleLabJsonSchema(renderers) as { $defs: { 'base.check': { properties: object } } }
   const brought = renderers.flatMap(({ checks: all = {} }) => Object.keys(all))

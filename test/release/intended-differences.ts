@@ -47,6 +47,11 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
         /^\+ {12,}(?:"(?:renewal|restarts)": \{|"(?:acts|run)": \[|\{|\]|"(?:pct|reboot|141)"|"interrupts": \[\]|"maxSeconds": 90|"brings": "its DHCP reservation"|"command": "pct reboot 141"|"guest": "sensor"),?$/,
     },
     {
+      reason: 'The help for an entry that looks like several shows the list to write.',
+      where: /^errors\/firewall-schema: /,
+      lines: /^-.*A port range as FIRST-LAST|^\+.*to get 2 entries instead of one, write {2}tcp: /,
+    },
+    {
       reason: 'The host script has another hash.',
       where: /: calls to \w+$/,
       lines: /^[-+] +sum \| host\.sh \| \w{64}$/,

@@ -124,7 +124,11 @@ function checkReplicated(service: string, { hostFailures }: RequirementContext):
 function checkTagged(tag: string, { lab }: RequirementContext): RequirementVerdict {
   const names = Object.values(lab.hosts).flatMap(({ name, tags }) => (tags.includes(tag) ? [name] : []))
   const found = names.length === 0 ? `no host has the tag "${tag}"` : `the tag "${tag}" is on ${names.join(', ')}`
-  return { holds: names.length > 0, found, help: `give a host the tag "${tag}"` }
+
+  const allTags = Object.values(lab.hosts).flatMap(({ tags }) => tags)
+  const similar = allTags.find((each) => each !== tag && each.toLowerCase() === tag.toLowerCase())
+  const help = similar === undefined ? `give a host the tag "${tag}"` : `did you mean "${similar}"?`
+  return { holds: names.length > 0, found, help }
 }
 
 /** The argument of the `network` check, as described in base.schema.json. */

@@ -10,6 +10,9 @@ import { sortAndLimitProblems, type Problem } from './problem.ts'
 import { textSpanToSourcePosition, spanAt } from './source-position.ts'
 import { parseLabFiles, type LocatableFile } from './parse-lab-files.ts'
 import { resolveLabFilesToDraft, readLabSettings } from './resolve/resolve-lab.ts'
+import { reportJoinedEntries } from './joined-entries.ts'
+import { getSchemaDefinitions } from './schema/schema-validator.ts'
+import { findTagsInAnotherCase } from './rules/tag-spellings.ts'
 import { runLabRules } from './rules/rules.ts'
 import { readSecretsMetadata, secretsFileName, type SecretsFileMetadata } from './secrets-file.ts'
 import { findServiceProblems, findLateServiceProblems } from './service-findings.ts'
@@ -65,9 +68,10 @@ export function parseAndValidateLab(
   const general = files.findings.concat(findUnusedDefaults(files), findings, secrets.findings, runLabRules(draft))
   // If the lab is in another format or too large to read completely, the other findings may be wrong.
   const unreadable = sizeError ?? checkLabFormatVersion(files.byPath.get(labFile)?.value)
+  const warnings = files.warnings.concat(findTagsInAnotherCase(draft.lab, valueAt))
   const found = unreadable
     ? [unreadable]
-    : general.concat(findServiceProblems(draft, renderers, general, valueAt), files.warnings)
+    : general.concat(findServiceProblems(draft, renderers, general, valueAt), warnings)
   const lab = found.some(isError) ? null : sortKeysDeep(addServiceNetworkFlowsToLab(draft.lab, renderers))
   const locate = (finding: Finding) => toProblem(traceInheritedFindings([finding], files)[0]!, files.byPath, labPath)
   let late: readonly Finding[] = []
@@ -75,20 +79,23 @@ export function parseAndValidateLab(
   else if (unreadable === null && !general.some(isError)) late = tryFindServicesOnOtherGuests(draft.lab, renderers)
   const { title = null, acceptWarnings: acceptances = [] } = readLabSettings(files.definitions)
   const isOpen = (finding: Finding) => !acceptances.some((each) => acceptsWarning(each, finding))
-  const withFindings = (reported: readonly Finding[]): LabDefinition => ({
-    title,
-    lab: reported.some(isError) ? null : lab,
-    draft,
-    problems: sortAndLimitProblems(traceInheritedFindings(reported.filter(isOpen), files), locate),
-    warnings: reported.filter((finding) => !isError(finding)),
-    acceptances,
-    errors: reported.filter(isError),
-    files: allSources.length,
-    requirements: parseLabRequirementsFile(files.definitions),
-    secrets,
-    withFindings: (more) => withFindings([...reported, ...more]),
-    locate,
-  })
+  const withFindings = (all: readonly Finding[]): LabDefinition => {
+    const reported = unreadable ? all : reportJoinedEntries(all, files, () => getSchemaDefinitions(renderers))
+    return {
+      title,
+      lab: reported.some(isError) ? null : lab,
+      draft,
+      problems: sortAndLimitProblems(traceInheritedFindings(reported.filter(isOpen), files), locate),
+      warnings: reported.filter((finding) => !isError(finding)),
+      acceptances,
+      errors: reported.filter(isError),
+      files: allSources.length,
+      requirements: parseLabRequirementsFile(files.definitions),
+      secrets,
+      withFindings: (more) => withFindings([...all, ...more]),
+      locate,
+    }
+  }
   return withFindings([...found, ...late])
 }
 

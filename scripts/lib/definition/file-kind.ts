@@ -79,3 +79,8 @@ export function errorFreeEntries(file: DefinitionFile | undefined): Readonly<Rec
   const invalidKeys = file?.invalidKeys
   return invalidKeys ? filterValues(asMap(file?.value), (_, key) => !invalidKeys.has(key)) : {}
 }
+
+/** Also for a host with errors. "a, b" counts as both tags, so that it causes no problems where they are selected. */
+export function listWrittenTags({ value }: DefinitionFile): readonly string[] {
+  return [asMap(value)['tags']].flat().flatMap((tag) => (typeof tag === 'string' ? (tag.match(/[^\s,;]+/g) ?? []) : []))
+}

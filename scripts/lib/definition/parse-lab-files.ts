@@ -22,6 +22,7 @@ import {
   type GuestDefaults,
 } from './guest-defaults/defaults.ts'
 import { reportTypingMistakes, reviewTypedText, type TypedTextContext } from './yaml/review-typed-text.ts'
+import type { SeparableText } from './yaml/typed-text.ts'
 import { spanAt, type TextSpan } from './source-position.ts'
 
 export interface ParsedLabFiles {
@@ -30,6 +31,12 @@ export interface ParsedLabFiles {
   readonly findings: readonly Finding[]
   /** About what was typed. Unlike `findings`, they are no reason to omit other problems at the same place. */
   readonly warnings: readonly Finding[]
+  readonly separableTexts: readonly LabText[]
+}
+
+export interface LabText extends SeparableText {
+  readonly file: string
+  readonly schemaLocation: ReturnType<TypedTextContext['locate']>
 }
 
 /** The parts of a source that are kept for reporting problems in it. */
@@ -58,6 +65,7 @@ export function parseLabFiles(sources: readonly LabSourceFile[], renderers: read
     byPath: new Map(results.map(({ path, file }) => [path, file])),
     findings: [...missingFileErrors(sources), ...results.flatMap(({ findings }) => findings)],
     warnings: results.flatMap(({ warnings = [] }) => warnings),
+    separableTexts: results.flatMap(({ separableTexts = [] }) => separableTexts),
   }
 }
 
@@ -72,6 +80,7 @@ interface ParseResult {
   readonly definition?: DefinitionFile
   readonly findings: readonly Finding[]
   readonly warnings?: readonly Finding[]
+  readonly separableTexts?: readonly LabText[]
 }
 
 /** With "invalid", nothing can be said about the guests. */
@@ -111,7 +120,10 @@ function parseFile(source: LabSourceFile, renderers: readonly Renderer[], defaul
   let context: TypedTextContext = { locate: (steps) => [kind.def, steps], hasDefault: null }
   if (isDefaultsFile) context = createDefaultsFileContext(file.value)
   else if (inherited !== 'none') context = createGuestContext(file.value, inherited)
-  const mistakes = reviewTypedText(yaml, context, () => getSchemaDefinitions(renderers))
+  const typed = yaml.findTypedText()
+  const { locate } = context
+  const texts = typed.separableTexts.map((each) => ({ ...each, file: path, schemaLocation: locate(each.path) }))
+  const mistakes = reviewTypedText(file.value, typed, context, () => getSchemaDefinitions(renderers))
   const { findings: conflicts, ...merged } =
     inherited === 'none' ? { value: file.value, findings: [] } : applyGuestDefaults(path, file.value, inherited)
   const check = getSchemaValidator(renderers)
@@ -119,7 +131,14 @@ function parseFile(source: LabSourceFile, renderers: readonly Renderer[], defaul
   const definition = { path, kind, value: merged.value, invalidKeys: findInvalidKeys(all) }
   const errors = isDefaultsFile && findings.length === 0 ? readGuestDefaults(file.value, check).findings : findings
   const reported = reportTypingMistakes(path, mistakes, errors)
-  return { path, file: { ...file, ...merged }, definition, ...reported, findings: [...conflicts, ...reported.findings] }
+  return {
+    path,
+    file: { ...file, ...merged },
+    definition,
+    findings: [...conflicts, ...reported.findings],
+    warnings: reported.warnings,
+    separableTexts: texts,
+  }
 }
 
 /**

@@ -3,6 +3,7 @@ import type { Finding, LabPath } from '../../../../renderers/renderer.ts'
 import { findClosestName } from '../../../../renderers/shared/did-you-mean.ts'
 import { networksFile } from '../../../../renderers/shared/model/lab.ts'
 import { showValue } from '../display-value.ts'
+import { listWrittenTags } from '../file-kind.ts'
 import type { ParsedLabFiles } from '../parse-lab-files.ts'
 import { formatYaml } from '../yaml/format-yaml.ts'
 import { asMap } from '../../../../renderers/shared/collections.ts'
@@ -32,7 +33,7 @@ export function findUnusedDefaults({ byPath, definitions }: ParsedLabFiles): rea
   if (!byPath.has(guestDefaultsFile) || definitions.some(({ value }) => value === undefined)) return []
   const { byType, byTag } = readGuestDefaults(byPath.get(guestDefaultsFile)?.value, () => [])
   const guests = definitions.filter(({ kind }) => kind.defines === 'guest')
-  const tags = new Set(guests.flatMap(({ value }) => asMap(value)['tags']).filter((tag) => typeof tag === 'string'))
+  const tags = new Set(guests.flatMap(listWrittenTags))
   const networks = new Set(Object.keys(asMap(byPath.get(networksFile)?.value)))
   const findings: Finding[] = []
   const warnIfUnknown = (path: LabPath['path'], known: ReadonlySet<string>, message: string, advice: string) => {

@@ -2,9 +2,9 @@
 import type { Lab, ManagementAccess } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding, Renderer } from '../../../../renderers/renderer.ts'
 import { parseIpAddress, parseIpRange } from '../../../../renderers/shared/network/subnet.ts'
-import { nameFromYamlPath, hasNoErrors, errorFreeEntries, type DefinitionFile } from '../file-kind.ts'
+import { nameFromYamlPath, hasNoErrors, errorFreeEntries, listWrittenTags, type DefinitionFile } from '../file-kind.ts'
 import { sortKeysDeep } from '../sort-keys.ts'
-import { omitUndefined, filterValues, asMap } from '../../../../renderers/shared/collections.ts'
+import { omitUndefined, filterValues } from '../../../../renderers/shared/collections.ts'
 import type { RawLab } from '../schema/raw-types.ts'
 import type { LabDraft } from './draft.ts'
 import { resolveHosts } from './resolve-hosts.ts'
@@ -45,7 +45,7 @@ export function resolveLabFilesToDraft(
       hosts: hosts.unresolved,
       networks: networks.unresolved,
       services: new Set(invalid.filter(({ kind }) => kind.defines === 'service').map(({ kind }) => kind.def)),
-      tags: new Set(unresolvedHosts.flatMap(rawTags)),
+      tags: new Set(unresolvedHosts.flatMap(listWrittenTags)),
       files: new Set(invalid.map(({ path }) => path)),
     },
   }
@@ -72,11 +72,6 @@ function collectServices(
   for (const file of files)
     if (file.kind.defines === 'service' && hasNoErrors(file)) services[file.kind.def] = file.value
   return sortKeysDeep(services as Lab['services'])
-}
-
-function rawTags({ value }: DefinitionFile): readonly string[] {
-  const { tags } = asMap(value)
-  return Array.isArray(tags) ? tags.filter((tag) => typeof tag === 'string') : []
 }
 
 function collectStrings(value: unknown): readonly string[] {

@@ -100,7 +100,7 @@ function invalidYaml(...problems: readonly YamlProblem[]): ParsedYaml {
     value: undefined,
     problems,
     toOrderedValue: () => undefined,
-    findTypedText: () => ({ scalars: [], keysWithoutValue: [], splitEntries: [] }),
+    findTypedText: () => ({ scalars: [], keysWithoutValue: [], splitEntries: [], separableTexts: [] }),
     locate: () => spanAt(0),
   }
 }

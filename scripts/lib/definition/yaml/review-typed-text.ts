@@ -13,8 +13,7 @@ import { findScalarKind } from '../../../../renderers/shared/model/scalar-kind.t
 import { showValue, sanitizeForDisplay } from '../display-value.ts'
 import { findClosestName } from '../../../../renderers/shared/did-you-mean.ts'
 import type { YamlPath } from './format-yaml.ts'
-import type { ParsedYaml } from './parse-yaml.ts'
-import { switchWords, type TypedScalar, type KeyWithoutValue, type SplitEntry } from './typed-text.ts'
+import { switchWords, type TypedScalar, type KeyWithoutValue, type SplitEntry, type TypedText } from './typed-text.ts'
 
 export interface TypedTextContext {
   /** Maps a path in the file to the schema definition that describes its value, and the path in that. */
@@ -45,11 +44,11 @@ export interface SchemaPlace {
 
 /** Modifies the file's value, which gets the typed text in place of each number that cannot work. Few labs need `getDefs`. */
 export function reviewTypedText(
-  yaml: ParsedYaml,
+  root: unknown,
+  { scalars, splitEntries, keysWithoutValue }: TypedText,
   { locate, hasDefault }: TypedTextContext,
   getDefs: () => SchemaDefinitions,
 ): TypingMistakes {
-  const { scalars, splitEntries, keysWithoutValue } = yaml.findTypedText()
   const findPlace = (pathInFile: YamlPath): SchemaPlace => {
     const [def, path] = locate(pathInFile)
     return { def, path, listForms: (...steps) => listSchemaForms(getDefs(), def, [...path, ...steps]) }
@@ -59,7 +58,7 @@ export function reviewTypedText(
   for (const scalar of scalars.filter(({ path }) => path.length > 0)) {
     const verdict = reviewScalar(scalar, findPlace(scalar.path))
     if (verdict === 'use-text')
-      Reflect.set(valueAtPath(yaml.value, scalar.path.slice(0, -1)) as object, scalar.path.at(-1)!, scalar.text)
+      Reflect.set(valueAtPath(root, scalar.path.slice(0, -1)) as object, scalar.path.at(-1)!, scalar.text)
     else if (verdict !== null) {
       const source = `${scalar.offset} ${verdict.help}`
       if (!bySource.has(source)) bySource.set(source, verdict)

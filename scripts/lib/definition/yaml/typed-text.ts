@@ -30,18 +30,28 @@ export interface SplitEntry {
   readonly bareKeys: string[]
 }
 
+/** A text with spaces, commas, semicolons or several lines, which may have been meant as a list. */
+export interface SeparableText extends Pick<TypedScalar, 'path' | 'offset'> {
+  readonly value: string
+  /** Before YAML joined them. Trimmed, and without the empty ones. */
+  readonly lines: readonly string[]
+  /** Neither in quotes nor a block. */
+  readonly isPlain: boolean
+}
+
 /** Aliases and merge keys are expanded. */
 export interface TypedText {
   /** The numbers and texts that print differently, and all words for on and off. */
   readonly scalars: TypedScalar[]
   readonly keysWithoutValue: KeyWithoutValue[]
   readonly splitEntries: SplitEntry[]
+  readonly separableTexts: SeparableText[]
 }
 
 export const switchWords = /^(?:(on|yes|true)|off|no|false)$/i
 
 export function findTypedText(document: Document.Parsed, targets: AliasTargets, source: string): TypedText {
-  const found: TypedText = { scalars: [], keysWithoutValue: [], splitEntries: [] }
+  const found: TypedText = { scalars: [], keysWithoutValue: [], splitEntries: [], separableTexts: [] }
   const visitNode = (item: unknown, path: YamlPath): void => {
     const node = resolveYamlAlias(targets, item as Node | null)
     if (isMap(node)) return visitMap(node, path, new Set())
@@ -52,6 +62,10 @@ export function findTypedText(document: Document.Parsed, targets: AliasTargets, 
     const text = typed + rest
     if (value !== null && (typeof value === 'number' ? String(value) !== text : rest !== '' || switchWords.test(text)))
       found.scalars.push({ path, value, text, offset: range![0] })
+    if (typeof value === 'string' && /[\s,;]/.test(value)) {
+      const lines = listTypedLines(value, type, source.slice(range![0], range![1]))
+      found.separableTexts.push({ path, value, lines, isPlain: type === 'PLAIN', offset: range![0] })
+    }
     if (value === null && typeof path.at(-1) === 'string')
       found.keysWithoutValue.push({ path, spelling: node === null ? 'bare' : text === '' ? 'empty' : 'null' })
   }
@@ -68,6 +82,13 @@ export function findTypedText(document: Document.Parsed, targets: AliasTargets, 
   }
   visitNode(document.contents, [])
   return found
+}
+
+function listTypedLines(value: string, type: Scalar['type'], typed: string): readonly string[] {
+  // Text in quotes may have escapes, so only its value counts. The first line of a block is its header.
+  let lines = (type === 'PLAIN' ? typed : value).split('\n')
+  if (type === 'BLOCK_FOLDED') lines = typed.split('\n').slice(1)
+  return lines.map((line) => line.trim()).filter((line) => line !== '')
 }
 
 /** The comment behind a value, if it continues a name such as "Rack #2" or closes a quotation in a command. */
