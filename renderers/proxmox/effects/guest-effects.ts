@@ -11,6 +11,7 @@ import {
   hasCreateOptions,
   type GuestWithCreateOptions,
 } from '../guests/guest-spec.ts'
+import { describeGatewayChanges } from '../guests/default-route.ts'
 import { describeNicOrder, buildGuestNics, findDhcpNics } from '../guests/nics.ts'
 import type { VmOrContainerHost } from '../definition.ts'
 import { addedRemovedOrReaddressedNics } from '../../shared/guests/changes.ts'
@@ -60,6 +61,7 @@ export function describeGuestChangeImpact(before: Lab, after: Lab, pair: GuestBe
     ...describeMove(after, old, next),
     ...describeSizeChanges(change),
     ...describeNicChanges(change),
+    ...describeGatewayChanges(change.old, change.next),
     ...describeReservations(old, next),
     ...describeSettingChanges(change),
     ...listIgnoredEdits(change).map((detail) => ignored(name, detail)),

@@ -7,6 +7,7 @@ import { proxmoxService, type VmOrContainerHost } from '../definition.ts'
 import { acceptsContent } from '../storage.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
 import { filterValues } from '../../shared/collections.ts'
+import { checkAmbiguousGateway } from './default-route.ts'
 import { checkDeviceClaims } from './passthrough.ts'
 import { checkGuestSource } from './source-problems.ts'
 import { checkNicPorts, checkOwnGateway, checkMissingGateway } from './nics.ts'
@@ -45,6 +46,7 @@ function checkGuest(file: Reporter, host: GuestWithCreateOptions, lab: Lab): voi
   checkIdMap(report.at('idmap'), host)
   checkOwnGateway(file.at('addresses'), host, lab)
   checkMissingGateway(file.at('addresses'), host, lab)
+  checkAmbiguousGateway(file.at('addresses'), host, lab)
   checkMounts(report.at('mounts'), create)
   checkKeysIgnoredByHa(report, host)
   if (type === 'vm') {

@@ -27,7 +27,7 @@ import type { Reporter } from '../../shared/model/findings.ts'
 import type { DhcpNic } from '../../shared/model/dhcp.ts'
 
 export function buildGuestNics(lab: Lab, host: VmOrContainerHost): readonly GuestNic[] {
-  const defaultRoutes = { 4: findGateway(lab, host, 4), 6: findGateway(lab, host, 6) }
+  const defaultRoutes = { 4: listGatewayCandidates(lab, host, 4)[0], 6: listGatewayCandidates(lab, host, 6)[0] }
   return Object.values(host.addresses).map((attachment) => {
     const { network, addresses, byDhcp, mac, inherit, options = {} } = attachment
     const { bridge, vlan, mtu: networkMtu } = locateGuestNic(lab, attachment)
@@ -52,23 +52,24 @@ export function buildGuestNics(lab: Lab, host: VmOrContainerHost): readonly Gues
 }
 
 /**
- * Returns the gateway that the guest sets, or else the gateway or virtual router of its first network that has one. A
- * guest that uses DHCP gets its IPv4 gateway from there.
+ * Returns the gateway that the guest sets, or else the gateway or virtual router of each of its networks that has one.
+ * The guest gets the first. A guest that uses DHCP gets its IPv4 gateway from there.
  */
-function findGateway(lab: Lab, host: Host, family: 4 | 6): { network: string; address: string } | null {
+export function listGatewayCandidates(lab: Lab, host: Host, family: 4 | 6): { network: string; address: string }[] {
   const isInFamily = (address: string) => address.includes(':') === (family === 6)
   const attachments = Object.values(host.addresses)
   for (const { network, gateways } of attachments) {
     const address = gateways.find(isInFamily)
-    if (address !== undefined) return { network, address }
+    if (address !== undefined) return [{ network, address }]
   }
-  if (family === 4 && attachments.some(({ byDhcp }) => byDhcp === true)) return null
-  for (const nic of attachments) {
+  if (family === 4 && attachments.some(({ byDhcp }) => byDhcp === true)) return []
+
+  return attachments.flatMap((nic) => {
     const { name: network, router, subnets } = lab.networks[nic.network]!
-    for (const address of listInheritedGateways(lab, nic).filter(isInFamily))
-      if (!router.includes(address) || findContainingSubnet(address, subnets) !== null) return { network, address }
-  }
-  return null
+    const isUsable = (ip: string) => isInFamily(ip) && (!router.includes(ip) || findContainingSubnet(ip, subnets) !== null)
+    const address = listInheritedGateways(lab, nic).find(isUsable)
+    return address === undefined ? [] : [{ network, address }]
+  })
 }
 
 /** By network. Undefined if no NIC uses DHCP. */
@@ -193,7 +194,7 @@ function suggestGateway(lab: Lab, host: VmOrContainerHost, network: string, gate
 }
 
 /** Includes the virtual IPs that the guest can take over. */
-function listOwnIps(lab: Lab, host: VmOrContainerHost, network: string): readonly string[] {
+export function listOwnIps(lab: Lab, host: VmOrContainerHost, network: string): readonly string[] {
   const { routers = {} } = serviceDefinition<{ routers: Record<string, VrrpRouter> }>(lab, 'keepalived') ?? {}
   const own = Object.values(routers).filter(({ priorities }) => Object.hasOwn(priorities, host.name))
   const virtual = own.flatMap((router) => virtualIps(lab.networks[router.network], router.address ?? 'router'))

@@ -24,6 +24,7 @@ import type { Reporter } from '../../shared/model/findings.ts'
 import { findReplicatedGuests } from '../ha/ha-guests.ts'
 import { unlessEmpty } from '../../shared/collections.ts'
 import { resolveGuestHardwareSpec, toLabGuest, type GuestWithCreateOptions } from './guest-spec.ts'
+import { findSshKeyRefusal } from './user-data.ts'
 import { listServiceOptionLines } from './guest-settings.ts'
 
 interface DeclaredOption {
@@ -44,7 +45,7 @@ export function checkCreateOptions(report: Reporter, host: GuestWithCreateOption
     const item = report.at(key)
     const isUserName = type === 'vm' && /^[a-z_][\w.-]{0,31}$/.test(String(typed))
     const isAccount = key === 'ciuser' && (os === 'other' || isUserName)
-    const refusal = isAccount ? null : findOptionKeyRefusal(type, key, typed)
+    const refusal = isAccount ? null : (findSshKeyRefusal(host, key) ?? findOptionKeyRefusal(type, key, typed))
     if (refusal !== null) {
       item.keyError('option-refused', `"${key}" ${refusal.reason}`, refusal.help)
     } else if (serviceLines.some((line) => line.startsWith(`${key}: `))) {

@@ -12,6 +12,7 @@ import {
   formatVendorData,
   type GuestWithCreateOptions,
 } from './guest-spec.ts'
+import { checkOverriddenKeys } from './user-data.ts'
 
 export function checkGuestSource(report: Reporter, host: GuestWithCreateOptions, lab: Lab): void {
   const { type, os } = host.guest
@@ -31,6 +32,7 @@ export function checkGuestSource(report: Reporter, host: GuestWithCreateOptions,
   if (type === 'lxc') return
   for (const key of ['image', 'iso'] as const) checkDownload(report.at(key), host, lab, key)
   checkVendorData(report.at('cloudInit'), host, lab)
+  checkOverriddenKeys(report.at('cloudInit'), host, lab)
 }
 
 function checkMissingSource(report: Reporter, { name, guest }: GuestWithCreateOptions): void {
@@ -108,6 +110,11 @@ const secretPatterns: readonly (readonly [what: string, pattern: RegExp])[] = [
   ['a password or token', new RegExp(String.raw`--(?:${secretWords})(?:[ \t]+|["'],\s*)${secretValue}`, 'i')],
 ]
 
+/** In JSON, the "n" of an escaped line break would join the first word of the next line, and hide a secret there. */
+function unescapeWhitespace(json: string): string {
+  return json.replaceAll(/\\./g, (pair) => (/[nrt]/.test(pair) ? (JSON.parse(`"${pair}"`) as string) : pair))
+}
+
 /** Proxmox VE does not start a VM with a larger file. */
 const maxVendorDataLength = 2 ** 20
 
@@ -131,7 +138,8 @@ function checkVendorData(report: Reporter, host: GuestWithCreateOptions, lab: La
     const message = `${origin} is larger than 1 MiB, which Proxmox VE does not accept`
     report.error('cloud-init-too-large', message, 'deploy large files with services/custom.yaml')
   }
-  const [secret] = secretPatterns.find(([, pattern]) => pattern.test(text)) ?? []
+  const plain = typeof cloudInit === 'string' ? text : unescapeWhitespace(text)
+  const [secret] = secretPatterns.find(([, pattern]) => pattern.test(plain)) ?? []
   if (secret !== undefined) {
     const message = `${origin} contains ${secret}, but cloud-init data stays readable on every node`
     const help = 'remove it, and deploy secrets in a file of services/custom.yaml ("quorate explain custom")'

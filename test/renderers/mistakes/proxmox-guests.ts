@@ -112,6 +112,14 @@ export const proxmoxGuestMistakes: readonly Mistake[] = [
   ['warning backups-on-the-node', [office, proxmox('backups: { storage: local }')], /"local" is local to each node/],
   ['warning backups-unused', [office, proxmox('backups: { storage: local }')], /no guest is backed up/],
   ['advice backups-without-key', [office, pbs('backup'), proxmox('backups: { storage: safe }')], /no encryption key/],
+  [
+    'warning ambiguous-gateway',
+    [
+      'networks.yaml: { lan: { gateway: 10.9.0.254 }, dmz: { carrier: physical, bridge: vmbr0, vlan: 7, subnets: [10.7.0.0/24], gateway: 10.7.0.1 } }',
+      patchWebGuest('addresses: { dmz: 10.7.0.20 }, create: {}'),
+    ],
+    /gets that of "dmz"/,
+  ],
   ['error clone-of-a-guest', [office, files('clone: 201')], /guest desk1/],
   ['error cloud-init-file-missing', [...download, desk('cloudInit: other.yaml')], /does not exist/],
   ['error cloud-init-secret', [...download, desk('cloudInit: { password: hunter2 }')], /a password/],
@@ -122,6 +130,7 @@ export const proxmoxGuestMistakes: readonly Mistake[] = [
     'password: example',
     'remove it',
   ),
+  removeKey('warning cloud-init-key-overridden', vm, (keys) => create(`cloudInit: { timezone: UTC, ${keys} }`), 'hostname: www', 'remove it'),
   ['error cloud-init-too-large', [...download, largeCloudInit], /1 MiB/],
   ['error cloud-init-without-header', [...download, 'files/vendor.yaml: "packages: []"'], /would ignore/],
   ['error conflicting-sources', [...download, desk('clone: 900')], /both "image" and "clone"/],

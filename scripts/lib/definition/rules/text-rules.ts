@@ -15,10 +15,10 @@ const forbiddenCharacters = /[\p{Cc}\p{Co}\p{Cs}\u2028\u2029]/u
  */
 export function checkControlCharacters(file: string, value: unknown, path: readonly string[] = []): readonly Finding[] {
   if (typeof value === 'string') {
-    // A guest's notes are percent-encoded.
-    const isNote = file.startsWith('guest') && path.slice(-3).join() === 'create,options,description'
-    if (!forbiddenCharacters.test(isNote ? value.replaceAll(/[\t\n\r]/g, '') : value)) return []
-    return [controlCharacterError({ file, path }, value, isNote)]
+    // A guest's notes are percent-encoded, and its cloud-init data is written as JSON.
+    const isEncoded = file.startsWith('guest') && /(?:^|,)create,(?:options,description$|cloudInit,)/.test(path.join())
+    if (!forbiddenCharacters.test(isEncoded ? value.replaceAll(/[\t\n\r]/g, '') : value)) return []
+    return [controlCharacterError({ file, path }, value, isEncoded)]
   }
   if (value === null || typeof value !== 'object') return []
   return Object.entries(value).flatMap(([key, item]) => {
@@ -28,9 +28,9 @@ export function checkControlCharacters(file: string, value: unknown, path: reado
   })
 }
 
-function controlCharacterError(at: LabPath, text: string, isNote: boolean): Finding {
+function controlCharacterError(at: LabPath, text: string, isEncoded: boolean): Finding {
   const [found = ''] = forbiddenCharacters.exec(text.replaceAll(/[\t\n\r]/g, '')) ?? []
-  const what = isNote ? `the character ${formatCodePoint(found)}` : 'a line break, a tab or another control character'
-  const help = isNote ? 'remove that character' : 'write it on one line, without control characters'
+  const what = isEncoded ? `the character ${formatCodePoint(found)}` : 'a line break, a tab or another control character'
+  const help = isEncoded ? 'remove that character' : 'write it on one line, without control characters'
   return errorFinding('control-character', at, `${showValue(text)} contains ${what}`, help)
 }
