@@ -7,6 +7,7 @@ import { inflect } from '../shared/words.ts'
 import type { Reporter } from '../shared/model/findings.ts'
 import { proxmoxNodeNames, type PveStorageDefinition } from './definition.ts'
 import { normalizeStorageFolders, pveStorageTypeKeys, nfsServerAddress } from './storage.ts'
+import { checkStorageOptions } from './storage-option-problems.ts'
 import type { ProxmoxService } from './schema.ts'
 
 /**
@@ -19,7 +20,7 @@ type Storage = PveStorageDefinition & { readonly id: string }
 
 export function checkStorages(report: Reporter, { storage = {} }: ProxmoxService, lab: Lab): void {
   const all = Object.entries(storage).map(([id, each]) => ({ id, ...normalizeStorageFolders(each) }))
-  const checks = [checkType, checkContent, checkNodes, checkNfsNetwork, checkServer, checkCeph, checkLocalStorage]
+  const checks = [checkType, checkContent, checkNodes, checkNfsNetwork, checkServer, checkCeph, checkLocalStorage, checkStorageOptions]
   for (const each of all) for (const check of checks) check(report.at(each.id), each, lab)
   checkDuplicates(report, all, lab)
 }

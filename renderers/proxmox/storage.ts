@@ -1,6 +1,8 @@
 /** The lab's storages: their types, their sections of storage.cfg, and what they can store. */
 import type { Lab } from '../renderer.ts'
 import { normalizePath } from '../shared/formats/normalize-path.ts'
+import { formatStorageOption } from '../shared/formats/storage-options.ts'
+import { sortedEntries } from '../shared/collections.ts'
 import { proxmoxService, type PveStorageDefinition } from './definition.ts'
 import { createPveSection, type PveConfigSection, type PveProperties } from './config-format.ts'
 
@@ -52,8 +54,9 @@ export function renderStorageCfgSection(lab: Lab, id: string, storage: PveStorag
   const { existing, content, nodes, shared, sparse, mountpoint } = storage
   if (existing !== undefined) return null
   const { dir = '', btrfs, lvm, lvmthin, zfspool, nfs, cifs, pbs, rbd, cephfs } = normalizeStorageFolders(storage)
+  const passedThrough = Object.fromEntries(formatStorageOptions(storage))
   const section = (type: string, location: PveProperties, options?: PveProperties) =>
-    createPveSection(type, id, { ...location, content: content.join(','), nodes: nodes?.join(','), ...options })
+    createPveSection(type, id, { ...location, content: content.join(','), nodes: nodes?.join(','), ...options, ...passedThrough })
   const path = `/mnt/pve/${id}`
   if (rbd !== undefined) {
     const { pool, dataPool, namespace, krbd, monitors, username } = rbd
@@ -81,6 +84,13 @@ export function renderStorageCfgSection(lab: Lab, id: string, storage: PveStorag
   if (btrfs !== undefined) return section('btrfs', { path: btrfs })
   if (zfspool !== undefined) return section('zfspool', { pool: zfspool }, { sparse })
   return section('dir', { path: dir }, { is_mountpoint: mountpoint, shared })
+}
+
+/** The values of `options` as storage.cfg has them, by name. */
+export function formatStorageOptions(storage: PveStorageDefinition): ReadonlyMap<string, string> {
+  const type = pveStorageType(storage)
+  const options = sortedEntries(storage.options ?? {})
+  return new Map(options.map(([name, value]) => [name, formatStorageOption(type, name, value)]))
 }
 
 /** Returns the address of an NFS server in the share's network, if the server is a lab host. */

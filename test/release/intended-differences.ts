@@ -10,7 +10,7 @@ import type { IntendedDifference } from './differences.ts'
 export const lastRelease = '054aba69'
 
 /** The release would refuse a whole lab for one of these keys, so they are removed from the labs of test/settings. */
-export const newLabKeys: readonly RegExp[] = []
+export const newLabKeys: readonly RegExp[] = [/,\s*"options": \{\s*"options": "vers=[\d.]+"\s*\}/g]
 
 /** The release's own harness runs its histories, and lacks these commands. */
 export const newHistoryCommands: readonly string[] = ['changePool']

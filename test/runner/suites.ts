@@ -45,6 +45,7 @@ export const oneNodeFiles: readonly string[] = [
   'realms',
   'restore-test',
   'status',
+  'storage-options',
   'users',
   'web-certificate',
 ].map((name) => `${name}.test.ts`)

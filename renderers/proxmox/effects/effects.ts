@@ -3,7 +3,8 @@ import { defineEffect, setDifference, type Lab, type LabEffect } from '../../ren
 import type { ProxmoxService } from '../schema.ts'
 import { doClaimsOverlap, listGuestClaims, type GuestClaim } from '../../shared/guests/node-ties.ts'
 import { proxmoxService, type VmOrContainerHost } from '../definition.ts'
-import { filterValues } from '../../shared/collections.ts'
+import { filterValues, getOwn, unique } from '../../shared/collections.ts'
+import { formatStorageOptions } from '../storage.ts'
 import { describeAccessChanges } from './access-effects.ts'
 import { describeGuestChangeImpact } from './guest-effects.ts'
 import { matchOldAndNewGuests, type GuestBeforeAndAfter } from './guest-pairs.ts'
@@ -30,11 +31,36 @@ export function describeProxmoxChangeImpact(before: Lab, after: Lab): readonly L
     ...describeProtectionChanges(before, after, pairs),
     ...setDifference(storages, oldStorages).map((id) => storageAdded(id, `The storage ${id} is added.`)),
     ...removedStorages.map((id) => storageRemoved(id, `The storage ${id} is removed. Its data is not deleted.`)),
+    ...storages.flatMap((id) => describeStorageOptions(old, next, id)),
     ...describeAccessChanges(old, next),
   ]
   if (next.repository !== undefined && next.repository !== old.repository)
     effects.push(repositoryChanged(next.repository, `The nodes use the ${next.repository} repositories.`))
   return effects
+}
+
+const optionsChanged = defineEffect('storage-options-changed', 'info', 'Changes the options of', 'storage')
+const remountNeeded = defineEffect('storage-options-changed', 'notice', 'Changes the mount options of', 'storage')
+const snapshotsChanged = defineEffect('storage-options-changed', 'notice', 'Changes the snapshots of', 'storage')
+
+function describeStorageOptions(before: Service, after: Service, id: string): readonly LabEffect[] {
+  const [old, next] = [before, after].map(({ storage = {} }) => {
+    const found = getOwn(storage, id)
+    return found && formatStorageOptions(found)
+  })
+  if (old === undefined || next === undefined) return []
+
+  const changed = unique([...next.keys(), ...old.keys()]).filter((name) => old.get(name) !== next.get(name))
+  return changed.map((name) => {
+    const change = next.has(name) ? `gets ${name}: ${next.get(name)}` : `returns to Proxmox VE's default for "${name}"`
+    const detail = `The storage ${id} ${change}.`
+    // Proxmox VE mounts a share only if it is not mounted yet.
+    if (name === 'options' || name === 'smbversion')
+      return remountNeeded(id, `${detail} This takes effect when a node mounts it again. Reboot each node or, while nothing uses the storage there, run: umount /mnt/pve/${id}`)
+    if (name === 'snapshot-as-volume-chain')
+      return snapshotsChanged(id, `${detail} The deployment stops if this changes the setting for existing qcow2 disks.`)
+    return optionsChanged(id, detail)
+  })
 }
 
 const handedOver = defineEffect('guest-device-in-use', 'notice', 'Needs two commits to move a device to', 'guest')

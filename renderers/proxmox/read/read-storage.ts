@@ -5,6 +5,7 @@ import { findGuestNameByVmid, type PveStorageDefinition } from '../definition.ts
 import { parsePveSections, type PveSection } from '../../shared/formats/parse-pve-sections.ts'
 import { parsePvePropertyString } from '../../shared/formats/parse-property-string.ts'
 import { resumePruning } from '../../shared/formats/paused-pruning.ts'
+import { findStorageOption, readStorageOption, storageFlagsOffByDefault, type StorageOptionValue } from '../../shared/formats/storage-options.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { omitUndefined, unlessEmpty } from '../../shared/collections.ts'
 import {
@@ -26,12 +27,12 @@ export function importPveStorages({ path, text }: PveConfigFile, lab: Lab): read
     // The values are not validated here, because the import drops anything that the schema rejects.
     const content = splitCommaList(value('content')) as PveStorageDefinition['content']
     const common = omitUndefined({ content, nodes: unlessEmpty(splitCommaList(value('nodes'))) })
-    const toEntry = (own: Partial<PveStorageDefinition> | null) =>
+    const toEntry = (own: Partial<PveStorageDefinition> | null, more: Pick<PveStorageDefinition, 'options'> = {}) =>
       sectionEntry(path, 'storage', section, (service) => {
-        return own && { ...service, storage: { ...service.storage, [id]: { ...own, ...common } } }
+        return own && { ...service, storage: { ...service.storage, [id]: { ...own, ...common, ...more } } }
       })
     const fallback = { ...toEntry({ existing: type, ...(isSet('shared') && { shared: true }) }), sections: [] }
-    return { ...toEntry(toStorageDefinition(section, lab)), fallback }
+    return { ...toEntry(toStorageDefinition(section, lab), readOptions(section)), fallback }
   })
 }
 
@@ -71,6 +72,18 @@ function toStorageDefinition(section: PveSection, lab: Lab): Partial<PveStorageD
     default:
       return null
   }
+}
+
+/** Takes only what `check` accepts without a warning. The rest stays on the nodes, and the import names it. */
+function readOptions(section: PveSection): Pick<PveStorageDefinition, 'options'> {
+  const options: Record<string, StorageOptionValue> = {}
+  for (const name of listPropertyKeys(section)) {
+    if (findStorageOption(section.type, name) === undefined) continue
+    const value = readStorageOption(section.type, name, section.value(name))
+    const isDefault = value === false && storageFlagsOffByDefault.includes(name)
+    if (value !== undefined && !isDefault) options[name] = value
+  }
+  return Object.keys(options).length === 0 ? {} : { options }
 }
 
 function findServerNetwork(server: string, lab: Lab): { readonly network?: string } {

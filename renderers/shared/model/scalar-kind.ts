@@ -21,6 +21,8 @@ const guestOptionPath =
 const kinds: readonly (readonly [ScalarKind, RegExp])[] = [
   ['text', /^guest\.create\.options\.description: /],
   ['quantity', /^guest\.create\.cloudInit\..+\.permissions: 0o/],
+  // 3.0 is one version of SMB, whereas 3 also allows later ones.
+  ['identifier', /^proxmox\.storage\..+\.options\.smbversion: /],
   // NUT compares these with the whole of what the device reports, in which IDs have four digits and buses three.
   ['identifier', /^ups\.options\.(?:bus|busport|device|product|productid|serial|vendor|vendorid): /i],
   ['quantity', /^ups\.options\.(?:\w*(?:delay|freq|interval|time|timeout)|idleload|lowbatt): /i],

@@ -6,6 +6,7 @@ import {
   parsePveSectionProperty,
 } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { pausePruning, readPauseTime, resumePruning } from '../../../../renderers/shared/formats/paused-pruning.ts'
+import { storageFlagsOffByDefault } from '../../../../renderers/shared/formats/storage-options.ts'
 import { createPveUserCfgFormat } from './record-format.ts'
 import {
   sortCommaList,
@@ -27,7 +28,7 @@ export function selectEntryFormat(own: EntryOwnership): EntryFormat {
 const flags = ['default', 'disable', 'is_mountpoint', 'restricted', 'shared', 'sparse', 'strict', 'verify']
 
 const sectionLayouts = new Map<string, ValueLayout>([
-  ...flags.map((key) => [key, booleanLayout] as const),
+  ...[...flags, ...storageFlagsOffByDefault].map((key) => [key, booleanLayout] as const),
   ['content', { kind: 'list' }],
   ['exclude', { kind: 'list' }],
   ['mountpoint', { kind: 'scalar', derivedFrom: 'pool' }],

@@ -1,4 +1,5 @@
 /** Names the settings in Proxmox VE's files as the lab does. Pure. */
+import { isStorageCredential } from '../../../../renderers/shared/formats/storage-options.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { describeGuestKey, parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
 import type { GuestKeyKind } from '../../../../renderers/shared/guests/kind.ts'
@@ -33,7 +34,8 @@ export function describeSettingDifference(
   const key = labKeysByField.get(field) ?? describeGuestKey(field)
   const isSecret =
     /password|secret|client-key|^description$/.test(field) || /(?:passw\w+|secret|token)[=:]/i.test(actual ?? '')
-  if (isSecret || path.includes('/priv/')) return `${subject}: ${key} has changed`
+  const hasMountPassword = field === 'options' && isStorageCredential(field, actual ?? '')
+  if (isSecret || hasMountPassword || path.includes('/priv/')) return `${subject}: ${key} has changed`
   const format = (value: string | undefined) => formatValue(key, parseGuestKey(field).kind.type, value)
   const found = `${subject}: ${key} is ${format(actual)}`
   if (!('inLab' in setting)) return `${found}, the lab says ${format(wanted)}`

@@ -1,5 +1,6 @@
 /** Merges quorate's entries into co-managed files, which other programs also write, and compares their entries. Pure. */
 import { createHash } from 'node:crypto'
+import { isStorageCredential } from '../../../../renderers/shared/formats/storage-options.ts'
 import {
   listLeftoverEntryNames,
   mergeIntoSharedFile,
@@ -220,7 +221,8 @@ export function formatRedactedConfigEntries(own: EntryOwnership, text: string, n
   // The last field of a user may hold the key of a second factor.
   if (own.by === 'records') return shown.replaceAll(/^(user(?::[^:\n]*){7}:)[^:\n]+/gm, '$1<not shown>')
   const secretSetting = /^([\s#]*\S*(?:password|secret|token|client-key|^description:)\S*?:?[ \t]+)\S.*$/gim
-  return shown.replaceAll(secretSetting, '$1<not shown>')
+  const hideMountPassword = (line: string) => (isStorageCredential('options', line) ? '\toptions <not shown>' : line)
+  return shown.replaceAll(secretSetting, '$1<not shown>').replaceAll(/^[ \t]+options[ \t].*/gm, hideMountPassword)
 }
 
 export function sha256Hex(bytes: Buffer): string {

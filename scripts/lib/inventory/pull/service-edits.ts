@@ -7,6 +7,7 @@ import { labKeysByField, describeSubject } from '../../hosts/state/describe-sett
 import type { SettingDifference } from '../../hosts/state/setting-drift.ts'
 import { formatFlag } from '../../../../renderers/shared/guests/properties.ts'
 import { pveUserRecords } from '../../../../renderers/shared/formats/pve-user-records.ts'
+import { findStorageOption, readStorageOption } from '../../../../renderers/shared/formats/storage-options.ts'
 import { getSchemaValidator } from '../../definition/schema/schema-validator.ts'
 import { mayContainSecret } from '../detect-secrets.ts'
 import {
@@ -165,7 +166,16 @@ function findStorageEdit(lab: Lab, found: unknown, { entry, field, wanted, actua
   if (field === ':type') return copy([])
   const key = labKeysByField.get(field) ?? field
   if (commonKeys.includes(key)) return copy([key])
-  const [type = '', location] = Object.entries(asMap(old)).find(([name]) => !commonKeys.includes(name)) ?? []
+
+  const { options, ...definition } = asMap(old)
+  const [type = '', location] = Object.entries(definition).find(([name]) => !commonKeys.includes(name)) ?? []
+  if (Object.hasOwn(asMap(options), field) || findStorageOption(type, field) !== undefined) {
+    // Not taken from `found`, because an import cannot define a Proxmox Backup Server.
+    const value = actual === undefined ? undefined : readStorageOption(type, field, actual)
+    if (actual !== undefined && (value === undefined || mayContainSecret(actual))) return 'unreadable'
+    return { update: (file) => setValue(file, [...base, 'options', field], value, () => false) }
+  }
+
   if (wanted === undefined && valueAtPath(found, [...base, type, key]) === undefined) return null
   // An import leaves out the settings that belong to a password.
   return isRecord(location) ? copy([type, key], Object.hasOwn(location, key) ? actual : undefined) : copy([type])

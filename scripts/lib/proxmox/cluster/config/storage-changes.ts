@@ -70,10 +70,13 @@ export function findStorageLosses(
   return problems
 }
 
-function cutOffReason(old: Storage, storage: Storage, { node, content }: GuestVolume): string | null {
+function cutOffReason(old: Storage, storage: Storage, { node, content, source }: GuestVolume): string | null {
   const location = storageDataLocationKey(storage)
   if (location !== storageDataLocationKey(old)) return `point to ${location}`
   if (isStorageOnNode(old, node) && !isStorageOnNode(storage, node)) return `no longer be available on ${node}`
+  // The two settings keep the snapshots of a qcow2 disk in different places, so the API does not allow this either.
+  const chain = 'snapshot-as-volume-chain'
+  if (source.endsWith('.qcow2') && old.isSet(chain) !== storage.isSet(chain)) return `change "${chain}"`
   return content !== null && losesContent(old, storage, content) ? `lose the content type "${content}"` : null
 }
 
