@@ -1,7 +1,7 @@
 /** Finds secret values in a text, in all their encodings, and masks them before the text is shown. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
-import { unique } from '../../../renderers/shared/collections.ts'
+import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 
 export interface SecretValueToMask {
   readonly id: Id
@@ -22,6 +22,11 @@ const minReportedPrefixLength = 20
 
 interface SearchTerm extends EncodedFormOfSecret {
   readonly id: Id
+  /** A line of a secret file can resemble other text, as `"port": 22,` does. */
+  readonly isLineOfFile: boolean
+  /** How many characters must match for the term to be masked, and to be reported as a leak. */
+  readonly minMasked: number
+  readonly minReported: number
 }
 
 interface Match {
@@ -32,13 +37,8 @@ interface Match {
 
 /** The same matcher is used for printed output and for written files. */
 export function createSecretMasker(secrets: readonly SecretValueToMask[]): SecretMasker {
-  const byStart = new Map<string, SearchTerm[]>()
-  for (const { id, value } of secrets) {
-    for (const form of listEncodedFormsOfSecret(value)) {
-      const start = form.text.slice(0, minMaskableSecretLength)
-      byStart.set(start, [...(byStart.get(start) ?? []), { ...form, id }])
-    }
-  }
+  const terms = secrets.flatMap(listSearchTerms)
+  const byStart = groupByKey(terms, ({ text }) => text.slice(0, minMaskableSecretLength))
   const matches = (text: string) => (byStart.size === 0 ? [] : findMatches(text, byStart))
   return {
     mask(text) {
@@ -53,7 +53,7 @@ export function createSecretMasker(secrets: readonly SecretValueToMask[]): Secre
     },
     find: (text) =>
       matches(text)
-        .filter(({ term, length }) => length >= Math.min(minReportedPrefixLength, term.text.length))
+        .filter(({ term, length }) => length >= term.minReported)
         .map(({ term, at }) => ({ id: term.id, at })),
   }
 }
@@ -63,12 +63,35 @@ export function maskSecrets(text: string, values: readonly string[]): string {
   return createSecretMasker(values.map((value) => ({ id: '', value }))).mask(text)
 }
 
+/** Matches `password = ` or `"token": "`, also in JSON or URL encoding, but not a line of base64 with its padding. */
+const settingNamePattern = /^(?:[\w "'\\.+-]|%2[027]){1,32}(?:[=:]|%3[AD])[ "'\\]*(?!=|%3D|$)/i
+
+function listSearchTerms({ id, value }: SecretValueToMask): readonly SearchTerm[] {
+  const isFile = hasSeveralLines(value)
+  const terms = listEncodedFormsOfSecret(value).map((form): SearchTerm => {
+    // A prefix counts from the setting's value, or the word "password" would be masked everywhere.
+    const nameLength = isFile ? (settingNamePattern.exec(form.text)?.[0].length ?? 0) : 0
+    const minMasked = Math.min(form.text.length, nameLength + minMaskedPrefixLength)
+    const reported = Math.min(form.text.length, nameLength + minReportedPrefixLength)
+    // A short line, such as "[Interface]", is no evidence of a leak.
+    const minReported = isFile ? Math.max(reported, minReportedPrefixLength) : reported
+    return { ...form, id, isLineOfFile: isFile, minMasked, minReported }
+  })
+  if (!isFile) return terms
+
+  // Where a file is printed completely, its short lines are masked too.
+  for (const text of [value.trim(), jsonEncoding(value.trim())])
+    terms.push({ id, text, isBase64: false, isLineOfFile: false, minMasked: text.length, minReported: text.length })
+  return terms
+}
+
 /** Returns non-overlapping matches from left to right. */
 function findMatches(text: string, byStart: ReadonlyMap<string, readonly SearchTerm[]>): Match[] {
+  const values = blankJsonStructure(text)
   const matches: Match[] = []
   for (let at = 0; at <= text.length - minMaskableSecretLength; at += 1) {
     const terms = byStart.get(text.slice(at, at + minMaskableSecretLength))
-    const match = terms === undefined ? null : longestMatch(text, at, terms)
+    const match = terms === undefined ? null : longestMatch(text, values, at, terms)
     if (match === null) continue
     matches.push(match)
     at += match.length - 1
@@ -76,12 +99,28 @@ function findMatches(text: string, byStart: ReadonlyMap<string, readonly SearchT
   return matches
 }
 
-function longestMatch(text: string, at: number, terms: readonly SearchTerm[]): Match | null {
+/**
+ * Blanks all but the string values of a JSON document, and keeps their offsets. A line of a secret JSON file may equal
+ * a line of our own document, which masking would make invalid. Any other text is returned unchanged.
+ */
+function blankJsonStructure(text: string): string {
+  if (!text.startsWith('{')) return text
+  try {
+    JSON.parse(text)
+  } catch {
+    return text
+  }
+
+  return text.replaceAll(/"[^"\\]*(?:\\.[^"\\]*)*":?|[^"]+/g, (token) =>
+    token.endsWith('"') ? `\0${token.slice(1, -1)}\0` : '\0'.repeat(token.length),
+  )
+}
+
+function longestMatch(text: string, values: string, at: number, terms: readonly SearchTerm[]): Match | null {
   let best: Match | null = null
   for (const term of terms) {
-    const length = commonPrefixLength(text, at, term.text)
-    const isLongEnough = length === term.text.length || length >= minMaskedPrefixLength
-    if (isLongEnough && length > (best?.length ?? 0)) best = { at, term, length }
+    const length = commonPrefixLength(term.isLineOfFile ? values : text, at, term.text)
+    if (length >= term.minMasked && length > (best?.length ?? 0)) best = { at, term, length }
   }
   return best
 }
@@ -109,19 +148,26 @@ export interface EncodedFormOfSecret {
 
 /** Shorter strings occur everywhere by chance, so masking them would reveal more than it hides. */
 const minMaskableSecretLength = 4
+/** The shorter lines of a file are mostly syntax, such as "true" or "data:". */
+const minMaskableLineLength = 8
 
 /**
  * Returns the distinct encodings of at least `minMaskableSecretLength` characters. Each line of a multi-line value,
  * such as a key, is also encoded separately. Base64 is included for byte offsets 0, 1 and 2, because its characters
- * depend on the alignment.
+ * depend on the alignment. No encoding has a newline, because GitHub would mask each of its lines, however short.
  */
 export function listEncodedFormsOfSecret(value: string): readonly EncodedFormOfSecret[] {
   const trimmed = value.split(/\r?\n/).map((line) => line.trim())
-  const lines = trimmed.filter(isDistinctive)
+  const minLength = hasSeveralLines(value) ? minMaskableLineLength : minMaskableSecretLength
+  const lines = trimmed.filter((line) => line.length >= minLength && isDistinctive(line))
   const plain = lines.flatMap((line) => [line, sanitizeForDisplay(line), jsonEncoding(line), ...urlEncodings(line)])
   const encoded = [value, value.trim(), ...lines].filter(isDistinctive).flatMap(base64Encodings)
   const plainForms = unique(plain.filter(isDistinctive)).map((text) => ({ text, isBase64: false }))
   return [...plainForms, ...unique(encoded).map((text) => ({ text, isBase64: true }))]
+}
+
+function hasSeveralLines(value: string): boolean {
+  return value.trim().includes('\n')
 }
 
 /** Excludes PEM header and footer lines, which are the same for all keys. */

@@ -101,6 +101,41 @@ test('masking a secret in base64 covers the digits that it shares with its neigh
   assert.is(Buffer.from(left.slice(4, left.indexOf('*')), 'base64').toString(), 'user')
 })
 
+test('the lines of a file are masked from eight characters, and all of them if the whole file is printed', () => {
+  const file = 'enabled\r\n  Zq81-xw4\r\ntrue\r\n'
+  assert.is(maskSecrets('-enabled\n+Zq81-xw4 | true', [file]), '-enabled\n+*** | true')
+  assert.is(maskSecrets(`read ${file}`, [file]), 'read ***\r\n')
+  assert.is(maskSecrets(JSON.stringify({ said: file.trim() }), [file]), '{"said":"***"}')
+
+  const forGitHub = listEncodedFormsOfSecret(file).map(({ text }) => text)
+  assert.ok(forGitHub.includes('Zq81-xw4'))
+  assert.not.ok(forGitHub.some((text) => text.length < 8 || /[\r\n]/.test(text)))
+})
+
+test('the name of a setting in a file is masked only together with its value', () => {
+  const file = '[client]\npassword = Zq81-xw4-Lm07\n'
+  assert.is(maskSecrets('the password = other', [file]), 'the password = other')
+  assert.is(maskSecrets('near password = Zq81-xw4-…', [file]), 'near ***…')
+})
+
+test('only a long line of a file counts as a leak', () => {
+  const matcher = createSecretMasker([{ id: 'vpn', value: '[Interface]\nPrivateKey = Zq81xw4Lm07\n' }])
+  assert.equal(matcher.find('[Interface]'), [])
+  assert.equal(matcher.find('PrivateKey = Zq81xw4Lm07'), [{ id: 'vpn', at: 0 }])
+})
+
+test('a JSON document that shares lines with a secret JSON file stays valid, and is not a leak', () => {
+  const shared = { format: 1, host: 'database.example.com' }
+  const value = JSON.stringify({ ...shared, token: 'Zq81xw4Lm07' }, null, 2)
+  const matcher = createSecretMasker([{ id: 'login', value }])
+
+  const masked = matcher.mask(JSON.stringify({ ...shared, said: 'near "token": "Zq81xw4Lm07"' }, null, 2))
+
+  assert.equal(JSON.parse(masked), { ...shared, said: 'near ***' })
+  assert.equal(matcher.find(masked), [])
+  assert.is(matcher.mask(value), '***')
+})
+
 test('a long text is masked quickly, even with many secrets', () => {
   const many = Array.from({ length: 40 }, (_, index) => ({
     id: `${index}`,
