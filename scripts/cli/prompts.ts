@@ -8,8 +8,6 @@ export interface PromptInputStream extends NodeJS.ReadableStream {
   setRawMode?(on: boolean): unknown
 }
 
-const [enter, lineFeed, endOfText, interrupt, erase, backspace] = ['\r', '\n', '\u0004', '\u0003', '\u007f', '\b']
-
 export interface TerminalPrompter {
   /** Returns the line that the user enters, or null at the end of input. */
   ask(question: string): Promise<string | null>
@@ -28,30 +26,5 @@ export function createTerminalPrompter(keyboard: NodeJS.ReadableStream, terminal
       return done === true ? null : value
     },
     close: () => reader.close(),
-  }
-}
-
-/** Reads one line without echoing it. Returns an empty string on Ctrl-C or Ctrl-D. */
-export async function promptWithoutEcho(
-  question: string,
-  keyboard: PromptInputStream,
-  terminal: TerminalOutput,
-): Promise<string> {
-  terminal.note(question)
-  keyboard.setRawMode?.(true)
-  keyboard.setEncoding('utf8')
-  try {
-    let line = ''
-    for await (const chunk of keyboard) {
-      for (const key of String(chunk)) {
-        if (key === enter || key === lineFeed) return line
-        if (key === interrupt || key === endOfText) return ''
-        line = key === erase || key === backspace ? Array.from(line).slice(0, -1).join('') : line + key
-      }
-    }
-    return ''
-  } finally {
-    keyboard.setRawMode?.(false)
-    terminal.note('\n')
   }
 }

@@ -173,7 +173,7 @@ test('set prompts on a terminal, hides the input, and handles backspace', async 
   await writeSecretsAndConfig(lab, await textFor([mine, others]))
   const sops = await installFakeSops(folder)
   const raw: boolean[] = []
-  const keyboard = Object.assign(PassThrough.from(['hun', 'x\u007fter2', 's\rnever read']), {
+  const keyboard = Object.assign(PassThrough.from(['hun', 'x\u007fter2', 's\r']), {
     isTTY: true,
     setRawMode: (on: boolean) => raw.push(on),
   }) as unknown as PromptInputStream

@@ -135,7 +135,7 @@ export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
   'secrets set': {
     0: 'The secret is set.',
     1: 'The value has the wrong form (`secret-invalid`), or the lab has errors.',
-    2: 'The value is empty, the lab does not use this secret, or a host generates it.',
+    2: 'The value is empty or may be only part of a paste, the lab does not use this secret, or a host generates it.',
     ...undecryptable,
   },
   shutdown: {
