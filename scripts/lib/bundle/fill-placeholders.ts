@@ -1,7 +1,8 @@
 /** Replaces a text's placeholders with their values, in memory, when a step is staged. */
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import type { Id, SecretPlaceholder, SecretKind, FileContent } from '../../../renderers/renderer.ts'
-import { failed } from '../failure.ts'
+import { findWholeFileSecret, isOwnFileSecret } from '../../../renderers/shared/model/whole-file-secret.ts'
+import { failed, type FailureError } from '../failure.ts'
 import { getOwn } from '../../../renderers/shared/collections.ts'
 import { isPemPlaceholder, isX25519Key, maxSecretBytes } from './text.ts'
 
@@ -22,14 +23,21 @@ export interface SecretValueProvider {
 
 /**
  * Returns the text that is written to the host. `serials` maps each serial's name to the number to write, which is the
- * live cluster's value + 1. Throws a FailureError if a value is missing, or would add a line to the file or truncate
- * it.
+ * live cluster's value + 1. Throws a FailureError if a value is missing, or would truncate the file or add a line to
+ * other content.
  */
 export function fillPlaceholders(
   text: FileContent,
   secrets: SecretValueProvider,
   serials: Readonly<Record<Id, number>>,
 ): string {
+  const whole = findWholeFileSecret(text)
+  if (whole !== null) {
+    const value = secrets.value(whole.secret, whole.kind, whole.half)
+    // A plain line keeps the line ends of its template.
+    if (/[\n\t]/.test(value)) return formatWholeFile(whole, value)
+  }
+
   return text
     .map((segment, index) => {
       if (typeof segment === 'string') return segment
@@ -37,6 +45,14 @@ export function fillPlaceholders(
       return formatSecret(segment, secrets.value(segment.secret, segment.kind, segment.half), text[index + 1])
     })
     .join('')
+}
+
+/** The value is the file, byte for byte. A missing final newline is added, because OpenSSH rejects a key without it. */
+function formatWholeFile(placeholder: SecretPlaceholder, value: string): string {
+  if (value.trim() === '') throw invalidSecretError(placeholder, 'is empty')
+  if (/(?![\t\n]|\r\n)\p{Cc}/u.test(value))
+    throw invalidSecretError(placeholder, 'contains a control character other than a tab or a line end')
+  return value.endsWith('\n') ? value : `${value}\n`
 }
 
 function formatSerial(id: Id, serials: Readonly<Record<Id, number>>): string {
@@ -57,13 +73,22 @@ function formatSecret(placeholder: SecretPlaceholder, value: string, after: File
 }
 
 function requireValidSecret(placeholder: SecretPlaceholder, value: string): string {
+  if (isOwnFileSecret(placeholder) && value.trim().includes('\n')) {
+    const name = placeholder.secret.slice(placeholder.secret.lastIndexOf('.') + 1)
+    const next = `set a value with one line, or write only {{ secrets.${name} }} in every template that uses this secret`
+    throw invalidSecretError(placeholder, 'has several lines, but is used in a file that has other content', next)
+  }
+
   const problem = secretValueProblem(placeholder, value)
   if (problem === null) return value
-  const { secret, kind, half } = placeholder
-  throw failed('secret-invalid', `secret ${secret} (${kind}${half === 'whole' ? '' : `, ${half} key`})`, {
+  throw invalidSecretError(placeholder, problem)
+}
+
+function invalidSecretError({ secret, kind, half }: SecretPlaceholder, problem: string, next?: string): FailureError {
+  return failed('secret-invalid', `secret ${secret} (${kind}${half === 'whole' ? '' : `, ${half} key`})`, {
     what: `the value of the secret "${secret}" ${problem} (value not shown)`,
     now: 'the secret was not written to any file',
-    next: `set another value for "${secret}" in the lab's secrets.yaml`,
+    next: next ?? `set another value for "${secret}" in the lab's secrets.yaml`,
     exit: 1,
   })
 }

@@ -6,7 +6,7 @@ import { compareStrings, unique, omitUndefined } from '../../../renderers/shared
 export const maxSecretBytes = 16_384
 
 /** All values together, because secrets.yaml has them in base64, and a YAML file has at most 512 KiB. */
-const maxBytesOfAllSecrets = 384 * 1024
+export const maxBytesOfAllSecrets = 384 * 1024
 
 /** Joins adjacent strings and drops empty ones. */
 export function mergeAdjacentTextSegments(text: FileContent): FileContent {

@@ -1,6 +1,7 @@
 /** Inspects a lab's secrets without a key, and collects their problems. */
 import { join } from 'node:path'
 import { renderLab } from '../bundle/render.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
 import { parseAndValidateLab } from '../definition/definition.ts'
 import type { Problem } from '../definition/problem.ts'
 import { loadServiceRenderers } from '../definition/load-renderers.ts'
@@ -19,6 +20,8 @@ export interface LabSecretsReport extends SecretsAuditInput {
   readonly file: string
   /** The secrets that the lab needs. */
   readonly declared: DeclaredSecrets
+  /** The files that use the secrets. */
+  readonly rendering: Pick<LabRendering, 'hosts' | 'contents'>
   /** The problems in the secrets file. The rest of the definition has no errors. */
   readonly problems: readonly Problem[]
 }
@@ -42,7 +45,8 @@ export async function inspectLabSecrets(labFolder: string): Promise<LabSecretsRe
       next: 'fix the errors that "quorate check" reports, then try again',
       exit: 1,
     })
-  const declared = renderLab(withoutSecrets.lab, renderers, {}).rendering.secrets
+  const { rendering } = renderLab(withoutSecrets.lab, renderers, {})
+  const declared = rendering.secrets
   const parsed = parseAndValidateLab(sources, labPath, renderers)
   const text = sources.find(({ path }) => path === secretsFileName)?.text ?? null
   const file = join(labFolder, secretsFileName)
@@ -52,5 +56,5 @@ export async function inspectLabSecrets(labFolder: string): Promise<LabSecretsRe
   const secretProblems = problems
     .filter((problem) => problem.file === reportedPath)
     .map((problem) => ({ ...problem, help: addLabOptionToHelp(problem.help, labFolder) }))
-  return { ...found, lab: withoutSecrets.lab.name, repoRoot, file, declared, problems: secretProblems }
+  return { ...found, lab: withoutSecrets.lab.name, repoRoot, file, declared, rendering, problems: secretProblems }
 }

@@ -7,15 +7,14 @@ import { dirname, basename, join } from 'node:path'
 import { randomUUID } from 'node:crypto'
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { formatDidYouMean } from '../../../renderers/shared/did-you-mean.ts'
-import { fillPlaceholders } from '../bundle/fill-placeholders.ts'
 import { readSecretsMetadata } from '../definition/secrets-file.ts'
 import { parseYaml } from '../definition/yaml/parse-yaml.ts'
 import { failed, type FailureError } from '../failure.ts'
-import { requireSecretFormat, type DeclaredSecrets } from './audit.ts'
+import type { DeclaredSecrets } from './audit.ts'
 import { requireSopsRecipients } from './creation-rule.ts'
 import type { LabSecretsReport } from './lab-secrets.ts'
 import { parseSopsFile } from './sops-file.ts'
-import { createSecretSource } from './sources.ts'
+import { validateSecretValue } from './validate-value.ts'
 import { isSopsInstalled, runSops, sopsExitHelp, createSopsFailureError } from './sops-program.ts'
 import { createSopsText, updateSopsText } from './sops-cipher.ts'
 import { decryptSecretsFile, findDataKey } from './decrypt.ts'
@@ -41,15 +40,7 @@ export function requireDeclaredSecret(id: Id, declared: DeclaredSecrets): void {
  * unchanged if the value is invalid for the secret's kind (exit 1) or sops does not encrypt it (exit 4).
  */
 export async function setSecretInSopsFile(lab: LabSecretsReport, id: Id, value: string): Promise<void> {
-  // The secret may be undeclared, because an import also stores the secrets of files that it keeps verbatim instead of
-  // converting them.
-  const kind = lab.declared[id]?.kind
-  const half = kind === 'rsa-key-pair' ? 'private' : 'whole'
-  const stored = createSecretSource(() => value)
-  // Rejects values that a deployment would reject.
-  requireSecretFormat(id, value, lab.declared)
-  if (kind !== undefined) fillPlaceholders([{ secret: id, kind, half }], stored, {})
-  const secret = [value, ...stored.usedValues()]
+  const secret = [value, ...validateSecretValue(lab, id, value)]
   if (lab.text === null) await createSecretsFile(lab, id, value, secret)
   else await updateSecretsFile(lab, id, value, secret)
 }
