@@ -31,7 +31,7 @@ import {
 import { quoratePackageRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { pluralize } from '../../renderers/shared/words.ts'
-import { quoteShellWord } from '../lib/quote-shell-word.ts'
+import { quoteShellWord } from '../../renderers/shared/quote-shell-word.ts'
 import { chooseExampleGuestAddress, exampleGuestPath } from '../lib/repository/example-guests.ts'
 import { printResult } from '../cli/print-result.ts'
 

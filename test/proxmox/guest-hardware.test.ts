@@ -3,7 +3,7 @@
  * /usr/share/pve-edk2-firmware. The VM's disk is empty, so it only runs its firmware.
  */
 import * as assert from 'uvu/assert'
-import { quoteShellWord } from '../../scripts/lib/quote-shell-word.ts'
+import { quoteShellWord } from '../../renderers/shared/quote-shell-word.ts'
 import { bootLab, lanLab, templateVolume, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { assertReimportChangesNothing } from './harness/reimport.ts'
 import { restartVmScript } from './harness/restart-vm.ts'

@@ -8,7 +8,7 @@ import { renderHealthCheckAndRescueUnits } from '../../renderers/proxmox/health-
 import type { HostCommandRunner } from '../../scripts/lib/hosts/command-runner.ts'
 import type { RestoreContext } from '../../scripts/lib/procedures/restore/request.ts'
 import { planRenamingReplicas } from '../../scripts/lib/procedures/restore/restore-backup.ts'
-import { quoteShellWord } from '../../scripts/lib/quote-shell-word.ts'
+import { quoteShellWord } from '../../renderers/shared/quote-shell-word.ts'
 import { sequentialSuite } from '../proxmox/harness/sequential-suite.ts'
 import { serverName } from './server.ts'
 import { spareDisks, startStorageServer, type StorageServer } from './storage-server.ts'

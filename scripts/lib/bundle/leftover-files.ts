@@ -1,5 +1,5 @@
 /** Advice for a user's file that has left the lab, but is still in effect on a host. */
-import { quoteShellWord } from '../quote-shell-word.ts'
+import { quoteShellWord } from '../../../renderers/shared/quote-shell-word.ts'
 
 /** Files that a host has from its installation, and cannot do without. */
 const systemFilePatterns = [

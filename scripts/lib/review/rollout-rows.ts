@@ -9,6 +9,7 @@ import type { LockstepPlan, Rollout, Step, HostWrite, GroupFailureMargin } from 
 import { pluralize } from '../../../renderers/shared/words.ts'
 import type { FileDiff } from '../bundle/diff.ts'
 import { limitList } from './lists.ts'
+import { quoteShellWord } from '../../../renderers/shared/quote-shell-word.ts'
 
 /** Keeps a number and its unit on one line. The table prints it as a space. */
 export const nonBreakingSpace = '\u00a0'
@@ -110,7 +111,7 @@ function formatActions({ acts, changes }: HostWrite): readonly string[] {
   const hasAction = (unit: string, ...what: readonly string[]) =>
     acts.some((act) => 'unit' in act && act.unit === unit && what.includes(act.do))
   const shown = acts.filter((act) => {
-    if (!('unit' in act)) return act.run.join(' ') !== 'systemctl daemon-reload'
+    if (!('unit' in act)) return formatAction(act) !== 'systemctl daemon-reload'
     if (act.do === 'enable') return !hasAction(act.unit, 'start', 'reload', 'restart')
     if (act.do === 'start') return isFirst || !hasAction(act.unit, 'reload')
     return act.do !== 'reload' || !isFirst || !hasAction(act.unit, 'start')
@@ -121,7 +122,7 @@ function formatActions({ acts, changes }: HostWrite): readonly string[] {
 function formatAction(act: HostAction): string {
   return 'unit' in act
     ? `${act.do} ${sanitizeForDisplay(act.unit.replace(/\.service$/, ''))}`
-    : sanitizeForDisplay(act.run.join(' '))
+    : sanitizeForDisplay(act.run.map(quoteShellWord).join(' '))
 }
 
 /**

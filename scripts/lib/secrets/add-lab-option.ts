@@ -1,5 +1,5 @@
 import { relative } from 'node:path'
-import { quoteShellWord } from '../quote-shell-word.ts'
+import { quoteShellWord } from '../../../renderers/shared/quote-shell-word.ts'
 
 /** Adds --lab to each `quorate secrets` command in a help text, which would otherwise change the default lab. */
 export function addLabOptionToHelp(help: string, labFolder: string): string {

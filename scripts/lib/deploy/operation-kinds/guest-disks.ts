@@ -1,7 +1,7 @@
 /** Protects the data on guests' disks from the steps that change those disks. */
 import { describeDiskPlace } from '../../bundle/guests/guest-disks.ts'
 import { refused } from '../../failure.ts'
-import { quoteShellWord } from '../../quote-shell-word.ts'
+import { quoteShellWord } from '../../../../renderers/shared/quote-shell-word.ts'
 import { typicalTime, transferTime } from '../../rollout/typical-times.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { findDiskProblems } from '../../proxmox/guests/disk-problems.ts'

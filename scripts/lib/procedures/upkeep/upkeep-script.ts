@@ -1,5 +1,5 @@
 import storageHealth from '../../../../renderers/shared/health/storage-health.py'
-import { quoteShellWord } from '../../quote-shell-word.ts'
+import { quoteShellWord } from '../../../../renderers/shared/quote-shell-word.ts'
 import cephDaemons from './ceph-daemons.sh'
 import kernelTrialBoot from './kernel-trial-boot.sh'
 import upkeep from './upkeep.sh'

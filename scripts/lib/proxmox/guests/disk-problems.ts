@@ -18,7 +18,7 @@ import {
 } from '../../bundle/guests/guest-disks.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { suspendProtection } from '../../../../renderers/shared/formats/guest-commands.ts'
-import { quoteShellWord } from '../../quote-shell-word.ts'
+import { quoteShellWord } from '../../../../renderers/shared/quote-shell-word.ts'
 import { listGuestHardwareStates, type GuestHardwareState } from './hardware-state.ts'
 import { locateDisk, type DiskLocation } from './locate-disk.ts'
 

@@ -3,7 +3,7 @@
  * symbolic link in the source of a bind mount (LXC.pm, __bindmount_prepare), but does so for a device.
  */
 import type { GuestNodePath } from '../../../../../renderers/shared/model/optional-hooks.ts'
-import { quoteShellWord } from '../../../quote-shell-word.ts'
+import { quoteShellWord } from '../../../../../renderers/shared/quote-shell-word.ts'
 import type { PveQueryRunner } from '../../pvesh.ts'
 import { listNodeStorages } from '../../storages.ts'
 import { queryOrFail } from '../../../hosts/command-runner.ts'
