@@ -23,6 +23,7 @@ import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
 import { allOtherPortsLabel, diffAllowedTraffic, type TrafficRule } from './reachability.ts'
 import { describeLeftoverFiles } from './leftover-effects.ts'
 import { describeHidingMounts } from './mount-effects.ts'
+import { describeIdleCommands } from './idle-commands.ts'
 
 const nodeJoins = defineEffect('node-joins', 'info', 'Adds the node', 'node', false)
 const nodeLeaves = defineEffect('node-leaves', 'notice', 'Removes the node', 'node', false)
@@ -56,6 +57,7 @@ export function listLabChangeEffects(inputs: EffectInputs): readonly LabEffect[]
   const detail = 'The secrets are encrypted with a new key. The deployment checks whether any value changed.'
   const all = [
     ...(before === null ? [] : describeLabs(before, after, renderers)),
+    ...(before === null ? [] : describeIdleCommands(before, after, steps, renderers)),
     ...describeReplacedBackupKeys(steps),
     ...describeReboots(steps),
     ...listNextBootEffects(rollout),

@@ -15,7 +15,7 @@ import { warnAboutOfflineStorages } from './offline-storages.ts'
 import { planAndCheckRun, planResumption, type RunPlan } from './plan-run.ts'
 import { refuseStepClosingUsedPorts } from './refusals/blocked-traffic.ts'
 import { refuseStepWithMissingPaths } from './refusals/node-resources.ts'
-import { warnAboutUntriedProbes } from './untried-probes.ts'
+import { warnAboutIdleCommands } from './idle-commands.ts'
 import { operationKinds } from './operation-kinds/index.ts'
 
 /** Finishes or rolls back what earlier runs left behind. Returns the hosts' facts after that. */
@@ -88,7 +88,7 @@ export async function executePlan(run: LockedRun, { state, operations }: RunPlan
   const final = await runner.run(required, { run, state })
   const failure = await runner.run(optional, final).then(() => null, toRunFailure)
   await warnAboutOfflineStorages(run, state)
-  await warnAboutUntriedProbes(run, state)
+  await warnAboutIdleCommands(run, state)
   return { runFailure: exitInfoForPendingManualSteps(state.rollout) ?? failure, hasRolloutFailed: false }
 }
 
