@@ -11,6 +11,8 @@ import type { RunFailure } from './outcome.ts'
 import type { RolloutState } from './step/rollout-state.ts'
 import type { StepResult, FailedStepResult } from './step/step-result.ts'
 import type { RunProgress } from './run.ts'
+import { isCustomPart } from '../../../renderers/shared/model/part.ts'
+import { nameItemTimeLimit } from './step/deadline.ts'
 
 export interface RolloutFailure {
   /** The step that failed, or null if the failure occurred between steps. */
@@ -51,14 +53,14 @@ function stepExitInfo({ ids, parts, writes }: MergedStep, result: FailedStepResu
       exit: result.exit,
     }
   const now = [
-    ...Object.entries(result.hosts).map(([host, { detail }]) => `${host}: ${detail}`),
+    ...Object.entries(result.hosts).map(([host, { detail }]) => `${host}: ${nameItemTimeLimit(detail, parts)}`),
     ...listIrreversibleChanges([{ writes }]).map((what) => `the rollback does not undo ${what}`),
   ]
   const unresolved = Object.keys(result.hosts).filter((host) => result.hosts[host]?.state !== 'reverted')
   const isRolledBack = unresolved.length === 0
   const remedy =
     result.code === 'host-too-slow'
-      ? 'give the step more time, or wait until the host is less busy'
+      ? `give the step more time${parts.some(isCustomPart) ? ' with maxSeconds' : ''}, or wait until the host is less busy`
       : 'fix the problem in the lab or on the host'
   const toCheck = Object.keys(result.hosts).filter((host) => result.hosts[host]?.needsCheck === true)
   const advice =

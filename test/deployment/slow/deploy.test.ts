@@ -56,6 +56,7 @@ test('a slow action fails with advice that works, and its rollback gets as much 
   const { failure, exit } = await bench.deploy(await render(actionTakes(0.01)))
   assertFailure(failure, 'host-too-slow', ['too slow', 'maxSeconds of rebuild', 'timeoutFactor'])
   assert.equal([exit, lastTimer(bench)], [3, '15 s'])
+  assert.match(failure?.next ?? '', 'maxSeconds')
 
   slowDown(bench, '*rebuilt*', 150)
   await expectSuccess(bench.deploy(await render(actionTakes(0.01), withMaxSeconds(200))))
@@ -72,7 +73,7 @@ test('a slow action fails with advice that works, and its rollback gets as much 
 test('if a daemon does not become healthy in time, the failure suggests timeoutFactor', async () => {
   bench = await startDeployedBench(await render(), 1, renderers)
   const { failure } = await bench.deploy(withFailingProbe(await render(actionTakes(0.01)), 'custom', 1))
-  assertFailure(failure, 'group-unhealthy', ['too slow', 'timeoutFactor'])
+  assertFailure(failure, 'group-unhealthy', ['too slow', 'maxSeconds', 'withinSeconds of rebuild', 'timeoutFactor'])
 })
 
 test('a confirmed step is rolled back with its own maxSeconds, which the previous commit lacks', async () => {

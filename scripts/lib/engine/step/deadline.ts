@@ -135,10 +135,17 @@ export function adviseOnSlowStep(why: string, timing: FailedStepTiming): string 
   if (phase === 'arming') return why
   const text = addTimeoutAdvice(why, timing)
   if (isAtHaLimit) return replaceTimeoutAdvice(text, haLimitAdvice)
+
+  // A single command of a probe has a limit of its own, which no key of the item changes.
+  if (phase === 'activating' || timing.isLate) return nameItemTimeLimit(text, parts)
+  return why + nameItemTimeLimit(text.slice(why.length), parts, "maxSeconds and the probes' withinSeconds")
+}
+
+/** Extends the advice for a timeout with the keys of the lab's own items among `parts`. */
+export function nameItemTimeLimit(text: string, parts: readonly string[], keys = 'maxSeconds'): string {
   const items = parts.flatMap((part) => /^custom\.(.+)/.exec(part)?.[1] ?? [])
-  if (phase !== 'activating' || items.length === 0) return text
-  const advice = `for more time, raise maxSeconds of ${items.join(' or ')} in services/custom.yaml, or timeoutFactor in lab.yaml`
-  return replaceTimeoutAdvice(text, advice)
+  const advice = `for more time, raise ${keys} of ${items.join(' or ')} in services/custom.yaml, or timeoutFactor in lab.yaml`
+  return items.length === 0 ? text : replaceTimeoutAdvice(text, advice)
 }
 
 function addTimeoutAdvice(why: string, { code, seconds, isLate, isFinal = false }: FailedStepTiming): string {
