@@ -26,6 +26,7 @@ import {
   type CustomFileEntry,
 } from './settings.ts'
 import { findCustomFileSource, listFilesForCustomService } from './source-lookup.ts'
+import { checkCommands } from './command-problems.ts'
 import { checkSshLockouts, checkFileLoaded } from './lockout-problems.ts'
 
 /**
@@ -45,6 +46,12 @@ function checkItem(report: Reporter, lab: Lab, name: string, item: CustomItem): 
   const paths = item.files.map(destinationPath)
   const file = (index: number) => report.at('files', index)
   report.add(unknownHostErrors(lab, item.hosts, report.at('hosts').location))
+  if (paths.length + Object.keys(item.packages).length === 0) {
+    const help = 'add  packages: [htop]  or  files: [/etc/motd], or remove the item'
+    report.keyError('item-empty', `"${name}" has neither files nor packages`, help)
+  }
+
+  checkCommands(report, item)
   for (const [index, entry] of item.files.entries()) checkFile(file(index), lab, hosts, name, entry)
   for (const [index, path] of paths.entries()) checkReadByDebian(file(index), hosts, path)
   for (const [index, path] of paths.entries()) checkReadByUbuntu(file(index), hosts, path)
@@ -80,9 +87,11 @@ function checkFile(report: Reporter, lab: Lab, hosts: readonly Host[], item: str
       return report.error('template-fails', `${cause.message} (for ${host.name})`, 'fix the template')
     }
     // Most hosts share a source, so each source is scanned only once.
-    const finding = scanned.has(source) ? null : scanSource(lab, item, source, path, report.location)
-    if (finding !== null) return report.add([finding])
+    if (scanned.has(source)) continue
     scanned.add(source)
+    checkLineEndings(report, source, lab.files[source] ?? '')
+    const finding = scanSource(lab, item, source, path, report.location)
+    if (finding !== null) return report.add([finding])
   }
 }
 
@@ -127,6 +136,15 @@ function formatKeyFileHelp(item: string, path: string, template: string): string
   const fileName = path.slice(path.lastIndexOf('/') + 1).toLowerCase()
   const name = fileName.replace(/^[^a-z]+/, '').replaceAll(/[^a-z\d]+/g, '_').slice(0, 30) || 'key'
   return `move the file out of the repository, declare it here as { path: ${path}, secrets: [${name}] }, write only {{ secrets.${name} }} in lab/files/${template}, and store the whole file: quorate secrets set custom.${item}.${name} <FILE`
+}
+
+/** The bytes are deployed as they are, because a lab may rely on them. */
+function checkLineEndings(report: Reporter, source: string, text: string): void {
+  if (!text.includes('\r\n')) return
+
+  const result = text.startsWith('#!') ? 'so the script cannot start' : 'which many programs on Linux misread'
+  const help = String.raw`convert it: perl -pi -e 's/\r$//' 'lab/files/${source}'`
+  report.warning('windows-line-endings', `lab/files/${source} has Windows line endings (CRLF), ${result}`, help)
 }
 
 /** Maps a path to the first Debian release that ignores it, and to the file that replaces it. */

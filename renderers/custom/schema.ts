@@ -1,14 +1,14 @@
 /** What lab/services/custom.yaml holds, by schema.json beside this file; written by npm run schema. */
 export type CustomService = {
   readonly [name: string]: {
-    readonly title: string
+    readonly title?: string
     readonly hosts: readonly string[]
-    readonly layer: 'monitoring' | 'names' | 'router' | 'vpn' | 'access' | 'interfaces'
-    readonly files: readonly (
+    readonly layer?: 'monitoring' | 'names' | 'router' | 'vpn' | 'access' | 'interfaces'
+    readonly files?: readonly (
       | string
       | { readonly path: string; readonly mode?: string; readonly owner?: string; readonly secrets?: readonly string[] }
     )[]
-    readonly packages?: { readonly [name: string]: string }
+    readonly packages?: readonly string[] | { readonly [name: string]: string }
     readonly directories?: readonly string[]
     readonly check?: readonly {
       readonly title: string

@@ -14,7 +14,7 @@ import {
 } from '../renderer.ts'
 import { normalizePath } from '../shared/formats/normalize-path.ts'
 import { markAsPlainData } from '../shared/templates/placeholder.ts'
-import { layers } from '../shared/model/part.ts'
+import { dpkgRequirement, layers } from '../shared/model/part.ts'
 import { sortedEntries, mapValues } from '../shared/collections.ts'
 import { findCustomFileSource } from './source-lookup.ts'
 import type { CustomService } from './schema.ts'
@@ -53,7 +53,11 @@ type RenderedCustomFile = Pick<ManagedFile, 'path' | 'mode' | 'owner'> & { reado
 /** Has `SecretPlaceholder` as a mapped type, which makes it assignable to `Json`. */
 type RenderedText = readonly (string | Readonly<SecretPlaceholder>)[]
 
-export type CustomItem = CustomService[string]
+type ItemDefinition = CustomService[string]
+
+export type CustomItem = Omit<ItemDefinition, 'packages'> &
+  Required<Pick<ItemDefinition, 'title' | 'layer' | 'files'>> &
+  Pick<CustomItemSettings, 'packages'>
 export type CustomFileEntry = CustomItem['files'][number]
 
 /** Maps the layer names of lab/services/custom.yaml to layer numbers. */
@@ -85,6 +89,8 @@ export function customFilesSettingsByHost(lab: Lab): PerHost<CustomFilesSettings
  */
 function createItemRenderer(lab: Lab, name: string, item: CustomItem): (host: Host) => CustomItemSettings {
   const common = sharedItemSettings(item)
+  if (item.files.length === 0) return () => ({ ...common, files: [renderItemRecord(name, item)] })
+
   const staticFiles = new Map<string, RenderedCustomFile>()
   const hostFile = (host: Host, entry: CustomFileEntry): RenderedCustomFile => {
     const path = destinationPath(entry)
@@ -98,11 +104,23 @@ function createItemRenderer(lab: Lab, name: string, item: CustomItem): (host: Ho
   return (host) => ({ ...common, files: item.files.map((entry) => hostFile(host, entry)) })
 }
 
+/** A step needs a file that changes. With this one, an item without files has actions, probes and a removal like any other. */
+function renderItemRecord(name: string, { packages, onChange = [] }: CustomItem): RenderedCustomFile {
+  const lines = [
+    `# Managed by quorate: "${name}" in services/custom.yaml.`,
+    ...sortedEntries(packages).map(([each]) => `package ${each}`),
+    ...onChange.map((action) =>
+      'run' in action ? `run ${JSON.stringify(action.run)}` : `${action.do} ${action.unit}`,
+    ),
+  ]
+  return { mode: '0644', owner: 'root:root', path: `/etc/quorate/items/${name}`, text: [`${lines.join('\n')}\n`] }
+}
+
 /** Returns the settings of an item that are the same on all its hosts. */
 function sharedItemSettings(definition: CustomItem): Omit<CustomItemSettings, 'files'> {
   return {
     layer: layersByName[definition.layer],
-    packages: definition.packages ?? {},
+    packages: definition.packages,
     directories: definition.directories?.map(normalizePath) ?? [],
     check: (definition.check ?? []).map((probe) => ({ exit: [0], withinSeconds: 0, ...probe })),
     probe: (definition.probe ?? []).map((probe) => ({ exit: [0], withinSeconds: 10, ...probe })),
@@ -147,8 +165,16 @@ function labForTemplates(lab: Lab): Omit<Lab, 'files' | 'asFound'> {
   return rest
 }
 
-export function customItems(lab: Lab): CustomService {
-  return serviceDefinition<CustomService>(lab, 'custom') ?? {}
+/** Returns the items with their defaults. */
+export function customItems(lab: Lab): Readonly<Record<string, CustomItem>> {
+  return mapValues(serviceDefinition<CustomService>(lab, 'custom') ?? {}, (item, name): CustomItem => {
+    return { title: name, layer: 'access', files: [], ...item, packages: resolvePackages(item.packages) }
+  })
+}
+
+function resolvePackages(packages: ItemDefinition['packages'] = {}): CustomItem['packages'] {
+  if (!Array.isArray(packages)) return packages as CustomItem['packages']
+  return Object.fromEntries(packages.map((name: string) => [name, dpkgRequirement(name)]))
 }
 
 /** Returns the secrets that a file's template may print. */

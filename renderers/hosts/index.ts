@@ -107,12 +107,17 @@ function hostLines(lab: Lab, network: string, ownNode: Host | null): HostsLines 
 /** cloud-init writes /etc/hosts from this file at every boot, because Proxmox VE always sets manage_etc_hosts (qemu-server 9.2.6, Cloudinit.pm). */
 const cloudInitTemplate = '/etc/cloud/templates/hosts.debian.tmpl'
 
-type CustomItem = { readonly hosts: readonly string[]; readonly files: readonly (string | { readonly path: string })[] }
+type CustomItem = {
+  readonly hosts: readonly string[]
+  readonly files?: readonly (string | { readonly path: string })[]
+}
 
 function hasOwnTemplate(lab: Lab, { name }: Host): boolean {
   const items = Object.values(serviceDefinition<Record<string, CustomItem>>(lab, 'custom') ?? {})
   return items
-    .filter(({ files }) => files.some((each) => (typeof each === 'string' ? each : each.path) === cloudInitTemplate))
+    .filter(({ files = [] }) =>
+      files.some((each) => (typeof each === 'string' ? each : each.path) === cloudInitTemplate),
+    )
     .some((item) => selectServiceHosts(lab, item.hosts).some((host) => host.name === name))
 }
 

@@ -101,12 +101,21 @@ export const layers = {
 
 export type RolloutLayer = (typeof layers)[keyof typeof layers]
 
+/** Takes the place of a package's path, if none is known. The host then asks dpkg, which is slower. */
+export function dpkgRequirement(name: string): string {
+  return `dpkg:${name}`
+}
+
+export function isDpkgRequirement(path: string): boolean {
+  return path.startsWith('dpkg:')
+}
+
 /**
  * What the host needs before the part's files are deployed. Packages are installed if the lab allows it, and the
  * folders in `made` are created.
  */
 export interface PartPrerequisites {
-  /** Maps a Debian package to a path that the package installs. */
+  /** Maps a Debian package to a path that the package installs, or to `dpkgRequirement(name)`. */
   readonly packages: Readonly<Record<string, string>>
   readonly directories: readonly string[]
   /**

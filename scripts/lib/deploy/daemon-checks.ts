@@ -29,6 +29,7 @@ import { unique, filterValues } from '../../../renderers/shared/collections.ts'
 import { listLabAuthoredServices } from '../bundle/lab-authored-services.ts'
 import { formatWithPlaceholders } from '../bundle/text.ts'
 import script from './as-host.sh'
+import { isDpkgRequirement } from '../../../renderers/shared/model/part.ts'
 
 /** promtool needs about 4 s of processor time for the alert tests, and a busy CI runner gives it only a small share. */
 const checkerTimeoutSeconds = 120
@@ -255,7 +256,7 @@ function runInNamespaces(args: readonly string[], seconds: number): Promise<Comm
 
 /** The first package that the service part needs and this machine lacks, or null if all are installed. */
 function firstMissingPackage({ needs }: PartManifest): string | null {
-  return Object.entries(needs.packages).find(([, path]) => !existsSync(path))?.[0] ?? null
+  return Object.entries(needs.packages).find(([, path]) => !isDpkgRequirement(path) && !existsSync(path))?.[0] ?? null
 }
 
 function missingCheckerFindings(all: readonly DaemonCheck[], createFinding: typeof warningFinding): readonly Finding[] {

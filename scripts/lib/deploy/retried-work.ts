@@ -8,6 +8,7 @@ import type { DeployRequest } from '../engine/request.ts'
 import { findLastFailedDeployment } from '../hosts/open-work/list.ts'
 import { findRepeatedChanges } from '../engine/after-failure/failed-files.ts'
 import type { HostFacts, LabFacts } from '../hosts/state/facts.ts'
+import { isDpkgRequirement } from '../../../renderers/shared/model/part.ts'
 
 /** The parts whose files another commit has failed to deploy. The failed commit itself has no correction to wait for. */
 export function listFailedParts({ commit }: DeployRequest, facts: LabFacts, changes: readonly FileChange[]): string[] {
@@ -63,7 +64,10 @@ export function lacksPackages({ missing, isUncreated }: HostFacts, { needs }: Pa
 /** The names of the part's packages, of their programs, and of the units that it controls. */
 function listProvidedNames({ needs, files }: PartManifest): readonly string[] {
   const units = files.flatMap(({ onChange }) => onChange.acts.flatMap((act) => ('unit' in act ? [act.unit] : [])))
-  const programs = Object.values(needs.packages).map((path) => path.slice(path.lastIndexOf('/') + 1))
+  // Without a path, the start of the name is a guess at the program, such as "docker" for docker-ce.
+  const programs = Object.entries(needs.packages).map(([name, path]) =>
+    isDpkgRequirement(path) ? name.replace(/[.-].*/, '') : path.slice(path.lastIndexOf('/') + 1),
+  )
   return [...Object.keys(needs.packages), ...programs, ...units]
 }
 

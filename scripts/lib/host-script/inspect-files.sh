@@ -123,7 +123,7 @@ answer_queries() {
 answer_query() {
   case $1 in
   need)
-    [ -e "$R$2" ] || {
+    case $2 in dpkg:*) has_package "${2#dpkg:}" ;; *) [ -e "$R$2" ] ;; esac || {
       record missing "$2"
       # This uses the existing package lists. An installation updates them first.
       [ $# -eq 2 ] || apt-cache show "$3" >/dev/null 2>&1 </dev/null || record unavailable "$3"

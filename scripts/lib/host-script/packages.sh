@@ -301,7 +301,11 @@ finish_installation() {
       disable_new_unit "$new_name" || return
       printf '%s\n' "$new_name" >>"$packages/held" || return
       ;;
-    other) ! unit_exists "$new_name" || disable_new_unit "$new_name" || return ;;
+    other)
+      unit_exists "$new_name" || continue
+      disable_new_unit "$new_name" || return
+      [ "$(systemctl is-enabled "$new_name" 2>/dev/null </dev/null)" != disabled ] || printf 'left-disabled %s\n' "$new_name"
+      ;;
     path)
       # Steps may have run since the installation began.
       case $NL$managed_files in *"$NL$new_name$TAB"*) continue ;; esac

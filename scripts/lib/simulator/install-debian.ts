@@ -13,6 +13,7 @@ import { replaceDhcpWithStaticAddresses } from '../../../renderers/shared/format
 import { isCloudVm } from './bundles.ts'
 import { ensureSymlink, simStateFolder, writeFileLines, writeWithFolders } from './host-folder.ts'
 import { installSimulatedNics, nameFirstNic } from './nics.ts'
+import { isDpkgRequirement } from '../../../renderers/shared/model/part.ts'
 
 const folders = [
   'etc/network',
@@ -46,7 +47,7 @@ export function installSimulatedDebian(
   for (const { needs } of bundle.parts) {
     for (const name of needs.directories) mkdirSync(join(folder, name), { recursive: true })
     const programs = [...Object.values({ ...needs.packages, ...needs.installed }), ...Object.keys(needs.byHand ?? {})]
-    for (const path of programs) writeProgramStub(join(folder, path))
+    for (const path of programs) if (!isDpkgRequirement(path)) writeProgramStub(join(folder, path))
   }
   writeUnitStubs(folder, bundle)
   if (isCloudVm(rendering, bundle.host)) installSystemdResolved(folder)
@@ -119,7 +120,7 @@ export function writeSimulatedPackageDatabase(sim: string, { parts }: HostConfig
     const units = listActionUnits(part).filter((unit) => !unit.includes('@'))
     for (const [index, [name, path]] of Object.entries(part.needs.packages).entries()) {
       const lines = packages.get(name) ?? new Set()
-      lines.add(`path ${path}`)
+      if (!isDpkgRequirement(path)) lines.add(`path ${path}`)
       if (index === 0) for (const unit of units) lines.add(`unit ${unit}`)
       packages.set(name, lines)
     }

@@ -93,6 +93,13 @@ const daemon = (text: string) =>
   )
 
 export const mistakes: Readonly<Record<string, Mistake>> = {
+  'an item without files misspells its package': {
+    before: installing,
+    change: (ok) => ({
+      'services/custom.yaml': { tools: { hosts: ['nodes', 'wiki'], packages: [ok ? 'htop' : 'htpo'] } },
+    }),
+    says: /htpo/,
+  },
   "a new item's command fails on its file": {
     change: (ok) => item({ hosts: ['nodes'], onChange: [{ run: readConfig }] }, config(ok)),
     says: /grep -q good/,

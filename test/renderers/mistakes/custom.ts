@@ -10,7 +10,27 @@ const sshdFile = (text: string) => [
   `files/nodes/etc/ssh/sshd_config.d/mine.conf: "${text}\\n"`,
 ]
 
+const short = (keys: string) => custom(`mine: { hosts: [nodes], ${keys} }`)
+const actions = (list: string) => [short(`packages: [htop], onChange: [${list}]`)]
+
 export const customMistakes: readonly Mistake[] = [
+  ['error item-empty', [short('')], 'packages: [htop]', short('packages: [htop]'), customFile('/etc/motd')],
+  ['warning command-without-shell', actions('{ run: id -u }'), 'run: [id, -u]', actions('{ run: [id, -u] }')],
+  ['warning command-not-template', actions("{ run: [id, '{{ host.name }}'] }"), /is not replaced/],
+  ['warning command-repeated', actions('{ run: id }, { run: id }'), /only once/],
+  [
+    'warning command-needs-removed-file',
+    customFile('/opt/stop', 'onRemove: [{ run: [sh, /opt/stop] }]'),
+    /already gone/,
+    short('onRemove: [{ run: id }]'),
+  ],
+  [
+    'warning script-not-executable',
+    customFile('/etc/cron.daily/job'),
+    "{ path: /etc/cron.daily/job, mode: '0755' }",
+    short("files: [{ path: /etc/cron.daily/job, mode: '0755' }]"),
+  ],
+  ['warning windows-line-endings', [...customFile('/etc/motd'), String.raw`files/nodes/etc/motd: "a\r\n"`], /CRLF/],
   [
     'error access-layer',
     [example, forwarding('files: [/etc/ssh/sshd_config.d/10-lab.conf]')],

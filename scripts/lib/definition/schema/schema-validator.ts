@@ -68,15 +68,16 @@ function createDefCompiler(schema: object): (def: string) => ValidateFunction | 
 }
 
 /**
- * Wraps a scalar in a list wherever the schema only allows a list. Modifies `value` in place, and returns whether
+ * Wraps a scalar in a list wherever the schema allows a list, but no scalar. Modifies `value` in place, and returns whether
  * anything was wrapped.
  */
 function wrapScalarsInLists(value: unknown, errors: readonly ErrorObject[]): boolean {
   let isWrapped = false
   for (const [pointer, group] of groupByKey(errors, ({ instancePath }) => instancePath)) {
-    const { keyword, params, data } = group[0]!
+    const { data } = group[0]!
     // If the schema allows several forms, there is one error for each.
-    const allowsOnlyList = group.length === 1 && keyword === 'type' && params['type'] === 'array'
+    const forms = group.map(({ keyword, params }) => (keyword === 'type' ? String(params['type']) : keyword))
+    const allowsOnlyList = ['array', 'array object anyOf'].includes(forms.join(' '))
     if (!allowsOnlyList || pointer === '' || !['string', 'number', 'boolean'].includes(typeof data)) continue
     const path = parseJsonPointer(pointer)
     Reflect.defineProperty(valueAtPath(value, path.slice(0, -1)) as object, path.at(-1)!, { value: [data] })

@@ -20,6 +20,7 @@ import {
   packageInstallRefusedError,
 } from './install-errors.ts'
 import { findUnsafeAptInstallReason, parseAptSimulation } from './apt-simulation.ts'
+import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
 
 export interface AptContext extends HostJobContext {
   readonly report: DeployEventListener
@@ -119,10 +120,29 @@ async function planAndInstall(
     if (objection !== null) throw packageInstallRefusedError(host, wanted, objection, planned.room)
     const job: AptJob = { action: 'install', packages: wanted, ...managedUnitsAndPaths(bundle) }
     const result = await runAptJob(tools, host, job)
-    if (result.exit === 0) return { host, packages: simulation.installed, heldBack: result.heldBack }
+    if (result.exit === 0) {
+      warnAboutDisabledUnits(tools, bundle, wanted, result.log)
+      return { host, packages: simulation.installed, heldBack: result.heldBack }
+    }
     if (result.exit !== planChangedExitCode || attemptsLeft <= 1)
       throw packageInstallFailedError(host, wanted, result.log)
   }
+}
+
+/** The user of an item without actions may expect its daemon to start, as it does after "apt install". */
+function warnAboutDisabledUnits(
+  { report }: AptContext,
+  { host, parts }: HostConfigBundle,
+  wanted: readonly string[],
+  log: readonly string[],
+): void {
+  const units = log.flatMap((line) => /^left-disabled (\S+)$/.exec(line)?.[1] ?? [])
+  const items = parts.filter(({ id, needs }) => isCustomPart(id) && wanted.some((name) => name in needs.packages))
+  if (units.length === 0 || items.every(({ files }) => files.some(({ onChange }) => onChange.acts.length > 0))) return
+
+  const actions = `onChange: [{ unit: ${units[0]}, do: enable }, { unit: ${units[0]}, do: start }]`
+  const detail = `the new packages on ${host} have units that stay disabled (${units.join(', ')}); to run one, give its item ${actions}`
+  report({ kind: 'warning', detail })
 }
 
 /** Returns the old packages that the requested packages replace. */
@@ -223,5 +243,8 @@ function isWaitNotice(line: string): boolean {
 
 /** Filters out the boilerplate that apt prints on every call. */
 function isWorthReporting(line: string): boolean {
-  return line.trim() !== '' && !/^(?:Reading |Building |\(Reading |Selecting |Hit:|Inst |Conf |source-file )/.test(line)
+  return (
+    line.trim() !== '' &&
+    !/^(?:Reading |Building |\(Reading |Selecting |Hit:|Inst |Conf |source-file |left-disabled )/.test(line)
+  )
 }

@@ -10,6 +10,7 @@ import { unique } from '../../../../renderers/shared/collections.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
 import type { LabInspection } from './survey.ts'
+import { isDpkgRequirement } from '../../../../renderers/shared/model/part.ts'
 
 /** With less free space, a generation (one deployed version of the host's files) might not fit. */
 const minFreeKib = 16 * 1024
@@ -124,7 +125,8 @@ function describeMissingPath(host: string, path: string, bundle?: HostConfigBund
   if (instruction !== undefined) return { what, next: instruction }
   const name = requiredPackages(bundle).find(([, file]) => file === path)?.[0]
   if (name === undefined) return { what, next: `on ${host}: mkdir -p ${path}` }
-  return { what: `${what} (package ${name})`, next: `on ${host}: apt-get install ${name}` }
+  const lack = isDpkgRequirement(path) ? `${host} lacks the package ${name}` : `${what} (package ${name})`
+  return { what: lack, next: `on ${host}: apt-get install ${name}` }
 }
 
 /** Each package's name, and a path that it installs. */
