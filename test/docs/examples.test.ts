@@ -112,4 +112,29 @@ test('the tunnel in docs/operate/alerts.md leads to the address that Prometheus 
   assert.match(readFileSync('lab/nodes/pve3.yaml', 'utf8'), `address: ${server}/`)
 })
 
+test('the variables and filters of templates are as docs/guides/own-files.md lists them', async () => {
+  enterLab('lan')
+  const [section = ''] = /^## Templates[^]*?^## /m.exec(readPage('docs/guides/own-files.md')) ?? []
+  const rows = [...section.matchAll(/^\| `(\S+)` +\| `(\S+)` +\|$/gm)]
+  assert.ok(rows.length > 5)
+  applyExample('# lab/services/custom.yaml\napp: { hosts: [wiki], files: [/app] }')
+  mkdirSync('lab/files/all', { recursive: true })
+
+  const [, example] = /```text\n([^`]*)/.exec(section) ?? []
+  const syntax =
+    '{% for name, other in lab.hosts %}{{ lab.hosts[name].name | upper }} {% endfor %}{% raw %}{{ a }}{% endraw %}'
+  writeFileSync('lab/files/all/app.njk', `${example}${rows.map(([, name]) => `{{ ${name} }}\n`).join('')}${syntax}`)
+  await succeed('render', '--out', join(folder, 'templates'))
+  assert.equal(readFileSync(join(folder, 'templates/wiki/app'), 'utf8').split('\n'), [
+    'bind 192.168.1.20',
+    'replicaof 192.168.1.11 6379',
+    ...rows.map((row) => row[2]),
+    'PVE1 PVE2 PVE3 WIKI {{ a }}',
+  ])
+
+  writeFileSync('lab/files/all/app.njk', '{{ host.name | unknown }}')
+  const filters = /The filters are (.*), as in/.exec(section)?.[1]?.replaceAll('`', '').replace(' and', ',')
+  assert.match((await quorate(['check'])).said.replaceAll(/\s+/g, ' '), `available: ${filters} (`)
+})
+
 test.run()

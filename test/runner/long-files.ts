@@ -44,6 +44,7 @@ export const longFiles: readonly string[] = [
   'rehearsal/machines/access-files',
   'rehearsal/machines/acme',
   'rehearsal/machines/alerts',
+  'rehearsal/machines/compose',
   'rehearsal/machines/forwards',
   'rehearsal/machines/link-cut',
   'rehearsal/machines/ceph',

@@ -1,7 +1,7 @@
 /** A program for `runTwinProgram`. Publishes ports with Debian's Docker, on one server with the firewall. */
-import { writeFileSync } from 'node:fs'
 import * as assert from 'uvu/assert'
 import type { LabEdit } from '../../edited-lab.ts'
+import { configureDocker } from './docker-host.ts'
 import { local, startOperatedTwin } from './operator.ts'
 import { waitUntil } from './wait-until.ts'
 
@@ -17,17 +17,7 @@ function withFlow(ports: string): readonly LabEdit[] {
   return [['services/firewall.yaml', 'hosts:', `docker: true\n${flow}\nhosts:`]]
 }
 
-// The machine may create neither cgroups nor keyrings, so the containers run without them.
-const runtime = `#!/bin/sh
-for word; do shift; set -- "$@" "$word"; [ "$word" != create ] || set -- "$@" --no-new-keyring; done
-exec crun --cgroup-manager=disabled "$@"\n`
-const config = {
-  runtimes: { plain: { path: '/usr/local/bin/runtime' } },
-  'default-runtime': 'plain',
-  'exec-opts': ['native.cgroupdriver=cgroupfs'],
-}
-writeFileSync(`${twin.machine('n1').root}/usr/local/bin/runtime`, runtime, { mode: 0o755 })
-writeFileSync(`${twin.machine('n1').root}/etc/docker/daemon.json`, JSON.stringify(config))
+configureDocker(twin.machine('n1').root)
 await sh(
   'n1',
   `systemctl restart docker || { journalctl -n 30 -u docker; exit 1; }
