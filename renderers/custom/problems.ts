@@ -134,7 +134,11 @@ function scanSource(lab: Lab, item: string, source: string, path: string, at: La
 /** A key has several lines, so the whole file must become the secret. It gets the file's name, as an item may have two. */
 function formatKeyFileHelp(item: string, path: string, template: string): string {
   const fileName = path.slice(path.lastIndexOf('/') + 1).toLowerCase()
-  const name = fileName.replace(/^[^a-z]+/, '').replaceAll(/[^a-z\d]+/g, '_').slice(0, 30) || 'key'
+  const name =
+    fileName
+      .replace(/^[^a-z]+/, '')
+      .replaceAll(/[^a-z\d]+/g, '_')
+      .slice(0, 30) || 'key'
   return `move the file out of the repository, declare it here as { path: ${path}, secrets: [${name}] }, write only {{ secrets.${name} }} in lab/files/${template}, and store the whole file: quorate secrets set custom.${item}.${name} <FILE`
 }
 

@@ -54,6 +54,7 @@ export type ProxmoxService = {
         readonly username?: string
       }
       readonly existing?: string
+      readonly options?: { readonly [name: string]: string | number | boolean }
       readonly content: readonly ('images' | 'rootdir' | 'vztmpl' | 'iso' | 'backup' | 'snippets' | 'import')[]
       readonly nodes?: readonly string[]
     }

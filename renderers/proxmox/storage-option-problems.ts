@@ -33,7 +33,8 @@ export function checkStorageOptions(report: Reporter, storage: PveStorageDefinit
     return report.at('options').keyError('option-refused', message, help)
   }
 
-  for (const [name, value] of Object.entries(options)) checkOption(report.at('options', name), { id, type, name, value })
+  for (const [name, value] of Object.entries(options))
+    checkOption(report.at('options', name), { id, type, name, value })
 }
 
 function checkOption(report: Reporter, option: DeclaredOption): void {
@@ -85,7 +86,13 @@ const labKeysByType: Readonly<Record<string, LabKeys>> = {
 }
 
 /** quorate reads these keys in a section of any type, to tell where its data is and which nodes see it. */
-const definingKeys = new Set(['type', 'storage', 'portal', 'target', ...Object.values(labKeysByType).flatMap((keys) => Object.keys(keys))])
+const definingKeys = new Set([
+  'type',
+  'storage',
+  'portal',
+  'target',
+  ...Object.values(labKeysByType).flatMap((keys) => Object.keys(keys)),
+])
 
 const reasonsToSetByHand: Readonly<Record<string, string>> = {
   base: 'decides where the data is',
@@ -112,7 +119,8 @@ function findRefusal({ id, type, name, value }: DeclaredOption): { reason: strin
   }
 
   const reason = getOwn(reasonsToSetByHand, name)
-  if (reason !== undefined) return { reason, help: 'remove it, and set it in Proxmox VE, where quorate leaves it alone' }
+  if (reason !== undefined)
+    return { reason, help: 'remove it, and set it in Proxmox VE, where quorate leaves it alone' }
   if (!definingKeys.has(name)) return null
   return { reason: `defines a storage, and the lab cannot set it for the type ${type}`, help: 'remove it' }
 }

@@ -20,7 +20,16 @@ type Storage = PveStorageDefinition & { readonly id: string }
 
 export function checkStorages(report: Reporter, { storage = {} }: ProxmoxService, lab: Lab): void {
   const all = Object.entries(storage).map(([id, each]) => ({ id, ...normalizeStorageFolders(each) }))
-  const checks = [checkType, checkContent, checkNodes, checkNfsNetwork, checkServer, checkCeph, checkLocalStorage, checkStorageOptions]
+  const checks = [
+    checkType,
+    checkContent,
+    checkNodes,
+    checkNfsNetwork,
+    checkServer,
+    checkCeph,
+    checkLocalStorage,
+    checkStorageOptions,
+  ]
   for (const each of all) for (const check of checks) check(report.at(each.id), each, lab)
   checkDuplicates(report, all, lab)
 }

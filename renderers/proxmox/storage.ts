@@ -56,7 +56,13 @@ export function renderStorageCfgSection(lab: Lab, id: string, storage: PveStorag
   const { dir = '', btrfs, lvm, lvmthin, zfspool, nfs, cifs, pbs, rbd, cephfs } = normalizeStorageFolders(storage)
   const passedThrough = Object.fromEntries(formatStorageOptions(storage))
   const section = (type: string, location: PveProperties, options?: PveProperties) =>
-    createPveSection(type, id, { ...location, content: content.join(','), nodes: nodes?.join(','), ...options, ...passedThrough })
+    createPveSection(type, id, {
+      ...location,
+      content: content.join(','),
+      nodes: nodes?.join(','),
+      ...options,
+      ...passedThrough,
+    })
   const path = `/mnt/pve/${id}`
   if (rbd !== undefined) {
     const { pool, dataPool, namespace, krbd, monitors, username } = rbd

@@ -38,12 +38,7 @@ const nic = (keys: string) => `addresses: { public: { address: 192.0.2.110, ${ke
 const disk = '{ device: /dev/disk/by-id/a }'
 
 for (const [type, create, more, expected] of [
-  [
-    'vm',
-    'diskOptions: { discard: on, ssd: true }',
-    nic('bridge: vmbr1, vlan: 10, options: { trunks: 1;2 }'),
-    '',
-  ],
+  ['vm', 'diskOptions: { discard: on, ssd: true }', nic('bridge: vmbr1, vlan: 10, options: { trunks: 1;2 }'), ''],
   ...['file', 'import-from', 'media', 'shared', 'size', 'format', 'bps'].map((name) => [
     'vm',
     `diskOptions: { ${name}: 1 }`,

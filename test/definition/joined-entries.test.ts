@@ -37,7 +37,12 @@ const options: Place = ['services/interfaces.yaml', 'hosts: [nodes]\noptions:\n 
 
 const mistakes: readonly (readonly [Place, typed: string, Problem['severity'], meant: readonly unknown[]])[] = [
   [storage, 'content: iso,vztmpl, backup', 'error', ['iso', 'vztmpl', 'backup']],
-  [storage, 'content: [iso vztmpl, import, backup snippets]', 'error', ['iso', 'vztmpl', 'import', 'backup', 'snippets']],
+  [
+    storage,
+    'content: [iso vztmpl, import, backup snippets]',
+    'error',
+    ['iso', 'vztmpl', 'import', 'backup', 'snippets'],
+  ],
   [guest, 'tags: blue;24.10', 'error', ['blue', '24.10']],
   [defaults, 'features: nesting=1,mount=nfs;cifs', 'error', ['nesting=1', 'mount=nfs;cifs']],
   [flow, 'tcp: 81, 8000-8100', 'error', [81, '8000-8100']],

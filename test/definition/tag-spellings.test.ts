@@ -34,7 +34,11 @@ for (const [selector, patches, effect] of [
 }
 
 test('the help gives a host the spelling of a service', () => {
-  const patches = [capital, 'nodes/n2.yaml: { tags: [edge] }', 'services/resolver.yaml: { hosts: [Edge], servers: [10.9.0.253] }']
+  const patches = [
+    capital,
+    'nodes/n2.yaml: { tags: [edge] }',
+    'services/resolver.yaml: { hosts: [Edge], servers: [10.9.0.253] }',
+  ]
   const render = (...more: string[]) =>
     JSON.stringify(renderLabFiles(buildSmallLab(...patches, ...more)).hosts['n2'] ?? {})
   const correction = `nodes/n2.yaml: { ${check(...patches)[0]!.help.split('  ')[1]} }`

@@ -31,7 +31,11 @@ test('Proxmox VE reads the options, and a second run has nothing to do', async (
   await user.deploy('--at HEAD')
 
   const bwlimit = 'restore=4000,clone=5000'
-  user.commit(service(`, options: { preallocation: off, create-subdirs: yes, max-protected-backups: "09", bwlimit: "${bwlimit}" }`))
+  user.commit(
+    service(
+      `, options: { preallocation: off, create-subdirs: yes, max-protected-backups: "09", bwlimit: "${bwlimit}" }`,
+    ),
+  )
   await user.deploy()
   assert.equal(await readOptions(), { preallocation: 'off', 'create-subdirs': 1, 'max-protected-backups': 9, bwlimit })
 })
@@ -60,7 +64,12 @@ const cloudInit =
 
 test('check warns about exactly the keys of "qm cloudinit dump"', async () => {
   await sh(`ssh-keygen -q -t ed25519 -N '' -f /root/guest-key`)
-  const variants = ['{}', '{ create: { options: { ciuser: ops, ciupgrade: true } } }', '{ os: other }', '{ os: other, create: { options: { ciuser: root } } }']
+  const variants = [
+    '{}',
+    '{ create: { options: { ciuser: ops, ciupgrade: true } } }',
+    '{ os: other }',
+    '{ os: other, create: { options: { ciuser: root } } }',
+  ]
 
   for (const [index, variant] of variants.entries()) {
     const vm = `{ type: vm, create: { image: local:import/a.qcow2, cloudInit: ${cloudInit} } }`

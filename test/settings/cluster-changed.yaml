@@ -30,7 +30,12 @@ services/proxmox.yaml:
     vz: { dir: /srv/files, nodes: [pve2] }
     fast: { lvmthin: pve/fast }
     tank: { zfspool: tank/other }
-    shared: { nfs: { network: inner, server: 10.0.3.6, export: /srv/other }, content: [images, iso], options: { options: vers=4.2 } }
+    shared:
+      {
+        nfs: { network: inner, server: 10.0.3.6, export: /srv/other },
+        content: [images, iso],
+        options: { options: vers=4.2 },
+      }
   realms:
     people:
       servers: [ldap2.example.com]

@@ -63,7 +63,12 @@ services/proxmox.yaml:
     vz: { dir: /srv/vz, shared: true, content: [iso, vztmpl, backup], nodes: [pve1] }
     fast: { lvmthin: pve/data, content: [images, rootdir] }
     tank: { zfspool: tank/vm, content: [images] }
-    shared: { nfs: { network: storage, server: 10.0.3.5, export: /srv/vz }, content: [images], options: { options: vers=4.1 } }
+    shared:
+      {
+        nfs: { network: storage, server: 10.0.3.5, export: /srv/vz },
+        content: [images],
+        options: { options: vers=4.1 },
+      }
   realms:
     people:
       servers: [ldap1.example.com]

@@ -56,9 +56,15 @@ function describeStorageOptions(before: Service, after: Service, id: string): re
     const detail = `The storage ${id} ${change}.`
     // Proxmox VE mounts a share only if it is not mounted yet.
     if (name === 'options' || name === 'smbversion')
-      return remountNeeded(id, `${detail} This takes effect when a node mounts it again. Reboot each node or, while nothing uses the storage there, run: umount /mnt/pve/${id}`)
+      return remountNeeded(
+        id,
+        `${detail} This takes effect when a node mounts it again. Reboot each node or, while nothing uses the storage there, run: umount /mnt/pve/${id}`,
+      )
     if (name === 'snapshot-as-volume-chain')
-      return snapshotsChanged(id, `${detail} The deployment stops if this changes the setting for existing qcow2 disks.`)
+      return snapshotsChanged(
+        id,
+        `${detail} The deployment stops if this changes the setting for existing qcow2 disks.`,
+      )
     return optionsChanged(id, detail)
   })
 }

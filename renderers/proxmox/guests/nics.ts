@@ -66,7 +66,8 @@ export function listGatewayCandidates(lab: Lab, host: Host, family: 4 | 6): { ne
 
   return attachments.flatMap((nic) => {
     const { name: network, router, subnets } = lab.networks[nic.network]!
-    const isUsable = (ip: string) => isInFamily(ip) && (!router.includes(ip) || findContainingSubnet(ip, subnets) !== null)
+    const isUsable = (ip: string) =>
+      isInFamily(ip) && (!router.includes(ip) || findContainingSubnet(ip, subnets) !== null)
     const address = listInheritedGateways(lab, nic).find(isUsable)
     return address === undefined ? [] : [{ network, address }]
   })

@@ -57,7 +57,12 @@ function listUserDataKeys({ name, guest: { os, create } }: GuestWithCreateOption
       : 'or name one account as "ciuser", and move its "ssh_authorized_keys" to the top level'
     add('users', '[default]', `write  ciuser: root  under create.options, with which "users" works; ${alternative}`)
   }
-  if (isManaged) add('ssh_authorized_keys', null, 'move the keys to an account:  users: [{ name: USER, ssh_authorized_keys: [KEY] }]')
+  if (isManaged)
+    add(
+      'ssh_authorized_keys',
+      null,
+      'move the keys to an account:  users: [{ name: USER, ssh_authorized_keys: [KEY] }]',
+    )
   if (formatFlag(ciupgrade) === '1') add('package_upgrade', 'true', 'write  ciupgrade: false  under create.options')
   return keys
 }
@@ -103,19 +108,26 @@ function listWords(text: string): readonly string[] {
 }
 
 /** Says how a guest with `os: other`, which gets no keys from quorate, can get some. Null for any other option. */
-export function findSshKeyRefusal({ guest }: GuestWithCreateOptions, key: string): { reason: string; help: string } | null {
+export function findSshKeyRefusal(
+  { guest }: GuestWithCreateOptions,
+  key: string,
+): { reason: string; help: string } | null {
   const { type, os, vmid, node, create } = guest
   if (os !== 'other' || !['sshkeys', 'ssh-public-keys'].includes(key)) return null
 
   const reason = 'takes a file on the node, so quorate cannot pass it on'
   if (type === 'lxc')
-    return { reason, help: `remove it, and add the key to /root/.ssh/authorized_keys after "pct enter ${vmid}" on ${node}` }
+    return {
+      reason,
+      help: `remove it, and add the key to /root/.ssh/authorized_keys after "pct enter ${vmid}" on ${node}`,
+    }
   if (create.existing === true) return { reason, help: `remove it; on ${node}, run: qm set ${vmid} --sshkeys FILE` }
 
   // A value from a VM's configuration is percent-encoded.
   const found = decodePveText(String(create.options?.[key])).match(/^(?:ssh|ecdsa|sk)-[ -~]+/gm) ?? ['PUBLIC KEY']
   const entry = `ssh_authorized_keys: ${JSON.stringify(found)}`
   const file = typeof create.cloudInit === 'string' ? `lab/files/${create.cloudInit}` : 'create.cloudInit'
-  const edit = create.cloudInit === undefined ? `write  cloudInit: { ${entry} }  under "create"` : `add  ${entry}  to ${file}`
+  const edit =
+    create.cloudInit === undefined ? `write  cloudInit: { ${entry} }  under "create"` : `add  ${entry}  to ${file}`
   return { reason, help: `remove it, and ${edit}, before the VM is created` }
 }

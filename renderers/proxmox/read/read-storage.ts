@@ -5,7 +5,12 @@ import { findGuestNameByVmid, type PveStorageDefinition } from '../definition.ts
 import { parsePveSections, type PveSection } from '../../shared/formats/parse-pve-sections.ts'
 import { parsePvePropertyString } from '../../shared/formats/parse-property-string.ts'
 import { resumePruning } from '../../shared/formats/paused-pruning.ts'
-import { findStorageOption, readStorageOption, storageFlagsOffByDefault, type StorageOptionValue } from '../../shared/formats/storage-options.ts'
+import {
+  findStorageOption,
+  readStorageOption,
+  storageFlagsOffByDefault,
+  type StorageOptionValue,
+} from '../../shared/formats/storage-options.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { omitUndefined, unlessEmpty } from '../../shared/collections.ts'
 import {

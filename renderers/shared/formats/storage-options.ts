@@ -59,10 +59,18 @@ export const knownStorageOptions: readonly StorageOption[] = [
   define('format', 'dir', oneOf('raw', 'qcow2', 'vmdk', 'subvol')),
   define('format', 'btrfs', oneOf('raw', 'subvol')),
   define('format', 'nfs cifs', oneOf('raw', 'qcow2', 'vmdk')),
-  define('max-protected-backups', 'dir btrfs nfs cifs pbs cephfs', between(-1, 2 ** 31, 'a count, or for no limit  -1')),
+  define(
+    'max-protected-backups',
+    'dir btrfs nfs cifs pbs cephfs',
+    between(-1, 2 ** 31, 'a count, or for no limit  -1'),
+  ),
   define('mkdir', 'dir btrfs nfs cifs cephfs', flag),
   define('nocow', 'btrfs', flag),
-  define('options', 'nfs cifs cephfs', matching(/^[A-Za-z_]\S*$/, 'mount options without spaces, such as  "noatime,nodev"')),
+  define(
+    'options',
+    'nfs cifs cephfs',
+    matching(/^[A-Za-z_]\S*$/, 'mount options without spaces, such as  "noatime,nodev"'),
+  ),
   define('port', 'pbs', between(1, 65535, 'a port from 1 to 65535')),
   define('preallocation', 'dir btrfs nfs cifs', oneOf('off', 'metadata', 'falloc', 'full')),
   define('saferemove', 'lvm', flag),
@@ -74,7 +82,12 @@ export const knownStorageOptions: readonly StorageOption[] = [
 ]
 
 /** For these, 0 means the same as no line. */
-export const storageFlagsOffByDefault: readonly string[] = ['nocow', 'saferemove', 'snapshot-as-volume-chain', 'tagged_only']
+export const storageFlagsOffByDefault: readonly string[] = [
+  'nocow',
+  'saferemove',
+  'snapshot-as-volume-chain',
+  'tagged_only',
+]
 
 export function findStorageOption(type: string, name: string): StorageOption | undefined {
   return knownStorageOptions.find((option) => option.name === name && option.types.includes(type))

@@ -22,7 +22,8 @@ test('text may have several lines and tabs, also in the defaults', () => {
 })
 
 test('a secret at the start of a later line is refused, and so is another control character', () => {
-  const listRules = (text: string) => listLabProblems(build(`cloudInit: { runcmd: [${JSON.stringify(text)}] }`)).map(({ rule }) => rule)
+  const listRules = (text: string) =>
+    listLabProblems(build(`cloudInit: { runcmd: [${JSON.stringify(text)}] }`)).map(({ rule }) => rule)
   assert.equal(listRules('date\ntoken=hunter2'), ['cloud-init-secret'])
   assert.equal(listRules('date\u0007'), ['control-character'])
 })
@@ -31,11 +32,18 @@ test('the overridden keys depend on the user and on who manages the VM', () => {
   const data =
     'cloudInit: { hostname: a, fqdn: a.b, manage_etc_hosts: false, chpasswd: { expire: true }, user: a, disable_root: true, users: [a], ssh_authorized_keys: [a], package_upgrade: false }'
   const always = ['hostname', 'fqdn', 'manage_etc_hosts', 'chpasswd.expire']
-  const assertKeys = (lab: LabValues, ...keys: readonly string[]) => assert.equal(listKeys(lab).toSorted(), [...always, ...keys].toSorted())
+  const assertKeys = (lab: LabValues, ...keys: readonly string[]) =>
+    assert.equal(listKeys(lab).toSorted(), [...always, ...keys].toSorted())
 
   assertKeys(build(data), 'user', 'disable_root', 'ssh_authorized_keys')
   assertKeys(build(data, other), 'users')
-  assertKeys(build(`${data}, options: { ciuser: ops, ciupgrade: true }`), 'user', 'users', 'ssh_authorized_keys', 'package_upgrade')
+  assertKeys(
+    build(`${data}, options: { ciuser: ops, ciupgrade: true }`),
+    'user',
+    'users',
+    'ssh_authorized_keys',
+    'package_upgrade',
+  )
 })
 
 test('a file is checked too, except for nested keys, scripts, and values that agree', () => {

@@ -16,7 +16,11 @@ const nics = (entries: string) => `guests/web.yaml: { addresses: { ${entries} } 
 const secondNic = nics('cams: 10.7.0.20')
 const build = (...patches: readonly string[]) => buildSmallLab(base, ...patches)
 const listWarnings = (lab: LabValues) => listLabProblems(lab).filter(({ rule }) => rule === 'ambiguous-gateway')
-const gateways = (lab: LabValues) => renderLabFiles(lab).guests?.['web']?.commands[0]?.join().match(/(?<=gw6?=)[^,]+/g)?.join(' ')
+const gateways = (lab: LabValues) =>
+  renderLabFiles(lab)
+    .guests?.['web']?.commands[0]?.join()
+    .match(/(?<=gw6?=)[^,]+/g)
+    ?.join(' ')
 
 test('the first network keeps the route, and each line of the help selects its network', () => {
   const dualStack = nics("cams: { address: [10.7.0.20, 'fd00:7::20'] }, lan: { address: [10.9.0.20, 'fd00:9::20'] }")

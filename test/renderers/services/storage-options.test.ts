@@ -48,7 +48,11 @@ test('credentials, and keys that quorate reads, are refused', () => {
   const others = ['path: /srv', 'pool: tank', 'shared: true', 'disable: true', 'content-dirs: images=a', 'nodes: n1']
   for (const options of [...credentials, ...others, 'prune-backups: keep-last=1']) {
     const problems = check(options)
-    assert.equal(problems.map(({ rule }) => rule), ['option-refused'], options)
+    assert.equal(
+      problems.map(({ rule }) => rule),
+      ['option-refused'],
+      options,
+    )
     assert.not.match(problems.map(({ message, help }) => message + help).join(), 'hunter2')
   }
   assert.equal(check('options: credentials=/root/smb'), [])
@@ -73,7 +77,8 @@ test('a value that Proxmox VE would skip is an error, and the last value in its 
 })
 
 test('the help leads from a wrong name to the line that was meant', () => {
-  const advise = (options: string, pattern: RegExp, type?: string) => pattern.exec(check(options, type)[0]?.help ?? '')?.[1] ?? ''
+  const advise = (options: string, pattern: RegExp, type?: string) =>
+    pattern.exec(check(options, type)[0]?.help ?? '')?.[1] ?? ''
   assert.match(section(load(advise('uid: 34', /options: \{ (.*) \}/))), '\toptions uid=34\n')
   assert.match(section(load(`${advise('prealocation: full', /"(.*)"/)}: full`)), '\tpreallocation full\n')
 
@@ -94,7 +99,9 @@ test('the review names each option, and warns that a share stays mounted as it i
 })
 
 test('import takes the valid options, and names the others', () => {
-  const { sources, remarks } = importNodeWithGuests(onNode('smbversion 3.0', 'mkdir 0', 'options pass=hunter2', 'format vdi', 'disable'))
+  const { sources, remarks } = importNodeWithGuests(
+    onNode('smbversion 3.0', 'mkdir 0', 'options pass=hunter2', 'format vdi', 'disable'),
+  )
   assert.equal(readOptions(sources.find(({ path }) => path === serviceFile)?.text), { smbversion: '3.0', mkdir: false })
   assert.match(remarks.map(({ message }) => message).join(), 'not in the lab: options, format, disable')
 })
@@ -122,9 +129,16 @@ test('a password in the mount options on a node is neither pulled nor shown', ()
 test('the kind of snapshots cannot change under a qcow2 disk', () => {
   const empty = Object.fromEntries(pveConfigFileNames.map((name) => [name, ''])) as PveConfigFiles
   const config = (options: string) => ({ ...empty, 'storage.cfg': section(load(options)) })
-  const change = { node: 'pve1', before: config('snapshot-as-volume-chain: true'), after: config(''), managedEntries: {} }
+  const change = {
+    node: 'pve1',
+    before: config('snapshot-as-volume-chain: true'),
+    after: config(''),
+    managedEntries: {},
+  }
   const countLosses = (format: string) =>
-    findStorageLosses(change, [{ node: 'pve1', vmid: 300, storage: 'data', source: `data:300/vm-300-disk-0.${format}`, content: 'images' }]).length
+    findStorageLosses(change, [
+      { node: 'pve1', vmid: 300, storage: 'data', source: `data:300/vm-300-disk-0.${format}`, content: 'images' },
+    ]).length
   assert.equal([countLosses('qcow2'), countLosses('raw')], [1, 0])
 })
 

@@ -30,7 +30,9 @@ export function checkControlCharacters(file: string, value: unknown, path: reado
 
 function controlCharacterError(at: LabPath, text: string, isEncoded: boolean): Finding {
   const [found = ''] = forbiddenCharacters.exec(text.replaceAll(/[\t\n\r]/g, '')) ?? []
-  const what = isEncoded ? `the character ${formatCodePoint(found)}` : 'a line break, a tab or another control character'
+  const what = isEncoded
+    ? `the character ${formatCodePoint(found)}`
+    : 'a line break, a tab or another control character'
   const help = isEncoded ? 'remove that character' : 'write it on one line, without control characters'
   return errorFinding('control-character', at, `${showValue(text)} contains ${what}`, help)
 }

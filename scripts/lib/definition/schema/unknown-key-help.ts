@@ -16,6 +16,7 @@ import { flattenName } from '../../../../renderers/shared/opposite-names.ts'
 import { sanitizeForDisplay } from '../display-value.ts'
 import { valueAtPath } from '../value-at-path.ts'
 import { resolveSchemaRef, type JsonSchemaNode, type SchemaDefinitions } from './schema-forms.ts'
+import { knownStorageOptions } from '../../../../renderers/shared/formats/storage-options.ts'
 
 /** A value in a file. `def` is the file's entry in `defs`, and `root` its content. */
 export interface ValueInFile {
@@ -72,6 +73,14 @@ function listPlaces(key: string, { file, root, path, def, defs }: ValueInFile): 
   // Defaults are validated as a guest whose type is made up.
   if (def === 'guest')
     return listInGuest(guestTypes.find((type) => file.startsWith('guests/') && type === asMap(root)['type']))
+
+  if (
+    def === 'proxmox' &&
+    path[0] === 'storage' &&
+    key !== 'options' &&
+    knownStorageOptions.some(({ name }) => name === key)
+  )
+    return [{ parent: ['storage', anyName, 'options'], key, isOption: true }]
 
   // The sections of other files are about different things, so only the levels above and below count.
   return listInSchema(def).filter((each) => countSharedLevels(path, each) === Math.min(path.length, each.parent.length))
