@@ -33,7 +33,7 @@ export function findNearestPlaces(key: string, from: readonly string[], places: 
     const down = place.parent.slice(shared)
     const distance = up + down.length
     // What is written for one disk was not meant for a NIC.
-    const isOtherItem = up > 1 && down.some(isPlaceholder)
+    const isOtherItem = up > (from.at(-1) === 'options' ? 2 : 1) && down.some(isPlaceholder)
     if (isOtherItem || (distance === 0 && place.key === key)) continue
 
     const known = from.slice(0, shared).map((step, depth) => (place.parent[depth] === anyIndex ? `[${step}]` : step))

@@ -69,6 +69,7 @@ const rows: readonly (readonly [LabFile, path: string, value: unknown, meant: st
   [vm, 'create.ssd', true, 'create.diskOptions.ssd'],
   [vm, 'create.pci.0.x-vga', false, 'create.pci.0.primaryGpu'],
   [defaults, 'swap', '1GiB', 'lxc.create.swap'],
+  [proxmox, 'storage.nas.preallocation', 'off', 'storage.nas.options.preallocation'],
   [proxmox, 'keyboard', 'de', 'datacenter.keyboard'],
   [proxmox, 'storage.nas.nfs.nodes', ['pve1'], 'storage.nas.nodes'],
 ]

@@ -43,8 +43,8 @@ test('the help gives a host the spelling of a service', () => {
     JSON.stringify(renderLabFiles(buildSmallLab(...patches, ...more)).hosts['n2'] ?? {})
   const correction = `nodes/n2.yaml: { ${check(...patches)[0]!.help.split('  ')[1]} }`
 
-  assert.not.match(render(), 'nameserver 10.9.0.253')
-  assert.match(render(correction), 'nameserver 10.9.0.253')
+  assert.not.match(render(), '10.9.0.253')
+  assert.match(render(correction), '10.9.0.253')
 })
 
 test('if neither spelling selects anything, the more common one stays, or else that in lower case', () => {

@@ -20,7 +20,8 @@ const gateways = (lab: LabValues) =>
   renderLabFiles(lab)
     .guests?.['web']?.commands[0]?.join()
     .match(/(?<=gw6?=)[^,]+/g)
-    ?.join(' ')
+    ?.toSorted()
+    .join(' ')
 
 test('the first network keeps the route, and each line of the help selects its network', () => {
   const dualStack = nics("cams: { address: [10.7.0.20, 'fd00:7::20'] }, lan: { address: [10.9.0.20, 'fd00:9::20'] }")

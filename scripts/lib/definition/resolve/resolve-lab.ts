@@ -33,7 +33,9 @@ export function resolveLabFilesToDraft(
   }
   const strings = files.flatMap(({ value }) => collectStrings(value))
   const invalid = files.filter((file) => !hasNoErrors(file))
-  const unresolvedHosts = files.filter(({ path }) => hosts.unresolved.has(nameFromYamlPath(path)))
+  const withLostTags = files.filter(
+    ({ path, invalidKeys }) => hosts.unresolved.has(nameFromYamlPath(path)) || invalidKeys?.has('tags') === true,
+  )
   const draft: LabDraft = {
     lab,
     addresses: hosts.valid.flatMap(({ addresses }) => addresses),
@@ -45,7 +47,7 @@ export function resolveLabFilesToDraft(
       hosts: hosts.unresolved,
       networks: networks.unresolved,
       services: new Set(invalid.filter(({ kind }) => kind.defines === 'service').map(({ kind }) => kind.def)),
-      tags: new Set(unresolvedHosts.flatMap(listWrittenTags)),
+      tags: new Set(withLostTags.flatMap(listWrittenTags)),
       files: new Set(invalid.map(({ path }) => path)),
     },
   }
