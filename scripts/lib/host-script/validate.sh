@@ -26,7 +26,12 @@ verb_inside() {
   if [ -d "$R/etc/pve/." ] && [ ! -L "$R/etc/pve" ]; then mount --rbind "$R/etc/pve" "$T/over/pve" || exit 5; fi
   mount -t overlay overlay -o "lowerdir=$R/etc,upperdir=$T/over/upper,workdir=$T/over/work" "$R/etc" || exit 5
   if [ -d "$R/etc/pve/." ] && [ ! -L "$R/etc/pve" ]; then mount --rbind "$T/over/pve" "$R/etc/pve" || exit 5; fi
+  overlaid=$NL new_files=$NL
   read_plan
+  for line in $plan; do
+    parse_file_line "$line" || continue
+    [ "$f_op:$f_store" != put:disk ] || [ -e "$f_live" ] || overlay_folder_of_new_file || exit 5
+  done
   for line in $plan; do
     parse_file_line "$line" || continue
     overlay_staged_file || exit 5
@@ -35,17 +40,35 @@ verb_inside() {
   verb_probe "$inside_seconds" <"$outer/input"
 }
 
-# Makes the current file of the plan appear at its real path: through the overlay below /etc, and by a bind mount elsewhere.
+# A bind mount needs an existing file, so a new one gets an overlay on its nearest folder. Fails if that would hide a mount.
+overlay_folder_of_new_file() {
+  case $f_path in /etc/*) return 0 ;; *[!A-Za-z0-9._@+/-]*) return 1 ;; esac
+  new_files=$new_files$f_index$NL new_folder=${f_live%/*}
+  until [ -d "$new_folder/" ]; do new_folder=${new_folder%/*}; done
+  [ "$new_folder" != "$R" ] && new_folder=$(readlink -f "$new_folder") || return 1
+  ! has_line "$new_folder" "$overlaid" || return 0
+  ! cut -d ' ' -f 2 /proc/self/mounts | sed 's/^/ /' | grep -qF " $new_folder/" || return 1
+
+  overlaid=$overlaid$new_folder$NL
+  mkdir "$T/over/upper$f_index" "$T/over/work$f_index" && chmod --reference="$new_folder" "$T/over/upper$f_index" && chown --reference="$new_folder" "$T/over/upper$f_index" &&
+    mount -t overlay overlay -o "lowerdir=$new_folder,upperdir=$T/over/upper$f_index,workdir=$T/over/work$f_index" "$new_folder"
+}
+
+# Makes the current file of the plan appear at its real path: through an overlay if it is new or below /etc, and by a bind mount otherwise.
 overlay_staged_file() {
   case $f_op:$f_store:$f_path in
   keep:* | copy:*) return 0 ;;
   remove:disk:/etc/*) rm -f "$f_live" ;;
-  put:disk:/etc/*)
-    mkdir -p "${f_live%/*}" && rm -f "$f_live" && cp "$G/new/$f_index" "$f_live" && chmod "$f_mode" "$f_live" && chown "$f_owner" "$f_live"
+  put:disk:/etc/*) copy_into_overlay ;;
+  put:*)
+    if has_line "$f_index" "$new_files"; then copy_into_overlay; else [ -f "$f_live" ] && mount --bind "$G/new/$f_index" "$f_live"; fi
     ;;
-  put:*) [ -f "$f_live" ] && mount --bind "$G/new/$f_index" "$f_live" ;;
   remove:*) return 0 ;;
   esac
+}
+
+copy_into_overlay() {
+  mkdir -p "${f_live%/*}" && rm -f "$f_live" && cp "$G/new/$f_index" "$f_live" && chmod "$f_mode" "$f_live" && chown "$f_owner" "$f_live"
 }
 
 # The fallback without mounts. Command arguments that name a staged file or its folder are replaced by the path of a copy.
