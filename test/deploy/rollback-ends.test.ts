@@ -55,6 +55,21 @@ test("a new item's failed command closes a merged step on every host with exit 3
     await expectSuccess(bench.deploy(render({ page: page('two'), setup: script('exit 0') }, 2)))
   }, 2))
 
+test("a new item's rollback runs its onRemove, unless the item or its file was there before", () =>
+  withBase(async (bench) => {
+    const keys = { onRemove: [shell('rm running')] }
+    const failing = render({ ...base, app: script('touch running; exit 1', keys) })
+    await expectExit(bench, failing, 3, /rolled back/)
+    assert.is(read(bench, 'running'), null)
+
+    writeFileSync(at(bench, 'etc/setup'), 'true\n')
+    assert.equal([(await bench.deploy(failing, { adopt: true })).exit, read(bench, 'running')], [3, ''])
+
+    await expectSuccess(bench.deploy(render({ ...base, app: script('true', keys) })))
+    await expectExit(bench, failing, 3, /rolled back/)
+    assert.is(read(bench, 'running'), '')
+  }))
+
 test('after a changed command fails, the deployed one loads the old file', () =>
   withBase(async (bench) => {
     const changed = page('two', { onChange: [shell('echo half >loaded && lod')] })

@@ -101,7 +101,30 @@ undo_actions_before_files() {
   for_each_action undo_action_once stop_new_unit "$1"
 }
 
-undo_actions_after_files() { for_each_action undo_action_once rerun_action "$1"; }
+undo_actions_after_files() {
+  for_each_action undo_action_once rerun_action "$1"
+  [ "$1" = guard ] || [ -n "$stuck_files" ] || clean_up_new_items
+}
+
+# Runs the commands that remove a new item, once. Nothing else knows what its other commands have started.
+clean_up_new_items() {
+  plan_has "cleanup$TAB*" && ! journal_has 'cleaned up' || return 0
+  append_journal 'cleaned up'
+  errors_before_undo=$action_errors
+  read_plan
+  for cleanup_line in $plan; do
+    case $cleanup_line in "cleanup$TAB"*) with_fields "${cleanup_line#*"$TAB"}" run_cleanup_command ;; esac
+  done
+  unset IFS
+  [ "$action_errors" = "$errors_before_undo" ] || report_last_error new
+}
+
+# $1 the name of the item's first command, then the command to run.
+run_cleanup_command() {
+  was_action_started "$1" || return 0
+  shift
+  run_rollback_command "$@"
+}
 
 # $1 caller, then the action. Stops units that were not running before the step while their new files are still in place, because they may need those to stop.
 # Also stops units that the step stopped before its files changed, because they may have been started since.

@@ -72,8 +72,8 @@ verb_stage() {
     fence) ;;
     sum) expect_hash "$G/$2" "$3" ;;
     undoes) stage_undo "$2" >>"$G/plan" || refuse state 'cannot write the plan' ;;
-    new | optional | replaced | essential | act | copied | first | lockstep | made | strange | among | origin | state | boot | rerun | renew) printf '%s\n' "$line" >>"$G/plan" || refuse state 'cannot write the plan' ;;
-    *) refuse input 'the stage command accepts only file, act, copied, first, new, optional, replaced, essential, lockstep, made, strange, among, origin, state, boot, rerun, renew, undoes and sum' ;;
+    new | optional | replaced | cleanup | essential | act | copied | first | lockstep | made | strange | among | origin | state | boot | rerun | renew) printf '%s\n' "$line" >>"$G/plan" || refuse state 'cannot write the plan' ;;
+    *) refuse input 'the stage command accepts only file, act, copied, first, new, optional, replaced, cleanup, essential, lockstep, made, strange, among, origin, state, boot, rerun, renew, undoes and sum' ;;
     esac
   done
   save_old_files

@@ -57,7 +57,7 @@ interface PartVersions {
 
 /** Compares the actions with those of the two commits, which decides what happens if one of them fails. */
 export function buildActionNotes(
-  { before, target, rollbackSources }: RolloutState,
+  { before, target, facts, rollbackSources }: RolloutState,
   { parts, layer }: MergedStep,
   host: string,
   actions: Actions,
@@ -74,7 +74,9 @@ export function buildActionNotes(
   const restored =
     rollbackSources === null ? [] : select((action) => versions.some((part) => part.isCustom && has(part.next, action)))
   const replaced = versions.flatMap((part) => listReplacedCommands(part, actions, added))
-  return { isEssential: layer === layers.allowing || layer >= layers.vpn, added, retired, restored, replaced }
+  const cleanup =
+    rollbackSources === null ? versions.flatMap((part) => listCleanupCommands(part, actions, facts.get(host))) : []
+  return { isEssential: layer === layers.allowing || layer >= layers.vpn, added, retired, restored, replaced, cleanup }
 }
 
 /** A built-in service derives some actions from the change, so all of them count as known once it is deployed. */
@@ -105,6 +107,19 @@ function listReplacedCommands(part: PartVersions, actions: Actions, added: reado
   return listChangeActions(old)
     .filter((action) => 'run' in action && !includes(actions, action))
     .map((action) => ({ after, action }))
+}
+
+/** If the host already had one of a new item's files, its application may have run before, and must not be removed. */
+function listCleanupCommands(
+  { isCustom, old, next }: PartVersions,
+  actions: Actions,
+  facts?: HostFacts,
+): ActionNotes['replaced'] {
+  if (!isCustom || old !== undefined || next === undefined) return []
+  if (next.files.some(({ path }) => facts?.paths[path]?.kind !== 'absent')) return []
+
+  const after = actions.findIndex((action) => 'run' in action && action.run[0] !== 'systemctl' && has(next, action))
+  return after === -1 ? [] : next.onRemove.acts.filter((action) => 'run' in action).map((action) => ({ after, action }))
 }
 
 function has(part: PartManifest | undefined, action: HostAction): boolean {

@@ -55,6 +55,8 @@ export interface ActionNotes {
   readonly restored: readonly number[]
   /** The commands of the deployed commit that a rollback runs, each after the action that replaced it. */
   readonly replaced: readonly { readonly after: number; readonly action: HostAction }[]
+  /** The commands that remove a new item. A rollback runs them last, if the action `after` had started. */
+  readonly cleanup?: ActionNotes['replaced']
 }
 
 /** What a host remembers about a user's essential file. See host-script/file-origins.sh. */
@@ -176,7 +178,9 @@ function actionNoteLines(notes: ActionNotes): readonly TabSeparatedFields[] {
     ...notes.added.map((index) => ['new', `act ${index}`]),
     ...notes.retired.map((index) => ['optional', `act ${index}`, 'retired']),
     ...notes.restored.map((index) => ['optional', `act ${index}`, 'restored']),
-    ...notes.replaced.map(({ after, action }) => ['replaced', `act ${after}`, ...actionLine('act', action).slice(1)]),
+    ...(['replaced', 'cleanup'] as const).flatMap((kind) =>
+      (notes[kind] ?? []).map(({ after, action }) => [kind, `act ${after}`, ...actionLine('act', action).slice(1)]),
+    ),
     ...(notes.isEssential ? [['essential']] : []),
   ]
 }

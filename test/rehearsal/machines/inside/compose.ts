@@ -55,7 +55,7 @@ const listContainers = () => sh('docker ps --all --quiet')
 context.reportStage('a first deployment with a bad image leaves no container')
 await sh('! command -v docker')
 setSecret('text', 'custom.grafana.password', password)
-await deploy(withTag('crashes'), 3)
+assert.match((await deploy(withTag('crashes'), 3)).failure?.what ?? '', 'Grafana answers')
 assert.is(await sh('ls /var/lib/docker/containers'), '')
 
 context.reportStage('the recipe runs the application, and a second run has nothing to do')
