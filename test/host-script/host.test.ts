@@ -426,6 +426,20 @@ test("validators see the staged content at the real paths, while the host's file
   assert.match(error.message, 'not installed')
 })
 
+test('validators also see new files outside /etc, which do not reach the host', async ({ host }) => {
+  host.write('/opt/other', 'other\n')
+  const paths = ['/opt/app/one', '/opt/app/deep/two']
+  await uploadAndStageHostFiles(host.session, { ...wanted, files: paths.map((path) => put(path, 'new\n', 'absent')) })
+
+  const checks = [...paths.map((path) => says(path, 'new')), says('/opt/other', 'other')]
+  const { atRealPaths } = await validateStagedFiles(host.session, 'host', 'g1', checks)
+  if (userInfo().uid === 0) assert.ok(atRealPaths, 'root may mount')
+  assert.equal(
+    paths.map((path) => host.read(path)),
+    [null, null],
+  )
+})
+
 test('if mounts are denied, validators see a copy of the staged file or its folder', async ({ host }) => {
   host.replace('unshare', 'exit 1')
   await uploadAndStageHostFiles(host.session, wanted)

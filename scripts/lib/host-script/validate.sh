@@ -32,6 +32,7 @@ verb_inside() {
     parse_file_line "$line" || continue
     [ "$f_op:$f_store" != put:disk ] || [ -e "$f_live" ] || overlay_folder_of_new_file || exit 5
   done
+  read_plan
   for line in $plan; do
     parse_file_line "$line" || continue
     overlay_staged_file || exit 5
@@ -45,7 +46,7 @@ overlay_folder_of_new_file() {
   case $f_path in /etc/*) return 0 ;; *[!A-Za-z0-9._@+/-]*) return 1 ;; esac
   new_files=$new_files$f_index$NL new_folder=${f_live%/*}
   until [ -d "$new_folder/" ]; do new_folder=${new_folder%/*}; done
-  [ "$new_folder" != "$R" ] && new_folder=$(readlink -f "$new_folder") || return 1
+  new_folder=$(readlink -f "$new_folder/") && [ "${new_folder%/}" != "$R" ] || return 1
   ! has_line "$new_folder" "$overlaid" || return 0
   ! cut -d ' ' -f 2 /proc/self/mounts | sed 's/^/ /' | grep -qF " $new_folder/" || return 1
 
