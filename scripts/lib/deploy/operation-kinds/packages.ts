@@ -274,6 +274,9 @@ export const heldBackUnits: OperationKind = {
  * running. An unreachable host keeps its list of held-back units for the next run.
  */
 async function reconcileNewlyInstalledUnits(run: DeploymentRun, state: RolloutState): Promise<'nothing-to-do' | void> {
+  const warnings = run.progress.installed.flatMap(({ warning }) => warning ?? [])
+  reportWarningsOnce(run, warnings)
+
   const hosts = listHostsWithHeldBackUnits(run, state)
   if (hosts.length === 0) return 'nothing-to-do'
   await mapConcurrently(hosts, async (host) => {

@@ -32,6 +32,8 @@ export interface PackageInstallResult {
   readonly packages: readonly string[]
   /** The units of these packages that stay stopped until a rollout step deploys their files. */
   readonly heldBack: readonly string[]
+  /** Names the other units that stay disabled, if the user may expect them to run. */
+  readonly warning?: string
 }
 
 interface InstallOptions {
@@ -121,8 +123,8 @@ async function planAndInstall(
     const job: AptJob = { action: 'install', packages: wanted, ...managedUnitsAndPaths(bundle) }
     const result = await runAptJob(tools, host, job)
     if (result.exit === 0) {
-      warnAboutDisabledUnits(tools, bundle, wanted, result.log)
-      return { host, packages: simulation.installed, heldBack: result.heldBack }
+      const warning = describeDisabledUnits(bundle, wanted, result.log)
+      return { host, packages: simulation.installed, heldBack: result.heldBack, ...(warning !== null && { warning }) }
     }
     if (result.exit !== planChangedExitCode || attemptsLeft <= 1)
       throw packageInstallFailedError(host, wanted, result.log)
@@ -130,19 +132,18 @@ async function planAndInstall(
 }
 
 /** The user of an item without actions may expect its daemon to start, as it does after "apt install". */
-function warnAboutDisabledUnits(
-  { report }: AptContext,
+function describeDisabledUnits(
   { host, parts }: HostConfigBundle,
   wanted: readonly string[],
   log: readonly string[],
-): void {
+): string | null {
   const units = log.flatMap((line) => /^left-disabled (\S+)$/.exec(line)?.[1] ?? [])
   const items = parts.filter(({ id, needs }) => isCustomPart(id) && wanted.some((name) => name in needs.packages))
-  if (units.length === 0 || items.every(({ files }) => files.some(({ onChange }) => onChange.acts.length > 0))) return
+  if (units.length === 0 || items.every(({ files }) => files.some(({ onChange }) => onChange.acts.length > 0)))
+    return null
 
   const actions = `onChange: [{ unit: ${units[0]}, do: enable }, { unit: ${units[0]}, do: start }]`
-  const detail = `the new packages on ${host} have units that stay disabled (${units.join(', ')}); to run one, give its item ${actions}`
-  report({ kind: 'warning', detail })
+  return `the new packages on ${host} have units that stay disabled (${units.join(', ')}); to run one, give its item ${actions}`
 }
 
 /** Returns the old packages that the requested packages replace. */
