@@ -10,6 +10,7 @@ import { pluralize } from '../../../renderers/shared/words.ts'
 import type { FileDiff } from '../bundle/diff.ts'
 import { limitList } from './lists.ts'
 import { quoteShellWord } from '../../../renderers/shared/quote-shell-word.ts'
+import { isCustomPart } from '../../../renderers/shared/model/part.ts'
 
 /** Keeps a number and its unit on one line. The table prints it as a space. */
 export const nonBreakingSpace = '\u00a0'
@@ -111,18 +112,21 @@ function formatActions({ acts, changes }: HostWrite): readonly string[] {
   const hasAction = (unit: string, ...what: readonly string[]) =>
     acts.some((act) => 'unit' in act && act.unit === unit && what.includes(act.do))
   const shown = acts.filter((act) => {
-    if (!('unit' in act)) return formatAction(act) !== 'systemctl daemon-reload'
+    if (!('unit' in act)) return act.run.join() !== 'systemctl,daemon-reload'
     if (act.do === 'enable') return !hasAction(act.unit, 'start', 'reload', 'restart')
     if (act.do === 'start') return isFirst || !hasAction(act.unit, 'reload')
     return act.do !== 'reload' || !isFirst || !hasAction(act.unit, 'start')
   })
-  return shown.map(formatAction)
+
+  // Quotes show the user where YAML has split a command.
+  const isOwn = changes.some(({ part }) => isCustomPart(part))
+  return shown.map((act) => formatAction(isOwn && 'run' in act ? { run: act.run.map(quoteShellWord) } : act))
 }
 
 function formatAction(act: HostAction): string {
   return 'unit' in act
     ? `${act.do} ${sanitizeForDisplay(act.unit.replace(/\.service$/, ''))}`
-    : sanitizeForDisplay(act.run.map(quoteShellWord).join(' '))
+    : sanitizeForDisplay(act.run.join(' '))
 }
 
 /**
