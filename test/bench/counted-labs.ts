@@ -1,5 +1,5 @@
 /**
- * Counts the work of every command that processes a whole lab, for the example lab with thousands of added items of one
+ * Counts the work of every command that processes a whole lab, for the benchmark lab with thousands of added items of one
  * kind. Prints `ScalingCounts` for each kind.
  */
 import * as assert from 'uvu/assert'
@@ -39,7 +39,7 @@ interface LargeLabAdditions {
   readonly edition?: 0 | 1
 }
 
-const example = readLabSourceFiles('lab')
+const example = readLabSourceFiles('docs/examples/benchmark')
 
 /** Returns the files of the lab's folder. The result is deterministic. */
 function largeLabSources({ edition = 0, ...more }: LargeLabAdditions): readonly LabSourceFile[] {

@@ -73,10 +73,10 @@ test('escape sequences and bidirectional controls in a source line are replaced'
   assert.is(excerpt, 'a\uFFFD[2J\uFFFDb\uFFFDc d')
 })
 
-/** The example lab, with a guest's addresses replaced by `count` numbers, one per line. */
+/** The benchmark lab, with a guest's addresses replaced by `count` numbers, one per line. */
 function mistaken(count: number) {
   const addresses = Array.from({ length: count }, () => '    - 7\n').join('')
-  const sources = readLabSourceFiles('lab').map((source) =>
+  const sources = readLabSourceFiles('docs/examples/benchmark').map((source) =>
     source.path === 'guests/front1.yaml'
       ? { ...source, text: `title: A guest\ntype: lxc\nvmid: 103\nnode: pve1\naddresses:\n  services:\n${addresses}` }
       : source,

@@ -1,6 +1,6 @@
 /**
  * The examples shown by the editor, `quorate explain` and the key reference are valid when copied unchanged into the
- * example lab.
+ * benchmark lab.
  */
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -25,10 +25,10 @@ const beside: Readonly<Record<string, string>> = {
   'files/all/etc/apt/apt.conf.d/20auto-upgrades': 'APT::Periodic::Unattended-Upgrade "1";\n',
 }
 
-/** Runs `check` on the example lab with this text in this file, and returns the exit code and messages. */
+/** Runs `check` on the benchmark lab with this text in this file, and returns the exit code and messages. */
 async function checked(topic: string, file: string, text: string) {
   const lab = join(folder, topic, 'lab')
-  cpSync(join(quoratePackageRoot, 'lab'), lab, { recursive: true })
+  cpSync(join(quoratePackageRoot, 'docs/examples/benchmark'), lab, { recursive: true })
   // The lab's files/ folder belongs to the configuration that the example replaces.
   if (topic === 'custom') rmSync(join(lab, 'files'), { recursive: true })
   // So does the datastore, whose ports the example's embedded etcd needs.
@@ -47,12 +47,12 @@ async function checked(topic: string, file: string, text: string) {
   return { exit, problems: problems.map(({ severity, message }) => `${severity}: ${message}`) }
 }
 
-/** The example lab's nodes have only one NIC. */
+/** The benchmark lab's nodes have only one NIC. */
 const sharedNicWarning = `warning: Ceph's network "services" shares eno1 on pve1 with corosync's link "cluster", so Ceph's recovery traffic can delay corosync until nodes lose quorum`
 
 assert.ok(topics.length >= renderers.length, 'the schema has a topic for each service')
 for (const { key, file, example } of topics) {
-  test(`${key} has an example that is valid in the example lab`, async () => {
+  test(`${key} has an example that is valid in the benchmark lab`, async () => {
     assert.ok(example)
     assert.equal(await checked(key, file, example), { exit: 0, problems: key === 'ceph' ? [sharedNicWarning] : [] })
   })

@@ -108,7 +108,7 @@ test('suggested commands need --lab, unless the lab is in the default folder', (
     assert.match(printed, `uncommitted changes); ${note}\n`)
     assert.match(printed, '"quorate deploy --apply --at REV"')
     rmSync(lab.lab, { recursive: true })
-    cpSync(join(quoratePackageRoot, 'lab'), lab.lab, { recursive: true })
+    cpSync(join(quoratePackageRoot, 'docs/examples/benchmark'), lab.lab, { recursive: true })
     writeFileSync(join(lab.lab, 'secrets.yaml'), 'plain: text\n')
     assert.match((await lab.run('secrets get k3s.token')).printed, `secrets set NAME --lab ${relative('', lab.lab)}\n`)
   }))

@@ -55,12 +55,12 @@ function commentHtml(): string {
   return commentPage(reviewCommentBody(reviewEdit(everydayLab, applyMergePatch(everydayLab, edits)), null))
 }
 
-/** The plan for a lower MTU on the VPN that carries corosync in the example lab. */
+/** The plan for a lower MTU on the VPN that carries corosync in the benchmark lab. */
 async function planHtml(): Promise<string> {
   const repository = await createTemporaryRepository()
   try {
     const lab = join(repository.folder, 'lab')
-    cpSync(join(quoratePackageRoot, 'lab'), lab, { recursive: true })
+    cpSync(join(quoratePackageRoot, 'docs/examples/benchmark'), lab, { recursive: true })
     await repository.commit({})
     const networks = readFileSync(join(lab, 'networks.yaml'), 'utf8')
     await repository.commit({ 'lab/networks.yaml': networks.replace('mtu: 1400', 'mtu: 1380') })
@@ -106,7 +106,7 @@ try {
   await draw(browser, 'comment.png', commentHtml())
   await draw(browser, 'readme-comment.png', commentPage(await reviewReadmeExample(folder)), readmeWidth, 2)
   await draw(browser, 'plan.png', await planHtml())
-  await captureOutput('site', '--lab', join(quoratePackageRoot, 'lab'), '--out', join(folder, 'site'))
+  await captureOutput('site', '--lab', join(quoratePackageRoot, 'docs/examples/benchmark'), '--out', join(folder, 'site'))
   const page = await browser.newPage({ viewport: { width: 1280, height: 720 }, colorScheme: 'light' })
   await page.goto(pathToFileURL(join(folder, 'site', 'index.html')).href)
   await save('site.png', async (path) => await page.screenshot({ path }))

@@ -92,24 +92,24 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
     {
       reason: "The example's Debian VMs get the drop-in for systemd-resolved.",
       where:
-        /^labs\/lab: (?:out\/kube\d\/etc\/systemd\/resolved\.conf\.d\/quorate\.conf|diff(?: --format markdown)?: stdout|render --out out: stderr)$/,
+        /^labs\/docs\/examples\/benchmark: (?:out\/kube\d\/etc\/systemd\/resolved\.conf\.d\/quorate\.conf|diff(?: --format markdown)?: stdout|render --out out: stderr)$/,
       lines:
         /^[-+ ]+(?:\(absent\)|mode 644|# Written by quorate.*|\[Resolve\]|DNS=10\.0\.1\.53 .*|Domains=example\.lab ~\.|```(?:diff)?|@@ -1,0 \+1,4 @@|(?:wrote )?4(?:27|30) files (?:on|for) 16 hosts.*)?$|resolved\.conf\.d\/quorate\.conf`? +new/,
     },
     {
       reason: 'That drop-in is a new part of their manifests, with a step for each.',
-      where: /^labs\/lab: (?:(?:render|plan|diff) --json: stdout|out\/kube\d\/manifest\.json)$/,
+      where: /^labs\/docs\/examples\/benchmark: (?:(?:render|plan|diff) --json: stdout|out\/kube\d\/manifest\.json)$/,
       lines:
         /^[-+] .*(?:resolved|"(?:services\/)?resolver\b|\[Resolve\]|"(?:1ccbc1f6|885f2be8)\w{56}")|^[-+] +(?:(?:"host": )?"(?:kube|vdi)\d"|"file": "guests\/kube\d\.yaml"|"kind": "new"|"added": 4|"removed": 0|"(?:notes|hosts)": \[\]?|[{}\]]),?$|^\+ +(?:"(?:sh|-c)"|0|"\w+": (?:\[\]?|\{\}?|null)|"(?:mode|owner|store|reach)": "(?:0644|root:root|disk|host)"|"seconds": 3|"(?:layer|maxSeconds|withinSeconds|soakSeconds)": \d+),?$/,
     },
     {
       reason: "So the later steps of the example's plan have other numbers.",
-      where: /^labs\/lab: plan --json: stdout$/,
+      where: /^labs\/docs\/examples\/benchmark: plan --json: stdout$/,
       lines: /^[-+] +(?:(?:"id": )?(?:[7-9]\d|1[0-5]\d)|"digest": "(?:85cbc65c|2befdc80)\w+"),?$/,
     },
     {
       reason: "The plan's text and diagram show those numbers. The steps themselves are compared in its JSON.",
-      where: /^labs\/lab: plan(?: --format mermaid)?: stdout$/,
+      where: /^labs\/docs\/examples\/benchmark: plan(?: --format mermaid)?: stdout$/,
       lines:
         /^[-+](?:rollout (?:85cbc65c|2befdc80)$|16 hosts, 41[03] files|(?:steps? | +s)(?:44|[7-9]\d|1[0-5]\d)\b| +etcd and [23] more$| +steps 15 to 20 and 11[47] |A rollback of steps (?:44|89|92)\b)/,
     },

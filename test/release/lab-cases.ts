@@ -61,7 +61,8 @@ export function listLabCases(isWanted: CaseFilter, everyCommand: boolean): reado
   const takeTurns = (name: string, lines: readonly string[], turns = lines.length) =>
     lines.filter((_line, index) => everyCommand || index === pickByName(`${name} ${lines[0]}`, turns))
 
-  for (const folder of ['lab', ...listFolders('docs/examples'), ...listFolders('test/labs')]) {
+  // lab/ is left out, because it may use keys that the release does not have.
+  for (const folder of [...listFolders('docs/examples'), ...listFolders('test/labs')]) {
     if (!isWanted(`labs/${folder}`, !folder.startsWith('test/'))) continue
     const files = toFiles(readLabSourceFiles(join(repositoryRoot, folder)))
     add(`labs/${folder}`, files, [...checks, 'render --json', ...failures, ...plans, ...diffs, ...otherFormats])

@@ -26,7 +26,7 @@ for (const { service, schema } of renderers) {
 }
 
 test('a new service needs only its renderer and an entry in the registry', async () => {
-  const sources = readLabSourceFiles(new URL('lab', top).pathname)
+  const sources = readLabSourceFiles(new URL('docs/examples/benchmark', top).pathname)
   const more = [...sources, { path: 'services/toy.yaml', text: 'greeting: hello\n' }]
   const { lab, problems } = parseAndValidateLab(more, 'lab', [...renderers, toy])
   assert.equal(problems, [])

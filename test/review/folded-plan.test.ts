@@ -21,7 +21,7 @@ const format = (rollout: Rollout, columns = 100) =>
   formatRolloutPlan({ kind: 'rollout', rollout }, { ...options, columns })
 const rolling = expectRollout(threeNodeRendering(), threeNodeRendering({ interfaces: 'new' }))
 
-test('the plan for a new container in the example lab fits on a screen, and --verbose unfolds it', async () => {
+test('the plan for a new container in the benchmark lab fits on a screen, and --verbose unfolds it', async () => {
   const repository = await createTemporaryRepository()
   const lab = join(repository.folder, 'lab')
   const plan = async (...args: readonly string[]) => {
@@ -30,7 +30,7 @@ test('the plan for a new container in the example lab fits on a screen, and --ve
     return printed.out
   }
   try {
-    await cp(join(quoratePackageRoot, 'lab'), lab, { recursive: true })
+    await cp(join(quoratePackageRoot, 'docs/examples/benchmark'), lab, { recursive: true })
     await repository.commit({})
     await repository.write({
       'lab/guests/wiki.yaml': 'type: lxc\nvmid: 180\nnode: pve1\naddresses: { services: 10.0.1.80 }\ncreate: {}\n',

@@ -16,7 +16,7 @@ const password = 'P0i%>~9z'
 const test = suite<{ folder: string }>('site')
 test.before.each(async (context) => {
   context.folder = createTempFolder()
-  await cp(join(quoratePackageRoot, 'lab'), join(context.folder, 'lab'), { recursive: true })
+  await cp(join(quoratePackageRoot, 'docs/examples/benchmark'), join(context.folder, 'lab'), { recursive: true })
 })
 
 async function ran(folder: string, options: Partial<SiteCommandOptions> = {}) {

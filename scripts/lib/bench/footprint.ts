@@ -22,7 +22,7 @@ export async function measureFootprint(runs: number): Promise<InstallFootprint> 
     const tasks = {
       node: () => node('-e', '0'),
       help: () => node(installed, '--help'),
-      check: () => node(installed, 'check', '--lab', join(quoratePackageRoot, 'lab')),
+      check: () => node(installed, 'check', '--lab', join(quoratePackageRoot, 'docs/examples/benchmark')),
     }
     const starts = await timeTasksRoundRobin(tasks, runs)
     return { size: await installedSize().catch(() => null), starts }

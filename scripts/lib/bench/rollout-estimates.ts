@@ -38,8 +38,9 @@ export interface PlannedBenchRollout {
 
 type Sources = readonly LabSourceFile[]
 
+/** This lab never changes, so that the figures of different releases can be compared. */
 export function readExampleLab(): Sources {
-  return readLabSourceFiles(join(quoratePackageRoot, 'lab'))
+  return readLabSourceFiles(join(quoratePackageRoot, 'docs/examples/benchmark'))
 }
 
 export function editLabSource(sources: Sources, path: string, change: (text: string) => string): Sources {

@@ -11,7 +11,7 @@ import { expectSuccess } from '../../tools/succeeded.ts'
 import { readHostFile, startTestBench } from '../../deployment/bench.ts'
 
 test('the example lab forms its cluster before any guest is restored, and adds no missing guest to HA', async () => {
-  const lab = await renderLabOrThrow(join(repositoryRoot, 'lab'), repositoryRoot, renderers, {
+  const lab = await renderLabOrThrow(join(repositoryRoot, 'docs/examples/benchmark'), repositoryRoot, renderers, {
     note() {},
     colour: false,
   })

@@ -10,11 +10,11 @@ import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
 
 /**
  * Returns edits that keep the nodes with their networks, their cluster and a firewall, plus the files whose names match
- * `keepPattern`. Two cores cannot run all of the example lab.
+ * `keepPattern`. Two cores cannot run all of the benchmark lab.
  */
 function reduceExampleLab(keepPattern = /^$/): readonly LabEdit[] {
   const removals = ['guests', 'services'].flatMap((folder) =>
-    readdirSync(join(repositoryRoot, 'lab', folder))
+    readdirSync(join(repositoryRoot, 'docs/examples/benchmark', folder))
       .filter((name) => !/^(corosync|custom|interfaces|sysctl|tinc)/.test(name) && !keepPattern.test(name))
       .map((name): LabEdit => [`${folder}/${name}`, '', null]),
   )
@@ -47,13 +47,13 @@ twinTest('updates and reboots take down one vote at a time, even if a package fa
 twinTest(
   'WireGuard changes do not interrupt the other nodes, and traffic is rerouted around each cut link',
   async () => {
-    assert.is(await runTwinProgram('lab', 'wireguard.ts', [...reduceExampleLab(), ...withWireguard]), 'passed')
+    assert.is(await runTwinProgram('docs/examples/benchmark', 'wireguard.ts', [...reduceExampleLab(), ...withWireguard]), 'passed')
   },
 )
 
 const title = 'the Kubernetes API recovers from each node failure and each change, and loses no write'
 if (spawnSync('kube-apiserver', ['--version']).status === 0)
-  twinTest(title, async () => assert.is(await runTwinProgram('lab', 'kubernetes.ts', kubernetesLabEdits), 'passed'))
+  twinTest(title, async () => assert.is(await runTwinProgram('docs/examples/benchmark', 'kubernetes.ts', kubernetesLabEdits), 'passed'))
 else twinTest.skip(`${title} (kube-apiserver is not installed)`, () => {})
 
 twinTest.run()

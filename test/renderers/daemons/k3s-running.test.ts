@@ -14,7 +14,7 @@ import { withLabValue } from '../with-lab-value.ts'
 
 const binary = (version: string) => `#!/bin/sh\necho 'k3s version ${version} (0a)'\n`
 const release = { version: 'v1.34.1+k3s1', sha256: [sha256(binary('v1.34.1+k3s1'))] }
-const { lab } = await renderVariant({}, 'lab')
+const { lab } = await renderVariant({}, 'docs/examples/benchmark')
 const k3s = k3sBinaryUpgradeSpec(
   withLabValue(withLabValue(lab, ['services', 'k3s', 'release'], release), ['services', 'k3s', 'agents'], ['dns1']),
 )!

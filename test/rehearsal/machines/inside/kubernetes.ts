@@ -1,5 +1,5 @@
 /**
- * A program for `runTwinProgram`. Runs the Kubernetes API server instead of k3s, on the example lab's etcd and behind
+ * A program for `runTwinProgram`. Runs the Kubernetes API server instead of k3s, on the benchmark lab's etcd and behind
  * its HAProxy and virtual IP. Prints how many client requests fail.
  */
 import { execFileSync, spawn } from 'node:child_process'
@@ -26,7 +26,7 @@ const server = execFileSync('/bin/sh', ['-c', 'command -v kube-apiserver'], { en
 const { sh, deploy, twin, nodes, context, pass } = await startOperatedTwin()
 const token = randomUUID()
 const key = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ type: 'pkcs1', format: 'pem' })
-for (const { name, address, cluster } of Object.values(k3sSettingsByHost((await renderEdited('lab', [])).lab))) {
+for (const { name, address, cluster } of Object.values(k3sSettingsByHost((await renderEdited('docs/examples/benchmark', [])).lab))) {
   const { root } = twin.machine(name)
   const flags = [
     `--etcd-servers=${cluster.datastore.join(',')} --advertise-address=${address} --service-cluster-ip-range=${cluster.services}`,

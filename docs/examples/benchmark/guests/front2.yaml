@@ -1,0 +1,8 @@
+# yaml-language-server: $schema=../../../../lab.schema.json#/$defs/guest
+title: Stands in for front1
+type: lxc
+vmid: 104
+node: pve3
+tags: [front]
+addresses:
+  services: 10.0.1.32

@@ -1,0 +1,8 @@
+# yaml-language-server: $schema=../../../../lab.schema.json#/$defs/guest
+title: Watches everything, too, monitor1 above all
+type: lxc
+vmid: 106
+node: pve3
+tags: [monitoring]
+addresses:
+  services: 10.0.1.34

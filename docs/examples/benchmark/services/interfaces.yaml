@@ -1,0 +1,2 @@
+# yaml-language-server: $schema=../../../../lab.schema.json#/$defs/interfaces
+hosts: [nodes]

@@ -1,0 +1,10 @@
+# yaml-language-server: $schema=../../../../lab.schema.json#/$defs/prometheus
+network: services
+servers: [monitoring]
+exporters: [all]
+quorum: [nodes]
+targets:
+  haproxy: { hosts: [front], port: 8404 }
+  etcd: { hosts: [kubernetes], port: 2381 }
+alertmanager:
+  webhook: { url: 'https://alerts.example.com/lab', token: true }

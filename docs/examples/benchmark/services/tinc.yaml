@@ -1,0 +1,9 @@
+# yaml-language-server: $schema=../../../../lab.schema.json#/$defs/tinc
+over: public
+networks:
+  cluster:
+    port: 655
+    detours: true
+  services:
+    port: 656
+    detours: true
