@@ -1,6 +1,6 @@
 /**
- * Renderer for k3s, a Kubernetes cluster with a quorum of servers, and agents. Debian does not package k3s, so an
- * administrator installs it.
+ * Renderer for k3s, a Kubernetes cluster with a quorum of servers, and agents. Debian does not package k3s, so its
+ * binary comes from the lab's `release`, or from an administrator.
  */
 import {
   fullMeshFlow,

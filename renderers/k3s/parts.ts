@@ -14,11 +14,12 @@ import {
   enableAndRestartActions,
   daemonReloadEffect,
 } from '../shared/units/systemd.ts'
-import { layers } from '../shared/model/part.ts'
+import { layers, type ProgramInstaller } from '../shared/model/part.ts'
 import { defineFile, definePart } from '../shared/model/defaults.ts'
 import type { FileContent } from '../shared/model/managed-file.ts'
 import { formatHostAndPort } from '../shared/service-members.ts'
 import type { K3sSettings } from './settings.ts'
+import installScript from './install.sh'
 import rejoinScript from './rejoin.sh'
 
 export const k3sTokenPath = '/etc/rancher/k3s/token'
@@ -29,7 +30,7 @@ export const k3sAgentTokenSecretId = 'k3s.agent-token'
 export const k3sRejoinConfigPath = '/etc/rancher/k3s/config.yaml.d/quorate-rejoin.yaml'
 
 export function k3sParts(host: string, settings: K3sSettings): readonly Part[] {
-  const { kind, network, role, rejoinAddresses, cluster } = settings
+  const { kind, network, role, rejoinAddresses, release, cluster } = settings
   const unit = role === 'server' ? 'k3s.service' : 'k3s-agent.service'
   const acceptsAgentToken = role === 'server' && cluster.agentToken === true
   const onChange = { acts: enableAndRestartActions(unit), interrupts: [k3sMemberId(role, host)], maxSeconds: 90 }
@@ -46,7 +47,7 @@ export function k3sParts(host: string, settings: K3sSettings): readonly Part[] {
     layer: acceptsAgentToken ? layers.nameServices : layers.infrastructure,
     files,
     onRemove: { ...onChange, acts: stopAndDisableActions(unit) },
-    needs,
+    needs: release === undefined ? needs : { ...needs, installers: { [binary]: defineInstaller(release) } },
     probe: [unitActiveProbe(unit, 90)],
   })
   const hooks = rejoinAddresses === undefined ? [] : [rejoinHook(rejoinAddresses)]
@@ -111,6 +112,18 @@ export function k3sPrerequisites(settings: K3sSettings): PartPrerequisites {
     packages: settings.role === 'agent' ? { curl: '/usr/bin/curl' } : {},
     directories: [],
     byHand: { [binary]: `on the host: ${installCommand(settings)}` },
+  }
+}
+
+function defineInstaller({ version, sha256 }: NonNullable<K3sSettings['release']>): ProgramInstaller {
+  return {
+    version,
+    packages: { 'ca-certificates': '/usr/sbin/update-ca-certificates', curl: '/usr/bin/curl' },
+    run: ['sh', '-c', installScript.text, 'sh', version, '--new', ...sha256],
+    help: {
+      10: 'check "release.version" in services/k3s.yaml, and that the host reaches github.com and has free space in /usr/local/bin',
+      11: `set "release.sha256" in services/k3s.yaml to the checksum that https://github.com/k3s-io/k3s/releases/tag/${version} publishes for that file`,
+    },
   }
 }
 

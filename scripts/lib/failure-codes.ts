@@ -202,6 +202,7 @@ export const failureCodeDescriptions = {
   'package-sources-failed': '"apt-get update" failed.',
   'package-plan-refused': 'apt would remove or change packages that it must not.',
   'package-install-failed': 'Installing packages failed.',
+  'program-install-failed': 'Downloading, verifying or installing a program without a package, such as k3s, failed.',
   'upkeep-blocked': 'It is not safe to begin or continue the update of a host.',
   'maintenance-blocked': 'It is not safe to start or end the maintenance of a node.',
   'node-in-maintenance': 'The command or the change must wait until the maintenance of a node has ended.',

@@ -52,6 +52,11 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       lines: /^-.*A port range as FIRST-LAST|^\+.*to get 2 entries instead of one, write {2}tcp: /,
     },
     {
+      reason: 'Two descriptions say that a deployment installs k3s.',
+      where: /^help: lab\.schema\.json$/,
+      lines: /^[-+] +"description": "(?:The k3s release |With install, a deployment installs )/,
+    },
+    {
       reason: 'The host script has another hash.',
       where: /: calls to \w+$/,
       lines: /^[-+] +sum \| host\.sh \| \w{64}$/,

@@ -135,4 +135,20 @@ export interface PartPrerequisites {
    * must run on another machine, its text says so.
    */
   readonly byHand?: Readonly<Record<string, string>>
+  /** For paths of `byHand`: how a deployment installs the program instead, if the lab has `packages: install`. */
+  readonly installers?: Readonly<Record<string, ProgramInstaller>>
+}
+
+/** Installs a program that has no package. Like a package, the program stays after a rollback and after its part is removed. */
+export interface ProgramInstaller {
+  readonly version: string
+  /** What `run` needs, in the format of `PartPrerequisites.packages`. A host that has the program does not get them. */
+  readonly packages: Readonly<Record<string, string>>
+  /**
+   * Must start nothing, and must create the program's path last, so that the next run repeats an interrupted
+   * installation. If it fails, its last line says why.
+   */
+  readonly run: readonly string[]
+  /** What to do after a failure, by the exit code of `run`. */
+  readonly help: Readonly<Record<number, string>>
 }

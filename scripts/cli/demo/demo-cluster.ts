@@ -46,7 +46,8 @@ export async function startDemoCluster(
 ): Promise<DemoCluster> {
   // Generate throwaway values, because a demo must not use real secrets.
   const secrets = await pregenerateFakeSecrets(rendering.secrets)
-  const options = { rendering, folder, pace: demoClockSpeedFactor }
+  // No test double has the checksum of a real release, so the hosts start with their programs.
+  const options = { rendering, folder, pace: demoClockSpeedFactor, manualInstalls: 'all' } as const
   const lab = await startSimulatedLab(hosts === 'bare' ? options : { ...options, configured: secrets })
   const { defaults } = createSimulatedDeployer(lab, rendering, 'demo')
   let runs = 0

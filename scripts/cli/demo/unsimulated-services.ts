@@ -3,7 +3,7 @@ import type { HostConfigBundle, LabRendering } from '../../lib/bundle/rendering.
 import { usesCeph, omitGuestProbesAndDeviceChecks } from '../../lib/rehearsal/adapt-rendering.ts'
 import { mapValues } from '../../../renderers/shared/collections.ts'
 
-/** Daemons that have no test double. Their checks and health probes are skipped. */
+/** Daemons that have no complete test double. Their checks and health probes are skipped. */
 const unsimulatedServices = ['haproxy', 'prometheus', 'k3s', 'ups']
 
 /** Returns the unsimulated services that the lab's hosts run. */

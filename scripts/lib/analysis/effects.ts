@@ -24,6 +24,8 @@ import { allOtherPortsLabel, diffAllowedTraffic, type TrafficRule } from './reac
 import { describeLeftoverFiles } from './leftover-effects.ts'
 import { describeHidingMounts } from './mount-effects.ts'
 import { describeIdleCommands } from './idle-commands.ts'
+import { describeNewPrograms } from './program-effects.ts'
+import type { LabRendering } from '../bundle/rendering.ts'
 
 const nodeJoins = defineEffect('node-joins', 'info', 'Adds the node', 'node', false)
 const nodeLeaves = defineEffect('node-leaves', 'notice', 'Removes the node', 'node', false)
@@ -41,6 +43,7 @@ export interface EffectInputs {
   /** Null if the old lab is unknown. The effects then come from the rollout alone. */
   readonly before: Lab | null
   readonly after: Lab
+  readonly renderings?: { readonly before: LabRendering; readonly after: LabRendering }
   readonly rollout: Rollout
   readonly renderers: readonly Renderer[]
   /**
@@ -52,10 +55,11 @@ export interface EffectInputs {
 
 /** Lists the effects of a change, most severe first. */
 export function listLabChangeEffects(inputs: EffectInputs): readonly LabEffect[] {
-  const { before, after, rollout, renderers, isReencrypted } = inputs
+  const { before, after, renderings, rollout, renderers, isReencrypted } = inputs
   const steps = rollout.waves.flat()
   const detail = 'The secrets are encrypted with a new key. The deployment checks whether any value changed.'
   const all = [
+    ...(renderings === undefined ? [] : describeNewPrograms(renderings, abbreviate)),
     ...(before === null ? [] : describeLabs(before, after, renderers)),
     ...(before === null ? [] : describeIdleCommands(before, after, steps, renderers)),
     ...describeReplacedBackupKeys(steps),

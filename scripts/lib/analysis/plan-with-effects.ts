@@ -32,7 +32,7 @@ export function planWithEffects(sides: Omit<BaseRevisionComparison, 'base'>): {
   if (result.kind === 'refused') return { result, effects: [] }
   const labs = { before: baseLab, after: sides.labs.at(-1) as Lab }
   const { rollout } = result
-  const listed = listLabChangeEffects({ ...labs, rollout, renderers, isReencrypted })
+  const listed = listLabChangeEffects({ ...labs, renderings: sides, rollout, renderers, isReencrypted })
   const effects = listed.length === 0 && rollout.waves.length === 0 ? describeRecords(sides) : listed
   const secrets = [before.secrets, after.secrets] as const
   const edits = baseLab === null ? [] : listLabEdits({ ...labs, before: baseLab, secrets, rollout, effects, renderers })

@@ -141,8 +141,9 @@ export function toOperationOutcome(record: OperationRecord): OperationOutcome {
 /** Lists the packages installed on each host, and the missing packages of hosts where nothing was installed. */
 function listPackageOutcomes(run: DeploymentOutcomeInput): readonly HostPackageInstallOutcome[] {
   const byHost = new Map<string, HostPackageInstallOutcome>()
-  // A run may first finish an earlier installation on the same host, so the last one counts.
-  for (const { host, packages, heldBack } of run.progress.installed) {
+  // A run may first finish an earlier installation on the same host, so the last one has the held-back units.
+  for (const { host, packages: added, heldBack } of run.progress.installed) {
+    const packages = [...(byHost.get(host)?.packages ?? []), ...added]
     const off = findUnstartedUnits(run.progress, host, heldBack)
     byHost.set(host, { host, state: 'installed', packages, ...(off.length > 0 && { off }) })
   }

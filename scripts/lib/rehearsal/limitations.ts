@@ -53,7 +53,7 @@ export function listWhatRehearsalDidNotTest(
     if (os !== undefined) untested.push(`${system} ${host}: its rehearsal host runs Debian`)
   }
   for (const service of request.omittedServices)
-    untested.push(`${service}: its program must be installed manually, so the rehearsal hosts do not have it`)
+    untested.push(`${service}: its program is not in Debian, so the rehearsal hosts do not have it`)
   if (device !== undefined)
     untested.push(`the quorum device ${device}: the cluster runs without it, and two nodes use two_node`)
   if (request.omitsCeph)

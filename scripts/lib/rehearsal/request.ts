@@ -13,7 +13,7 @@ export interface RehearsalRequest {
   readonly topology: TwinTopology
   readonly before: LabRendering
   readonly after: LabRendering
-  /** Services that are left out of both revisions, because their programs must be installed manually. */
+  /** Services that are left out of both revisions, because their programs are not in Debian. */
   readonly omittedServices: readonly string[]
   /** The lab's quorum device, which the rehearsal runs without. */
   readonly omittedQuorumDevice?: string

@@ -4,8 +4,9 @@
  */
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { FileContent } from '../../../renderers/renderer.ts'
+import type { FileContent, PartPrerequisites } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
+import type { UnpackagedProgram } from '../bundle/unpackaged-programs.ts'
 import { listLabUnits } from '../hosts/state/boot-units.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { fillPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
@@ -33,23 +34,27 @@ const debianUnits = ['networking.service', 'ssh.service', 'systemd-sysctl.servic
 
 /**
  * Populates a host's folder, which is directly inside the lab's folder. `routed` lists extra addresses that the provider
- * routes to the host, which respond once the host has configured them.
+ * routes to the host, which respond once the host has configured them. The host has neither the `absent` programs
+ * nor their units.
  */
 export function installSimulatedDebian(
   folder: string,
   bundle: HostConfigBundle,
   rendering: LabRendering,
   routed: readonly string[],
+  absent: readonly UnpackagedProgram[],
 ): void {
   const sim = join(folder, simStateFolder)
   for (const name of folders) mkdirSync(join(folder, name), { recursive: true })
   for (const name of stateSubfolders) mkdirSync(join(sim, name), { recursive: true })
   for (const { needs } of bundle.parts) {
     for (const name of needs.directories) mkdirSync(join(folder, name), { recursive: true })
-    const programs = [...Object.values({ ...needs.packages, ...needs.installed }), ...Object.keys(needs.byHand ?? {})]
+    const manual = Object.keys(needs.byHand ?? {}).filter((path) => !absent.some((program) => program.path === path))
+    const programs = [...Object.values({ ...listPackages(needs), ...needs.installed }), ...manual]
     for (const path of programs) if (!isDpkgRequirement(path)) writeProgramStub(join(folder, path))
   }
-  writeUnitStubs(folder, bundle)
+  const parts = bundle.parts.filter((part) => !absent.some((program) => program.part === part))
+  writeUnitStubs(folder, { ...bundle, parts })
   if (isCloudVm(rendering, bundle.host)) installSystemdResolved(folder)
   writeSimulatedPackageDatabase(sim, bundle)
   installSimulatedNics(folder, bundle, rendering)
@@ -78,6 +83,11 @@ export function installSystemdResolved(folder: string): void {
   ensureSymlink(folder, 'etc/resolv.conf', '../run/systemd/resolve/stub-resolv.conf')
   writeProgramStub(join(folder, 'usr/bin/resolvectl'))
   ensureSymlink(folder, 'sbin/resolvconf', '../usr/bin/resolvectl')
+}
+
+function listPackages({ packages, installers = {} }: PartPrerequisites): PartPrerequisites['packages'] {
+  const all = [packages, ...Object.values(installers).map((installer) => installer.packages)]
+  return Object.fromEntries(all.flatMap((each) => Object.entries(each)))
 }
 
 function writeProgramStub(path: string): void {
@@ -118,10 +128,10 @@ export function writeSimulatedPackageDatabase(sim: string, { parts }: HostConfig
   const packages = new Map<string, Set<string>>()
   for (const part of parts) {
     const units = listActionUnits(part).filter((unit) => !unit.includes('@'))
-    for (const [index, [name, path]] of Object.entries(part.needs.packages).entries()) {
+    for (const [index, [name, path]] of Object.entries(listPackages(part.needs)).entries()) {
       const lines = packages.get(name) ?? new Set()
       if (!isDpkgRequirement(path)) lines.add(`path ${path}`)
-      if (index === 0) for (const unit of units) lines.add(`unit ${unit}`)
+      if (index === 0 && part.needs.installers === undefined) for (const unit of units) lines.add(`unit ${unit}`)
       packages.set(name, lines)
     }
   }

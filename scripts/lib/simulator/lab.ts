@@ -11,6 +11,7 @@ import type { PerHost, GuestCreationPlan } from '../../../renderers/renderer.ts'
 import { listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-route.ts'
 import type { SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
+import { listUnpackagedPrograms, type UnpackagedProgram } from '../bundle/unpackaged-programs.ts'
 import { quoratePackageRoot } from '../roots.ts'
 import { sumBy, filterValues } from '../../../renderers/shared/collections.ts'
 import { createSimulatedClock, type SimulatedClock } from './clock.ts'
@@ -47,6 +48,11 @@ export interface SimulatedLabOptions {
    * cluster.
    */
   readonly uncreatedGuests?: readonly string[]
+  /**
+   * Whether the hosts start with the programs that have no package, such as k3s. By default, a guest that does not exist
+   * yet has none, and other hosts have those that a deployment cannot install, or all if they are `configured`.
+   */
+  readonly manualInstalls?: 'all' | 'none'
   /**
    * Further addresses (routed by the provider) and ports on which hosts may accept SSH. They are included in
    * `knownHosts`.
@@ -204,7 +210,8 @@ function installHosts(labFolder: string, options: SimulatedLabOptions, loginKey:
       throw new Error(`the host name ${JSON.stringify(name)} cannot be used as a folder name`)
     const folder = join(labFolder, name)
     const routed = (options.extraEndpoints?.[name] ?? []).map(({ address }) => address)
-    installSimulatedDebian(folder, bundle, rendering, routed)
+    const isNew = Object.hasOwn(guests, name) && isUncreated(name)
+    installSimulatedDebian(folder, bundle, rendering, routed, listAbsentPrograms(options, { name, isNew }))
     if (isProxmoxNodeBundle(bundle)) {
       installSimulatedProxmox(folder, name, loginKey)
       provideGuestImages(folder, rendering)
@@ -217,6 +224,17 @@ function installHosts(labFolder: string, options: SimulatedLabOptions, loginKey:
   }
   cluster?.finish()
   return filterValues(guests, (_, name) => isUncreated(name))
+}
+
+function listAbsentPrograms(
+  { rendering, configured, manualInstalls }: SimulatedLabOptions,
+  { name, isNew }: { readonly name: string; readonly isNew: boolean },
+): readonly UnpackagedProgram[] {
+  if (manualInstalls === 'all') return []
+
+  const programs = listUnpackagedPrograms(rendering, name)
+  if (manualInstalls === 'none' || isNew) return programs
+  return configured === undefined ? programs.filter(({ installer }) => installer !== null) : []
 }
 
 function hasCorosync({ hosts }: LabRendering): boolean {

@@ -48,7 +48,8 @@ function omitPartCommands({ task: _task, risk: _risk, ...part }: PartManifest, i
   }))
   const check = part.check.filter(({ run }) => isSimulated(run))
   const probe = part.probe.filter(({ run }) => isSimulated(run))
-  return { ...part, files, check, probe, onRemove: skipActions(part.onRemove) }
+  const { installers: _installers, ...needs } = part.needs
+  return { ...part, files, needs, check, probe, onRemove: skipActions(part.onRemove) }
 }
 
 /** A renderer can also supply commands while a rollout is planned. Those of `services` no longer do. */

@@ -9,6 +9,7 @@ import { hostKeys } from './host-keys.ts'
 import { killedRun } from './killed-run.ts'
 import { newGuests } from './new-guests.ts'
 import { partTasks } from './part-tasks.ts'
+import { programs } from './programs.ts'
 import { pruning } from './pruning.ts'
 import { quorumDevice } from './quorum-device.ts'
 import { realmSync } from './realm-sync.ts'
@@ -34,6 +35,7 @@ export const operationKinds: readonly OperationKind[] = [
   guestSpace,
   packagesAfterSettings,
   packageRetries,
+  programs,
   dependants,
   vendorFiles,
   hostRecords,

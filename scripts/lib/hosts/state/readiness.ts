@@ -1,5 +1,6 @@
 /** Decides whether the hosts are ready for a deployment, and which packages it must install first. Pure. */
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import { listUnpackagedPrograms } from '../../bundle/unpackaged-programs.ts'
 import { mergeSuggestions, refused, type FailureError, type Failure } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { UnusableHostError } from '../../ssh/remote.ts'
@@ -100,7 +101,10 @@ function refuseMissingPrerequisites(facts: LabFacts, target: LabRendering): void
   for (const { host, missing } of facts.values()) {
     // Skip hosts that are about to get packages, because those may provide the other missing paths.
     if (packagesToInstall({ host, missing }, target).length > 0) continue
+
+    const installable = listUnpackagedPrograms(target, host).filter(({ installer }) => installer !== null)
     for (const path of missing) {
+      if (installable.some((program) => program.path === path)) continue
       const { what, next } = describeMissingPath(host, path, target.hosts[host])
       problems.push({ host, what })
       remedies.push(next)
