@@ -17,6 +17,7 @@ const tested: GuardTable['tested'] = {
     ['createCephStepScheduler', 'the time limit ends the wait'],
     ['preflightChecks: «refuseStepsThatCephCannotSpare» → () => {}', 'a run is refused before any change if Ceph is degraded'],
   ],
+  'deployment/services/k3s-install': [['runInstaller', 'a new guest gets no k3s with a wrong checksum']],
   'deployment/services/resolver-links': [
     ['refuseLinksAtManagedPaths', 'another link is refused by a dry run'],
     ['preflightChecks: «refuseLinksAtManagedPaths» → () => {}', 'another link is refused by a dry run'],

@@ -46,6 +46,7 @@ export const longFiles: readonly string[] = [
   'rehearsal/machines/alerts',
   'rehearsal/machines/compose',
   'rehearsal/machines/forwards',
+  'rehearsal/machines/k3s-install',
   'rehearsal/machines/link-cut',
   'rehearsal/machines/ceph',
   'rehearsal/machines/without-ceph',
