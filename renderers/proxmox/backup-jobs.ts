@@ -8,6 +8,7 @@ import {
   type Finding,
   type Lab,
 } from '../renderer.ts'
+import type { SecretRecipe } from '../shared/model/secret-recipe.ts'
 import {
   defaultBackupRetention,
   defaultBackupTime,
@@ -182,6 +183,14 @@ export function suggestGuestBackupImprovements(lab: Lab): readonly Finding[] {
   const help = `add  encrypted: true  and store the key as the secret proxmox.storage.${id}.key`
   advice.push(warningFinding('backups-without-key', serviceLabPath('proxmox', 'storage', id, 'pbs'), message, help))
   return advice
+}
+
+/** The key of a Ceph storage has such a name too, but its cluster issues it. */
+export function listBackupKeyRecipes(lab: Lab): Readonly<Record<string, SecretRecipe>> {
+  const recipes: Record<string, SecretRecipe> = {}
+  for (const [id, { pbs }] of Object.entries(proxmoxService(lab)?.storage ?? {}))
+    if (pbs?.encrypted === true) recipes[`proxmox.storage.${id}.key`] = { type: 'backup-key' }
+  return recipes
 }
 
 export function validateBackupEncryptionKeys(lab: Lab, sizes: Readonly<Record<string, number>>): readonly Finding[] {

@@ -10,7 +10,7 @@ import {
 } from '../renderer.ts'
 import { omitUndefined } from '../shared/collections.ts'
 import { describeProxmoxChangeImpact, describePveVersionChange } from './effects/effects.ts'
-import { suggestGuestBackupImprovements, validateBackupEncryptionKeys } from './backup-jobs.ts'
+import { listBackupKeyRecipes, suggestGuestBackupImprovements, validateBackupEncryptionKeys } from './backup-jobs.ts'
 import { antiAffinityVmids } from './ha/ha-guests.ts'
 import { listGuestPassthrough } from './guests/passthrough.ts'
 import { listCephGroupsByGuest, haFailoverPolicy } from './ha/failover.ts'
@@ -63,6 +63,7 @@ export const proxmox: Renderer<ProxmoxSettings> = {
     ...describePveVersionChange(before, after),
     ...describeProxmoxChangeImpact(before, after),
   ],
+  secretRecipes: listBackupKeyRecipes,
   secretProblems: validateBackupEncryptionKeys,
   failover: haFailoverPolicy,
   diskGroups: listCephGroupsByGuest,

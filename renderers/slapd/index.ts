@@ -23,8 +23,11 @@ import { selectHostsInOrder, defineMember, definePool } from '../shared/service-
 import { collectFindings } from '../shared/model/findings.ts'
 import { sortedEntries } from '../shared/collections.ts'
 import type { GroupMember, ClientFacingService } from '../shared/model/group.ts'
+import type { SecretRecipe } from '../shared/model/secret-recipe.ts'
 import {
+  certificateSecretId,
   ldapsPort,
+  replicationSecretId,
   slapdBaseEntryProbe,
   slapdPoolMemberId,
   renderSlapdServicePart,
@@ -46,6 +49,7 @@ export const slapd: Renderer<SlapdSettings> = {
       .filter(({ name }) => after?.readers.some((reader) => reader.name === name) !== true)
       .map(({ name }) => `${name} can still read the directory`),
   parts: (host, settings) => [renderSlapdServicePart(host, settings)],
+  secretRecipes,
   groups,
   transition: slapdRolloutStrategy,
   rollback: filesAndUnitsRollback,
@@ -77,6 +81,22 @@ function validateSlapdService(lab: Lab): readonly Finding[] {
         .keyError('directory-without-address', message, help)
     }
   })
+}
+
+/** slapd defines its readers' passwords, also those that are named after a client such as a Proxmox VE realm. */
+function secretRecipes(lab: Lab): Readonly<Record<string, SecretRecipe>> {
+  const service = serviceDefinition<SlapdService>(lab, 'slapd')
+  if (service === null) return {}
+
+  const names: string[] = []
+  for (const host of selectHostsInOrder(lab, service.hosts)) {
+    names.push(host.name, ...listIpsInNetwork(host, service.network))
+    if (lab.domain !== null) names.push(`${host.name}.${lab.domain}`)
+  }
+
+  const recipes: Record<string, SecretRecipe> = { [certificateSecretId]: { type: 'certificate', names } }
+  for (const id of [replicationSecretId, ...Object.values(service.readers ?? {})]) recipes[id] = { type: 'token' }
+  return recipes
 }
 
 /** The whole network may connect, because queries require a password. */

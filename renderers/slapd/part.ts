@@ -47,6 +47,9 @@ export type SlapdSettings = {
 /** slapd is reachable over TLS only. */
 export const ldapsPort = 636
 
+export const certificateSecretId = 'slapd.certificate'
+export const replicationSecretId = 'slapd.copies.password'
+
 const configPath = '/etc/ldap/slapd.conf'
 const baseEntriesPath = '/etc/ldap/frame.ldif'
 
@@ -97,7 +100,7 @@ function renderFiles(host: string, settings: SlapdSettings, onChange: HostEffect
   const from = [serviceLabPath('slapd'), hostLabPath({ name: host, kind: settings.kind }, 'addresses', network)]
   const file = (path: string, text: FileContent) => defineFile({ path, text, from, onChange })
   const restricted = { mode: '0640', owner: 'root:openldap' } as const
-  const placeholder = { secret: 'slapd.certificate', kind: 'certificate-and-key', half: 'whole' } as const
+  const placeholder = { secret: certificateSecretId, kind: 'certificate-and-key', half: 'whole' } as const
   const urls = [...addresses.map((ip) => `ldaps://${formatHostAndPort(ip, ldapsPort)}/`), 'ldapi:///']
   const names = base.split(',').map((part) => part.slice('dc='.length))
   // slapd 2.5 can report that it has started before it listens, especially on a busy machine.
@@ -130,7 +133,7 @@ const modules = ['back_mdb', 'back_null', 'dynlist', 'refint', 'ppolicy', 'syncp
  * runtime. A file can be compared, checked before it takes effect, and rolled back.
  */
 function renderSlapdConf(host: string, { base, readers, main, source }: SlapdSettings): FileContent {
-  const replication = source === null ? null : account(`ou=copies,${base}`, 'slapd.copies.password')
+  const replication = source === null ? null : account(`ou=copies,${base}`, replicationSecretId)
   const accounts = readers.map(({ name, secret }) => account(`cn=${name},${base}`, secret))
   if (replication !== null) accounts.push(replication)
   const isMain = host === main

@@ -30,9 +30,11 @@ export async function addLateFindings(loaded: ValidLab & Omit<LabLocation, 'fold
 async function secretProblems(loaded: ValidLab, renderers: readonly Renderer[]): Promise<readonly Finding[]> {
   if (!loaded.sources.some(({ path }) => path === secretsFileName)) return []
   const { findUnsetSecrets } = await import('../lib/secrets/audit.ts')
+  const { addSecretGeneration } = await import('../lib/secrets/generation.ts')
+  const declared = addSecretGeneration(loaded.rendering.secrets, loaded.lab, renderers)
   const { secrets } = loaded.definition
   const serviceFindings = renderers.flatMap((renderer) => renderer.secretProblems?.(loaded.lab, secrets.sizes) ?? [])
-  return [...findUnsetSecrets(secrets, loaded.rendering.secrets), ...serviceFindings]
+  return [...findUnsetSecrets(secrets, declared), ...serviceFindings]
 }
 
 async function scheduleProblems({ upkeep }: Lab, repoRoot: string): Promise<readonly Finding[]> {

@@ -192,7 +192,7 @@ onNewAccount('a token gets a UUID once, and only "secrets get" prints it', async
   const value = values[id] ?? ''
   assert.match(value, /^[\da-f-]{36}$/)
   assert.not.match(said, value)
-  for (const name of [id, password]) assert.is((await quorate(['secrets', 'generate', name])).exit, 2)
+  assert.is((await quorate(['secrets', 'generate', id])).exit, 2)
   assert.match((await quorate(['secrets', 'generate'])).said, /^nothing to generate.*quorate secrets check$/m)
   const options = { lab: 'lab', json: false, positionals: [id] }
   const setPassword = () => runSecretsSetCommand(options, recordingTerminal().terminal, PassThrough.from(['hunter2']))

@@ -8,6 +8,7 @@ import type { DebianRelease, Json, Lab, Id, PerHost, LabPath, Platform } from '.
 import type { FileContent, SecretPlaceholder } from './managed-file.ts'
 import type { FlowSnippet, PacketFilter, SuggestedFlow } from './packet-filter.ts'
 import type { Finding } from './findings.ts'
+import type { SecretRecipe } from './secret-recipe.ts'
 import type { DhcpHooks } from './dhcp.ts'
 
 /**
@@ -30,6 +31,11 @@ export interface OptionalRendererHooks<S extends Json>
    * a working server. Also called with the settings that are stored on the host, if they have the renderer's version.
    */
   backendQuery?(settings: S): BackendQuery
+  /**
+   * Returns the texts and certificates that need no outside party, by secret name. Names that no file uses are ignored.
+   * Key pairs, VRRP passwords and secrets with a `format` need no entry.
+   */
+  secretRecipes?(lab: Lab): Readonly<Record<Id, SecretRecipe>>
   /** Returns the problems that depend on `lab.flows`. Only called with a lab without other errors. */
   flowProblems?(lab: Lab): readonly Finding[]
   /**

@@ -118,7 +118,7 @@ export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
     ...undecryptable,
   },
   'secrets generate': {
-    0: 'The missing secrets that can be generated are set. Others may still be missing.',
+    0: 'The selected secrets are set. Others may still be missing.',
     2: 'A named secret cannot be generated, or already has a value.',
     ...undecryptable,
   },

@@ -19,9 +19,11 @@ export function registerSecretsCliCommands(addCommand: RegisterCliCommand): void
   add('secrets set', setSummary, 'secrets set keepalived.services.password', loadSet).argument('<name>', nameHelp)
 
   const loadGenerate = async () => (await import('../../commands/secrets-generate.ts')).runSecretsGenerateCommand
-  const generateSummary = 'generate missing API tokens, UPS passwords and the ACME key'
-  const namesHelp = 'the secrets to generate; default: all that can be generated and have no value'
-  add('secrets generate', generateSummary, 'secrets generate', loadGenerate).argument('[name...]', namesHelp)
+  const generateSummary = 'generate missing tokens, passwords and keys'
+  const namesHelp = 'the secrets to generate; default: API tokens, UPS passwords and the ACME key'
+  add('secrets generate', generateSummary, 'secrets generate', loadGenerate)
+    .argument('[name...]', namesHelp)
+    .option('--all', 'also generate the secrets that a running service would already have')
 
   const loadGet = async () => (await import('../../commands/secrets-get.ts')).runSecretsGetCommand
   const getExample = 'secrets get proxmox.tokens.tofu-pve-ci'

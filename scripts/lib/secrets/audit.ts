@@ -19,11 +19,19 @@ import { inflect } from '../../../renderers/shared/words.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { parseSopsFile, type SopsFile } from './sops-file.ts'
 import type { SopsCreationRule } from './creation-rule.ts'
+import type { SecretGeneration } from './generation.ts'
 
-/** The kind of each secret that the lab needs. `madeOn` is the host that generates one that the lab does not store. */
-export type DeclaredSecrets = Readonly<
-  Record<Id, { readonly kind: SecretKind; readonly madeOn?: string; readonly format?: SecretFormat }>
->
+/** The secrets that the lab needs. */
+export type DeclaredSecrets = Readonly<Record<Id, DeclaredSecret>>
+
+interface DeclaredSecret {
+  readonly kind: SecretKind
+  /** The host that generates a secret that the lab does not store. */
+  readonly madeOn?: string
+  readonly format?: SecretFormat
+  /** Set by `addSecretGeneration`. A rendering does not record it. */
+  readonly generation?: SecretGeneration
+}
 
 type Metadata = Omit<SecretsFileMetadata, 'findings'>
 
@@ -68,7 +76,7 @@ export function findUnsetSecrets(metadata: Metadata, declared: DeclaredSecrets):
   return [errorFinding('secrets-emptied', wholeFile, message, restoreSecretsFileHelpText)]
 }
 
-function listUnsetIds({ fingerprints }: Metadata, declared: DeclaredSecrets): readonly Id[] {
+export function listUnsetIds({ fingerprints }: Metadata, declared: DeclaredSecrets): readonly Id[] {
   return Object.keys(declared).filter((id) => !Object.hasOwn(fingerprints, id) && declared[id]?.madeOn === undefined)
 }
 
@@ -143,8 +151,13 @@ const generatedSecretNames: Readonly<Record<SecretFormat, readonly [one: string,
 /** Says how to give the unset secrets a value. Returns null if none of them can be generated. */
 export function formatGenerateSecretsHelp(unset: readonly Id[], declared: DeclaredSecrets): string | null {
   const generated = unset.filter((id) => declared[id]?.format !== undefined)
-  if (generated.length === 0) return null
   const command = 'npx --no-install quorate secrets generate'
+  if (unset.some((id) => declared[id]?.generation?.selectedBy === 'all'))
+    return unset.length === 1
+      ? `if no host has a value yet, run: ${command} ${unset[0]}; otherwise set it: ${formatSetSecretCommandLine(unset[0]!)}`
+      : `set those that the hosts already have: ${formatSetSecretCommandLine('NAME')}; then run: ${command} --all`
+  if (generated.length === 0) return null
+
   const names = Object.entries(generatedSecretNames).flatMap(([format, [one, several]]) =>
     generated.some((id) => declared[id]?.format === format) ? [generated.length === 1 ? one : several] : [],
   )

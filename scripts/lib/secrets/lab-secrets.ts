@@ -12,6 +12,7 @@ import { findRepoRoot } from '../roots.ts'
 import { addLabOptionToHelp } from './add-lab-option.ts'
 import { auditSecrets, type DeclaredSecrets, type SecretsAuditInput } from './audit.ts'
 import { findSopsCreationRule, relativePosix } from './creation-rule.ts'
+import { addSecretGeneration } from './generation.ts'
 
 export interface LabSecretsReport extends SecretsAuditInput {
   readonly lab: string
@@ -46,7 +47,7 @@ export async function inspectLabSecrets(labFolder: string): Promise<LabSecretsRe
       exit: 1,
     })
   const { rendering } = renderLab(withoutSecrets.lab, renderers, {})
-  const declared = rendering.secrets
+  const declared = addSecretGeneration(rendering.secrets, withoutSecrets.lab, renderers)
   const parsed = parseAndValidateLab(sources, labPath, renderers)
   const text = sources.find(({ path }) => path === secretsFileName)?.text ?? null
   const file = join(labFolder, secretsFileName)
