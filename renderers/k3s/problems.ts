@@ -32,6 +32,7 @@ export function validateK3sService(lab: Lab): readonly Finding[] {
     checkServerPlacement(report.at('servers'), service, servers)
     for (const key of ['pods', 'services'] as const)
       checkRange(service[key] === undefined ? report : report.at(key), lab, service, key)
+    checkDatastore(report.at('datastore'), service)
     checkContainers(report, [...servers, ...agents])
   })
 }
@@ -72,6 +73,20 @@ function checkServerPlacement(report: Reporter, { datastore }: K3sService, serve
   if (datastore !== undefined || count % 2 === 1 || count === 0) return
   const message = `k3s has an even number of servers (${count}), so its etcd survives the loss of only ${count / 2 - 1}, the same as with ${count - 1}`
   report.warning('even-servers', message, 'add a server, or turn one into an agent')
+}
+
+/**
+ * flannel gives a pod's connections the address of its host, so no firewall at the datastore can tell the two apart. A
+ * pod has its own loopback interface.
+ */
+function checkDatastore(report: Reporter, { datastore = [] }: K3sService): void {
+  const url = datastore.find((each) => /^http:\/\/(?!127\.|(?:localhost|\[::1\])(?::|$))/.test(each))
+  if (url === undefined) return
+
+  const message = `pods can read and change all Kubernetes data at ${url}, because it has no authentication and a firewall sees a pod as its host`
+  const help =
+    'for a new cluster, remove "datastore" to use the embedded etcd, and run no other etcd on the servers; an existing cluster cannot change its datastore, so run only pods that you trust'
+  report.warning('k3s-datastore-unprotected', message, help)
 }
 
 /** A range must not overlap any address in the lab, because packets for it would be routed into the cluster. */

@@ -22,6 +22,13 @@ export const k3sMistakes: readonly Mistake[] = [
     k3s('agentToken: true'),
   ],
   [
+    'warning k3s-datastore-unprotected',
+    [k3sCluster, k3s("datastore: ['https://10.9.0.8:2379', 'http://10.9.0.9:2379']")],
+    'remove "datastore"',
+    k3s('datastore: null'),
+    k3s("datastore: ['http://127.0.0.1:2379']"),
+  ],
+  [
     'warning k3s-in-container',
     [k3sCluster, k3s('servers: [web]'), patchWebGuest('create: {}')],
     'type: vm  with an "image"',
