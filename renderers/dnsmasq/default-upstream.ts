@@ -8,6 +8,7 @@ import {
   selectServiceHosts,
   serviceDefinition,
   serviceLabPath,
+  virtualIps,
   type Host,
   type HostEffect,
   type Id,
@@ -25,7 +26,7 @@ const serversPath = '/etc/dnsmasq.resolv'
 const header = '# Written by quorate: edit the lab, not this file.\n'
 
 /** With no-poll, dnsmasq refuses a second resolv-file. */
-const upstreamOption = /^\s*(?:no-resolv|no-poll|resolv-file|server\s*=\s*[^/\s])/
+export const upstreamOption = /^\s*(?:no-resolv|no-poll|resolv-file|server\s*=\s*[^/\s])/
 
 /** Returns the servers that the script prefers, which may be none. Returns null if the host needs no script. */
 export function findDefaultUpstream(lab: Lab, service: DnsmasqService, host: Host): readonly string[] | null {
@@ -45,12 +46,28 @@ export function hasOwnUpstream({ upstream, options = [] }: DnsmasqService): bool
  * Returns the host's servers from services/resolver.yaml, or null if that does not include the host. The lab's dnsmasq
  * servers are left out, because they would send a query back.
  */
-export function listOutsideResolvers(lab: Lab, service: DnsmasqService, host: string): readonly string[] | null {
+function listOutsideResolvers(lab: Lab, service: DnsmasqService, host: string): readonly string[] | null {
   const resolver = serviceDefinition<Record<'hosts' | 'servers', readonly string[]>>(lab, 'resolver')
   if (resolver === null || !selectServiceHosts(lab, resolver.hosts).some(({ name }) => name === host)) return null
 
-  const own = Object.keys(service.servers).flatMap((name) => listIpsInNetwork(lab.hosts[name], service.network))
-  return resolver.servers.filter((ip) => !own.includes(ip) && !['127.0.0.1', '127.0.0.53', '::1'].includes(ip))
+  return resolver.servers.filter((ip) => !isLocalResolver(ip) && listServersAtAddress(lab, service, ip).length === 0)
+}
+
+export function isLocalResolver(ip: string): boolean {
+  return ['127.0.0.1', '127.0.0.53', '::1'].includes(ip)
+}
+
+type Routers = Readonly<Record<string, { network: string; address?: string; priorities: Record<string, number> }>>
+
+/** Returns the servers that answer at an address, which is their own or a virtual IP that they can hold. */
+export function listServersAtAddress(lab: Lab, { network, servers }: DnsmasqService, ip: string): readonly string[] {
+  const routers = Object.values(serviceDefinition<{ routers: Routers }>(lab, 'keepalived')?.routers ?? {})
+  const router = routers.find(
+    (each) => each.network === network && virtualIps(lab.networks[network], each.address ?? 'router').includes(ip),
+  )
+  return Object.keys(servers).filter(
+    (name) => Object.hasOwn(router?.priorities ?? {}, name) || listIpsInNetwork(lab.hosts[name], network).includes(ip),
+  )
 }
 
 export function renderDefaultUpstreamFiles(servers: readonly string[], member: Id): readonly ManagedFile[] {

@@ -17,7 +17,7 @@ import {
 import { unknownHostError, unknownNetworkError } from '../shared/unknown-name.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { groupByKey } from '../shared/collections.ts'
-import { hasOwnUpstream, listOutsideResolvers } from './default-upstream.ts'
+import { checkUpstreamLoops } from './upstream-loops.ts'
 import { splitIpRange } from './settings.ts'
 import type { DnsmasqService } from './schema.ts'
 import { isReservedDnsmasqOption } from './parse-conf.ts'
@@ -35,8 +35,8 @@ export function validateDnsmasqService(lab: Lab): readonly Finding[] {
     checkPublicDomain(report.about({ file: labFile, path: ['domain'] }), lab)
     checkOptions(report.at('options'), service)
     for (const name of Object.keys(service.servers)) checkServer(report.at('servers', name), lab, service, name)
-    checkUpstream(report.at('upstream'), lab, service)
-    checkDefaultUpstream(report.at('servers'), lab, service)
+    checkUpstream(report.at('upstream'), service)
+    checkUpstreamLoops(report, lab, service)
     checkRanges(report.at('servers'), lab, service, network)
     checkReservations(report.at('reservations'), lab, service, network)
     checkDhcpGuests(report, lab, service)
@@ -90,29 +90,12 @@ function checkServer(report: Reporter, lab: Lab, { network, servers }: DnsmasqSe
   report.at('interface').warning('server-on-another-interface', message, `set "interface" to ${actual}, or remove it`)
 }
 
-function checkUpstream(report: Reporter, lab: Lab, { network, servers, upstream = [] }: DnsmasqService): void {
+function checkUpstream(report: Reporter, { upstream = [] }: DnsmasqService): void {
   for (const [index, entry] of upstream.entries()) {
     if (isIpAddress(entry.replace(/#.*/, '')) && Number(entry.split('#')[1] ?? 53) <= 65_535) continue
     const help = 'use the IP address of the DNS server, for example 192.0.2.53'
     report.at(index).error('not-an-address', `"${entry}" is not an IP address`, help)
   }
-  // All servers have the same upstream list, so one of them cannot answer for the others.
-  for (const [index, entry] of upstream.entries()) {
-    const ip = entry.replace(/#53$/, '')
-    const server = Object.keys(servers).find((name) => listIpsInNetwork(lab.hosts[name], network).includes(ip))
-    if (server === undefined) continue
-    const message = `${entry} is dnsmasq itself on ${server}, so it cannot be an upstream server`
-    report.at(index).warning('upstream-is-self', message, "use your router's or a public DNS server instead")
-  }
-}
-
-function checkDefaultUpstream(report: Reporter, lab: Lab, service: DnsmasqService): void {
-  if (hasOwnUpstream(service)) return
-
-  const server = Object.keys(service.servers).find((name) => listOutsideResolvers(lab, service, name)?.length === 0)
-  if (server === undefined) return
-  const message = `dnsmasq on ${server} forwards to the servers in services/resolver.yaml, but those are all dnsmasq itself`
-  report.at(server).warning('upstream-is-self', message, `set "upstream" to your router's or a public DNS server`)
 }
 
 function checkRanges(report: Reporter, lab: Lab, service: DnsmasqService, network: Network): void {

@@ -35,6 +35,7 @@ import {
 } from './settings.ts'
 import { keepalivedRolloutStrategy, keepalivedReload } from './transition.ts'
 import { findUnheldVirtualIps } from './unheld-addresses.ts'
+import { findUntrackedDaemons } from './untracked-daemons.ts'
 import waitScript from './wait-for-peers.sh'
 import type { KeepalivedService } from './schema.ts'
 
@@ -43,7 +44,7 @@ export const keepalived: Renderer<KeepalivedSettings> = {
   version: 1,
   schema,
   problems: validateKeepalivedService,
-  flowProblems: findUnheldVirtualIps,
+  flowProblems: (lab) => [...findUnheldVirtualIps(lab), ...findUntrackedDaemons(lab)],
   flows,
   settings: keepalivedSettingsByHost,
   parts,

@@ -16,6 +16,7 @@ import { unique, filterValues } from '../shared/collections.ts'
 import { keyWarningFinding } from '../shared/model/findings.ts'
 import type { KeepalivedService } from './schema.ts'
 import { routerVipName, type VrrpRouter } from './settings.ts'
+import { suggestTrackedUnit } from './untracked-daemons.ts'
 
 interface VirtualIp {
   readonly network: string
@@ -149,7 +150,9 @@ function suggestRouter(
   const nic = hosts.map(({ guest, addresses }) => (guest === null ? 0 : Object.keys(addresses).indexOf(network)))[0]
   const priorities = Object.fromEntries(hosts.map((host, index) => [host.name, 250 - index * 10]))
   const address = name === 'router' ? {} : { address: name }
-  return [key, { network, ...address, ...(nic !== 0 && { interface: `eth${nic}` }), id, priorities }]
+  const suggested: VrrpRouter = { network, ...address, ...(nic !== 0 && { interface: `eth${nic}` }), id, priorities }
+  const unit = suggestTrackedUnit(lab, suggested)
+  return [key, unit === undefined ? suggested : { ...suggested, unit }]
 }
 
 function formatFix({ network, ips }: VirtualIp, suggestion: NamedRouter | null, hasFile: boolean): string {

@@ -1,5 +1,5 @@
 import { patchService } from '../small-lab-patches.ts'
-import { example, front } from './labs.ts'
+import { example, front, trinity } from './labs.ts'
 import type { Mistake } from './mistake.ts'
 import { node } from './patches.ts'
 
@@ -98,6 +98,16 @@ export const keepalivedMistakes: readonly Mistake[] = [
   ],
   ['error unknown-network', [example, exampleRouter('network: servces')], /no network "servces"/],
   ['error unknown-virtual-address', [front, mailRouter('address: mial')], /no virtual IP "mial"/],
+  [
+    'warning virtual-address-unserved',
+    [
+      ...vrrp,
+      patchService('etcd', 'cluster: small, network: lan, hosts: [nodes], clients: anybody'),
+      patchService('k3s', "network: lan, servers: [web], datastore: ['http://10.9.0.200:2379']"),
+    ],
+    /uses etcd\.service at 10\.9\.0\.200/,
+  ],
+  ['warning virtual-address-untracked', [trinity, keepalived('routers: { api: { unit: null } }')], /if k3s\.service stops/],
   ['warning virtual-address-unheld', [front, keepalived('routers: { mail: null }')], /no host holds .* "mail"/],
   [
     'warning virtual-address-unheld',

@@ -38,6 +38,7 @@ test('a Kubernetes API, a name server, a backend and a gateway need a holder too
   for (const patches of [[k3s], [resolving], [...proxy, backend], [gateway]])
     assert.ok(listRules(...patches).includes('virtual-address-unheld'), patches.join('\n'))
   assert.is(followHelp(resolving).length, 1)
+  assert.match(followHelp(k3s).join('\n'), 'unit: k3s.service')
 })
 
 test('several suggestions fit together, and beside the existing routers', () => {
