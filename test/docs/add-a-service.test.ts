@@ -126,6 +126,7 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   reader: 'no',
   pools: 'no',
   backendQuery: 'no',
+  secretRecipes: 'no',
   carrying: 'no',
   routing: 'no',
   hosting: 'no',

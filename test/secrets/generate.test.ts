@@ -54,8 +54,8 @@ const services = [
   patchService('slapd', 'hosts: [n1, n2], network: lan, base: "dc=small,dc=lab", readers: { wiki: wiki.bind }'),
 ]
 
-for (const carrier of ['tinc', 'wireguard']) {
-  const patches = [...services, ...addVpn(carrier, [1, 2]), patchService(carrier, 'networks: { vpn: { keys: secrets } }')]
+for (const [carrier, keys] of Object.entries({ tinc: '', wireguard: 'keys: secrets' })) {
+  const patches = [...services, ...addVpn(carrier, [1, 2]), patchService(carrier, `networks: { vpn: { ${keys} } }`)]
   inLab(`the suggested command creates every value that a lab with ${carrier} needs`, patches, async () => {
     const listed = await runCommand('secrets generate')
     assert.is(findCommand(await runCommand('secrets check', 1)), findCommand(listed))
