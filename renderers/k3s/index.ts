@@ -20,7 +20,7 @@ import { unitActiveProbe } from '../shared/units/systemd.ts'
 import { defineProbe } from '../shared/model/defaults.ts'
 import { unique } from '../shared/collections.ts'
 import { selectHostsInOrder, definePool, defineMember } from '../shared/service-members.ts'
-import { k3sMemberId, k3sParts } from './parts.ts'
+import { k3sAgentTokenSecretId, k3sMemberId, k3sParts, k3sTokenSecretId } from './parts.ts'
 import { validateK3sService } from './problems.ts'
 import { k3sBinaryUpgradeSpec } from './upgrade.ts'
 import schema from './schema.json' with { type: 'json' }
@@ -37,6 +37,7 @@ export const k3s: Renderer<K3sSettings> = {
   flows: k3sNetworkFlows,
   settings: k3sSettingsByHost,
   parts: k3sParts,
+  secretRecipes: () => ({ [k3sTokenSecretId]: { type: 'token' }, [k3sAgentTokenSecretId]: { type: 'token' } }),
   groups: k3sAvailabilityGroups,
   transition: k3sRolloutStrategy,
   rollback,
