@@ -1,7 +1,4 @@
-/**
- * Renderer for ZeroTier, which gives external users access to selected services in the lab. Debian does not package
- * ZeroTier, so an administrator installs it.
- */
+/** Renderer for ZeroTier, which gives external users access to selected services in the lab. */
 import { createReportOnlyReader } from '../shared/report-only-reader.ts'
 import {
   networkAttachmentId,
@@ -18,6 +15,7 @@ import {
   type HostEffect,
   type ManagedFile,
   type Part,
+  type PartTask,
   type Probe,
   type ReloadCheck,
   type FileContent,
@@ -34,7 +32,10 @@ import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts
 import { layers } from '../shared/model/part.ts'
 import { nftFingerprint, nftSyntaxCheck, reloadNftUnit } from '../shared/network/nftables.ts'
 import { zerotierNetworkFlows, zerotierSettingsByHost, type ZerotierSettings } from './settings.ts'
-import { validateZerotierService } from './problems.ts'
+import { zerotierPrerequisites } from './installation.ts'
+import membership from './membership.sh'
+import { validateZerotierService, warnAboutMissingFailover } from './problems.ts'
+import { zerotierRouterPart } from './router.ts'
 import schema from './schema.json' with { type: 'json' }
 import { zerotierInterfaceName } from './naming.ts'
 import unitFile from './unit.njk'
@@ -45,9 +46,10 @@ export const zerotier: Renderer<ZerotierSettings> = {
   version: 1,
   schema,
   problems: validateZerotierService,
+  groupProblems: warnAboutMissingFailover,
   flows: zerotierNetworkFlows,
   settings: zerotierSettingsByHost,
-  parts: (host, settings) => [zerotierPart(host, settings)],
+  parts,
   groups,
   transition,
   rollback,
@@ -61,23 +63,32 @@ const unit = 'zerotier-one.service'
 const homeDirectory = '/var/lib/zerotier-one'
 const rulesPath = '/etc/quorate/visitors.nft'
 
+function parts(host: string, settings: ZerotierSettings): readonly Part[] {
+  const { id, router } = settings
+  return [zerotierPart(host, settings), ...(router === undefined ? [] : [zerotierRouterPart(id, router)])]
+}
+
 function zerotierPart(host: string, settings: ZerotierSettings): Part {
-  const { id, accepts, container } = settings
+  const { id, accepts } = settings
   const fingerprint = nftFingerprint(accepts)
-  const byHand: Record<string, string> = {
-    '/usr/sbin/zerotier-one': 'on the host: curl -s https://install.zerotier.com | bash',
-  }
-  if (container !== null)
-    byHand['/dev/net/tun'] = `on its node: pct set ${container} --dev0 /dev/net/tun, and restart it`
   return definePart({
     id: 'zerotier',
     layer: layers.access,
     files: renderFiles(host, settings, fingerprint),
     onRemove: { ...restartEffect(host), acts: stopAndDisableActions(unit) },
-    needs: { packages: { nftables: '/usr/sbin/nft' }, directories: [], byHand },
+    needs: zerotierPrerequisites(settings),
     check: [nftSyntaxCheck(rulesPath)],
     probe: [unitActiveProbe(unit, 30), loadedRulesProbe(fingerprint), joinedProbe(id)],
+    task: membershipTask(settings),
   })
+}
+
+/** Only warns, because a new gateway cannot be authorized before a deployment has given it a member ID. */
+function membershipTask({ id, routed = [], router }: ZerotierSettings): PartTask {
+  const route = routed.length === 0 ? '' : `, and route ${routed.join(', ')} to ${router?.address ?? 'one gateway'}`
+  const status = ['sh', '-c', membership.text, 'sh', id, route]
+  const help = 'run "zerotier-cli listnetworks" on the host'
+  return { title: 'checking the ZeroTier membership', status, run: status, retry: status, help }
 }
 
 function loadedRulesProbe(fingerprint: string): Probe {
@@ -156,7 +167,7 @@ function memberId(host: string): string {
   return `zerotier@${host}`
 }
 
-/** External users need only one ZeroTier gateway to be up. */
+/** A rollout keeps one gateway up. Users can switch to that gateway only if an address follows the router. */
 function groups(byHost: PerHost<ZerotierSettings>): readonly Group[] {
   const hosts = Object.entries(byHost)
   if (hosts.length === 0) return []
@@ -168,7 +179,10 @@ function groups(byHost: PerHost<ZerotierSettings>): readonly Group[] {
     provides: [],
     up: [unitActiveProbe(unit, 30), joinedProbe(id)],
   }))
-  return [{ id: 'zerotier', kind: 'pool', minimum: Math.min(1, hosts.length - 1), soakSeconds: 5, members, agree: [] }]
+  const minimum = Math.min(1, hosts.length - 1)
+  const group: Group = { id: 'zerotier', kind: 'pool', minimum, soakSeconds: 5, members, agree: [] }
+  const help = hosts[0]?.[1].failoverHelp
+  return [help === undefined ? group : { ...group, noFailover: { help } }]
 }
 
 /** The daemon stays in every network that it has ever joined, so it must leave the old one when the ID changes. */

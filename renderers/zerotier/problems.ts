@@ -1,17 +1,22 @@
-/** Finds access rules that would lead to nothing or to the wrong target. */
+/** Finds access rules that would lead to nothing or to the wrong target, and gateways that would not work. */
 import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import {
   hostLabPath,
   selectHosts,
+  selectServiceHosts,
   virtualIps,
   serviceDefinition,
   serviceLabPath,
+  warningFinding,
   type Finding,
+  type Group,
   type Lab,
 } from '../renderer.ts'
 import { isIpAddressOrCidr, subnetsOverlap } from '../shared/network/subnet.ts'
 import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
+import { checkTunDevice } from './installation.ts'
+import { checkZerotierRouter } from './router.ts'
 import type { ZerotierAccessRule } from './settings.ts'
 import type { ZerotierService } from './schema.ts'
 
@@ -22,12 +27,22 @@ export function validateZerotierService(lab: Lab): readonly Finding[] {
   return collectFindings(serviceLabPath('zerotier'), (report) => {
     report.add(unknownHostErrors(lab, hosts, report.at('hosts').location))
     for (const [index, subnet] of subnets.entries()) checkSubnet(report.at('subnets', index), lab, subnet)
+    for (const host of selectServiceHosts(lab, hosts)) checkTunDevice(report, host)
+    checkZerotierRouter(report.at('router'), lab, service)
     checkSharedMembers(report.at('users'), service)
     for (const [name, rule] of Object.entries(access)) {
       checkAccessRule(report.at('access', name), Object.keys(users), name, rule)
       checkAccessTargets(report.at('access', name), lab, name, rule)
     }
   })
+}
+
+export function warnAboutMissingFailover(_lab: Lab, groups: readonly Group[]): readonly Finding[] {
+  const help = groups.find(({ id }) => id === 'zerotier')?.noFailover?.help
+  if (help === undefined) return []
+
+  const message = 'ZeroTier users lose access if the gateway in their route fails, because no other gateway takes over'
+  return [warningFinding('zerotier-without-failover', serviceLabPath('zerotier', 'hosts'), message, help)]
 }
 
 /** Visitor subnets must not overlap the lab's, because replies to such addresses would be misrouted. */

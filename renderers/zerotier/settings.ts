@@ -12,18 +12,19 @@ import {
 } from '../renderer.ts'
 import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/network/nftables.ts'
 import { isProxmoxContainer } from '../shared/lxc-on-proxmox.ts'
-import { unique, sortedEntries } from '../shared/collections.ts'
+import { unique, sortedEntries, omitUndefined } from '../shared/collections.ts'
 import { parsePortLists } from '../shared/network/ports.ts'
+import { ipFamily } from '../shared/network/subnet.ts'
 import { listIpsInNetwork } from '../shared/network/attachments.ts'
 import type { ZerotierService } from './schema.ts'
 import { zerotierMacAddress } from './naming.ts'
+import { canInstallZerotier, type ZerotierInstallation } from './installation.ts'
+import { resolveZerotierRouter, suggestZerotierFailover, type ZerotierRouter } from './router.ts'
 
 export type ZerotierAccessRule = NonNullable<ZerotierService['access']>[string]
 
-export type ZerotierSettings = {
+export type ZerotierSettings = ZerotierInstallation & {
   readonly kind: 'node' | 'guest'
-  /** The VMID if the host is a Proxmox VE container, otherwise null. */
-  readonly container: number | null
   /** The ZeroTier network ID, 16 hexadecimal digits. */
   readonly id: string
   readonly subnets: readonly string[]
@@ -33,6 +34,11 @@ export type ZerotierSettings = {
   readonly avoided: { readonly subnets: readonly string[]; readonly interfaces: readonly string[] }
   /** The nftables statements that accept visitors' traffic. */
   readonly accepts: readonly string[]
+  /** The IPv4 subnets that need a route at the controller. Absent in settings that predate this field. */
+  readonly routed?: readonly string[]
+  readonly router?: ZerotierRouter
+  /** What to change, if there are several gateways that cannot replace each other. */
+  readonly failoverHelp?: string
 }
 
 /** Returns the settings of each ZeroTier gateway. */
@@ -41,14 +47,26 @@ export function zerotierSettingsByHost(lab: Lab): PerHost<ZerotierSettings> {
   if (service === null) return {}
   const { id, subnets } = service
   const accepts = visitorAcceptStatements(lab, service)
+  const routing = omitUndefined({
+    routed: listRoutedSubnets(lab, service),
+    router: resolveZerotierRouter(lab, service),
+    failoverHelp: suggestZerotierFailover(lab, service),
+  })
+
   const byHost: Record<string, ZerotierSettings> = {}
   for (const host of selectServiceHosts(lab, service.hosts)) {
     const over = uplinkNetworks(host)
     const container = isProxmoxContainer(lab, host) ? (host.guest?.vmid ?? null) : null
     const avoided = vpnBlacklist(lab, host, over)
-    byHost[host.name] = { kind: host.kind, container, id, subnets, over, avoided, accepts }
+    const settings: ZerotierSettings = { kind: host.kind, container, id, subnets, over, avoided, accepts, ...routing }
+    byHost[host.name] = canInstallZerotier(lab, host) ? { ...settings, isPackaged: true } : settings
   }
   return byHost
+}
+
+function listRoutedSubnets(lab: Lab, { access = {} }: ZerotierService): readonly string[] {
+  const subnets = Object.values(access).flatMap(({ network }) => lab.networks[network]?.subnets ?? [])
+  return unique(subnets.filter((subnet) => ipFamily(subnet) === 4)).toSorted()
 }
 
 /** Returns the networks that have the host's default route, or all its networks if the lab defines no gateway. */

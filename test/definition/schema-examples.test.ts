@@ -51,12 +51,15 @@ async function checked(topic: string, file: string, text: string) {
 const sharedNicWarning = `warning: Ceph's network "services" shares eno1 on pve1 with corosync's link "cluster", so Ceph's recovery traffic can delay corosync until nodes lose quorum`
 const datastoreWarning =
   'warning: pods can read and change all Kubernetes data at http://10.0.1.41:2379, because it has no authentication and a firewall sees a pod as its host'
+const gatewayWarning =
+  'warning: ZeroTier users lose access if the gateway in their route fails, because no other gateway takes over'
 
 assert.ok(topics.length >= renderers.length, 'the schema has a topic for each service')
 for (const { key, file, example } of topics) {
   test(`${key} has an example that is valid in the benchmark lab`, async () => {
     assert.ok(example)
     const problems = [...(key === 'ceph' ? [sharedNicWarning] : []), ...(key === 'k3s' ? [] : [datastoreWarning])]
+    if (key !== 'zerotier') problems.push(gatewayWarning)
     assert.equal(await checked(key, file, example), { exit: 0, problems })
   })
 }

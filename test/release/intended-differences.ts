@@ -10,7 +10,10 @@ import type { IntendedDifference } from './differences.ts'
 export const lastRelease = '054aba69'
 
 /** The release would refuse a whole lab for one of these keys, so they are removed from the labs of test/settings. */
-export const newLabKeys: readonly RegExp[] = [/,\s*"options": \{\s*"options": "vers=[\d.]+"\s*\}/g]
+export const newLabKeys: readonly RegExp[] = [
+  /,\s*"options": \{\s*"options": "vers=[\d.]+"\s*\}/g,
+  /,\s*"router": \{[^{}]*"address": "172\.25\.8\.\d+"[^{}]*\}/g,
+]
 
 /** The release's own harness runs its histories, and lacks these commands. */
 export const newHistoryCommands: readonly string[] = ['changePool']
@@ -23,6 +26,12 @@ const manifests = /: (?:render --json: stdout|out\/[^/]+\/manifest\.json)$/
 /** By the first eight digits of the commit that this checkout is compared with. */
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
   [lastRelease]: [
+    {
+      reason: "A ZeroTier gateway's manifest has a membership check, its routes, and advice on installation and failover.",
+      where: manifests,
+      lines:
+        /^[-+] .*(?:install\.zerotier\.com|--dev0 \/dev\/net\/tun)|^\+ .*(?:zerotier-cli listnetworks|ZeroTier membership|", and route |the controller's route)|^\+ +(?:"(?:task|noFailover)": \{|"(?:status|run|retry|routed)": \[|"(?:sh|-c|[\da-f]{16}|[\d.]+\/\d+|)"|[\]}]),?$/,
+    },
     {
       reason: 'A failure lists the options that it suggests, and a host says that it is in maintenance.',
       where: /: outcome$/,

@@ -34,6 +34,7 @@ const labs = [
   'alerts',
   'ups',
   'ups-server',
+  'visitors',
 ] as const
 export type SettingsLabName = (typeof labs)[number]
 

@@ -113,6 +113,11 @@ export interface Group {
    * sentence without a full stop.
    */
   readonly waysOut?: readonly string[]
+  /**
+   * Set for a pool whose clients use one member, which the lab does not name, and never switch to another. The failure
+   * analysis then counts every member as needed. Rollouts and requirements still use `minimum`.
+   */
+  readonly noFailover?: { readonly help: string }
   /** The services that the group provides to clients. A rehearsal tests them from the clients' network. */
   readonly offers?: readonly ClientFacingService[]
   /**

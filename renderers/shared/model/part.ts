@@ -128,6 +128,8 @@ export interface PartPrerequisites {
    * starts immediately, with Debian's default configuration.
    */
   readonly replaces?: readonly string[]
+  /** Set if the part's service needs a package from its vendor's apt source, which rehearsal hosts do not have. */
+  readonly hasVendorProgram?: true
   /** Folders that a package fails to create. They are created before the part's actions run, and are never removed. */
   readonly made?: readonly string[]
   /**

@@ -29,6 +29,7 @@ import {
 import {
   recoversAfterFailover,
   createGroupCapacityCalculator,
+  requireIrreplaceableMembers,
   userFacingGroups,
   type GroupCapacity,
   type CapacityCalculator,
@@ -84,13 +85,14 @@ export interface VirtualIpFailover {
 
 /**
  * Returns the impacts, worst first: outages from a single failure, then from two nodes, then failures that leave no
- * margin. `kinds` limits which failures are analyzed.
+ * margin. `kinds` limits which failures are analyzed. `assumesFailover` ignores `Group.noFailover`.
  */
 export function analyzeFailureScenarios(
   lab: Lab,
   rendering: LabRendering,
   renderers: readonly Renderer[],
   kinds: readonly FailureScenario['kind'][] = ['node', 'two-nodes', 'guest', 'carrier', 'network', 'line'],
+  { assumesFailover = false }: { readonly assumesFailover?: boolean } = {},
 ): readonly FailureImpact[] {
   const groups = [...collectAvailabilityGroups(rendering).values()]
   const essential = userFacingGroups(lab, groups, renderers)
@@ -110,7 +112,7 @@ export function analyzeFailureScenarios(
     ha: describeHaAvailability(groups, failover),
     cascade: createCascade(lab, members),
     providers: groupByKey(provided, ({ id }) => id),
-    capacities: createGroupCapacityCalculator(essential),
+    capacities: createGroupCapacityCalculator(assumesFailover ? essential : essential.map(requireIrreplaceableMembers)),
   }
   const nodes = listNodes(lab)
     .map(({ name }) => name)

@@ -32,6 +32,11 @@ export function userFacingGroups(lab: Lab, groups: readonly Group[], renderers: 
   return all
 }
 
+/** Any member of a pool without failover may be the one that its clients use. */
+export function requireIrreplaceableMembers(group: Group): Group {
+  return group.noFailover === undefined ? group : { ...group, minimum: group.members.length }
+}
+
 /**
  * A pool that needs one of `hosts`. A host counts as up while one of its networks is up. A host outside the lab always
  * counts as up.

@@ -32,9 +32,11 @@ export function createRequirementContext(
   renderers: readonly Renderer[],
 ): RequirementContext {
   let cached: readonly FailureImpact[] | undefined
-  // Storage servers do not count here, because a lab that met its requirements in an earlier release must still deploy.
+  // Storage servers and pools without failover do not count here, because a lab that met its requirements in an earlier
+  // release must still deploy.
   const withoutServers = { ...rendering, guestOrder: [] }
-  const hostFailures = () => (cached ??= analyzeFailureScenarios(lab, withoutServers, renderers, ['node', 'guest']))
+  const hostFailures = () =>
+    (cached ??= analyzeFailureScenarios(lab, withoutServers, renderers, ['node', 'guest'], { assumesFailover: true }))
   return { lab, groups: collectAvailabilityGroups(rendering), hostFailures }
 }
 
@@ -99,18 +101,21 @@ function checkHostsExist(lab: Lab, names: readonly string[]): RequirementVerdict
   return unmet(`there is no host or group "${unknown}"`, help)
 }
 
-function checkSurvivesNodeFailure(_: 'any-one-node', { lab, hostFailures }: RequirementContext): RequirementVerdict {
+function checkSurvivesNodeFailure(_: 'any-one-node', context: RequirementContext): RequirementVerdict {
+  const { lab, hostFailures } = context
   const count = listNodes(lab).length
   if (count < 2) return unmet('the lab has no second node', 'add a file for another node in nodes/')
   const outage = hostFailures().find(({ kind, outcome }) => kind === 'node' && outcome === 'outage')
-  if (outage?.fixes[0] === undefined) return met(`the lab survives the failure of any one of its ${count} nodes`)
+  if (outage?.fixes[0] === undefined)
+    return met(`the lab survives the failure of any one of its ${count} nodes${describeMissingFailover(context)}`)
   const fix = outage.restarts.find(({ runs }) => runs === 'no')?.fix ?? outage.fixes[0]
   const failed = outage.groups.filter(({ margin }) => margin < 0).map(({ group }) => group)
   const found = `a failure of ${outage.hosts.join(', ')} would stop ${failed.join(', ')}, because ${fix.message}`
   return unmet(found, `${fix.help} (${fix.at.file}); run "quorate failures" for details`)
 }
 
-function checkReplicated(service: string, { hostFailures }: RequirementContext): RequirementVerdict {
+function checkReplicated(service: string, context: RequirementContext): RequirementVerdict {
+  const { hostFailures } = context
   if (!hostFailures().some(({ groups }) => groups.some(({ group }) => isGroupOf(group, service))))
     return unmet(`the lab does not run a service "${service}"`, 'name a service that the lab runs')
   const help = 'run the service on another node as well; run "quorate failures" for details'
@@ -118,7 +123,14 @@ function checkReplicated(service: string, { hostFailures }: RequirementContext):
     const failed = groups.find(({ group, margin }) => isGroupOf(group, service) && margin < 0)
     if (failed !== undefined) return unmet(`a failure of ${hosts.join(', ')} would stop ${failed.group}`, help)
   }
-  return met(`${service} keeps running if any one host fails`)
+  return met(`${service} keeps running if any one host fails${describeMissingFailover(context, service)}`)
+}
+
+function describeMissingFailover({ groups }: RequirementContext, service?: string): string {
+  const ids = [...groups.values()]
+    .filter(({ id, noFailover }) => noFailover !== undefined && (service === undefined || isGroupOf(id, service)))
+    .map(({ id }) => id)
+  return ids.length === 0 ? '' : `, but ${formatNamesWithHasOrHave(ids)} no failover`
 }
 
 function checkTagged(tag: string, { lab }: RequirementContext): RequirementVerdict {

@@ -124,11 +124,12 @@ export function omitQuorumDevice(rendering: LabRendering, renderers: readonly Re
   return result
 }
 
-/** Returns the sorted names of the services whose parts all need a manually installed program, which no image has. */
+/** Returns the sorted names of the services whose parts all need a program from outside Debian, which no image has. */
 export function manuallyInstalledServices(renderings: readonly LabRendering[]): readonly string[] {
   const parts = renderings.flatMap(({ hosts }) => Object.values(hosts).flatMap((bundle) => bundle.parts))
   const services = new Set(parts.map(({ service }) => service))
-  for (const { service, needs } of parts) if (needs.byHand === undefined) services.delete(service)
+  for (const { service, needs } of parts)
+    if (needs.byHand === undefined && needs.hasVendorProgram !== true) services.delete(service)
   return [...services].toSorted()
 }
 
