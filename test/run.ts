@@ -135,9 +135,12 @@ try {
 
 const { passed, failed, skipped } = sumCounts(results)
 if (failed > 0) problems.push(`${failed} of ${passed + failed} tests did not pass`)
-if (values['no-skips'] && skipped > 0) {
-  const files = results.filter((result) => result.skipped > 0).map(({ file }) => file)
-  problems.push(`${skipped} tests were skipped, and none may be (--no-skips): ${files.join(', ')}`)
+// These need a program that is built outside the repository, so no CI job can install it.
+const optionalFiles = new Set(['rehearsal/machines/zerotier.test.ts'])
+const incomplete = results.filter((result) => result.skipped > 0 && !optionalFiles.has(result.file))
+if (values['no-skips'] && incomplete.length > 0) {
+  const files = incomplete.map(({ file }) => file)
+  problems.push(`${sumCounts(incomplete).skipped} tests were skipped, and none may be (--no-skips): ${files.join(', ')}`)
 }
 report({ counts: { passed, failed: Math.max(failed, problems.length > 0 ? 1 : 0), skipped }, files: results })
 // Exits explicitly, because a failed test may have left a handle open that would keep the process alive.

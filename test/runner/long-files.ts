@@ -76,4 +76,5 @@ export const longFiles: readonly string[] = [
   'rehearsal/machines/monitoring',
   'rehearsal/machines/watches',
   'rehearsal/machines/web-edits',
+  'rehearsal/machines/zerotier',
 ].map((name) => `${name}.test.ts`)

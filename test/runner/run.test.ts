@@ -90,6 +90,11 @@ for (const [what, [files, last]] of Object.entries(failing)) {
   })
 }
 
+test('the test of the real ZeroTier daemon may be skipped even with --no-skips', async () => {
+  const files = { 'rehearsal/machines/zerotier.test.ts': `${head}test.skip('a', () => {})\ntest.run()\n` }
+  assert.equal(await outcomeOf(files, '--no-skips'), [0, '0 passed, 0 failed, 1 skipped'])
+})
+
 test('a skipped test is counted, and fails the run with --no-skips', async () => {
   const files = { 'a.test.ts': `${head}test('a', () => {})\ntest.skip('b', () => {})\ntest.run()\n` }
   assert.equal(await outcomeOf(files), [0, '1 passed, 0 failed, 1 skipped'])
