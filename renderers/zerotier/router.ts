@@ -76,13 +76,13 @@ WantedBy=multi-user.target
 
 export function resolveZerotierRouter(lab: Lab, { router }: ZerotierService): ZerotierRouter | undefined {
   if (router === undefined) return undefined
-  const [follows] = virtualIps(lab.networks[router.network], 'router')
+  const [follows] = virtualIps(lab.networks[router.network], router.follows ?? 'router')
   return follows === undefined ? undefined : { address: router.address, follows }
 }
 
 export function checkZerotierRouter(report: Reporter, lab: Lab, service: ZerotierService): void {
   if (service.router === undefined) return
-  const { network, address } = service.router
+  const { network, address, follows = 'router' } = service.router
   if (!isUsableAddress(service, address)) {
     const example = suggestAddress(service)
     const help = example === null ? 'add an IPv4 subnet to "subnets"' : `use a free one, such as  address: ${example}`
@@ -91,15 +91,18 @@ export function checkZerotierRouter(report: Reporter, lab: Lab, service: Zerotie
 
   const atNetwork = report.at('network')
   if (!Object.hasOwn(lab.networks, network)) return report.add([unknownNetworkError(lab, network, atNetwork.location)])
-  if (listRouterHosts(lab, network).length === 0) {
-    const help = `${describeNewRouter(network)}, or remove "router" here`
-    return atNetwork.error('zerotier-router-missing', `network "${network}" has no router to follow`, help)
+  if (listRouterHosts(lab, network, follows).length === 0) {
+    const name = service.router.follows ?? suggestVirtualIp(lab, network)
+    const steps = listRouterHosts(lab, network, name).length === 0 ? [describeNewRouter(network, name)] : []
+    if (name !== follows) steps.push(`add  follows: ${name}  here`)
+    const message = `keepalived holds no virtual IP "${follows}" in network "${network}"`
+    return atNetwork.error('zerotier-router-missing', message, steps.join('; then '))
   }
 
-  const others = listRoutersWithoutZerotier(lab, service, network).join(', ')
+  const others = listRoutersWithoutZerotier(lab, service, network, follows).join(', ')
   if (others === '') return
-  const message = `the router of "${network}" can move to ${others}, where ZeroTier does not run`
-  atNetwork.error('zerotier-router-not-gateway', message, `add ${others} to "hosts"`)
+  const problem = `the router of "${network}" can move to ${others}, where ZeroTier does not run`
+  atNetwork.error('zerotier-router-not-gateway', problem, `add ${others} to "hosts"`)
 }
 
 /** Returns how to make several gateways replace each other, or undefined if the lab needs no such change. */
@@ -107,25 +110,32 @@ export function suggestZerotierFailover(lab: Lab, service: ZerotierService): str
   const networks = Object.values(service.access ?? {})
     .map((rule) => rule.network)
     .toSorted()
-  const network = networks.find((name) => listRouterHosts(lab, name).length > 1) ?? networks[0]
+  const network = networks.find((name) => listRouterHosts(lab, name, 'router').length > 1) ?? networks[0]
   if (service.router !== undefined || network === undefined) return undefined
   if (selectServiceHosts(lab, service.hosts).length < 2) return undefined
   // The user's own lines for keepalived may already hold an address on the interface.
   if (JSON.stringify(lab.services['keepalived'] ?? {}).includes(zerotierInterfaceName(service.id))) return undefined
 
   const address = suggestAddress(service)
-  const others = listRoutersWithoutZerotier(lab, service, network)
+  const follows = suggestVirtualIp(lab, network)
+  const others = listRoutersWithoutZerotier(lab, service, network, follows)
   const steps: string[] = []
   if (address === null) steps.push('add an IPv4 subnet to "subnets"')
-  if (listRouterHosts(lab, network).length === 0) steps.push(describeNewRouter(network))
+  if (listRouterHosts(lab, network, follows).length === 0) steps.push(describeNewRouter(network, follows))
   if (others.length > 0) steps.push(`add ${others.join(', ')} to "hosts"`)
-  const line = `router: { network: ${network}, address: ${address ?? 'ADDRESS'} }`
+  const named = follows === 'router' ? '' : ` follows: ${follows},`
+  const line = `router: { network: ${network},${named} address: ${address ?? 'ADDRESS'} }`
   steps.push(`add  ${line}  with an address that no member has, and point the controller's route to it`)
   return steps.join('; then ')
 }
 
-function describeNewRouter(network: string): string {
-  return `give "${network}" a "router" in networks.yaml, and run it on the gateways in services/keepalived.yaml`
+/** A network with a "gateway" cannot also have a "router", and a new one would become the guests' default route. */
+function suggestVirtualIp(lab: Lab, network: string): string {
+  return virtualIps(lab.networks[network], 'router').length > 0 ? 'router' : 'zerotier'
+}
+
+function describeNewRouter(network: string, name: string): string {
+  return `give "${network}" the virtual IP "${name}" in networks.yaml, with a router on the gateways in services/keepalived.yaml`
 }
 
 function isUsableAddress(service: ZerotierService, ip: string): boolean {
@@ -142,9 +152,9 @@ function listIpv4Subnets({ subnets }: ZerotierService): readonly string[] {
   return subnets.filter((subnet) => isIpAddressOrCidr(subnet) && ipFamily(subnet) === 4)
 }
 
-function listRoutersWithoutZerotier(lab: Lab, { hosts }: ZerotierService, network: string): readonly string[] {
+function listRoutersWithoutZerotier(lab: Lab, { hosts }: ZerotierService, network: string, follows: string): readonly string[] {
   const gateways = new Set(selectServiceHosts(lab, hosts).map(({ name }) => name))
-  return listRouterHosts(lab, network).filter((host) => !gateways.has(host))
+  return listRouterHosts(lab, network, follows).filter((host) => !gateways.has(host))
 }
 
 type KeepalivedRouter = {
@@ -153,8 +163,8 @@ type KeepalivedRouter = {
   readonly priorities: Readonly<Record<string, number>>
 }
 
-function listRouterHosts(lab: Lab, network: string): readonly string[] {
+function listRouterHosts(lab: Lab, network: string, follows: string): readonly string[] {
   const { routers = {} } = serviceDefinition<{ routers: Record<string, KeepalivedRouter> }>(lab, 'keepalived') ?? {}
-  const isRouter = (each: KeepalivedRouter) => each.network === network && (each.address ?? 'router') === 'router'
+  const isRouter = (each: KeepalivedRouter) => each.network === network && (each.address ?? 'router') === follows
   return Object.keys(Object.values(routers).find(isRouter)?.priorities ?? {}).toSorted()
 }

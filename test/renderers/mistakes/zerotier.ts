@@ -13,6 +13,11 @@ const lanRouter = [
   'networks.yaml: { lan: { router: 10.9.0.254 } }',
   patchService('keepalived', 'routers: { lan: { network: lan, id: 7, priorities: { n1: 200, n2: 150, n3: 100 } } }'),
 ]
+const virtualRouter = [
+  'networks.yaml: { lan: { gateway: 10.9.0.254, virtual: { zerotier: 10.9.0.9 } } }',
+  patchService('keepalived', 'routers: { back: { network: lan, address: zerotier, id: 7, priorities: { n1: 9, n2: 8 } } }'),
+  zerotier('router: { network: lan, follows: zerotier, address: 172.25.8.1 }'),
+]
 const following = router('lan', '172.25.8.1')
 const tunDevice = (entry: string) => `guests/web.yaml: { create: { devices: { ${entry} } } }`
 
@@ -39,7 +44,7 @@ export const zerotierMistakes: readonly Mistake[] = [
   ['error unknown-network', [visited, router('iner', '10.147.17.1')], /no network "iner"/],
   ['error zerotier-router-address', [gateways, ...lanRouter, router('lan', '10.9.0.9')], 'address: 172.25.8.1', following],
   ['error zerotier-router-address', [gateways, ...lanRouter, router('lan', '172.25.11.255')], /not a host address/],
-  ['error zerotier-router-missing', [gateways, following], 'a "router" in networks.yaml', lanRouter],
+  ['error zerotier-router-missing', [gateways, following], 'add  follows: zerotier', virtualRouter, lanRouter],
   [
     'error zerotier-router-not-gateway',
     [gateways, ...lanRouter, following, zerotier('hosts: [n1, n2]')],
@@ -52,7 +57,7 @@ export const zerotierMistakes: readonly Mistake[] = [
     '/dev/net/tun: { mode: "0666" }',
     tunDevice('/dev/net/tun: { mode: "0666" }'),
   ],
-  ['warning zerotier-without-failover', [gateways], 'a "router" in networks.yaml', [...lanRouter, following]],
+  ['warning zerotier-without-failover', [gateways], '{ network: lan, follows: zerotier, address: 172.25.8.1 }', virtualRouter],
   [
     'warning zerotier-without-failover',
     [gateways, ...lanRouter],
