@@ -1,13 +1,30 @@
 # yaml-language-server: $schema=../lab.schema.json#/$defs/guest-defaults
+lxc:
+  memory: 512MiB
+  create: { storage: local-zfs, disk: 8GiB }
+vm:
+  create:
+    storage: local-zfs
+    # Replace the URL and the checksum with those of a dated Debian image.
+    # Take "generic", because "genericcloud" lacks the drivers that a desktop needs.
+    image:
+      url: https://images.example.com/debian-13-generic-amd64.qcow2
+      sha512: '00000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000'
 tags:
+  desktops:
+    memory: 8GiB
+    create: { disk: 64GiB, cores: 4 }
+    # A desktop restarts on another node if its own fails. This arms the HA watchdog.
+    survives: { node: 15m }
+    backup: daily
   kubernetes:
     memory: 8GiB
     create:
-      # A placeholder: use a dated Debian cloud image and its published checksum.
-      image:
-        url: https://images.example.com/debian-13-genericcloud-amd64-20261201.qcow2
-        sha256: '0000000000000000000000000000000000000000000000000000000000000000'
       disk: 40GiB
       cores: 4
-      cpu: x86-64-v3
       options: { balloon: 0 }
+    backup: daily
+  monitoring:
+    memory: 2GiB
+    create: { disk: 32GiB }
+    backup: weekly

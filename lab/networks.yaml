@@ -1,17 +1,17 @@
 # yaml-language-server: $schema=../lab.schema.json#/$defs/networks
 public:
-  title: The internet; every server stands in a network of its own
+  title: The internet, with each server in its own subnet
   carrier: physical
   bridge: vmbr0
 
 cluster:
-  title: Corosync between the nodes, and nothing else
+  title: VPN for corosync
   carrier: tinc
   subnets: [10.0.0.0/24]
   mtu: 1400
 
 services:
-  title: Guests, and what they use
+  title: VPN for the guests
   carrier: tinc
   subnets: [10.0.1.0/24]
   bridge: vmbr1

@@ -32,7 +32,7 @@
   check: { quorum: [nodes] }
 
 - priority: must
-  text: Any one node may die, and nothing is lost.
+  text: Every service survives the failure of any one node.
   check: { survives: any-one-node }
 
 - priority: could

@@ -1,8 +1,9 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/guest
-title: Stands in for front1
+title: Standby load balancer
 type: lxc
 vmid: 104
 node: pve3
 tags: [front]
 addresses:
   services: 10.0.1.32
+create: {}

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/guest
-title: Kubernetes, first server
+title: First Kubernetes server
 type: vm
 vmid: 111
 node: pve1

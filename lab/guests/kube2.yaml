@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/guest
-title: Kubernetes, second server
+title: Second Kubernetes server
 type: vm
 vmid: 112
 node: pve2

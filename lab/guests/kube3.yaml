@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/guest
-title: Kubernetes, third server
+title: Third Kubernetes server
 type: vm
 vmid: 113
 node: pve3

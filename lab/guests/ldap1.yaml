@@ -1,7 +1,9 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/guest
-title: Who the people are
+title: Primary LDAP server
 type: lxc
 vmid: 107
 node: pve2
 addresses:
   services: 10.0.1.55
+create: {}
+backup: daily

@@ -1,8 +1,9 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/guest
-title: Watches everything, too, monitor1 above all
+title: Second Prometheus and Alertmanager server
 type: lxc
 vmid: 106
 node: pve3
 tags: [monitoring]
 addresses:
   services: 10.0.1.34
+create: {}

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/node
 title: Rented server 1
 id: 1
+memory: 32GiB
 addresses:
   public:
     port: eno1

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/node
 title: Rented server 2
 id: 2
+memory: 32GiB
 addresses:
   public:
     port: eno1

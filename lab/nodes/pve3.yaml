@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/node
 title: Rented server 3
 id: 3
+memory: 32GiB
 addresses:
   public:
     port: eno1

@@ -9,5 +9,6 @@ servers:
   # The servers do not share leases, so each has its own range.
   dns2:
     ranges: [10.0.1.150-10.0.1.199]
-reservations:
-  vdi1: { mac: 'bc:24:11:00:00:15', address: 10.0.1.21 }
+options:
+  # HAProxy serves this name on the virtual IP "ingress".
+  - host-record=prometheus.example.lab,10.0.1.2

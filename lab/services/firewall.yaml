@@ -2,11 +2,11 @@
 hosts: [all]
 docker: true
 flows:
-  # The Proxmox VE web interface is reachable from anywhere.
+  # The Proxmox VE web interface and its SPICE proxy are reachable from anywhere.
   web-interface:
     from: [anywhere]
     to: [nodes]
-    tcp: [8006]
+    tcp: [8006, 3128]
   # Anyone on the guest network can view metrics and alerts.
   dashboards:
     from: [services]

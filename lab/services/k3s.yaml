@@ -3,5 +3,8 @@ network: services
 servers: [kubernetes]
 # HAProxy forwards API requests to a healthy server.
 api: ingress
-datastore: ['http://10.0.1.41:2379', 'http://10.0.1.42:2379', 'http://10.0.1.43:2379']
+# Replace the version and the checksum with those of a current release.
+release:
+  version: v1.34.1+k3s1
+  sha256: ['0000000000000000000000000000000000000000000000000000000000000000']
 disable: [servicelb]

@@ -5,6 +5,5 @@ exporters: [all]
 quorum: [nodes]
 targets:
   haproxy: { hosts: [front], port: 8404 }
-  etcd: { hosts: [kubernetes], port: 2381 }
 alertmanager:
-  webhook: { url: 'https://alerts.example.com/lab', token: true }
+  webhook: { url: 'https://alerts.example.com/lab' }

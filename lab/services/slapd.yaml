@@ -6,3 +6,5 @@ base: dc=example,dc=lab
 readers:
   # The bind account of the realm "people" in proxmox.yaml.
   proxmox: proxmox.people.password
+  # The bind account of the item "login" in custom.yaml.
+  desktops: custom.login.password

@@ -4,6 +4,8 @@ networks:
   cluster:
     port: 655
     detours: true
+    keys: on-host
   services:
     port: 656
     detours: true
+    keys: on-host

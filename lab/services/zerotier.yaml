@@ -1,12 +1,17 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/zerotier
-id: 8056c2e21c84a027
+# Replace the network ID, the subnet and the member IDs with those at your controller.
+id: '0123456789abcdef'
 subnets: [10.147.17.0/24]
 hosts: [nodes]
+# At the controller, route the guests' subnet to this address. It moves with the router of "services".
+router: { network: services, address: 10.147.17.1 }
 # Each user's ZeroTier member IDs.
 users:
-  anna: [87c29dbef6]
-  ben: [1d71939404]
+  anna: [aaaaaaaaaa]
+  ben: [bbbbbbbbbb]
 access:
   names: { users: [anna, ben], network: services, hosts: [dns1, dns2], tcp: [53], udp: [53] }
-  desktops: { users: [anna, ben], network: services, hosts: [desktops], tcp: [3389] }
-  monitoring: { users: [anna], network: services, hosts: [front], tcp: [80] }
+  # The web interface and the SPICE proxy, on the node that is the router.
+  desktops: { users: [anna, ben], network: services, address: router, tcp: [8006, 3128] }
+  monitoring: { users: [anna], network: services, address: ingress, tcp: [80] }
+  kubernetes: { users: [anna], network: services, address: ingress, tcp: [6443] }

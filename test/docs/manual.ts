@@ -22,6 +22,8 @@ export const pullRequestPage = 'docs/start/first-pull-request.md'
 export const repairPage = 'docs/repair/failed-deployment.md'
 /** The only page whose examples are not for the LAN lab. */
 export const rentedPage = 'docs/start/rented-servers.md'
+/** Leads through lab/. */
+export const rentedLabPage = 'docs/examples/rented-lab.md'
 
 /** commands.test.ts runs these in order. Each page continues with the LAN lab that the previous one left. */
 export const typedPages = [

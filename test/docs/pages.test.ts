@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
-import { documents, readPage, rentedPage, testedElsewhere, typedPages } from './manual.ts'
+import { documents, readPage, rentedLabPage, rentedPage, testedElsewhere, typedPages } from './manual.ts'
 import { quorate, stepsOf } from './typing.ts'
 
 test('every sh block in the manual is run by a test', () => {
@@ -12,6 +12,7 @@ test('every sh block in the manual is run by a test', () => {
   const known = [
     ...typedPages,
     rentedPage,
+    rentedLabPage,
     'docs/contributing/add-a-service.md',
     'docs/operate/other-ci.md',
     'docs/repair/lost-node-or-lab.md',

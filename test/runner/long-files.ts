@@ -39,6 +39,7 @@ export const longFiles: readonly string[] = [
   'settings/every-deployed',
   'renderers/acme/client',
   'docs/commands',
+  'docs/rented-lab-deployed',
   'renderers/acme-dns/hooks',
   'renderers/acme-dns/orders',
   'rehearsal/machines/access-files',
