@@ -1,30 +1,59 @@
-/**
- * The lab in lab/ as one system, on newly installed servers. It has no k3s or ZeroTier here, and only one LDAP server
- * and one Prometheus. Its desktops boot no operating system.
- */
+/** The services of lab/ as one system, on newly installed servers. example-lab/changes.ts lists what differs from lab/. */
 import { once } from 'node:events'
-import { cpSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { request } from 'node:https'
-import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
-import { json } from 'node:stream/consumers'
 import * as assert from 'uvu/assert'
-import { repositoryRoot } from '../conventions/source-tree.ts'
-import { applyLabEdit } from '../rehearsal/edited-lab.ts'
-import { addSite, baseDn, cutDown, desktops, guests, siteAddress } from './example-lab/edits.ts'
-import { bootLab, type ProxmoxNodes } from './harness/nodes.ts'
-import { mirrorUrl, startPackageMirror, type PackageMirror } from './harness/package-mirror.ts'
+import { parse } from 'yaml'
+import type { LabValues } from '../settings/lab-files.ts'
+import { addPeople, bootExampleServers, deployByPage, patchLabFiles, type ExampleServers } from './example-lab/set-up.ts'
+import { callApi, logIn, webInterface } from './example-lab/web-interface.ts'
+import type { ProxmoxNodes } from './harness/nodes.ts'
+import { mirrorUrl } from './harness/package-mirror.ts'
 import { assertNothingToDo } from './harness/rented-lab.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
-import { readTestBedSettings } from './harness/settings.ts'
 import { uploadTinyImage } from './harness/tiny-vm.ts'
-import { createLabUser, type LabUser } from './harness/user.ts'
+import type { LabUser } from './harness/user.ts'
+import { webServerService } from './harness/web-server.ts'
 
 const test = sequentialSuite('the example lab')
+let servers: ExampleServers | undefined
 let user: LabUser
 let nodes: ProxmoxNodes
-let mirror: PackageMirror | undefined
+
+const guests = {
+  dns1: { node: 'pve1', vmid: 101 },
+  dns2: { node: 'pve2', vmid: 102 },
+  front1: { node: 'pve1', vmid: 103 },
+  front2: { node: 'pve3', vmid: 104 },
+  monitor1: { node: 'pve2', vmid: 105 },
+  ldap1: { node: 'pve2', vmid: 107 },
+  site: { node: 'pve3', vmid: 130 },
+} as const
+
+const desktops = [
+  { vmid: 121, owner: 'anna' },
+  { vmid: 122, owner: 'ben' },
+] as const
+
+const siteAddress = '10.0.1.60'
+
+/** An everyday change to the deployed lab: a web site in a new container, behind HAProxy. */
+function commitSite(): void {
+  const lease = { mac: 'bc:24:11:00:00:60', address: siteAddress }
+  const web = webServerService('site', siteAddress)
+
+  patchLabFiles(user.lab, {
+    'guests/site.yaml': { type: 'lxc', ...guests.site, addresses: { services: { dhcp: true, ...lease } }, create: {} },
+    'services/dnsmasq.yaml': { reservations: { site: lease } },
+    'services/custom.yaml': parse(web.service) as LabValues,
+    'services/haproxy.yaml': {
+      frontends: { web: { routes: { 'site.example.lab': 'site' } } },
+      backends: { site: { network: 'services', port: 3000, servers: { site: {} } } },
+    },
+  })
+  user.commit(web.files)
+}
 
 /** Repeats the script until it succeeds. The script must not contain single quotes. */
 function runIn(guest: keyof typeof guests, script: string, seconds = 90) {
@@ -39,6 +68,7 @@ async function assertLabServes() {
   // Without the option, /etc/hosts would answer.
   assert.match(await runIn('site', 'getent --service=dns ahostsv4 monitor1'), '10.0.1.33')
   await runIn('site', `wget -t 1 -T 5 -qO /dev/null ${mirrorUrl}Packages`)
+  assert.match(await runIn('site', 'wget -t 1 -T 5 -qO- http://prometheus.example.lab/-/ready'), 'Prometheus')
   assert.is(await requestSite('/'), 'hello from site')
 }
 
@@ -54,23 +84,6 @@ sys.exit(f"down: {down}" if down != ${JSON.stringify(expected)} else 0)`
   assert.is(scraped, [...nodes.names, ...Object.keys(guests)].toSorted().join(' '))
 }
 
-/** The web interface of pve3, as a user on the internet reaches it. */
-const webInterface = { host: '192.0.2.13', port: 8006, rejectUnauthorized: false }
-
-async function post(path: string, body: object, headers: object = {}) {
-  const options = { path: `/api2/json${path}`, method: 'POST' }
-  const sent = request({ ...webInterface, ...options, headers: { 'content-type': 'application/json', ...headers } })
-  const [response] = (await once(sent.end(JSON.stringify(body)), 'response')) as [IncomingMessage]
-  const { data } = (await json(response)) as { data: Record<string, string> }
-  return { status: response.statusCode, data }
-}
-
-async function logIn(name: string) {
-  const { status, data } = await post('/access/ticket', { username: `${name}@people`, password: `of-${name}` })
-  assert.is(status, 200, `${name} cannot log in`)
-  return { cookie: `PVEAuthCookie=${data['ticket']}`, CSRFPreventionToken: data['CSRFPreventionToken'] }
-}
-
 /** Opens the console as noVNC does, and returns the first message of the VM's VNC server. */
 async function readVncGreeting(vm: string, { port = '', ticket = '' }: Record<string, string>, cookie: string) {
   const path = `/api2/json${vm}/vncwebsocket?${new URLSearchParams({ port, vncticket: ticket }).toString()}`
@@ -84,13 +97,21 @@ async function readVncGreeting(vm: string, { port = '', ticket = '' }: Record<st
   return frame.toString('latin1')
 }
 
+/** Waits until HA runs the desktop on a node that is on, and returns its path in the API. */
+async function waitForDesktop(vmid: number): Promise<string> {
+  const running = nodes.names.filter((name) => nodes.twin.machine(name).isOn).join('|')
+  const node = await nodes.until('pve3', `ha-manager status | grep -oP 'vm:${vmid} \\(\\K(${running})(?=, started)'`, 420)
+  await nodes.until(node, `qm status ${vmid} | grep running`, 60)
+  return `/nodes/${node}/qemu/${vmid}`
+}
+
 async function assertConsolesArePrivate() {
   for (const { owner } of desktops) {
     const login = await logIn(owner)
     for (const desktop of desktops) {
-      const vm = `/nodes/${desktop.node}/qemu/${desktop.vmid}`
-      const spice = await post(`${vm}/spiceproxy`, {}, login)
-      const vnc = await post(`${vm}/vncproxy`, { websocket: 1 }, login)
+      const vm = await waitForDesktop(desktop.vmid)
+      const spice = await callApi('POST', `${vm}/spiceproxy`, {}, login)
+      const vnc = await callApi('POST', `${vm}/vncproxy`, { websocket: 1 }, login)
       const expected = desktop.owner === owner ? 200 : 403
       assert.equal([owner, vm, spice.status, vnc.status], [owner, vm, expected, expected])
       if (expected === 200) assert.match(await readVncGreeting(vm, vnc.data, login.cookie), 'RFB 003.008')
@@ -99,27 +120,15 @@ async function assertConsolesArePrivate() {
 }
 
 test('one deployment forms the cluster, and creates guests that download their packages through the router', async () => {
-  user = await createLabUser(null)
-  cpSync(join(repositoryRoot, 'lab'), user.lab, { recursive: true })
-  for (const edit of cutDown) applyLabEdit(user.lab, edit)
-  nodes = await bootLab(user.lab, { preinstall: false })
-  mirror = await startPackageMirror(nodes, readTestBedSettings().archive)
+  servers = await bootExampleServers('services')
+  user = servers.user
+  nodes = servers.nodes
   await uploadTinyImage(nodes)
-  await user.trust(nodes)
-  await user.quorate('secrets keygen')
-  user.shell(`quorate() { '${process.execPath}' '${repositoryRoot}/scripts/launcher.js' "$@"; }
-    openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=ldap1 -keyout - | quorate secrets set slapd.certificate
-    for id in tinc.{cluster,services}.pve{1,2,3}; do openssl genrsa -traditional 2048 | quorate secrets set $id; done
-    for id in keepalived.{ingress,services}.password prometheus.webhook.token proxmox.people.password; do
-      openssl rand -hex 4 | quorate secrets set $id
-    done`)
-  user.commit()
-  await user.deploy('--adopt')
+  await deployByPage(servers)
 })
 
 test('a container gets its lease and names from another node, and is served and scraped', async () => {
-  for (const edit of addSite) applyLabEdit(user.lab, edit)
-  user.commit()
+  commitSite()
   await user.deploy()
   await runIn('site', `ip address show eth0 | grep "inet ${siteAddress}/24 .*dynamic"`)
   const leases = await Promise.all((['dns1', 'dns2'] as const).map((dns) => runIn(dns, 'cat /var/lib/misc/*.leases')))
@@ -129,21 +138,13 @@ test('a container gets its lease and names from another node, and is served and 
 })
 
 test("an LDAP user opens the console of their own desktop, and gets no ticket for another's", async () => {
-  const people = desktops.map(({ owner }) => ({ owner, dn: `uid=${owner},ou=people,${baseDn}` }))
-  const entries = [
-    ...people.map(
-      ({ owner, dn }) => `dn: ${dn}\nobjectClass: inetOrgPerson\ncn: x\nsn: x\nuserPassword: of-${owner}\n`,
-    ),
-    `dn: cn=lab,ou=groups,${baseDn}\nobjectClass: groupOfNames\n${people.map(({ dn }) => `member: ${dn}\n`).join('')}`,
-  ]
-  await runIn('ldap1', `echo "${entries.join('\n')}" | ldapadd -Q -Y EXTERNAL -H ldapi:///`, 0)
-  // The lab's job does this only once an hour.
-  await nodes.sh('pve2', 'pveum realm sync people --scope both')
+  await addPeople(nodes)
   await assertConsolesArePrivate()
   await assertNothingToDo(user)
 })
 
-test('the node with the router, the first DNS server and the active HAProxy loses power', async () => {
+test('the node with the router, the first DNS server, the active HAProxy and a desktop loses power', async () => {
+  assert.match(await waitForDesktop(121), '/pve1/')
   await nodes.sh('pve1', 'ip -o address show to 10.0.1.1 | grep .')
   await runIn('front1', 'ip -o address show to 10.0.1.2 | grep .')
   await nodes.twin.powerOff('pve1')
@@ -156,6 +157,7 @@ test('the node returns with its guests, and a deployment has nothing to do', asy
   await nodes.twin.powerOn('pve1')
   await assertHostsDown([])
   await assertLabServes()
+  await waitForDesktop(121)
   await assertNothingToDo(user)
 })
 
@@ -167,7 +169,6 @@ test('a revert of the site removes its route, and leaves its container running',
 })
 
 test.after(async () => {
-  mirror?.close()
-  await nodes.twin.close()
+  await servers?.close()
 })
 test.run()

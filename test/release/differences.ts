@@ -5,7 +5,7 @@ import { structuredPatch } from 'diff'
 export type Observations = Record<string, string>
 
 export interface Difference {
-  /** The name of the case and the label, such as "labs/lab: plan --json: stdout". */
+  /** The name of the case and the label, such as "labs/test/labs/duo: plan --json: stdout". */
   readonly where: string
   /** Adjacent changed lines. Each starts with "-" or "+". */
   readonly lines: readonly string[]

@@ -29,8 +29,19 @@ export const extraPackages: readonly string[] = [
   'slapd',
 ]
 
-/** The archive also has these for the containers, whose template lacks them. */
-export const guestPackages: readonly string[] = ['curl', 'etcd-client', 'etcd-server', 'ldap-utils']
+/** The archive also has these for the guests, whose template or cloud image lacks them. */
+export const guestPackages: readonly string[] = [
+  'chrony',
+  'curl',
+  'etcd-client',
+  'etcd-server',
+  'ldap-utils',
+  'libnss-ldapd',
+  'libpam-ldapd',
+  'nftables',
+  'nslcd',
+  'qemu-guest-agent',
+]
 
 /** Where a node sees the local archive. */
 export const archiveMountPoint: string = '/srv/debian'
