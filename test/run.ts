@@ -140,7 +140,9 @@ const optionalFiles = new Set(['rehearsal/machines/zerotier.test.ts'])
 const incomplete = results.filter((result) => result.skipped > 0 && !optionalFiles.has(result.file))
 if (values['no-skips'] && incomplete.length > 0) {
   const files = incomplete.map(({ file }) => file)
-  problems.push(`${sumCounts(incomplete).skipped} tests were skipped, and none may be (--no-skips): ${files.join(', ')}`)
+  problems.push(
+    `${sumCounts(incomplete).skipped} tests were skipped, and none may be (--no-skips): ${files.join(', ')}`,
+  )
 }
 report({ counts: { passed, failed: Math.max(failed, problems.length > 0 ? 1 : 0), skipped }, files: results })
 // Exits explicitly, because a failed test may have left a handle open that would keep the process alive.

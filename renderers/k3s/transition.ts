@@ -132,7 +132,9 @@ function recreateInstructions(previous: K3sCluster, next: K3sCluster): string {
   const clearDatastoreStep = keepsDatastore
     ? `; on a datastore member, unless other programs keep keys there: etcdctl --endpoints=${next.datastore[0]} del --prefix /`
     : ''
-  return withServiceRemoved(`on each k3s host: reboot to end its pods, and then rm -rf ${dataDirectory}${clearDatastoreStep}`)
+  return withServiceRemoved(
+    `on each k3s host: reboot to end its pods, and then rm -rf ${dataDirectory}${clearDatastoreStep}`,
+  )
 }
 
 /**

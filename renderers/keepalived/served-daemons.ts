@@ -17,7 +17,9 @@ interface Services {
   readonly custom: Record<string, { hosts: string[]; onChange?: { unit?: string; do?: string }[] }>
   readonly dnsmasq: { network: string; servers: Record<string, unknown>; options?: string[] }
   readonly etcd: { hosts: string[] }
-  readonly haproxy: { backends: Record<string, { port: number; servers: Record<string, { address?: string; port?: number }> }> }
+  readonly haproxy: {
+    backends: Record<string, { port: number; servers: Record<string, { address?: string; port?: number }> }>
+  }
   readonly k3s: { network: string; servers: string[]; api?: string }
   readonly prometheus: { servers: string[] }
   readonly proxmox: { realms?: Record<string, { servers?: string[]; port?: number }> }
@@ -82,12 +84,21 @@ function listDaemons(lab: Lab, { network }: VrrpRouter): readonly ServedDaemon[]
   const dnsmasq = readService(lab, 'dnsmasq')
   const bindsOwnAddress = true
   return [
-    { unit: 'dnsmasq.service', port: ports.dns, hosts: dnsmasq?.network === network ? Object.keys(dnsmasq.servers) : [] },
+    {
+      unit: 'dnsmasq.service',
+      port: ports.dns,
+      hosts: dnsmasq?.network === network ? Object.keys(dnsmasq.servers) : [],
+    },
     { unit: 'k3s.service', port: ports.k3s, hosts: readService(lab, 'k3s')?.servers ?? [] },
     { unit: 'pveproxy.service', port: ports.proxmox, hosts: readService(lab, 'proxmox') === null ? [] : ['nodes'] },
     { unit: 'slapd.service', port: ports.ldaps, hosts: readService(lab, 'slapd')?.hosts ?? [], bindsOwnAddress },
     { unit: 'etcd.service', port: ports.etcd, hosts: readService(lab, 'etcd')?.hosts ?? [], bindsOwnAddress },
-    { unit: 'prometheus.service', port: ports.prometheus, hosts: readService(lab, 'prometheus')?.servers ?? [], bindsOwnAddress },
+    {
+      unit: 'prometheus.service',
+      port: ports.prometheus,
+      hosts: readService(lab, 'prometheus')?.servers ?? [],
+      bindsOwnAddress,
+    },
   ]
 }
 
@@ -105,7 +116,8 @@ function listUsedPorts(lab: Lab, router: VrrpRouter): ReadonlySet<number> {
 
   const k3s = readService(lab, 'k3s')
   if (k3s?.api !== undefined) add(virtualIps(lab.networks[k3s.network], k3s.api), ports.k3s)
-  for (const { servers, port = ports.ldaps } of Object.values(readService(lab, 'proxmox')?.realms ?? {})) add(servers, port)
+  for (const { servers, port = ports.ldaps } of Object.values(readService(lab, 'proxmox')?.realms ?? {}))
+    add(servers, port)
   for (const backend of Object.values(readService(lab, 'haproxy')?.backends ?? {}))
     for (const { address = '', port = backend.port } of Object.values(backend.servers)) add([address], port)
 

@@ -55,7 +55,11 @@ function checkRouter(report: Reporter, lab: Lab, router: VrrpRouter): void {
     report.keyWarning(rule, message, `a gateway should not depend on ${first.unit}, so ${adviseOwnAddresses(first)}`)
   else if (router.unit === undefined) report.keyWarning(rule, message, `add this to the router:  unit: ${first.unit}`)
   else
-    report.keyWarning(rule, message, `a router has only one "unit", so use another virtual IP and router with  unit: ${first.unit}`)
+    report.keyWarning(
+      rule,
+      message,
+      `a router has only one "unit", so use another virtual IP and router with  unit: ${first.unit}`,
+    )
 }
 
 function listUntrackedDaemons(lab: Lab, router: VrrpRouter, used: readonly ServedDaemon[]): readonly ServedDaemon[] {
@@ -67,7 +71,8 @@ function listUntrackedDaemons(lab: Lab, router: VrrpRouter, used: readonly Serve
   // Tracking a proxy is one of quorate's additions.
   const known = service?.additions === false ? [...proxies, ...used] : used
   return (hasKnownPurpose ? known : listLikelyDaemons(lab, router)).filter(
-    (daemon) => !daemon.bindsOwnAddress && daemon.unit !== router.unit && listDaemonHosts(lab, router, daemon).length > 1,
+    (daemon) =>
+      !daemon.bindsOwnAddress && daemon.unit !== router.unit && listDaemonHosts(lab, router, daemon).length > 1,
   )
 }
 
@@ -75,7 +80,9 @@ function listUntrackedDaemons(lab: Lab, router: VrrpRouter, used: readonly Serve
 function hasOwnTracking(lab: Lab, service: KeepalivedService, router: VrrpRouter): boolean {
   return Object.keys(router.priorities).some((host) => {
     const lines = [...(service.options?.[host] ?? []), ...(router.options?.[host] ?? [])]
-    return isAsFound(lab, host, keepalivedConfPath) || lines.some((line) => /^\s*track_(?:script|process|file)\b/.test(line))
+    return (
+      isAsFound(lab, host, keepalivedConfPath) || lines.some((line) => /^\s*track_(?:script|process|file)\b/.test(line))
+    )
   })
 }
 

@@ -152,7 +152,12 @@ function listIpv4Subnets({ subnets }: ZerotierService): readonly string[] {
   return subnets.filter((subnet) => isIpAddressOrCidr(subnet) && ipFamily(subnet) === 4)
 }
 
-function listRoutersWithoutZerotier(lab: Lab, { hosts }: ZerotierService, network: string, follows: string): readonly string[] {
+function listRoutersWithoutZerotier(
+  lab: Lab,
+  { hosts }: ZerotierService,
+  network: string,
+  follows: string,
+): readonly string[] {
   const gateways = new Set(selectServiceHosts(lab, hosts).map(({ name }) => name))
   return listRouterHosts(lab, network, follows).filter((host) => !gateways.has(host))
 }

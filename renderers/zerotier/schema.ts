@@ -3,6 +3,7 @@ export type ZerotierService = {
   readonly id: string
   readonly subnets: readonly string[]
   readonly hosts: readonly string[]
+  readonly router?: { readonly network: string; readonly follows?: string; readonly address: string }
   readonly users?: { readonly [name: string]: readonly string[] }
   readonly access?: {
     readonly [name: string]: {

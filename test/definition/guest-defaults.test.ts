@@ -146,7 +146,10 @@ test('the review names each container that a changed default affects', () => {
 test('explain prints a guest with the origin of each default', async () => {
   const explain = async (json: boolean) => {
     const { printed, terminal } = recordingTerminal()
-    await runExplainCommand({ lab: join(repositoryRoot, 'docs/examples/benchmark'), json, positionals: ['kube1'] }, terminal)
+    await runExplainCommand(
+      { lab: join(repositoryRoot, 'docs/examples/benchmark'), json, positionals: ['kube1'] },
+      terminal,
+    )
     return printed.out
   }
   assert.match(await explain(false), /^vmid: 111\n[^]*^ {2}cores: 4 # from tags.kubernetes$/m)

@@ -33,7 +33,11 @@ test('the page lists every file that has a placeholder', () => {
   const found = sources.filter(({ text }) => placeholder.test(text))
 
   assert.ok(found.length > 5)
-  for (const { path } of found) assert.ok(listed.some((each) => path.startsWith(each)), path)
+  for (const { path } of found)
+    assert.ok(
+      listed.some((each) => path.startsWith(each)),
+      path,
+    )
   for (const path of listed) assert.ok(existsSync(join(folder, path)), path)
 })
 

@@ -106,7 +106,13 @@ try {
   await draw(browser, 'comment.png', commentHtml())
   await draw(browser, 'readme-comment.png', commentPage(await reviewReadmeExample(folder)), readmeWidth, 2)
   await draw(browser, 'plan.png', await planHtml())
-  await captureOutput('site', '--lab', join(quoratePackageRoot, 'docs/examples/benchmark'), '--out', join(folder, 'site'))
+  await captureOutput(
+    'site',
+    '--lab',
+    join(quoratePackageRoot, 'docs/examples/benchmark'),
+    '--out',
+    join(folder, 'site'),
+  )
   const page = await browser.newPage({ viewport: { width: 1280, height: 720 }, colorScheme: 'light' })
   await page.goto(pathToFileURL(join(folder, 'site', 'index.html')).href)
   await save('site.png', async (path) => await page.screenshot({ path }))

@@ -6,7 +6,13 @@ import type { Duplex } from 'node:stream'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
 import type { LabValues } from '../settings/lab-files.ts'
-import { addPeople, bootExampleServers, deployByPage, patchLabFiles, type ExampleServers } from './example-lab/set-up.ts'
+import {
+  addPeople,
+  bootExampleServers,
+  deployByPage,
+  patchLabFiles,
+  type ExampleServers,
+} from './example-lab/set-up.ts'
 import { callApi, logIn, webInterface } from './example-lab/web-interface.ts'
 import type { ProxmoxNodes } from './harness/nodes.ts'
 import { mirrorUrl } from './harness/package-mirror.ts'
@@ -100,7 +106,11 @@ async function readVncGreeting(vm: string, { port = '', ticket = '' }: Record<st
 /** Waits until HA runs the desktop on a node that is on, and returns its path in the API. */
 async function waitForDesktop(vmid: number): Promise<string> {
   const running = nodes.names.filter((name) => nodes.twin.machine(name).isOn).join('|')
-  const node = await nodes.until('pve3', `ha-manager status | grep -oP 'vm:${vmid} \\(\\K(${running})(?=, started)'`, 420)
+  const node = await nodes.until(
+    'pve3',
+    `ha-manager status | grep -oP 'vm:${vmid} \\(\\K(${running})(?=, started)'`,
+    420,
+  )
   await nodes.until(node, `qm status ${vmid} | grep running`, 60)
   return `/nodes/${node}/qemu/${vmid}`
 }

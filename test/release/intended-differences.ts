@@ -27,7 +27,8 @@ const manifests = /: (?:render --json: stdout|out\/[^/]+\/manifest\.json)$/
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
   [lastRelease]: [
     {
-      reason: "A ZeroTier gateway's manifest has a membership check, its routes, and advice on installation and failover.",
+      reason:
+        "A ZeroTier gateway's manifest has a membership check, its routes, and advice on installation and failover.",
       where: manifests,
       lines:
         /^[-+] .*(?:install\.zerotier\.com|--dev0 \/dev\/net\/tun)|^\+ .*(?:zerotier-cli listnetworks|ZeroTier membership|", and route |the controller's route)|^\+ +(?:"(?:task|noFailover)": \{|"(?:status|run|retry|routed)": \[|"(?:sh|-c|[\da-f]{16}|[\d.]+\/\d+|)"|[\]}]),?$/,

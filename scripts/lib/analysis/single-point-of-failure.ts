@@ -46,7 +46,10 @@ export function singlePointOfFailureWarning(
   const warn = (message: string, help: string) =>
     warningFinding(rule, isService ? groupLabPath(lab, group.id) : workKeyPath(first), message, help)
   if (group.noFailover !== undefined)
-    return warn(`${group.id} stops if the host that its clients use fails, because no other takes over`, group.noFailover.help)
+    return warn(
+      `${group.id} stops if the host that its clients use fails, because no other takes over`,
+      group.noFailover.help,
+    )
   const failed = failureScenarioDisplayName(failure)
   const size = sumBy(group.members, ({ votes }) => (group.kind === 'quorum' ? votes : 1))
   // A group's own suggestions are for a group that cannot spare any member.

@@ -98,7 +98,12 @@ export async function startExampleLabHosts(
       disableLabScripts(hostsFolder, after, ['custom'])
       // The simulated lab powers a guest in `guests` off until its node starts it.
       const guests = filterValues(after.guests ?? {}, (_, name) => current.hosts[name] === undefined)
-      const simulated = await startSimulatedLab({ rendering: { ...after, guests }, folder: hostsFolder, pace: 1, manualInstalls: 'all' })
+      const simulated = await startSimulatedLab({
+        rendering: { ...after, guests },
+        folder: hostsFolder,
+        pace: 1,
+        manualInstalls: 'all',
+      })
       try {
         return await use(await commitChange(changed, after))
       } finally {

@@ -47,13 +47,18 @@ twinTest('updates and reboots take down one vote at a time, even if a package fa
 twinTest(
   'WireGuard changes do not interrupt the other nodes, and traffic is rerouted around each cut link',
   async () => {
-    assert.is(await runTwinProgram('docs/examples/benchmark', 'wireguard.ts', [...reduceExampleLab(), ...withWireguard]), 'passed')
+    assert.is(
+      await runTwinProgram('docs/examples/benchmark', 'wireguard.ts', [...reduceExampleLab(), ...withWireguard]),
+      'passed',
+    )
   },
 )
 
 const title = 'the Kubernetes API recovers from each node failure and each change, and loses no write'
 if (spawnSync('kube-apiserver', ['--version']).status === 0)
-  twinTest(title, async () => assert.is(await runTwinProgram('docs/examples/benchmark', 'kubernetes.ts', kubernetesLabEdits), 'passed'))
+  twinTest(title, async () =>
+    assert.is(await runTwinProgram('docs/examples/benchmark', 'kubernetes.ts', kubernetesLabEdits), 'passed'),
+  )
 else twinTest.skip(`${title} (kube-apiserver is not installed)`, () => {})
 
 twinTest.run()

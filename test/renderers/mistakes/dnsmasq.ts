@@ -77,7 +77,11 @@ export const dnsmasqMistakes: readonly Mistake[] = [
   ['error unknown-network', [example, dnsmasq('network: servces')], /no network "servces"/],
   [
     'warning upstream-is-self',
-    [example, dnsmasq('upstream: null'), 'services/resolver.yaml: { hosts: [guests], servers: [10.0.1.53, 10.0.1.54] }'],
+    [
+      example,
+      dnsmasq('upstream: null'),
+      'services/resolver.yaml: { hosts: [guests], servers: [10.0.1.53, 10.0.1.54] }',
+    ],
     'set "upstream"',
     dnsmasq('upstream: [203.0.113.53]'),
   ],

@@ -107,7 +107,11 @@ export const keepalivedMistakes: readonly Mistake[] = [
     ],
     /uses etcd\.service at 10\.9\.0\.200/,
   ],
-  ['warning virtual-address-untracked', [trinity, keepalived('routers: { api: { unit: null } }')], /if k3s\.service stops/],
+  [
+    'warning virtual-address-untracked',
+    [trinity, keepalived('routers: { api: { unit: null } }')],
+    /if k3s\.service stops/,
+  ],
   ['warning virtual-address-unheld', [front, keepalived('routers: { mail: null }')], /no host holds .* "mail"/],
   [
     'warning virtual-address-unheld',

@@ -15,7 +15,10 @@ const lanRouter = [
 ]
 const virtualRouter = [
   'networks.yaml: { lan: { gateway: 10.9.0.254, virtual: { zerotier: 10.9.0.9 } } }',
-  patchService('keepalived', 'routers: { back: { network: lan, address: zerotier, id: 7, priorities: { n1: 9, n2: 8 } } }'),
+  patchService(
+    'keepalived',
+    'routers: { back: { network: lan, address: zerotier, id: 7, priorities: { n1: 9, n2: 8 } } }',
+  ),
   zerotier('router: { network: lan, follows: zerotier, address: 172.25.8.1 }'),
 ]
 const following = router('lan', '172.25.8.1')
@@ -42,7 +45,12 @@ export const zerotierMistakes: readonly Mistake[] = [
     /overlaps network "inner" \(10\.4\.0/,
   ],
   ['error unknown-network', [visited, router('iner', '10.147.17.1')], /no network "iner"/],
-  ['error zerotier-router-address', [gateways, ...lanRouter, router('lan', '10.9.0.9')], 'address: 172.25.8.1', following],
+  [
+    'error zerotier-router-address',
+    [gateways, ...lanRouter, router('lan', '10.9.0.9')],
+    'address: 172.25.8.1',
+    following,
+  ],
   ['error zerotier-router-address', [gateways, ...lanRouter, router('lan', '172.25.11.255')], /not a host address/],
   ['error zerotier-router-missing', [gateways, following], 'add  follows: zerotier', virtualRouter, lanRouter],
   [
@@ -57,7 +65,12 @@ export const zerotierMistakes: readonly Mistake[] = [
     '/dev/net/tun: { mode: "0666" }',
     tunDevice('/dev/net/tun: { mode: "0666" }'),
   ],
-  ['warning zerotier-without-failover', [gateways], '{ network: lan, follows: zerotier, address: 172.25.8.1 }', virtualRouter],
+  [
+    'warning zerotier-without-failover',
+    [gateways],
+    '{ network: lan, follows: zerotier, address: 172.25.8.1 }',
+    virtualRouter,
+  ],
   [
     'warning zerotier-without-failover',
     [gateways, ...lanRouter],

@@ -38,7 +38,10 @@ const listUntracked = (...patches: readonly string[]) => listSuggestions('virtua
 const listLoops = (...patches: readonly string[]) => listSuggestions('upstream-is-self', [dns, ...patches])
 
 const ownService = [
-  patchService('custom', 'site: { hosts: [a, b], files: [/etc/site], onChange: [{ unit: caddy.service, do: reload }] }'),
+  patchService(
+    'custom',
+    'site: { hosts: [a, b], files: [/etc/site], onChange: [{ unit: caddy.service, do: reload }] }',
+  ),
   'files/all/etc/site: "text\\n"',
 ]
 const webInterface = haproxy('backends: { app: { servers: { ui: { address: 10.9.0.200, port: 8006 } } } }')
@@ -92,7 +95,10 @@ test("a realm gets slapd's own addresses, because slapd does not listen on a vir
   const listUnserved = (servers: string) =>
     listSuggestions('virtual-address-unserved', [
       patchService('slapd', 'hosts: [a, b], network: lan, base: "dc=small,dc=lab"'),
-      patchService('proxmox', `realms: { staff: { servers: ${servers}, baseDn: "dc=small,dc=lab", userAttribute: uid } }`),
+      patchService(
+        'proxmox',
+        `realms: { staff: { servers: ${servers}, baseDn: "dc=small,dc=lab", userAttribute: uid } }`,
+      ),
     ])
   const [own = ''] = listUnserved('[10.9.0.200]')
   assert.is(own, '[10.9.0.21, 10.9.0.22]')

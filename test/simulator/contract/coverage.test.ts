@@ -112,7 +112,10 @@ test('every rendered command has a row, including probes, actions and guest crea
     'guests/apps.yaml': `type: vm\nvmid: 120\n${place}${address(120)}create: { image: 'local:import/debian.qcow2' }\n`,
   })
   const lists = listsIn(
-    [guests, (await renderVariant({}, 'docs/examples/benchmark')).rendering].map(({ hosts, guests: created }) => [hosts, created]),
+    [guests, (await renderVariant({}, 'docs/examples/benchmark')).rendering].map(({ hosts, guests: created }) => [
+      hosts,
+      created,
+    ]),
   )
   const texts = new Set(lists.map((words) => JSON.stringify(words)))
   const rendered = [...texts].flatMap((text) => callsIn({ path: 'rendered.ts', text }))

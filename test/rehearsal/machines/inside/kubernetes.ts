@@ -26,7 +26,9 @@ const server = execFileSync('/bin/sh', ['-c', 'command -v kube-apiserver'], { en
 const { sh, deploy, twin, nodes, context, pass } = await startOperatedTwin()
 const token = randomUUID()
 const key = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ type: 'pkcs1', format: 'pem' })
-for (const { name, address, cluster } of Object.values(k3sSettingsByHost((await renderEdited('docs/examples/benchmark', [])).lab))) {
+for (const { name, address, cluster } of Object.values(
+  k3sSettingsByHost((await renderEdited('docs/examples/benchmark', [])).lab),
+)) {
   const { root } = twin.machine(name)
   const flags = [
     `--etcd-servers=${cluster.datastore.join(',')} --advertise-address=${address} --service-cluster-ip-range=${cluster.services}`,
