@@ -105,11 +105,11 @@ function reportMissingSource(report: Reporter, lab: Lab, host: Host, path: strin
 const privateKeyPattern = /^-----BEGIN [A-Z ]*PRIVATE KEY-----/im
 
 /**
- * Matches lines that assign a password, token or similar. Ignores values that are paths, variables, placeholders or
- * booleans.
+ * Matches lines that assign a password, token or similar. Ignores values that are paths, variables, placeholders,
+ * booleans or sources in nsswitch.conf.
  */
 const plaintextSecretPattern =
-  /^[ \t]*(?:export[ \t]+)?[\w.-]*(?:password|passwd|secret|token|api[_-]?key)["']?[ \t]*[=:][ \t]*["']?(?!(?:yes|no|true|false|none|null|on|off)\b)[^\s"'{}<>$/%*][^\s"']{3,}/im
+  /^[ \t]*(?:export[ \t]+)?[\w.-]*(?:password|passwd|secret|token|api[_-]?key)["']?[ \t]*[=:][ \t]*["']?(?!(?:yes|no|true|false|none|null|on|off|files|compat)\b)[^\s"'{}<>$/%*][^\s"']{3,}/im
 
 /** Finds a plaintext secret, which would end up in git, pull request comments and every diff, or a merge conflict. */
 function scanSource(lab: Lab, item: string, source: string, path: string, at: LabPath): Finding | null {
