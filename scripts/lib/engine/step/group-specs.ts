@@ -24,6 +24,7 @@ export function buildGroupSpecs(
     .flatMap((id) => buildGroupHealthCheckSpec(id, position) ?? [])
     .filter((spec) => !isAvailabilityGroupDissolved(spec, state, removedMembers))
     .map((spec) => omitAbsentGroupMembers(spec, { missing: missing(spec.group), removedMembers, lost: state.lost }))
+    .filter((spec) => spec.members.length > 0 || !isAvailabilityGroupDissolved(spec, state, removedMembers))
     .map((spec) => omitProbesOfReaddressedGuests(spec, state))
     .map((spec) => (needsAllMembers(spec.group, state.target) ? spec : excuseMembers(addNewProbes(spec), down)))
 }
