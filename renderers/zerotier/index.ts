@@ -65,7 +65,8 @@ const rulesPath = '/etc/quorate/visitors.nft'
 
 function parts(host: string, settings: ZerotierSettings): readonly Part[] {
   const { id, router } = settings
-  return [zerotierPart(host, settings), ...(router === undefined ? [] : [zerotierRouterPart(id, router)])]
+  const daemon = zerotierPart(host, settings)
+  return router === undefined ? [daemon] : [daemon, zerotierRouterPart(id, router, daemon)]
 }
 
 function zerotierPart(host: string, settings: ZerotierSettings): Part {

@@ -48,7 +48,7 @@ const scriptPath = '/etc/quorate/zerotier-router.sh'
  * The address has its own unit, because keepalived gives up all addresses of an instance when the interface of one is
  * missing. The unit only reads the router's state, and a change restarts neither keepalived nor ZeroTier.
  */
-export function zerotierRouterPart(id: string, { address, follows }: ZerotierRouter): Part {
+export function zerotierRouterPart(id: string, { address, follows }: ZerotierRouter, daemon: Part): Part {
   const origin = serviceLabPath('zerotier', 'router')
   const restart = enableAndRestartActions(unit)
   const text = `[Unit]
@@ -69,7 +69,13 @@ WantedBy=multi-user.target
 
   return {
     ...hostPart('zerotier.router', [script, unitFile(origin, unit, text, restart)], stopAndDisableActions(unit)),
-    needs: { packages: { 'iputils-arping': '/usr/bin/arping' }, directories: [], hasVendorProgram: true },
+    // It must not precede the daemon's step, because a gateway counts as deployed once it has any of its parts.
+    layer: daemon.layer,
+    needs: {
+      packages: { 'iputils-arping': '/usr/bin/arping', ...daemon.needs.packages },
+      directories: [],
+      hasVendorProgram: true,
+    },
     probe: [unitActiveProbe(unit, 10)],
   }
 }

@@ -11,11 +11,15 @@ import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { startTestBench } from '../bench.ts'
 import { uninstallSimulatedPackage } from '../without-package.ts'
+import { withFailingProbe } from '../labs/small-lab.ts'
 
 const source = '/etc/apt/sources.list.d/vendor.list'
 const { rendering } = requireValidLabState(
   applyMergePatch(readLabValues('visitors.yaml'), {
     'lab.yaml': { packages: 'install' },
+    'networks.yaml': { lan: { virtual: null }, rack: { router: null, virtual: null } },
+    'services/keepalived.yaml': { routers: { side: null, rack: null, back: null } },
+    'services/zerotier.yaml': { access: { web: { network: 'lan' } }, router: { network: 'lan' } },
     'services/custom.yaml': { vendor: { hosts: ['nodes'], layer: 'monitoring', files: [source] } },
     [`files/nodes${source}`]: 'deb https://mirror.example/zerotier trixie main\n',
   }),
@@ -37,7 +41,7 @@ test('a deployment installs ZeroTier, and names each gateway until the controlle
     uninstallSimulatedPackage(bench.lab.folder('n2'), 'zerotier-one')
     answer('n1', `${accepted} 172.25.8.11/22\n`)
     answer('n2', 'all OK here 1e:00:00:00:00:02 ACCESS_DENIED PRIVATE ztzlgkgrt6 -\n')
-    const refused = /^n2: ZeroTier member [\da-f]{10} is not authorized .* route 10\.0\.3\.0\/24 to 172\.25\.8\.1$/
+    const refused = /^n2: ZeroTier member [\da-f]{10} is not authorized .* route 192\.0\.2\.0\/24 to 172\.25\.8\.1$/
     assert.match(await deploy(), refused)
     assert.ok(existsSync(join(bench.lab.folder('n2'), 'usr/sbin/zerotier-one')))
 
@@ -46,6 +50,16 @@ test('a deployment installs ZeroTier, and names each gateway until the controlle
 
     answer('n2', `${accepted} 172.25.8.12/22\n`)
     assert.is(await deploy(), '')
+  }))
+
+test('a first deployment that fails before the daemon has started is rolled back completely', () =>
+  useAndClose(startTestBench(rendering, 20, renderers), async (bench) => {
+    const failing = withFailingProbe(rendering, 'keepalived')
+    const { exit, failure } = await bench.deployOnce(
+      { ...rendering, hosts: { ...rendering.hosts, n1: failing.hosts['n1']! } },
+      {},
+    )
+    assert.is(exit, 3, JSON.stringify(failure))
   }))
 
 test.run()

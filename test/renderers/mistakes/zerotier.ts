@@ -11,13 +11,13 @@ const gateways = zerotier(`id: 93afae59630d1f1d, subnets: [172.25.8.0/22], hosts
   access: { web: { users: [eve], network: lan, hosts: [web], tcp: [443] } }`)
 const lanRouter = [
   'networks.yaml: { lan: { router: 10.9.0.254 } }',
-  patchService('keepalived', 'routers: { lan: { network: lan, id: 7, priorities: { n1: 200, n2: 150, n3: 100 } } }'),
+  patchService('keepalived', 'routers: { lan: { network: lan, id: 7, priorities: { n1: 250, n2: 230, n3: 210 } } }'),
 ]
 const virtualRouter = [
   'networks.yaml: { lan: { gateway: 10.9.0.254, virtual: { zerotier: 10.9.0.9 } } }',
   patchService(
     'keepalived',
-    'routers: { back: { network: lan, address: zerotier, id: 7, priorities: { n1: 9, n2: 8 } } }',
+    'routers: { back: { network: lan, address: zerotier, id: 7, priorities: { n1: 250, n2: 230 } } }',
   ),
   zerotier('router: { network: lan, follows: zerotier, address: 172.25.8.1 }'),
 ]
