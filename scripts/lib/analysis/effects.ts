@@ -23,7 +23,7 @@ import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
 import { allOtherPortsLabel, diffAllowedTraffic, type TrafficRule } from './reachability.ts'
 import { describeLeftoverFiles } from './leftover-effects.ts'
 import { describeHidingMounts } from './mount-effects.ts'
-import { describeIdleCommands } from './idle-commands.ts'
+import { describeIdleCommand, findIdleCommands } from '../rollout/idle-commands.ts'
 import { describeNewPrograms } from './program-effects.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 
@@ -58,10 +58,11 @@ export function listLabChangeEffects(inputs: EffectInputs): readonly LabEffect[]
   const { before, after, renderings, rollout, renderers, isReencrypted } = inputs
   const steps = rollout.waves.flat()
   const detail = 'The secrets are encrypted with a new key. The deployment checks whether any value changed.'
+  const idle = renderings === undefined ? [] : findIdleCommands(renderings.before.hosts, renderings.after.hosts, steps)
   const all = [
     ...(renderings === undefined ? [] : describeNewPrograms(renderings, abbreviate)),
     ...(before === null ? [] : describeLabs(before, after, renderers)),
-    ...(before === null ? [] : describeIdleCommands(before, after, steps, renderers)),
+    ...idle.map((command) => describeIdleCommand(command, abbreviate)),
     ...describeReplacedBackupKeys(steps),
     ...describeReboots(steps),
     ...listNextBootEffects(rollout),

@@ -21,6 +21,7 @@ import { withLockedRun, listSkippedHosts, inspectHostsBeforeLocking } from './st
 import { nameCommand } from './holds.ts'
 import { tryPlanWithoutLease } from './plan-run.ts'
 import { warnAboutStepObstacles } from './step-obstacles.ts'
+import { warnAboutIdleCommands } from './idle-commands.ts'
 
 const nothingToDo = 'nothing to do, so nothing was written'
 
@@ -57,7 +58,7 @@ async function deployRun(
   if (plan !== null) {
     reportPlan(run, plan.state.rollout)
     if (run.apply) run.report({ kind: 'done', detail: nothingToDo })
-    else await warnAboutStepObstacles(run, plan.state)
+    else for (const warn of [warnAboutStepObstacles, warnAboutIdleCommands]) await warn(run, plan.state)
     return buildDeploymentOutcome(run, run.apply ? exitInfoForPendingManualSteps(plan.state.rollout) : null)
   }
   await run.onFirstWrite?.()

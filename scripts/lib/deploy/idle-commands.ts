@@ -1,22 +1,21 @@
-/** A commit that changes only an item's commands has no step. The run says so, and tries the changed probes. */
-import { unique } from '../../../renderers/shared/collections.ts'
-import { explainIdleCommand, findIdleCommands } from '../analysis/idle-commands.ts'
+/** A commit that changes only an item's commands has no step. The run says so, and with --apply tries the changed probes. */
+import { filterValues, unique } from '../../../renderers/shared/collections.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
 import { nullForFailure } from '../failure.ts'
 import { listProbeFailures } from '../hosts/probe.ts'
 import { findBundlePart } from '../hosts/state/bundle-lookup.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
+import { abbreviateHostList } from '../hosts/host-selection.ts'
+import { describeIdleCommand, findIdleCommands } from '../rollout/idle-commands.ts'
 
 export async function warnAboutIdleCommands(run: DeploymentRun, state: RolloutState): Promise<void> {
   const { before, target, facts, rollout } = state
-  const items = [...facts.keys()].map((host) => ({
-    host,
-    before: before[host]?.parts ?? [],
-    after: target.hosts[host]?.parts ?? [],
-  }))
-  const idle = findIdleCommands(items, rollout.waves.flat())
-  reportWarningsOnce(run, idle.filter(({ kind }) => kind === 'action').map(explainIdleCommand))
+  const inspected = filterValues(target.hosts, ({ host }) => facts.has(host))
+  const idle = findIdleCommands(before, inspected, rollout.waves.flat())
+  for (const command of idle.filter(({ kind }) => !run.apply || kind === 'action'))
+    reportWarningsOnce(run, [describeIdleCommand(command, abbreviateHostList).detail])
+  if (!run.apply) return
 
   const probes = idle.filter(({ kind }) => kind === 'probe')
   for (const item of unique(probes.map((probe) => probe.item))) {
