@@ -14,6 +14,7 @@ const searchesProse = new RegExp(
 
 /** These files read the messages of another program. */
 const foreignMessages = [
+  'scripts/cli/command-hints.ts',
   'scripts/lib/bundle/revisions/git.ts',
   'scripts/lib/review/github/github-api.ts',
   'scripts/lib/ssh/connection.ts',

@@ -23,7 +23,7 @@ test('the reason for a rollback has the expectation and the finding, and suggest
     assert.is(await reasonWith(0), reason)
     assert.is(
       await reasonWith(1),
-      `${reason}; a host may also be too slow (for more time, raise timeoutFactor in lab.yaml)`,
+      `${reason}; a host may also be too slow (for more time, raise maxSeconds and the probes' withinSeconds of limit in services/custom.yaml, or timeoutFactor in lab.yaml)`,
     )
   }))
 

@@ -64,7 +64,7 @@ function splitIfInList(text: LabText, defs: SchemaDefinitions): EntrySplit | nul
   const [def, path] = text.schemaLocation
   const listPath = isListItem(text) ? path.slice(0, -1) : path
   // A command is split by the rules of the shell, which its service knows.
-  const isCommand = def === 'custom' && listPath.at(-1) === 'run'
+  const isCommand = listPath.at(-1) === 'run'
   if (isCommand || typeof listPath.at(-1) !== 'string') return null
 
   const forms = listSchemaForms(defs, def, listPath)

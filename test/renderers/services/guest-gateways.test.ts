@@ -27,7 +27,12 @@ test('a router that inherits its own address keeps it, and the help asks for its
   assert.match(listHelp(...router).join(), /^web is the router of "lan", so give its NIC in "wan" the upstream router/)
   const corrected = [...router, patchWebGuest('addresses: { wan: { address: 192.0.2.2, gateway: 192.0.2.1 } }')]
   assert.equal([listGateways(...corrected), listHelp(...corrected)], [['gw=192.0.2.1'], []])
-  assert.equal(listHelp(lanGateway('10.9.0.254'), ...wan('gateway: 192.0.2.1')), [])
+
+  const client = listLabProblems(buildSmallLab(created, lanGateway('10.9.0.254'), ...wan('gateway: 192.0.2.1')))
+  assert.equal(
+    client.map(({ rule }) => rule),
+    ['ambiguous-gateway'],
+  )
 })
 
 test('the help for a router without a default route asks for its upstream router', () => {

@@ -107,6 +107,8 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'corosync/parts.ts': ['pvecm qdevice setup'],
   'effects/ignored-edits.ts': ['pct restore'],
   'guests/sub-options.ts': ['pvesm set'],
+  'guests/user-data.ts': ['pct enter'],
+  'proxmox/storage-option-problems.ts': ['pvesm set'],
   'proxmox/backup-jobs.ts': ['proxmox-backup-client key'],
   'config/review-accounts.ts': ['pveum passwd', 'pveum user'],
   'proxmox/guests/creation-checks.ts': ['pvesm status'],

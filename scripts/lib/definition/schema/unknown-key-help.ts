@@ -74,12 +74,7 @@ function listPlaces(key: string, { file, root, path, def, defs }: ValueInFile): 
   if (def === 'guest')
     return listInGuest(guestTypes.find((type) => file.startsWith('guests/') && type === asMap(root)['type']))
 
-  if (
-    def === 'proxmox' &&
-    path[0] === 'storage' &&
-    key !== 'options' &&
-    knownStorageOptions.some(({ name }) => name === key)
-  )
+  if (path[0] === 'storage' && key !== 'options' && knownStorageOptions.some(({ name }) => name === key))
     return [{ parent: ['storage', anyName, 'options'], key, isOption: true }]
 
   // The sections of other files are about different things, so only the levels above and below count.

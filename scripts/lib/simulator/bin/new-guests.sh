@@ -239,7 +239,7 @@ run_inside() {
     name=$(sed -n 's/^hostname: *//p' "$conf" | head -n 1)
     [ -z "$lab" ] || [ ! -d "$lab/$name" ] || { mkdir -p "$lab/$name/root/.ssh" && cat >>"$lab/$name/root/.ssh/authorized_keys"; }
     ;;
-  'sh -c [ ! -d "$1" ] || find '*)
+  'sh -c [ ! -d '*' ] || find '*)
     name=$(sed -n 's/^hostname: *//p' "$conf" | head -n 1)
     [ -z "$lab" ] || sh -c "$3" sh "$lab/$name$5" | sed "s|^$lab/$name||"
     ;;
