@@ -73,7 +73,7 @@ assert.is(await sh('systemd-analyze verify k3s.service k3s-agent.service 2>&1'),
 
 context.reportStage("a deployment keeps the installed release, and upkeep's command replaces it")
 assert.equal((await deploy(withRelease(second))).steps, [])
-assert.match(await sh('k3s --version'), first)
+assert.match(await sh('/usr/local/bin/k3s --version'), first)
 const { lab } = await renderEdited(input.lab, [...input.edits, ...withRelease(second)])
 assert.is((await twin.machine('n1').exec([...k3sBinaryUpgradeSpec(lab)!.install('n1')])).exit, 0)
 
@@ -83,5 +83,5 @@ await twin.powerOn('n1')
 await waitUntil(async () => (await queryUnit()) === 'active enabled')
 await deploy([])
 assert.is(await queryUnit(), 'inactive disabled')
-assert.match(await sh('k3s --version'), second)
+assert.match(await sh('/usr/local/bin/k3s --version'), second)
 await pass()
