@@ -15,6 +15,26 @@ export const newLabKeys: readonly RegExp[] = [
   /,\s*"router": \{[^{}]*"address": "172\.25\.8\.\d+"[^{}]*\}/g,
 ]
 
+/** The cases that exist to show a rule or a key that the release lacks. Their own tests have the expected output. */
+export const newCases = [
+  /^errors\/(?:entries-joined|tag-case-differs)$/,
+  /^mistakes\/custom\/(?:command-|item-empty|script-not-executable|windows-line-endings)/,
+  /^mistakes\/(?:proxmox\/option-|zerotier\/zerotier-)/,
+]
+
+/** The definitions in lab.schema.json that are new or have a new form. They are left out on both sides. */
+export const changedSchemaPaths: readonly string[] = [
+  'custom.examples',
+  'custom.additionalProperties.required',
+  'custom.additionalProperties.properties.packages',
+  'proxmox.properties.storage.additionalProperties.properties.options',
+  'zerotier.examples',
+  'zerotier.properties.router',
+]
+
+/** `failures` is not compared for a lab with this file. Its gateways now count as outages, which reorders the report. */
+export const fileWithOtherFailures: string | null = 'services/zerotier.yaml'
+
 /** The release's own harness runs its histories, and lacks these commands. */
 export const newHistoryCommands: readonly string[] = ['changePool']
 
@@ -26,6 +46,40 @@ const manifests = /: (?:render --json: stdout|out\/[^/]+\/manifest\.json)$/
 /** By the first eight digits of the commit that this checkout is compared with. */
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
   [lastRelease]: [
+    {
+      reason: "The descriptions of own items, of HAProxy's needed and of ZeroTier are up to date.",
+      where: /^help: lab\.schema\.json$/,
+      lines:
+        /^[-+] +"description": "(?:Your own files|A set of related|An item: |What the (?:files|item) |The hosts that get th|What would break|Actions to run after the files|Whether HAProxy counts|A remote access VPN)/,
+    },
+    {
+      reason: 'secrets generate has --all.',
+      where: /^help: secrets (?:generate )?--help: stdout$/,
+      lines: /generate missing |the secrets to generate|^[-+] +(?:have no value|the ACME key|have)$|^\+ +--all /,
+    },
+    {
+      reason: "ZeroTier's part has a task as its last key.",
+      where: manifests,
+      lines: /^[-+] +"service": "zerotier",?$/,
+    },
+    {
+      reason: 'ZeroTier without failover and an unprotected datastore get warnings.',
+      where: /: (?:stderr|check(?: --json)?: stdout)$/,
+      lines:
+        /^\+.*(?:zerotier|ZeroTier|datastore|services\/k3s|router: \{ network|address that no member|keepalived\.yaml; then add|sees a pod|pods can read|hosts"?: \[)|^\+[ ^]*(?:over)?$|^[-+]\d+ warnings? in \d+ files$|"found": "the lab survives/,
+    },
+    {
+      reason: 'So a lab without problems now has a list of them. Any other rule in it is still a difference.',
+      where: /: (?:check|check --json|diff --json --base HEAD): stdout$/,
+      lines:
+        /^-(?: +"problems": \[\],|lab .*; no problems)$|^\+(?:lab .*; no errors|To accept a warning.*|acceptWarnings:| +reason: WHY)$|^\+ +(?:"(?:problems|baseWarnings)": \[|[\]{}],?|"severity": "warning",|"(?:line|column|length|excerpt)": .*|.*(?:zerotier|ZeroTier).*)$/,
+    },
+    {
+      reason: 'The plan names the programs that must be installed by hand.',
+      where: /^labs\/docs\/examples\/benchmark: plan(?: --json)?: stdout$/,
+      lines:
+        /Adds the nodes|Configures 18 services|^\+.*(?:manual installation|by hand on|Has 3 more| command\.$|"(?:program(?:-needed)?|notice|k3s|zerotier-one)",$|"undoable": true$)/,
+    },
     {
       reason:
         "A ZeroTier gateway's manifest has a membership check, its routes, and advice on installation and failover.",
@@ -54,7 +108,7 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       reason: "A node's manifest has the restart that renews a guest's lease.",
       where: manifests,
       lines:
-        /^\+ {12,}(?:"(?:renewal|restarts)": \{|"(?:acts|run)": \[|\{|\]|"(?:pct|reboot|141)"|"interrupts": \[\]|"maxSeconds": 90|"brings": "its DHCP reservation"|"command": "pct reboot 141"|"guest": "sensor"),?$/,
+        /^\+ {8,}(?:"(?:renewal|restarts)": \{|"(?:acts|run)": \[|\{|\]|"(?:pct|qm|reboot|120|141)"|"interrupts": \[\]|"maxSeconds": (?:90|180)|"brings": "its DHCP reservation"|"command": "(?:pct|qm) reboot \d+"|"guest": "(?:sensor|homeassistant)"),?$/,
     },
     {
       reason: 'The help for an entry that looks like several shows the list to write.',

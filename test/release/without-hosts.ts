@@ -17,6 +17,8 @@ import { createMemoryFolder } from '../memory-folder.ts'
 import { plainCliHooks, recordingTerminal } from '../tools/recording-terminal.ts'
 import type { Observations } from './differences.ts'
 import type { LabCase, LabFiles } from './lab-cases.ts'
+import { valueAtPath } from '../../scripts/lib/definition/value-at-path.ts'
+import { changedSchemaPaths } from './intended-differences.ts'
 
 type CommandLine = typeof runCli
 
@@ -26,10 +28,17 @@ async function runLine(run: CommandLine, line: string, more: readonly string[] =
   return { [`${line}: exit code`]: String(exit), [`${line}: stdout`]: printed.out, [`${line}: stderr`]: printed.note }
 }
 
+function readComparableSchema(root: string): string {
+  const schema = JSON.parse(readFileSync(join(root, 'lab.schema.json'), 'utf8')) as { $defs: object }
+  for (const path of changedSchemaPaths.map((each) => each.split('.')))
+    Reflect.deleteProperty(valueAtPath(schema.$defs, path.slice(0, -1)) ?? {}, path.at(-1)!)
+  return `${JSON.stringify(schema, null, 2)}\n`
+}
+
 /** The version, the schema, and the help of every command that the help lists. */
 export async function observeHelp(run: CommandLine, root: string): Promise<Observations> {
   const seen = await runLine(run, '--version')
-  seen['lab.schema.json'] = readFileSync(join(root, 'lab.schema.json'), 'utf8')
+  seen['lab.schema.json'] = readComparableSchema(root)
   const commands = ['']
   for (const command of commands) {
     Object.assign(seen, await runLine(run, `${command}--help`))
