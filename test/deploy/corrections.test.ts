@@ -14,7 +14,7 @@ import { guestLabYaml, newGuestConfigPaths, renderGuestLab } from '../deployment
 import { withFailingProbe } from '../deployment/labs/small-lab.ts'
 
 /** A node and the container wiki. `wiki` has further keys of its file. */
-function render(items: CustomItems, wiki: object = {}): LabRendering {
+function render(items: CustomItems, wiki: object = {}, files: object = {}): LabRendering {
   const guest = { type: 'lxc', vmid: 110, node: 'pve1', addresses: { public: '192.0.2.110' }, create: {}, ...wiki }
   return renderGuestLab({
     'lab.yaml': `${guestLabYaml}packages: install\n`,
@@ -22,6 +22,7 @@ function render(items: CustomItems, wiki: object = {}): LabRendering {
     'services/hosts.yaml': null,
     'guests/wiki.yaml': JSON.stringify(guest),
     ...customItemFiles(items),
+    ...files,
   })
 }
 
@@ -102,6 +103,23 @@ test("a new guest gets its apt proxy before its packages, and an existing one it
     const done = await expectSuccess(deployWithMirror(bench, render(items, gateway('192.0.2.1')), isCutOff))
     assertContract('outcome', done)
     assert.equal(done.packages, [{ host: 'wiki', state: 'installed', packages: ['blog'] }])
+    assert.ok(isRunning(bench, 'blog'))
+  }))
+
+test("a vendor's package waits for its apt source, although the firewall comes first and needs a package too", () =>
+  withNewGuest(async (bench) => {
+    const source = '/etc/apt/sources.list.d/vendor.list'
+    const items = { source: item(source, 'deb https://mirror.example trixie main\n'), blog: needing('blog') }
+    const lab = render(items, {}, { 'services/firewall.yaml': 'hosts: [wiki]\n' })
+    writeFileSync(at(bench, 'run/sim/archive/nftables'), 'path /usr/sbin/nft\n')
+
+    const report = () => void (existsSync(at(bench, source)) && publish(bench, 'blog'))
+    const done = await expectSuccess(bench.deploy(lab, { report }))
+    assertContract('outcome', done)
+    assert.equal(
+      done.packages?.flatMap(({ packages }) => packages),
+      ['nftables', 'blog'],
+    )
     assert.ok(isRunning(bench, 'blog'))
   }))
 

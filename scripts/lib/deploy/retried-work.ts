@@ -35,7 +35,7 @@ export function findPartsAwaitingPackages(
   changes: readonly FileChange[],
 ): ReadonlyMap<string, readonly string[]> {
   const { target } = run
-  const aptFiles = changes.filter(({ path }) => path.startsWith('/etc/apt/'))
+  const aptFiles = changes.filter(isAptConfiguration)
   const aptChanges = groupByKey(aptFiles, ({ host }) => host)
   const unfinished = listUnfinishedGuests(facts, target)
   // The quorum device is set up before the first step, and needs the packages of its nodes.
@@ -47,7 +47,7 @@ export function findPartsAwaitingPackages(
     const parts = target.hosts[host]?.parts ?? []
     const lacking = target.packages === 'install' ? parts.filter((part) => lacksPackages(fact, part)) : []
     if (lacking.length === 0 && fact.repositoryFiles === undefined) continue
-    const names = lacking.flatMap(listProvidedNames)
+    const names = lacking.flatMap((part) => listProvidedNames(fact, part))
     const waiting = parts
       .filter((part) => lacking.includes(part) || mentionsAny(part, names))
       .filter(({ id }) => aptChanges.get(host)?.some(({ part }) => part === id) !== true)
@@ -57,18 +57,25 @@ export function findPartsAwaitingPackages(
   return waitingParts
 }
 
-export function lacksPackages({ missing, isUncreated }: HostFacts, { needs }: PartManifest): boolean {
-  return Object.values(needs.packages).some((path) => isUncreated === true || missing.includes(path))
+export const isAptConfiguration = ({ path }: FileChange): boolean => path.startsWith('/etc/apt/')
+
+export function lacksPackages(fact: HostFacts, part: PartManifest): boolean {
+  return listMissingPackages(fact, part).length > 0
 }
 
-/** The names of the part's packages, of their programs, and of the units that it controls. */
-function listProvidedNames({ needs, files }: PartManifest): readonly string[] {
-  const units = files.flatMap(({ onChange }) => onChange.acts.flatMap((act) => ('unit' in act ? [act.unit] : [])))
+function listMissingPackages({ missing, isUncreated }: HostFacts, { needs }: PartManifest): [string, string][] {
+  return Object.entries(needs.packages).filter(([, path]) => isUncreated === true || missing.includes(path))
+}
+
+/** The names of the part's missing packages, of their programs, and of the units that it controls. */
+function listProvidedNames(fact: HostFacts, part: PartManifest): readonly string[] {
+  const units = part.files.flatMap(({ onChange }) => onChange.acts.flatMap((act) => ('unit' in act ? [act.unit] : [])))
   // Without a path, the start of the name is a guess at the program, such as "docker" for docker-ce.
-  const programs = Object.entries(needs.packages).map(([name, path]) =>
+  const packages = listMissingPackages(fact, part).flatMap(([name, path]) => [
+    name,
     isDpkgRequirement(path) ? name.replace(/[.-].*/, '') : path.slice(path.lastIndexOf('/') + 1),
-  )
-  return [...Object.keys(needs.packages), ...programs, ...units]
+  ])
+  return [...packages, ...units]
 }
 
 /** A part may use a package that only another part lists, as a site does that reloads its web server. */

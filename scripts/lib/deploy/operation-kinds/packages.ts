@@ -12,7 +12,7 @@ import { setProxmoxRepository, updateUnitsDisabledUntilDeployed } from '../../ho
 import { FailureError, nullForFailure } from '../../failure.ts'
 import type { Step, Rollout } from '../../rollout/rollout.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
-import { findPartsAwaitingPackages, lacksPackages } from '../retried-work.ts'
+import { findPartsAwaitingPackages, isAptConfiguration, lacksPackages } from '../retried-work.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
@@ -158,9 +158,14 @@ async function finishInstallation(run: LockedRun, host: string): Promise<'nothin
   run.progress.installed.push(installed)
 }
 
-async function install(run: LockedRun, facts: LabFacts, host: string): Promise<'nothing-to-do' | void> {
+async function install(
+  run: LockedRun,
+  facts: LabFacts,
+  host: string,
+  onlyParts?: readonly string[],
+): Promise<'nothing-to-do' | void> {
   const isUnused = isUnusedGuest({ facts, target: run.target }, host)
-  const installed = await installMissingPackages(run, run.target, host, { isUnused })
+  const installed = await installMissingPackages(run, run.target, host, { isUnused, onlyParts })
   if (installed === null) return 'nothing-to-do'
   run.progress.installed.push(installed)
 }
@@ -181,33 +186,58 @@ export function isUnusedGuest({ facts, target }: Pick<RolloutState, 'facts' | 't
  */
 export const packageRetries: OperationKind = {
   plan: (input) =>
-    [...planPackageRetries(input)].map(([host, steps]) =>
-      defineOperation('retry-packages', host, {
+    [...planPackageRetries(input)].flatMap(([host, { early, steps }]) => {
+      const common = { queue: 'retried packages', duration: estimatePackageInstall(host) }
+      const retry = defineOperation('retry-packages', host, {
         title: 'install its packages, if the first attempt fails',
         done: 'installed its packages at the second attempt',
         ...(steps.length === 0 ? { when: 'after-rollout' } : { when: 'before-step', steps }),
-        queue: 'retried packages',
-        duration: estimatePackageInstall(host),
+        ...common,
         run: (context) => retryInstallation(context, host),
-      }),
-    ),
+      })
+      if (early.length === 0) return [retry]
+
+      const parts = unique(early.map(({ part }) => part))
+      const partial = defineOperation('early-packages', host, {
+        title: `install only the packages of ${parts.join(', ')}, if the first attempt fails`,
+        done: `installed the packages of ${parts.join(', ')}`,
+        when: 'before-step',
+        steps: early.map(({ id }) => id),
+        ...common,
+        run: (context) => retryInstallation(context, host, parts),
+      })
+      return [partial, retry]
+    }),
 }
 
-/** By host, the steps that wait for the second attempt. A host has none unless a step runs between the two attempts. */
-export function planPackageRetries({ run, facts, state }: PlanInput): ReadonlyMap<string, readonly number[]> {
-  const retries = new Map<string, readonly number[]>()
+interface PackageRetry {
+  /** The steps that wait for the second attempt. */
+  readonly steps: readonly number[]
+  /** The steps that need packages, but precede the change of apt's configuration, as the firewall's does. */
+  readonly early: readonly Step[]
+}
+
+/** A host has no second attempt unless a step runs between the two. */
+export function planPackageRetries({ run, facts, state }: PlanInput): ReadonlyMap<string, PackageRetry> {
+  const retries = new Map<string, PackageRetry>()
   const waves = state?.rollout.waves ?? []
   if (waves.length === 0) return retries
+
   for (const [host, parts] of findPartsAwaitingPackages(run, facts, listPlannedChanges({ waves }))) {
     const writesToHost = ({ writes }: Step) => writes.some((write) => write.host === host)
     const waits = (step: Step) => writesToHost(step) && parts.includes(step.part)
-    const first = waves.findIndex((wave) => wave.some(waits))
+    const configuresApt = ({ writes }: Step) =>
+      writes.some((write) => write.host === host && write.changes.some(isAptConfiguration))
+
+    const afterApt = waves.findLastIndex((wave) => wave.some(configuresApt)) + 1
+    const first = waves.findIndex((wave, index) => index >= afterApt && wave.some(waits))
     const earlier = (first === -1 ? waves : waves.slice(0, first)).flat()
     // A new guest has its first attempt right before its first step.
     const isUseful = facts.get(host)?.isUncreated === true ? earlier.some(writesToHost) : earlier.length > 0
     if (!isUseful) continue
-    const waiting = waves.flatMap((wave) => wave.filter(waits).map(({ id }) => id))
-    retries.set(host, waiting)
+
+    const waiting = waves.slice(afterApt).flat().filter(waits)
+    retries.set(host, { steps: waiting.map(({ id }) => id), early: earlier.filter(waits) })
   }
   return retries
 }
@@ -228,11 +258,15 @@ export async function awaitFirstAttempt<Result>(
   }
 }
 
-async function retryInstallation({ run, state }: DeployContext, host: string): ReturnType<DeployOperation['run']> {
+async function retryInstallation(
+  { run, state }: DeployContext,
+  host: string,
+  onlyParts?: readonly string[],
+): ReturnType<DeployOperation['run']> {
   const repository = run.target.repositories?.[host]
   const mustSwitch = repository !== undefined && state.facts.get(host)?.repositoryFiles !== undefined
   if (mustSwitch) await setProxmoxRepository(run.session, host, repository)
-  if ((await install(run, state.facts, host)) === 'nothing-to-do')
+  if ((await install(run, state.facts, host, onlyParts)) === 'nothing-to-do')
     return mustSwitch ? { done: `switched to the ${repository} repositories`, hosts: [host] } : 'nothing-to-do'
   return await inspectAfterInstallation({ run, state }, host)
 }

@@ -39,6 +39,8 @@ export interface PackageInstallResult {
 interface InstallOptions {
   /** The host serves nothing yet, so apt may upgrade its daemons. Those of a template are often months old. */
   readonly isUnused?: boolean
+  /** Installs only what these parts need. */
+  readonly onlyParts?: readonly string[] | undefined
 }
 
 /** The number of attempts if apt's plan changes between the simulation and the installation. */
@@ -59,15 +61,16 @@ export async function installMissingPackages(
 ): Promise<PackageInstallResult | null> {
   const bundle = target.hosts[host]
   if (bundle === undefined) return null
-  let state = await queryMissingPackages(tools, target, bundle)
+  const selected = { ...bundle, parts: bundle.parts.filter(({ id }) => options.onlyParts?.includes(id) ?? true) }
+  let state = await queryMissingPackages(tools, target, selected)
   if (state.isHalfDone) {
     const finished = await finishInterruptedInstallation(tools, target, host)
-    state = await queryMissingPackages(tools, target, bundle)
+    state = await queryMissingPackages(tools, target, selected)
     if (state.lacked.length === 0) return finished.installed
   }
   if (state.lacked.length === 0) return null
   const installed = await planAndInstall(tools, bundle, state.lacked, options)
-  const { lacked, missing } = await queryMissingPackages(tools, target, bundle)
+  const { lacked, missing } = await queryMissingPackages(tools, target, selected)
   if (lacked.length > 0) throw packageFilesMissingError(host, lacked, missing)
   return installed
 }

@@ -11,8 +11,19 @@ import { createNeededGuestLookup } from '../steps/new-guests.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
 import type { StepOrderingRules } from './precedence.ts'
 
-/** A guest has to exist before the steps that prepare the installation of its packages. */
-const phases = { ordinary: 0, needsGuest: 1, needsPackages: 2, hasFailed: 3, needsPeers: 4, needsRepair: 5 }
+/**
+ * A guest has to exist before the steps that prepare the installation of its packages. Those steps also follow the
+ * host's firewall, so it waits for its package in a phase of its own.
+ */
+const phases = {
+  ordinary: 0,
+  needsGuest: 1,
+  needsFirewall: 2,
+  needsPackages: 3,
+  hasFailed: 4,
+  needsPeers: 5,
+  needsRepair: 6,
+}
 
 /** Returns the phase of each step, or an empty map if nothing is retried. `ordered` has all steps, in the default order. */
 export function assignRetryPhases(
@@ -29,9 +40,10 @@ export function assignRetryPhases(
   const mergeKey = ({ service, layer, writes }: DraftStep) => `${service} ${layer} ${writes[0]?.host}`
   const failed = new Set(ordered.filter(({ part }) => failedParts.includes(part)).map(mergeKey))
   const findOwnPhase = (draft: DraftStep) => {
-    const { part, writes } = draft
+    const { part, layer, writes } = draft
     if (failed.has(mergeKey(draft))) return phases.hasFailed
-    if (writes.some(({ host }) => partsAwaitingPackages.get(host)?.includes(part))) return phases.needsPackages
+    if (writes.some(({ host }) => partsAwaitingPackages.get(host)?.includes(part)))
+      return layer === layers.allowing ? phases.needsFirewall : phases.needsPackages
     const needsGuest = findNeededGuests(writes).some((guest) => unfinishedGuests.includes(guest))
     return needsGuest ? phases.needsGuest : phases.ordinary
   }
