@@ -95,6 +95,11 @@ test('a member that goes down during the run stops it, even if the group could s
     const onWave: GateScene['onWave'] = ([step]) => void (step?.id === 2 && failing.add(late))
     assert.is(await course([{ hosts: 'abcd' }], '', { failing, onWave }), 'd a group-unhealthy')
   }
+
+  // Here d stays down, and must not excuse c.
+  const failing = new Set(['dns@d'])
+  const onWave = () => void failing.add('dns@c')
+  assert.is(await course([{ hosts: 'abcd', changed: 'ab' }], '', { failing, onWave }), 'a group-unhealthy')
 })
 
 test('a member that cannot be asked is unknown, also if it was down before', async () => {
