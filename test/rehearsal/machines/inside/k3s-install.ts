@@ -81,6 +81,8 @@ context.reportStage('k3s starts after a power cut, and a revert stops it and kee
 await twin.powerOff('n1')
 await twin.powerOn('n1')
 await waitUntil(async () => (await queryUnit()) === 'active enabled')
+await deploy([], 'no-safe-order')
+Object.assign(context.request, { acceptOutage: ['k3s.server'] })
 await deploy([])
 assert.is(await queryUnit(), 'inactive disabled')
 assert.match(await sh('/usr/local/bin/k3s --version'), second)
