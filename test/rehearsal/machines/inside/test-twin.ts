@@ -41,6 +41,8 @@ export interface TestTwin {
   sideOf(rendering: LabRendering): RehearsalRevision
   /** Sets the value of a secret for later deployments. */
   setSecret(kind: string, id: string, value: string): void
+  /** Lets later deployments take this group below its minimum. */
+  acceptOutage(group: string): void
 }
 
 /** Logs progress to standard error. `bases` is the folder in which deployed bases are cached. */
@@ -50,6 +52,7 @@ export async function openTestTwin(cacheOptions: { readonly baseCacheFolder?: st
   const changed = async (extraEdits: readonly LabEdit[]) =>
     (await renderEdited(lab, [...edits, ...extraEdits])).rendering
   const after = change.length === 0 ? base : await renderEdited(lab, [...edits, ...change])
+  const acceptedOutages: string[] = []
   const context = await createRehearsalContext(
     {
       ...cacheOptions,
@@ -65,7 +68,7 @@ export async function openTestTwin(cacheOptions: { readonly baseCacheFolder?: st
       deployLast: [],
       faults: [],
       eachNode: false,
-      acceptOutage: [],
+      acceptOutage: acceptedOutages,
       keep: false,
       lab: join(repositoryRoot, 'docs/examples/demo'),
       quorate: [process.execPath, join(repositoryRoot, 'scripts/launcher.js')],
@@ -79,6 +82,7 @@ export async function openTestTwin(cacheOptions: { readonly baseCacheFolder?: st
     lab: base.lab,
     base: base.rendering,
     changed,
+    acceptOutage: (group) => void acceptedOutages.push(group),
     setSecret: (kind, id, value) => void made.set(`${kind} ${id}`, value),
     sideOf: (rendering) => ({ rendering, generated: made, secrets: createFakeSecrets(new Map(made)) }),
   }
