@@ -19,7 +19,8 @@ type Files = Readonly<Record<string, string | null>>
 function plan(before: LabRendering, after: LabRendering, options: Partial<PlannerOptions> = {}) {
   const changes = listRenderedFileChanges(before, after)
   const result = planRollout(before, after, changes, renderers, { last: [], ...options })
-  if (result.kind === 'refused') throw new Error(result.refusals.map(({ why }) => why).join('; '))
+  if (result.kind === 'refused')
+    throw new Error(result.refusals.flatMap(({ why, waysOut }) => [why, ...waysOut]).join('; '))
 
   assertContract('rollout', { format: 1, kind: 'rollout', rollout: result.rollout })
   const { waves } = result.rollout
@@ -50,6 +51,13 @@ test('a new reservation goes to the DHCP server, then restarts the guest, and th
   assert.equal(names.slice(0, 2), ['dnsmasq', 'restart wiki'])
   assert.equal([steps.length, sequences.length], [4, 1])
   assert.equal(steps[1]?.readdresses, [{ guest: 'wiki', gains: ['192.0.2.61'], loses: ['192.0.2.60'] }])
+})
+
+test('a new address together with a change of access is refused, and the two separate commits are not', () => {
+  const lab = (end: number, line: string) => reserved(end, appFiles('/etc/app.conf', line, { layer: 'access' }))
+  assert.throws(() => plan(lab(60, 'one'), lab(61, 'two')), /address of wiki in one commit and custom\.app in another/)
+  assert.equal(plan(lab(60, 'one'), lab(61, 'one')).names, ['dnsmasq', 'restart wiki'])
+  assert.equal(plan(lab(61, 'one'), lab(61, 'two')).names, ['custom.app'])
 })
 
 test('a VM, a new MAC address and a change from a static address each take one restart after the server', () => {

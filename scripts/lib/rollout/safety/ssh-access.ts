@@ -81,19 +81,30 @@ function sshAccessOutageId(host: string): Id {
  * Refuses changes in which a host's old and new definitions share no SSH endpoint, because no endpoint would then work
  * throughout the change.
  */
-export function findSshLockoutRefusals(byStep: AccessChangesByStep, acceptOutage: readonly Id[]): PlanRefusal[] {
+export function findSshLockoutRefusals(
+  model: PlannerModel,
+  byStep: AccessChangesByStep,
+  acceptOutage: readonly Id[],
+): PlanRefusal[] {
   const isLockout = ({ host, keeps, opens }: SshAccessChange) =>
     keeps.length === 0 && opens.length > 0 && !acceptOutage.includes(sshAccessOutageId(host))
-  return [...byStep].flatMap(([draft, changes]) => changes.filter(isLockout).map((each) => lockoutRefusal(draft, each)))
+  return [...byStep].flatMap(([draft, changes]) =>
+    changes.filter(isLockout).map((each) => lockoutRefusal(model, draft, each)),
+  )
 }
 
-function lockoutRefusal({ service, part }: DraftStep, change: SshAccessChange): PlanRefusal {
+function lockoutRefusal(model: PlannerModel, { service, part }: DraftStep, change: SshAccessChange): PlanRefusal {
   const { host, opens, closes } = change
   const group = sshAccessOutageId(host)
   const why = `quorate connects to ${host} at ${formatSshEndpoints(closes)}, but the changed lab has only ${formatSshEndpoints(opens)}, so the old and the new connection would never work at the same time`
   const overlap = `${overlapHint(change)}; deploy that, then switch to the new one alone in a separate commit`
   const accept = `rely only on ${host}'s rollback timer to undo a lockout with  deploy --accept-outage ${group}`
-  return { group, service, part, host, why, waysOut: [overlap, accept] }
+  const separate = `change the address of ${host} in one commit and ${part} in another, unless its files contain that address`
+
+  // The NIC of a guest that quorate creates has only one IPv4 address.
+  const isCreated = model.after.rendering.guests?.[host] !== undefined
+  const keepsAddress = closes.some((old) => opens.some((next) => next.address === old.address))
+  return { group, service, part, host, why, waysOut: [isCreated && !keepsAddress ? separate : overlap, accept] }
 }
 
 /** Suggests how to define the old and the new endpoint at the same time. */

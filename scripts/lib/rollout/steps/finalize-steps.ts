@@ -51,7 +51,7 @@ export function finalizeDraftRolloutSteps(
   const margins = createFailureMarginCalculator(model, lost)
   const accessChanges = findSshAccessChanges(model, all)
   const canaryReasons = explainCanarySteps(model, accessChanges, batchByStep)
-  const refusals = findSshLockoutRefusals(accessChanges, acceptOutage)
+  const refusals = findSshLockoutRefusals(model, accessChanges, acceptOutage)
   const isOutage = ({ margin }: MarginWithTotal) =>
     margin.during < margin.needs && !isGroupOutageAccepted(acceptOutage, margin.group, margin.external)
   // A rollback restores the files with which the member was down.
