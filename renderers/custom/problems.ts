@@ -77,7 +77,7 @@ function checkFile(report: Reporter, lab: Lab, hosts: readonly Host[], item: str
     if (source === null) return reportMissingSource(report, lab, host, path)
     if (secretNames(entry).length > 0 && !source.endsWith('.njk')) {
       const message = `lab/files/${source} is not a template, so it cannot contain a secret`
-      const help = `rename it to ${source}.njk, and write {{ secrets.NAME }} in it`
+      const help = `rename it to lab/files/${source}.njk, and write {{ secrets.NAME }} in it`
       return report.error('secret-without-template', message, help)
     }
     try {
@@ -90,6 +90,7 @@ function checkFile(report: Reporter, lab: Lab, hosts: readonly Host[], item: str
     if (scanned.has(source)) continue
     scanned.add(source)
     checkLineEndings(report, source, lab.files[source] ?? '')
+    checkTemplateExtension(report, source, lab.files[source] ?? '')
     const finding = scanSource(lab, item, source, path, report.location)
     if (finding !== null) return report.add([finding])
   }
@@ -149,6 +150,15 @@ function checkLineEndings(report: Reporter, source: string, text: string): void 
   const result = text.startsWith('#!') ? 'so the script cannot start' : 'which many programs on Linux misread'
   const help = String.raw`convert it: perl -pi -e 's/\r$//' 'lab/files/${source}'`
   report.warning('windows-line-endings', `lab/files/${source} has Windows line endings (CRLF), ${result}`, help)
+}
+
+/** Other programs have templates too, so this looks only for quorate's own variables. */
+function checkTemplateExtension(report: Reporter, source: string, text: string): void {
+  const [variable] = /(?<=(?:^|[^$])\{\{-? ?)(?:host|lab|secrets)\.\w{1,40}/.exec(text) ?? []
+  if (variable === undefined || source.endsWith('.njk')) return
+
+  const message = `lab/files/${source} uses ${variable}, but is not a template, so it is deployed with the braces`
+  report.warning('template-without-extension', message, `rename it to lab/files/${source}.njk`)
 }
 
 /** Maps a path to the first Debian release that ignores it, and to the file that replaces it. */

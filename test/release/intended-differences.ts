@@ -18,7 +18,7 @@ export const newLabKeys: readonly RegExp[] = [
 /** The cases that exist to show a rule or a key that the release lacks. Their own tests have the expected output. */
 export const newCases = [
   /^errors\/(?:entries-joined|tag-case-differs)$/,
-  /^mistakes\/custom\/(?:command-|item-empty|script-not-executable|windows-line-endings)/,
+  /^mistakes\/custom\/(?:command-|item-empty|script-not-executable|template-without-extension|windows-line-endings)/,
   /^mistakes\/(?:proxmox\/option-|zerotier\/zerotier-)/,
 ]
 

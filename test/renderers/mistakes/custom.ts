@@ -30,6 +30,12 @@ export const customMistakes: readonly Mistake[] = [
     "{ path: /etc/cron.daily/job, mode: '0755' }",
     short("files: [{ path: /etc/cron.daily/job, mode: '0755' }]"),
   ],
+  [
+    'warning template-without-extension',
+    [...customFile('/etc/motd'), String.raw`files/nodes/etc/motd: "{{ host.name }}\n"`],
+    'rename it to lab/files/nodes/etc/motd.njk',
+    ['files/nodes/etc/motd: null', String.raw`files/nodes/etc/motd.njk: "{{ host.name }}\n"`],
+  ],
   ['warning windows-line-endings', [...customFile('/etc/motd'), String.raw`files/nodes/etc/motd: "a\r\n"`], /CRLF/],
   [
     'error access-layer',
