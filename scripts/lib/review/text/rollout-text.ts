@@ -81,7 +81,7 @@ function formatPackages({ packages = [] }: Rollout): string {
   const sets = groupByKey(packages, (entry) => entry.packages.map(sanitizeForDisplay).join(', '))
   let text = ''
   for (const [names, hosts] of sets)
-    text += `packages to install first, if missing: ${names} on ${formatHostList(hosts.map(({ host }) => host))}\n`
+    text += `packages to install, if missing: ${names} on ${formatHostList(hosts.map(({ host }) => host))}\n`
   return text
 }
 
