@@ -123,13 +123,14 @@ test('the variables and filters of templates are as docs/guides/own-files.md lis
   const [, example] = /```text\n([^`]*)/.exec(section) ?? []
   const syntax =
     '{% for name, other in lab.hosts %}{{ lab.hosts[name].name | upper }} {% endfor %}{% raw %}{{ a }}{% endraw %}'
-  writeFileSync('lab/files/all/app.njk', `${example}${rows.map(([, name]) => `{{ ${name} }}\n`).join('')}${syntax}`)
+  writeFileSync('lab/files/all/app.njk', `${example}${rows.map(([, name]) => `{{ ${name} }}\n`).join('')}${syntax}\n`)
   await succeed('render', '--out', join(folder, 'templates'))
   assert.equal(readFileSync(join(folder, 'templates/wiki/app'), 'utf8').split('\n'), [
     'bind 192.168.1.20',
     'replicaof 192.168.1.11 6379',
     ...rows.map((row) => row[2]),
     'PVE1 PVE2 PVE3 WIKI {{ a }}',
+    '',
   ])
 
   writeFileSync('lab/files/all/app.njk', '{{ host.name | unknown }}')
