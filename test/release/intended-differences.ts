@@ -53,6 +53,12 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
         /^[-+] +"description": "(?:Your own files|A set of related|An item: |What the (?:files|item) |The hosts that get th|What would break|Actions to run after the files|Whether HAProxy counts|A remote access VPN)/,
     },
     {
+      reason: 'A plan no longer says that packages come first, so its lists of packages and hosts wrap elsewhere.',
+      where: /: plan(?: --base HEAD)?: stdout$/,
+      lines:
+        /^[-+]packages to install(?: first)?, if missing: |^[-+] {2}(?:on )?[\w.-]+(?:(?:,| on) [\w.-]+)*(?:,| on)?$/,
+    },
+    {
       reason: 'secrets generate has --all.',
       where: /^help: secrets (?:generate )?--help: stdout$/,
       lines: /generate missing |the secrets to generate|^[-+] +(?:have no value|the ACME key|have)$|^\+ +--all /,
