@@ -10,7 +10,6 @@ import { unique, filterValues, groupByKey, mapValues } from '../../../../rendere
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { formatGuestLabel, isNamedAs } from '../guest-kinds.ts'
 import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
-import { filesOfBundle } from '../../hosts/state/bundle-lookup.ts'
 
 /** A guest that the lab can create, with what the cluster reports about it. */
 interface DeclaredGuest {
@@ -122,13 +121,14 @@ function findPreviousIdentities(facts: LabFacts, { target, previousRoutes }: Exi
   const departed = listReportedGuests(facts).filter(({ vmid }) => !inLab.has(vmid))
   if (departed.length === 0) return identities
 
-  const files = [...facts.values()].flatMap(({ manifest }) =>
-    manifest?.kind === 'node' ? filesOfBundle(manifest) : [],
-  )
-  const managed = new Set(files.map(({ path }) => parseGuestConfigPath(path)?.vmid))
+  // The part has the guest's name in the lab. Its name in Proxmox VE may be that of another guest.
+  const parts = [...facts.values()].flatMap(({ manifest }) => (manifest?.kind === 'node' ? manifest.parts : []))
   for (const { vmid, tool, name, recordedName } of departed) {
-    const host = name ?? recordedName
-    if (managed.has(vmid) && host !== null && tool !== null) identities[host] = { vmid, tool }
+    const part = parts.find(({ files }) => files.some(({ path }) => parseGuestConfigPath(path)?.vmid === vmid))
+    if (part === undefined || tool === null) continue
+
+    const host = /^proxmox\.guest\.(.+)/.exec(part.id)?.[1] ?? name ?? recordedName
+    if (host !== null) identities[host] = { vmid, tool }
   }
   return identities
 }
