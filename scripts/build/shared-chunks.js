@@ -4,7 +4,7 @@
 // load that many. So each command also imports the modules of a few layers, and all code of a layer ends up in the same chunk.
 import { relative, resolve, sep } from 'node:path'
 
-/** Each layer includes the earlier ones. */
+/** Each layer includes the earlier ones, except that drift's does not include the planner. */
 const layers = [
   'scripts/quorate.ts',
   'scripts/commands/check.ts',
@@ -52,7 +52,10 @@ export function shareChunks(root, entryPoints) {
         return { path: name, namespace: 'layered', pluginData: findLastLayer(name, toName(importer)) }
       })
       onLoad({ filter: /./, namespace: 'layered' }, ({ path, pluginData: lastLayer }) => {
-        const imports = layers.slice(0, layers.indexOf(lastLayer) + 1).map((layer) => `import ${toSpecifier(layer)}\n`)
+        const imports = layers
+          .slice(0, layers.indexOf(lastLayer) + 1)
+          .filter((layer) => lastLayer !== 'scripts/commands/drift.ts' || layer !== 'scripts/commands/plan.ts')
+          .map((layer) => `import ${toSpecifier(layer)}\n`)
         return { contents: `${imports.join('')}export * from ${toSpecifier(path)}`, resolveDir: root }
       })
     },
