@@ -255,8 +255,15 @@ function runInNamespaces(args: readonly string[], seconds: number): Promise<Comm
 }
 
 /** The first package that the service part needs and this machine lacks, or null if all are installed. */
-function firstMissingPackage({ needs }: PartManifest): string | null {
-  return Object.entries(needs.packages).find(([, path]) => !isDpkgRequirement(path) && !existsSync(path))?.[0] ?? null
+function firstMissingPackage({ needs, check }: PartManifest): string | null {
+  // A workstation rarely has a vendor's program, and the part's checks may not use it.
+  const isUsed = (path: string) =>
+    needs.hasVendorProgram !== true || check.some(({ run }) => run.join(' ').includes(path.replace(/.*\//, '')))
+  return (
+    Object.entries(needs.packages).find(
+      ([, path]) => isUsed(path) && !isDpkgRequirement(path) && !existsSync(path),
+    )?.[0] ?? null
+  )
 }
 
 function missingCheckerFindings(all: readonly DaemonCheck[], createFinding: typeof warningFinding): readonly Finding[] {

@@ -157,7 +157,9 @@ const cases: readonly Case[] = [
 
 /** Defines a test that runs the checkers of these parts. It is skipped if one of them is not installed. */
 function testWithCheckers(parts: readonly PartManifest[], name: string, run: () => Promise<void>): void {
-  const packages = parts.filter(({ check }) => check.length > 0).flatMap(({ needs }) => Object.entries(needs.packages))
+  const packages = parts
+    .filter(({ check, needs }) => check.length > 0 && needs.hasVendorProgram !== true)
+    .flatMap(({ needs }) => Object.entries(needs.packages))
   const absent = packages.filter(([, path]) => !existsSync(path)).map(([each]) => each)
   const why = absent.length > 0 ? `${[...new Set(absent)].join(', ')} not installed` : daemonSkipReason('ip')
   if (why === null) test(name, run)
