@@ -14,7 +14,7 @@ import { renderLabValues, requireValidLabState, checkLabValues } from './state.t
 const quiet = [
   /^lab\.(title|format|acceptWarnings.*|keep.*|upkeep.*)$/,
   /^(lab|nodes|guests)\.timeoutFactor$/,
-  /^networks\.NAME\.title$/,
+  /^(networks|custom)\.NAME\.title$/,
   /^nodes\.(title|memory|addresses\.NAME\.line.*)$/,
   /^guests\.(title|memory|work|addresses\.NAME\.gateway)$/,
   /^requirements\./,
