@@ -7,18 +7,24 @@ import { useAndClose } from '../tools/closing.ts'
 import { startDeployedBench } from '../deployment/bench.ts'
 import { withFailingProbe } from '../deployment/labs/small-lab.ts'
 import { renderGuestLab } from '../deployment/labs/guest-lab.ts'
+import { customItemFiles } from '../deployment/labs/custom-items.ts'
 
-function render(wiki: object, blog: object): LabRendering {
-  const file = (vmid: number, create: object) =>
-    JSON.stringify({ type: 'lxc', vmid, node: 'pve1', addresses: { public: `192.0.2.${vmid}` }, create })
+/** Two items on one host. They have an action, because a step that interrupts nothing is never held. */
+function render(wiki: string, blog: string): LabRendering {
+  const item = (path: string, text: string) => ({
+    hosts: ['pve1'],
+    layer: 'monitoring',
+    files: { [path]: `${text}\n` },
+    onChange: [{ run: ['true'] }],
+    probe: [{ title: `${path} is valid`, run: ['test', text, '!=', 'invalid'], withinSeconds: 0 }],
+  })
   return renderGuestLab({
     'services/hosts.yaml': null,
-    'guests/wiki.yaml': file(110, wiki),
-    'guests/blog.yaml': file(111, blog),
+    ...customItemFiles({ wiki: item('/etc/wiki.conf', wiki), blog: item('/etc/blog.conf', blog) }),
   })
 }
 
-const deployed = render({ cores: 1 }, { cores: 1 })
+const deployed = render('one', 'one')
 
 /** Deploys `failing`, and returns the files that failed and the verdict on each of the `next` commits. */
 function judgeAfter(failing: LabRendering, next: readonly LabRendering[]) {
@@ -38,17 +44,16 @@ function judgeAfter(failing: LabRendering, next: readonly LabRendering[]) {
   })
 }
 
-test('if the failure names the file of one guest, changing that guest is a fix, and changing another is not', async () => {
-  const invalid = { cores: 2, restart: false, options: { bogus: 1 } }
-  const next = [render({ cores: 1 }, { cores: 2 }), render(invalid, { cores: 3 })]
-  assert.equal(await judgeAfter(render(invalid, { cores: 2 }), next), [['110.conf'], ['fix', 'other']])
+test('if the failure names the file of one item, changing that item is a fix, and changing another is not', async () => {
+  const next = [render('one', 'two'), render('invalid', 'three')]
+  assert.equal(await judgeAfter(render('invalid', 'two'), next), [['wiki.conf'], ['fix', 'other']])
 })
 
 test('if the failure names no file, a change to any of the merged steps is a fix', async () => {
-  const withProbe = (wiki: object) => withFailingProbe(render(wiki, { cores: 2 }), 'proxmox.guest.blog')
-  const failing = withProbe({ cores: 2 })
-  assert.equal(await judgeAfter(failing, [withProbe({ cores: 3 }), failing]), [
-    ['110.conf', '111.conf'],
+  const withProbe = (wiki: string) => withFailingProbe(render(wiki, 'two'), 'custom.blog')
+  const failing = withProbe('two')
+  assert.equal(await judgeAfter(failing, [withProbe('three'), failing]), [
+    ['blog.conf', 'wiki.conf'],
     ['fix', 'other'],
   ])
 })

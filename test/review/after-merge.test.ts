@@ -18,7 +18,7 @@ import { recordingTerminal } from '../tools/recording-terminal.ts'
 const token = 'ghs_poisonousToken'
 const probe = `  probe: [{ title: it is well, run: [sh, -c, 'test -e "$QUORATE_ROOT/etc/repaired"'], withinSeconds: 1 }]\n`
 const items = (isBad: boolean) =>
-  `banner:\n  title: A banner\n  hosts: [nodes]\n  layer: monitoring\n  files: [/etc/motd.d/banner]\n${isBad ? probe : ''}`
+  `banner:\n  title: A banner\n  hosts: [nodes]\n  layer: monitoring\n  files: [/etc/motd.d/banner]\n  onChange: [{ run: ['true'] }]\n${isBad ? probe : ''}`
 const labWithBanner = (text: string, isBad = false) =>
   buildGitLabFiles(['n1', 'n2'], items(isBad), { 'nodes/etc/motd.d/banner': `${text}\n` })
 

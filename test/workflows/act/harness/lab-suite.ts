@@ -23,7 +23,9 @@ export const appSays = (text: string): Files => ({ [`lab/files/all${appPath}`]: 
 /** services/custom.yaml with the application and further items, which are on all hosts unless they say otherwise. */
 export function customItems(more: Readonly<Record<string, object>> = {}): Files {
   const probe = [{ title: 'the application works', run: rejectBroken(appPath), withinSeconds: 0 }]
-  const items = Object.entries({ app: { files: [appPath], probe }, ...more }).map(
+  // Without an action, the step would interrupt nothing, and would not be held after a failure.
+  const onChange = [{ run: ['true'] }]
+  const items = Object.entries({ app: { files: [appPath], onChange, probe }, ...more }).map(
     ([name, item]) => [name, { title: name, hosts: ['all'], layer: 'monitoring', soak: 0, ...item }] as const,
   )
   return { 'lab/services/custom.yaml': stringify(Object.fromEntries(items), { aliasDuplicateObjects: false }) }
