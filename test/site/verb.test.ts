@@ -44,7 +44,10 @@ async function written(folder: string): Promise<string> {
 const forms = [password, password.replace('>', '&gt;'), encodeURIComponent(password), btoa(password)]
 
 test('site prints the path of the front page, also with --json', async ({ folder }) => {
-  assert.match((await ran(folder)).note, /^wrote \d+ pages \(\d+ KiB\); open .*index\.html\n$/)
+  assert.match(
+    (await ran(folder)).note,
+    /\n2 warnings in \d+ files\nwrote \d+ pages \(\d+ KiB\); open .*index\.html\n$/,
+  )
   const document = JSON.parse((await ran(folder, { json: true })).out) as { index: string }
   assertContract('site', document)
   assert.match(await readFile(document.index, 'utf8'), 'three rented Proxmox VE servers')
