@@ -169,7 +169,7 @@ function findInstallTiming(outcome: DeployOutcome, host: string): string | undef
 
 /** For example "missing tinc; --apply installs it before the first step". */
 export function describeInstallState(
-  { state, packages, off = [] }: HostPackageInstallOutcome,
+  { state, packages, off = [], missing = [] }: HostPackageInstallOutcome,
   apply: boolean,
   when = 'before the first step',
 ): string {
@@ -178,7 +178,8 @@ export function describeInstallState(
   if (state === 'lacking') return `missing ${names}; --apply installs ${inflect(packages, 'it', 'them')} ${when}`
   const units = off.map(escapeInvisibleChars).join(', ')
   const are = inflect(off, 'is', 'are')
-  const installed = names === '' ? 'an interrupted installation was completed' : `${names} installed`
+  let installed = names === '' ? 'an interrupted installation was completed' : `${names} installed`
+  if (missing.length > 0) installed += `; still missing ${missing.map(escapeInvisibleChars).join(', ')}`
   if (off.length === 0) return installed
   return `${installed}; ${units} ${are} stopped and disabled, because the lab's configuration is not on the host`
 }
