@@ -59,6 +59,16 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
         /^[-+]packages to install(?: first)?, if missing: |^[-+] {2}(?:on )?[\w.-]+(?:(?:,| on) [\w.-]+)*(?:,| on)?$/,
     },
     {
+      reason: "Only a node's HA guests restart elsewhere.",
+      where: /: failures: stdout$/,
+      lines: /^[-+]If .* fails, its (?:HA )?guests are down for 3 min/,
+    },
+    {
+      reason: "secrets generate creates k3s' agent token.",
+      where: /: (?:stderr|check(?: --json)?: stdout)$/,
+      lines: /^[-+].*agentToken: true.*quorate secrets (?:set|generate)/,
+    },
+    {
       reason: 'secrets generate has --all.',
       where: /^help: secrets (?:generate )?--help: stdout$/,
       lines: /generate missing |the secrets to generate|^[-+] +(?:have no value|the ACME key|have)$|^\+ +--all /,
