@@ -59,6 +59,18 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
         /^[-+]packages to install(?: first)?, if missing: |^[-+] {2}(?:on )?[\w.-]+(?:(?:,| on) [\w.-]+)*(?:,| on)?$/,
     },
     {
+      reason: 'The agent follows keepalived, and the plan says that k3s must be installed by hand.',
+      where: /^labs\/test\/labs\/trinity: plan(?: --format mermaid)?: stdout$/,
+      lines:
+        /k3s|keepalived|^[-+]A rollback of steps 6|^[-+]rollout \w+ +7 hosts, 31 files, 14 steps|^[-+] *(?:subgraph w4.*|w3 --> w4|end)$/,
+    },
+    {
+      reason: "So the JSON has that notice, and the agent's step in a wave of its own.",
+      where: /^labs\/test\/labs\/trinity: plan --json: stdout$/,
+      lines:
+        /k3s|"w1"|manual installation|"(?:program(?:-needed)?|notice|new|enable|restart)"|^[-+] +(?:"(?:id|seconds|maxSeconds|layer|digest|after|contentAfter|undoable)": .*|(?:"\w+": )?(?:[[\]{}]+|null),?)$/,
+    },
+    {
       reason: "Only a node's HA guests restart elsewhere.",
       where: /: failures: stdout$/,
       lines: /^[-+]If .* fails, its (?:HA )?guests are down for 3 min/,
