@@ -15,11 +15,13 @@ import {
 import { renderLab } from '../render.ts'
 import type { LabRendering } from '../rendering.ts'
 import { renderLabAtGitRevision, tryRenderLabAtGitRevision, type RevisionRenderRequest } from './render-revision.ts'
+import { omitRemovedGuests } from '../guests/removed-guests.ts'
 
 export interface BaseRevisionComparison {
   /** The rendering of the base revision. In this rendering and in `labs`, a renamed guest already has its new name. */
   readonly before: LabRendering
   readonly after: LabRendering
+  /** The files of a removed guest stay as they are. */
   readonly changes: readonly FileChange[]
   /**
    * The base lab followed by the current lab. The base lab is omitted if it had to be rendered with the quorate version
@@ -95,7 +97,7 @@ export async function compareLoadedLab(
   const before = renameGuestsInRendering(rendering, renames)
   const withNewName = (host: Host) => ({ ...host, name: renames.get(host.name) ?? host.name })
   const renamed = oldLabs.map(({ lab }) => ({ ...lab, hosts: renameGuestsInMap(lab.hosts, renames, withNewName) }))
-  const changes = listRenderedFileChanges(before, after)
+  const changes = listRenderedFileChanges(omitRemovedGuests(before, after), after)
   const loadedLabs = { labs: [...renamed, current.lab], baseLab, ...(loadedBase && { loadedBase }) }
   return { before, after, changes, ...loadedLabs, renames, isReencrypted, renderers, base }
 }
