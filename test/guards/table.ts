@@ -11,6 +11,16 @@ import type { GuardTable } from './resolve-table.ts'
 /** By test file: each guard, and a part of the name of the test that fails without it. */
 // prettier-ignore
 const tested: GuardTable['tested'] = {
+  'proxmox-api/guests/identify-guest': [
+    ['refuseNewReplacement', 'is replaced just before the lease'],
+  ],
+  'proxmox-api/guests/identity': [
+    ['refuseChangesToReplacedGuests', 'refuses only changes to the lost one'],
+    ['preflightChecks: «refuseChangesToReplacedGuests» → () => {}', 'refuses only changes to the lost one'],
+    ['planGuestRestore: refuseOtherGuest', 'an unfinished restore does not continue with another guest'],
+    ['refuseOtherGuest', 'an unfinished restore does not continue with another guest'],
+    ['planGuestRestore: describeReplacedGuest', 'name the guest that has taken a VMID'],
+  ],
   'proxmox-api/ceph/deploy': [
     ['createCephStepGuard', 'a step is refused if Ceph has broken'],
     ['refuseStepsThatCephCannotSpare: «throw refusal»', 'a run is refused before any change if Ceph is degraded'],
@@ -643,7 +653,7 @@ const tested: GuardTable['tested'] = {
     ['readConfigIfIntact', 'a backup of another guest'],
     ['refuseShrunkenBackup', 'a backup of another guest'],
     ['planGuestRestore: refuseUnreachableNode', 'a guest on a node that is down'],
-    ['planGuestRestore: guest-exists', 'a lost guest is restored with its data and its pool'],
+    ['planGuestRestore: guest-exists #2', 'a lost guest is restored with its data and its pool'],
     ['refuseUnreachableNode: back online', 'a guest on a node that is down'],
     ['planFromBackup: backup-not-found', 'surviving volumes'],
     ['planFromBackup: beside', 'surviving volumes'],

@@ -13,7 +13,7 @@ import {
 import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
 import { refused } from '../failure.ts'
-import { listBackups } from '../proxmox/backups.ts'
+import { describeHeldBackups, listBackups } from '../proxmox/backups.ts'
 import { cacheQueries } from '../proxmox/pvesh.ts'
 import { readStorageConfig, isStorageOnRootFileSystem } from '../proxmox/storages.ts'
 import { findBundleFile } from '../hosts/state/bundle-lookup.ts'
@@ -27,9 +27,11 @@ import { chooseAction, refuseOpenWork, type ChangingCommand } from '../hosts/ope
 import type { ResumeInput } from '../engine/operation-kind.ts'
 import type { HostComparison } from './compare-with-hosts.ts'
 import { isLossAccepted } from './refusals/backups.ts'
+import { withholdReplacedGuests } from './replaced-guests.ts'
 
 export async function applyHolds(unrestricted: DeploymentRun, inspected: LabFacts): Promise<ResumeInput> {
-  const run = await applyGuestHolds(unrestricted, inspected)
+  const rest = withholdReplacedGuests(unrestricted, inspected)
+  const run = await applyGuestHolds({ ...unrestricted, target: rest }, inspected)
   const absent = Object.keys(run.target.hosts).filter((host) => !inspected.has(host))
   // With the lab's state, HA would start a guest that quorate has shut down.
   const ignored = listIgnoredHaGuests(inspected, findMaintenance(inspected, run.target.hosts))
@@ -67,9 +69,7 @@ async function applyGuestHolds(run: DeploymentRun, facts: LabFacts): Promise<Dep
     const risk = await findPruningRisk(cachingRun, facts, guest)
     if (risk === null) continue
     withoutBackups.push(vmid)
-    reportWarningsOnce(run, [
-      `${name} is not backed up, because it was created empty and ${risk}; use another backup storage, or protect the earlier backups that you need and deploy with --accept-loss backups@${vmid}`,
-    ])
+    reportWarningsOnce(run, [describeHeldBackups(guest, risk)])
   }
   run.progress.heldVmids = [...unfinished, ...withoutBackups]
   if (run.progress.heldVmids.length === 0) return run

@@ -4,7 +4,7 @@ import { backUpFirst, detachedDisks } from './guest-disks.ts'
 import { bootUnitsAfterRollout, bootUnitsBeforeRollout } from './boot-units.ts'
 import { clusterMembership } from './cluster-membership.ts'
 import { dependants } from './dependants.ts'
-import { finishedRecoveries, guestRecords, hostRecords } from './records.ts'
+import { finishedRecoveries, guestRecords, hostRecords, releasedGuests } from './records.ts'
 import { hostKeys } from './host-keys.ts'
 import { killedRun } from './killed-run.ts'
 import { newGuests } from './new-guests.ts'
@@ -39,6 +39,7 @@ export const operationKinds: readonly OperationKind[] = [
   dependants,
   vendorFiles,
   hostRecords,
+  releasedGuests,
   finishedRelocations,
   finishedRecoveries,
   bootUnitsAfterRollout,

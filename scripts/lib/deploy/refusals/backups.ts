@@ -56,7 +56,9 @@ export async function checkBackups(
   }
   const isSettled = (job: PruningJob) => job.pausedAt === null && oldJobs.some((old) => isSameJobAndPlace(old, job))
   const formerJobs = jobs.every(isSettled) ? [] : await readFormerJobs(run.session, node)
-  const losses = [...findGuestsLosingTheirLastJob(change, run.progress.heldVmids ?? [], nodesByVmid)]
+  const { heldVmids = [], replacedGuests } = run.progress
+  const excused = [...heldVmids, ...(replacedGuests?.inLab ?? []).map(({ vmid }) => vmid)]
+  const losses = [...findGuestsLosingTheirLastJob(change, excused, nodesByVmid)]
   const checks: PruneCheck[] = []
   for (const [id, own] of groupByKey(jobs, ({ storage }) => storage)) {
     const result = await checkPlace(run, change, id, { jobs: own, oldJobs, nodesByVmid, formerJobs })

@@ -65,6 +65,16 @@ export async function markGuestsAsCreated(
   await callVerb(session, node, 'seen', { input, timeoutMs: 60_000 })
 }
 
+/** Records that guests have left the lab, so that they do not count as lost once they are destroyed. */
+export async function markGuestsAsReleased(
+  session: Session,
+  node: string,
+  guests: readonly (readonly [vmid: number, name: string])[],
+): Promise<void> {
+  const input = guests.map(([vmid, name]) => ['released', String(vmid), name])
+  await callVerb(session, node, 'seen', { input, timeoutMs: 60_000 })
+}
+
 /** Lets the next run continue the creation, with the settings that the lab has by then. */
 export async function markCreationAsUnfinished(session: Session, name: string, plan: GuestCreationPlan): Promise<void> {
   const input = [['unfinished', String(plan.vmid), name]]

@@ -86,6 +86,8 @@ const guests = repeatedRecord({
   name: nullableField(anyTextField),
   lock: nullableField(anyTextField),
   creation: anyTextField,
+  identifiers: optionalLastField(anyTextField),
+  recordedIdentifiers: optionalLastField(anyTextField),
 })
 
 /**

@@ -199,8 +199,9 @@ export interface GuestCreationStatus {
    * - making: creation began, and the guest has not been started yet or was unreachable.
    * - made: the guest has been started.
    * - stopped: a run rolled back everything that it deployed to the guest.
+   * - released: the guest has left the lab.
    */
-  readonly recordedState: 'making' | 'made' | 'stopped' | null
+  readonly recordedState: 'making' | 'made' | 'stopped' | 'released' | null
   /** The name under which the guest's creation was recorded. */
   readonly recordedName: string | null
   /**
@@ -211,6 +212,8 @@ export interface GuestCreationStatus {
   readonly tool: 'pct' | 'qm' | null
   readonly name: string | null
   readonly lock: string | null
+  /** Set if the guest has the UUID or a MAC address that the last deployment recorded for its VMID. */
+  readonly hasRecordedIdentifier?: true
   /** Whether this node is creating the guest right now. */
   readonly isCreating: boolean
   /** Set if this node's last attempt failed, which may be before anything was recorded. */

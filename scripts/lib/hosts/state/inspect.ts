@@ -27,6 +27,7 @@ import type {
   GuestCreationStatus,
 } from './facts.ts'
 import { parseHealthCheck, describeHostProblems } from './host-problems.ts'
+import { haveCommonIdentifier } from './volume-record.ts'
 
 export interface HostInspectionQuery extends HostStatusQuery {
   /** The host's own VMID. A manifest with that VMID belongs to it, even under another name. */
@@ -166,9 +167,10 @@ function toPveNodeClusterFacts(record: NonNullable<HostStatusReply['pve']>): Pve
   return { ...facts, confHashAfterJoin: formed, pvecmStatus: move, isMounted, guests: Object.fromEntries(guests) }
 }
 
-const recordedStates = ['making', 'made', 'stopped'] as const
+const recordedStates = ['making', 'made', 'stopped', 'released'] as const
 
-function toGuestCreationStatus({ note, notedName, creation, ...guest }: GuestCreationRecord): GuestCreationStatus {
+function toGuestCreationStatus(record: GuestCreationRecord): GuestCreationStatus {
+  const { note, notedName, creation, identifiers, recordedIdentifiers, ...guest } = record
   return {
     ...guest,
     recordedState: recordedStates.find((known) => known === note) ?? null,
@@ -176,6 +178,7 @@ function toGuestCreationStatus({ note, notedName, creation, ...guest }: GuestCre
     isCreating: creation === 'running',
     ...(!['none', 'running', '0'].includes(creation) && { hasCreationFailed: true }),
     ...(creation === '0' && { wasCreatedHere: true }),
+    ...(haveCommonIdentifier(identifiers ?? '', recordedIdentifiers ?? '') && { hasRecordedIdentifier: true }),
   }
 }
 

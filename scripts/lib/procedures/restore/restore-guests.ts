@@ -30,6 +30,8 @@ import {
   type RestoreOperation,
 } from './restore-backup.ts'
 import { completeConfig, listGaps, startGuest } from './start-guest.ts'
+import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import { describeReplacedGuest, isRestoredGuest } from '../../proxmox/guests/identity.ts'
 
 export interface GuestRestoreOutcome {
   readonly guest: string
@@ -143,7 +145,7 @@ function describeBackup({ id, createdAt, sizeBytes }: ChosenBackup): GuestRestor
 /** Lets the same command run again after some of its guests have failed. */
 function isAlreadyRestored({ backup }: RestoreContext, found: GuestWhereabouts): boolean {
   const { record } = found
-  if (needsRestore(found) || record === undefined) return false
+  if (needsRestore(found) || found.replaced !== undefined || record === undefined) return false
   return backup === undefined ? record.backup !== undefined || record.state === 'started' : backup === record.backup
 }
 
@@ -179,6 +181,8 @@ export async function planGuestRestore(
   const guest = { ...found.guest, node: found.node ?? found.guest.node }
   refuseUnreachableNode(context, found, guest.node)
   if (found.node === null) return await planFromBackup(context, found, offline)
+  if (found.replaced !== undefined) throw refused('guest-exists', guest.name, describeReplacedGuest(found.replaced))
+
   const current = await readGuestConfig(context.commands, guest)
   if (current === null || (record?.state !== 'restoring' && record?.state !== 'stopped')) {
     const next = `to look into a backup, restore it under another VMID in the web interface; to check it, run "quorate restore-test ${guest.name}"`
@@ -190,9 +194,23 @@ export async function planGuestRestore(
   refuseOpenWork(context.openWork, { ...context, hosts: [guest.node], guest: guest.name })
   const config =
     record.backup === undefined ? current : await readBackupConfig(context.commands, guest.node, record.backup)
+  refuseOtherGuest(guest, current, config)
   const restore = { guest, config, record }
   const operations = isRestoring ? [completeConfig(restore), startGuest(restore)] : [startGuest(restore)]
   return { backup: null, space: [], gaps: await listGaps(context, restore), operations }
+}
+
+/** The guest of an unfinished restore may have been destroyed since. */
+function refuseOtherGuest(
+  guest: OrderedGuest,
+  current: readonly GuestConfigSetting[],
+  saved: readonly GuestConfigSetting[],
+): void {
+  if (isRestoredGuest(guest, current, saved)) return
+  throw refused('guest-exists', guest.name, {
+    what: `the guest with VMID ${guest.vmid} on ${guest.node} is not the one that was restored, and a restore never overwrites one`,
+    next: `free that VMID and run again, or give ${guest.name} another VMID to create it without its data`,
+  })
 }
 
 function refuseUnreachableNode({ nodes }: RestoreContext, found: GuestWhereabouts, node: string): void {

@@ -9,12 +9,15 @@ import { refuseUnreachableHosts } from '../../hosts/state/readiness.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import type { RecoveryRecord } from '../../hosts/client/recovery.ts'
 import type { RestoreContext } from './request.ts'
+import { findReplacedGuests, type ReplacedGuest } from '../../proxmox/guests/identity.ts'
 
 export interface GuestWhereabouts {
   readonly guest: OrderedGuest
   /** The node that has a guest with its VMID, or null. */
   readonly node: string | null
   readonly record: RecoveryRecord | undefined
+  /** Set if the guest on `node` is another one. */
+  readonly replaced?: ReplacedGuest | undefined
 }
 
 export interface GuestSurvey {
@@ -40,10 +43,11 @@ export async function surveyGuests(
   const clusters = await mapConcurrently([...oneNodePerCluster.values()], (node) => listClusterGuests(commands, node))
   const existing = clusters.flat()
   const recoveries = collectRecoveries(inspection.facts)
+  const replaced = new Map(findReplacedGuests(inspection.facts, target).map((each) => [each.name, each]))
   const guests = (target.guestOrder ?? []).map((guest) => {
     const recovery = recoveries.get(guest.vmid)
     const node = existing.find(({ vmid }) => vmid === guest.vmid)?.node ?? recovery?.node ?? null
-    return { guest, node, record: recovery?.record }
+    return { guest, node, record: recovery?.record, replaced: replaced.get(guest.name) }
   })
   return { nodes, guests, foreign: existing.filter(({ vmid }) => recoveries.get(vmid)?.record.isRebuild !== true) }
 }

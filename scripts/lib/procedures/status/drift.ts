@@ -48,6 +48,14 @@ import { dedupeFilesSharedByPmxcfs } from '../../hosts/state/pmxcfs-sharing.ts'
 import type { RebuildReadiness, SecretsReader } from './rebuild-readiness.ts'
 import { queryGuestsAndBackups, type GuestOverview } from './guest-overview.ts'
 import { toHostStatus, type HostDriftStatus } from './host-drift.ts'
+import { hideOtherGuests } from '../../proxmox/guests/hide-other-guests.ts'
+import {
+  describeReplacedGuest,
+  findReplacedDepartingGuests,
+  findReplacedGuests,
+  indexGuestIdentities,
+  type ReplacedGuest,
+} from '../../proxmox/guests/identity.ts'
 
 export interface LabDriftStatus extends DriftDetails {
   readonly format: 1
@@ -91,6 +99,13 @@ export interface DriftDetails {
   readonly disks?: readonly DiskDrift[]
   /** The guests of the lab that once existed, and that no node has. */
   readonly missingGuests?: readonly string[]
+  /** The guests of the lab that are gone, and whose VMID another guest has. They are not among `missingGuests`. */
+  readonly replacedGuests?: readonly {
+    readonly name: string
+    readonly vmid: number
+    readonly what: string
+    readonly next: string
+  }[]
   /** The lab's backup jobs that keep all backups until a deployment has listed their storage. That is not drift. */
   readonly pausedPruning?: readonly PausedJob[]
 }
@@ -121,9 +136,11 @@ export async function queryLabDriftStatus(
     const versions = { target: rendering, renderers, deployedCommit, renderCommit }
     const stoppedGuests = await listPendingChanges(session, versions, all)
     const hosts = (selected ?? [...all.facts.keys(), ...all.unreachable.keys(), ...all.stopped.keys()]).toSorted()
-    const hold = holdHaFiles(rendering, new Map([...all.facts].filter(([host]) => selected?.includes(host) !== false)))
+    const replaced = findReplacedGuests(all.facts, rendering)
+    const visible = hideOtherGuests(all.facts, [...replaced, ...findReplacedDepartingGuests(all.facts, rendering)])
+    const hold = holdHaFiles(rendering, new Map([...visible].filter(([host]) => selected?.includes(host) !== false)))
     const { facts } = hold
-    const inspected = { ...all, facts }
+    const inspected = { ...all, facts, replaced }
 
     const outdatedHosts = history && (await findHostsOnOlderCommit([...facts.values()], hold.target, history))
     const manifests = [...facts.values()].flatMap(({ manifest }) => manifest ?? [])
@@ -169,7 +186,7 @@ export async function queryLabDriftStatus(
       ...toStoppedGuestsKey(stoppedGuests),
       maintenance: describeMaintenance(facts, rendering),
       openWork: unlessEmpty(openWork),
-      ...describeDrift(facts, rendering),
+      ...describeDrift(facts, rendering, replaced),
       otherGuests: others.length > 0 ? await queryOtherGuestStatus(commands, rendering, others, guests) : undefined,
     })
   })
@@ -209,7 +226,11 @@ function describeMaintenance(facts: LabFacts, rendering: LabRendering): Maintena
 }
 
 /** Says in the lab's terms what was changed in Proxmox VE. */
-export function describeDrift(facts: LabFacts, lab: LabRendering): DriftDetails {
+export function describeDrift(
+  facts: LabFacts,
+  lab: LabRendering,
+  replaced: readonly ReplacedGuest[] = [],
+): DriftDetails {
   const labFiles = indexCoManagedFiles(Object.values(lab.hosts))
   const settings = dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).flatMap(({ host, path }) =>
     compareDriftWithLab(facts.get(host), path, labFiles).map((each) => ({
@@ -219,14 +240,23 @@ export function describeDrift(facts: LabFacts, lab: LabRendering): DriftDetails 
       ...(hasDiskGrown(each) && { isPermanent: true as const }),
     })),
   )
-  const statuses = [...facts.values()].flatMap(({ guests = [] }) => guests)
-  const missing = new Set(statuses.filter(({ recordedState }) => recordedState === 'made').map(({ vmid }) => vmid))
-  for (const { vmid, node } of statuses) if (node !== null) missing.delete(vmid)
+
+  const identities = indexGuestIdentities(facts)
+  const missing = (lab.guestOrder ?? []).filter((guest) => {
+    if (lab.guests?.[guest.name] === undefined) return false
+    const identity = identities.identify(guest)
+    const isGone = identity.kind === 'absent' && identity.status.recordedState === 'made'
+    return isGone && identities.hasCurrentRecord(guest) && !replaced.some(({ name }) => name === guest.name)
+  })
+
   return omitUndefined({
     settings: unlessEmpty(settings),
     disks: unlessEmpty(describeDiskDrift(facts, lab)),
     pausedPruning: unlessEmpty(listPausedJobs(facts)),
-    missingGuests: unlessEmpty(lab.guestOrder?.filter(({ vmid }) => missing.has(vmid)).map(({ name }) => name)),
+    missingGuests: unlessEmpty(missing.map(({ name }) => name)),
+    replacedGuests: unlessEmpty(
+      replaced.map((guest) => ({ name: guest.name, vmid: guest.vmid, ...describeReplacedGuest(guest) })),
+    ),
   })
 }
 

@@ -5,7 +5,8 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import type { PveQueryRunner } from '../pvesh.ts'
 import { readGuestStorageUses, describeLentVolume, listLentVolumes, type ConfiguredGuest } from '../storage-users.ts'
 import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
-import { formatGuestLabel, isNamedAs } from '../guest-kinds.ts'
+import { formatGuestLabel } from '../guest-kinds.ts'
+import { isRecordedGuest } from './identity.ts'
 import { nullForFailure } from '../../failure.ts'
 
 /** Returns the notes by node. Asks only the nodes that have such a guest. */
@@ -26,12 +27,12 @@ export async function queryRemovedGuests(
 function describeRemovedGuests(fact: HostFacts, lab: LabRendering, configured?: readonly ConfiguredGuest[]): string[] {
   const { host, guests = [], managed, pve } = fact
   const notes: string[] = []
-  for (const { vmid, recordedName, node, tool, name, lock } of guests) {
+  for (const status of guests) {
+    const { vmid, recordedName, node, tool, lock } = status
     if (recordedName === null || tool === null || node !== host || Object.hasOwn(lab.hosts, recordedName)) continue
     // A renamed guest is recorded under its old name until the next deployment.
     if (lab.guestOrder?.some((guest) => guest.vmid === vmid) === true) continue
-    // The record outlasts a destroyed guest, and Proxmox VE suggests its VMID for the next one.
-    if (!isNamedAs(name, vmid, recordedName)) continue
+    if (!isRecordedGuest(status)) continue
     for (const { volume, user } of listLentVolumes(configured ?? [], vmid))
       notes.push(describeLentVolume(`guest ${user}`, volume, recordedName))
     const forgetCommand = `rm /etc/pve/quorate/guests/${vmid}`

@@ -104,7 +104,7 @@ take() {
     esac
     ;;
   # A NIC gets a MAC address, unless it has one.
-  qm:net[0-9]*) case $2 in *=??:??:??:??:??:??*) ;; *) value=${2%%,*}=BC:24:11:00:$(printf %02X:%02X "${1#net}" $((vmid % 256)))${2#"${2%%,*}"} ;; esac ;;
+  qm:net[0-9]*) case $2 in *=??:??:??:??:??:??*) ;; *) value=${2%%,*}=$(generate_mac "$vmid" "$1")${2#"${2%%,*}"} ;; esac ;;
   esac
 }
 
@@ -352,6 +352,7 @@ pct:mount)
   need_conf
   [ "$program" = qm ] || [ ! -e "$runs" ] || die "unable to destroy CT $vmid - container is running"
   [ ! -e "$runs" ] || die "VM $vmid is running - destroy failed"
+  mkdir -p "$R/run/sim" && echo >>"$R/run/sim/destroyed-$vmid"
   set +f
   rm -f "$conf" "$R/run/volumes/"*".vm-$vmid-disk-"*
   ;;
