@@ -412,10 +412,6 @@ const tested: GuardTable['tested'] = {
     ['refuseLockoutAtNextBoot', 'turning off the last unit'],
     ['refuseLostRootParameter', "a change that removes root= from the host's kernel command line is refused"],
   ],
-  'hosts/open-work/commands': [
-    ['planRelease: refuseUnfinishedCreation', 'a node is not released while it creates a guest'],
-    ['refuseUnfinishedCreation', 'a node is not released while it creates a guest'],
-  ],
   'hosts/operations/deploy': [
     ['createAndStartGuest: «await check()»', 'a missing storage that the steps may provide is checked only after the steps'],
     ['refuseLeftoverVolumes', 'the dry run reports every obstacle'],

@@ -52,6 +52,18 @@ show_unqueried_guests() {
   set -f
 }
 
+# Reports the creations that are running on this node. One that is still downloading has no marker yet.
+show_running_creations() {
+  set +f
+  set -- "$S/making/"*
+  set -f
+  for creation_file; do
+    case ${creation_file##*/} in *[!0-9]*) continue ;; esac
+    read_creation_status "${creation_file##*/}"
+    [ "$creation_status" != running ] || record creating "${creation_file##*/}"
+  done
+}
+
 # Reports the records of relocations.sh.
 show_relocations() {
   set +f

@@ -34,6 +34,7 @@ const records: Record<OpenWorkKind, Partial<HostFacts>> = {
   relocation: { relocations: [{ vmid: 110, isMove: true, names: [] }] },
   'failed-run': { failedRunRecord: JSON.stringify({ commit, fence: 3, steps: [{ 'pve1:/etc/motd': null }] }) },
   shutdown: { isShuttingDown: true },
+  creation: { runningCreations: [110] },
 }
 const kinds = Object.keys(records) as OpenWorkKind[]
 const commands = Object.keys(openWorkRules) as ChangingCommand[]
@@ -68,6 +69,7 @@ test('each kind is listed with its hosts, its guests and the command that finish
       'relocation | wiki |  |  | quorate deploy --apply',
       'failed-run | pve1 |  |  | quorate deploy --apply',
       'shutdown | pve1 |  |  | quorate startup --apply',
+      'creation | pve1 |  |  | quorate deploy --apply',
     ],
   )
 })
@@ -89,17 +91,17 @@ test('a damaged record is listed, and work that is over is not', () => {
  * of a cell are for --apply on pve1, a dry run on pve1, and --apply on pve2.
  */
 const expected: Record<ChangingCommand, string> = {
-  deploy: 'SSS ... ... RRR SSS RRR RRR XXX',
-  upkeep: 'XXX RRR RRR ... ... ... ... X.X',
-  'maintenance start': 'RRX XXX ... ... ... ... ... X.X',
-  'maintenance end': 'RR. ... ... ... ... ... ... X.X',
-  restore: 'XX. ... ... ... RRR ... ... X.X',
-  rebuild: 'XX. ... ... ... RRR ... ... X.X',
-  'restore-test': 'XX. XX. ... ... ... ... ... X.X',
-  replace: 'XXX ... ... RRR SSS RRR RRR X.X',
-  release: 'XX. XX. XX. XX. ... ... ... X.X',
-  shutdown: '... ... ... ... ... ... ... RRR',
-  startup: 'SSS ... ... ... ... ... ... RRR',
+  deploy: 'SSS ... ... RRR SSS RRR RRR XXX RRR',
+  upkeep: 'XXX RRR RRR ... ... ... ... X.X X.X',
+  'maintenance start': 'RRX XXX ... ... ... ... ... X.X XX.',
+  'maintenance end': 'RR. ... ... ... ... ... ... X.X ...',
+  restore: 'XX. ... ... ... RRR ... ... X.X ...',
+  rebuild: 'XX. ... ... ... RRR ... ... X.X ...',
+  'restore-test': 'XX. XX. ... ... ... ... ... X.X ...',
+  replace: 'XXX ... ... RRR SSS RRR RRR X.X RRR',
+  release: 'XX. XX. XX. XX. ... ... ... X.X XX.',
+  shutdown: '... ... ... ... ... ... ... RRR ...',
+  startup: 'SSS ... ... ... ... ... ... RRR ...',
 }
 const letters = { refuse: 'X', skip: 'S', resume: 'R', proceed: '.' }
 const listIntents = (command: ChangingCommand): readonly Intent[] => [
@@ -132,6 +134,13 @@ for (const command of commands)
     })
     assert.is(cells.join(' '), expected[command])
   })
+
+test('a creation that is no longer running holds up only a release, and only while its guest is in the lab', () => {
+  const status = { recordedState: 'making', recordedName: 'wiki', node: 'pve1', tool: 'pct', isCreating: false } as const
+  const listFor = (vmid: number) => list({ guests: [{ ...status, vmid, name: 'wiki', lock: null }] })
+  const refusing = commands.filter((command) => findRefusal(listFor(110), { command, apply: true, hosts: ['pve1'] }))
+  assert.equal([refusing, listFor(111)], [['release'], []])
+})
 
 test('a node in maintenance that is off holds up a release of the others, but not a replacement', () => {
   const work = list(records.maintenance, 'pve2')

@@ -15,7 +15,15 @@ import {
 } from './records.ts'
 
 export type OpenWorkKind =
-  'shutdown' | 'maintenance' | 'update' | 'noout' | 'stopped-guests' | 'recovery' | 'relocation' | 'failed-run'
+  | 'shutdown'
+  | 'maintenance'
+  | 'update'
+  | 'noout'
+  | 'stopped-guests'
+  | 'creation'
+  | 'recovery'
+  | 'relocation'
+  | 'failed-run'
 
 export interface OpenWork {
   readonly kind: OpenWorkKind
@@ -32,6 +40,8 @@ export interface OpenWork {
   readonly command: string
   /** Set for a maintenance whose end has begun, so that its node is no longer safe to power off. */
   readonly isEnding?: true
+  /** Set for a creation that its node is still working on, although the run that began it may have ended. */
+  readonly isRunning?: true
 }
 
 const deployCommand = 'quorate deploy --apply'
@@ -42,6 +52,7 @@ export function listOpenWork(facts: LabFacts, target: LabRendering): readonly Op
     ...listShutdown(facts),
     ...listMaintenance(facts, target),
     ...[...facts.values()].flatMap((fact) => listWorkOfHost(fact, facts, target)),
+    ...[...facts.values()].flatMap((fact) => listCreations(fact, facts, target)),
     ...listWorkOfGuests(facts, target),
     ...listFailedRun(facts),
   ]
@@ -132,6 +143,24 @@ function listWorkOfHost(fact: HostFacts, facts: LabFacts, target: LabRendering):
   if (fact.hasStoppedGuests) {
     const what = `${host} has yet to start the guests that were shut down for the restart of a storage server`
     list.push(withGuests('stopped-guests', what, deployCommand))
+  }
+  return list
+}
+
+/** No command finishes the creation of a guest that has left the lab, but its node may still be about to start it. */
+function listCreations(fact: HostFacts, facts: LabFacts, target: LabRendering): readonly OpenWork[] {
+  const { host, guests = [], runningCreations = [] } = fact
+  const createFor = (what: string) => createEntry('creation', [host], what, deployCommand)
+  const list = runningCreations.map((vmid): OpenWork => {
+    return { ...createFor(`the creation of ${nameGuest(target, vmid)} is running on ${host}`), isRunning: true }
+  })
+
+  for (const { vmid, node, recordedState } of guests) {
+    if (node !== host || recordedState !== 'making') continue
+    const name = nameGuest(target, vmid)
+    const isRunning = [...facts.values()].some((each) => each.runningCreations?.includes(vmid))
+    if (!isRunning && target.hosts[name] !== undefined)
+      list.push(createFor(`the creation of ${name} on ${host} is not finished`))
   }
   return list
 }

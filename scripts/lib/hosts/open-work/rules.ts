@@ -40,6 +40,9 @@ const conditions = {
   onItsHost: (work, { hosts = [] }) => hosts.some((host) => work.hosts.includes(host)),
   onItsHostUntilEnding: (work, { hosts = [] }) =>
     work.isEnding !== true && hosts.some((host) => work.hosts.includes(host)),
+  runningOnItsHost: (work, { hosts = [] }) =>
+    work.isRunning === true && hosts.some((host) => work.hosts.includes(host)),
+  applyingWhileRunning: (work, { apply }) => apply && work.isRunning === true,
   onAnotherHost: (work, { hosts = [] }) => hosts.some((host) => !work.hosts.includes(host)),
   onHostWithRecord: (work, { hosts = [] }) => hosts.some((host) => work.recordedOn.includes(host)),
   itsHostAnswers: (work) => work.hosts.some((host) => work.recordedOn.includes(host)),
@@ -68,6 +71,7 @@ const restoreRow: Row = {
   update: 'proceed',
   noout: 'proceed',
   'stopped-guests': 'proceed',
+  creation: 'proceed',
   recovery: 'resume',
   relocation: 'proceed',
   'failed-run': 'proceed',
@@ -81,6 +85,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     update: 'proceed',
     noout: 'proceed',
     'stopped-guests': 'resume',
+    creation: 'resume',
     // The guest stays out of HA, pools and backup jobs until it runs.
     recovery: 'skip',
     relocation: 'resume',
@@ -94,6 +99,8 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     noout: 'resume',
     // It starts those that its own migration has left, when it resumes that update.
     'stopped-guests': 'proceed',
+    // The node would start the guest after it has been drained, or reboot in the middle of its creation.
+    creation: { action: 'refuse', when: 'applyingWhileRunning' },
     recovery: 'proceed',
     relocation: 'proceed',
     'failed-run': 'proceed',
@@ -106,6 +113,8 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     noout: 'proceed',
     // Both `start` and `end` start those that a migration of the same maintenance has left.
     'stopped-guests': 'proceed',
+    // The node would start the guest after it was declared safe to power off.
+    creation: { action: 'refuse', when: 'runningOnItsHost' },
     recovery: 'proceed',
     relocation: 'proceed',
     'failed-run': 'proceed',
@@ -117,6 +126,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     update: 'proceed',
     noout: 'proceed',
     'stopped-guests': 'proceed',
+    creation: 'proceed',
     recovery: 'proceed',
     relocation: 'proceed',
     'failed-run': 'proceed',
@@ -133,6 +143,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     update: 'proceed',
     noout: 'proceed',
     'stopped-guests': 'resume',
+    creation: 'resume',
     recovery: 'skip',
     relocation: 'resume',
     'failed-run': 'resume',
@@ -145,6 +156,8 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     update: { ...refuseToDeleteRecord, code: 'host-refused' },
     noout: refuseToDeleteRecord,
     'stopped-guests': refuseToDeleteRecord,
+    // Only the node knows which settings it has given the guest so far.
+    creation: refuseToDeleteRecord,
     // These two are recorded in /etc/pve, which a release leaves alone.
     recovery: 'proceed',
     relocation: 'proceed',
@@ -157,6 +170,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     update: 'proceed',
     noout: 'proceed',
     'stopped-guests': 'proceed',
+    creation: 'proceed',
     recovery: 'proceed',
     relocation: 'proceed',
     'failed-run': 'proceed',
@@ -168,6 +182,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     update: 'proceed',
     noout: 'proceed',
     'stopped-guests': 'proceed',
+    creation: 'proceed',
     recovery: 'proceed',
     relocation: 'proceed',
     'failed-run': 'proceed',

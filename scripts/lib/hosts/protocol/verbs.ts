@@ -201,6 +201,7 @@ const hostStatus = {
   serial: repeatedRecord({ path: nonEmptyField, number: integerField }),
   key: keyPairs,
   guest: guests,
+  creating: repeatedRecord({ vmid: integerField }),
   recovery: repeatedRecord({ vmid: integerField, node: nullableField(nonEmptyField), json: nonEmptyField }),
   relocation: repeatedRecord({ vmid: integerField, kind: nonEmptyField, names: commaListField(anyTextField) }),
   'guest-files': repeatedRecord({ vmid: integerField, header: nonEmptyField }),

@@ -107,6 +107,8 @@ export interface HostFacts {
   readonly keys: Readonly<Record<Id, KeyPairGeneratedOnHost>>
   /** What a node knows about the requested guests. Absent if none were requested. */
   readonly guests?: readonly GuestCreationStatus[]
+  /** The VMIDs of the guests that this node is creating right now. Absent if there are none. */
+  readonly runningCreations?: readonly number[]
   /** Absent if there are none in the node's cluster. */
   readonly relocations?: readonly StartedRelocation[]
   /** Absent if there are none in the node's cluster. */

@@ -124,6 +124,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
     heldBack: unlessEmpty(unique(status.held.map(({ unit }) => unit))),
     units: units.some(({ state }) => state !== 'starts') ? { states, parents: status['unit-parent'] } : undefined,
     guests: unlessEmpty(status.guest.map(toGuestCreationStatus)),
+    runningCreations: unlessEmpty(status.creating.map(({ vmid }) => vmid)),
     hasStoppedGuests: flag('stopped-guests'),
     guestFiles: unlessEmpty(status['guest-files'].map(parseGuestFilesHeader)),
     recoveries: unlessEmpty(status.recovery.map(toGuestRecovery)),
