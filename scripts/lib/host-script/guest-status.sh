@@ -71,8 +71,8 @@ show_relocations() {
   set -f
   for relocation_file; do
     case ${relocation_file##*/} in *[!0-9]*) continue ;; esac
-    { IFS=' ' read -r relocation_kind relocation_names <"$relocation_file"; } 2>/dev/null || continue
-    record relocation "${relocation_file##*/}" "${relocation_kind:-stay}" "${relocation_names:--}"
+    { IFS=' ' read -r relocation_kind relocation_names relocation_slot _ <"$relocation_file"; } 2>/dev/null || continue
+    record relocation "${relocation_file##*/}" "${relocation_kind:-stay}" "${relocation_names:--}" "${relocation_slot:--}"
   done
 }
 

@@ -136,7 +136,13 @@ for (const command of commands)
   })
 
 test('a creation that is no longer running holds up only a release, and only while its guest is in the lab', () => {
-  const status = { recordedState: 'making', recordedName: 'wiki', node: 'pve1', tool: 'pct', isCreating: false } as const
+  const status = {
+    recordedState: 'making',
+    recordedName: 'wiki',
+    node: 'pve1',
+    tool: 'pct',
+    isCreating: false,
+  } as const
   const listFor = (vmid: number) => list({ guests: [{ ...status, vmid, name: 'wiki', lock: null }] })
   const refusing = commands.filter((command) => findRefusal(listFor(110), { command, apply: true, hosts: ['pve1'] }))
   assert.equal([refusing, listFor(111)], [['release'], []])

@@ -11,6 +11,7 @@ import { leftovers } from './rows/leftovers.ts'
 import { proxmoxConfigFiles, nodeApi } from './rows/node.ts'
 import { otherNode } from './rows/other-node.ts'
 import { replication } from './rows/replication.ts'
+import { targetStorage } from './rows/target-storage.ts'
 import { templates } from './rows/templates.ts'
 import { runningVm, vmCreation } from './rows/vms.ts'
 
@@ -33,6 +34,7 @@ export const contractTable: readonly ContractSection[] = [
   clusterForming,
   otherNode,
   leftovers,
+  targetStorage,
   replication,
   highAvailability,
   clusterLeaving,

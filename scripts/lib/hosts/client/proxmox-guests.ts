@@ -87,10 +87,14 @@ export interface StartedRelocation {
   readonly isMove: boolean
   /** The names that runs have given the guest, or were about to. */
   readonly names: readonly string[]
+  /** The slot of a VM's cloud-init drive, if a run has ejected it for the migration, or was about to. */
+  readonly cloudInitSlot?: string | undefined
 }
 
 export async function recordStartedRelocation(session: Session, node: string, begun: StartedRelocation): Promise<void> {
-  const input = [['begun', String(begun.vmid), begun.isMove ? 'move' : 'stay', begun.names.join(',') || '-']]
+  const { vmid, isMove, names, cloudInitSlot } = begun
+  const slot = cloudInitSlot === undefined ? [] : [cloudInitSlot]
+  const input = [['begun', String(vmid), isMove ? 'move' : 'stay', names.join(',') || '-', ...slot]]
   await callVerb(session, node, 'relocations', { input, timeoutMs: 60_000 })
 }
 

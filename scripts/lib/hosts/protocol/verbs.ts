@@ -203,7 +203,12 @@ const hostStatus = {
   guest: guests,
   creating: repeatedRecord({ vmid: integerField }),
   recovery: repeatedRecord({ vmid: integerField, node: nullableField(nonEmptyField), json: nonEmptyField }),
-  relocation: repeatedRecord({ vmid: integerField, kind: nonEmptyField, names: commaListField(anyTextField) }),
+  relocation: repeatedRecord({
+    vmid: integerField,
+    kind: nonEmptyField,
+    names: commaListField(anyTextField),
+    slot: optionalLastField(anyTextField),
+  }),
   'guest-files': repeatedRecord({ vmid: integerField, header: nonEmptyField }),
   'newer-repository': flag,
   'stopped-guests': optionalRecord({ json: base64TextField }),

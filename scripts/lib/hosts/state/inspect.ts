@@ -101,7 +101,12 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
   })
   const daemons = status['ceph-daemon'].map(({ name }) => name)
   const states = Object.fromEntries(units.map(({ name, state }) => [name, state]))
-  const relocations = status.relocation.map(({ vmid, kind, names }) => ({ vmid, isMove: kind === 'move', names }))
+  const relocations = status.relocation.map(({ vmid, kind, names, slot }) => ({
+    vmid,
+    isMove: kind === 'move',
+    names,
+    ...(slot !== null && { cloudInitSlot: slot }),
+  }))
   return omitUndefined({
     recordedGuests: (note ?? stopped) && recordedGuests,
     failedRunRecord: status.failed?.json,
