@@ -47,6 +47,22 @@ const manifests = /: (?:render --json: stdout|out\/[^/]+\/manifest\.json)$/
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
   [lastRelease]: [
     {
+      reason: 'A deployment records which guests have left the lab.',
+      where: /: run \d+: outcome$/,
+      lines:
+        /^\+ +(?:[{}],?|"(?:id|kind)": "release-guests(?::\w+)?",|"outcome": "(?:done|not-started)",|"routine": true,|"subject": "pve\d",|"title": "record which guests have left the lab",|"when": "after-rollout")$/,
+    },
+    {
+      reason: 'That record is written with one more call.',
+      where: /: run \d+: calls to pve\d$|: cluster:\/etc\/pve\/quorate\/guests\/\d+$/,
+      lines: /^\+(?:seen| {2}fence \| .*| {2}released \| .*|released \w+|mode 600)$|^-(?:made \w+|mode 644)$/,
+    },
+    {
+      reason: "The script that creates a guest also reports the guest's identifiers.",
+      where: /: run \d+: calls to pve\d$/,
+      lines: /^[-+] {2}script \| [\w+/=]+$/,
+    },
+    {
       reason: "The descriptions of own items, of HAProxy's needed and of ZeroTier are up to date.",
       where: /^help: lab\.schema\.json$/,
       lines:
