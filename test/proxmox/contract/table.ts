@@ -4,6 +4,7 @@ import { backups, storage } from './rows/backups.ts'
 import { clusterForming, clusterLeaving } from './rows/cluster.ts'
 import { configuration } from './rows/configuration.ts'
 import { containerChanges, containerCreation, containerPower } from './rows/containers.ts'
+import { destruction } from './rows/destruction.ts'
 import { guestSources } from './rows/guest-sources.ts'
 import { guestDisks, guestHardware } from './rows/hardware.ts'
 import { highAvailability } from './rows/high-availability.ts'
@@ -29,6 +30,7 @@ export const contractTable: readonly ContractSection[] = [
   guestSources,
   storage,
   backups,
+  destruction,
   nodeApi,
   configuration,
   clusterForming,

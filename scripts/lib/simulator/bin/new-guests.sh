@@ -277,6 +277,7 @@ case $program:$command in
   apply_pending
   [ ! -e "$SIM/fails-to-start" ] || ! grep -q -f "$SIM/fails-to-start" "$conf" || die "startup for container '$vmid' failed"
   switch_on
+  [ -z "$lab" ] || echo "$vmid" >>"$SIM/starts"
   ;;
 *:reboot)
   need_conf
@@ -291,6 +292,7 @@ case $program:$command in
   need_conf
   case "$command $*" in stop* | *'--forceStop 1'*) ;; *) refuse_paused ;; esac
   [ "$program" = qm ] || [ -e "$runs" ] || die "CT $vmid not running"
+  [ "$command" = stop ] || [ ! -e "$SIM/ignores-shutdown-$vmid" ] || die "$what $vmid did not shut down - got timeout"
   rm -f "$runs" "$halted"
   ;;
 qm:resume)
@@ -350,11 +352,8 @@ pct:mount)
   ;;
 *:destroy)
   need_conf
-  [ "$program" = qm ] || [ ! -e "$runs" ] || die "unable to destroy CT $vmid - container is running"
-  [ ! -e "$runs" ] || die "VM $vmid is running - destroy failed"
-  mkdir -p "$R/run/sim" && echo >>"$R/run/sim/destroyed-$vmid"
-  set +f
-  rm -f "$conf" "$R/run/volumes/"*".vm-$vmid-disk-"*
+  # shellcheck source=destroy-guest.sh
+  . "${0%/*}/destroy-guest.sh"
   ;;
 *) not_implemented "$command" ;;
 esac
