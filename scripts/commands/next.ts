@@ -1,6 +1,7 @@
 /** `quorate next`: finds a free address, VMID, virtual router ID or port. */
 import { relative, sep } from 'node:path'
 import { nextFreeIpPerSubnet, nextFreePort, nextFreeVrrpRouterId, nextFreeVmid } from '../lib/analysis/next-free.ts'
+import { listDestroyedVmids } from '../lib/bundle/revisions/earlier-destructions.ts'
 import { parseAndValidateLab } from '../lib/definition/definition.ts'
 import type { LabDraft } from '../lib/definition/resolve/draft.ts'
 import { readLabSourceFiles } from '../lib/definition/read-sources.ts'
@@ -24,8 +25,8 @@ export async function runNextCommand(
   const path = relative(repoRoot, folder).split(sep).join('/')
   const { draft } = parseAndValidateLab(readLabSourceFiles(folder), path, renderers)
   // The argument parser has already rejected any other value.
-  const [what, scope] = positionals as [keyof typeof finders, string?]
-  const free = finders[what](draft, scope)
+  const [what, scope] = positionals as [keyof typeof finders | 'vmid', string?]
+  const free = what === 'vmid' ? [nextFreeVmid(draft, await listDestroyedVmids(folder))] : finders[what](draft, scope)
   if (json) printJsonLine(terminal, { format: 1, what, of: scope ?? null, free })
   else terminal.out(`${free.join('\n')}\n`)
   return 0
@@ -33,7 +34,6 @@ export async function runNextCommand(
 
 const finders = {
   address: nextFreeIpPerSubnet,
-  vmid: (draft: LabDraft) => [nextFreeVmid(draft)],
   vrid: (draft: LabDraft) => [nextFreeVrrpRouterId(draft)],
   port: (draft: LabDraft, scope?: string) => [nextFreePort(draft, scope)],
 }

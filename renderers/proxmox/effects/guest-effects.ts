@@ -23,6 +23,7 @@ import { compareGuests, type GuestBeforeAndAfter, type GuestChange } from './gue
 import { ignored, listIgnoredEdits } from './ignored-edits.ts'
 import { describeRisks, describeSettingChanges, describeSizeChanges, listNewHardware } from './setting-effects.ts'
 import { describeStorageMove, type StorageMove } from './storage-move.ts'
+import { describeReturn } from './destruction-effects.ts'
 
 const created = defineEffect('guest-created', 'info', 'Creates', 'guest', false)
 const recreationBlocked = defineEffect('guest-created', 'notice', 'Cannot change the VMID or type of', 'guest', false)
@@ -43,11 +44,13 @@ export function describeGuestChangeImpact(before: Lab, after: Lab, pair: GuestBe
   const { name, old, next } = pair
   const isCreatedInBoth = [before, after].every(({ hosts }) => hosts[name]?.guest?.create !== undefined)
   if ((old === undefined || next === undefined) && isCreatedInBoth) {
-    const detail = `The deployment is refused if ${name} exists with its old VMID and type. To replace it, add a guest with another name, VMID and address.`
+    const detail = `The deployment is refused if ${name} exists with its old VMID and type. To replace it, first deploy  destroy: ${name}  with its old VMID and type, and then write the new ones in place of "destroy".`
     return next === undefined ? [] : [recreationBlocked(name, detail)]
   }
   if (next === undefined)
     return [unmanaged(name, `${name} is no longer managed. It keeps running, with its disks and files.`)]
+  const returns = old === undefined ? describeReturn(before, next) : null
+  if (returns !== null) return [returns]
   if (!hasCreateOptions(next))
     return old === undefined ? [listed(name, `${name} must already exist.`)] : describeUnmanagedEdits(old, next)
   if (old === undefined || !hasCreateOptions(old)) {

@@ -118,7 +118,7 @@ function listCreationEdits(change: GuestChange): Sentences {
     create.existing === true
       ? differs('existing') && `${name} stays as it is, and is never created again.`
       : differs('template', 'image', 'imageDownload', 'iso', 'isoDownload', 'clone', 'existing') &&
-        `A template or image is only used when ${name} is created. To start over, add a guest with another name and VMID.`,
+        `A template or image is only used when ${name} is created. To start again from the new one, first deploy  destroy: ${name}  in its file, and then write a new VMID in place of "destroy".`,
     formatVendorData(change.old.lab, old) !== formatVendorData(next.lab, create) &&
       `cloud-init data is only used when ${name} is created. Deploy files to it with services/custom.yaml.`,
     hasOtherFirmware &&

@@ -32,6 +32,8 @@ import {
 } from './holds.ts'
 import { listHostsNeededToStart } from './refusals/full-disks.ts'
 import { skipReplacedGuests } from './replaced-guests.ts'
+import { listGuestsToCreateEmpty } from '../hosts/open-work/destructions.ts'
+import { findGuestsToBringBack } from './destruction/return-guest.ts'
 
 /** Reads every host's facts before the lease is taken. Throws a FailureError if a host does not answer. */
 export async function inspectHostsBeforeLocking(run: DeploymentRun, checks = uncollectedChecks): Promise<LabFacts> {
@@ -109,10 +111,12 @@ async function inspectAndCheckHosts(run: DeploymentRun, time: 'first' | 'again',
   if (time === 'again') refuseNewMaintenance(run, found)
   const all = skipReplacedGuests(run, time === 'first' ? skipHostsInMaintenance(run, found) : found, time === 'first')
   const without = listSkippedHosts(run)
-  refuseUnreachableRestoredGuests(run, all)
-  const excused = { ...all, facts: excuseRecreatedGuests(run, all.facts) }
+  const createEmpty = listGuestsToCreateEmpty(all.facts, run)
+  const returning = findGuestsToBringBack({ ...run, without }, all.facts)
+  refuseUnreachableRestoredGuests(run, all, returning)
+  const excused = { ...all, facts: excuseRecreatedGuests({ ...run, createEmpty }, all.facts) }
   const isCommitUnknown = run.deployedCommit == null && !isFirstDeployment(run, all.facts)
-  const previous = { previousRoutes, deployedVmids, isCommitUnknown }
+  const previous = { previousRoutes, deployedVmids, isCommitUnknown, createEmpty, returning }
   const existing = addUncreatedGuests(excused, { ...run, ...previous, without, replaced: progress.replacedGuests })
   const inspection =
     time === 'first' ? await skipStoppedGuests({ ...run, deployedCommit }, existing, without) : existing

@@ -9,8 +9,7 @@ show_guest() {
   { read -r marker_state marker_name <"$R/etc/pve/quorate/guests/$1"; } 2>/dev/null
   read_creation_status "$1"
   read_guest_identifiers "$1"
-  record guest "$1" "${marker_state:--}" "${marker_name:--}" "$guest_owner" "$guest_kind" "$guest_name" "$guest_lock" "$creation_status" \
-    "${guest_identifiers:--}" "${recorded_identifiers:--}"
+  record guest "$1" "${marker_state:--}" "${marker_name:--}" "$guest_owner" "$guest_kind" "$guest_name" "$guest_lock" "$creation_status" "${guest_identifiers:--}" "${recorded_identifiers:--}"
 }
 
 # $1 VMID of the guest at guest_at. Sets guest_identifiers to the settings that have its MAC addresses and UUID, and recorded_identifiers to those of the last
@@ -86,6 +85,20 @@ show_recoveries() {
     { IFS=$TAB read -r recovery_text _ <"$recovery_file"; } 2>/dev/null || recovery_text=-
     find_guest_by_vmid "${recovery_file##*/}"
     record recovery "${recovery_file##*/}" "$guest_owner" "${recovery_text:--}"
+  done
+}
+
+# Reports the records of destroyed guests, each with the node, the name and the marker of the guest that has its VMID now.
+show_destructions() {
+  set +f
+  set -- "$R/etc/pve/quorate/destroyed/"*
+  set -f
+  for destruction_file; do
+    case ${destruction_file##*/} in *[!0-9]*) continue ;; esac
+    { IFS=$TAB read -r destruction_text _ <"$destruction_file"; } 2>/dev/null || destruction_text=-
+    { IFS=' ' read -r destruction_marker _ <"$R/etc/pve/quorate/guests/${destruction_file##*/}"; } 2>/dev/null || destruction_marker=-
+    find_guest_by_vmid "${destruction_file##*/}"
+    record destruction "${destruction_file##*/}" "$guest_owner" "$guest_name" "${destruction_marker:--}" "${destruction_text:--}"
   done
 }
 

@@ -47,6 +47,7 @@ verb_inspect() {
   show_running_creations
   show_relocations
   show_recoveries
+  show_destructions
   show_guest_files
   [ ! -s "$S/stopped-guests" ] || record stopped-guests "$(base64 -w0 <"$S/stopped-guests" | grep . || echo -)"
   answer_queries

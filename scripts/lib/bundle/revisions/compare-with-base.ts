@@ -16,6 +16,7 @@ import { renderLab } from '../render.ts'
 import type { LabRendering } from '../rendering.ts'
 import { renderLabAtGitRevision, tryRenderLabAtGitRevision, type RevisionRenderRequest } from './render-revision.ts'
 import { omitRemovedGuests } from '../guests/removed-guests.ts'
+import { addEarlierDestructions } from './earlier-destructions.ts'
 
 export interface BaseRevisionComparison {
   /** The rendering of the base revision. In this rendering and in `labs`, a renamed guest already has its new name. */
@@ -28,7 +29,7 @@ export interface BaseRevisionComparison {
    * of the base revision.
    */
   readonly labs: readonly Lab[]
-  /** The lab as written at the base revision. Null if the running quorate cannot read it. */
+  /** The lab at the base revision, with earlier destructions of guests that return. Null if the running quorate cannot read it. */
   readonly baseLab: Lab | null
   /** `baseLab` with its warnings. Absent if the base has no readable lab. */
   readonly loadedBase?: ValidLab
@@ -92,7 +93,8 @@ export async function compareLoadedLab(
     },
   })
   const loadedBase = oldLabs[0] ?? (base.note === null ? await loadLabAtRevision(request, renderers) : null)
-  const baseLab = loadedBase?.lab ?? (base.note === null ? null : emptyLab(current.lab))
+  const written = loadedBase?.lab ?? (base.note === null ? null : emptyLab(current.lab))
+  const baseLab = written && (await addEarlierDestructions(resolve(repoRoot, labPath), written, current.lab))
   const renames = findGuestRenames(rendering.hosts, after.hosts)
   const before = renameGuestsInRendering(rendering, renames)
   const withNewName = (host: Host) => ({ ...host, name: renames.get(host.name) ?? host.name })

@@ -16,6 +16,7 @@ import { realmSync } from './realm-sync.ts'
 import { finishedRelocations, relocations } from './relocations.ts'
 import { subordinateIds, vendorFiles } from './guest-prerequisites.ts'
 import { guestSpace } from './guest-space.ts'
+import { destructions, returningGuests } from './destructions.ts'
 
 /** Every kind of change that `deploy` makes outside a step. Operations with the same timing run in this order. */
 export const operationKinds: readonly OperationKind[] = [
@@ -23,6 +24,7 @@ export const operationKinds: readonly OperationKind[] = [
   aptSources,
   packages,
   subordinateIds,
+  returningGuests,
   detachedDisks,
   relocations,
   quorumDevice,
@@ -47,4 +49,5 @@ export const operationKinds: readonly OperationKind[] = [
   pruning,
   realmSync,
   partTasks,
+  destructions,
 ]

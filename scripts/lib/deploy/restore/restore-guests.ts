@@ -27,11 +27,14 @@ import {
   protectBackup,
   restoreBackup,
   planRenamingReplicas,
+  type GuestRestore,
   type RestoreOperation,
 } from './restore-backup.ts'
 import { completeConfig, listGaps, startGuest } from './start-guest.ts'
 import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { describeReplacedGuest, isRestoredGuest } from '../../proxmox/guests/identity.ts'
+import { isStartedByHa } from '../../proxmox/guests/guest-references.ts'
+import { restoreReferences, selectReferencesToRestore } from './destroyed-guest.ts'
 
 export interface GuestRestoreOutcome {
   readonly guest: string
@@ -196,7 +199,7 @@ export async function planGuestRestore(
     record.backup === undefined ? current : await readBackupConfig(context.commands, guest.node, record.backup)
   refuseOtherGuest(guest, current, config)
   const restore = { guest, config, record }
-  const operations = isRestoring ? [completeConfig(restore), startGuest(restore)] : [startGuest(restore)]
+  const operations = [...(isRestoring ? [completeConfig(restore)] : []), ...planStart(restore, found)]
   return { backup: null, space: [], gaps: await listGaps(context, restore), operations }
 }
 
@@ -213,6 +216,11 @@ function refuseOtherGuest(
   })
 }
 
+function planStart(restore: GuestRestore, { destruction }: GuestWhereabouts): readonly RestoreOperation[] {
+  const references = destruction?.state === 'destroyed' ? [restoreReferences(restore, destruction)] : []
+  return [...references, startGuest(restore)]
+}
+
 function refuseUnreachableNode({ nodes }: RestoreContext, found: GuestWhereabouts, node: string): void {
   if (nodes.includes(node)) return
   const { name } = found.guest
@@ -224,13 +232,17 @@ function refuseUnreachableNode({ nodes }: RestoreContext, found: GuestWhereabout
 
 async function planFromBackup(
   context: RestoreContext,
-  { guest: lost, record: earlier }: GuestWhereabouts,
+  found: GuestWhereabouts,
   offline: readonly string[],
 ): Promise<GuestRestorePlan> {
+  const { guest: lost, record: earlier } = found
+  const destruction = found.destruction?.state === 'destroyed' ? found.destruction : undefined
+  const isChosen = context.backup !== undefined || context.beforeMs !== undefined
+  const search = isChosen || destruction?.backup === undefined ? context : { ...context, backup: destruction.backup }
   const listLeftovers = async (candidate: OrderedGuest) =>
     (await listLeftoverVolumes(context, candidate)).filter((volume) => !isPartialVolume(earlier, volume))
-  const backup = await chooseBackup(context, lost, offline).catch(async (error: unknown) => {
-    if (error instanceof FailureError && error.failure.code === 'backup-not-found')
+  const backup = await chooseBackup(search, lost, offline).catch(async (error: unknown) => {
+    if (error instanceof FailureError && error.failure.code === 'backup-not-found' && search === context)
       refuseSurvivingVolumes(lost, null, await listLeftovers(lost))
     throw error
   })
@@ -243,17 +255,18 @@ async function planFromBackup(
   if (!context.beside.includes(guest.name)) refuseSurvivingVolumes(guest, backup, leftovers)
   const others = leftovers.filter(({ node }) => node === guest.node).map(({ id }) => id)
   const resource = await new Cluster(context, guest.node).readHaResource(guest.vmid)
+  const returnsToHa = isStartedByHa(destruction && selectReferencesToRestore(context.target, guest, destruction))
   const record: RecoveryRecord = {
     state: 'restoring',
     isRebuild: earlier?.isRebuild === true && earlier.state !== 'done',
     backup: backup.id,
-    pausesHa: (resource?.ha ?? 'ignored') !== 'ignored' || earlier?.pausesHa === true,
+    pausesHa: (resource?.ha ?? 'ignored') !== 'ignored' || earlier?.pausesHa === true || returnsToHa,
     target: { node: guest.node, storages: space.map(({ storage }) => storage), others },
   }
   const restore = { guest, config: backup.config, record }
   const operations = backup.isProtected ? [] : [protectBackup(guest, backup)]
   if (earlier?.state === 'restoring') operations.push(discardEarlierAttempt(guest, earlier))
   operations.push(...(await planRenamingReplicas(context, guest, leftovers)))
-  operations.push(restoreBackup(restore, backup, space), completeConfig(restore), startGuest(restore))
+  operations.push(restoreBackup(restore, backup, space), completeConfig(restore), ...planStart(restore, found))
   return { backup, space, gaps: await listGaps(context, restore), operations }
 }

@@ -13,6 +13,7 @@ import {
   type GuestRecovery,
   type MaintenanceRecord,
 } from './records.ts'
+import { collectDestructions, isUnfinishedDestruction } from './destructions.ts'
 
 export type OpenWorkKind =
   | 'shutdown'
@@ -23,6 +24,7 @@ export type OpenWorkKind =
   | 'creation'
   | 'recovery'
   | 'relocation'
+  | 'destruction'
   | 'failed-run'
 
 export interface OpenWork {
@@ -54,6 +56,7 @@ export function listOpenWork(facts: LabFacts, target: LabRendering): readonly Op
     ...[...facts.values()].flatMap((fact) => listWorkOfHost(fact, facts, target)),
     ...[...facts.values()].flatMap((fact) => listCreations(fact, facts, target)),
     ...listWorkOfGuests(facts, target),
+    ...listDestructions(facts),
     ...listFailedRun(facts),
   ]
 }
@@ -190,6 +193,23 @@ function listWorkOfGuests(facts: LabFacts, target: LabRendering): readonly OpenW
     })
   }
   return list
+}
+
+/** The host is the guest's node, which a timer may tell to start the guest again. */
+function listDestructions(facts: LabFacts): readonly OpenWork[] {
+  return [...collectDestructions(facts).values()]
+    .filter(isUnfinishedDestruction)
+    .map(({ vmid, node, recordedOn, record }) => ({
+      ...createEntry(
+        'destruction',
+        [node ?? recordedOn],
+        `the destruction of ${record.name} is not finished`,
+        deployCommand,
+      ),
+      recordedOn: listHostsWhere(facts, ({ destructions = [] }) => destructions.some((each) => each.vmid === vmid)),
+      down: record.wasRunning === true && node !== null ? [record.name] : [],
+      ignoredByHa: record.references?.ha === undefined ? [] : [vmid],
+    }))
 }
 
 function listFailedRun(facts: LabFacts): readonly OpenWork[] {

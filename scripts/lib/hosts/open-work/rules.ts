@@ -74,6 +74,7 @@ const restoreRow: Row = {
   creation: 'proceed',
   recovery: 'resume',
   relocation: 'proceed',
+  destruction: 'proceed',
   'failed-run': 'proceed',
   shutdown: refuseToApply,
 }
@@ -89,6 +90,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     // The guest stays out of HA, pools and backup jobs until it runs.
     recovery: 'skip',
     relocation: 'resume',
+    destruction: 'resume',
     // Its plan is refused if it would repeat the failed step unchanged.
     'failed-run': 'resume',
     shutdown: 'refuse',
@@ -103,6 +105,8 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     creation: { action: 'refuse', when: 'applyingWhileRunning' },
     recovery: 'proceed',
     relocation: 'proceed',
+    // A reboot would start the guest, and HA may be ignoring it.
+    destruction: refuseToApply,
     'failed-run': 'proceed',
     shutdown: refuseToApply,
   },
@@ -117,6 +121,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     creation: { action: 'refuse', when: 'runningOnItsHost' },
     recovery: 'proceed',
     relocation: 'proceed',
+    destruction: refuseToStartThere,
     'failed-run': 'proceed',
     shutdown: refuseToApply,
   },
@@ -129,6 +134,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     creation: 'proceed',
     recovery: 'proceed',
     relocation: 'proceed',
+    destruction: 'proceed',
     'failed-run': 'proceed',
     shutdown: refuseToApply,
   },
@@ -146,6 +152,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     creation: 'resume',
     recovery: 'skip',
     relocation: 'resume',
+    destruction: 'proceed',
     'failed-run': 'resume',
     shutdown: refuseToApply,
   },
@@ -161,6 +168,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     // These two are recorded in /etc/pve, which a release leaves alone.
     recovery: 'proceed',
     relocation: 'proceed',
+    destruction: refuseToStartThere,
     'failed-run': 'proceed',
     shutdown: refuseToApply,
   },
@@ -173,6 +181,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     creation: 'proceed',
     recovery: 'proceed',
     relocation: 'proceed',
+    destruction: 'proceed',
     'failed-run': 'proceed',
     shutdown: 'resume',
   },
@@ -185,6 +194,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     creation: 'proceed',
     recovery: 'proceed',
     relocation: 'proceed',
+    destruction: 'proceed',
     'failed-run': 'proceed',
     shutdown: 'resume',
   },

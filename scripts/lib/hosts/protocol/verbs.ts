@@ -86,8 +86,8 @@ const guests = repeatedRecord({
   name: nullableField(anyTextField),
   lock: nullableField(anyTextField),
   creation: anyTextField,
-  identifiers: optionalLastField(anyTextField),
-  recordedIdentifiers: optionalLastField(anyTextField),
+  identifiers: nullableField(anyTextField),
+  recordedIdentifiers: nullableField(anyTextField),
 })
 
 /**
@@ -202,12 +202,19 @@ const hostStatus = {
   key: keyPairs,
   guest: guests,
   creating: repeatedRecord({ vmid: integerField }),
+  destruction: repeatedRecord({
+    vmid: integerField,
+    node: nullableField(nonEmptyField),
+    name: nullableField(nonEmptyField),
+    marker: nullableField(nonEmptyField),
+    json: nonEmptyField,
+  }),
   recovery: repeatedRecord({ vmid: integerField, node: nullableField(nonEmptyField), json: nonEmptyField }),
   relocation: repeatedRecord({
     vmid: integerField,
     kind: nonEmptyField,
     names: commaListField(anyTextField),
-    slot: optionalLastField(anyTextField),
+    slot: nullableField(anyTextField),
   }),
   'guest-files': repeatedRecord({ vmid: integerField, header: nonEmptyField }),
   'newer-repository': flag,

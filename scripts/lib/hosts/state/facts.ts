@@ -9,6 +9,7 @@ import type { HostStatusReply } from '../client/inspection.ts'
 import type { MaintenanceRecord, GuestRecovery, RecordedGuests } from '../open-work/records.ts'
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { HealthCheckStatus } from './host-problems.ts'
+import type { ReportedDestruction } from '../client/destructions.ts'
 
 /** The facts of the hosts that answered an inspection, by host. */
 export type LabFacts = ReadonlyMap<string, HostFacts>
@@ -113,6 +114,8 @@ export interface HostFacts {
   readonly relocations?: readonly StartedRelocation[]
   /** Absent if there are none in the node's cluster. */
   readonly recoveries?: readonly GuestRecovery[]
+  /** Absent if there are none in the node's cluster. */
+  readonly destructions?: readonly ReportedDestruction[]
   /** Absent if there are none in the node's cluster. */
   readonly guestFiles?: readonly GuestFilesHeader[]
   /** Set if a run has shut down guests for the restart of their storage server, and has not started them again. */

@@ -28,6 +28,7 @@ import type {
 } from './facts.ts'
 import { parseHealthCheck, describeHostProblems } from './host-problems.ts'
 import { haveCommonIdentifier } from './volume-record.ts'
+import { toReportedDestruction } from '../open-work/destructions.ts'
 
 export interface HostInspectionQuery extends HostStatusQuery {
   /** The host's own VMID. A manifest with that VMID belongs to it, even under another name. */
@@ -133,6 +134,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
     hasStoppedGuests: flag('stopped-guests'),
     guestFiles: unlessEmpty(status['guest-files'].map(parseGuestFilesHeader)),
     recoveries: unlessEmpty(status.recovery.map(toGuestRecovery)),
+    destructions: unlessEmpty(status.destruction.map(toReportedDestruction)),
     relocations: unlessEmpty(relocations),
   })
 }

@@ -56,6 +56,7 @@ import {
   indexGuestIdentities,
   type ReplacedGuest,
 } from '../../proxmox/guests/identity.ts'
+import { queryFinalBackups, type FinalBackup } from './final-backups.ts'
 
 export interface LabDriftStatus extends DriftDetails {
   readonly format: 1
@@ -77,6 +78,8 @@ export interface LabDriftStatus extends DriftDetails {
   readonly rebuild?: RebuildReadiness
   /** Absent if there are no guests on Proxmox VE, or if groups were not probed. */
   readonly guests?: readonly GuestOverview[]
+  /** Absent if there are none, or if groups were not probed. */
+  readonly finalBackups?: readonly FinalBackup[]
 }
 
 /** Times are in ISO 8601. */
@@ -153,11 +156,18 @@ export async function queryLabDriftStatus(
     const ceph = probesGroups ? await queryCephStatus(session, candidates) : null
     const pveNodes = nodes.flatMap((host) => facts.get(host) ?? []).filter(({ pve }) => pve !== null)
     const queries = cacheQueries(commands)
-    const [{ guests, rebuild, live }, storageProblems] = await Promise.all([
+    const [{ guests, rebuild, live }, storageProblems, finalBackups] = await Promise.all([
       probesGroups
         ? queryGuestsAndBackups(queries, rendering, inspected, pveNodes, clock.now(), readSecrets, history)
         : { guests: [], rebuild: null, live: [] },
       mapConcurrently(probesGroups ? pveNodes : [], (fact) => queryStorageProblems(queries, fact)),
+      probesGroups
+        ? queryFinalBackups(
+            queries,
+            facts,
+            pveNodes.map(({ host }) => host),
+          )
+        : [],
     ])
 
     const driftedFiles = groupByKey(findDriftedFiles(facts), ({ host }) => host)
@@ -183,6 +193,7 @@ export async function queryLabDriftStatus(
       ceph: ceph ?? undefined,
       rebuild: rebuild ?? undefined,
       guests: unlessEmpty(guests),
+      finalBackups: unlessEmpty(finalBackups),
       ...toStoppedGuestsKey(stoppedGuests),
       maintenance: describeMaintenance(facts, rendering),
       openWork: unlessEmpty(openWork),

@@ -11,6 +11,7 @@ import { inflect } from '../../../../renderers/shared/words.ts'
 import { formatGuestLabel } from '../guest-kinds.ts'
 import { listDeployedGuests } from '../../hosts/state/guest-edits.ts'
 import { indexGuestIdentities, isRecordedGuest, listReportedGuests, type ReplacedGuest } from './identity.ts'
+import { collectDestructions } from '../../hosts/open-work/destructions.ts'
 
 /** A guest that the lab can create, with what the cluster reports about it. */
 interface DeclaredGuest {
@@ -35,6 +36,8 @@ export interface ExistenceInput {
   /** There is such a commit, but this clone does not know which. */
   readonly isCommitUnknown: boolean
   readonly createEmpty?: readonly string[]
+  /** The destroyed guests that the run brings back. Until then, they count as uncreated. */
+  readonly returning?: readonly string[]
   /** The guests whose VMIDs others have taken. The facts no longer show those others. */
   readonly replaced?: Readonly<Record<'inLab' | 'departing', readonly ReplacedGuest[]>> | undefined
 }
@@ -47,13 +50,15 @@ export interface ExistenceInput {
  * - a guest is half created, or its existence is unknown
  */
 export function addUncreatedGuests(survey: LabInspection, input: ExistenceInput): LabInspection {
-  const declared = declaredGuests(survey.facts, input)
+  const { returning = [] } = input
+  const all = declaredGuests(survey.facts, input)
+  const declared = all.filter(({ host }) => !returning.includes(host))
   const undetermined = declared.filter(
     ({ host, guest, fact }) => fact === null && survey.facts.has(guest.node) && !survey.facts.has(host),
   )
   if (undetermined.length > 0) throw existenceUnknownError(undetermined)
   const identities = findPreviousIdentities(survey.facts, input)
-  const changed = declared.filter((each) => hasChangedIdentity(each, identities[each.host], survey.facts, input))
+  const changed = all.filter((each) => hasChangedIdentity(each, identities[each.host], survey.facts, input))
   if (changed.length > 0) throw identityChangedError(changed, identities)
   const deployedVmids = listDeployedVmids(declared, input)
   const existedBefore = new Set([...deployedVmids, ...listVmidsInState(survey.facts, unfinishedStates)])
@@ -66,9 +71,9 @@ export function addUncreatedGuests(survey: LabInspection, input: ExistenceInput)
   const halfCreated = declared.filter(isHalfCreated)
   if (halfCreated.length > 0) throw halfCreatedError(halfCreated)
   const uncreated = declared.filter(({ fact }) => fact !== null && (fact.node === null || isCreationUnfinished(fact)))
-  if (uncreated.length === 0) return survey
+  if (uncreated.length + returning.length === 0) return survey
   refuseManualPackages(uncreated, input.target)
-  const names = new Set(uncreated.map(({ host }) => host))
+  const names = new Set([...uncreated.map(({ host }) => host), ...returning])
   const withoutUncreated = <T>(map: ReadonlyMap<string, T>) => new Map([...map].filter(([host]) => !names.has(host)))
   const facts = new Map(survey.facts)
   for (const host of names) facts.set(host, emptyHostFacts(input.target, host))
@@ -136,6 +141,7 @@ function hasChangedIdentity(
   const { host, guest, fact } = declared
   if (fact !== null && isRecordedGuest(fact) && fact.tool !== guest.tool) return true
   if (previous === undefined || (previous.vmid === guest.vmid && previous.tool === guest.tool)) return false
+  if (collectDestructions(facts).get(previous.vmid)?.node === null) return false
   if (input.replaced?.departing.some(({ vmid }) => vmid === previous.vmid) === true)
     return facts.get(host)?.manifest != null
 
@@ -155,7 +161,7 @@ function identityChangedError(changed: readonly DeclaredGuest[], identities: Per
   const names = changed.map(({ host }) => host).join(', ')
   return refused('guest-conflict', names, {
     what: messages.join('; '),
-    next: 'restore the previous VMID and type, or use a different name to create a new guest alongside the old one',
+    next: `restore the previous VMID and type; to start again with the new ones, first deploy  destroy: ${changed[0]?.host}  in that file; or use a different name to create a new guest alongside the old one`,
   })
 }
 

@@ -8,6 +8,7 @@ import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 import { formatGuestLabel } from '../guest-kinds.ts'
 import { isRecordedGuest } from './identity.ts'
 import { nullForFailure } from '../../failure.ts'
+import { getOwn } from '../../../../renderers/shared/collections.ts'
 
 /** Returns the notes by node. Asks only the nodes that have such a guest. */
 export async function queryRemovedGuests(
@@ -35,6 +36,11 @@ function describeRemovedGuests(fact: HostFacts, lab: LabRendering, configured?: 
     if (!isRecordedGuest(status)) continue
     for (const { volume, user } of listLentVolumes(configured ?? [], vmid))
       notes.push(describeLentVolume(`guest ${user}`, volume, recordedName))
+    // A deployment says what it does with such a guest.
+    if (getOwn(lab.guestsToDestroy ?? {}, recordedName)?.vmid === vmid) {
+      notes.push(`${recordedName} has "destroy", but still exists; see "quorate deploy"`)
+      continue
+    }
     const forgetCommand = `rm /etc/pve/quorate/guests/${vmid}`
     const steps = [
       configured === undefined && 'check that no other guest uses its volumes',
@@ -49,7 +55,8 @@ function describeRemovedGuests(fact: HostFacts, lab: LabRendering, configured?: 
       `once it has stopped, run "${tool} destroy ${vmid} --purge && ${forgetCommand}"`,
     ].filter((step) => step !== false)
     const what = `${recordedName} (${formatGuestLabel({ tool, vmid })}) is no longer in the lab but keeps running`
-    const deletion = `To delete the guest and its disks: ${steps.join('; ')}`
+    const byKey = `To destroy it after a backup, bring guests/${recordedName}.yaml back with  destroy: ${recordedName}`
+    const deletion = `${byKey}. To delete the guest and its disks: ${steps.join('; ')}`
     notes.push(`${what}. Run "${forgetCommand}" to dismiss this note. ${deletion}`)
   }
   return notes

@@ -18,6 +18,8 @@ import { unique, sumBy, filterValues } from '../../../../renderers/shared/collec
 import { formatUtcMinute } from './maintenance-text.ts'
 import { formatPendingChanges } from './stopped-guests-text.ts'
 import { describeHeldBackups } from '../../proxmox/backups.ts'
+import { formatGibibytes } from '../../format-bytes.ts'
+import type { FinalBackup } from '../../procedures/status/final-backups.ts'
 
 export const driftKindLabels = { edited: 'edited', mode: 'mode or owner changed', missing: 'removed' } as const
 
@@ -137,6 +139,7 @@ export function formatLabStatus(status: LabDriftStatus, now: number): string {
     ...formatPendingChanges(status.stoppedGuests),
     ...(status.openWork ?? []).flatMap((work) => formatMaintenance(work, status, now) ?? formatOpenWork(work)),
     ...formatGuests(guests, otherGuests, now),
+    ...formatFinalBackups(status.finalBackups ?? []),
     ...missingGuests.map((name) => `! ${describeMissingGuest(name)}`),
     ...[...(status.replacedGuests ?? []), ...disks].map(({ what, next }) => sanitizeForDisplay(`! ${what}; ${next}`)),
     ...guests
@@ -228,6 +231,16 @@ function formatGuests(guests: readonly GuestOverview[], otherGuests: object, now
     return sanitizeForDisplay(`  ${vmid} ${name.padEnd(width)}  ${facts.join(' · ')}`)
   })
   return lines.length === 0 ? [] : ['guests:', ...lines]
+}
+
+function formatFinalBackups(backups: readonly FinalBackup[]): readonly string[] {
+  const lines = backups.flatMap(({ guest, vmid, volume, isNeededForRevert, sizeBytes, release }) => {
+    const size = sizeBytes === null ? 'its storage cannot be listed' : formatGibibytes(sizeBytes)
+    const use = isNeededForRevert ? 'a revert restores it' : 'no revert needs it'
+    const deletion = release === undefined ? [] : [`    to delete it, run on ${release.node}: ${release.command}`]
+    return [`  ${vmid} ${guest}  ${volume} · ${size} · ${use}`, ...deletion]
+  })
+  return lines.length === 0 ? [] : ['final backups of destroyed guests:', ...lines.map(sanitizeForDisplay)]
 }
 
 function formatLastBackup({ lastBackup, isLastBackupDamaged, backupState }: GuestOverview, now: number): string {

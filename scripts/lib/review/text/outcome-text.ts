@@ -25,7 +25,7 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
   const details = [
     ...alignPairs(Object.entries(mapValues(outcome.hosts, describeHost))).map((line) => `  ${line}\n`),
     formatAdoptedFiles(outcome),
-    apply ? '' : formatPlannedOperations(outcome),
+    apply ? formatDestroyedGuests(outcome) : formatPlannedOperations(outcome),
     textSection('not checked yet:', unchecked.map(sanitizeForDisplay)),
     ...formatPendingChanges(outcome.stoppedGuests).map((line) => `${line}\n`),
     formatNoLongerManagedFiles(outcome.left ?? []),
@@ -145,6 +145,15 @@ export function describeOperationTiming({ when, steps = [] }: OperationOutcome):
     'after-rollback': 'after the rollback',
   }
   return words[when]
+}
+
+/** They have no row, because they are no longer hosts. */
+function formatDestroyedGuests({ operations = [] }: DeployOutcome): string {
+  const done = operations.filter(({ kind, outcome }) => kind === 'destroy-guest' && outcome === 'done')
+  return textSection(
+    'destroyed:',
+    done.map(({ subject }) => sanitizeForDisplay(subject)),
+  )
 }
 
 /** Returns a blank line, a heading and one line per operation. Empty if there are none. */
