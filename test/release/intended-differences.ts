@@ -36,7 +36,7 @@ export const changedSchemaPaths: readonly string[] = [
 export const fileWithOtherFailures: string | null = 'services/zerotier.yaml'
 
 /** The release's own harness runs its histories, and lacks these commands. */
-export const newHistoryCommands: readonly string[] = ['changePool']
+export const newHistoryCommands: readonly string[] = ['changePool', 'destroyGuest', 'deployOlderDestruction']
 
 /** quorate's own programs that this version replaces in the histories' lab, after the release has deployed it. */
 export const replacedPrograms: readonly string[] = []
