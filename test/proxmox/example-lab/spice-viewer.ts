@@ -5,12 +5,13 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 export interface SpiceViewer {
-  /** Whether at least a quarter of the screen is red. */
-  showsRed(): boolean
+  /** Whether the screen has some lines in the grey of VGA's text mode, which the viewer's own window does not use. */
+  showsText(): boolean
   close(): Promise<void>
 }
 
 const [width, height] = [800, 600]
+const vgaGrey = 0xa8a8a8
 
 /** `settings` are the lines of a .vv file. */
 export async function startSpiceViewer(folder: string, settings: object): Promise<SpiceViewer> {
@@ -26,12 +27,12 @@ export async function startSpiceViewer(folder: string, settings: object): Promis
   const exits = [viewer, screen].map((child) => once(child, 'exit'))
 
   return {
-    showsRed() {
+    showsText() {
       // The file ends with the pixels, each as blue, green, red and an unused byte.
       const pixels = readFileSync(join(folder, 'Xvfb_screen0')).subarray(-width * height * 4)
       let count = 0
-      for (let at = 0; at < pixels.length; at += 4) if (pixels[at + 2]! > pixels[at + 1]! + 100) count += 1
-      return count > (width * height) / 4
+      for (let at = 0; at < pixels.length; at += 4) if (pixels.readUIntLE(at, 3) === vgaGrey) count += 1
+      return count > 1000
     },
     async close() {
       for (const child of [viewer, screen]) child.kill()
