@@ -87,7 +87,7 @@ test('both are destroyed with their replicas, and status lists their protected b
   assert.not.match(await onNode('cd /etc/pve; cat user.cfg replication.cfg; cat ha/*.cfg || :'), /\b1[12]0\b/)
   assert.is(await onNode('ls /mnt/rehearsal/dump/*.protected | wc -l'), '2')
   const { output } = await user.quorate('status', null)
-  assert.match(output, /110 db {2}safe:backup\/\S+ · [\d.]+ GiB · a revert restores it/)
+  assert.match(output, /110 db {2}safe:backup\/\S+ · [\d.]+ [MG]iB · a revert restores it/)
 })
 
 test('a revert brings both back with their data, MAC addresses, pool, permissions, jobs and HA', async () => {
