@@ -1,7 +1,6 @@
 /** `quorate next`: finds a free address, VMID, virtual router ID or port. */
 import { relative, sep } from 'node:path'
 import { nextFreeIpPerSubnet, nextFreePort, nextFreeVrrpRouterId, nextFreeVmid } from '../lib/analysis/next-free.ts'
-import { listDestroyedVmids } from '../lib/bundle/revisions/earlier-destructions.ts'
 import { parseAndValidateLab } from '../lib/definition/definition.ts'
 import type { LabDraft } from '../lib/definition/resolve/draft.ts'
 import { readLabSourceFiles } from '../lib/definition/read-sources.ts'
@@ -26,10 +25,16 @@ export async function runNextCommand(
   const { draft } = parseAndValidateLab(readLabSourceFiles(folder), path, renderers)
   // The argument parser has already rejected any other value.
   const [what, scope] = positionals as [keyof typeof finders | 'vmid', string?]
-  const free = what === 'vmid' ? [nextFreeVmid(draft, await listDestroyedVmids(folder))] : finders[what](draft, scope)
+  const free = what === 'vmid' ? [await findFreeVmid(draft, folder)] : finders[what](draft, scope)
   if (json) printJsonLine(terminal, { format: 1, what, of: scope ?? null, free })
   else terminal.out(`${free.join('\n')}\n`)
   return 0
+}
+
+/** Only this question needs git, which takes time to load. */
+async function findFreeVmid(draft: LabDraft, folder: string): Promise<number> {
+  const { listDestroyedVmids } = await import('../lib/bundle/revisions/earlier-destructions.ts')
+  return nextFreeVmid(draft, await listDestroyedVmids(folder))
 }
 
 const finders = {

@@ -7,10 +7,11 @@ const grant = 'pvesh set /access/acl --path /vms/801'
 export const destruction: ContractSection = {
   name: 'destruction',
   nodes: 'one',
-  given: String.raw`storages; container 801; printf 'user:eva@pve:1:0::::::\ngroup:crew:::\npool:toys::::\n' | append "$pve/user.cfg"`,
+  given: 'storages; container 801',
   rows: [
     {
       title: 'pvesh set adds a guest to a pool',
+      given: String.raw`printf 'user:eva@pve:1:0::::::\ngroup:crew:::\npool:toys::::\n' | append "$pve/user.cfg"`,
       call: 'pvesh set /pools --poolid toys --vms 801',
       effect: [users, /^pool:toys::801::$/m],
       doubles: ['simulated'],
@@ -35,7 +36,7 @@ export const destruction: ContractSection = {
       doubles: ['simulated'],
     },
     {
-      title: 'the start of a container is a task',
+      title: 'the newest task of its type is the last start of a container',
       given: 'pct start 801; pct stop 801',
       call: `pvesh get /nodes/pve1/tasks --vmid 801 --typefilter vzstart --limit 1 ${json}`,
       json: { type: 'vzstart', upid: /^UPID:pve1:/ },
@@ -63,8 +64,8 @@ export const destruction: ContractSection = {
       doubles: shippedDoubles,
     },
     {
-      title: 'qm unlock lets a VM be destroyed of which only that lock is left',
-      given: `echo 'lock: destroyed' | write "$pve/nodes/pve1/qemu-server/802.conf"`,
+      title: 'qm unlock lets a VM with that lock be destroyed',
+      given: String.raw`printf 'lock: destroyed\nmemory: 64\n' | write "$pve/nodes/pve1/qemu-server/802.conf"`,
       call: 'qm unlock 802',
       effect: ['qm destroy 802; conf 802', /^absent$/m],
       doubles: shippedDoubles,

@@ -103,7 +103,7 @@ export const highAvailability: ContractSection = {
     },
     {
       title: 'pct migrate of an HA guest exits 0 although the migration fails, and HA starts the guest again',
-      given: 'hold_migration_lock 701',
+      given: 'ha-manager set ct:701 --state started; hold_migration_lock 701',
       call: 'pct migrate 701 pve2 --restart',
       effect: [
         `wait_for prints 'lock file' ${newestMigration} && wait_for is_listed 701 pve1 running started && echo stayed`,

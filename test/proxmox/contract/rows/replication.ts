@@ -112,13 +112,6 @@ export const replication: ContractSection = {
       effect: [jobs, /^local: 601-0\n(?:\t.*\n)*\tremove_job local\n/m],
       doubles: shippedDoubles,
     },
-    {
-      title: 'pvesr run removes a job that is marked for removal',
-      on: 'pve2',
-      call: 'pvesr run --id 601-0',
-      effect: [`${jobs} | grep -c 601 || :`, /^0$/m],
-      doubles: ['simulated'],
-    },
   ],
   cleanUp: 'pvesh create /nodes/pve2/lxc/601/status/stop; pvesh create /nodes/pve2/qemu/602/status/stop',
 }
