@@ -10,7 +10,6 @@ import type { RisksFromOtherCommit } from '../bundle/revisions/undeployed-commit
 import { unique } from '../../../renderers/shared/collections.ts'
 import { listLabChangeEffects } from './effects.ts'
 import { listLabEdits } from './lab-edits.ts'
-import { omitRemovedGuests } from '../bundle/guests/removed-guests.ts'
 
 const recorded = defineEffect('settings-recorded', 'info', 'Records new settings for', 'host')
 
@@ -23,10 +22,7 @@ export function planWithEffects(sides: Omit<BaseRevisionComparison, 'base'>): {
   const { before, after, changes, renderers, baseLab, isReencrypted } = sides
   const refusals = findGuestRenameRefusals(sides.renames, before.hosts, renderers)
   if (refusals.length > 0) return { result: { kind: 'refused', refusals }, effects: [] }
-
-  const reached = omitRemovedGuests(before, after)
-  const due = changes.filter(({ host }) => Object.hasOwn(reached.hosts, host) || Object.hasOwn(after.hosts, host))
-  const planned = planRollout(reached, after, due, renderers, { last: listJumpHosts(after) })
+  const planned = planRollout(before, after, changes, renderers, { last: listJumpHosts(after) })
   const outages = findGuestRestartRefusals(before, after, sides.renames)
   if (outages.length > 0) {
     const all = [...outages, ...(planned.kind === 'refused' ? planned.refusals : [])]

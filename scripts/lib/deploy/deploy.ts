@@ -22,7 +22,6 @@ import { nameCommand } from './holds.ts'
 import { tryPlanWithoutLease } from './plan-run.ts'
 import { warnAboutStepObstacles } from './step-obstacles.ts'
 import { warnAboutIdleCommands } from './idle-commands.ts'
-import { listGuestsToCreateEmpty } from '../hosts/open-work/destructions.ts'
 
 const nothingToDo = 'nothing to do, so nothing was written'
 
@@ -53,11 +52,7 @@ async function deployRun(
 ): Promise<DeployOutcome> {
   const { checks } = requested.progress
   const facts = await checks.require(() => inspectAfterKilledRun(requested, () => inspectOrStartDependants(requested)))
-  const run = {
-    ...requested,
-    without: listSkippedHosts(requested),
-    createEmpty: listGuestsToCreateEmpty(facts, requested),
-  }
+  const run = { ...requested, without: listSkippedHosts(requested) }
   await refuseIfPreflightCheckFails('ownership', { request: run, facts, command: nameCommand(run) }, checks)
   const plan = await tryPlanWithoutLease(run, facts)
   if (plan !== null) {

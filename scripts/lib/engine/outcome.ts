@@ -133,8 +133,6 @@ export interface HostPackageInstallOutcome {
    * Absent if there are none.
    */
   readonly off?: readonly string[]
-  /** The packages that the host still needs, if only some were installed. Absent if there are none. */
-  readonly missing?: readonly string[]
 }
 
 export interface RolloutStepOutcome {

@@ -20,8 +20,7 @@ export interface HistoryBench {
   readonly hosts: SimulatedLab
   /** The lab's folder in the repository. */
   readonly lab: string
-  /** Returns the commit's hash. */
-  commit(lab: ModelLab): Promise<string>
+  commit(lab: ModelLab): Promise<void>
   /** Runs a program on a node, as an administrator would. Returns whether it succeeded. */
   type(node: string, ...argv: readonly (string | number)[]): boolean
   /** Waits until no lease, rollback timer or background job is left, and the guests have booted. */
@@ -98,7 +97,7 @@ async function startBench(copyFrom?: BenchFolders): Promise<HistoryBench> {
     async commit(model) {
       rmSync(lab, { recursive: true, force: true })
       const files = Object.entries(formatLabFiles(model)).map(([path, text]) => [`lab/${path}`, text] as const)
-      return await repository.commit({ '.gitignore': 'node_modules/\n', ...Object.fromEntries(files) })
+      await repository.commit({ '.gitignore': 'node_modules/\n', ...Object.fromEntries(files) })
     },
     type(node, program = '', ...args) {
       const root = hosts.folder(node)

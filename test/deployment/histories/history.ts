@@ -1,6 +1,6 @@
 /** The model of a history, and the deployment after which its invariants are asserted. */
 import { readClusterState, type ClusterState } from './cluster-state.ts'
-import { findEmptiedDisks, forgetWaivedData, rememberDiskData, type DiskData } from './disk-data.ts'
+import { findEmptiedDisks, rememberDiskData, type DiskData } from './disk-data.ts'
 import type { HistoryBench } from './history-bench.ts'
 import { findLosses, findViolations, isMoveReportedAsPending } from './invariants.ts'
 import { findModelGuest, initialLab, type ModelLab, type ModelNode, type ModelVmid } from './lab-model.ts'
@@ -22,8 +22,6 @@ export interface HistoryModel {
   /** The VMs that the administrator was told to reboot for their new name. */
   readonly mayKeepName: Set<ModelVmid>
   readonly diskData: DiskData
-  /** The guests with "destroy" in the last run that ended with 0, and in all runs since. */
-  readonly doomed: Map<ModelVmid, boolean>
   /** The last run, if it did not end with 0. */
   failed: (DeployerRun & { readonly lab: ModelLab; readonly wasAlone: boolean }) | null
   /** The step that the hosts have recorded as failed met a fault, so a commit has nothing to correct in it. */
@@ -50,7 +48,6 @@ export function createHistoryModel(): HistoryModel {
     staysWith: new Map(),
     mayKeepName: new Set(),
     diskData: new Map(),
-    doomed: new Map(),
     failed: null,
     hasFaultFailedStep: false,
     isQuiet: true,
@@ -75,8 +72,7 @@ export async function deployAndCheck(
   await commitLab(model, system)
   const before = readClusterState(bench.hosts)
   if (model.isQuiet) model.lastQuietState = before
-  if (model.deployed === 0) rememberDiskData(model.diskData, initialLab, before)
-  for (const { vmid, finalBackup } of model.lab.doomed ?? []) model.doomed.set(vmid, finalBackup)
+  if (model.diskData.size === 0) rememberDiskData(model.diskData, initialLab, before)
   const run = await runDeployer(bench, flags, fault)
   const after = readClusterState(bench.hosts)
   account(system, flags, fault, run)
@@ -94,10 +90,8 @@ export async function deployAndCheck(
     if (after.guests.get(vmid)?.bootName === undefined) mayKeepName.delete(vmid)
     else if (run.printed.includes(`qm reboot ${vmid}`)) mayKeepName.add(vmid)
   }
-  forgetWaivedData(model.diskData, model.doomed, after)
   const violations = findViolations({
     ...run,
-    doomed: model.doomed,
     lab,
     deployed,
     mayStay,
@@ -120,7 +114,6 @@ export async function deployAndCheck(
   if (model.failed !== null) return run
   model.deployed = model.commits.length - 1
   rememberDiskData(model.diskData, lab, after)
-  for (const { vmid } of lab.guests) model.doomed.delete(vmid)
   return run
 }
 
@@ -130,8 +123,7 @@ export async function settleAndCheck(model: HistoryModel, { bench }: HistorySyst
   await bench.settle()
   model.isQuiet = true
   const after = readClusterState(bench.hosts)
-  forgetWaivedData(model.diskData, model.doomed, after)
-  const losses = [...findLosses(before, after, model.doomed), ...findEmptiedDisks(model.diskData, after)]
+  const losses = [...findLosses(before, after), ...findEmptiedDisks(model.diskData, after)]
   if (losses.length > 0) throw new Error(losses.join('\n'))
 }
 

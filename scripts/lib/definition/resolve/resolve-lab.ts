@@ -9,7 +9,6 @@ import type { RawLab } from '../schema/raw-types.ts'
 import type { LabDraft } from './draft.ts'
 import { resolveHosts } from './resolve-hosts.ts'
 import { resolveNetworks } from './resolve-networks.ts'
-import { checkDestroyKeys, isFileOfGuestToDestroy, resolveGuestsToDestroy } from '../guests-to-destroy.ts'
 
 /** `texts` are the lab's non-YAML files. Anything that cannot be resolved is left out, and listed in `unresolved`. */
 export function resolveLabFilesToDraft(
@@ -19,16 +18,14 @@ export function resolveLabFilesToDraft(
 ): { readonly draft: LabDraft; readonly findings: readonly Finding[] } {
   const settings = readLabSettings(files)
   const networks = resolveNetworks(files, renderers)
-  const staying = files.filter((file) => !isFileOfGuestToDestroy(file))
-  const hosts = resolveHosts(staying, settings, networks)
-  const guestsToDestroy = resolveGuestsToDestroy(files, networks.networks)
+  const hosts = resolveHosts(files, settings, networks)
   // If lab.yaml has errors, fallback values let the other rules run. Such a lab is never returned to callers.
   const { name = 'lab', domain = null, management = { network: '' }, upkeep, packages, timeoutFactor } = settings
   const lab: Lab = {
     name,
     domain,
     management: resolveManagement(management),
-    ...omitUndefined({ upkeep, packages, timeoutFactor, guestsToDestroy }),
+    ...omitUndefined({ upkeep, packages, timeoutFactor }),
     networks: networks.networks,
     hosts: Object.fromEntries(hosts.valid.map(({ host }) => [host.name, host])),
     services: collectServices(files, settings, renderers),
@@ -54,7 +51,7 @@ export function resolveLabFilesToDraft(
       files: new Set(invalid.map(({ path }) => path)),
     },
   }
-  return { draft, findings: [...networks.findings, ...hosts.findings, ...checkDestroyKeys(files)] }
+  return { draft, findings: [...networks.findings, ...hosts.findings] }
 }
 
 /** The keys of lab.yaml that have no errors. */

@@ -86,8 +86,6 @@ const guests = repeatedRecord({
   name: nullableField(anyTextField),
   lock: nullableField(anyTextField),
   creation: anyTextField,
-  identifiers: nullableField(anyTextField),
-  recordedIdentifiers: nullableField(anyTextField),
 })
 
 /**
@@ -201,21 +199,8 @@ const hostStatus = {
   serial: repeatedRecord({ path: nonEmptyField, number: integerField }),
   key: keyPairs,
   guest: guests,
-  creating: repeatedRecord({ vmid: integerField }),
-  destruction: repeatedRecord({
-    vmid: integerField,
-    node: nullableField(nonEmptyField),
-    name: nullableField(nonEmptyField),
-    marker: nullableField(nonEmptyField),
-    json: nonEmptyField,
-  }),
   recovery: repeatedRecord({ vmid: integerField, node: nullableField(nonEmptyField), json: nonEmptyField }),
-  relocation: repeatedRecord({
-    vmid: integerField,
-    kind: nonEmptyField,
-    names: commaListField(anyTextField),
-    slot: nullableField(anyTextField),
-  }),
+  relocation: repeatedRecord({ vmid: integerField, kind: nonEmptyField, names: commaListField(anyTextField) }),
   'guest-files': repeatedRecord({ vmid: integerField, header: nonEmptyField }),
   'newer-repository': flag,
   'stopped-guests': optionalRecord({ json: base64TextField }),

@@ -27,8 +27,6 @@ import type {
   GuestCreationStatus,
 } from './facts.ts'
 import { parseHealthCheck, describeHostProblems } from './host-problems.ts'
-import { haveCommonIdentifier } from './volume-record.ts'
-import { toReportedDestruction } from '../open-work/destructions.ts'
 
 export interface HostInspectionQuery extends HostStatusQuery {
   /** The host's own VMID. A manifest with that VMID belongs to it, even under another name. */
@@ -102,12 +100,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
   })
   const daemons = status['ceph-daemon'].map(({ name }) => name)
   const states = Object.fromEntries(units.map(({ name, state }) => [name, state]))
-  const relocations = status.relocation.map(({ vmid, kind, names, slot }) => ({
-    vmid,
-    isMove: kind === 'move',
-    names,
-    ...(slot !== null && { cloudInitSlot: slot }),
-  }))
+  const relocations = status.relocation.map(({ vmid, kind, names }) => ({ vmid, isMove: kind === 'move', names }))
   return omitUndefined({
     recordedGuests: (note ?? stopped) && recordedGuests,
     failedRunRecord: status.failed?.json,
@@ -130,11 +123,9 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
     heldBack: unlessEmpty(unique(status.held.map(({ unit }) => unit))),
     units: units.some(({ state }) => state !== 'starts') ? { states, parents: status['unit-parent'] } : undefined,
     guests: unlessEmpty(status.guest.map(toGuestCreationStatus)),
-    runningCreations: unlessEmpty(status.creating.map(({ vmid }) => vmid)),
     hasStoppedGuests: flag('stopped-guests'),
     guestFiles: unlessEmpty(status['guest-files'].map(parseGuestFilesHeader)),
     recoveries: unlessEmpty(status.recovery.map(toGuestRecovery)),
-    destructions: unlessEmpty(status.destruction.map(toReportedDestruction)),
     relocations: unlessEmpty(relocations),
   })
 }
@@ -175,10 +166,9 @@ function toPveNodeClusterFacts(record: NonNullable<HostStatusReply['pve']>): Pve
   return { ...facts, confHashAfterJoin: formed, pvecmStatus: move, isMounted, guests: Object.fromEntries(guests) }
 }
 
-const recordedStates = ['making', 'made', 'stopped', 'released'] as const
+const recordedStates = ['making', 'made', 'stopped'] as const
 
-function toGuestCreationStatus(record: GuestCreationRecord): GuestCreationStatus {
-  const { note, notedName, creation, identifiers, recordedIdentifiers, ...guest } = record
+function toGuestCreationStatus({ note, notedName, creation, ...guest }: GuestCreationRecord): GuestCreationStatus {
   return {
     ...guest,
     recordedState: recordedStates.find((known) => known === note) ?? null,
@@ -186,7 +176,6 @@ function toGuestCreationStatus(record: GuestCreationRecord): GuestCreationStatus
     isCreating: creation === 'running',
     ...(!['none', 'running', '0'].includes(creation) && { hasCreationFailed: true }),
     ...(creation === '0' && { wasCreatedHere: true }),
-    ...(haveCommonIdentifier(identifiers ?? '', recordedIdentifiers ?? '') && { hasRecordedIdentifier: true }),
   }
 }
 

@@ -30,7 +30,6 @@ import {
   type GuestCreationQueries,
   type RunHosts,
 } from './creation-checks.ts'
-import type { Clock } from '../../clock.ts'
 
 export interface GuestCreationContext extends HostJobContext {
   readonly report: DeployEventListener
@@ -187,7 +186,7 @@ export async function stopUnusedNewGuest(
  * the guest out. Returns warnings about other jobs that cover it.
  */
 export async function prepareEmptyGuest(
-  { session, target, clock }: { readonly session: Session; readonly target: LabRendering; readonly clock: Clock },
+  { session, target }: { readonly session: Session; readonly target: LabRendering },
   host: string,
   { node, vmid }: GuestCreationPlan,
   { isHeld, isRebuild = false }: Pick<RecoveryRecord, 'isRebuild'> & { readonly isHeld: boolean },
@@ -198,8 +197,7 @@ export async function prepareEmptyGuest(
       what: `the lab's backup job still covers VMID ${vmid}, so an empty ${host} could prune the earlier backups`,
       next: `deploy without --only; if you added ${vmid} to that job by hand, remove it first`,
     })
-  const emptySince = Math.floor(clock.now() / 1000)
-  await writeRecoveryRecords(session, node, [[vmid, { state: isHeld ? 'empty' : 'done', isRebuild, emptySince }]])
+  await writeRecoveryRecords(session, node, [[vmid, { state: isHeld ? 'empty' : 'done', isRebuild }]])
   const risk = `may prune the earlier backups of VMID ${vmid}; protect them, or take ${host} out of that job`
   const otherJobs = jobs.filter((job) => !isLabBackupJob(target, job))
   return otherJobs.map(({ id }) => `the backup job ${id} is not part of the lab, and ${risk}`)
