@@ -123,9 +123,28 @@ move() {
   point "$ref" "$there" "$3"
 }
 
+# has_destroy_key COMMIT PATH: whether that guest's file has "destroy" with the guest's name
+has_destroy_key() {
+  local name=${2##*/} text
+  text=$(git show "$1:$2" 2>/dev/null | sed -E 's/(^|[[:space:]])#.*//' | tr -d "\"'" | tr '\r\n\t' '   ') || return
+  [[ " $text " =~ [\ {,]destroy\ *:[\ |\>-]*"${name%.yaml}"[\ ,}] ]]
+}
+
+# omit_destructions TREE COMMIT: prints TREE without the files that would add "destroy" to COMMIT. Their guests then leave the lab, and keep their data.
+omit_destructions() (
+  GIT_INDEX_FILE=$(mktemp -u)
+  export GIT_INDEX_FILE
+  trap 'rm -f "$GIT_INDEX_FILE"' EXIT
+  git read-tree "$1"
+  git diff-tree -r -z --name-only --diff-filter=AM "$2" "$1" -- ':(top,glob)**/guests/*.yaml' | while IFS= read -r -d '' path; do
+    if has_destroy_key "$1" "$path" && ! has_destroy_key "$2" "$path"; then printf '0 %s\t%s\0' "${2//?/0}" "$path"; fi
+  done | git update-index -z --index-info
+  git write-tree
+)
+
 # Commits the deployed files on top of the given commit. The main branch's .github folder is kept, because a workflow may not change workflows.
 revert() {
-  local from branch main tree made there
+  local from branch main whole tree exception='' made there
   from=$(git rev-parse --verify --quiet "$deployed" || true)
   main=$(main_head)
   if [ -z "$from" ] || [ "$from" = "$1" ] || ! git merge-base --is-ancestor "$from" "$1" || ! git merge-base --is-ancestor "$1" "$main"; then
@@ -133,10 +152,12 @@ revert() {
     return
   fi
   branch=refs/heads/quorate/revert-${1:0:12}
-  tree=$(replace_github_folder "$from" "$main")
+  whole=$(replace_github_folder "$from" "$main")
+  tree=$(omit_destructions "$whole" "$1")
+  [ "$tree" = "$whole" ] || exception=', except that the files with "destroy" are left out'
   made=$(create_commit "$tree" "$1" "Revert to ${from:0:7}: the deployment of ${1:0:7} did not reach all hosts
 
-All files outside .github are exactly those of $from.")
+All files outside .github are exactly those of $from$exception.")
   there=$(at "$branch")
   # An existing branch with another commit is someone's work.
   if [ "$there" != "$made" ] && { [ -n "$there" ] || ! push "$branch" '' "$made"; }; then

@@ -14,7 +14,8 @@ import {
   type PerHost,
   type Flow,
 } from '../renderer.ts'
-import { unitActiveProbe, systemdUnitDependencyId } from '../shared/units/systemd.ts'
+import { systemdUnitDependencyId } from '../shared/model/group.ts'
+import { unitActiveProbe } from '../shared/units/systemd.ts'
 import { defineProbe } from '../shared/model/defaults.ts'
 import { unique, sortedEntries } from '../shared/collections.ts'
 import { definePool, selectHostsInOrder } from '../shared/service-members.ts'

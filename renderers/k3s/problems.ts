@@ -62,7 +62,7 @@ function checkAgents(report: Reporter, service: K3sService, servers: readonly Ho
   }
   if (service.agents !== undefined && service.agentToken === undefined) {
     const message = 'the agents get the server token, which gives full access to the cluster'
-    const help = `add "agentToken: true", and run: openssl rand -hex 32 | npx --no-install quorate secrets set ${k3sAgentTokenSecretId}`
+    const help = `add "agentToken: true", and run: npx --no-install quorate secrets generate ${k3sAgentTokenSecretId}`
     report.warning('k3s-agents-have-server-token', message, help)
   }
 }

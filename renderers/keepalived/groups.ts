@@ -7,8 +7,8 @@ import {
   type ClientFacingService,
 } from '../renderer.ts'
 import { groupByKey, sortedEntries, unique, filterValues } from '../shared/collections.ts'
-import type { GroupMember } from '../shared/model/group.ts'
-import { systemdUnitDependencyId, unitActiveProbe } from '../shared/units/systemd.ts'
+import { systemdUnitDependencyId, type GroupMember } from '../shared/model/group.ts'
+import { unitActiveProbe } from '../shared/units/systemd.ts'
 import { interfaceAddressProbe } from '../shared/network/probes.ts'
 import type { KeepalivedHosts, KeepalivedSettings, VrrpInstance } from './settings.ts'
 

@@ -94,6 +94,10 @@ function listDaemonHosts(lab: Lab, router: VrrpRouter, { hosts }: ServedDaemon):
 function isGateway(lab: Lab, router: VrrpRouter): boolean {
   if (routerVipName(router) === 'router') return true
 
+  // The replies to ZeroTier's users are routed through the address that ZeroTier follows.
+  const zerotier = serviceDefinition<{ router?: { network: string; follows?: string } }>(lab, 'zerotier')?.router
+  if (zerotier?.network === router.network && zerotier.follows === routerVipName(router)) return true
+
   const ofHosts = Object.values(lab.hosts).flatMap(({ addresses }) => addresses[router.network]?.gateways ?? [])
   const gateways = new Set([...(lab.networks[router.network]?.gateway ?? []), ...ofHosts])
   return listRouterIps(lab, router).some((ip) => gateways.has(ip))

@@ -17,6 +17,7 @@ import type { ProxmoxService } from './schema.ts'
 import { listHaGuests, defaultReplicationRateMBps, findReplicatedGuests } from './ha/ha-guests.ts'
 import { checkGuestCreation } from './guests/creation-problems.ts'
 import { findGuestDependencies, checkStartOrder } from './guests/guest-order.ts'
+import { checkGuestsToDestroy } from './guests/destruction-problems.ts'
 
 /** Reports settings that Proxmox VE would ignore with at most a log message. */
 export function validateProxmoxService(lab: Lab): readonly Finding[] {
@@ -53,6 +54,7 @@ export function validateProxmoxService(lab: Lab): readonly Finding[] {
 export function guestFileProblems(lab: Lab): readonly Finding[] {
   return collectFindings(serviceLabPath('proxmox'), (report) => {
     checkGuestCreation(report, lab)
+    checkGuestsToDestroy(report, lab)
     checkGuestsCanFailOver(report, lab)
     checkBackups(report, lab)
     report.add(findGuestDependencies(lab).findings)

@@ -10,7 +10,7 @@ import type { SshHostConnector } from '../lib/ssh/remote.ts'
 import { openUserSshConfig } from '../lib/ssh/user-config.ts'
 import { createConnectorFromOptions, type SshAccessOptions } from '../lib/ssh/trust/access.ts'
 import { findHostsRunningThisProcess } from '../lib/rollout/planner-options.ts'
-import { unique } from '../../renderers/shared/collections.ts'
+import { mapValues, unique } from '../../renderers/shared/collections.ts'
 import type { DeployEventListener } from '../lib/hosts/event.ts'
 import { createDeployProgressFormatter } from '../lib/review/text/deployment-text.ts'
 import { mergeSshRoutes } from '../lib/ssh/routes.ts'
@@ -50,12 +50,16 @@ export function createLockHolderIdentity() {
   return { owner: `${userInfo().username}@${hostname()}`, run, token: randomBytes(8).toString('hex') }
 }
 
-/** The hosts that this process runs on or is routed through. */
+/** The hosts, and the guests with "destroy", that this process runs on or is routed through. */
 export async function findDeployerHosts(rendering: LabRendering, transport: HostTransport): Promise<readonly string[]> {
   const addresses = Object.values(networkInterfaces()).flatMap((all) => all?.map(({ address }) => address) ?? [])
   const routes = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
+  for (const [name, guest] of Object.entries(rendering.guestsToDestroy ?? {}))
+    routes[name] = { addresses: guest.addresses, port: 22, user: 'root', via: [] }
+
   const jumpHosts = (await transport.findJumpHosts?.(routes)) ?? []
-  return unique([...findHostsRunningThisProcess(rendering, { hostname: hostname(), addresses }), ...jumpHosts])
+  const hosts = mapValues(routes, (way, host) => ({ host, way }))
+  return unique([...findHostsRunningThisProcess({ hosts }, { hostname: hostname(), addresses }), ...jumpHosts])
 }
 
 /** For a command that has no rollout of its own to fold into log groups. */

@@ -11,8 +11,8 @@ import {
   type RecoveryOutcome,
   type RecoveryTools,
 } from '../lib/procedures/restore/recovery.ts'
-import { surveyGuests } from '../lib/procedures/restore/survey-guests.ts'
-import type { RestoreChoices } from '../lib/procedures/restore/request.ts'
+import { surveyGuests } from '../lib/deploy/restore/survey-guests.ts'
+import type { RestoreChoices } from '../lib/deploy/restore/request.ts'
 import { usageError, FailureError, type ExitCode } from '../lib/failure.ts'
 import { formatRecoveryOutcome } from '../lib/review/text/recovery-text.ts'
 import type { DurationEstimate } from '../lib/rollout/typical-times.ts'

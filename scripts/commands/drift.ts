@@ -25,17 +25,18 @@ export async function runDriftCommand(
 
 function toDriftExitCode(state: LabDriftStatus): ExitCode {
   if (hasStuckRollback(state)) return 4
-  if (state.missingGuests !== undefined || state.disks !== undefined) return 1
+  if ((state.missingGuests ?? state.replacedGuests ?? state.disks) !== undefined) return 1
   for (const { drift, units, behind } of Object.values(state.hosts))
     if (drift.length > 0 || units !== undefined || behind !== undefined) return 1
   return haveAllHostsAnswered(state) ? 0 : 4
 }
 
 export function buildDriftJsonOutput(state: LabDriftStatus) {
-  const { format, lab, settings, disks, missingGuests, pausedPruning, stoppedGuests } = state
+  const { format, lab, settings, disks, missingGuests, replacedGuests, pausedPruning, stoppedGuests } = state
   const hosts = mapValues(state.hosts, (host): unknown => {
     const { reachable, why, commit, drift, units, behind, stuckRollback } = host
     return { reachable, why, commit, drift, ...omitUndefined({ units, behind, stuckRollback }) }
   })
-  return { format, lab, hosts, ...omitUndefined({ settings, disks, missingGuests, pausedPruning, stoppedGuests }) }
+  const details = { settings, disks, missingGuests, replacedGuests, pausedPruning, stoppedGuests }
+  return { format, lab, hosts, ...omitUndefined(details) }
 }

@@ -24,16 +24,21 @@ export async function runNextCommand(
   const path = relative(repoRoot, folder).split(sep).join('/')
   const { draft } = parseAndValidateLab(readLabSourceFiles(folder), path, renderers)
   // The argument parser has already rejected any other value.
-  const [what, scope] = positionals as [keyof typeof finders, string?]
-  const free = finders[what](draft, scope)
+  const [what, scope] = positionals as [keyof typeof finders | 'vmid', string?]
+  const free = what === 'vmid' ? [await findFreeVmid(draft, folder)] : finders[what](draft, scope)
   if (json) printJsonLine(terminal, { format: 1, what, of: scope ?? null, free })
   else terminal.out(`${free.join('\n')}\n`)
   return 0
 }
 
+/** Only this question needs git, which takes time to load. */
+async function findFreeVmid(draft: LabDraft, folder: string): Promise<number> {
+  const { listDestroyedVmids } = await import('../lib/bundle/revisions/earlier-destructions.ts')
+  return nextFreeVmid(draft, await listDestroyedVmids(folder))
+}
+
 const finders = {
   address: nextFreeIpPerSubnet,
-  vmid: (draft: LabDraft) => [nextFreeVmid(draft)],
   vrid: (draft: LabDraft) => [nextFreeVrrpRouterId(draft)],
   port: (draft: LabDraft, scope?: string) => [nextFreePort(draft, scope)],
 }

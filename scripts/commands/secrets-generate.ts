@@ -74,7 +74,7 @@ function formatSummary(generated: readonly string[], rest: readonly string[], la
 }
 
 function requireGeneratable(id: string, lab: LabSecretsReport): void {
-  requireDeclaredSecret(id, lab.declared)
+  requireDeclaredSecret(id, lab.declared, 'secrets generate')
   const { format, generation } = lab.declared[id]!
   if (generation !== undefined && !Object.hasOwn(lab.metadata.fingerprints, id)) return
 

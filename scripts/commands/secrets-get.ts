@@ -12,7 +12,7 @@ export async function runSecretsGetCommand(options: SecretCommandOptions, termin
   const folder = resolve(options.lab)
   const { declared } = await inspectLabSecrets(folder)
   const id = options.positionals[0]!
-  requireDeclaredSecret(id, declared)
+  requireDeclaredSecret(id, declared, 'secrets get')
   const secret = { ...declared[id]!, fingerprint: '' }
   const value = (await loadSopsSecrets(folder, { [id]: secret })).value(id, secret.kind, 'private')
   return printResult(terminal, options.json && { format: 1, id, value }, () => value.replace(/\n?$/, '\n'))

@@ -25,7 +25,7 @@ export async function runSecretsSetCommand(
   const redacted = createRedactingTerminal(terminal)
   const found = await inspectLabSecrets(resolve(options.lab))
   const id = options.positionals[0]!
-  requireDeclaredSecret(id, found.declared)
+  requireDeclaredSecret(id, found.declared, 'secrets set')
   const lab = await offerFirstAgeKey(found, terminal, keyboard)
   const value = keyboard.isTTY === true ? await askForValue(id, keyboard, redacted) : await readPipedValue(id, keyboard)
   if (value.trim() === '')

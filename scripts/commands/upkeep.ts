@@ -18,6 +18,8 @@ import type { Lab, Renderer, UpgradableProgram } from '../../renderers/renderer.
 import { listLabAuthoredServices } from '../lib/bundle/lab-authored-services.ts'
 import { createGroupHealthCheck } from '../lib/engine/step/soak.ts'
 import { printJsonLine, printResult } from '../cli/print-result.ts'
+import { listUnusableHosts } from '../lib/proxmox/guests/hide-other-guests.ts'
+import { describeReplacedGuest, findReplacedGuests } from '../lib/proxmox/guests/identity.ts'
 
 type HostChoices = 'only' | 'without' | 'acceptOutage'
 type Switches = 'fresh' | 'unattended' | 'postponeRestarts' | 'powerSwitchTried' | 'backupFirst' | 'retryKernel'
@@ -63,7 +65,13 @@ export async function runUpkeepCommand(
     const findUnitObstacles = createUnitObstacleCheck(session, target)
     const releases = listDebianReleases(facts)
     const hostsBeingUpdated = [...facts.values()].flatMap(({ host, isUpkeepOpen }) => (isUpkeepOpen ? [host] : []))
-    const update = { ...request, ...hosts, ...detected, releases, checkGroupHealth, findUnitObstacles }
+
+    const replaced = findReplacedGuests(facts, target)
+    for (const { what, next } of replaced.map(describeReplacedGuest))
+      hosts.report({ kind: 'warning', detail: `${what}, which is not updated; ${next}` })
+    const without = [...request.without, ...listUnusableHosts(facts, replaced)]
+
+    const update = { ...request, ...hosts, ...detected, without, releases, checkGroupHealth, findUnitObstacles }
     return await updateWithoutStoppedGuests(update, stopped, hostsBeingUpdated)
   }).catch((error: unknown): RollingUpdateOutcome => {
     // Return an outcome even if another run holds the lock, because the GitHub workflow needs the JSON output for its

@@ -164,6 +164,7 @@ export const failureCodeDescriptions = {
   'guest-not-managed': 'The command needs a login to a guest with os: other.',
   'guest-missing': 'No node has a guest that should exist.',
   'guest-conflict': 'An existing guest, or what it left behind, is in the way.',
+  'guest-not-destroyable': 'A guest with "destroy" is not the lab\'s, is still needed, or cannot be backed up.',
   'guest-half-created': 'The creation of a guest was cut off.',
   'guest-create-failed': 'A guest cannot be created.',
   'guest-create-timeout': 'Creating a guest did not finish in time.',

@@ -116,7 +116,7 @@ async function explainedKeys(word: string): Promise<readonly string[]> {
 
 test('explain finds keys by a word, in their names first and then in their descriptions', async () => {
   const keys = await explainedKeys('backup')
-  const named = keys.filter((key) => /\.backups?$/.test(key))
+  const named = keys.filter((key) => /\.(backups?|finalBackup)$/.test(key))
   for (const key of ['guests.backup', 'proxmox.backups']) assert.ok(named.includes(key), key)
   assert.equal(keys.slice(0, named.length), named)
   assert.ok(keys.length > named.length, 'some keys match only by description')

@@ -4,11 +4,13 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
+import { describeInstallState } from '../../scripts/lib/review/text/outcome-text.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { assertFailure } from '../tools/assert-refused.ts'
 import { useAndClose } from '../tools/closing.ts'
 import { expectSuccess } from '../tools/succeeded.ts'
 import { hostFilePath, readHostFile, startTestBench, type TestBench } from '../deployment/bench.ts'
+import { interceptMessages, neverSettles } from '../deployment/intercept-messages.ts'
 import { customItemFiles, type CustomItems } from '../deployment/labs/custom-items.ts'
 import { guestLabYaml, newGuestConfigPaths, renderGuestLab } from '../deployment/labs/guest-lab.ts'
 import { withFailingProbe } from '../deployment/labs/small-lab.ts'
@@ -106,22 +108,56 @@ test("a new guest gets its apt proxy before its packages, and an existing one it
     assert.ok(isRunning(bench, 'blog'))
   }))
 
+const source = '/etc/apt/sources.list.d/vendor.list'
+
+/** The firewall's step needs nftables before the step that adds the source of blog. */
+function renderVendorLab(bench: TestBench): LabRendering {
+  writeFileSync(at(bench, 'run/sim/archive/nftables'), 'path /usr/sbin/nft\n')
+  const items = { motd, source: item(source, 'deb https://mirror.example trixie main\n'), blog: needing('blog') }
+  return render(items, {}, { 'services/firewall.yaml': 'hosts: [wiki]\n' })
+}
+
+const publishAfterSource = (bench: TestBench) => () => void (existsSync(at(bench, source)) && publish(bench, 'blog'))
+
 test("a vendor's package waits for its apt source, although the firewall comes first and needs a package too", () =>
   withNewGuest(async (bench) => {
-    const source = '/etc/apt/sources.list.d/vendor.list'
-    const items = { source: item(source, 'deb https://mirror.example trixie main\n'), blog: needing('blog') }
-    const lab = render(items, {}, { 'services/firewall.yaml': 'hosts: [wiki]\n' })
-    writeFileSync(at(bench, 'run/sim/archive/nftables'), 'path /usr/sbin/nft\n')
-
-    const report = () => void (existsSync(at(bench, source)) && publish(bench, 'blog'))
-    const done = await expectSuccess(bench.deploy(lab, { report }))
+    const done = await expectSuccess(bench.deploy(renderVendorLab(bench), { report: publishAfterSource(bench) }))
     assertContract('outcome', done)
-    assert.equal(
-      done.packages?.flatMap(({ packages }) => packages),
-      ['nftables', 'blog'],
-    )
+    assert.equal(done.packages, [{ host: 'wiki', state: 'installed', packages: ['nftables', 'blog'] }])
     assert.ok(isRunning(bench, 'blog'))
   }))
+
+test("if a vendor's package fails after the firewall's was installed, the outcome lists both, and a revert deploys", () =>
+  withNewGuest(async (bench) => {
+    await expectSuccess(bench.deploy(render({ motd })))
+    const failed = await bench.deploy(renderVendorLab(bench))
+    assertFailure(failed.failure, 'package-install-failed')
+    assertContract('outcome', failed)
+    assert.equal(failed.packages, [{ host: 'wiki', state: 'installed', packages: ['nftables'], missing: ['blog'] }])
+    assert.is(describeInstallState(failed.packages![0]!, true), 'nftables installed; still missing blog')
+    assert.not(existsSync(at(bench, source)))
+    assert.is((await expectSuccess(bench.deploy(render({ motd })))).packages, undefined)
+  }))
+
+for (const next of ['repeated', 'reverted'])
+  test(`a run that is killed between the firewall's package and the vendor's can be ${next}`, () =>
+    withNewGuest(async (bench) => {
+      await expectSuccess(bench.deploy(render({ motd })))
+      const lab = renderVendorLab(bench)
+      await new Promise<void>((resolve) => {
+        const connect = interceptMessages(bench.connect, (_message, send) => {
+          if (!existsSync(at(bench, source))) return send()
+          resolve()
+          return neverSettles
+        })
+        void bench.deployOnce(lab, { connect, leaseSeconds: 30 })
+      })
+      assert.ok(existsSync(at(bench, 'usr/sbin/nft')))
+
+      const isRepeated = next === 'repeated'
+      await expectSuccess(bench.deploy(isRepeated ? lab : render({ motd }), { report: publishAfterSource(bench) }))
+      assert.equal([isRunning(bench, 'blog'), existsSync(at(bench, source))], [isRepeated, isRepeated])
+    }))
 
 test('a package that cannot be configured is removed, and blocks neither a revert nor another package', () =>
   withNewGuest(async (bench) => {

@@ -36,7 +36,7 @@ export const changedSchemaPaths: readonly string[] = [
 export const fileWithOtherFailures: string | null = 'services/zerotier.yaml'
 
 /** The release's own harness runs its histories, and lacks these commands. */
-export const newHistoryCommands: readonly string[] = ['changePool']
+export const newHistoryCommands: readonly string[] = ['changePool', 'destroyGuest', 'deployOlderDestruction']
 
 /** quorate's own programs that this version replaces in the histories' lab, after the release has deployed it. */
 export const replacedPrograms: readonly string[] = []
@@ -46,6 +46,22 @@ const manifests = /: (?:render --json: stdout|out\/[^/]+\/manifest\.json)$/
 /** By the first eight digits of the commit that this checkout is compared with. */
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
   [lastRelease]: [
+    {
+      reason: 'A deployment records which guests have left the lab.',
+      where: /: run \d+: outcome$/,
+      lines:
+        /^\+ +(?:[{}],?|"(?:id|kind)": "release-guests(?::\w+)?",|"outcome": "(?:done|not-started)",|"routine": true,|"subject": "pve\d",|"title": "record which guests have left the lab",|"when": "after-rollout")$/,
+    },
+    {
+      reason: 'That record is written with one more call.',
+      where: /: run \d+: calls to pve\d$|: cluster:\/etc\/pve\/quorate\/guests\/\d+$/,
+      lines: /^\+(?:seen| {2}fence \| .*| {2}released \| .*|released \w+|mode 600)$|^-(?:made \w+|mode 644)$/,
+    },
+    {
+      reason: "The script that creates a guest also reports the guest's identifiers.",
+      where: /: run \d+: calls to pve\d$/,
+      lines: /^[-+] {2}script \| [\w+/=]+$/,
+    },
     {
       reason: "The descriptions of own items, of HAProxy's needed and of ZeroTier are up to date.",
       where: /^help: lab\.schema\.json$/,
@@ -57,6 +73,28 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       where: /: plan(?: --base HEAD)?: stdout$/,
       lines:
         /^[-+]packages to install(?: first)?, if missing: |^[-+] {2}(?:on )?[\w.-]+(?:(?:,| on) [\w.-]+)*(?:,| on)?$/,
+    },
+    {
+      reason: 'The agent follows keepalived, and the plan says that k3s must be installed by hand.',
+      where: /^labs\/test\/labs\/trinity: plan(?: --format mermaid)?: stdout$/,
+      lines:
+        /k3s|keepalived|^[-+]A rollback of steps 6|^[-+]rollout \w+ +7 hosts, 31 files, 14 steps|^[-+] *(?:subgraph w4.*|w3 --> w4|end)$/,
+    },
+    {
+      reason: "So the JSON has that notice, and the agent's step in a wave of its own.",
+      where: /^labs\/test\/labs\/trinity: plan --json: stdout$/,
+      lines:
+        /k3s|"w1"|manual installation|"(?:program(?:-needed)?|notice|new|enable|restart)"|^[-+] +(?:"(?:id|seconds|maxSeconds|layer|digest|after|contentAfter|undoable)": .*|(?:"\w+": )?(?:[[\]{}]+|null),?)$/,
+    },
+    {
+      reason: "Only a node's HA guests restart elsewhere.",
+      where: /: failures: stdout$/,
+      lines: /^[-+]If .* fails, its (?:HA )?guests are down for 3 min/,
+    },
+    {
+      reason: "secrets generate creates k3s' agent token.",
+      where: /: (?:stderr|check(?: --json)?: stdout)$/,
+      lines: /^[-+].*agentToken: true.*quorate secrets (?:set|generate)/,
     },
     {
       reason: 'secrets generate has --all.',

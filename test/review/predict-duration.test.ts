@@ -93,4 +93,9 @@ test('documents of older and newer versions are accepted, and hostile names in a
     assert.is(formatDurationEstimate(variableTime('clone', name)), 'about 1 s, plus the cloning of 1 guest')
 })
 
+test('a destruction adds its shutdown and its final backup', () => {
+  assert.match(predict({ [wiki]: { destroy: 'wiki' } }).text, 'the backup of wiki')
+  assert.is(predict({ [wiki]: { destroy: 'wiki', finalBackup: false } }).added, typicalSeconds.stopGuests)
+})
+
 test.run()

@@ -178,7 +178,7 @@ test('failures starts with a summary, which says "unknown" until the nodes\' mem
   const sized = onNodes(() => parse(/memory: \w+/.exec(unknown)![0]))
   assert.match(
     await run(runFailuresCommand, { ...unsized, ...sized }),
-    'If pve1 or pve3 fails, its guests are down for 3 min',
+    'If pve1 or pve3 fails, its HA guests are down for 3 min',
   )
 })
 

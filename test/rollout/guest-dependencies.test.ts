@@ -60,6 +60,19 @@ test('a new address together with a change of access is refused, and the two sep
   assert.equal(plan(lab(61, 'one'), lab(61, 'two')).names, ['custom.app'])
 })
 
+test("a new address together with a guest's first item has the same plan from the commit as from the hosts", () => {
+  const before = renderGuestLab({ 'services/hosts.yaml': null })
+  const moved = wiki(guestLabFiles['guests/wiki.yaml'].replace('2.110', '2.111'))
+  const after = renderGuestLab(
+    { 'services/hosts.yaml': null },
+    moved,
+    appFiles('/etc/app.conf', 'one', { layer: 'access' }),
+  )
+  const onHosts = { ...before, hosts: filterValues(before.hosts, ({ parts }) => parts.length > 0) }
+  assert.equal(plan(onHosts, after).names, ['proxmox.guest.wiki', 'custom.app'])
+  assert.equal(plan(before, after).rollout, plan(onHosts, after, { existingHosts: ['wiki'] }).rollout)
+})
+
 test('a VM, a new MAC address and a change from a static address each take one restart after the server', () => {
   const vm = (end: number) => wiki(formatDhcpGuest(110, end, "image: 'local:import/a.qcow2'").replace('lxc', 'vm'))
   const pairs = [

@@ -4,6 +4,8 @@ export const longFiles: readonly string[] = [
   'bench/growth',
   'bench/large-labs',
   'bench/rollout-times',
+  'deploy/destruction/failures',
+  'deploy/destruction/killed',
   'deployment/advice-accounts',
   'deployment/advice-commands',
   'deployment/advice-migration',

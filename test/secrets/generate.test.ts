@@ -85,6 +85,8 @@ inLab('a name selects only that secret, and no value is replaced', [k3s], async 
   const values = await readStored()
   await runCommand('secrets generate --all')
   assert.match(await runCommand('secrets generate k3s.token', 2), 'already has a value')
+  assert.match(await runCommand('secrets generate k3s.tokn', 2), 'where secrets generate')
+  assert.match(await runCommand('secrets get k3s.tokn', 2), 'where secrets get')
   assert.equal(await readStored(), values)
 })
 

@@ -150,3 +150,4 @@ lab.notify.NAME.ntfy.secretUrl: { changed: { lab.yaml: { notify: { phone: { ntfy
 lab.notify.NAME.webhook.secretUrl: { changed: { lab.yaml: { notify: { chat: { webhook: { url: null } } } } } }
 lab.notify.NAME.ntfy.url: { out: { lab.yaml: { notify: { phone: { ntfy: { url: null, secretUrl: true } } } } } }
 lab.notify.NAME.webhook.url: { out: { lab.yaml: { notify: { chat: { webhook: { url: null, secretUrl: true } } } } } }
+guests.destroy: { changed: null, out: { guests/gone.yaml: { destroy: null, finalBackup: null } } }

@@ -5,6 +5,7 @@ networks.yaml:
   iot: { carrier: physical, subnets: [10.20.0.0/24], bridge: vmbr0, vlan: 20, gateway: 10.20.0.1 }
 nodes/n1.yaml: { id: 1, addresses: { lan: { port: eno1, address: 192.0.2.11, gateway: 192.0.2.1 } } }
 nodes/n2.yaml: { id: 2, addresses: { lan: { port: eno1, address: 192.0.2.12, gateway: 192.0.2.1 } } }
+guests/gone.yaml: { type: lxc, vmid: 199, node: n1, addresses: { lan: 192.0.2.199 }, destroy: gone, finalBackup: false }
 guests/cloud1.yaml:
   type: vm
   vmid: 171

@@ -327,6 +327,35 @@ test('the revert branch undoes all undeployed commits, runs no git hook, and is 
   }
 })
 
+test('a revert branch never adds "destroy" to a guest', async () => {
+  const { clone, run, close } = await remote()
+  try {
+    const deployed = await clone.commit({
+      'lab/guests/wiki.yaml': 'vmid: 110\r\ndestroy: "wiki" # no longer needed\r\n',
+      'lab/guests/shop.yaml': '{ vmid: 120, destroy: shop }\n',
+      'lab/guests/gone.yaml': 'vmid: 130\ndestroy: gone\n',
+      'lab/guests/mail.yaml': 'vmid: 140\n# destroy: mail\n',
+    })
+    clone.git('update-ref', 'refs/quorate/deployed', deployed)
+    const failed = await clone.commit({
+      'lab/guests/wiki.yaml': 'vmid: 110\n',
+      'lab/guests/shop.yaml': 'vmid: 121\n',
+      'lab/guests/gone.yaml': 'destroy: gone\nvmid: 130\n',
+      'lab/guests/mail.yaml': 'vmid: 140\n',
+    })
+    clone.git('push', '-q', 'origin', 'main')
+
+    assert.is(run('revert', failed).printed, 'made')
+    clone.git('fetch', '-q', 'origin', `refs/heads/quorate/revert-${failed.slice(0, 12)}`)
+    assert.is(
+      clone.git('diff', '--name-status', deployed, 'FETCH_HEAD'),
+      'D\tlab/guests/shop.yaml\nD\tlab/guests/wiki.yaml\n',
+    )
+  } finally {
+    await close()
+  }
+})
+
 test('a new revert branch replaces the earlier ones, and a deployment deletes it unless someone has changed it', async () => {
   const { origin, clone, run, close } = await remote()
   const list = () => origin.git('-C', 'bare.git', 'branch', '--format=%(refname:short)', '--list', 'quorate/*').trim()

@@ -9,6 +9,7 @@ import { describeAccessChanges } from './access-effects.ts'
 import { describeGuestChangeImpact } from './guest-effects.ts'
 import { matchOldAndNewGuests, type GuestBeforeAndAfter } from './guest-pairs.ts'
 import { describeProtectionChanges } from './protection-effects.ts'
+import { describeDestructions, isDestroyed } from './destruction-effects.ts'
 
 const storageAdded = defineEffect('storage-added', 'info', 'Adds the storage', 'storage')
 const storageRemoved = defineEffect('storage-removed', 'notice', 'Removes the storage', 'storage')
@@ -17,7 +18,7 @@ const repositoryChanged = defineEffect('repository-changed', 'info', 'Switches u
 type Service = Partial<ProxmoxService>
 
 export function describeProxmoxChangeImpact(before: Lab, after: Lab): readonly LabEffect[] {
-  const pairs = matchOldAndNewGuests(before, after)
+  const pairs = matchOldAndNewGuests(before, after).filter((pair) => !isDestroyed(after, pair))
   const old: Service = proxmoxService(before) ?? {}
   const next: Service = proxmoxService(after) ?? {}
   const [oldStorages = [], storages = []] = [old, next].map(({ storage = {} }) => Object.keys(storage))
@@ -25,6 +26,7 @@ export function describeProxmoxChangeImpact(before: Lab, after: Lab): readonly L
   const changed = pairs.filter((pair) => !hasSameDefaults || JSON.stringify(pair.old) !== JSON.stringify(pair.next))
   const removedStorages = setDifference(oldStorages, storages)
   const effects = [
+    ...describeDestructions(before, after),
     ...changed.flatMap((pair) => describeGuestChangeImpact(before, after, pair)),
     ...describeDeviceHandovers(changed),
     ...changed.flatMap((pair) => describePoolChanges(old, next, pair)),

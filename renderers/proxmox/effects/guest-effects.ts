@@ -22,6 +22,8 @@ import type { GuestNic } from '../../shared/guests/kind.ts'
 import { compareGuests, type GuestBeforeAndAfter, type GuestChange } from './guest-pairs.ts'
 import { ignored, listIgnoredEdits } from './ignored-edits.ts'
 import { describeRisks, describeSettingChanges, describeSizeChanges, listNewHardware } from './setting-effects.ts'
+import { describeStorageMove, type StorageMove } from './storage-move.ts'
+import { describeReturn } from './destruction-effects.ts'
 
 const created = defineEffect('guest-created', 'info', 'Creates', 'guest', false)
 const recreationBlocked = defineEffect('guest-created', 'notice', 'Cannot change the VMID or type of', 'guest', false)
@@ -42,11 +44,13 @@ export function describeGuestChangeImpact(before: Lab, after: Lab, pair: GuestBe
   const { name, old, next } = pair
   const isCreatedInBoth = [before, after].every(({ hosts }) => hosts[name]?.guest?.create !== undefined)
   if ((old === undefined || next === undefined) && isCreatedInBoth) {
-    const detail = `The deployment is refused if ${name} exists with its old VMID and type. To replace it, add a guest with another name, VMID and address.`
+    const detail = `The deployment is refused if ${name} exists with its old VMID and type. To replace it, first deploy  destroy: ${name}  with its old VMID and type, and then write the new ones in place of "destroy".`
     return next === undefined ? [] : [recreationBlocked(name, detail)]
   }
   if (next === undefined)
     return [unmanaged(name, `${name} is no longer managed. It keeps running, with its disks and files.`)]
+  const returns = old === undefined ? describeReturn(before, next) : null
+  if (returns !== null) return [returns]
   if (!hasCreateOptions(next))
     return old === undefined ? [listed(name, `${name} must already exist.`)] : describeUnmanagedEdits(old, next)
   if (old === undefined || !hasCreateOptions(old)) {
@@ -58,7 +62,7 @@ export function describeGuestChangeImpact(before: Lab, after: Lab, pair: GuestBe
   const change = compareGuests([before, old], [after, next])
   return [
     ...describeRename(old, next),
-    ...describeMove(after, old, next),
+    ...describeMove(after, old, next, describeStorageMove(change)),
     ...describeSizeChanges(change),
     ...describeNicChanges(change),
     ...describeGatewayChanges(change.old, change.next),
@@ -123,7 +127,12 @@ function describeRename(old: GuestWithCreateOptions, next: GuestWithCreateOption
   return [rename, rebooted(name, `${name} reboots to apply its new name, and keeps its SSH host keys.`, restartSeconds)]
 }
 
-function describeMove(lab: Lab, old: GuestWithCreateOptions, next: GuestWithCreateOptions): readonly LabEffect[] {
+function describeMove(
+  lab: Lab,
+  old: GuestWithCreateOptions,
+  next: GuestWithCreateOptions,
+  storages: StorageMove | null,
+): readonly LabEffect[] {
   const { name, guest } = next
   if (old.guest.node === guest.node) return []
   const route = `from ${old.guest.node} to ${guest.node} before the first step`
@@ -132,15 +141,25 @@ function describeMove(lab: Lab, old: GuestWithCreateOptions, next: GuestWithCrea
     const remedy = tie.isMapped ? 'Shut it down first.' : 'Remove that in an earlier commit.'
     return [moveBlocked(name, `${name} cannot migrate to ${guest.node} while it uses ${tie.what}. ${remedy}`)]
   }
+  if (storages?.isBlocked === true) return [moveBlocked(name, storages.detail)]
+
+  const disks = storages === null ? '' : ` ${storages.detail}`
   const condition = old.guest.create.cpu === 'host' ? ' With "cpu: host", that needs equal processors.' : ''
   if (guest.type === 'lxc' && guest.create.restart === false)
-    return [ignored(name, `${name} has "restart: false", so it is not moved. Run: ${migrateCommand(next)}`)]
+    return [
+      ignored(
+        name,
+        `${name} has "restart: false", so it is not moved. ${storages === null ? `Run: ${migrateCommand(next)}` : 'The deployment prints the command.'}`,
+      ),
+    ]
   if (serviceDefinition(lab, 'corosync') === null) {
-    const detail = `The lab has no services/corosync.yaml, so ${name} can move to ${guest.node} only if you have joined the nodes to a cluster by hand. Otherwise the deployment is refused.`
+    const detail = `The lab has no services/corosync.yaml, so ${name} can move to ${guest.node} only if you have joined the nodes to a cluster by hand. Otherwise the deployment is refused.${disks}`
     return [guest.type === 'vm' ? mayMove(name, `${detail}${condition}`) : mayMoveOffline(name, detail, restartSeconds)]
   }
-  if (guest.type === 'vm') return [moved(name, `${name} is live-migrated ${route}.${condition}`)]
-  return [movedOffline(name, `${name} migrates ${route}. It is down while its disks are copied.`, restartSeconds)]
+  if (guest.type === 'vm') return [moved(name, `${name} is live-migrated ${route}.${condition}${disks}`)]
+  return [
+    movedOffline(name, `${name} migrates ${route}. It is down while its disks are copied.${disks}`, restartSeconds),
+  ]
 }
 
 const readdressed = defineEffect('guest-readdressed', 'info', 'Changes the network of', 'guest')

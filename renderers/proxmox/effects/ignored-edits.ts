@@ -19,6 +19,7 @@ import { isPermanentSubOption } from '../../shared/guests/sub-options.ts'
 import { formatVendorData, resolveGuestStorage } from '../guests/guest-spec.ts'
 import type { GuestChange } from './guest-pairs.ts'
 import { isPlainLine } from './setting-effects.ts'
+import { findFirstDiskMove } from './storage-move.ts'
 
 export const ignored = defineEffect('edit-ignored', 'notice', 'Ignores a change to', 'guest')
 
@@ -51,10 +52,13 @@ function listStorageEdits(change: GuestChange): Sentences {
   const move = (slot: string, target: string) => adviseOnMovingDisk(locateGuest(change), slot, target)
   const sentences: string[] = []
   const stays = `The disk of ${name} stays on ${from}`
-  if (from !== to && isNamed)
+  const isLeft = from !== to && findFirstDiskMove(change) === null
+  if (isLeft && isNamed)
     sentences.push(`${stays}, unless you ${move(type === 'vm' ? bootDiskSlot(create) : 'rootfs', to)}`)
-  else if (from !== to && lossMinutes !== undefined)
+  else if (isLeft && lossMinutes !== undefined)
     sentences.push(`${stays}, which is no longer the default. Add "storage: ${from}" under "create".`)
+  // A migration copies the other disks.
+  if (old.host.guest.node !== next.host.guest.node) return sentences
   for (const { kind, name: place, old: source = from, next: target = source } of lines) {
     if (kind !== storageKind || !Object.hasOwn(oldDisks, place) || target === source) continue
     const advice = move(type === 'vm' ? place : 'mpN', target)
@@ -114,7 +118,7 @@ function listCreationEdits(change: GuestChange): Sentences {
     create.existing === true
       ? differs('existing') && `${name} stays as it is, and is never created again.`
       : differs('template', 'image', 'imageDownload', 'iso', 'isoDownload', 'clone', 'existing') &&
-        `A template or image is only used when ${name} is created. To start over, add a guest with another name and VMID.`,
+        `A template or image is only used when ${name} is created. To start again from the new one, first deploy  destroy: ${name}  in its file, and then write a new VMID in place of "destroy".`,
     formatVendorData(change.old.lab, old) !== formatVendorData(next.lab, create) &&
       `cloud-init data is only used when ${name} is created. Deploy files to it with services/custom.yaml.`,
     hasOtherFirmware &&

@@ -17,6 +17,7 @@ import type { Reporter } from '../../shared/model/findings.ts'
 import { listGuestsWithCreateOptions, toLabGuest, type GuestWithCreateOptions } from './guest-spec.ts'
 import type { DhcpNic } from '../../shared/model/dhcp.ts'
 import { findDhcpNics } from './nics.ts'
+import { formatGuestPartId } from '../../shared/guests/part-id.ts'
 
 /**
  * The configuration keys that quorate manages for a guest. Disks, NICs and snapshots are left to Proxmox VE and the
@@ -98,7 +99,7 @@ export function guestHomeNode({ path }: Pick<ManagedPveGuestConfig, 'path'>): st
 }
 
 export function guestConfigServicePartId({ made = '' }: Pick<ManagedPveGuestConfig, 'made'>): string {
-  return `proxmox.guest.${made}`
+  return formatGuestPartId(made)
 }
 
 /** Returns the "key: value" lines that the service sets for one guest. */

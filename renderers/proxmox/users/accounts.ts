@@ -93,6 +93,10 @@ export function listEffectiveAccess(service: Accounts): readonly PveAclEntry[] {
  */
 export function renderUserCfgLines(lab: Lab, service: ProxmoxService): readonly string[] {
   const { users = {}, groups = {}, pools = {}, roles = {} } = service
+  // Proxmox VE deletes the permissions of a guest that it destroys, which would count as drift.
+  const destroyedPaths = Object.values(lab.guestsToDestroy ?? {}).map(({ host }) => `/vms/${host.guest.vmid}`)
+  const access = listEffectiveAccess(service).filter(({ path }) => !destroyedPaths.includes(path))
+
   return [
     ...Object.entries(users).flatMap(([id, user]) => userLines(id, user)),
     ...listPveTokens(service).map(tokenLine),
@@ -104,7 +108,7 @@ export function renderUserCfgLines(lab: Lab, service: ProxmoxService): readonly 
       return `pool:${name}:${encodePveText(comment)}:${vmids.join(',')}:${storage.join(',')}:`
     }),
     ...Object.entries(roles).map(([name, privileges]) => `role:${name}:${privileges.toSorted().join(',')}:`),
-    ...listEffectiveAccess(service).map(accessLine),
+    ...access.map(accessLine),
   ]
 }
 

@@ -33,6 +33,10 @@ function readBackupSettings(lab: Lab): BackupSettings | undefined {
   return serviceDefinition<{ readonly backups?: BackupSettings }>(lab, 'proxmox')?.backups
 }
 
+export function findBackupStorage(lab: Lab): string | undefined {
+  return readBackupSettings(lab)?.storage
+}
+
 /** Returns null if none of the lab's jobs backs the guest up. */
 export function findBackupSchedule(lab: Lab, host: Host): GuestBackupSchedule | null {
   const interval = findBackupInterval(lab, host)

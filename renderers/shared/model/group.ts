@@ -167,6 +167,14 @@ export function networkAttachmentId(network: string, host: string): Id {
 }
 
 /**
+ * Returns the dependency ID of a unit on a host. For example, a virtual IP depends on the unit that serves it, and
+ * moves away if that unit is down.
+ */
+export function systemdUnitDependencyId(unit: string, host: string): Id {
+  return `unit:${unit}@${host}`
+}
+
+/**
  * Returns the dependency ID of the Proxmox VE cluster file system (/etc/pve) on a host. Writes to shared files depend
  * on it.
  */

@@ -54,6 +54,8 @@ export interface Lab {
   readonly networks: Readonly<Record<string, Network>>
   /** Nodes and guests, keyed and sorted by name. */
   readonly hosts: Readonly<Record<string, Host>>
+  /** The guests whose files have "destroy", keyed and sorted by name. They are not in `hosts`. Absent if there are none. */
+  readonly guestsToDestroy?: Readonly<Record<string, GuestToDestroy>>
   /**
    * The content of each lab/services/<service>.yaml, and of "notify" in lab.yaml, already validated against the
    * service's schema.json.
@@ -167,6 +169,12 @@ export interface Guest {
   readonly backup?: 'daily' | 'weekly'
   /** The guests that it needs, as its file lists them. */
   readonly after?: readonly string[]
+}
+
+export interface GuestToDestroy {
+  /** As its file describes it, without its addresses in networks that the lab no longer has. */
+  readonly host: Host & { readonly guest: Guest }
+  readonly finalBackup: boolean
 }
 
 /** A host's attachment to a network. */

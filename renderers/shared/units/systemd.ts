@@ -1,14 +1,6 @@
 /** The actions, probes and files with which a part manages systemd units. */
 import type { HostEffect } from '../model/host-effect.ts'
-import {
-  noEffect,
-  type HostAction,
-  type Probe,
-  type Id,
-  type ManagedFile,
-  type LabPath,
-  type Part,
-} from '../../renderer.ts'
+import { noEffect, type HostAction, type Probe, type ManagedFile, type LabPath, type Part } from '../../renderer.ts'
 import { defineProbe, defineFile, definePart } from '../model/defaults.ts'
 import { template } from '../templates/template.ts'
 import { layers } from '../model/part.ts'
@@ -49,14 +41,6 @@ export function stopAndDisableActions(unit: string): readonly HostAction[] {
 export function unitActiveProbe(unit: string, withinSeconds: number): Probe {
   const run = ['systemctl', 'is-active', unit]
   return defineProbe({ title: `${unit} is active`, run, stdout: '^(?:active|reloading)$', withinSeconds })
-}
-
-/**
- * Returns the dependency ID of a unit on a host. For example, a virtual IP depends on the unit that serves it, and
- * moves away if that unit is down.
- */
-export function systemdUnitDependencyId(unit: string, host: string): Id {
-  return `unit:${unit}@${host}`
 }
 
 export interface SystemdDropInOptions {

@@ -84,6 +84,7 @@ function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): 
     ...setDifference(oldNodes, nodes).map((node) => nodeLeaves(node, `${node} leaves the lab, and its services stop.`)),
     ...renderers.flatMap((renderer) => renderer.effects?.(before, after) ?? []),
     ...describeGuestSystemChanges(before, after, renderers),
+    ...describeLeftServices(before, after, renderers),
     ...describeHidingMounts(before, after, renderers),
     ...describePorts(before, after, renderers),
     ...(oldNodes.length === 0 ? [] : describePolicies(before, after, renderers)),
@@ -200,6 +201,20 @@ function describeGuestSystemChanges(before: Lab, after: Lab, renderers: readonly
     if (!isManagedHost(next)) return loginEnded(name, describeLoginEnd(name, listServices(before, name, renderers)))
     if (!isManagedHost(old)) return loginStarted(name, describeLoginStart(next))
     return systemChanged(name, `${name} is now treated as ${systemName(next)}. The guest is not reinstalled.`)
+  })
+}
+
+const servicesLeft = defineEffect('guest-services-left', 'notice', 'Leaves services running on', 'guest')
+
+/** A forgotten DHCP server, for example, keeps handing out leases. */
+function describeLeftServices(before: Lab, after: Lab, renderers: readonly Renderer[]): readonly LabEffect[] {
+  return Object.values(before.hosts).flatMap((host) => {
+    const { name, kind } = host
+    if (kind !== 'guest' || !isManagedHost(host) || Object.hasOwn(after.hosts, name)) return []
+
+    const services = listServices(before, name, renderers).join(', ')
+    const detail = `${name} keeps its files for ${services}, and those services keep running until you stop them or the guest.`
+    return services === '' ? [] : [servicesLeft(name, detail)]
   })
 }
 

@@ -31,9 +31,10 @@ export function nextFreeIpPerSubnet(resolved: LabDraft, name: string | undefined
 }
 
 /** Proxmox VE requires VMIDs of 100 or more. */
-export function nextFreeVmid({ lab }: LabDraft): number {
-  const taken = Object.values(lab.hosts).flatMap(({ guest }) => guest?.vmid ?? [])
-  return nextFreeNumber(taken, 100, 999_999_999, 'VMID')
+export function nextFreeVmid({ lab }: LabDraft, reserved: readonly number[] = []): number {
+  const hosts = [...Object.values(lab.hosts), ...Object.values(lab.guestsToDestroy ?? {}).map(({ host }) => host)]
+  const taken = hosts.flatMap(({ guest }) => guest?.vmid ?? [])
+  return nextFreeNumber([...taken, ...reserved], 100, 999_999_999, 'VMID')
 }
 
 /**

@@ -10,6 +10,7 @@ import type { RisksFromOtherCommit } from '../bundle/revisions/undeployed-commit
 import { unique } from '../../../renderers/shared/collections.ts'
 import { listLabChangeEffects } from './effects.ts'
 import { listLabEdits } from './lab-edits.ts'
+import { omitRemovedGuests } from '../bundle/guests/removed-guests.ts'
 
 const recorded = defineEffect('settings-recorded', 'info', 'Records new settings for', 'host')
 
@@ -22,7 +23,10 @@ export function planWithEffects(sides: Omit<BaseRevisionComparison, 'base'>): {
   const { before, after, changes, renderers, baseLab, isReencrypted } = sides
   const refusals = findGuestRenameRefusals(sides.renames, before.hosts, renderers)
   if (refusals.length > 0) return { result: { kind: 'refused', refusals }, effects: [] }
-  const planned = planRollout(before, after, changes, renderers, { last: listJumpHosts(after) })
+
+  const reached = omitRemovedGuests(before, after)
+  const due = changes.filter(({ host }) => Object.hasOwn(reached.hosts, host) || Object.hasOwn(after.hosts, host))
+  const planned = planRollout(reached, after, due, renderers, { last: listJumpHosts(after) })
   const outages = findGuestRestartRefusals(before, after, sides.renames)
   if (outages.length > 0) {
     const all = [...outages, ...(planned.kind === 'refused' ? planned.refusals : [])]

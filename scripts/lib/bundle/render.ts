@@ -37,6 +37,7 @@ import { buildSshRoute } from './ssh-route.ts'
 import { listGuestBridges } from './guests/guest-bridges.ts'
 import { collectTimeoutFactors } from './timeout-factors.ts'
 import { checkRenderedFile, checkPathConflicts } from './file-rules.ts'
+import { planDestructions } from './guests/destruction-plans.ts'
 
 /** A lab and its rendering, which must have been produced by the same renderers and without errors. */
 export interface LabWithRendering {
@@ -95,6 +96,7 @@ export function renderLab(
     contents,
     secrets,
     guests,
+    guestsToDestroy: planDestructions(lab),
     guestOrder,
     guestVmids: guestOrder === undefined ? collectGuestVmids(lab) : undefined,
     storageNodes: mergeHookResults(running, (renderer) => renderer.storageNodes?.(lab)),

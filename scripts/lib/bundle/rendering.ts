@@ -21,6 +21,7 @@ import type {
 import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
 import type { LabTraffic } from './lab-traffic.ts'
 import type { TimeoutFactors } from './timeout-factors.ts'
+import type { GuestDestructionPlan } from './guests/destruction-plans.ts'
 
 export type Sha256 = string
 
@@ -37,6 +38,8 @@ export interface LabRendering {
   readonly secrets: Readonly<Record<Id, RenderedSecretMetadata>>
   /** Guests that a deployment creates if they do not exist yet. Absent if there are none. */
   readonly guests?: PerHost<GuestCreationPlan>
+  /** Guests that a deployment destroys, once. They are not among the hosts. Absent if there are none. */
+  readonly guestsToDestroy?: PerHost<GuestDestructionPlan>
   /** Absent if the lab has no services/proxmox.yaml, and in renderings by older releases. */
   readonly guestOrder?: readonly OrderedGuest[]
   /** By storage ID, the node that serves the storage to the other nodes. Absent if there is none. */

@@ -22,6 +22,7 @@ import { nameCommand } from './holds.ts'
 import { tryPlanWithoutLease } from './plan-run.ts'
 import { warnAboutStepObstacles } from './step-obstacles.ts'
 import { warnAboutIdleCommands } from './idle-commands.ts'
+import { listGuestsToCreateEmpty } from '../hosts/open-work/destructions.ts'
 
 const nothingToDo = 'nothing to do, so nothing was written'
 
@@ -52,7 +53,11 @@ async function deployRun(
 ): Promise<DeployOutcome> {
   const { checks } = requested.progress
   const facts = await checks.require(() => inspectAfterKilledRun(requested, () => inspectOrStartDependants(requested)))
-  const run = { ...requested, without: listSkippedHosts(requested) }
+  const run = {
+    ...requested,
+    without: listSkippedHosts(requested),
+    createEmpty: listGuestsToCreateEmpty(facts, requested),
+  }
   await refuseIfPreflightCheckFails('ownership', { request: run, facts, command: nameCommand(run) }, checks)
   const plan = await tryPlanWithoutLease(run, facts)
   if (plan !== null) {

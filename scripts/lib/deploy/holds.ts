@@ -13,7 +13,7 @@ import {
 import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
 import { refused } from '../failure.ts'
-import { listBackups } from '../proxmox/backups.ts'
+import { describeHeldBackups, listBackups } from '../proxmox/backups.ts'
 import { cacheQueries } from '../proxmox/pvesh.ts'
 import { readStorageConfig, isStorageOnRootFileSystem } from '../proxmox/storages.ts'
 import { findBundleFile } from '../hosts/state/bundle-lookup.ts'
@@ -22,14 +22,18 @@ import type { LabInspection } from '../hosts/state/survey.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import type { Group } from '../../../renderers/renderer.ts'
 import { listRenderedGroups } from '../bundle/list-groups.ts'
-import { abbreviateHostList } from '../hosts/host-selection.ts'
+import { abbreviateHostList, isSelectedByOnly } from '../hosts/host-selection.ts'
 import { chooseAction, refuseOpenWork, type ChangingCommand } from '../hosts/open-work/rules.ts'
 import type { ResumeInput } from '../engine/operation-kind.ts'
 import type { HostComparison } from './compare-with-hosts.ts'
 import { isLossAccepted } from './refusals/backups.ts'
+import { withholdReplacedGuests } from './replaced-guests.ts'
+import { listReturningGuests } from '../hosts/open-work/destructions.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 export async function applyHolds(unrestricted: DeploymentRun, inspected: LabFacts): Promise<ResumeInput> {
-  const run = await applyGuestHolds(unrestricted, inspected)
+  const rest = withholdReplacedGuests(unrestricted, inspected)
+  const run = await applyGuestHolds({ ...unrestricted, target: rest }, inspected)
   const absent = Object.keys(run.target.hosts).filter((host) => !inspected.has(host))
   // With the lab's state, HA would start a guest that quorate has shut down.
   const ignored = listIgnoredHaGuests(inspected, findMaintenance(inspected, run.target.hosts))
@@ -54,8 +58,15 @@ async function applyGuestHolds(run: DeploymentRun, facts: LabFacts): Promise<Dep
   )
   const unrestoredVmids = (run.unrestoredVmids ?? []).filter((vmid) => !restored.some((each) => each.vmid === vmid))
   const recreated = listRecreatedVmids(run, facts)
-  const awaited = [...unrestoredVmids, ...listVmidsInState(facts, unfinishedStates)]
-  const unfinished = awaited.filter((vmid) => !recreated.includes(vmid))
+  const returning = listReturningGuests(facts, run).map(({ guest }) => guest)
+  const isRestoredNow = ({ name }: OrderedGuest) => facts.has(name) && isSelectedByOnly(run, name)
+  const provided = [...recreated, ...returning.filter(isRestoredNow).map(({ vmid }) => vmid)]
+  const awaited = [
+    ...unrestoredVmids,
+    ...listVmidsInState(facts, unfinishedStates),
+    ...returning.map(({ vmid }) => vmid),
+  ]
+  const unfinished = unique(awaited).filter((vmid) => !provided.includes(vmid))
   const empty = [...recreated, ...listVmidsInState(facts, ['empty'])]
   const cachingRun = { ...run, commands: { ...run.commands, ...cacheQueries(run.commands) } }
   const withoutBackups: number[] = []
@@ -67,9 +78,7 @@ async function applyGuestHolds(run: DeploymentRun, facts: LabFacts): Promise<Dep
     const risk = await findPruningRisk(cachingRun, facts, guest)
     if (risk === null) continue
     withoutBackups.push(vmid)
-    reportWarningsOnce(run, [
-      `${name} is not backed up, because it was created empty and ${risk}; use another backup storage, or protect the earlier backups that you need and deploy with --accept-loss backups@${vmid}`,
-    ])
+    reportWarningsOnce(run, [describeHeldBackups(guest, risk)])
   }
   run.progress.heldVmids = [...unfinished, ...withoutBackups]
   if (run.progress.heldVmids.length === 0) return run
@@ -110,14 +119,18 @@ export function excuseRecreatedGuests(run: DeploymentRun, facts: LabFacts): LabF
   return new Map([...facts].map(([host, fact]) => [host, applyRecoveriesToFacts(fact, recreated)]))
 }
 
-/** The usual advice for an unreachable guest is to start it. */
-export function refuseUnreachableRestoredGuests({ target }: DeploymentRun, inspection: LabInspection): void {
+/** The usual advice for an unreachable guest is to start it. The run itself finishes the restore of those in `returning`. */
+export function refuseUnreachableRestoredGuests(
+  { target }: DeploymentRun,
+  inspection: LabInspection,
+  returning: readonly string[],
+): void {
   const recoveries = collectRecoveries(inspection.facts)
   const names: string[] = []
   for (const { name, vmid } of target.guestOrder ?? []) {
     const recovery = recoveries.get(vmid)
     const isUnfinished = recovery?.node != null && unfinishedStates.includes(recovery.record.state)
-    if (isUnfinished && inspection.unreachable.has(name)) names.push(name)
+    if (isUnfinished && inspection.unreachable.has(name) && !returning.includes(name)) names.push(name)
   }
   if (names.length === 0) return
   throw refused('guest-incomplete', names.join(', '), {

@@ -100,6 +100,8 @@ export function stateOfUndoneStep({ hosts }: Extract<StepResult, { kind: 'undone
 function uninspectedHostOutcome({ target, without, skipReasons = {}, progress }: Run, host: string): HostDeployOutcome {
   if (progress.maintenance?.skipped.includes(host) === true)
     return { outcome: 'unknown', detail: 'skipped (maintenance)', inMaintenance: true }
+  if (progress.replacedGuests?.skipped.includes(host) === true)
+    return { outcome: 'unknown', detail: 'skipped (another guest has its VMID)' }
   const pending = progress.stoppedGuests?.get(host)?.status.pendingChanges.length
   if (pending === 0) return { outcome: 'unchanged', detail: 'stopped; nothing is pending' }
   if (pending !== undefined)

@@ -141,11 +141,16 @@ export function toOperationOutcome(record: OperationRecord): OperationOutcome {
 /** Lists the packages installed on each host, and the missing packages of hosts where nothing was installed. */
 function listPackageOutcomes(run: DeploymentOutcomeInput): readonly HostPackageInstallOutcome[] {
   const byHost = new Map<string, HostPackageInstallOutcome>()
-  // A run may first finish an earlier installation on the same host, so the last one has the held-back units.
-  for (const { host, packages: added, heldBack } of run.progress.installed) {
+  // A run may first finish an earlier installation on the same host, so the last one says what is held back or missing.
+  for (const { host, packages: added, heldBack, missing = [] } of run.progress.installed) {
     const packages = [...(byHost.get(host)?.packages ?? []), ...added]
     const off = findUnstartedUnits(run.progress, host, heldBack)
-    byHost.set(host, { host, state: 'installed', packages, ...(off.length > 0 && { off }) })
+    byHost.set(host, {
+      host,
+      state: 'installed',
+      packages,
+      ...omitUndefined({ off: unlessEmpty(off), missing: unlessEmpty(missing) }),
+    })
   }
   for (const [host, fact] of run.progress.facts) {
     const packages = packagesToInstall(fact, run.target)

@@ -56,6 +56,7 @@ import { checkStandaloneHostNames, refuseHostNameMismatch, refuseNodeAddressChan
 import { refuseClusterDamage } from './refusals/cluster-damage.ts'
 import { collectWrittenHosts } from './step-writes.ts'
 import { warnAboutHiddenFiles } from './hidden-files.ts'
+import { refuseChangesToReplacedGuests } from './replaced-guests.ts'
 
 /** What the checks of each stage are given. */
 interface PreflightContexts {
@@ -94,6 +95,7 @@ const preflightChecks: { [Stage in keyof PreflightContexts]: readonly PreflightC
   membership: [
     ({ run, facts }) => refuseReinstalledClusterNode(facts, run),
     ({ run, facts }) => refuseLeavingCephNodes(run, facts),
+    ({ run, facts }) => refuseChangesToReplacedGuests(run, facts),
   ],
   options: [
     ({ run, membershipPlan }) => refusePartialClusterJoinOrLeave(membershipPlan, run.only),

@@ -31,6 +31,9 @@ import {
   skipHostsInMaintenance,
 } from './holds.ts'
 import { listHostsNeededToStart } from './refusals/full-disks.ts'
+import { skipReplacedGuests } from './replaced-guests.ts'
+import { listGuestsToCreateEmpty } from '../hosts/open-work/destructions.ts'
+import { findGuestsToBringBack } from './destruction/return-guest.ts'
 
 /** Reads every host's facts before the lease is taken. Throws a FailureError if a host does not answer. */
 export async function inspectHostsBeforeLocking(run: DeploymentRun, checks = uncollectedChecks): Promise<LabFacts> {
@@ -79,9 +82,11 @@ export async function withLockedRun<T>(run: DeploymentRun, work: (run: LockedRun
   return await withLease(run, options, (hosts, { facts }) => work({ ...run, ...hosts, facts, inspectHosts }))
 }
 
-/** The hosts of --without and, after the first inspection, those that are down for maintenance or stopped. */
+/** The hosts of --without and, after the first inspection, those that are down for maintenance, stopped or replaced. */
 export function listSkippedHosts({ without, progress }: DeploymentRun): readonly string[] {
-  return unique([...without, ...(progress.maintenance?.skipped ?? []), ...(progress.stoppedGuests?.keys() ?? [])])
+  const { maintenance, stoppedGuests, replacedGuests } = progress
+  const skipped = [maintenance?.skipped, stoppedGuests?.keys(), replacedGuests?.skipped]
+  return unique([...without, ...skipped.flatMap((hosts) => [...(hosts ?? [])])])
 }
 
 function listRunHosts({ target, without, hostsWithManagedFiles = [], progress }: DeploymentRun): readonly string[] {
@@ -104,12 +109,15 @@ async function inspectAndCheckHosts(run: DeploymentRun, time: 'first' | 'again',
   // A guest may have been started since an earlier first inspection.
   if (time === 'first') delete progress.stoppedGuests
   if (time === 'again') refuseNewMaintenance(run, found)
-  const all = time === 'first' ? skipHostsInMaintenance(run, found) : found
+  const all = skipReplacedGuests(run, time === 'first' ? skipHostsInMaintenance(run, found) : found, time === 'first')
   const without = listSkippedHosts(run)
-  refuseUnreachableRestoredGuests(run, all)
-  const excused = { ...all, facts: excuseRecreatedGuests(run, all.facts) }
+  const createEmpty = listGuestsToCreateEmpty(all.facts, run)
+  const returning = findGuestsToBringBack({ ...run, without }, all.facts)
+  refuseUnreachableRestoredGuests(run, all, returning)
+  const excused = { ...all, facts: excuseRecreatedGuests({ ...run, createEmpty }, all.facts) }
   const isCommitUnknown = run.deployedCommit == null && !isFirstDeployment(run, all.facts)
-  const existing = addUncreatedGuests(excused, { ...run, without, previousRoutes, deployedVmids, isCommitUnknown })
+  const previous = { previousRoutes, deployedVmids, isCommitUnknown, createEmpty, returning }
+  const existing = addUncreatedGuests(excused, { ...run, ...previous, without, replaced: progress.replacedGuests })
   const inspection =
     time === 'first' ? await skipStoppedGuests({ ...run, deployedCommit }, existing, without) : existing
   const count = (facts: LabFacts) => dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).length

@@ -48,15 +48,20 @@ export async function planStoppedGuestRecords(run: DeploymentRun, facts: LabFact
  * `isUrgent` is set if the manifests will no longer tell which disks the guest had, or that the record is another guest's.
  */
 export function listVolumeRecordUpdates(
-  run: Pick<DeploymentRun, 'only'>,
+  run: Pick<DeploymentRun, 'only' | 'progress'>,
   { before, target, facts }: Pick<RolloutState, 'before' | 'target' | 'facts'>,
 ): readonly (NodeUpdate & { readonly isUrgent: boolean })[] {
+  // The record tells the lab's guest from another one with its VMID, so it must not learn from that one.
+  const { inLab = [], departing = [] } = run.progress.replacedGuests ?? {}
+  const replaced = [...inLab, ...departing].map(({ vmid }) => vmid)
+
   return listGuestHardwareStates(facts, target, Object.values(before)).flatMap((guest) => {
-    if (guest.isUnfinished || !isSelectedByOnly(run, guest.host)) return []
+    if (guest.isUnfinished || replaced.includes(guest.vmid) || !isSelectedByOnly(run, guest.host)) return []
     const learnt = learnVolumes(guest)
     const volumes = formatVolumeRecord(learnt)
     const { host: node, vmid, tool, deployed, wanted, record } = guest
-    const isKept = Object.keys(learnt.disks).length > 0 || record.identity !== undefined
+    const isKept =
+      Object.keys(learnt.disks).length + (learnt.identity?.length ?? 0) > 0 || record.identity !== undefined
     const isUrgent =
       deployed.size === 0
         ? record.identity !== undefined

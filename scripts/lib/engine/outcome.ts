@@ -133,6 +133,8 @@ export interface HostPackageInstallOutcome {
    * Absent if there are none.
    */
   readonly off?: readonly string[]
+  /** The packages that the host still needs, if only some were installed. Absent if there are none. */
+  readonly missing?: readonly string[]
 }
 
 export interface RolloutStepOutcome {

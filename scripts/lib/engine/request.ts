@@ -44,6 +44,8 @@ export interface DeployRequest extends HostSelection, LeaseRequest {
    * Migrate and rename guests in Proxmox VE to match the lab. Absent for rehearsal hosts, whose guests cannot migrate.
    */
   readonly relocatesGuests?: boolean
+  /** Apply the key "destroy". Absent for disposable hosts, and if --at names another commit than the checked-out one. */
+  readonly destroysGuests?: boolean
   /** Guests whose disks change are backed up before the first step. */
   readonly backupFirst?: boolean
   /** Guests that are created empty even if they are lost, or may have backups. */

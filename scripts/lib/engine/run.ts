@@ -18,6 +18,7 @@ import type { DeployOutcome } from './outcome.ts'
 import type { DeployRequest } from './request.ts'
 import type { StepContext } from './step/context.ts'
 import type { StepResults } from './step/step-result.ts'
+import type { ReplacedGuest } from '../proxmox/guests/identity.ts'
 
 export interface DeploymentRun extends DeployRequest, Hosts, StepContext {
   readonly progress: RunProgress
@@ -58,6 +59,13 @@ export interface RunProgress {
   maintenance?: { readonly node: string; readonly skipped: readonly string[]; readonly isDeclaredLost: boolean }
   /** The guests that are stopped on purpose, which the run passes over. */
   stoppedGuests?: ReadonlyMap<string, StoppedGuestWithChanges>
+  /** Set if other guests have the VMIDs of guests that are in the lab, or are leaving it. */
+  replacedGuests?: {
+    readonly inLab: readonly ReplacedGuest[]
+    readonly departing: readonly ReplacedGuest[]
+    /** The hosts that the run passes over. */
+    readonly skipped: readonly string[]
+  }
   /** The guests that this run keeps out of the lab's backup jobs. */
   heldVmids?: readonly number[]
   /** The guests that were shut down for the restart of their storage server, and started again. */

@@ -2,11 +2,12 @@
 #
 # Each guest has a marker, /etc/pve/quorate/guests/VMID, which all nodes see. It says "making NAME" until the first start, "made NAME" after that, and "stopped
 # NAME" if a run rolled back everything that it had deployed to the guest. So a destroyed guest is never mistaken for one that is yet to be created.
+# It says "released NAME" once the guest has left the lab, which then does not miss it.
 #
 # Creation takes minutes, and a half-created guest must not be removed. So it runs as a background job. Based on pve-container
 # 6.1.10, qemu-server 9.2.6 and pve-manager 9.2.11 (CLI/pveam.pm).
 
-# $1 VMID, $2 making, made or stopped, $3 name.
+# $1 VMID, $2 making, made, stopped or released, $3 name.
 write_guest_marker() { write_cluster_record "guests/$1" "$2 $3"; }
 
 # $1 VMID. Starts the creation. Input:
@@ -244,11 +245,12 @@ verb_made() {
 # Writes markers. Input:
 #   seen VMID NAME        for a guest that quorate did not create, so that it never recreates that either
 #   unfinished VMID NAME  for a new guest that has started, but is unreachable
+#   released VMID NAME    for a guest that has left the lab
 verb_seen() {
   check_fence
   while IFS=$TAB read -r seen_state seen_id seen_name; do
     case $seen_id in '' | *[!0-9]*) refuse input 'invalid VMID' ;; esac
-    case $seen_state in unfinished) seen_state=making ;; *) seen_state=made ;; esac
+    case $seen_state in unfinished) seen_state=making ;; released) ;; *) seen_state=made ;; esac
     write_guest_marker "$seen_id" "$seen_state" "$seen_name" || refuse pmxcfs 'cannot write to /etc/pve'
   done
   record seen

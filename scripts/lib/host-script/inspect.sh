@@ -44,8 +44,10 @@ verb_inspect() {
   show_health
   [ ! -d "$R/etc/pve/quorate/guests" ] || show_unqueried_guests
   [ ! -f "$S/maintenance" ] || record maintenance "$(base64 -w0 <"$S/maintenance" | grep . || echo -)"
+  show_running_creations
   show_relocations
   show_recoveries
+  show_destructions
   show_guest_files
   [ ! -s "$S/stopped-guests" ] || record stopped-guests "$(base64 -w0 <"$S/stopped-guests" | grep . || echo -)"
   answer_queries

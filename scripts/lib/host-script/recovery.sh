@@ -1,13 +1,15 @@
 # Supports the recovery of lost guests.
 #
-# /etc/pve/quorate/recovery/VMID says how far a guest's recovery has got. It has one line of JSON, which host/client/recovery.ts describes.
+# /etc/pve/quorate/recovery/VMID says how far a guest's recovery has got. It has one line of JSON, which hosts/client/recovery.ts describes.
+# /etc/pve/quorate/destroyed/VMID is the same for its destruction; see hosts/client/destructions.ts.
 
-# Input: guest VMID JSON.
+# Input: guest VMID JSON | destruction VMID JSON.
 verb_recovery() {
   check_fence
-  while IFS=$TAB read -r _ recovery_id recovery_line; do
+  while IFS=$TAB read -r recovery_kind recovery_id recovery_line; do
+    case $recovery_kind in destruction) recovery_folder=destroyed ;; *) recovery_folder=recovery ;; esac
     case $recovery_id in '' | *[!0-9]*) refuse input 'invalid VMID' ;; esac
-    write_cluster_record "recovery/$recovery_id" "$recovery_line" || refuse pmxcfs 'cannot write to /etc/pve'
+    write_cluster_record "$recovery_folder/$recovery_id" "$recovery_line" || refuse pmxcfs 'cannot write to /etc/pve'
   done
   record recovered
 }

@@ -102,7 +102,6 @@ async function planRelease(session: Session, request: ReleaseRequest, unleased?:
     pullAdvice: 'run "git pull" and try again',
   })
   refuseOpenWork(openWork, { command: 'release', apply: request.apply, hosts })
-  for (const fact of released) refuseUnfinishedCreation(fact, rendering)
   const statelessNodes = nodes.filter((node) => facts.get(node)?.fence === 0)
   const preview = async (host: string): Promise<[string, ReleasedHost]> => {
     // This run's own lease does not count as state.
@@ -189,14 +188,6 @@ function refuseUnfinished(facts: readonly HostFacts[]): void {
   const { owner, run, leftSeconds } = leased.lease
   const what = `${owner} is deploying and holds the lock on ${leased.host} (${run}) for another ${leftSeconds} s`
   throw refused('lease-held', leased.host, { what, next: 'wait for that run to finish and run again', exit: 5 })
-}
-
-function refuseUnfinishedCreation({ host, guests = [] }: HostFacts, { guestOrder }: LabRendering): void {
-  const unfinished = guests.filter(({ node, recordedState }) => node === host && recordedState === 'making')
-  const guest = guestOrder?.find(({ vmid }) => unfinished.some((each) => each.vmid === vmid))
-  if (guest === undefined) return
-  const what = `${host} has the only record of the unfinished creation of ${guest.name}`
-  throw refused('step-pending', host, { what, next: 'run "quorate deploy --apply" first' })
 }
 
 function unfinishedStepError(what: string, where: string, isStuck = false): FailureError {

@@ -184,3 +184,11 @@ export async function findGuestBackups<Backup extends StoredBackup>(
   }
   return []
 }
+
+/** For a guest that the lab's backup job leaves out. `risk` says why its backups could prune those of an earlier guest. */
+export function describeHeldBackups(
+  { name, vmid }: { readonly name: string; readonly vmid: number },
+  risk: string,
+): string {
+  return `${name} is not backed up, because it was created empty and ${risk}; use another backup storage, or protect the earlier backups that you need and deploy with --accept-loss backups@${vmid}`
+}

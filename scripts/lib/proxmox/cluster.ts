@@ -54,6 +54,10 @@ export class Cluster {
     await this.#run(guest.node, [kindOf(guest).tool, 'destroy', String(guest.vmid)])
   }
 
+  async unlock(guest: LocatedGuest): Promise<void> {
+    await this.#run(guest.node, [kindOf(guest).tool, 'unlock', String(guest.vmid)])
+  }
+
   async configure(guest: LocatedGuest, options: readonly string[], what?: string): Promise<void> {
     if (options.length > 0)
       await this.#run(guest.node, [kindOf(guest).tool, 'set', String(guest.vmid), ...options], what)

@@ -12,6 +12,7 @@ import { findClusterGuest, queryNewestGuestTask, type GuestSummary } from './gue
 import { describeHaError, isMovedByHa } from './ha-states.ts'
 import { listReplicationJobs } from './jobs.ts'
 import { queryPveBwlimitArgs } from './limits.ts'
+import type { StorageMap } from './guests/mobility/migration-obstacles.ts'
 
 export interface GuestMigration {
   /** The guest before the migration. */
@@ -19,6 +20,7 @@ export interface GuestMigration {
   /** What messages call the guest. */
   readonly name: string
   readonly to: string
+  readonly storageMap?: StorageMap | undefined
 }
 
 export const migrationTimeoutSeconds = 3600
@@ -40,9 +42,13 @@ export async function migrateGuest(tools: HostCommands, migration: GuestMigratio
 export function formatMigrateCommand(
   { type, vmid, isRunning }: Pick<GuestSummary, 'type' | 'vmid' | 'isRunning'>,
   to: string,
+  storageMap: StorageMap = new Map(),
 ): readonly string[] {
-  if (type === 'qemu') return ['qm', 'migrate', String(vmid), to, '--online', '--with-local-disks']
-  return isRunning ? ['pct', 'migrate', String(vmid), to, '--restart'] : ['pct', 'migrate', String(vmid), to]
+  const pairs = [...storageMap].map((pair) => pair.join(':')).join(',')
+  const storages = pairs === '' ? [] : [type === 'qemu' ? '--targetstorage' : '--target-storage', pairs]
+
+  if (type === 'qemu') return ['qm', 'migrate', String(vmid), to, '--online', '--with-local-disks', ...storages]
+  return ['pct', 'migrate', String(vmid), to, ...(isRunning ? ['--restart'] : []), ...storages]
 }
 
 /** Returns why the migration failed, or null once the guest has arrived. */
@@ -56,7 +62,8 @@ async function tryMigration(tools: HostCommands, migration: GuestMigration): Pro
   if (found?.node !== planned.node) return `it is no longer on ${planned.node}`
   const guest = { ...planned, ha: found.ha, isRunning: planned.isRunning && !isStopped(found) }
   const findHaFailure = guest.ha === '' ? null : await watchHaMigration(tools, guest)
-  const args = [...formatMigrateCommand(guest, to), ...(await queryPveBwlimitArgs(commands, guest.node))]
+  const command = formatMigrateCommand(guest, to, migration.storageMap)
+  const args = [...command, ...(await queryPveBwlimitArgs(commands, guest.node))]
   const result = await commands.run(guest.node, args)
   const lockError = result.stdout.split('\n').find((line) => lockedByReplication.test(line))
   if (result.exit !== 0 && lockError !== undefined) return truncateOutput(lockError, 300)

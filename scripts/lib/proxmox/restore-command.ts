@@ -79,8 +79,13 @@ export function formatTestRestoreCommand(
     : ['qm', 'create', String(vmid), '--archive', volume, '--storage', storage, '--unique', '1', ...options]
 }
 
-export function formatProtectCommand(node: string, storage: string, volume: string): readonly string[] {
-  return ['pvesh', 'set', `/nodes/${node}/storage/${storage}/content/${volume}`, '--protected', '1']
+export function formatProtectCommand(
+  node: string,
+  storage: string,
+  volume: string,
+  { isProtected = true } = {},
+): readonly string[] {
+  return ['pvesh', 'set', `/nodes/${node}/storage/${storage}/content/${volume}`, '--protected', isProtected ? '1' : '0']
 }
 
 /**

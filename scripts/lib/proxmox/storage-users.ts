@@ -220,7 +220,7 @@ function findBaseStorage(storages: StorageConfig, id: string): string {
 }
 
 /** A portal may have a port. */
-function findServerAddress(storage: PveSection | undefined): string {
+export function findServerAddress(storage: PveSection | undefined): string {
   const address = storage?.get('server') ?? storage?.get('portal') ?? ''
   return address.toLowerCase().replace(/^(?:\[(.*)\]|([^:]*))(?::\d+)?$/, '$1$2')
 }

@@ -6,6 +6,7 @@ import { setDifference } from '../../../renderers/renderer.ts'
 import type { BaseRevisionComparison } from '../bundle/revisions/compare-with-base.ts'
 import {
   estimateClusterChange,
+  estimateDestruction,
   estimateGuestCreation,
   estimatePackageInstall,
   estimateRelocation,
@@ -32,6 +33,7 @@ export function addPredictedDuration<P extends RolloutPlan>(plan: P, sides: Side
     ...predictClusterChanges(sides),
     ...predictCreations(sides, rollout),
     ...predictDependantRestarts(rollout),
+    ...predictDestructions(sides),
   ]
   return { ...plan, estimate: estimateRunDuration(operations, rollout) }
 }
@@ -95,6 +97,17 @@ function predictCreations({ after }: Sides, { makes = [], waves }: Rollout): rea
       duration: estimateGuestCreation(after, name, guest, false),
     }
   })
+}
+
+function predictDestructions({ before, after }: Sides): readonly TimedOperation[] {
+  const added = Object.entries(after.guestsToDestroy ?? {}).filter(([name]) => !before.guestsToDestroy?.[name])
+  return added.map(([subject, { backupStorage }]) => ({
+    kind: 'destroy-guest',
+    subject,
+    when: 'after-rollout',
+    queue: 'destructions',
+    duration: estimateDestruction(subject, backupStorage !== undefined),
+  }))
 }
 
 function predictDependantRestarts({ waves }: Rollout): readonly TimedOperation[] {

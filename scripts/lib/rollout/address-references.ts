@@ -20,6 +20,13 @@ export function findContentsMentioningIpOrSocket(rendering: LabRendering, ips: r
   return matchingDigests(rendering, patterns)
 }
 
+/** Returns the digests of all file contents that have a URL with one of the addresses and a port. */
+export function findContentsWithUrlsOfIps(rendering: LabRendering, ips: readonly string[]): ReadonlySet<Sha256> {
+  const hosts = ips.map((ip) => (ip.includes(':') ? String.raw`\[${ip}\]` : ip.replaceAll('.', String.raw`\.`)))
+  const patterns = hosts.map((host) => new RegExp(String.raw`://${host}:\d`))
+  return matchingDigests(rendering, patterns)
+}
+
 function matchingDigests({ contents }: LabRendering, patterns: readonly RegExp[]): ReadonlySet<Sha256> {
   const hasMatch = (text: FileContent) =>
     text.some((piece) => typeof piece === 'string' && patterns.some((pattern) => pattern.test(piece)))

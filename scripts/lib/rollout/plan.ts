@@ -85,7 +85,9 @@ export function planRollout(
   const waves = addRollbackScopes(finalized.waves, { before, after }, renderers)
   const makes = unlessEmpty(Object.entries(guests).map(([host, { title }]) => ({ host, what: title })))
   const content = omitUndefined({ format: 1, lab: after.lab, waves, byHand: unlessEmpty(byHand), makes })
-  const rollout = { ...content, digest: sha256OfCanonicalJson(content) }
+  // A destruction may have no step, but --reviewed must not accept one that the review has not seen.
+  const digest = sha256OfCanonicalJson(omitUndefined({ ...content, guestsToDestroy: after.guestsToDestroy }))
+  const rollout = { ...content, digest }
   return { kind: 'rollout', rollout, sequences: splitIntoSequences(waves, packed.claims) }
 }
 

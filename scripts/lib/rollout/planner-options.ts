@@ -54,12 +54,17 @@ export interface DeployingMachineIdentity {
   readonly addresses: readonly string[]
 }
 
+type RoutedHost = Pick<HostConfigBundle, 'host' | 'way'>
+
 /**
  * The lab's hosts on which quorate itself runs and, for a guest, its node. Interrupting them cuts quorate's own network
  * access. Sorted.
  */
-export function findHostsRunningThisProcess(rendering: LabRendering, machine: DeployingMachineIdentity): string[] {
-  const isDeployer = ({ host, way }: HostConfigBundle) =>
+export function findHostsRunningThisProcess(
+  rendering: { readonly hosts: PerHost<RoutedHost> },
+  machine: DeployingMachineIdentity,
+): string[] {
+  const isDeployer = ({ host, way }: RoutedHost) =>
     host === machine.hostname.split('.')[0] || way.addresses.some((address) => machine.addresses.includes(address))
   const matching = Object.values(rendering.hosts).filter(isDeployer)
   return unique(matching.flatMap(({ host, way }) => [host, ...way.via.slice(0, 1)])).toSorted()

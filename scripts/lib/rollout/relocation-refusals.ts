@@ -7,6 +7,7 @@ import { listRenderedGroups } from '../bundle/list-groups.ts'
 import type { PlanRefusal } from './rollout.ts'
 import { unsafeChangeRefusal, acceptOutageHint } from './refusals.ts'
 import { createHostDowntimeModel } from './safety/host-downtime.ts'
+import { formatGuestPartId } from '../../../renderers/shared/guests/part-id.ts'
 
 /**
  * Refuses to rename guests that run a service which identifies its members by name. `deployed` is keyed by the new
@@ -51,7 +52,7 @@ export function findGuestRestartRefusals(
       .map(({ group, before: up, during, needs }) => ({
         group,
         service: 'proxmox',
-        part: `proxmox.guest.${host}`,
+        part: formatGuestPartId(host),
         host,
         why: `${tool === 'pct' ? 'moving' : 'renaming'} ${host} restarts it, which reduces ${group} from ${up} to ${during} (needs ${needs})`,
         waysOut: [`give ${group} one more member that does not depend on ${host}`, acceptOutageHint(group)],

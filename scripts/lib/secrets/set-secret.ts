@@ -21,18 +21,18 @@ import { decryptSecretsFile, findDataKey } from './decrypt.ts'
 import { findAgeIdentities } from './identities.ts'
 
 /** Throws a FailureError (exit 2) if the lab does not use this secret, or if a host generates it. */
-export function requireDeclaredSecret(id: Id, declared: DeclaredSecrets): void {
+export function requireDeclaredSecret(id: Id, declared: DeclaredSecrets, command: string): void {
   const madeOn = Object.hasOwn(declared, id) ? declared[id]?.madeOn : undefined
   if (madeOn !== undefined) {
     const help =
       'let the deployment generate the key, or change the lab so that the key is no longer generated on its host'
     const problem = `the key "${id}" is generated automatically on ${madeOn}`
-    throw failed('usage', 'secrets set', { what: problem, now: 'nothing was changed', next: help, exit: 2 })
+    throw failed('usage', command, { what: problem, now: 'nothing was changed', next: help, exit: 2 })
   }
   if (Object.hasOwn(declared, id)) return
   const next = formatDidYouMean(id, Object.keys(declared), 'secret')
   const what = `nothing in the lab uses a secret "${id}"`
-  throw failed('secret-unused', 'secrets set', { what, now: 'nothing was changed', next, exit: 2 })
+  throw failed('secret-unused', command, { what, now: 'nothing was changed', next, exit: 2 })
 }
 
 /**

@@ -23,6 +23,8 @@ export interface ClusterState {
   readonly files: Settings
   /** The content of each backup, by file name. */
   readonly backups: Settings
+  /** The content of each protected backup. */
+  readonly finalBackups: readonly string[]
 }
 
 /** The boot guard belongs to quorate itself, and stays after a rollback. */
@@ -39,10 +41,13 @@ export function readClusterState(hosts: SimulatedLab): ClusterState {
   const shared = readFiles(join(hosts.folder('pve1'), 'etc/pve'))
     .filter(([path]) => path.endsWith('.cfg'))
     .map(([path, text]) => [`cluster:/etc/pve/${path}`, text] as const)
+  const readOnNodes = (folder: string) => nodeNames.flatMap((node) => readFiles(join(hosts.folder(node), folder)))
+  const backups = Object.fromEntries(readOnNodes('run/backups'))
   return {
     guests: new Map(vmids.flatMap((vmid) => nodeNames.flatMap((node) => readGuest(hosts, node, vmid)))),
     files: Object.fromEntries([...own.filter(([path]) => !guardUnit.test(path)), ...shared]),
-    backups: Object.fromEntries(nodeNames.flatMap((node) => readFiles(join(hosts.folder(node), 'run/backups')))),
+    backups,
+    finalBackups: readOnNodes('run/protected').flatMap(([name]) => backups[name] ?? []),
   }
 }
 

@@ -5,6 +5,7 @@ import fc from 'fast-check'
 import { firstDiskKey, readClusterState, secondDiskKey } from './cluster-state.ts'
 import { commitLab, deployAndCheck, settleAndCheck, type HistoryModel, type HistorySystem } from './history.ts'
 import {
+  findDoomedGuest,
   findModelGuest,
   guestSlots,
   newModelGuest,
@@ -24,7 +25,7 @@ import { pullAndCheck } from './pull.ts'
 export type HistoryCommand = fc.AsyncCommand<HistoryModel, HistorySystem>
 
 /** A command prints as the call that creates it, so that a failed history can be pasted into a test. */
-function command(
+export function command(
   name: string,
   args: readonly unknown[],
   check: (model: Readonly<HistoryModel>) => boolean,
@@ -42,7 +43,7 @@ function command(
   }
 }
 
-function editLab(
+export function editLab(
   name: string,
   args: readonly unknown[],
   edit: (lab: ModelLab) => Partial<ModelLab>,
@@ -75,7 +76,7 @@ export const addGuest = (vmid: ModelVmid, node: ModelNode): HistoryCommand =>
     'addGuest',
     [vmid, node],
     ({ guests }) => ({ guests: [...guests, newModelGuest(vmid, node)] }),
-    (lab) => findModelGuest(lab, vmid) === undefined,
+    (lab) => (findModelGuest(lab, vmid) ?? findDoomedGuest(lab, vmid)) === undefined,
   )
 
 export const removeGuest = (vmid: ModelVmid): HistoryCommand =>
@@ -159,7 +160,9 @@ export const editGuestByHand = (vmid: ModelVmid, change: (typeof manualChanges)[
   command(
     'editGuestByHand',
     [vmid, change],
-    ({ commits, deployed }) => commits.slice(0, deployed + 1).some((lab) => findModelGuest(lab, vmid) !== undefined),
+    ({ commits, deployed }) =>
+      commits.slice(0, deployed + 1).some((lab) => findModelGuest(lab, vmid) !== undefined) &&
+      commits.slice(deployed).every((lab) => findDoomedGuest(lab, vmid) === undefined),
     async (model, system) => {
       const node = readClusterState(system.bench.hosts).guests.get(vmid)?.node ?? 'pve1'
       const { tool } = guestSlots[vmid]
@@ -289,8 +292,7 @@ const anyFlags = fc.constantFrom<DeployerFlags[]>({}, {}, {}, { backupFirst: tru
 const weighted = (weight: number, arbitrary: fc.Arbitrary<HistoryCommand>) =>
   Array.from({ length: weight }, () => arbitrary)
 
-/** fast-check chooses among these with equal chances. */
-export const commandArbitraries: fc.Arbitrary<HistoryCommand>[] = [
+export const everydayArbitraries: fc.Arbitrary<HistoryCommand>[] = [
   ...weighted(
     3,
     fc.tuple(anyVmid, anyNode).map((args) => addGuest(...args)),

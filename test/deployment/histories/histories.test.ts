@@ -2,10 +2,11 @@
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { anyFault, commandArbitraries, removeGuest } from './commands.ts'
-import { findViolations, type ObservedRun } from './invariants.ts'
+import type { ClusterState } from './cluster-state.ts'
+import { anyFault, removeGuest } from './commands.ts'
+import { findLosses, findViolations, type ObservedRun } from './invariants.ts'
 import { initialLab } from './lab-model.ts'
-import { runWrittenHistory, type HistoryCounts } from './run-histories.ts'
+import { commandArbitraries, runWrittenHistory, type HistoryCounts } from './run-histories.ts'
 import { writtenHistories } from './written-histories.ts'
 
 const counts: HistoryCounts = new Map()
@@ -29,11 +30,33 @@ test('a written history fails if one of its commands is not possible', async () 
 })
 
 test('after a killed run, exit 3 may leave a file as it was before either run, but in no other state', () => {
-  const state = (text: string) => ({ guests: new Map(), backups: {}, files: { 'pve1:/etc/motd': text } })
+  const state = (text: string) => ({
+    guests: new Map(),
+    backups: {},
+    finalBackups: [],
+    files: { 'pve1:/etc/motd': text },
+  })
   const run = { outcome: { exit: 3 }, lab: initialLab, printed: '', wasAlone: false } as ObservedRun
   const countViolations = (text: string) =>
     findViolations({ ...run, beforeKilledRun: state('old'), before: state('unconfirmed'), after: state(text) }).length
   assert.equal(['old', 'unconfirmed', 'other'].map(countViolations), [0, 0, 1])
+})
+
+test('a guest may disappear only with its key, and its data only into a protected backup or with a waiver', () => {
+  const guest = { volumes: { 'fast:vm-110-disk-0': 'data' } }
+  const before = {
+    guests: new Map([[110, guest]]),
+    backups: {},
+    finalBackups: [],
+    files: {},
+  } as unknown as ClusterState
+  const countLosses = (finalBackups: string[], doomed: [110, boolean][]) =>
+    findLosses(before, { ...before, guests: new Map(), finalBackups }, new Map(doomed)).length
+
+  assert.is(countLosses(['#volume rootfs data\n'], [[110, true]]), 0)
+  assert.is(countLosses([], [[110, false]]), 0)
+  assert.is(countLosses(['#volume rootfs data\n'], []), 1)
+  assert.is(countLosses(['#volume rootfs dat\n'], [[110, true]]), 1)
 })
 
 test.run()

@@ -20,7 +20,8 @@ export interface HistoryBench {
   readonly hosts: SimulatedLab
   /** The lab's folder in the repository. */
   readonly lab: string
-  commit(lab: ModelLab): Promise<void>
+  /** Returns the commit's hash. */
+  commit(lab: ModelLab): Promise<string>
   /** Runs a program on a node, as an administrator would. Returns whether it succeeded. */
   type(node: string, ...argv: readonly (string | number)[]): boolean
   /** Waits until no lease, rollback timer or background job is left, and the guests have booted. */
@@ -97,7 +98,7 @@ async function startBench(copyFrom?: BenchFolders): Promise<HistoryBench> {
     async commit(model) {
       rmSync(lab, { recursive: true, force: true })
       const files = Object.entries(formatLabFiles(model)).map(([path, text]) => [`lab/${path}`, text] as const)
-      await repository.commit({ '.gitignore': 'node_modules/\n', ...Object.fromEntries(files) })
+      return await repository.commit({ '.gitignore': 'node_modules/\n', ...Object.fromEntries(files) })
     },
     type(node, program = '', ...args) {
       const root = hosts.folder(node)

@@ -1,6 +1,6 @@
 /** The model of a history, and the deployment after which its invariants are asserted. */
 import { readClusterState, type ClusterState } from './cluster-state.ts'
-import { findEmptiedDisks, rememberDiskData, type DiskData } from './disk-data.ts'
+import { findEmptiedDisks, forgetWaivedData, rememberDiskData, type DiskData } from './disk-data.ts'
 import type { HistoryBench } from './history-bench.ts'
 import { findLosses, findViolations, isMoveReportedAsPending } from './invariants.ts'
 import { findModelGuest, initialLab, type ModelLab, type ModelNode, type ModelVmid } from './lab-model.ts'
@@ -22,6 +22,8 @@ export interface HistoryModel {
   /** The VMs that the administrator was told to reboot for their new name. */
   readonly mayKeepName: Set<ModelVmid>
   readonly diskData: DiskData
+  /** The guests with "destroy" in the last run that ended with 0, and in all runs since. */
+  readonly doomed: Map<ModelVmid, boolean>
   /** The last run, if it did not end with 0. */
   failed: (DeployerRun & { readonly lab: ModelLab; readonly wasAlone: boolean }) | null
   /** The step that the hosts have recorded as failed met a fault, so a commit has nothing to correct in it. */
@@ -48,6 +50,7 @@ export function createHistoryModel(): HistoryModel {
     staysWith: new Map(),
     mayKeepName: new Set(),
     diskData: new Map(),
+    doomed: new Map(),
     failed: null,
     hasFaultFailedStep: false,
     isQuiet: true,
@@ -72,7 +75,8 @@ export async function deployAndCheck(
   await commitLab(model, system)
   const before = readClusterState(bench.hosts)
   if (model.isQuiet) model.lastQuietState = before
-  if (model.diskData.size === 0) rememberDiskData(model.diskData, initialLab, before)
+  if (model.deployed === 0) rememberDiskData(model.diskData, initialLab, before)
+  for (const { vmid, finalBackup } of model.lab.doomed ?? []) model.doomed.set(vmid, finalBackup)
   const run = await runDeployer(bench, flags, fault)
   const after = readClusterState(bench.hosts)
   account(system, flags, fault, run)
@@ -90,8 +94,10 @@ export async function deployAndCheck(
     if (after.guests.get(vmid)?.bootName === undefined) mayKeepName.delete(vmid)
     else if (run.printed.includes(`qm reboot ${vmid}`)) mayKeepName.add(vmid)
   }
+  forgetWaivedData(model.diskData, model.doomed, after)
   const violations = findViolations({
     ...run,
+    doomed: model.doomed,
     lab,
     deployed,
     mayStay,
@@ -114,6 +120,7 @@ export async function deployAndCheck(
   if (model.failed !== null) return run
   model.deployed = model.commits.length - 1
   rememberDiskData(model.diskData, lab, after)
+  for (const { vmid } of lab.guests) model.doomed.delete(vmid)
   return run
 }
 
@@ -123,7 +130,8 @@ export async function settleAndCheck(model: HistoryModel, { bench }: HistorySyst
   await bench.settle()
   model.isQuiet = true
   const after = readClusterState(bench.hosts)
-  const losses = [...findLosses(before, after), ...findEmptiedDisks(model.diskData, after)]
+  forgetWaivedData(model.diskData, model.doomed, after)
+  const losses = [...findLosses(before, after, model.doomed), ...findEmptiedDisks(model.diskData, after)]
   if (losses.length > 0) throw new Error(losses.join('\n'))
 }
 

@@ -10,7 +10,15 @@ import {
   type ClusterState,
 } from './cluster-state.ts'
 import { oldBackupDays } from './history-bench.ts'
-import { guestSlots, initialLab, nodeNames, type ModelGuest, type ModelLab, type ModelVmid } from './lab-model.ts'
+import {
+  guestSlots,
+  initialLab,
+  nodeNames,
+  type DoomedVmids,
+  type ModelGuest,
+  type ModelLab,
+  type ModelVmid,
+} from './lab-model.ts'
 import type { DeployerRun } from './run-deployer.ts'
 
 export interface ObservedRun extends DeployerRun {
@@ -20,6 +28,7 @@ export interface ObservedRun extends DeployerRun {
   /** The guests that the manual lets stay on another node than the lab's. */
   readonly mayStay: ReadonlySet<ModelVmid>
   readonly mayKeepName: ReadonlySet<ModelVmid>
+  readonly doomed: DoomedVmids
   readonly before: ClusterState
   /** What a killed run's rollback timer restores. The same as `before` if the run was alone. */
   readonly beforeKilledRun: ClusterState
@@ -41,7 +50,7 @@ export function findViolations(run: ObservedRun): readonly string[] {
     ...label('"nothing was changed" is not true', saysUnchanged || saysIdle ? listAnyChanges(run) : []),
     ...label('a refused run made a change that it does not list', isRefusedAtOnce(run) ? listAnyChanges(run) : []),
     ...label('a rollback failed although nothing disturbed it', listUndisturbedRollbackFailures(run)),
-    ...findLosses(run.before, run.after),
+    ...findLosses(run.before, run.after, run.doomed),
   ]
 }
 
@@ -63,10 +72,15 @@ function listUndisturbedRollbackFailures({ outcome, wasDisturbed, wasAlone }: Ob
 function compareWithLab(run: ObservedRun): readonly string[] {
   const { lab, after } = run
   const covered = listBackupJobs(after).flatMap(({ vmids }) => vmids)
+  // The job of a guest that has come back empty would prune its earlier backups.
+  const saved = lab.guests.filter(
+    ({ name }) => !run.printed.includes(`${name} is not backed up, because it was created empty`),
+  )
   return [
     ...lab.guests.flatMap((guest) => compareGuest(run, guest)),
+    ...(lab.doomed ?? []).flatMap(({ vmid }) => differ(`guest ${vmid} exists`, after.guests.has(vmid), false)),
     ...compareFiles(run),
-    ...differ('the guests with a backup job', sortedList(covered), sortedList(lab.guests.map(({ vmid }) => vmid))),
+    ...differ('the guests with a backup job', sortedList(covered), sortedList(saved.map(({ vmid }) => vmid))),
     ...(lab.hasFailingProbe || lab.hasClosedPort ? ['the lab cannot be deployed at all'] : []),
   ]
 }
@@ -168,6 +182,7 @@ function listLastingFacts({ failure, operations = [] }: DeployOutcome, { vmid, n
   const type = guestSlots[vmid].type === 'lxc' ? 'lxc' : 'qemu'
   return [
     ...(has('create-guest') ? [`${vmid} `, `${vmid}:/root/`, `${vmid}:/etc/cloud/`] : []),
+    ...(has('restore-guest') ? [`${vmid} `, `${vmid}:/root/`] : []),
     ...(has('relocate-guest', 'migrate') ? [`${vmid} node:`] : []),
     ...(has('relocate-guest', 'rename') ? [`${vmid} ${nameKey(vmid)}:`] : []),
     ...(isNamed && operations.some(({ id, outcome }) => id.startsWith(`attach-disk:${name} `) && outcome === 'done')
@@ -182,10 +197,15 @@ function listLastingFacts({ failure, operations = [] }: DeployOutcome, { vmid, n
 }
 
 /** A backup also counts as lost if a job is set to prune it. */
-export function findLosses(before: ClusterState, after: ClusterState): readonly string[] {
+export function findLosses(before: ClusterState, after: ClusterState, doomed: DoomedVmids): readonly string[] {
   const guests = [...before.guests].flatMap(([vmid, old]) => {
     const guest = after.guests.get(vmid)
-    if (guest === undefined) return [`guest ${vmid}`]
+    if (guest === undefined && !doomed.has(vmid)) return [`guest ${vmid}`]
+    if (guest === undefined) {
+      const isSaved = (content: string) => after.finalBackups.some((backup) => backup.includes(` ${content.trim()}\n`))
+      const unsaved = Object.entries(old.volumes).filter(([, content]) => !isSaved(content))
+      return doomed.get(vmid) === false ? [] : unsaved.map(([volume]) => `${volume}, which no protected backup has`)
+    }
     const sizeOf = ({ settings, pending }: typeof guest, volume: string) =>
       diskGiB(Object.values({ ...pending, ...settings }).find((value) => value.startsWith(`${volume},`)))
     return Object.entries(old.volumes).flatMap(([volume, content]) => {

@@ -26,8 +26,17 @@ export interface ModelGuest {
   readonly hasBadOption: boolean
 }
 
+export interface DoomedModelGuest extends ModelGuest {
+  readonly finalBackup: boolean
+}
+
+/** For each guest that a run was told to destroy, whether it must have a final backup. */
+export type DoomedVmids = ReadonlyMap<ModelVmid, boolean>
+
 export interface ModelLab {
   readonly guests: readonly ModelGuest[]
+  /** The guests whose files have "destroy". */
+  readonly doomed?: readonly DoomedModelGuest[]
   /** The hosts that get /etc/hosts. */
   readonly hostsOn: 'nodes' | 'all'
   readonly motd: { readonly on: 'nodes' | 'all'; readonly text: string } | null
@@ -57,6 +66,14 @@ export const initialLab: ModelLab = {
 export const findModelGuest = ({ guests }: ModelLab, vmid: ModelVmid): ModelGuest | undefined =>
   guests.find((guest) => guest.vmid === vmid)
 
+export const findDoomedGuest = ({ doomed }: ModelLab, vmid: ModelVmid): DoomedModelGuest | undefined =>
+  doomed?.find((guest) => guest.vmid === vmid)
+
+/** Removes "destroy" from all files. */
+export function keepDoomedGuests({ guests, doomed = [] }: ModelLab): Partial<ModelLab> {
+  return { guests: [...guests, ...doomed.map(({ finalBackup: _finalBackup, ...guest }) => guest)], doomed: [] }
+}
+
 export const otherNode = (node: string): ModelNode => (node === 'pve1' ? 'pve2' : 'pve1')
 
 /** File contents by path relative to the lab's folder. */
@@ -78,10 +95,11 @@ export function formatLabFiles(lab: ModelLab): Readonly<Record<string, string>> 
     'networks.yaml': { public: { carrier: 'physical', subnets: ['192.0.2.0/24'], bridge: 'vmbr0' } },
     ...Object.fromEntries(nodeNames.map((name, index) => [`nodes/${name}.yaml`, describeNode(index + 1)])),
     ...Object.fromEntries(lab.guests.map((guest) => [`guests/${guest.name}.yaml`, describeGuest(guest)])),
+    ...Object.fromEntries((lab.doomed ?? []).map((guest) => [`guests/${guest.name}.yaml`, describeDoomedGuest(guest)])),
     'services/hosts.yaml': { network: 'public', hosts: [lab.hostsOn] },
     'services/proxmox.yaml': {
       version: 9,
-      storage: { safe: { dir: '/mnt/safe', shared: true, content: ['backup'] } },
+      storage: { safe: { dir: '/mnt/safe', shared: true, mountpoint: true, content: ['backup'] } },
       backups: { storage: 'safe', keep: { days: lab.hasShortRetention ? 1 : 7 } },
     },
     ...(Object.keys(custom).length > 0 && { 'services/custom.yaml': custom }),
@@ -106,6 +124,10 @@ const failingItem = {
 
 function describeNode(id: number): object {
   return { id, addresses: { public: { port: 'eno1', address: `192.0.2.1${id}`, gateway: '192.0.2.1' } } }
+}
+
+function describeDoomedGuest(guest: DoomedModelGuest): object {
+  return { ...describeGuest(guest), destroy: guest.name, ...(!guest.finalBackup && { finalBackup: false }) }
 }
 
 function describeGuest({ vmid, node, memoryMiB, diskGiB, hasSecondDisk, hasExtra, hasBadOption }: ModelGuest): object {

@@ -2,12 +2,14 @@
  * The fifth invariant. What a commit broke, a revert or a correction repairs without an option. After a fault or an edit
  * on the hosts, following each failure's advice leads to exit 0.
  */
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { FailureCode } from '../../../scripts/lib/failure-codes.ts'
 import type { Failure } from '../../../scripts/lib/failure.ts'
 import { diskGiB, firstDiskKey, readClusterState } from './cluster-state.ts'
 import type { HistoryBench } from './history-bench.ts'
 import { deployAndCheck, settleAndCheck, type HistoryModel, type HistorySystem } from './history.ts'
-import { nodeNames, type ModelLab } from './lab-model.ts'
+import { keepDoomedGuests, nodeNames, type ModelLab } from './lab-model.ts'
 import { setMemberState } from './pool.ts'
 import type { DeployerFlags, DeployerRun } from './run-deployer.ts'
 
@@ -18,6 +20,8 @@ interface Advice {
   flags?(next: string): DeployerFlags
   /** Runs the command that the advice names. */
   act?(next: string, bench: HistoryBench): void
+  /** Makes the edit that the advice names. */
+  edit?(lab: ModelLab): Partial<ModelLab>
 }
 
 /** What only a person can decide, because it concerns their edits, their data, or a VM that they have stopped. */
@@ -25,6 +29,7 @@ const decisions: Readonly<Partial<Record<FailureCode, Advice>>> = {
   'files-drifted': { says: /--override/, flags: (next) => ({ override: next.match(/(?<=--override )\S+/g) ?? [] }) },
   'hardware-conflict': { says: /has its data, attach it on/, act: attachDisks },
   'guest-rename-refused': { says: /^start \S+ \("qm start \d+" on \w+\)/, act: startVm },
+  'guest-not-destroyable': { says: /remove "destroy"/, edit: keepDoomedGuests },
   'unmanaged-files': { says: /--adopt/, flags: () => ({ adopt: true }) },
   'backup-job-missing': { says: /omit --backup-first/, flags: () => ({ backupFirst: false }) },
   'cluster-config-unsafe': {
@@ -81,6 +86,7 @@ function correctMistakes(lab: ModelLab, { hosts }: HistoryBench): ModelLab {
     ...lab,
     guests: lab.guests.map((guest) => ({
       ...guest,
+      name: (observed.has(guest.vmid) ? undefined : readDestroyedName(hosts, guest.vmid)) ?? guest.name,
       diskGiB: Math.max(guest.diskGiB, diskGiB(observed.get(guest.vmid)?.settings[firstDiskKey(guest.vmid)])),
       hasBadOption: false,
     })),
@@ -89,6 +95,12 @@ function correctMistakes(lab: ModelLab, { hosts }: HistoryBench): ModelLab {
     hasShortRetention: false,
   }
   return JSON.stringify(corrected) === JSON.stringify(lab) ? lab : corrected
+}
+
+/** Under any other name, a destroyed guest's file describes another guest, which must not get the VMID. */
+function readDestroyedName(hosts: HistoryBench['hosts'], vmid: number): string | undefined {
+  const path = join(hosts.folder('pve1'), `etc/pve/quorate/destroyed/${vmid}`)
+  return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as { name: string }).name : undefined
 }
 
 function listFailures({ outcome }: DeployerRun): readonly Failure[] {
@@ -133,6 +145,7 @@ export async function recover(model: HistoryModel, system: HistorySystem, chosen
         if (advice?.says.test(next) !== true) throw fail(`${code} has neither a mistake as its cause nor known advice`)
         flags = { ...flags, ...advice.flags?.(next) }
         advice.act?.(next, system.bench)
+        if (advice.edit !== undefined) model.lab = { ...model.lab, ...advice.edit(model.lab) }
       }
     }
     await deployRepair(model, system, flags)

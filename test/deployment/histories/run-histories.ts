@@ -1,9 +1,13 @@
 /** Runs histories on fresh copies of the hosts, and counts what happened in them. */
 import fc from 'fast-check'
 import { useAndClose } from '../../tools/closing.ts'
-import { commandArbitraries, deploy, type HistoryCommand } from './commands.ts'
+import { deploy, everydayArbitraries, type HistoryCommand } from './commands.ts'
+import { destructionArbitraries } from './destruction.ts'
 import { startHistoryBench } from './history-bench.ts'
 import { createHistoryModel, type HistorySystem } from './history.ts'
+
+/** fast-check chooses among these with equal chances. */
+export const commandArbitraries = [...everydayArbitraries, ...destructionArbitraries]
 
 /** By group, such as "exit codes", and name. */
 export type HistoryCounts = Map<string, Map<string, number>>

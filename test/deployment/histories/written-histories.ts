@@ -18,6 +18,7 @@ import {
   revertCommit,
   type HistoryCommand,
 } from './commands.ts'
+import { deployOlderDestruction, destroyGuest, keepGuests, reuseVmid } from './destruction.ts'
 
 /** Whatever a history leaves undeployed is deployed at its end. */
 export const writtenHistories: Readonly<Record<string, readonly HistoryCommand[]>> = {
@@ -68,5 +69,15 @@ export const writtenHistories: Readonly<Record<string, readonly HistoryCommand[]
     changePool(['pve1'], ['pve2']),
     deploy({}, null, 'go on'),
     changePool(['pve2'], []),
+  ],
+  'a guest is destroyed with a backup and one without, and both are taken back': [
+    destroyGuest(110, true),
+    destroyGuest(120, false),
+    deploy({}, null, 'go on'),
+    keepGuests(),
+  ],
+  'an older commit would destroy a guest, and a stranger takes the VMID of a destroyed one': [
+    deployOlderDestruction(110),
+    reuseVmid(120, true),
   ],
 }

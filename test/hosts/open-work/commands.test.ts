@@ -79,6 +79,21 @@ test('a node is not released while it creates a guest', () =>
     assert.match(await run(bench, 'release'), /^4 .*step-pending.*creation of wiki/)
   }))
 
+test('a node does not go into maintenance while it is still downloading for a new guest', () =>
+  withBackedUpLab(async (bench) => {
+    bench.write('pve1', 'var/lib/quorate/making/130', 'begun\n')
+    bench.sh('pve1', 'systemd-run --quiet --collect --unit=quorate-make-130.service sleep 600')
+    for (const name of ['maintenance start', 'upkeep', 'release'] as const)
+      assert.match(await run(bench, name, true), /^4 [^]*creation of 130 is running on pve1/, name)
+
+    const { document } = await bench.run(runStatusCommand, { host: [] })
+    assertContract('status', document)
+    assert.is((document as LabDriftStatus).openWork?.[0]?.kind, 'creation')
+
+    bench.write('pve1', 'var/lib/quorate/making/130', '1\n')
+    assert.not.match(await run(bench, 'maintenance start'), 'creation of')
+  }))
+
 test('status lists the open work once, with the command that finishes it, and keeps its older keys', () =>
   withBackedUpLab(async (bench) => {
     const lab = join(bench.folders.repository, 'lab')

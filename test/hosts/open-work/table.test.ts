@@ -2,6 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
+import { toReportedDestruction } from '../../../scripts/lib/hosts/open-work/destructions.ts'
 import { listOpenWork, type OpenWork, type OpenWorkKind } from '../../../scripts/lib/hosts/open-work/list.ts'
 import { parseRecordedGuests, toGuestRecovery } from '../../../scripts/lib/hosts/open-work/records.ts'
 import {
@@ -23,6 +24,10 @@ const recorded = (kind: 'update' | 'stopped-guests', json: string): Partial<Host
   recordedGuests: { [kind]: parseRecordedGuests(kind, json) },
 })
 const recovery = (json: string) => ({ recoveries: [toGuestRecovery({ vmid: 110, node: 'pve1', json })] })
+const destruction = (fields: object) => {
+  const json = JSON.stringify({ name: 'wiki', tool: 'pct', at: '2026-01-01T00:00:00Z', ...fields })
+  return { destructions: [toReportedDestruction({ vmid: 110, node: 'pve1', name: 'wiki', marker: null, json })] }
+}
 
 /** What pve1 reports. */
 const records: Record<OpenWorkKind, Partial<HostFacts>> = {
@@ -34,6 +39,8 @@ const records: Record<OpenWorkKind, Partial<HostFacts>> = {
   relocation: { relocations: [{ vmid: 110, isMove: true, names: [] }] },
   'failed-run': { failedRunRecord: JSON.stringify({ commit, fence: 3, steps: [{ 'pve1:/etc/motd': null }] }) },
   shutdown: { isShuttingDown: true },
+  creation: { runningCreations: [110] },
+  destruction: destruction({ state: 'stopping', wasRunning: true, references: { ha: {} } }),
 }
 const kinds = Object.keys(records) as OpenWorkKind[]
 const commands = Object.keys(openWorkRules) as ChangingCommand[]
@@ -68,6 +75,8 @@ test('each kind is listed with its hosts, its guests and the command that finish
       'relocation | wiki |  |  | quorate deploy --apply',
       'failed-run | pve1 |  |  | quorate deploy --apply',
       'shutdown | pve1 |  |  | quorate startup --apply',
+      'creation | pve1 |  |  | quorate deploy --apply',
+      'destruction | pve1 | wiki | 110 | quorate deploy --apply',
     ],
   )
 })
@@ -81,6 +90,7 @@ test('a damaged record is listed, and work that is over is not', () => {
   assert.is(list(recovery('{'))[0]?.command, 'quorate restore wiki --apply')
   assert.match(list({ failedRunRecord: '{' })[0]!.what, 'damaged')
   assert.equal(list(recovery('{"state":"done"}')), [])
+  for (const state of ['destroyed', 'returned']) assert.equal(list(destruction({ state })), [])
   assert.equal(list({ ...records['failed-run'], generations: [{ name: '4-1', state: 'done', timerSeconds: 0 }] }), [])
 })
 
@@ -89,17 +99,17 @@ test('a damaged record is listed, and work that is over is not', () => {
  * of a cell are for --apply on pve1, a dry run on pve1, and --apply on pve2.
  */
 const expected: Record<ChangingCommand, string> = {
-  deploy: 'SSS ... ... RRR SSS RRR RRR XXX',
-  upkeep: 'XXX RRR RRR ... ... ... ... X.X',
-  'maintenance start': 'RRX XXX ... ... ... ... ... X.X',
-  'maintenance end': 'RR. ... ... ... ... ... ... X.X',
-  restore: 'XX. ... ... ... RRR ... ... X.X',
-  rebuild: 'XX. ... ... ... RRR ... ... X.X',
-  'restore-test': 'XX. XX. ... ... ... ... ... X.X',
-  replace: 'XXX ... ... RRR SSS RRR RRR X.X',
-  release: 'XX. XX. XX. XX. ... ... ... X.X',
-  shutdown: '... ... ... ... ... ... ... RRR',
-  startup: 'SSS ... ... ... ... ... ... RRR',
+  deploy: 'SSS ... ... RRR SSS RRR RRR XXX RRR RRR',
+  upkeep: 'XXX RRR RRR ... ... ... ... X.X X.X X.X',
+  'maintenance start': 'RRX XXX ... ... ... ... ... X.X XX. XX.',
+  'maintenance end': 'RR. ... ... ... ... ... ... X.X ... ...',
+  restore: 'XX. ... ... ... RRR ... ... X.X ... ...',
+  rebuild: 'XX. ... ... ... RRR ... ... X.X ... ...',
+  'restore-test': 'XX. XX. ... ... ... ... ... X.X ... ...',
+  replace: 'XXX ... ... RRR SSS RRR RRR X.X RRR ...',
+  release: 'XX. XX. XX. XX. ... ... ... X.X XX. XX.',
+  shutdown: '... ... ... ... ... ... ... RRR ... ...',
+  startup: 'SSS ... ... ... ... ... ... RRR ... ...',
 }
 const letters = { refuse: 'X', skip: 'S', resume: 'R', proceed: '.' }
 const listIntents = (command: ChangingCommand): readonly Intent[] => [
@@ -132,6 +142,19 @@ for (const command of commands)
     })
     assert.is(cells.join(' '), expected[command])
   })
+
+test('a creation that is no longer running holds up only a release, and only while its guest is in the lab', () => {
+  const status = {
+    recordedState: 'making',
+    recordedName: 'wiki',
+    node: 'pve1',
+    tool: 'pct',
+    isCreating: false,
+  } as const
+  const listFor = (vmid: number) => list({ guests: [{ ...status, vmid, name: 'wiki', lock: null }] })
+  const refusing = commands.filter((command) => findRefusal(listFor(110), { command, apply: true, hosts: ['pve1'] }))
+  assert.equal([refusing, listFor(111)], [['release'], []])
+})
 
 test('a node in maintenance that is off holds up a release of the others, but not a replacement', () => {
   const work = list(records.maintenance, 'pve2')

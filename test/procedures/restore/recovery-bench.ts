@@ -198,7 +198,7 @@ async function startBench(copyFrom: Partial<Folders>) {
       assert.match(printed, 'nothing to do, so nothing was written', printed + JSON.stringify(failure))
     },
     async commit(changed: Readonly<Record<string, string | null>>) {
-      for (const [name, text] of Object.entries(changed)) if (text === null) rmSync(join(lab, name))
+      for (const [name, text] of Object.entries(changed)) if (text === null) rmSync(join(lab, name), { force: true })
       const written = Object.entries(changed).flatMap(([name, text]) =>
         text === null ? [] : [[`lab/${name}`, text] as const],
       )

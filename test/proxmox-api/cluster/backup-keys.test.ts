@@ -4,7 +4,8 @@ import * as assert from 'uvu/assert'
 import { queryLabDriftStatus } from '../../../scripts/lib/procedures/status/drift.ts'
 import { createHostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
 import { openHostSession } from '../../../scripts/lib/hosts/session.ts'
-import { chooseBackup } from '../../../scripts/lib/procedures/restore/choose-backup.ts'
+import { secureFinalBackup } from '../../../scripts/lib/deploy/destruction/final-backup.ts'
+import { chooseBackup } from '../../../scripts/lib/deploy/restore/choose-backup.ts'
 import { planNodeFiles } from '../../../scripts/lib/procedures/restore/node-files.ts'
 import { findRestorableBackup } from '../../../scripts/lib/procedures/restore-test/find-backup.ts'
 import { fingerprintBackupKey } from '../../../scripts/lib/proxmox/backup-keys.ts'
@@ -92,6 +93,29 @@ test('a restore names the key that a backup needs', async ({ bench }) => {
       await assertRefused(restore(), 'backup-unusable', ['needs the encryption key 0e:ab:d4'])
   } finally {
     session.close()
+  }
+})
+
+test("a final backup must be encrypted with the lab's key", async ({ bench }) => {
+  const { rendering: target, secrets } = renderBackupLab(withNew)
+  const session = openHostSession(bench.connect, mergeSshRoutes(target, {}), '-', bench.lab.clock)
+  const commands = createHostCommandRunner(session, bench.lab.clock, () => Promise.resolve())
+  // The listed backups have no files, so none can be protected.
+  const run = {
+    target,
+    secrets,
+    commands: { ...commands, run: () => Promise.resolve({ exit: 0, stdout: '', stderr: '' }) },
+  }
+  const guest = { name: 'wiki', vmid: 110, node: 'pve1' }
+  try {
+    for (const encryption of [{ encrypted: oldPrint }, {}]) {
+      bench.haveBackups([1], 'safe', { ...encryption, protected: 1 })
+      const secured = secureFinalBackup(run as never, guest as never, 'safe:backup/ct/110/age-1')
+      await assertRefused(secured, 'backup-unusable', ["not encrypted with the lab's key 12:12"])
+    }
+  } finally {
+    session.close()
+    bench.haveBackups([1], 'safe', { encrypted: oldPrint })
   }
 })
 

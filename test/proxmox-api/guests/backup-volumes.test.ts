@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseGuestConfig } from '../../../renderers/shared/formats/parse-guest-config.ts'
-import { checkRestoreStorages } from '../../../scripts/lib/procedures/restore/restore-volumes.ts'
+import { checkRestoreStorages } from '../../../scripts/lib/deploy/restore/restore-volumes.ts'
 import { findRestoreTestNeed, listDisks, listRestoreNeeds } from '../../../scripts/lib/proxmox/restore-command.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 

@@ -11,7 +11,7 @@ export const callsNotCovered: Readonly<Record<string, string>> = {
   'proxmox-boot-tool refresh': noBootLoader,
   'pvesh get /cluster/ha/groups': 'only Proxmox VE 8 answers it',
   'lxc-stop': inDowntimeStory,
-  'pvesr run': inDowntimeStory,
+  'pvesr run': 'downtime.test.ts and destroy-guests.test.ts run it on jobs that have replicas',
 }
 
 export const filesNotCovered: Readonly<Record<string, string>> = {

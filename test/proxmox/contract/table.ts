@@ -4,6 +4,7 @@ import { backups, storage } from './rows/backups.ts'
 import { clusterForming, clusterLeaving } from './rows/cluster.ts'
 import { configuration } from './rows/configuration.ts'
 import { containerChanges, containerCreation, containerPower } from './rows/containers.ts'
+import { destruction } from './rows/destruction.ts'
 import { guestSources } from './rows/guest-sources.ts'
 import { guestDisks, guestHardware } from './rows/hardware.ts'
 import { highAvailability } from './rows/high-availability.ts'
@@ -11,6 +12,7 @@ import { leftovers } from './rows/leftovers.ts'
 import { proxmoxConfigFiles, nodeApi } from './rows/node.ts'
 import { otherNode } from './rows/other-node.ts'
 import { replication } from './rows/replication.ts'
+import { targetStorage } from './rows/target-storage.ts'
 import { templates } from './rows/templates.ts'
 import { runningVm, vmCreation } from './rows/vms.ts'
 
@@ -28,11 +30,13 @@ export const contractTable: readonly ContractSection[] = [
   guestSources,
   storage,
   backups,
+  destruction,
   nodeApi,
   configuration,
   clusterForming,
   otherNode,
   leftovers,
+  targetStorage,
   replication,
   highAvailability,
   clusterLeaving,

@@ -13,6 +13,7 @@ import type { RehearsalMachine } from '../../../scripts/lib/rehearsal/machines/m
 import { buildRehearsalNetworkTopology } from '../../../scripts/lib/rehearsal/machines/topology.ts'
 import { mountRehearsalTmpfsFolders } from '../../../scripts/lib/rehearsal/rehearsal-context.ts'
 import { createRehearsalEnvironment, type RehearsalEnvironment } from '../../../scripts/lib/rehearsal/twin.ts'
+import copyVmDisks from './copy-vm-disks.sh'
 import { archiveMountPoint, preinstallExtraPackages } from './extra-packages.ts'
 import { readTestBedSettings } from './settings.ts'
 import vma from './vma.sh'
@@ -95,6 +96,7 @@ export async function bootLab(
     // The template is larger than that of a rehearsal.
     await runProcessOrThrow(['mount', '-o', 'remount,size=12g', dirname(twin.machine(node).root)])
     await run(node, 'cat >/usr/bin/vma; chmod 755 /usr/bin/vma', vma.text)
+    await run(node, 'sh', copyVmDisks.text)
   }
   const reinstall = async (nodes: readonly string[]) => {
     await Promise.all(nodes.filter((node) => twin.machine(node).isOn).map((node) => twin.powerOff(node)))

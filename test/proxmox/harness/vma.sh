@@ -1,13 +1,13 @@
 #!/bin/sh
 # A test double for vma, which needs Proxmox's QEMU. An archive is a tar file with qemu-server.conf and a raw image drive-SLOT for each disk.
-#   vma create -v -c FILE … exec:COMMAND   only for a VM without disks
+#   vma create -v -c FILE … exec:COMMAND   packs the folder of FILE, into which copy-vm-disks.sh has put the disks
 #   vma config ARCHIVE
 #   vma extract -v -r FIFO ARCHIVE FOLDER  reads lines "OPTIONS:drive-SLOT=PATH" from FIFO, until "done"
 set -eu
 case $1 in
 create)
   for output; do :; done
-  tar -c -C "${4%/*}" . | sh -c "${output#exec:}"
+  tar -c --sparse -C "${4%/*}" . | sh -c "${output#exec:}"
   ;;
 config) tar -xOf "$2" ./qemu-server.conf ;;
 extract)

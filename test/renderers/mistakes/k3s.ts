@@ -15,6 +15,7 @@ export const k3sMistakes: readonly Mistake[] = [
     k3s('servers: [n1], agents: [n2], agentToken: true'),
   ],
   ['warning k3s-agents-have-server-token', [trinity, k3s('agentToken: null')], /agents get the server token/],
+  ['warning k3s-agents-have-server-token', [trinity, k3s('agentToken: null')], 'secrets generate k3s.agent-token'],
   [
     'warning k3s-agents-have-server-token',
     [k3sCluster, k3s('agents: [n2]')],

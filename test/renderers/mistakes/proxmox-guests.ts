@@ -1,4 +1,5 @@
 /** Guests and HA in the proxmox service. */
+import { parse } from 'yaml'
 import { addGuest, addNode, patchWebGuest } from '../small-lab-patches.ts'
 import { everyday, office } from './labs.ts'
 import type { Mistake } from './mistake.ts'
@@ -54,6 +55,8 @@ const placeBoth = (name: string, nodes: string) =>
   proxmox(
     `ha: { resources: { docker: {}, wiki: {} }, placement: { ${name}: { guests: [docker, wiki], nodes: { ${nodes} }, only: true } } }`,
   )
+const old = (keys: string) =>
+  `guests/old.yaml: ${JSON.stringify({ type: 'lxc', vmid: 190, node: 'pve1', destroy: 'old', addresses: { lan: 'dhcp' }, ...parse(`{ ${keys} }`) })}`
 const officeVm = [office, desk('image: local:import/debian.qcow2')]
 const usbPorts = (count: number) => `usb: [${repeat(count, (port) => `{ port: 1-${port + 1} }`)}]`
 const ports = (count: number) => create(usbPorts(count))
@@ -425,5 +428,29 @@ export const proxmoxGuestMistakes: readonly Mistake[] = [
   ['error unknown-guest', [office, proxmox('ha: { resources: { desk9: {} } }')], /no guest "desk9"/],
   ['error unknown-guest', [everyday, proxmox('antiAffinity: { apps: [wiki, doker] }')], /"doker"/],
   ['error unknown-storage', [office, deskResource('storage: sahred')], /no storage "sahred"/],
+  [
+    'error destroy-without-node',
+    [everyday, guest('wiki', 'survives: null'), old('node: pve9')],
+    /"pve9" is not a Proxmox VE node/,
+    old('node: pve1'),
+  ],
+  [
+    'error destroy-shared-vmid',
+    [everyday, guest('wiki', 'survives: null'), old('vmid: 110')],
+    /"wiki" has its VMID 110/,
+    old('vmid: 190'),
+  ],
+  ['error destroy-without-storage', [old('node: n1')], /no backup storage/, old('node: n1, finalBackup: false')],
+  [
+    'warning access-to-destroyed-guest',
+    [
+      everyday,
+      guest('wiki', 'survives: null'),
+      old(''),
+      proxmox('access: [{ path: /vms/190, groups: [ops], roles: [PVEVMUser] }]'),
+    ],
+    /this entry is not deployed/,
+    proxmox('access: [{ path: /vms, groups: [ops], roles: [PVEVMUser] }]'),
+  ],
   ['error vm-without-image', [office, desk('')], /desk1 .* needs an "image"/],
 ]

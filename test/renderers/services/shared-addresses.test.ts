@@ -74,6 +74,16 @@ test('a service that is tracked, has no standby or is not used through the addre
   assert.equal(listUntracked(...ownService, patchService('custom', 'site: { hosts: [all] }')), [])
 })
 
+test('an address that ZeroTier follows is a gateway, so it need not track the daemons of its hosts', () => {
+  const follows = 'router: { network: lan, follows: www, address: 10.147.17.1 }'
+  const zerotier = [
+    patchService('zerotier', `id: 8056c2e21c84a027, subnets: [10.147.17.0/24], hosts: [a, b], ${follows}`),
+    patchService('sysctl', 'forwarding: [a, b]'),
+  ]
+  assert.equal(listUntracked(dns, ...zerotier), [])
+  assert.equal(listUntracked(dns, client, ...zerotier), ['[10.9.0.21, 10.9.0.22]'])
+})
+
 test('a second service gets a router of its own', () => {
   const shared = [dns, k3s, router('unit: k3s.service')]
   const [line] = listUntracked(...shared, client)

@@ -44,6 +44,11 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
         word,
       ]),
   },
+  'guests/guest-references.ts': {
+    'pvesh delete /cluster/replication/*': () => [['pvesh', 'delete', '/cluster/replication/*', '--keep']],
+    'pvesh set /cluster/replication/*': () => [['pvesh', 'set', '/cluster/replication/*', '--delete']],
+  },
+  'open-work/destructions.ts': { 'pct qm': none },
   'proxmox/pvesh.ts': { 'pvesh get *': none },
   'proxmox/storages.ts': {
     'pvesh get /nodes/*/storage/*/content/*': () => [['pvesh', 'get', '/nodes/*/storage/*/content/*']],
@@ -115,6 +120,8 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'proxmox/storage-problem.ts': ['pvesm set', 'pvesm status'],
   'guest-needs/check-needs.ts': ['pvesm status'],
   'deploy/offline-storages.ts': ['pvesm list', 'pvesm status'],
+  'destruction/destroy-guest.ts': ['tool unlock'],
+  'guests/guest-references.ts': ['pvesr status'],
   'deploy/step-obstacles.ts': ['tool unlock'],
   'proxmox/guests/removed-guests.ts': ['pvesr delete', 'pvesr list', 'tool unlock'],
   'proxmox/cluster/plan-membership.ts': ['pvesr delete'],

@@ -26,7 +26,8 @@ interface MemoryDouble {
 
 /** Neither double has disks, locks, storage.cfg or pvestatd, and every start succeeds. */
 const unreachableSetUp = /break_start|edit_conf|systemctl|_lock|storages/
-const unreachableTitle = /^(?:qm migrate fails if its task|an offline storage|the API handlers|the newest task)/
+const unreachableTitle =
+  /^(?:qm migrate fails if its task|an offline storage|the API handlers|the newest task|\w+ migrate (?:copies the disks|fails if the target lacks))/
 
 /** Each call goes to this process through descriptor 3. The reply is one line: the exit code and the output. */
 const prelude = String.raw`call() {

@@ -1,6 +1,6 @@
 /** Detects renamed guests by their VMID, in renderings and in earlier commits, and applies the new names. Pure. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { formatGuestPartId, parseGuestPartId } from '../../../../renderers/shared/guests/part-id.ts'
 import type { HostConfigBundle, LabRendering, HostBundles } from '../rendering.ts'
 import { isRecord, mapValues } from '../../../../renderers/shared/collections.ts'
 import { toSortedMap } from '../../definition/sort-keys.ts'
@@ -28,8 +28,8 @@ export function renameGuestsInBundle(bundle: HostConfigBundle, renames: GuestRen
     return mapValues(value, (inner, name) => (keysWithoutIds.has(name) ? inner : renameInIds(name, inner)))
   }
   const parts = bundle.parts.map((part) => {
-    const isGuest = part.files.some(({ path }) => isGuestConfigPath(path))
-    return isGuest ? { ...part, id: part.id.replace(/(?<=\.guest\.).+/, rename) } : part
+    const guest = parseGuestPartId(part.id)
+    return guest === null ? part : { ...part, id: formatGuestPartId(rename(guest)) }
   })
   const renamed = renameInIds('', { host: bundle.host, groups: bundle.groups, parts }) as Partial<HostConfigBundle>
   return { ...bundle, ...renamed }

@@ -15,18 +15,21 @@ import {
 import { renderLab } from '../render.ts'
 import type { LabRendering } from '../rendering.ts'
 import { renderLabAtGitRevision, tryRenderLabAtGitRevision, type RevisionRenderRequest } from './render-revision.ts'
+import { omitRemovedGuests } from '../guests/removed-guests.ts'
+import { addEarlierDestructions } from './earlier-destructions.ts'
 
 export interface BaseRevisionComparison {
   /** The rendering of the base revision. In this rendering and in `labs`, a renamed guest already has its new name. */
   readonly before: LabRendering
   readonly after: LabRendering
+  /** The files of a removed guest stay as they are. */
   readonly changes: readonly FileChange[]
   /**
    * The base lab followed by the current lab. The base lab is omitted if it had to be rendered with the quorate version
    * of the base revision.
    */
   readonly labs: readonly Lab[]
-  /** The lab as written at the base revision. Null if the running quorate cannot read it. */
+  /** The lab at the base revision, with earlier destructions of guests that return. Null if the running quorate cannot read it. */
   readonly baseLab: Lab | null
   /** `baseLab` with its warnings. Absent if the base has no readable lab. */
   readonly loadedBase?: ValidLab
@@ -90,12 +93,13 @@ export async function compareLoadedLab(
     },
   })
   const loadedBase = oldLabs[0] ?? (base.note === null ? await loadLabAtRevision(request, renderers) : null)
-  const baseLab = loadedBase?.lab ?? (base.note === null ? null : emptyLab(current.lab))
+  const written = loadedBase?.lab ?? (base.note === null ? null : emptyLab(current.lab))
+  const baseLab = written && (await addEarlierDestructions(resolve(repoRoot, labPath), written, current.lab))
   const renames = findGuestRenames(rendering.hosts, after.hosts)
   const before = renameGuestsInRendering(rendering, renames)
   const withNewName = (host: Host) => ({ ...host, name: renames.get(host.name) ?? host.name })
   const renamed = oldLabs.map(({ lab }) => ({ ...lab, hosts: renameGuestsInMap(lab.hosts, renames, withNewName) }))
-  const changes = listRenderedFileChanges(before, after)
+  const changes = listRenderedFileChanges(omitRemovedGuests(before, after), after)
   const loadedLabs = { labs: [...renamed, current.lab], baseLab, ...(loadedBase && { loadedBase }) }
   return { before, after, changes, ...loadedLabs, renames, isReencrypted, renderers, base }
 }

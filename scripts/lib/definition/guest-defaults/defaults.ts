@@ -60,7 +60,9 @@ function validateLayer({ at, value }: SettingLayer, check: SchemaValidator): rea
 }
 
 function listUniqueSettings(layer: Readonly<Record<string, unknown>>): readonly YamlPath[] {
-  const paths = ['type', 'tags', 'vmid'].filter((key) => Object.hasOwn(layer, key)).map((key) => [key])
+  const paths = ['type', 'tags', 'vmid', 'destroy', 'finalBackup']
+    .filter((key) => Object.hasOwn(layer, key))
+    .map((key) => [key])
   for (const key of Object.keys(asMap(layer['create'])))
     if (findCreateKeyKind(key)?.isUnique) paths.push(['create', key])
   for (const [network, nic] of Object.entries(asMap(layer['addresses']))) {

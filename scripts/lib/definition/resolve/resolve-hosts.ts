@@ -2,6 +2,7 @@
 import { showValue } from '../display-value.ts'
 import {
   hostLabPath,
+  type GuestToDestroy,
   type Host,
   type InterfaceAddress,
   type Attachment,
@@ -91,6 +92,16 @@ export function resolveHosts(
     findings.push(errorFinding('host-name', hostLabPath(host), message, help))
   }
   return { valid: sorted.filter((each) => !hasNodeName(each)), unresolved, findings }
+}
+
+/** For the valid file of a guest that leaves the lab. The rest of the lab need not fit that file any more. */
+export function resolveDepartingHost(file: DefinitionFile, networks: Lab['networks']): GuestToDestroy['host'] {
+  const name = nameFromYamlPath(file.path)
+  const context: HostInProgress = { name, kind: 'guest', defaults: {}, networks, addresses: [], gateways: [] }
+  const { host } = resolveWithFindings(hostLabPath(context), (report) => ({
+    host: resolveHost(report, context, file.value as RawHostDefinition),
+  }))
+  return { ...host, guest: host.guest! }
 }
 
 /**

@@ -9,6 +9,7 @@ import type { RawLab } from '../schema/raw-types.ts'
 import type { LabDraft } from './draft.ts'
 import { resolveHosts } from './resolve-hosts.ts'
 import { resolveNetworks } from './resolve-networks.ts'
+import { checkDestroyKeys, isFileOfGuestToDestroy, resolveGuestsToDestroy } from '../guests-to-destroy.ts'
 
 /** `texts` are the lab's non-YAML files. Anything that cannot be resolved is left out, and listed in `unresolved`. */
 export function resolveLabFilesToDraft(
@@ -18,14 +19,16 @@ export function resolveLabFilesToDraft(
 ): { readonly draft: LabDraft; readonly findings: readonly Finding[] } {
   const settings = readLabSettings(files)
   const networks = resolveNetworks(files, renderers)
-  const hosts = resolveHosts(files, settings, networks)
+  const staying = files.filter((file) => !isFileOfGuestToDestroy(file))
+  const hosts = resolveHosts(staying, settings, networks)
+  const guestsToDestroy = resolveGuestsToDestroy(files, networks.networks)
   // If lab.yaml has errors, fallback values let the other rules run. Such a lab is never returned to callers.
   const { name = 'lab', domain = null, management = { network: '' }, upkeep, packages, timeoutFactor } = settings
   const lab: Lab = {
     name,
     domain,
     management: resolveManagement(management),
-    ...omitUndefined({ upkeep, packages, timeoutFactor }),
+    ...omitUndefined({ upkeep, packages, timeoutFactor, guestsToDestroy }),
     networks: networks.networks,
     hosts: Object.fromEntries(hosts.valid.map(({ host }) => [host.name, host])),
     services: collectServices(files, settings, renderers),
@@ -51,7 +54,7 @@ export function resolveLabFilesToDraft(
       files: new Set(invalid.map(({ path }) => path)),
     },
   }
-  return { draft, findings: [...networks.findings, ...hosts.findings] }
+  return { draft, findings: [...networks.findings, ...hosts.findings, ...checkDestroyKeys(files)] }
 }
 
 /** The keys of lab.yaml that have no errors. */

@@ -71,6 +71,8 @@ export type RawGuest = {
   readonly addresses: { readonly [name: string]: string | readonly string[] | RawGuestAttachment }
   readonly after?: readonly string[]
   readonly backup?: 'daily' | 'weekly'
+  readonly destroy?: string
+  readonly finalBackup?: boolean
   readonly survives?: { readonly node: string }
 }
 

@@ -4,7 +4,7 @@ import { backUpFirst, detachedDisks } from './guest-disks.ts'
 import { bootUnitsAfterRollout, bootUnitsBeforeRollout } from './boot-units.ts'
 import { clusterMembership } from './cluster-membership.ts'
 import { dependants } from './dependants.ts'
-import { finishedRecoveries, guestRecords, hostRecords } from './records.ts'
+import { finishedRecoveries, guestRecords, hostRecords, releasedGuests } from './records.ts'
 import { hostKeys } from './host-keys.ts'
 import { killedRun } from './killed-run.ts'
 import { newGuests } from './new-guests.ts'
@@ -16,6 +16,7 @@ import { realmSync } from './realm-sync.ts'
 import { finishedRelocations, relocations } from './relocations.ts'
 import { subordinateIds, vendorFiles } from './guest-prerequisites.ts'
 import { guestSpace } from './guest-space.ts'
+import { destructions, returningGuests } from './destructions.ts'
 
 /** Every kind of change that `deploy` makes outside a step. Operations with the same timing run in this order. */
 export const operationKinds: readonly OperationKind[] = [
@@ -23,6 +24,7 @@ export const operationKinds: readonly OperationKind[] = [
   aptSources,
   packages,
   subordinateIds,
+  returningGuests,
   detachedDisks,
   relocations,
   quorumDevice,
@@ -39,6 +41,7 @@ export const operationKinds: readonly OperationKind[] = [
   dependants,
   vendorFiles,
   hostRecords,
+  releasedGuests,
   finishedRelocations,
   finishedRecoveries,
   bootUnitsAfterRollout,
@@ -46,4 +49,5 @@ export const operationKinds: readonly OperationKind[] = [
   pruning,
   realmSync,
   partTasks,
+  destructions,
 ]

@@ -32,6 +32,7 @@ import type { Step } from '../../rollout/rollout.ts'
 import { checkGuestNeeds, reportNeedFindings } from '../guest-needs/check-needs.ts'
 import { awaitFirstAttempt, isUnusedGuest, planPackageRetries } from './packages.ts'
 import { defineOperation } from './define.ts'
+import { listReturningGuests } from '../../hosts/open-work/destructions.ts'
 
 interface NewGuest {
   readonly host: string
@@ -52,8 +53,11 @@ export const newGuests: OperationKind = {
   async plan(input) {
     const { run, state, earlier } = input
     if (state === null) return []
+    const returning = listReturningGuests(input.facts, run).map(({ guest }) => guest.name)
     const missing = [...state.facts.values()]
-      .filter(({ host, isUncreated }) => isUncreated === true && isSelectedByOnly(run, host))
+      .filter(
+        ({ host, isUncreated }) => isUncreated === true && isSelectedByOnly(run, host) && !returning.includes(host),
+      )
       .map(({ host }) => locateGuest(state, host))
     const absent = missing.filter(({ guest, exists }) => state.facts.has(guest.node) && !exists)
     const checked = await checkGuests(input, state, absent)

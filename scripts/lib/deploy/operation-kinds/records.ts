@@ -1,6 +1,6 @@
 /** Keeps quorate's records on the hosts up to date: which guests exist, what is deployed, and which recoveries ended. */
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { markGuestsAsCreated } from '../../hosts/client/proxmox-guests.ts'
+import { markGuestsAsCreated, markGuestsAsReleased } from '../../hosts/client/proxmox-guests.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import {
@@ -16,6 +16,9 @@ import { defineBookkeeping } from './define.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { raiseFenceIfPossible } from '../../hosts/lease/with-lease.ts'
 import { listFullHosts } from '../../hosts/state/readiness.ts'
+import { listGuestVmids } from '../../hosts/state/guest-files.ts'
+import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
+import { reasonOf } from '../../failure.ts'
 
 /**
  * Records existing guests that no deployment created. If such a guest is lost later, the record stops quorate from
@@ -40,9 +43,46 @@ function findUnrecordedGuests(facts: LabFacts, { guests = {} }: LabRendering): R
   for (const [name, { vmid }] of Object.entries(guests)) {
     const reported = statuses.filter((each) => each.vmid === vmid)
     const node = reported.find((each) => each.node !== null && facts.has(each.node))?.node
-    const records = reported.filter(({ recordedState }) => recordedState !== null)
+    const records = reported.filter(({ recordedState }) => recordedState !== null && recordedState !== 'released')
     const isRecorded = records.some((each) => each.recordedState !== 'made' || each.recordedName === name)
     if (node != null && !isRecorded) byNode.set(node, [...(byNode.get(node) ?? []), [vmid, name]])
+  }
+  return byNode
+}
+
+/** Records which guests have left the lab. The record stays, so that such a guest is recognized while it exists. */
+export const releasedGuests: OperationKind = {
+  plan({ run: planned, facts, state }) {
+    if (planned.only.length > 0 || state === null || (state.rollout.byHand ?? []).length > 0) return []
+
+    return [...findDepartedGuests(facts, planned.target)].map(([node, guests]) =>
+      defineBookkeeping('release-guests', node, {
+        title: 'record which guests have left the lab',
+        done: 'recorded which guests have left the lab',
+        when: 'after-rollout',
+        // /etc/pve may be read-only in a run without some nodes.
+        run: ({ run }) =>
+          markGuestsAsReleased(run.session, node, guests).catch((error: unknown) =>
+            reportWarningsOnce(run, [`${node} could not record which guests have left the lab (${reasonOf(error)})`]),
+          ),
+      }),
+    )
+  },
+}
+
+/** By a node that has their records. */
+function findDepartedGuests(facts: LabFacts, target: LabRendering): ReadonlyMap<string, [number, string][]> {
+  const inLab = new Set(listGuestVmids(target).values())
+  const byNode = new Map<string, [number, string][]>()
+  const seen = new Set<string>()
+
+  for (const fact of facts.values()) {
+    for (const { vmid, recordedState, recordedName } of fact.guests ?? []) {
+      const id = `${pmxcfsInstanceId(fact)} ${vmid}`
+      if (recordedState !== 'made' || recordedName === null || inLab.has(vmid) || seen.has(id)) continue
+      seen.add(id)
+      byNode.set(fact.host, [...(byNode.get(fact.host) ?? []), [vmid, recordedName]])
+    }
   }
   return byNode
 }

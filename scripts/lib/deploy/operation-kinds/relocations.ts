@@ -15,18 +15,20 @@ import { migrateOrRenameGuest, describeRelocation, type Relocation } from '../re
 import { planRelocations, refuseObstacles } from '../relocation/plan-relocations.ts'
 import { addLiveStorageUsers } from '../../proxmox/storage-users.ts'
 import type { DeployContext, DeployOperation, OperationKind } from '../../engine/operation-kind.ts'
-import type { DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { refuseUnstoppableDependants } from '../../engine/storage-dependants.ts'
 import {
   collectGuestRenames,
   collectStartedRelocations,
   findRenamedOrMovedGuests,
-  type GuestRenameOrMove,
 } from '../../hosts/state/guest-edits.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { recordStartedRelocation, removeRelocationRecords } from '../../hosts/client/proxmox-guests.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { defineOperation, defineBookkeeping } from './define.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
+import { refuseGuestHardwareConflict } from '../refusals/guest-hardware.ts'
+import { findMissingCloudInitDrive, restoreCloudInitDrive } from '../relocation/target-storages.ts'
 
 export const relocations: OperationKind = {
   async plan({ run: requested, facts, state, checks }) {
@@ -39,8 +41,46 @@ export const relocations: OperationKind = {
     const changes = planned.flatMap((relocation) => planRelocation(run.target, facts, relocation))
     for (const { host, node, restarts } of planned)
       if (restarts) await checks.attempt(() => refuseUnstoppableDependants(run, node, host))
-    return [...planRelocationRecords(facts, planned), ...changes]
+
+    // The check of the hardware has counted on these migrations to come before the first step.
+    const late = planned.filter(({ storages, needsMove, waitsFor }) => storages && (!needsMove || waitsFor))
+    const moving = findRenamedOrMovedGuests(facts, run.target).filter(({ host }) =>
+      late.every((each) => each.host !== host),
+    )
+    if (state !== null && late.length > 0) await checks.attempt(() => refuseGuestHardwareConflict(state, moving))
+
+    return [...planRelocationRecords(facts, planned), ...changes, ...(await planCloudInitRepairs(run, facts))]
   },
+}
+
+/** A killed run may have ejected a VM's cloud-init drive for its migration. */
+async function planCloudInitRepairs(run: DeploymentRun, facts: LabFacts): Promise<readonly DeployOperation[]> {
+  const repairs: DeployOperation[] = []
+
+  for (const { vmid, cloudInitSlot: slot } of collectStartedRelocations(facts).values()) {
+    const via = [...facts.values()].find((fact) => fact.relocations?.some((each) => each.vmid === vmid))?.host
+    if (slot === undefined || via === undefined) continue
+    const missing = await findMissingCloudInitDrive(run.commands, via, vmid, slot)
+    if (missing === null) continue
+
+    const name = run.target.guestOrder?.find((guest) => guest.vmid === vmid)?.name ?? String(vmid)
+    if (!facts.has(missing.node)) {
+      reportWarningsOnce(run, [`${name} has no cloud-init drive until a deployment includes ${missing.node}`])
+      continue
+    }
+    repairs.push(
+      defineOperation('restore-cloud-init', name, {
+        title: 'create its cloud-init drive again',
+        done: 'created its cloud-init drive again',
+        when: 'before-rollout',
+        queue: 'relocations',
+        needsFreshFacts: true,
+        duration: typicalTime('hostCommands'),
+        run: (context) => restoreCloudInitDrive(context.run, via, vmid, slot),
+      }),
+    )
+  }
+  return repairs
 }
 
 /** Asks the nodes only if a guest may have to move or to get a new name. */
@@ -132,19 +172,20 @@ async function checkAgainAndMigrate(
  * Records each migration and rename until a deployment is complete. After a failed run, the manifests cannot tell them
  * from an administrator's changes, so the next run would neither finish them nor undo them for a reverted commit.
  */
-function planRelocationRecords(facts: LabFacts, edits: readonly GuestRenameOrMove[]): readonly DeployOperation[] {
+function planRelocationRecords(facts: LabFacts, edits: readonly Relocation[]): readonly DeployOperation[] {
   const started = collectStartedRelocations(facts)
-  return edits.flatMap(({ host, guest: { vmid }, node, needsMove, needsRename }) => {
+  return edits.flatMap(({ host, guest: { vmid }, node, needsMove, needsRename, storages }) => {
     if (!needsMove && !needsRename) return []
     const earlier = started.get(vmid)
     const isMove = needsMove || earlier?.isMove === true
     const names = unique([...(earlier?.names ?? []), ...(needsRename ? [host] : [])])
+    const cloudInitSlot = storages?.cloudInitSlot ?? earlier?.cloudInitSlot
     return defineBookkeeping('record-relocation', host, {
       title: 'record that its migration or rename has begun',
       done: 'recorded that its migration or rename has begun',
       when: 'before-rollout',
       queue: 'relocations',
-      run: ({ run }) => recordStartedRelocation(run.session, node, { vmid, isMove, names }),
+      run: ({ run }) => recordStartedRelocation(run.session, node, { vmid, isMove, names, cloudInitSlot }),
     })
   })
 }
@@ -156,7 +197,10 @@ export const finishedRelocations: OperationKind = {
     if (!isComplete || planned.relocatesGuests !== true) return []
     const toVmids = (hosts: readonly string[]) => hosts.flatMap((host) => planned.target.guests?.[host]?.vmid ?? [])
     const added = toVmids(earlier.flatMap(({ kind, subject }) => (kind === 'record-relocation' ? [subject] : [])))
-    const excluded = toVmids(planned.without)
+    // The record of an ejected cloud-init drive must outlast a run without the VM's node.
+    const hasAllNodes = planned.without.every((host) => planned.target.hosts[host]?.kind !== 'node')
+    const ejected = [...collectStartedRelocations(facts).values()].filter((each) => each.cloudInitSlot !== undefined)
+    const excluded = [...toVmids(planned.without), ...(hasAllNodes ? [] : ejected.map(({ vmid }) => vmid))]
     const recorded = unique([...collectStartedRelocations(facts).keys(), ...added])
     const vmids = recorded.filter((vmid) => !excluded.includes(vmid))
     if (vmids.length === 0) return []

@@ -33,6 +33,9 @@ import { isStorageOnRootFileSystem } from '../../proxmox/storages.ts'
 import { listVmidsInState } from '../../hosts/open-work/list.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import type { PlannedConfigChange } from './config-changes.ts'
+import type { LabRendering } from '../../bundle/rendering.ts'
+import { listFormerlyDestroyedGuests } from '../../hosts/open-work/destructions.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 
 export function isLossAccepted({ acceptLoss = [] }: DeploymentRun, id: string | undefined): boolean {
   return id !== undefined && (acceptLoss === 'all' || acceptLoss.includes(id))
@@ -56,7 +59,9 @@ export async function checkBackups(
   }
   const isSettled = (job: PruningJob) => job.pausedAt === null && oldJobs.some((old) => isSameJobAndPlace(old, job))
   const formerJobs = jobs.every(isSettled) ? [] : await readFormerJobs(run.session, node)
-  const losses = [...findGuestsLosingTheirLastJob(change, run.progress.heldVmids ?? [], nodesByVmid)]
+  const { heldVmids = [], replacedGuests } = run.progress
+  const excused = [...heldVmids, ...(replacedGuests?.inLab ?? []).map(({ vmid }) => vmid)]
+  const losses = [...findGuestsLosingTheirLastJob(change, excused, nodesByVmid)]
   const checks: PruneCheck[] = []
   for (const [id, own] of groupByKey(jobs, ({ storage }) => storage)) {
     const result = await checkPlace(run, change, id, { jobs: own, oldJobs, nodesByVmid, formerJobs })
@@ -153,6 +158,7 @@ function listRetentionChanges(
 ): readonly BackupRetentionChange[] {
   const vmids = [...(history.nodesByVmid?.keys() ?? [])]
   const restored = listVmidsInState(facts, ['started'])
+  const rejoining = mapRejoiningGuests(facts, target, restored)
   return findBackupRetentionChanges(change, change.previousJobs, vmids, history).map((each) => {
     const name = target.guestOrder?.find(({ vmid }) => String(vmid) === each.vmid)?.name ?? ''
     const fix = `if ${name} is new, give it another VMID; if it is lost, ${adviseOnLostGuests([name])}`
@@ -160,9 +166,25 @@ function listRetentionChanges(
     return {
       ...each,
       ...(restored.includes(Number(each.vmid)) && { formerJob: 'same-place' as const }),
+      ...(each.rules[0]?.kind === 'storage' && rejoining.get(Number(each.vmid))),
       ...(hasOnlyBackups && { fix }),
     }
   })
+}
+
+/** After a revert, a guest returns to the job that it has left. The backups of failed attempts to destroy it may be pruned. */
+function mapRejoiningGuests(
+  facts: LabFacts,
+  target: LabRendering,
+  restored: readonly number[],
+): ReadonlyMap<number, Partial<BackupRetentionChange>> {
+  const rejoining = new Map<number, Partial<BackupRetentionChange>>()
+  for (const { vmid, node, record } of listFormerlyDestroyedGuests(facts, target).map((each) => each.destruction)) {
+    const isBack = record.state === 'returned' && record.backup !== undefined && !restored.includes(vmid)
+    const willBeEmpty = node === null && record.backup === undefined
+    if (!isBack && !willBeEmpty) rejoining.set(vmid, { formerJob: 'same-place', pausedAt: record.attemptsSince })
+  }
+  return rejoining
 }
 
 export async function warnAboutUnmountedFolders(run: DeploymentRun, change: PlannedConfigChange): Promise<void> {

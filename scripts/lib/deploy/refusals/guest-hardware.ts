@@ -34,6 +34,7 @@ import { unique } from '../../../../renderers/shared/collections.ts'
 import type { PerHost, GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { findBalloonFault, findOptionFault } from '../../../../renderers/shared/guests/option-checks.ts'
+import { findRenamedOrMovedGuests, type GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
 
 /**
  * Keeps a run from giving a guest an empty disk in place of its data, and from changing the wrong volume. A problem of a
@@ -93,14 +94,22 @@ interface HardwareConflict {
   readonly next: string
 }
 
-/** Refuses hardware for which a guest's slot or mount point is already in use. Returns warnings. */
-export function refuseGuestHardwareConflict(planned: Pick<RolloutState, 'before' | 'target' | 'facts'>): string[] {
+/**
+ * Refuses hardware for which a guest's slot or mount point is already in use. Returns warnings. A migration among
+ * `relocations` copies each disk to the storage that the lab names.
+ */
+export function refuseGuestHardwareConflict(
+  planned: Pick<RolloutState, 'before' | 'target' | 'facts'>,
+  relocations: readonly GuestRenameOrMove[] = findRenamedOrMovedGuests(planned.facts, planned.target),
+): string[] {
   const { before, target, facts } = planned
   const warnings: string[] = []
   for (const state of listGuestHardwareStates(facts, target, Object.values(before))) {
     const { name } = state
     refuseRejectedOptions(name, state, state.wanted, state.actual)
-    const conflict = [...state.wanted.keys()].map((key) => findConflict(key, state)).find((found) => found !== null)
+    const isMoving = relocations.some(({ host, needsMove }) => host === name && needsMove)
+    const keys = [...state.wanted.keys()].filter((key) => !isMoving || parseGuestKey(key).kind !== storageKind)
+    const conflict = keys.map((key) => findConflict(key, state)).find((found) => found !== null)
     warnings.push(...describeLargerDisks(state), ...findIgnoredIoThreads(state))
     if (state.namedIn !== undefined) warnings.push(...findDisksThatPreventFailover(state))
     if (conflict === undefined) continue

@@ -19,6 +19,7 @@ import { findLastFailedDeployment } from '../../hosts/open-work/list.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { listChangesOfStep } from '../step-writes.ts'
 import { formatHostPath } from '../../hosts/host-path.ts'
+import { formatGuestPartId } from '../../../../renderers/shared/guests/part-id.ts'
 
 /** The lab at the commit that failed, and at the commit to deploy. */
 interface Revisions {
@@ -93,7 +94,7 @@ function describeInputs({ part, affects, whole }: Step, rendering: LabRendering)
       way: bundle?.way ?? null,
       groups: bundle?.groups.filter(({ id }) => whole.includes(id)) ?? [],
       parts: bundle?.parts.filter(({ id, service }) => id === part || networkServices.has(service)) ?? [],
-      guest: allParts.filter(({ id }) => id === `proxmox.guest.${host}`),
+      guest: allParts.filter(({ id }) => id === formatGuestPartId(host)),
     }
   })
   return formatWithoutTimes({ inputs, packages: rendering.packages ?? null })

@@ -4,7 +4,7 @@ import { describeDownMembers, excuseMembers, findDownMembers } from '../../hosts
 import { findPoolShortfalls, needsAllMembers } from '../../rollout/safety/down-members.ts'
 import { findStorageDependants, listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { listRenderedGroups } from '../../bundle/list-groups.ts'
-import { failed, type FailureError } from '../../failure.ts'
+import { failed, nullForFailure, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
 import { kindOf, pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
@@ -25,10 +25,13 @@ import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
 import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
+import { ejectCloudInitDrive, restoreCloudInitDrive, type TargetStorages } from './target-storages.ts'
 
 export interface Relocation extends GuestRenameOrMove {
   readonly live: GuestSummary
   readonly restarts: boolean
+  /** Absent if its disks stay on their storages. */
+  readonly storages?: TargetStorages
   /** The obstacles that the rollout removes. The guest migrates after it. */
   readonly waitsFor?: readonly string[]
 }
@@ -92,7 +95,23 @@ async function renameAndMigrate(run: DeploymentRun, relocation: Relocation): Pro
       (await isRunningUnderOldName(run.commands, node, guest.vmid)) ? `check the task log of ${node}` : null,
     )
   }
-  if (needsMove) await migrateGuest(run, { guest: live, name: host, to: guest.node })
+  if (needsMove) await migrateWithDisks(run, relocation)
+}
+
+async function migrateWithDisks(run: DeploymentRun, { host, guest, node, live, storages }: Relocation): Promise<void> {
+  const migration = { guest: live, name: host, to: guest.node, storageMap: storages?.map }
+  const slot = storages?.cloudInitSlot
+  if (slot === undefined) return await migrateGuest(run, migration)
+
+  await ejectCloudInitDrive(run, node, guest.vmid, slot)
+  try {
+    await migrateGuest(run, migration)
+  } catch (error) {
+    // If this fails too, the relocation's record makes the next run restore the drive.
+    await restoreCloudInitDrive(run, node, guest.vmid, slot).catch(nullForFailure)
+    throw error
+  }
+  await restoreCloudInitDrive(run, guest.node, guest.vmid, slot)
 }
 
 export function deployedLab({ target }: DeploymentRun, facts: LabFacts) {
@@ -109,7 +128,9 @@ export function listGroupMargins(run: DeploymentRun, facts: LabFacts, { host, no
 /** `rename` and `migrate` are the verbs, in the tense that the message needs. */
 export function describeRelocation(relocation: Relocation, rename: string, migrate: string): string {
   const actions = relocation.needsRename ? [`${rename} in Proxmox VE`] : []
-  if (relocation.needsMove) actions.push(`${migrate} from ${relocation.node} to ${relocation.guest.node}`)
+  const pairs = [...(relocation.storages?.map ?? [])].map((pair) => pair.join(' to '))
+  const disks = pairs.length === 0 ? '' : ` (disks from ${pairs.join(', from ')})`
+  if (relocation.needsMove) actions.push(`${migrate} from ${relocation.node} to ${relocation.guest.node}${disks}`)
   return `${actions.join(' and ')}${relocation.restarts ? ', with a restart' : ''}`
 }
 

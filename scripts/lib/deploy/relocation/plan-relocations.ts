@@ -20,6 +20,7 @@ import type { ResumeInput } from '../../engine/operation-kind.ts'
 import { formatMigrateCommand } from '../../proxmox/migrate-guest.ts'
 import { listPlannedChanges } from '../step-writes.ts'
 import { deployedLab, listGroupMargins, isRunningUnderOldName, type Relocation } from './migrate-and-rename.ts'
+import { planTargetStorages } from './target-storages.ts'
 
 /**
  * Changes nothing. Refuses (exit 4) each migration or rename that is not safe. `rollout` may remove obstacles, such as
@@ -51,7 +52,8 @@ export async function planRelocations(
         what: `${host} cannot be migrated or renamed without ${node} and ${guest.node}`,
         next: 'bring the nodes back online, or undo the change',
       })
-    const relocation = applyRestartPolicy(run, edit, live)
+    const storages = edit.needsMove ? await planTargetStorages(run, facts, edit) : undefined
+    const relocation = applyRestartPolicy(run, { ...edit, ...(storages && { storages }) }, live)
     refuseOutage(run, facts, relocation)
     if (!relocation.needsMove) return relocation
     const removed = listObstaclesThatStepsMayRemove(rollout, guest.node)
@@ -89,8 +91,12 @@ async function listRenamesAndMoves(run: DeploymentRun, facts: LabFacts): Promise
  * Skips the restart, with a warning, if restarts are postponed or the guest must keep running. A container needs a
  * restart to migrate, and a managed VM needs one to get its new name.
  */
-function applyRestartPolicy(run: DeploymentRun, edit: GuestRenameOrMove, live: GuestSummary): Relocation {
-  const { host, guest, node } = edit
+function applyRestartPolicy(
+  run: DeploymentRun,
+  edit: Omit<Relocation, 'live' | 'restarts'>,
+  live: GuestSummary,
+): Relocation {
+  const { host, guest, node, storages } = edit
   const takesNewName = edit.needsRename && run.target.hosts[host]?.os !== 'other'
   if (guest.tool === 'qm' && takesNewName && live.hasUnknownStatus === true)
     throw refused('guest-status-unknown', host, {
@@ -100,7 +106,7 @@ function applyRestartPolicy(run: DeploymentRun, edit: GuestRenameOrMove, live: G
   const restarts = live.isRunning && (guest.tool === 'pct' ? edit.needsMove : takesNewName)
   const isHeld = restarts && (guest.keepsRunning === true || findRestartBlocker(run.target, host) !== undefined)
   if (!restarts || (run.postponeRestarts !== true && !isHeld)) return { ...edit, live, restarts }
-  const migration = formatMigrateCommand({ type: 'lxc', vmid: guest.vmid, isRunning: true }, guest.node)
+  const migration = formatMigrateCommand({ type: 'lxc', vmid: guest.vmid, isRunning: true }, guest.node, storages?.map)
   const command = guest.tool === 'pct' ? migration.join(' ') : `qm reboot ${guest.vmid}`
   const dependants = findStorageDependants(run.target, [host]).map(({ name }) => name)
   const first = dependants.length === 0 ? '' : `shut down ${dependants.toReversed().join(', ')} and `
@@ -152,12 +158,13 @@ export async function refuseObstacles(
 /** `earlier` are the relocations planned so far. Guests that migrate to the same node also need memory there. `all` includes the later ones. */
 export async function queryMigrationObstacles(
   { target, commands }: DeploymentRun,
-  { guest, node, live }: Relocation,
+  { guest, node, live, storages }: Relocation,
   earlier: readonly Relocation[],
   all: readonly GuestRenameOrMove[],
 ): Promise<readonly MigrationObstacle[]> {
   const check = await createMigrationCheck(commands, node, [live], {
     antiAffinity: target.antiAffinity,
+    storageMap: storages?.map,
     earlier: earlier.flatMap((each) => (each.needsMove ? [{ guest: each.live, to: each.guest.node }] : [])),
     destinations: new Map(all.flatMap((each) => (each.needsMove ? [[each.guest.vmid, each.guest.node] as const] : []))),
   })
@@ -167,7 +174,11 @@ export async function queryMigrationObstacles(
   const members = check.files.get('corosync.conf')?.match(/(?<=^\s*name: *)\S+/gm) ?? ([] as string[])
   if (!isLabCluster && !members.includes(guest.node))
     return [{ kind: 'cluster', what: `${node} and ${guest.node} are not in the same cluster` }]
-  return await check.findObstacles(live, guest.node)
+
+  const ambiguous = (storages?.ambiguous ?? []).map((id): MigrationObstacle => {
+    return { kind: 'target-storage', what: `a migration copies the disks on ${id} to only one storage` }
+  })
+  return [...ambiguous, ...(await check.findObstacles(live, guest.node))]
 }
 
 /** The obstacles that are removed on the nodes, or go away by themselves. */
@@ -181,6 +192,10 @@ function adviseNextStep({ host, guest, node }: Relocation, obstacles: readonly M
   const steps = obstacles.flatMap(({ fix }) => fix ?? [])
   const others = obstacles.filter(({ fix }) => fix === undefined)
   if (others.length === 0) steps.push('then deploy again')
+  else if (others.some(({ kind }) => kind === 'target-storage'))
+    steps.push(
+      `${restore}, and its storage; or move its disks by hand to a storage that both nodes have, and deploy again`,
+    )
   else if (others.every(({ kind }) => outsideTheLab.includes(kind)))
     steps.push(`fix the problem in Proxmox VE and deploy again, or ${restore}`)
   else steps.push(`${restore}, fix the problem in a separate deployment, then migrate the guest`)

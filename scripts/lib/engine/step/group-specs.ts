@@ -25,6 +25,7 @@ export function buildGroupSpecs(
     .filter((spec) => !isAvailabilityGroupDissolved(spec, state, removedMembers))
     .map((spec) => omitAbsentGroupMembers(spec, { missing: missing(spec.group), removedMembers, lost: state.lost }))
     .filter((spec) => spec.members.length > 0 || !isAvailabilityGroupDissolved(spec, state, removedMembers))
+    .map((spec): HealthCheckSpec => (isInTarget(state, spec.group.id) ? spec : { ...spec, mayBeVacant: true }))
     .map((spec) => omitProbesOfReaddressedGuests(spec, state))
     .map((spec) => (needsAllMembers(spec.group, state.target) ? spec : excuseMembers(addNewProbes(spec), down)))
 }
@@ -59,13 +60,16 @@ function findRemovedGroupMembers(state: RolloutState): readonly RemovedGroupMemb
  */
 function isAvailabilityGroupDissolved(
   { group: { id, kind, minimum }, members }: HealthCheckSpec,
-  { target }: RolloutState,
+  state: RolloutState,
   removed: readonly RemovedGroupMember[],
 ): boolean {
-  const isInTarget = Object.values(target.hosts).some(({ groups }) => groups.some((group) => group.id === id))
-  if (isInTarget) return false
+  if (isInTarget(state, id)) return false
   const remaining = members.filter((member) => !removed.some((entry) => entry.group === id && entry.id === member.id))
   return remaining.length === 0 || (kind === 'quorum' && sumBy(remaining, ({ votes }) => votes) < minimum)
+}
+
+function isInTarget({ target }: RolloutState, id: Id): boolean {
+  return Object.values(target.hosts).some(({ groups }) => groups.some((group) => group.id === id))
 }
 
 function listMembers(bundles: RolloutState['assumed']): readonly RemovedGroupMember[] {

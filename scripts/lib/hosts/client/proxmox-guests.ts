@@ -65,6 +65,16 @@ export async function markGuestsAsCreated(
   await callVerb(session, node, 'seen', { input, timeoutMs: 60_000 })
 }
 
+/** Records that guests have left the lab, so that they do not count as lost once they are destroyed. */
+export async function markGuestsAsReleased(
+  session: Session,
+  node: string,
+  guests: readonly (readonly [vmid: number, name: string])[],
+): Promise<void> {
+  const input = guests.map(([vmid, name]) => ['released', String(vmid), name])
+  await callVerb(session, node, 'seen', { input, timeoutMs: 60_000 })
+}
+
 /** Lets the next run continue the creation, with the settings that the lab has by then. */
 export async function markCreationAsUnfinished(session: Session, name: string, plan: GuestCreationPlan): Promise<void> {
   const input = [['unfinished', String(plan.vmid), name]]
@@ -77,10 +87,14 @@ export interface StartedRelocation {
   readonly isMove: boolean
   /** The names that runs have given the guest, or were about to. */
   readonly names: readonly string[]
+  /** The slot of a VM's cloud-init drive, if a run has ejected it for the migration, or was about to. */
+  readonly cloudInitSlot?: string | undefined
 }
 
 export async function recordStartedRelocation(session: Session, node: string, begun: StartedRelocation): Promise<void> {
-  const input = [['begun', String(begun.vmid), begun.isMove ? 'move' : 'stay', begun.names.join(',') || '-']]
+  const { vmid, isMove, names, cloudInitSlot } = begun
+  const slot = cloudInitSlot === undefined ? [] : [cloudInitSlot]
+  const input = [['begun', String(vmid), isMove ? 'move' : 'stay', names.join(',') || '-', ...slot]]
   await callVerb(session, node, 'relocations', { input, timeoutMs: 60_000 })
 }
 

@@ -17,6 +17,8 @@ export interface RecoveryRecord {
   readonly isRebuild?: boolean
   /** The volume ID of the backup. */
   readonly backup?: string
+  /** When the guest was created empty, in seconds since 1970. Older backups are those of the lost guest. */
+  readonly emptySince?: number
   /** HA had the guest, and ignores it until it has started. */
   readonly pausesHa?: boolean
   /** Where the restore writes. Its own volumes are those with the VMID that are not among `others`. */

@@ -30,6 +30,8 @@ export interface HealthCheckSpec {
   readonly newProbes?: ReadonlyMap<Id, readonly Probe[]>
   /** The members that may fail their probes. One that cannot be asked is still a fault. */
   readonly mayBeDown?: ReadonlySet<Id>
+  /** Set if no member has to be the active one, because the group is being removed. Two active ones remain a fault. */
+  readonly mayBeVacant?: true
   /** Probes whose failure is no fault. They run on every member. */
   readonly optionalProbes?: readonly Probe[]
   /**
@@ -198,7 +200,8 @@ function summarizeHealth(spec: HealthCheckSpec, results: readonly MemberResult[]
       return value === undefined ? [] : { host: member.host, value }
     })
     const disagreement = describeDisagreement(check, reported)
-    if (disagreement !== null) disagreements.push(disagreement)
+    const isExcused = spec.mayBeVacant && check.across === 'one' && reported.every(({ value }) => value === '')
+    if (disagreement !== null && !isExcused) disagreements.push(disagreement)
     if (check.across === 'same') agreedValues.set(title, reported[0]?.value ?? '')
   }
   const isOnlyPausing = unreachable.size === 0 && disagreements.length === 0 && down.size > 0

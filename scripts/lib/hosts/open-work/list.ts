@@ -13,9 +13,19 @@ import {
   type GuestRecovery,
   type MaintenanceRecord,
 } from './records.ts'
+import { collectDestructions, isUnfinishedDestruction } from './destructions.ts'
 
 export type OpenWorkKind =
-  'shutdown' | 'maintenance' | 'update' | 'noout' | 'stopped-guests' | 'recovery' | 'relocation' | 'failed-run'
+  | 'shutdown'
+  | 'maintenance'
+  | 'update'
+  | 'noout'
+  | 'stopped-guests'
+  | 'creation'
+  | 'recovery'
+  | 'relocation'
+  | 'destruction'
+  | 'failed-run'
 
 export interface OpenWork {
   readonly kind: OpenWorkKind
@@ -32,6 +42,8 @@ export interface OpenWork {
   readonly command: string
   /** Set for a maintenance whose end has begun, so that its node is no longer safe to power off. */
   readonly isEnding?: true
+  /** Set for a creation that its node is still working on, although the run that began it may have ended. */
+  readonly isRunning?: true
 }
 
 const deployCommand = 'quorate deploy --apply'
@@ -42,7 +54,9 @@ export function listOpenWork(facts: LabFacts, target: LabRendering): readonly Op
     ...listShutdown(facts),
     ...listMaintenance(facts, target),
     ...[...facts.values()].flatMap((fact) => listWorkOfHost(fact, facts, target)),
+    ...[...facts.values()].flatMap((fact) => listCreations(fact, facts, target)),
     ...listWorkOfGuests(facts, target),
+    ...listDestructions(facts),
     ...listFailedRun(facts),
   ]
 }
@@ -136,6 +150,24 @@ function listWorkOfHost(fact: HostFacts, facts: LabFacts, target: LabRendering):
   return list
 }
 
+/** No command finishes the creation of a guest that has left the lab, but its node may still be about to start it. */
+function listCreations(fact: HostFacts, facts: LabFacts, target: LabRendering): readonly OpenWork[] {
+  const { host, guests = [], runningCreations = [] } = fact
+  const createFor = (what: string) => createEntry('creation', [host], what, deployCommand)
+  const list = runningCreations.map((vmid): OpenWork => {
+    return { ...createFor(`the creation of ${nameGuest(target, vmid)} is running on ${host}`), isRunning: true }
+  })
+
+  for (const { vmid, node, recordedState } of guests) {
+    if (node !== host || recordedState !== 'making') continue
+    const name = nameGuest(target, vmid)
+    const isRunning = [...facts.values()].some((each) => each.runningCreations?.includes(vmid))
+    if (!isRunning && target.hosts[name] !== undefined)
+      list.push(createFor(`the creation of ${name} on ${host} is not finished`))
+  }
+  return list
+}
+
 /** No command finishes the recovery of a guest that has left the lab. */
 function listWorkOfGuests(facts: LabFacts, target: LabRendering): readonly OpenWork[] {
   const list: OpenWork[] = []
@@ -161,6 +193,23 @@ function listWorkOfGuests(facts: LabFacts, target: LabRendering): readonly OpenW
     })
   }
   return list
+}
+
+/** The host is the guest's node, which a timer may tell to start the guest again. */
+function listDestructions(facts: LabFacts): readonly OpenWork[] {
+  return [...collectDestructions(facts).values()]
+    .filter(isUnfinishedDestruction)
+    .map(({ vmid, node, recordedOn, record }) => ({
+      ...createEntry(
+        'destruction',
+        [node ?? recordedOn],
+        `the destruction of ${record.name} is not finished`,
+        deployCommand,
+      ),
+      recordedOn: listHostsWhere(facts, ({ destructions = [] }) => destructions.some((each) => each.vmid === vmid)),
+      down: record.wasRunning === true && node !== null ? [record.name] : [],
+      ignoredByHa: record.references?.ha === undefined ? [] : [vmid],
+    }))
 }
 
 function listFailedRun(facts: LabFacts): readonly OpenWork[] {

@@ -107,6 +107,10 @@ export function estimateRelocation(
   ])
 }
 
+export function estimateDestruction(guest: string, hasFinalBackup: boolean): DurationEstimate {
+  return addDurations([typicalTime('stopGuests'), hasFinalBackup && transferTime('backup', guest)])
+}
+
 /** `changes` counts the nodes that join or leave. */
 export function estimateClusterChange(isCreated: boolean, changes: number): DurationEstimate {
   return { seconds: (isCreated ? typicalSeconds.createCluster : 0) + changes * typicalSeconds.changeClusterMember }

@@ -32,6 +32,8 @@ export interface PackageInstallResult {
   readonly packages: readonly string[]
   /** The units of these packages that stay stopped until a rollout step deploys their files. */
   readonly heldBack: readonly string[]
+  /** What the host's other parts still need, after an installation with `onlyParts`. */
+  readonly missing?: readonly string[]
   /** Names the other units that stay disabled, if the user may expect them to run. */
   readonly warning?: string
 }
@@ -72,7 +74,8 @@ export async function installMissingPackages(
   const installed = await planAndInstall(tools, bundle, state.lacked, options)
   const { lacked, missing } = await queryMissingPackages(tools, target, selected)
   if (lacked.length > 0) throw packageFilesMissingError(host, lacked, missing)
-  return installed
+  if (options.onlyParts === undefined) return installed
+  return { ...installed, missing: (await queryMissingPackages(tools, target, bundle)).lacked }
 }
 
 /**

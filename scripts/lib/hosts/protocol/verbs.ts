@@ -86,6 +86,8 @@ const guests = repeatedRecord({
   name: nullableField(anyTextField),
   lock: nullableField(anyTextField),
   creation: anyTextField,
+  identifiers: nullableField(anyTextField),
+  recordedIdentifiers: nullableField(anyTextField),
 })
 
 /**
@@ -199,8 +201,21 @@ const hostStatus = {
   serial: repeatedRecord({ path: nonEmptyField, number: integerField }),
   key: keyPairs,
   guest: guests,
+  creating: repeatedRecord({ vmid: integerField }),
+  destruction: repeatedRecord({
+    vmid: integerField,
+    node: nullableField(nonEmptyField),
+    name: nullableField(nonEmptyField),
+    marker: nullableField(nonEmptyField),
+    json: nonEmptyField,
+  }),
   recovery: repeatedRecord({ vmid: integerField, node: nullableField(nonEmptyField), json: nonEmptyField }),
-  relocation: repeatedRecord({ vmid: integerField, kind: nonEmptyField, names: commaListField(anyTextField) }),
+  relocation: repeatedRecord({
+    vmid: integerField,
+    kind: nonEmptyField,
+    names: commaListField(anyTextField),
+    slot: nullableField(anyTextField),
+  }),
   'guest-files': repeatedRecord({ vmid: integerField, header: nonEmptyField }),
   'newer-repository': flag,
   'stopped-guests': optionalRecord({ json: base64TextField }),

@@ -9,6 +9,7 @@ import type { HostStatusReply } from '../client/inspection.ts'
 import type { MaintenanceRecord, GuestRecovery, RecordedGuests } from '../open-work/records.ts'
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { HealthCheckStatus } from './host-problems.ts'
+import type { ReportedDestruction } from '../client/destructions.ts'
 
 /** The facts of the hosts that answered an inspection, by host. */
 export type LabFacts = ReadonlyMap<string, HostFacts>
@@ -107,10 +108,14 @@ export interface HostFacts {
   readonly keys: Readonly<Record<Id, KeyPairGeneratedOnHost>>
   /** What a node knows about the requested guests. Absent if none were requested. */
   readonly guests?: readonly GuestCreationStatus[]
+  /** The VMIDs of the guests that this node is creating right now. Absent if there are none. */
+  readonly runningCreations?: readonly number[]
   /** Absent if there are none in the node's cluster. */
   readonly relocations?: readonly StartedRelocation[]
   /** Absent if there are none in the node's cluster. */
   readonly recoveries?: readonly GuestRecovery[]
+  /** Absent if there are none in the node's cluster. */
+  readonly destructions?: readonly ReportedDestruction[]
   /** Absent if there are none in the node's cluster. */
   readonly guestFiles?: readonly GuestFilesHeader[]
   /** Set if a run has shut down guests for the restart of their storage server, and has not started them again. */
@@ -199,8 +204,9 @@ export interface GuestCreationStatus {
    * - making: creation began, and the guest has not been started yet or was unreachable.
    * - made: the guest has been started.
    * - stopped: a run rolled back everything that it deployed to the guest.
+   * - released: the guest has left the lab.
    */
-  readonly recordedState: 'making' | 'made' | 'stopped' | null
+  readonly recordedState: 'making' | 'made' | 'stopped' | 'released' | null
   /** The name under which the guest's creation was recorded. */
   readonly recordedName: string | null
   /**
@@ -211,6 +217,8 @@ export interface GuestCreationStatus {
   readonly tool: 'pct' | 'qm' | null
   readonly name: string | null
   readonly lock: string | null
+  /** Set if the guest has the UUID or a MAC address that the last deployment recorded for its VMID. */
+  readonly hasRecordedIdentifier?: true
   /** Whether this node is creating the guest right now. */
   readonly isCreating: boolean
   /** Set if this node's last attempt failed, which may be before anything was recorded. */

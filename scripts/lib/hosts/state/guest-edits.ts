@@ -8,6 +8,7 @@ import { renameGuestsInBundle, type GuestRenames } from '../../bundle/guests/gue
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { StartedRelocation } from '../client/proxmox-guests.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
+import { parseGuestPartId } from '../../../../renderers/shared/guests/part-id.ts'
 
 export interface GuestRenameOrMove {
   readonly host: string
@@ -19,16 +20,21 @@ export interface GuestRenameOrMove {
   readonly needsMove: boolean
 }
 
+interface DeployedGuest extends Pick<GuestCreationPlan, 'node' | 'tool'> {
+  readonly name: string
+}
+
 /**
  * Each guest's node and name at the last deployment, by VMID. After a killed run, a guest may be recorded on two nodes.
  */
-function listDeployed(facts: LabFacts): ReadonlyMap<number, readonly { node: string; name: string }[]> {
-  const found = new Map<number, { node: string; name: string }[]>()
+export function listDeployedGuests(facts: LabFacts): ReadonlyMap<number, readonly DeployedGuest[]> {
+  const found = new Map<number, DeployedGuest[]>()
   for (const { id, files } of [...facts.values()].flatMap(({ manifest }) => manifest?.parts ?? [])) {
-    const [, name] = id.split('.guest.')
+    const name = parseGuestPartId(id)
     const config = parseGuestConfigPath(files[0]?.path ?? '')
-    if (name === undefined || config === null) continue
-    found.set(config.vmid, [...(found.get(config.vmid) ?? []), { node: config.node, name }])
+    if (name === null || config === null) continue
+    const tool = config.type === 'lxc' ? 'pct' : 'qm'
+    found.set(config.vmid, [...(found.get(config.vmid) ?? []), { node: config.node, tool, name }])
   }
   return found
 }
@@ -37,13 +43,14 @@ function listDeployed(facts: LabFacts): ReadonlyMap<number, readonly { node: str
 function listCreatedNames(facts: LabFacts): ReadonlyMap<number, readonly { name: string }[]> {
   const found = new Map<number, { name: string }[]>()
   for (const { vmid, name, recordedName, recordedState } of [...facts.values()].flatMap(({ guests = [] }) => guests))
-    if (recordedState === 'made' && name !== null && name === recordedName) found.set(vmid, [{ name }])
+    if ((recordedState === 'made' || recordedState === 'released') && name !== null && name === recordedName)
+      found.set(vmid, [{ name }])
   return found
 }
 
 /** The facts as if renamed guests had always had their new names. */
 export function applyGuestRenamesToFacts(facts: LabFacts, { guests = {}, hosts }: LabRendering): LabFacts {
-  const deployed = listDeployed(facts)
+  const deployed = listDeployedGuests(facts)
   const created = listCreatedNames(facts)
   const deployedNames = new Set([...deployed.values()].flat().map(({ name }) => name))
   const renames = new Map<string, string>()
@@ -71,7 +78,7 @@ export function collectStartedRelocations(facts: LabFacts): ReadonlyMap<number, 
 
 /** Ignores guests that HA or an administrator migrated, as long as their "node" in the lab is unchanged. */
 export function findRenamedOrMovedGuests(facts: LabFacts, { guests = {} }: LabRendering): readonly GuestRenameOrMove[] {
-  const deployed = listDeployed(facts)
+  const deployed = listDeployedGuests(facts)
   const newNames = new Set(collectGuestRenames(facts).values())
   const started = collectStartedRelocations(facts)
   const reported = [...facts.values()].flatMap((fact) => fact.guests ?? [])

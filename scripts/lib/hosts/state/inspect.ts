@@ -27,6 +27,8 @@ import type {
   GuestCreationStatus,
 } from './facts.ts'
 import { parseHealthCheck, describeHostProblems } from './host-problems.ts'
+import { haveCommonIdentifier } from './volume-record.ts'
+import { toReportedDestruction } from '../open-work/destructions.ts'
 
 export interface HostInspectionQuery extends HostStatusQuery {
   /** The host's own VMID. A manifest with that VMID belongs to it, even under another name. */
@@ -100,7 +102,12 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
   })
   const daemons = status['ceph-daemon'].map(({ name }) => name)
   const states = Object.fromEntries(units.map(({ name, state }) => [name, state]))
-  const relocations = status.relocation.map(({ vmid, kind, names }) => ({ vmid, isMove: kind === 'move', names }))
+  const relocations = status.relocation.map(({ vmid, kind, names, slot }) => ({
+    vmid,
+    isMove: kind === 'move',
+    names,
+    ...(slot !== null && { cloudInitSlot: slot }),
+  }))
   return omitUndefined({
     recordedGuests: (note ?? stopped) && recordedGuests,
     failedRunRecord: status.failed?.json,
@@ -123,9 +130,11 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
     heldBack: unlessEmpty(unique(status.held.map(({ unit }) => unit))),
     units: units.some(({ state }) => state !== 'starts') ? { states, parents: status['unit-parent'] } : undefined,
     guests: unlessEmpty(status.guest.map(toGuestCreationStatus)),
+    runningCreations: unlessEmpty(status.creating.map(({ vmid }) => vmid)),
     hasStoppedGuests: flag('stopped-guests'),
     guestFiles: unlessEmpty(status['guest-files'].map(parseGuestFilesHeader)),
     recoveries: unlessEmpty(status.recovery.map(toGuestRecovery)),
+    destructions: unlessEmpty(status.destruction.map(toReportedDestruction)),
     relocations: unlessEmpty(relocations),
   })
 }
@@ -166,9 +175,10 @@ function toPveNodeClusterFacts(record: NonNullable<HostStatusReply['pve']>): Pve
   return { ...facts, confHashAfterJoin: formed, pvecmStatus: move, isMounted, guests: Object.fromEntries(guests) }
 }
 
-const recordedStates = ['making', 'made', 'stopped'] as const
+const recordedStates = ['making', 'made', 'stopped', 'released'] as const
 
-function toGuestCreationStatus({ note, notedName, creation, ...guest }: GuestCreationRecord): GuestCreationStatus {
+function toGuestCreationStatus(record: GuestCreationRecord): GuestCreationStatus {
+  const { note, notedName, creation, identifiers, recordedIdentifiers, ...guest } = record
   return {
     ...guest,
     recordedState: recordedStates.find((known) => known === note) ?? null,
@@ -176,6 +186,7 @@ function toGuestCreationStatus({ note, notedName, creation, ...guest }: GuestCre
     isCreating: creation === 'running',
     ...(!['none', 'running', '0'].includes(creation) && { hasCreationFailed: true }),
     ...(creation === '0' && { wasCreatedHere: true }),
+    ...(haveCommonIdentifier(identifiers ?? '', recordedIdentifiers ?? '') && { hasRecordedIdentifier: true }),
   }
 }
 

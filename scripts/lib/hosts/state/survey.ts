@@ -75,6 +75,7 @@ function buildInspectionQuery(target: LabRendering, host: string): HostInspectio
   const packagesByPath = Object.fromEntries(packages.map(([name, path]) => [path, name]))
   const otherPaths = bundle.parts.flatMap(({ needs }) => [...needs.directories, ...Object.keys(needs.byHand ?? {})])
   const serials = Object.entries(fileSerialNumbersByPath({ ...target, hosts: { [host]: bundle } }))
+  const guests = bundle.kind === 'node' ? { ...target.guests, ...target.guestsToDestroy } : {}
   const secretIds = unique(files.flatMap((file) => Object.keys(file.secrets)))
   return omitUndefined({
     ...buildUnitInspectionQuery(target, host),
@@ -86,7 +87,7 @@ function buildInspectionQuery(target: LabRendering, host: string): HostInspectio
     keys: secretIds.filter((id) => target.secrets[id]?.madeOn === bundle.host).toSorted(),
     vmid: bundle.way.guest?.vmid,
     repository: target.repositories?.[host],
-    guests: bundle.kind === 'node' ? Object.values(target.guests ?? {}).map(({ vmid }) => vmid) : undefined,
+    guests: bundle.kind === 'node' ? Object.values(guests).map(({ vmid }) => vmid) : undefined,
   })
 }
 

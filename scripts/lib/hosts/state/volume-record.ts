@@ -45,8 +45,19 @@ export function formatVolumeRecord(record: VolumeRecord): string {
 
 export function listIdentifiers(actual: GuestLines): readonly string[] {
   const values = [...actual].flatMap(([key, value]) => (isProxmoxNicKey(key) || key === 'smbios1' ? [value] : []))
-  const text = values.join().toLowerCase()
-  return text.match(/(?:[\da-f]{2}:){5}[\da-f]{2}|uuid=[\da-f-]+/g) ?? []
+  return extractIdentifiers(values.join())
+}
+
+function extractIdentifiers(text: string): readonly string[] {
+  return text.toLowerCase().match(/(?:[\da-f]{2}:){5}[\da-f]{2}|uuid=[\da-f-]+/g) ?? []
+}
+
+/** If both texts have a UUID, that decides, because a MAC address may be given to another guest to keep its DHCP lease. */
+export function haveCommonIdentifier(one: string, other: string): boolean {
+  const [first, second] = [extractIdentifiers(one), extractIdentifiers(other)]
+  const isUuid = (each: string) => each.startsWith('uuid=')
+  const deciding = first.some(isUuid) && second.some(isUuid) ? first.filter(isUuid) : first
+  return deciding.some((each) => second.includes(each))
 }
 
 /** Forgets the volumes of an earlier guest with this VMID. A guest that returns to the lab keeps its record. */

@@ -18,6 +18,8 @@ import {
 import { pullGuests } from './pull-guests.ts'
 import { indexWorkingFiles, type PullState, type WorkingTree, type PullInput } from './working-tree.ts'
 import { pullServiceFile } from './service-edits.ts'
+import { hideOtherGuests } from '../../proxmox/guests/hide-other-guests.ts'
+import { describeReplacedGuest, findReplacedGuests } from '../../proxmox/guests/identity.ts'
 
 export interface PullPlan {
   /** `before` is null for a new file. */
@@ -58,14 +60,20 @@ function findVmids({ lab }: WorkingTree, { guests }: ClusterSnapshot, word: stri
 
 /** Adds the conflicts and the disks that leave the lab to the state, and returns the rest. `start` is the working tree before the pull. */
 function reportRemainingDrift(state: PullState, start: WorkingTree): readonly string[] {
-  const { facts, selectedVmids, cluster } = state
+  const { selectedVmids, cluster } = state
   const { rendering } = state.tree
+  const replaced = findReplacedGuests(state.facts, rendering)
+  const facts = hideOtherGuests(state.facts, replaced)
   const isSelected = (path: string) => selectedVmids?.some((vmid) => isConfigOfGuest(path, vmid)) ?? true
   const left: string[] = []
   const deletedPaths = [...cluster.deployed.keys()].filter((path) => !cluster.texts.has(path) && isSelected(path))
   for (const { name, vmid } of rendering.guestOrder ?? [])
-    if (deletedPaths.some((path) => isConfigOfGuest(path, vmid)))
+    if (deletedPaths.some((path) => isConfigOfGuest(path, vmid)) && !replaced.some((each) => each.vmid === vmid))
       left.push(`${name} no longer exists; run "quorate restore ${name}", or delete its file`)
+  for (const guest of replaced.filter(({ vmid }) => selectedVmids?.includes(vmid) ?? true)) {
+    const { what, next } = describeReplacedGuest(guest)
+    left.push(`${what}, which is not pulled; ${next}`)
+  }
   const disks = describeDiskDrift(facts, rendering)
   for (const { path, what, next } of disks) if (isSelected(path)) left.push(`${what}; ${next}`)
   for (const { what } of describeDiskDrift(facts, start.rendering)) {

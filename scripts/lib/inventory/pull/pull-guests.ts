@@ -12,6 +12,7 @@ import { listGuestEdits } from './guest-edits.ts'
 import { fitNicsToNetworks, omitDefaults } from './guest-file.ts'
 import type { LabEdit, PullChange } from './lab-edit.ts'
 import { indexWorkingFiles, applyChanges, type PullState, type WorkingTree } from './working-tree.ts'
+import { findReplacedGuests } from '../../proxmox/guests/identity.ts'
 
 interface GuestContext {
   readonly state: PullState
@@ -26,11 +27,12 @@ export function pullGuests(state: PullState): void {
   const defaults = readGuestDefaults(parseYaml(defaultsText).value, () => [])
   const context = { state, defaults, reservedTags: listReservedTags(tree, defaults), working: indexWorkingFiles(tree) }
   const hosts = new Map(Object.values(tree.lab.hosts).map((host) => [host.guest?.vmid, host]))
+  const replaced = findReplacedGuests(state.facts, tree.rendering)
   const changes: PullChange[] = []
   for (const guest of state.cluster.guests) {
     const { name, vmid, type, isTemplate } = guest.fact
     const isSelected = selectedVmids?.includes(vmid) ?? isTemplate !== true
-    if (!isSelected) continue
+    if (!isSelected || replaced.some((each) => each.vmid === vmid)) continue
     const host = hosts.get(vmid)
     const skip = (why: string) => state.notes.push(`${host?.name ?? name} (${vmid}) is skipped, because ${why}`)
     if (guest.whyTemporary !== null) skip(guest.whyTemporary)

@@ -7,7 +7,7 @@ import { addMissingNodeFiles, type ArchivedFile } from '../../hosts/client/recov
 import type { Operation } from '../../hosts/operations/operation.ts'
 import { fingerprintBackupKey } from '../../proxmox/backup-keys.ts'
 import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
-import type { RestoreContext } from './request.ts'
+import type { RestoreContext } from '../../deploy/restore/request.ts'
 
 export interface NodeArchive {
   readonly node: string

@@ -8,10 +8,10 @@ import { listBackups } from '../../proxmox/backups.ts'
 import { refuseIfStopped } from '../../hosts/stop.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { planNodeFiles, type NodeArchive } from './node-files.ts'
-import { needsRestore, type GuestWhereabouts, type GuestSurvey } from './survey-guests.ts'
-import type { RestoreContext } from './request.ts'
+import { needsRestore, type GuestWhereabouts, type GuestSurvey } from '../../deploy/restore/survey-guests.ts'
+import type { RestoreContext } from '../../deploy/restore/request.ts'
 import { listUnrestored, type RecoveryOutcome, type RecoveryTools } from './recovery.ts'
-import { createGuestOutcome, restoreGuests, type GuestRestoreOutcome } from './restore-guests.ts'
+import { createGuestOutcome, restoreGuests, type GuestRestoreOutcome } from '../../deploy/restore/restore-guests.ts'
 
 export interface RebuildRequest {
   readonly apply: boolean

@@ -8,9 +8,9 @@ import {
   variableTime,
   type DurationEstimate,
 } from '../../rollout/typical-times.ts'
-import { needsRestore, type GuestSurvey } from './survey-guests.ts'
-import type { RestoreContext } from './request.ts'
-import { restoreGuests, type GuestRestoreOutcome } from './restore-guests.ts'
+import { needsRestore, type GuestSurvey } from '../../deploy/restore/survey-guests.ts'
+import type { RestoreContext } from '../../deploy/restore/request.ts'
+import { restoreGuests, type GuestRestoreOutcome } from '../../deploy/restore/restore-guests.ts'
 
 export interface RecoveryTools {
   /** Takes no lease. */

@@ -48,6 +48,15 @@ import { dedupeFilesSharedByPmxcfs } from '../../hosts/state/pmxcfs-sharing.ts'
 import type { RebuildReadiness, SecretsReader } from './rebuild-readiness.ts'
 import { queryGuestsAndBackups, type GuestOverview } from './guest-overview.ts'
 import { toHostStatus, type HostDriftStatus } from './host-drift.ts'
+import { hideOtherGuests } from '../../proxmox/guests/hide-other-guests.ts'
+import {
+  describeReplacedGuest,
+  findReplacedDepartingGuests,
+  findReplacedGuests,
+  indexGuestIdentities,
+  type ReplacedGuest,
+} from '../../proxmox/guests/identity.ts'
+import { queryFinalBackups, type FinalBackup } from './final-backups.ts'
 
 export interface LabDriftStatus extends DriftDetails {
   readonly format: 1
@@ -69,6 +78,8 @@ export interface LabDriftStatus extends DriftDetails {
   readonly rebuild?: RebuildReadiness
   /** Absent if there are no guests on Proxmox VE, or if groups were not probed. */
   readonly guests?: readonly GuestOverview[]
+  /** Absent if there are none, or if groups were not probed. */
+  readonly finalBackups?: readonly FinalBackup[]
 }
 
 /** Times are in ISO 8601. */
@@ -91,6 +102,13 @@ export interface DriftDetails {
   readonly disks?: readonly DiskDrift[]
   /** The guests of the lab that once existed, and that no node has. */
   readonly missingGuests?: readonly string[]
+  /** The guests of the lab that are gone, and whose VMID another guest has. They are not among `missingGuests`. */
+  readonly replacedGuests?: readonly {
+    readonly name: string
+    readonly vmid: number
+    readonly what: string
+    readonly next: string
+  }[]
   /** The lab's backup jobs that keep all backups until a deployment has listed their storage. That is not drift. */
   readonly pausedPruning?: readonly PausedJob[]
 }
@@ -121,9 +139,11 @@ export async function queryLabDriftStatus(
     const versions = { target: rendering, renderers, deployedCommit, renderCommit }
     const stoppedGuests = await listPendingChanges(session, versions, all)
     const hosts = (selected ?? [...all.facts.keys(), ...all.unreachable.keys(), ...all.stopped.keys()]).toSorted()
-    const hold = holdHaFiles(rendering, new Map([...all.facts].filter(([host]) => selected?.includes(host) !== false)))
+    const replaced = findReplacedGuests(all.facts, rendering)
+    const visible = hideOtherGuests(all.facts, [...replaced, ...findReplacedDepartingGuests(all.facts, rendering)])
+    const hold = holdHaFiles(rendering, new Map([...visible].filter(([host]) => selected?.includes(host) !== false)))
     const { facts } = hold
-    const inspected = { ...all, facts }
+    const inspected = { ...all, facts, replaced }
 
     const outdatedHosts = history && (await findHostsOnOlderCommit([...facts.values()], hold.target, history))
     const manifests = [...facts.values()].flatMap(({ manifest }) => manifest ?? [])
@@ -136,11 +156,18 @@ export async function queryLabDriftStatus(
     const ceph = probesGroups ? await queryCephStatus(session, candidates) : null
     const pveNodes = nodes.flatMap((host) => facts.get(host) ?? []).filter(({ pve }) => pve !== null)
     const queries = cacheQueries(commands)
-    const [{ guests, rebuild, live }, storageProblems] = await Promise.all([
+    const [{ guests, rebuild, live }, storageProblems, finalBackups] = await Promise.all([
       probesGroups
         ? queryGuestsAndBackups(queries, rendering, inspected, pveNodes, clock.now(), readSecrets, history)
         : { guests: [], rebuild: null, live: [] },
       mapConcurrently(probesGroups ? pveNodes : [], (fact) => queryStorageProblems(queries, fact)),
+      probesGroups
+        ? queryFinalBackups(
+            queries,
+            facts,
+            pveNodes.map(({ host }) => host),
+          )
+        : [],
     ])
 
     const driftedFiles = groupByKey(findDriftedFiles(facts), ({ host }) => host)
@@ -166,10 +193,11 @@ export async function queryLabDriftStatus(
       ceph: ceph ?? undefined,
       rebuild: rebuild ?? undefined,
       guests: unlessEmpty(guests),
+      finalBackups: unlessEmpty(finalBackups),
       ...toStoppedGuestsKey(stoppedGuests),
       maintenance: describeMaintenance(facts, rendering),
       openWork: unlessEmpty(openWork),
-      ...describeDrift(facts, rendering),
+      ...describeDrift(facts, rendering, replaced),
       otherGuests: others.length > 0 ? await queryOtherGuestStatus(commands, rendering, others, guests) : undefined,
     })
   })
@@ -209,7 +237,11 @@ function describeMaintenance(facts: LabFacts, rendering: LabRendering): Maintena
 }
 
 /** Says in the lab's terms what was changed in Proxmox VE. */
-export function describeDrift(facts: LabFacts, lab: LabRendering): DriftDetails {
+export function describeDrift(
+  facts: LabFacts,
+  lab: LabRendering,
+  replaced: readonly ReplacedGuest[] = [],
+): DriftDetails {
   const labFiles = indexCoManagedFiles(Object.values(lab.hosts))
   const settings = dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).flatMap(({ host, path }) =>
     compareDriftWithLab(facts.get(host), path, labFiles).map((each) => ({
@@ -219,14 +251,23 @@ export function describeDrift(facts: LabFacts, lab: LabRendering): DriftDetails 
       ...(hasDiskGrown(each) && { isPermanent: true as const }),
     })),
   )
-  const statuses = [...facts.values()].flatMap(({ guests = [] }) => guests)
-  const missing = new Set(statuses.filter(({ recordedState }) => recordedState === 'made').map(({ vmid }) => vmid))
-  for (const { vmid, node } of statuses) if (node !== null) missing.delete(vmid)
+
+  const identities = indexGuestIdentities(facts)
+  const missing = (lab.guestOrder ?? []).filter((guest) => {
+    if (lab.guests?.[guest.name] === undefined) return false
+    const identity = identities.identify(guest)
+    const isGone = identity.kind === 'absent' && identity.status.recordedState === 'made'
+    return isGone && identities.hasCurrentRecord(guest) && !replaced.some(({ name }) => name === guest.name)
+  })
+
   return omitUndefined({
     settings: unlessEmpty(settings),
     disks: unlessEmpty(describeDiskDrift(facts, lab)),
     pausedPruning: unlessEmpty(listPausedJobs(facts)),
-    missingGuests: unlessEmpty(lab.guestOrder?.filter(({ vmid }) => missing.has(vmid)).map(({ name }) => name)),
+    missingGuests: unlessEmpty(missing.map(({ name }) => name)),
+    replacedGuests: unlessEmpty(
+      replaced.map((guest) => ({ name: guest.name, vmid: guest.vmid, ...describeReplacedGuest(guest) })),
+    ),
   })
 }
 

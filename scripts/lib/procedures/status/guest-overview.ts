@@ -27,6 +27,8 @@ import {
   type RebuildReadiness,
   type SecretsReader,
 } from './rebuild-readiness.ts'
+import { collectRecoveries } from '../../hosts/open-work/list.ts'
+import type { ReplacedGuest } from '../../proxmox/guests/identity.ts'
 
 export interface GuestOverview extends GuestState {
   readonly vmid: number
@@ -36,6 +38,8 @@ export interface GuestOverview extends GuestState {
   /** Set if that backup has failed verification. */
   readonly isLastBackupDamaged?: true
   readonly backupState: BackupState
+  /** Set if the lab's backup job leaves it out, because it was created empty. */
+  readonly areBackupsHeld?: true
   /** The keys that change at the guest's next start. */
   readonly pending: readonly string[]
 }
@@ -50,7 +54,10 @@ export interface GuestsAndBackups {
 }
 
 type GuestRow = Omit<GuestOverview, 'lastBackup' | 'backupState'>
-type Inspection = Pick<InspectionWithStoppedGuests, 'facts' | 'unreachable' | 'stopped'>
+
+interface Inspection extends Pick<InspectionWithStoppedGuests, 'facts' | 'unreachable' | 'stopped'> {
+  readonly replaced?: readonly ReplacedGuest[]
+}
 
 interface GuestSearch extends Inspection {
   readonly commands: PveQueryRunner
@@ -76,12 +83,23 @@ export async function queryGuestsAndBackups(
   if (found.length === 0) return { guests: [], rebuild: null, live: [] }
   const absentNodes = [...inspection.unreachable.keys()].filter((host) => runsProxmox(target.hosts[host]))
   const evidence = await queryBackupEvidence({ commands, target, facts: nodes, absentNodes, readSecrets })
+  const recoveries = collectRecoveries(inspection.facts)
+
   const rated = await mapConcurrently(found, async (guest) => {
-    const owner = { ...guest, name: guest.row.isInLab ? guest.row.name : null }
+    const { name, isInLab } = guest.row
+    const sharesVmid = inspection.replaced?.some(({ vmid }) => vmid === guest.vmid) === true
+    const owner = { ...guest, name: isInLab ? name : sharesVmid ? name.toLowerCase().replace(/\..*/, '') : null }
+    const recovery = isInLab ? recoveries.get(guest.vmid)?.record : undefined
+    const isHeld = recovery?.state === 'empty' && guest.backup !== undefined
+    // Earlier releases did not record the time.
+    const since = recovery?.emptySince ?? (isHeld ? Infinity : 0)
+    const backups = since === 0 ? evidence.backups : evidence.backups.filter(({ createdAt }) => createdAt >= since)
+
     // A node that stops answering now must not end the whole report.
-    const own = await findGuestBackups(commands, owner, evidence.backups, history).catch(nullForFailure)
-    const rating = rateBackups(guest, own ?? selectBackupsByVmid(guest, evidence.backups), evidence, now)
-    return { ...guest, ...guest.row, rating }
+    const own = await findGuestBackups(commands, owner, backups, history).catch(nullForFailure)
+    const rating = rateBackups(guest, own ?? selectBackupsByVmid(guest, backups), evidence, now)
+    const row: GuestRow = isHeld ? { ...guest.row, areBackupsHeld: true } : guest.row
+    return { ...guest, ...row, row, rating }
   })
   const labGuests = rated.filter(({ isInLab }) => isInLab)
   return {
@@ -114,7 +132,8 @@ async function findGuests(search: GuestSearch, nodes: readonly HostFacts[]): Pro
     .map((guest) => {
       const { name, vmid, node } = guest
       // Standalone nodes can use the same VMID.
-      const candidates = listed.filter((each) => each.vmid === vmid)
+      const isReplaced = search.replaced?.some((each) => each.name === name) === true
+      const candidates = isReplaced ? [] : listed.filter((each) => each.vmid === vmid)
       const entry = candidates.find(({ row }) => row.node === node) ?? candidates[0]
       const isMissing = nodes.some(({ host }) => host === node) && !clusters.includes(null)
       const state = isMissing ? ('missing' as const) : ('unknown' as const)

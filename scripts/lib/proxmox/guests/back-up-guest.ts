@@ -9,13 +9,23 @@ import { findClusterGuest } from '../guests.ts'
 /** Uses the storage of the guest's regular backup job, and prunes no backups. `node` is any node of the cluster. */
 export async function backUpGuest(commands: HostCommandRunner, node: string, vmid: number): Promise<void> {
   const { guest, job } = await findBackupJob(commands, node, vmid)
-  const options = ['--storage', job.storage, '--mode', 'snapshot', '--remove', '0']
-  const args = ['vzdump', String(vmid), ...options, ...(await queryPveBwlimitArgs(commands, node))]
+  await runVzdump(commands, guest, job.storage, ['--mode', 'snapshot'])
+}
+
+/** Prunes no backups. */
+export async function runVzdump(
+  commands: HostCommandRunner,
+  { node, vmid }: { readonly node: string; readonly vmid: number },
+  storage: string,
+  options: readonly string[],
+): Promise<void> {
+  const limit = await queryPveBwlimitArgs(commands, node)
+  const args = ['vzdump', String(vmid), '--storage', storage, ...options, '--remove', '0', ...limit]
   const what = `the backup of guest ${vmid}`
-  const log = await runOrFail(commands, guest.node, args, what)
+  const log = await runOrFail(commands, node, args, what)
   // vzdump skips a guest that has just migrated, and still exits with 0.
   if (!log.includes(`Finished Backup of VM ${vmid} `))
-    requireCommandSuccess(guest.node, what, { exit: 1, stdout: 'vzdump did not create a backup', stderr: '' })
+    requireCommandSuccess(node, what, { exit: 1, stdout: 'vzdump did not create a backup', stderr: '' })
 }
 
 /** Prefers the lab's own jobs. Throws a FailureError if no job covers the guest. */

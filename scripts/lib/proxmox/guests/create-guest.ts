@@ -30,6 +30,7 @@ import {
   type GuestCreationQueries,
   type RunHosts,
 } from './creation-checks.ts'
+import type { Clock } from '../../clock.ts'
 
 export interface GuestCreationContext extends HostJobContext {
   readonly report: DeployEventListener
@@ -186,7 +187,7 @@ export async function stopUnusedNewGuest(
  * the guest out. Returns warnings about other jobs that cover it.
  */
 export async function prepareEmptyGuest(
-  { session, target }: { readonly session: Session; readonly target: LabRendering },
+  { session, target, clock }: { readonly session: Session; readonly target: LabRendering; readonly clock: Clock },
   host: string,
   { node, vmid }: GuestCreationPlan,
   { isHeld, isRebuild = false }: Pick<RecoveryRecord, 'isRebuild'> & { readonly isHeld: boolean },
@@ -197,7 +198,8 @@ export async function prepareEmptyGuest(
       what: `the lab's backup job still covers VMID ${vmid}, so an empty ${host} could prune the earlier backups`,
       next: `deploy without --only; if you added ${vmid} to that job by hand, remove it first`,
     })
-  await writeRecoveryRecords(session, node, [[vmid, { state: isHeld ? 'empty' : 'done', isRebuild }]])
+  const emptySince = Math.floor(clock.now() / 1000)
+  await writeRecoveryRecords(session, node, [[vmid, { state: isHeld ? 'empty' : 'done', isRebuild, emptySince }]])
   const risk = `may prune the earlier backups of VMID ${vmid}; protect them, or take ${host} out of that job`
   const otherJobs = jobs.filter((job) => !isLabBackupJob(target, job))
   return otherJobs.map(({ id }) => `the backup job ${id} is not part of the lab, and ${risk}`)

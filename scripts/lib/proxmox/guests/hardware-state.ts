@@ -14,6 +14,7 @@ import {
   type VolumeRecord,
 } from '../../hosts/state/volume-record.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
+import { parseGuestPartId } from '../../../../renderers/shared/guests/part-id.ts'
 
 export interface GuestHardwareState extends Pick<GuestCreationPlan, 'tool' | 'vmid' | 'storage' | 'namedIn'> {
   readonly name: string
@@ -75,7 +76,7 @@ export function listGuestHardwareStates(
 function indexGuestFiles(bundles: readonly HostConfigBundle[]) {
   const files = bundles.flatMap(({ host, parts }) =>
     parts
-      .flatMap((part) => (part.id.includes('.guest.') ? part.files : []))
+      .flatMap((part) => (parseGuestPartId(part.id) === null ? [] : part.files))
       .map(({ path, entries = {} }) => ({ host, path, text: Object.values(entries).join('') })),
   )
   return groupByKey(files, ({ path }) => parseGuestConfigPath(path)?.vmid ?? NaN)

@@ -6,10 +6,12 @@ import { refused, type FailureError } from '../../failure.ts'
 import type { GuestCreationStatus, HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
 import type { LabInspection } from '../../hosts/state/survey.ts'
-import { unique, filterValues, groupByKey, mapValues } from '../../../../renderers/shared/collections.ts'
+import { unique, filterValues, mapValues } from '../../../../renderers/shared/collections.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
-import { formatGuestLabel, isNamedAs } from '../guest-kinds.ts'
-import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { formatGuestLabel } from '../guest-kinds.ts'
+import { listDeployedGuests } from '../../hosts/state/guest-edits.ts'
+import { indexGuestIdentities, isRecordedGuest, listReportedGuests, type ReplacedGuest } from './identity.ts'
+import { collectDestructions } from '../../hosts/open-work/destructions.ts'
 
 /** A guest that the lab can create, with what the cluster reports about it. */
 interface DeclaredGuest {
@@ -17,6 +19,10 @@ interface DeclaredGuest {
   readonly guest: GuestCreationPlan
   /** The report of the guest's node or, if no node has the guest, of any node. Null if no node was queried. */
   readonly fact: GuestCreationStatus | null
+  /** Another guest has its VMID. */
+  readonly isOther: boolean
+  /** The record in `fact` is its own, and it has not left the lab since. */
+  readonly hasRecord: boolean
 }
 
 export interface ExistenceInput {
@@ -30,6 +36,10 @@ export interface ExistenceInput {
   /** There is such a commit, but this clone does not know which. */
   readonly isCommitUnknown: boolean
   readonly createEmpty?: readonly string[]
+  /** The destroyed guests that the run brings back. Until then, they count as uncreated. */
+  readonly returning?: readonly string[]
+  /** The guests whose VMIDs others have taken. The facts no longer show those others. */
+  readonly replaced?: Readonly<Record<'inLab' | 'departing', readonly ReplacedGuest[]>> | undefined
 }
 
 /**
@@ -40,13 +50,15 @@ export interface ExistenceInput {
  * - a guest is half created, or its existence is unknown
  */
 export function addUncreatedGuests(survey: LabInspection, input: ExistenceInput): LabInspection {
-  const declared = declaredGuests(survey.facts, input)
+  const { returning = [] } = input
+  const all = declaredGuests(survey.facts, input)
+  const declared = all.filter(({ host }) => !returning.includes(host))
   const undetermined = declared.filter(
     ({ host, guest, fact }) => fact === null && survey.facts.has(guest.node) && !survey.facts.has(host),
   )
   if (undetermined.length > 0) throw existenceUnknownError(undetermined)
   const identities = findPreviousIdentities(survey.facts, input)
-  const changed = declared.filter((each) => hasChangedIdentity(each, identities[each.host], survey.facts, input))
+  const changed = all.filter((each) => hasChangedIdentity(each, identities[each.host], survey.facts, input))
   if (changed.length > 0) throw identityChangedError(changed, identities)
   const deployedVmids = listDeployedVmids(declared, input)
   const existedBefore = new Set([...deployedVmids, ...listVmidsInState(survey.facts, unfinishedStates)])
@@ -59,9 +71,9 @@ export function addUncreatedGuests(survey: LabInspection, input: ExistenceInput)
   const halfCreated = declared.filter(isHalfCreated)
   if (halfCreated.length > 0) throw halfCreatedError(halfCreated)
   const uncreated = declared.filter(({ fact }) => fact !== null && (fact.node === null || isCreationUnfinished(fact)))
-  if (uncreated.length === 0) return survey
+  if (uncreated.length + returning.length === 0) return survey
   refuseManualPackages(uncreated, input.target)
-  const names = new Set(uncreated.map(({ host }) => host))
+  const names = new Set([...uncreated.map(({ host }) => host), ...returning])
   const withoutUncreated = <T>(map: ReadonlyMap<string, T>) => new Map([...map].filter(([host]) => !names.has(host)))
   const facts = new Map(survey.facts)
   for (const host of names) facts.set(host, emptyHostFacts(input.target, host))
@@ -79,23 +91,17 @@ export function listExistingGuests(facts: LabFacts, { guests = {} }: LabRenderin
   return Object.keys(filterValues(guests, ({ vmid }) => vmids.has(vmid)))
 }
 
-function declaredGuests(facts: LabFacts, { target, without }: ExistenceInput): readonly DeclaredGuest[] {
-  const reported = groupByKey(listReportedGuests(facts), ({ vmid }) => vmid)
-  const included = Object.entries(target.guests ?? {}).filter(([host]) => !without.includes(host))
-  return included.map(([host, guest]) => {
-    const matching = reported.get(guest.vmid) ?? []
-    const fact =
-      matching.find(({ isCreating }) => isCreating) ??
-      matching.find(({ node }) => node !== null) ??
-      // Without a cluster, only the node that created the guest has its record.
-      matching.find(({ recordedName }) => recordedName === host) ??
-      matching[0]
-    return { host, guest, fact: fact ?? null }
-  })
-}
+function declaredGuests(facts: LabFacts, { target, without, replaced }: ExistenceInput): readonly DeclaredGuest[] {
+  const identities = indexGuestIdentities(facts)
+  const excluded = [...without, ...(replaced?.inLab ?? []).map(({ name }) => name)]
+  const included = Object.entries(target.guests ?? {}).filter(([host]) => !excluded.includes(host))
 
-function listReportedGuests(facts: LabFacts): readonly GuestCreationStatus[] {
-  return [...facts.values()].flatMap(({ guests = [] }) => guests)
+  return included.map(([host, guest]) => {
+    const named = { name: host, vmid: guest.vmid, tool: guest.tool }
+    const identity = identities.identify(named)
+    const fact = identity.kind === 'unknown' ? null : identity.status
+    return { host, guest, fact, isOther: identity.kind === 'other', hasRecord: identities.hasCurrentRecord(named) }
+  })
 }
 
 export function isCreationUnfinished({ recordedState }: GuestCreationStatus): boolean {
@@ -112,44 +118,42 @@ function existenceUnknownError(undetermined: readonly DeclaredGuest[]): FailureE
   })
 }
 
-type GuestIdentity = SshRoute['guest']
+type VmidAndType = SshRoute['guest']
 
 /** The VMID and type of each guest before this run. What the nodes still manage counts more than git's history. */
-function findPreviousIdentities(facts: LabFacts, { target, previousRoutes }: ExistenceInput): PerHost<GuestIdentity> {
+function findPreviousIdentities(facts: LabFacts, { target, previousRoutes }: ExistenceInput): PerHost<VmidAndType> {
   const identities = { ...mapValues(previousRoutes, ({ guest }) => guest) }
   const inLab = new Set([...Object.values(target.guests ?? {}), ...(target.guestOrder ?? [])].map(({ vmid }) => vmid))
-  const departed = listReportedGuests(facts).filter(({ vmid }) => !inLab.has(vmid))
-  if (departed.length === 0) return identities
+  const existing = new Set(listReportedGuests(facts).flatMap(({ vmid, node }) => (node === null ? [] : [vmid])))
 
-  // The part has the guest's name in the lab. Its name in Proxmox VE may be that of another guest.
-  const parts = [...facts.values()].flatMap(({ manifest }) => (manifest?.kind === 'node' ? manifest.parts : []))
-  for (const { vmid, tool, name, recordedName } of departed) {
-    const part = parts.find(({ files }) => files.some(({ path }) => parseGuestConfigPath(path)?.vmid === vmid))
-    if (part === undefined || tool === null) continue
-
-    const host = /^proxmox\.guest\.(.+)/.exec(part.id)?.[1] ?? name ?? recordedName
-    if (host !== null) identities[host] = { vmid, tool }
-  }
+  for (const [vmid, deployed] of listDeployedGuests(facts))
+    if (existing.has(vmid) && !inLab.has(vmid)) for (const { name, tool } of deployed) identities[name] = { vmid, tool }
   return identities
 }
 
 /** Whether the lab changes the guest's VMID or type. Either change would create a second guest next to the old one. */
 function hasChangedIdentity(
   declared: DeclaredGuest,
-  previous: GuestIdentity,
+  previous: VmidAndType,
   facts: LabFacts,
   input: ExistenceInput,
 ): boolean {
   const { host, guest, fact } = declared
-  if (fact?.tool != null && fact.recordedState !== null && fact.tool !== guest.tool) return true
+  if (fact !== null && isRecordedGuest(fact) && fact.tool !== guest.tool) return true
   if (previous === undefined || (previous.vmid === guest.vmid && previous.tool === guest.tool)) return false
+  if (collectDestructions(facts).get(previous.vmid)?.node === null) return false
+  if (input.replaced?.departing.some(({ vmid }) => vmid === previous.vmid) === true)
+    return facts.get(host)?.manifest != null
+
   // If an earlier run ended before it created the guest, the lab may still change the VMID and the type.
-  const wasCreated = ({ vmid, recordedState, node }: GuestCreationStatus) =>
-    vmid === previous.vmid && recordedState !== null && (recordedState !== 'making' || node !== null)
+  const isMissed = ({ node, recordedState }: GuestCreationStatus) =>
+    node === null && (recordedState === 'made' || recordedState === 'stopped')
+  const wasCreated = (status: GuestCreationStatus) =>
+    status.vmid === previous.vmid && (isRecordedGuest(status) || isMissed(status))
   return input.without.length > 0 || facts.has(host) || listReportedGuests(facts).some(wasCreated)
 }
 
-function identityChangedError(changed: readonly DeclaredGuest[], identities: PerHost<GuestIdentity>): FailureError {
+function identityChangedError(changed: readonly DeclaredGuest[], identities: PerHost<VmidAndType>): FailureError {
   const messages = changed.map(({ host, guest, fact }) => {
     const previous = identities[host] ?? { vmid: guest.vmid, tool: fact?.tool ?? guest.tool }
     return `${host} is ${formatGuestLabel(previous)} and cannot be changed to ${formatGuestLabel(guest)}`
@@ -157,7 +161,7 @@ function identityChangedError(changed: readonly DeclaredGuest[], identities: Per
   const names = changed.map(({ host }) => host).join(', ')
   return refused('guest-conflict', names, {
     what: messages.join('; '),
-    next: 'restore the previous VMID and type, or use a different name to create a new guest alongside the old one',
+    next: `restore the previous VMID and type; to start again with the new ones, first deploy  destroy: ${changed[0]?.host}  in that file; or use a different name to create a new guest alongside the old one`,
   })
 }
 
@@ -173,13 +177,16 @@ function listDeployedVmids(declared: readonly DeclaredGuest[], input: ExistenceI
   return [...(input.deployedVmids ?? []), ...guessed]
 }
 
-/** A missing guest is lost if it once existed. Either the cluster or git has a record of it, or its file says so. */
+/**
+ * A missing guest is lost if it once existed. Either the cluster or git has a record of it, or its file says so. The
+ * record of a guest that has left the lab does not count.
+ */
 function isLost(declared: DeclaredGuest, input: ExistenceInput, existedBefore: ReadonlySet<number>): boolean {
-  const { host, guest, fact } = declared
+  const { host, guest, fact, hasRecord } = declared
   if (fact === null || fact.node !== null) return false
   if (guest.existing === true) return true
   if (input.createEmpty?.includes(host) === true) return false
-  if (fact.recordedState !== null) return fact.recordedState === 'made'
+  if (hasRecord || isCreationUnfinished(fact)) return fact.recordedState === 'made'
   return existedBefore.has(guest.vmid)
 }
 
@@ -210,10 +217,9 @@ export function adviseOnLostGuests(names: readonly string[], { canCreate = true 
   return `${restore}; to start again without the data, run "quorate deploy --apply --create-empty ${guests}"`
 }
 
-/** Compares names only without a creation record, because a guest that quorate created may have been renamed since. */
-function isVmidTaken({ host, fact }: DeclaredGuest): boolean {
-  if (fact === null || fact.node === null || fact.recordedState !== null) return false
-  return !isNamedAs(fact.name, fact.vmid, host)
+/** A new file with the VMID of a recorded guest renames that guest. */
+function isVmidTaken({ fact, isOther }: DeclaredGuest): boolean {
+  return isOther && fact !== null && !isRecordedGuest(fact)
 }
 
 function vmidTakenError(conflicting: readonly DeclaredGuest[]): FailureError {

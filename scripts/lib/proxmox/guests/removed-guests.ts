@@ -5,8 +5,10 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import type { PveQueryRunner } from '../pvesh.ts'
 import { readGuestStorageUses, describeLentVolume, listLentVolumes, type ConfiguredGuest } from '../storage-users.ts'
 import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
-import { formatGuestLabel, isNamedAs } from '../guest-kinds.ts'
+import { formatGuestLabel } from '../guest-kinds.ts'
+import { isRecordedGuest } from './identity.ts'
 import { nullForFailure } from '../../failure.ts'
+import { getOwn } from '../../../../renderers/shared/collections.ts'
 
 /** Returns the notes by node. Asks only the nodes that have such a guest. */
 export async function queryRemovedGuests(
@@ -26,14 +28,19 @@ export async function queryRemovedGuests(
 function describeRemovedGuests(fact: HostFacts, lab: LabRendering, configured?: readonly ConfiguredGuest[]): string[] {
   const { host, guests = [], managed, pve } = fact
   const notes: string[] = []
-  for (const { vmid, recordedName, node, tool, name, lock } of guests) {
+  for (const status of guests) {
+    const { vmid, recordedName, node, tool, lock } = status
     if (recordedName === null || tool === null || node !== host || Object.hasOwn(lab.hosts, recordedName)) continue
     // A renamed guest is recorded under its old name until the next deployment.
     if (lab.guestOrder?.some((guest) => guest.vmid === vmid) === true) continue
-    // The record outlasts a destroyed guest, and Proxmox VE suggests its VMID for the next one.
-    if (!isNamedAs(name, vmid, recordedName)) continue
+    if (!isRecordedGuest(status)) continue
     for (const { volume, user } of listLentVolumes(configured ?? [], vmid))
       notes.push(describeLentVolume(`guest ${user}`, volume, recordedName))
+    // A deployment says what it does with such a guest.
+    if (getOwn(lab.guestsToDestroy ?? {}, recordedName)?.vmid === vmid) {
+      notes.push(`${recordedName} has "destroy", but still exists; see "quorate deploy"`)
+      continue
+    }
     const forgetCommand = `rm /etc/pve/quorate/guests/${vmid}`
     const steps = [
       configured === undefined && 'check that no other guest uses its volumes',
@@ -48,7 +55,8 @@ function describeRemovedGuests(fact: HostFacts, lab: LabRendering, configured?: 
       `once it has stopped, run "${tool} destroy ${vmid} --purge && ${forgetCommand}"`,
     ].filter((step) => step !== false)
     const what = `${recordedName} (${formatGuestLabel({ tool, vmid })}) is no longer in the lab but keeps running`
-    const deletion = `To delete the guest and its disks: ${steps.join('; ')}`
+    const byKey = `To destroy it after a backup, bring guests/${recordedName}.yaml back with  destroy: ${recordedName}`
+    const deletion = `${byKey}. To delete the guest and its disks: ${steps.join('; ')}`
     notes.push(`${what}. Run "${forgetCommand}" to dismiss this note. ${deletion}`)
   }
   return notes

@@ -24,6 +24,7 @@ import { createQueryRunner } from '../../hosts/command-runner.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { readStoppedDependants } from './dependants.ts'
 import { isCreationUnfinished } from './missing-guests.ts'
+import { describeReplacedGuest, findReplacedGuests } from './identity.ts'
 
 export interface StoppedGuest {
   readonly node: string
@@ -72,7 +73,11 @@ export async function findStoppedGuests(
   const vmids = listGuestVmids(target)
   // If something answers at a guest's address, the lab may have the wrong VMID.
   const names = unique([...unreachable.keys(), ...uninspected]).filter((name) => !reachableErrors.has(name))
+  const replaced = names.length === 0 ? [] : findReplacedGuests(facts, target)
   const verdicts = await mapConcurrently(names.toSorted(), async (name) => {
+    const [gone] = replaced.filter((each) => each.name === name).map(describeReplacedGuest)
+    if (gone !== undefined) return [name, { why: gone.what, remedy: gone.next }] as const
+
     const bundle = target.hosts[name]
     const vmid = vmids.get(name)
     const node = bundle === undefined ? undefined : findNodeWithGuestConfig(facts, bundle)

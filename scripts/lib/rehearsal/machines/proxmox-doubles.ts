@@ -9,6 +9,7 @@ import group from '../proxmox/group.py'
 import apiGet from '../../simulator/bin/api-get.sh'
 import pveam from '../../simulator/bin/pveam.sh'
 import containerNic from '../../simulator/bin/container-nic.sh'
+import destroyGuest from '../../simulator/bin/destroy-guest.sh'
 import guestHardware from '../../simulator/bin/guest-hardware.sh'
 import guests from '../../simulator/bin/guests.sh'
 import newGuests from '../../simulator/bin/new-guests.sh'
@@ -77,7 +78,7 @@ exit 255
 export const proxmoxTestDoubleFiles: readonly MachineFile[] = [
   ...[clusterSetup, corosyncConf, group, members, pmxcfs, tree].map(libraryFile),
   machineFile('/usr/bin/pvecm', pvecm.text, 0o755),
-  ...[apiGet, containerNic, guestHardware, guests, newGuests, replication, storages].map(libraryFile),
+  ...[apiGet, containerNic, destroyGuest, guestHardware, guests, newGuests, replication, storages].map(libraryFile),
   machineFile('/usr/bin/pvesh', pveshScript, 0o755),
   machineFile('/usr/sbin/qm', guestToolScript('qm'), 0o755),
   machineFile('/usr/sbin/pct', guestToolScript('pct'), 0o755),

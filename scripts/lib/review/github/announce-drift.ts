@@ -35,13 +35,13 @@ export async function updateDriftIssue(
   run: string | null,
   target: ReportTarget,
 ): Promise<string> {
-  const { lab, missingGuests, disks } = document
+  const { lab, missingGuests, replacedGuests, disks } = document
   const hosts = listRunningHosts(document).map(([, state]) => state)
   const hasDrift = ({ drift, units, behind, stuckRollback }: DriftedHost) =>
     drift.length > 0 || units !== undefined || behind !== undefined || stuckRollback !== undefined
   const unchecked = hosts.filter(({ reachable }) => !reachable).length
   const stateWithoutDrift = unchecked === 0 ? 'resolved' : 'unknown'
-  const isDrifted = missingGuests !== undefined || disks !== undefined || hosts.some(hasDrift)
+  const isDrifted = (missingGuests ?? replacedGuests ?? disks) !== undefined || hosts.some(hasDrift)
   const line = await updateTrackingIssue(target, {
     lab,
     topic: 'drift',
@@ -80,11 +80,15 @@ export function driftSummaryMarkdown(document: DriftJsonOutput, run: string | nu
 }
 
 function formatHeading(document: DriftJsonOutput): string {
-  const { hosts, disks = [], missingGuests = [] } = document
+  const { hosts, disks = [], missingGuests = [], replacedGuests = [] } = document
   const unreachable = listRunningHosts(document).filter(([, { reachable }]) => !reachable).length
   const note = unreachable === 0 ? '' : `; ${pluralize(unreachable, 'host')} unreachable`
   const files = sumBy(Object.values(hosts), ({ drift }) => drift.length)
-  const others = new Set([...missingGuests, ...disks.map(({ host }) => host)])
+  const others = new Set([
+    ...missingGuests,
+    ...replacedGuests.map(({ name }) => name),
+    ...disks.map(({ host }) => host),
+  ])
   for (const [host, { stuckRollback, behind, units = [] }] of Object.entries(hosts))
     if (stuckRollback !== undefined || behind !== undefined || units.length > 0) others.add(host)
   if (files > 0) return `⚠️ ${pluralize(files, 'file differs', 'files differ')} from what was deployed${note}`
@@ -110,6 +114,8 @@ function listRows(document: DriftJsonOutput): readonly string[][] {
     rows.push([host, path, `${what}; ${next}`].map((text) => truncatedSpan(text, 800)))
   for (const name of missingGuests)
     add(name, null, 'no longer exists: run `quorate restore`, or remove it from the lab')
+  for (const { name, what, next } of document.replacedGuests ?? [])
+    add(name, null, truncatedSpan(`${what}; ${next}`, 800))
   for (const [host, { units = [] }] of hosts) {
     for (const { unit, cause, kind } of units)
       add(host, unit, `would not start at boot, because ${truncatedSpan(cause, 300)} ${unitDriftLabels[kind]}`)

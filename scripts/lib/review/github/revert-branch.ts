@@ -26,7 +26,7 @@ export function revertInstructions(
   const instructions = {
     made: `open a pull request from ${name} and merge it; that branch ${restores}`,
     conflicts: `${name} ${restores}, but conflicts with later merges; resolve the conflicts and merge it`,
-    refused: `quorate could not push a revert branch; create one with ${command}, then push and merge it`,
+    refused: `quorate could not push a revert branch; create one with ${command}, delete any guest's file to which that adds the key destroy, then push and merge it`,
   }
   return [`Revert: ${instructions[revert]}`]
 }

@@ -15,7 +15,7 @@ import {
   type RolloutTableRow,
 } from '../rollout-rows.ts'
 import { formatDurationLines } from '../text/duration-text.ts'
-import { formatRolloutNotes, formatManualTasks, formatRolloutLength } from '../text/rollout-text.ts'
+import { formatRolloutNotes, formatManualTasks, formatRolloutLength, listCreatedGuests } from '../text/rollout-text.ts'
 import { buildRolloutStepTable } from '../text/steps-text.ts'
 import { formatStepNumberRanges } from '../step-numbers.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
@@ -52,7 +52,8 @@ export function formatRolloutAsMarkdown(
     return [...manual, ...formatDurationLines(estimate).map((line) => line.replace(/^e/, 'E'))].join('\n\n')
   }
   const head = `#### Steps\n\n${rolloutStepSummaryMarkdown(rollout)}${manualList === '' ? '' : `\n${manualList}`}`
-  const reasons = truncatedBulletList(formatRolloutNotes({ ...rollout, byHand: [] }), maxNotesChars / 2, artifactHint)
+  const notes = formatRolloutNotes({ ...rollout, byHand: [], makes: listCreatedGuests(rollout, plan.effects) })
+  const reasons = truncatedBulletList(notes, maxNotesChars / 2, artifactHint)
   const below = `${reasons}\n\n${diagramSection(rollout, artifactHint)}`
   // Only the diffs count files. The steps would give another number, because they write a shared file only once.
   const title = `Rollout ${rollout.digest.replaceAll(/[^0-9a-f]/g, '').slice(0, 8)}: ${formatRolloutLength(rollout, estimate)}`

@@ -103,7 +103,7 @@ function abbreviate(texts: readonly string[]): readonly string[] {
 /** HA fences a node and starts its guests elsewhere within 121 to 181 s (the simulator of pve-ha-manager 5.2.0). */
 const nodeFailureCosts: Readonly<Record<FailureImpact['outcome'], string>> = {
   outage: 'there is an outage until the node is back',
-  pause: 'its guests are down for 3 min, until they restart on another node',
+  pause: 'its HA guests are down for 3 min, until they restart on another node',
   'no-margin': 'other hosts take over without waiting for a guest to restart',
   fine: 'other hosts take over without waiting for a guest to restart',
 }

@@ -17,23 +17,26 @@ import { isAboutOpenWork } from '../../hosts/state/host-problems.ts'
 import { unique, sumBy, filterValues } from '../../../../renderers/shared/collections.ts'
 import { formatUtcMinute } from './maintenance-text.ts'
 import { formatPendingChanges } from './stopped-guests-text.ts'
+import { describeHeldBackups } from '../../proxmox/backups.ts'
+import { formatGibibytes } from '../../format-bytes.ts'
+import type { FinalBackup } from '../../procedures/status/final-backups.ts'
 
 export const driftKindLabels = { edited: 'edited', mode: 'mode or owner changed', missing: 'removed' } as const
 
 /** Lists the hosts that have drift, have an unfinished step or are unreachable, followed by a summary line. */
 export function formatDriftReport(status: LabDriftStatus): string {
-  const { hosts, disks = [], missingGuests = [], pausedPruning = [], stoppedGuests = {} } = status
+  const { hosts, disks = [], missingGuests = [], replacedGuests = [], pausedPruning = [], stoppedGuests = {} } = status
   const checked = Object.values(filterValues(hosts, (_, host) => !Object.hasOwn(stoppedGuests, host)))
   const unreachable = checked.filter(({ reachable }) => !reachable).length
   const stopped = Object.keys(stoppedGuests).length
-  const summary = [driftSummary(checked, missingGuests.length, disks.length)]
+  const summary = [driftSummary(checked, missingGuests.length + replacedGuests.length, disks.length)]
   if (unreachable > 0) summary.push(`${pluralize(unreachable, 'host')} unreachable`)
   if (stopped > 0) summary.push(`${pluralize(stopped, 'guest')} stopped`)
   return [
     ...Object.keys(hosts).flatMap((host) => formatHostDrift(status, host)),
     ...formatPendingChanges(stoppedGuests),
     ...pausedPruning.map(formatPausedJob),
-    ...disks.map(({ what, next }) => sanitizeForDisplay(`${what}; ${next}`)),
+    ...[...disks, ...replacedGuests].map(({ what, next }) => sanitizeForDisplay(`${what}; ${next}`)),
     // A restore also brings back the guest's pool, jobs and HA, and nothing can be deployed before that.
     ...(missingGuests.length > 0 ? missingGuests.map(describeMissingGuest) : adviseOnSettings(status)),
     summary.join(', '),
@@ -136,8 +139,12 @@ export function formatLabStatus(status: LabDriftStatus, now: number): string {
     ...formatPendingChanges(status.stoppedGuests),
     ...(status.openWork ?? []).flatMap((work) => formatMaintenance(work, status, now) ?? formatOpenWork(work)),
     ...formatGuests(guests, otherGuests, now),
+    ...formatFinalBackups(status.finalBackups ?? []),
     ...missingGuests.map((name) => `! ${describeMissingGuest(name)}`),
-    ...disks.map(({ what, next }) => sanitizeForDisplay(`! ${what}; ${next}`)),
+    ...[...(status.replacedGuests ?? []), ...disks].map(({ what, next }) => sanitizeForDisplay(`! ${what}; ${next}`)),
+    ...guests
+      .filter(({ areBackupsHeld }) => areBackupsHeld)
+      .map((guest) => `! ${describeHeldBackups(guest, pruningRisk)}`),
     ...Object.entries(groups).flatMap(formatGroupStatus),
     ...(ceph === undefined ? [] : formatCephStatus(ceph)),
     ...(status.pausedPruning ?? []).map(formatPausedJob),
@@ -146,6 +153,8 @@ export function formatLabStatus(status: LabDriftStatus, now: number): string {
     '',
   ].join('\n')
 }
+
+const pruningRisk = 'its backups could prune those of the earlier guest'
 
 /** Such a note gets a line of its own. */
 const isLongNote = (text: string): boolean => text.length > 120
@@ -222,6 +231,16 @@ function formatGuests(guests: readonly GuestOverview[], otherGuests: object, now
     return sanitizeForDisplay(`  ${vmid} ${name.padEnd(width)}  ${facts.join(' · ')}`)
   })
   return lines.length === 0 ? [] : ['guests:', ...lines]
+}
+
+function formatFinalBackups(backups: readonly FinalBackup[]): readonly string[] {
+  const lines = backups.flatMap(({ guest, vmid, volume, isNeededForRevert, sizeBytes, release }) => {
+    const size = sizeBytes === null ? 'its storage cannot be listed' : formatGibibytes(sizeBytes)
+    const use = isNeededForRevert ? 'a revert restores it' : 'no revert needs it'
+    const deletion = release === undefined ? [] : [`    to delete it, run on ${release.node}: ${release.command}`]
+    return [`  ${vmid} ${guest}  ${volume} · ${size} · ${use}`, ...deletion]
+  })
+  return lines.length === 0 ? [] : ['final backups of destroyed guests:', ...lines.map(sanitizeForDisplay)]
 }
 
 function formatLastBackup({ lastBackup, isLastBackupDamaged, backupState }: GuestOverview, now: number): string {

@@ -25,7 +25,7 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
   const details = [
     ...alignPairs(Object.entries(mapValues(outcome.hosts, describeHost))).map((line) => `  ${line}\n`),
     formatAdoptedFiles(outcome),
-    apply ? '' : formatPlannedOperations(outcome),
+    apply ? formatDestroyedGuests(outcome) : formatPlannedOperations(outcome),
     textSection('not checked yet:', unchecked.map(sanitizeForDisplay)),
     ...formatPendingChanges(outcome.stoppedGuests).map((line) => `${line}\n`),
     formatNoLongerManagedFiles(outcome.left ?? []),
@@ -147,6 +147,15 @@ export function describeOperationTiming({ when, steps = [] }: OperationOutcome):
   return words[when]
 }
 
+/** They have no row, because they are no longer hosts. */
+function formatDestroyedGuests({ operations = [] }: DeployOutcome): string {
+  const done = operations.filter(({ kind, outcome }) => kind === 'destroy-guest' && outcome === 'done')
+  return textSection(
+    'destroyed:',
+    done.map(({ subject }) => sanitizeForDisplay(subject)),
+  )
+}
+
 /** Returns a blank line, a heading and one line per operation. Empty if there are none. */
 export function formatPlannedOperations(outcome: DeployOutcome): string {
   const operations = listNotableOperations(outcome).filter((operation) => operation.outcome === 'not-started')
@@ -169,7 +178,7 @@ function findInstallTiming(outcome: DeployOutcome, host: string): string | undef
 
 /** For example "missing tinc; --apply installs it before the first step". */
 export function describeInstallState(
-  { state, packages, off = [] }: HostPackageInstallOutcome,
+  { state, packages, off = [], missing = [] }: HostPackageInstallOutcome,
   apply: boolean,
   when = 'before the first step',
 ): string {
@@ -178,7 +187,8 @@ export function describeInstallState(
   if (state === 'lacking') return `missing ${names}; --apply installs ${inflect(packages, 'it', 'them')} ${when}`
   const units = off.map(escapeInvisibleChars).join(', ')
   const are = inflect(off, 'is', 'are')
-  const installed = names === '' ? 'an interrupted installation was completed' : `${names} installed`
+  let installed = names === '' ? 'an interrupted installation was completed' : `${names} installed`
+  if (missing.length > 0) installed += `; still missing ${missing.map(escapeInvisibleChars).join(', ')}`
   if (off.length === 0) return installed
   return `${installed}; ${units} ${are} stopped and disabled, because the lab's configuration is not on the host`
 }

@@ -1,7 +1,7 @@
 /** Formats the result of `quorate restore` and `quorate rebuild` for a terminal. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { toRecoveryExitCode, type RecoveryOutcome } from '../../procedures/restore/recovery.ts'
-import type { GuestRestoreOutcome } from '../../procedures/restore/restore-guests.ts'
+import type { GuestRestoreOutcome } from '../../deploy/restore/restore-guests.ts'
 import { formatGibibytes } from '../../format-bytes.ts'
 import { formatDurationLines } from './duration-text.ts'
 import { formatAge } from './lab-state-text.ts'

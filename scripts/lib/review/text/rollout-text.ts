@@ -4,7 +4,7 @@ import { findLeftoverCommand } from '../../analysis/leftover-effects.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { estimateRunDuration } from '../../hosts/operations/durations.ts'
 import { groupByKey, sumBy } from '../../../../renderers/shared/collections.ts'
-import type { RolloutPlan, Rollout } from '../../rollout/rollout.ts'
+import type { GuestToCreate, RolloutPlan, Rollout } from '../../rollout/rollout.ts'
 import { formatHostList, type LineCountLookup } from '../rollout-rows.ts'
 import { describeLabChangeEffect, formatLabChangeHeadline, mergeSimilarEffects } from '../headline.ts'
 import { wrapLines } from '../../wrap-lines.ts'
@@ -62,8 +62,16 @@ function formatSteps(plan: RolloutPlan & { kind: 'rollout' }, options: RolloutTe
 function omitNeedlessNotes(rollout: Rollout, { effects = [], verbose = false }: RolloutTextOptions): Rollout {
   const listed = mergeSimilarEffects(effects).length > maxEffectLines ? [] : effects
   const described = new Set(listed.filter(({ kind }) => kind === 'guest-created').map(({ subject }) => subject))
-  const makes = (rollout.makes ?? []).filter(({ host }) => !described.has(host))
+  const makes = listCreatedGuests(rollout, effects).filter(({ host }) => !described.has(host))
   return { ...rollout, makes, waves: verbose ? rollout.waves : rollout.waves.map((wave) => wave.map(omitOrderReasons)) }
+}
+
+/** The planner does not tell a new guest from one that is restored. */
+export function listCreatedGuests(
+  { makes = [] }: Rollout,
+  effects: readonly LabEffect[] = [],
+): readonly GuestToCreate[] {
+  return makes.filter(({ host }) => !effects.some(({ kind, subject }) => kind === 'guest-restored' && subject === host))
 }
 
 /**
@@ -164,5 +172,5 @@ function mergeInterruptions(effects: readonly LabEffect[]): readonly LabEffect[]
 function effectStyle({ kind, severity }: LabEffect): TextStyle | null {
   if (severity === 'loss' || /-(removed|leaves|revoked|closed|unmanaged)$/.test(kind)) return 'red'
   if (severity !== 'info') return 'yellow'
-  return /-(created|listed|joins|added|started|granted|opened)$/.test(kind) ? 'green' : null
+  return /-(created|restored|listed|joins|added|started|granted|opened)$/.test(kind) ? 'green' : null
 }

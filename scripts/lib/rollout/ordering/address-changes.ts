@@ -2,7 +2,12 @@
  * Brings up a new address before any file points other hosts at it. For example, DHCP must not announce a router that
  * is not up yet. A guest gets a new address in this order: its NIC, its own files, and the files on other hosts.
  */
-import { findContentsMentioningIpOrSocket, groupAddresses, findContentsMentioningIps } from '../address-references.ts'
+import {
+  findContentsMentioningIpOrSocket,
+  groupAddresses,
+  findContentsMentioningIps,
+  findContentsWithUrlsOfIps,
+} from '../address-references.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import type { PlannerModel } from '../planner-model.ts'
 import type { Group, Id } from '../../../../renderers/renderer.ts'
@@ -97,23 +102,27 @@ export interface NewVirtualIpSteps {
 }
 
 /**
- * Covers only groups that already existed, because a new lab has no clients yet. A service that itself listens on the
- * address does not wait.
+ * The address of a new group has no clients yet, so only the members of other groups that connect to it by a URL wait,
+ * as a k3s agent does when it joins. A service that itself listens on the address does not wait.
  */
 export function findNewVirtualIpSteps(model: PlannerModel, drafts: readonly DraftStep[]): NewVirtualIpSteps[] {
   const found: NewVirtualIpSteps[] = []
   for (const group of model.after.groups.values()) {
     const old = model.before.groups.get(group.id)
-    if (old === undefined) continue
-    const addresses = groupAddresses(group).filter((address) => !groupAddresses(old).includes(address))
+    const addresses = groupAddresses(group).filter(
+      (address) => old === undefined || !groupAddresses(old).includes(address),
+    )
     if (addresses.length === 0) continue
     const holders = new Set(group.members.map(({ id }) => id))
-    const contents = findContentsMentioningIps(model.after.rendering, addresses)
+    const mentions = findContentsMentioningIps(model.after.rendering, old === undefined ? [] : addresses)
+    const urls = findContentsWithUrlsOfIps(model.after.rendering, addresses)
+    const refers = (draft: DraftStep) =>
+      writesContent(draft, mentions) || (draft.ownMembers.length > 0 && writesContent(draft, urls))
     const listening = listeningMembers(model, addresses)
     const isOther = ({ ownMembers }: DraftStep) => !ownMembers.some((id) => holders.has(id) || listening.has(id))
     const providingSteps = new Set(drafts.filter(({ ownMembers }) => ownMembers.some((id) => holders.has(id))))
-    const referringSteps = new Set(drafts.filter((draft) => isOther(draft) && writesContent(draft, contents)))
-    found.push({ group: group.id, providingSteps, referringSteps })
+    const referringSteps = new Set(drafts.filter((draft) => isOther(draft) && refers(draft)))
+    if (referringSteps.size > 0) found.push({ group: group.id, providingSteps, referringSteps })
   }
   return found
 }

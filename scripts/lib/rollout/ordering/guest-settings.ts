@@ -12,6 +12,7 @@ import type { Step } from '../rollout.ts'
 import type { LockLookup } from '../safety/claims.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import { restartedGuestNames } from '../steps/guest-restarts.ts'
+import { toStepDependency, type StepDependency, type StepEdge } from './step-edges.ts'
 
 /** A step that changes the settings of a guest with `create`. */
 export interface GuestSettingsChange<S> {
@@ -60,10 +61,7 @@ export function isInAnyFolder(path: string, folders: readonly string[]): boolean
   return folders.some((folder) => folder === '/' || `${path}/`.startsWith(`${folder}/`))
 }
 
-type StepDependency = (steps: readonly DraftStep[], others: readonly DraftStep[]) => boolean
-
 export interface GuestSettingsOrder {
-  /** Whether any of `steps` has to wait for one of `others`. */
   readonly waitsFor: StepDependency
   /** Like `waitsFor`, for disks that need no other step, and so can precede even the layer that opens access. */
   readonly waitsForDisk: StepDependency
@@ -77,7 +75,7 @@ export function orderGuestSettings({ before, after }: PlannerModel, drafts: read
     changes.length === 0 ? [] : drafts.flatMap((draft) => draft.writes.map((write) => ({ ...write, draft })))
   const writesByHost = groupByKey(writes, ({ host }) => host)
   const changesStorage = writes.some((write) => write.changes.some(({ path }) => path === '/etc/pve/storage.cfg'))
-  const edges: StepEdge[] = []
+  const edges: (StepEdge & { readonly isForDisk?: boolean })[] = []
   const locks: { readonly draft: DraftStep; readonly lock: readonly [string, string] }[] = []
 
   for (const { guest, step, mounted, unmounted, enlarged } of changes) {
@@ -100,20 +98,8 @@ export function orderGuestSettings({ before, after }: PlannerModel, drafts: read
 
   const locksByStep = groupByKey(locks, ({ draft }) => draft)
   return {
-    waitsFor: toDependency(edges),
-    waitsForDisk: toDependency(edges.filter(({ isForDisk }) => isForDisk)),
+    waitsFor: toStepDependency(edges),
+    waitsForDisk: toStepDependency(edges.filter(({ isForDisk }) => isForDisk)),
     locks: (draft) => new Map(locksByStep.get(draft)?.map(({ lock }) => lock)),
   }
-}
-
-interface StepEdge {
-  readonly earlier: DraftStep
-  readonly later: DraftStep
-  readonly isForDisk?: boolean
-}
-
-function toDependency(edges: readonly StepEdge[]): StepDependency {
-  if (edges.length === 0) return () => false
-  const byEarlier = groupByKey(edges, ({ earlier }) => earlier)
-  return (steps, others) => others.some((other) => byEarlier.get(other)?.some(({ later }) => steps.includes(later)))
 }

@@ -8,6 +8,7 @@ import { groupByKey, compareStrings } from '../../../../renderers/shared/collect
 import { findFailoverGroupMasters, membersOfGroups, type PlannerModel } from '../planner-model.ts'
 import { createNewGuestPrerequisiteLookup, listFulfilledIds } from '../steps/new-guests.ts'
 import { orderGuestSettings } from './guest-settings.ts'
+import { createTrackedUnitDependency } from './tracked-units.ts'
 import { firstHost } from '../rollout.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
 import {
@@ -85,6 +86,7 @@ export function buildStepOrderingRules(
     guestSettings.waitsForDisk(steps, others) && others.every((other) => prerequisites(other).size === 0)
   const needsGuestChange = (steps: readonly DraftStep[], others: readonly DraftStep[]) =>
     guestSettings.waitsFor(steps, others) || mustWaitForGuestNicChange(readdressed, steps, others)
+  const needsUnit = createTrackedUnitDependency(model, drafts)
   const newDependents = newDependentsLookup(model)
   const carried = new Map(
     drafts.map((draft) => {
@@ -101,6 +103,7 @@ export function buildStepOrderingRules(
     if (draft === other || isForcedEarlier(draft, other) || isPrerequisite(draft, other)) return false
     if (needsGuestChange([other], [draft])) return false
     if (isForcedEarlier(other, draft) || needsGuestChange([draft], [other])) return true
+    if (needsUnit([draft], [other])) return true
     if (draft.kind === 'removed') return uses(other, carried.get(draft))
     return other.kind !== 'removed' && uses(draft, carried.get(other))
   }
@@ -132,6 +135,8 @@ export function buildStepOrderingRules(
     if (needsGuestChange(other.drafts, batch.drafts)) return false
     if (isForcedEarlier(other, batch)) return !(beforeGuests.has(batch) && needsGuest(other))
     if (needsGuestChange(batch.drafts, other.drafts)) return true
+    if (needsUnit(batch.drafts, other.drafts)) return true
+    if (needsUnit(other.drafts, batch.drafts)) return false
     if (cutsOffMember(batch, other) || refersToNewVip(batch, other)) return true
     if (mustWaitForReferencedGuestIp(readdressed, batch.drafts, other.drafts)) return true
     const [user, carrier] = batch.isRemoval ? [other, batch] : [batch, other]

@@ -11,7 +11,7 @@ import {
 } from '../../bundle/ssh-route.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import type { PlanRefusal, SshAccessChange } from '../rollout.ts'
-import { findHostBundle, type PlannerModel } from '../planner-model.ts'
+import { findHostBundle, hasDeployedFiles, type PlannerModel } from '../planner-model.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { SshRoute } from '../../bundle/rendering.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
@@ -46,9 +46,9 @@ function hostsWithAccessRisk(model: PlannerModel, draft: DraftStep): readonly st
     })
 }
 
-/** A new host is reached by its new route from the start, and a removed host by its old route. */
+/** A host that gets its first files is reached by its new route from the start, and a removed host by its old route. */
 function oldAndNewRoutes(model: PlannerModel, host: string) {
-  const before = findHostBundle(model.before.rendering, host)?.way
+  const before = hasDeployedFiles(model, host) ? findHostBundle(model.before.rendering, host)?.way : undefined
   const after = findHostBundle(model.after.rendering, host)?.way
   return [before ?? after, after ?? before].filter((route) => route !== undefined)
 }

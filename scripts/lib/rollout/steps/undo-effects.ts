@@ -3,6 +3,7 @@ import { noEffect, type HostEffect } from '../../../../renderers/renderer.ts'
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
 import type { Step, HostWrite } from '../rollout.ts'
 import { removalLeavesAllFilesOnHost, type PartChange } from './host-changes.ts'
+import { parseGuestPartId } from '../../../../renderers/shared/guests/part-id.ts'
 
 /** Adapts the effects of a rollback to what the part's confirmed steps, `undone`, really did. */
 export function matchEffectsToUndoneSteps(hostChange: PartChange, undone: readonly Step[]): PartChange {
@@ -12,8 +13,8 @@ export function matchEffectsToUndoneSteps(hostChange: PartChange, undone: readon
   if (step === undefined || write === undefined) return hostChange
   if (write.acts.length === 0 && removalLeavesAllFilesOnHost(write.changes)) return { ...hostChange, effects: [] }
   if (isCustomPart(step.part)) return repeatCustomActions(hostChange, step, write)
-  const [, guest] = step.part.split('.guest.')
-  if (guest === undefined) return hostChange
+  const guest = parseGuestPartId(step.part)
+  if (guest === null) return hostChange
   const effects = hostChange.effects.map((effect) => renameGuest(effect, guest))
   // The previous commit does not mention the settings that the step began to manage, so it cannot know their effects.
   const restart = effects.some(({ restarts }) => restarts !== undefined) ? [] : repeatRestart(step, write)

@@ -117,8 +117,14 @@ list_jobs() {
   done
 }
 
-# Only migrations are recorded. The newest comes first.
+# Only migrations are recorded, and starts for a query of their type. The newest comes first.
 list_tasks() {
+  case $task_type in *start)
+    grep -nsx "$vmid" "$root/run/sim/starts" | tac | head -n "$limit" |
+      sed "s/\\(.*\\):.*/{\"id\":\"$vmid\",\"status\":\"OK\",\"type\":\"$task_type\",\"upid\":\"UPID:$node:\\1:\"}/"
+    return
+    ;;
+  esac
   [ ! -f "$root/run/sim/tasks" ] || awk -v "node=$node" -v "vmid=$vmid" -v "type=$task_type" '
     $1 == vmid && (type == "" || $2 == type) {
       printf "{\"id\":\"%s\",\"status\":\"%s\",\"type\":\"%s\",\"upid\":\"UPID:%s:%08X:\"}\n", $1, substr($0, length($1 $2) + 3), $2, node, NR

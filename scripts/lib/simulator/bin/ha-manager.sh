@@ -94,6 +94,26 @@ set_maintenance() {
   fi
 }
 
+# The arguments are add, set or remove, the resource, and its options.
+edit_resource() {
+  edit=$1 id=$2
+  shift 2
+  old=$(awk -v RS= -v "id=$id" '$1 $2 == id' "$pve/ha/resources.cfg" 2>/dev/null)
+  others=$(awk -v RS= -v 'ORS=\n\n' -v "id=$id" '$1 $2 != id' "$pve/ha/resources.cfg" 2>/dev/null)
+  case $edit:$old in
+  add:) old="${id%:*}: ${id#*:}" ;;
+  add:*) die "create resource failed: resource ID '$id' already defined" ;;
+  *:) die "no such resource '$id'" ;;
+  remove:*) old= ;;
+  esac
+  while [ $# -ge 2 ]; do
+    old=$(printf '%s\n' "$old" | grep -v "^[[:space:]]${1#--} " && printf '\t%s %s' "${1#--}" "$2")
+    shift 2
+  done
+  mkdir -p "$pve/ha"
+  printf '%s\n\n' ${others:+"$others"} ${old:+"$old"} | tee "$pve/ha/resources.cfg" >/dev/null
+}
+
 nodes=
 [ ! -d "$ha" ] || { read -r state <"$ha/state"; read -r nodes <"$ha/nodes"; }
 case ${nodes:+fencing}:$* in
@@ -101,6 +121,7 @@ fencing:status) print_status ;;
 'fencing:crm-command disarm-ha freeze') disarm ;;
 'fencing:crm-command arm-ha') arm ;;
 *':crm-command node-maintenance '*) set_maintenance "$3" "$4" ;;
+*':add '* | *':set '* | *':remove '*) edit_resource "$@" ;;
 # The volumes of a failed node are out of reach, so its guests get their replicas.
 *':recover '*) rm -f "$hosts/$2/run/volumes/"* && drain "$2" ;;
 *) die "ha-manager $* is not implemented by this test double" ;;

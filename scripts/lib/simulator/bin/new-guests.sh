@@ -104,7 +104,7 @@ take() {
     esac
     ;;
   # A NIC gets a MAC address, unless it has one.
-  qm:net[0-9]*) case $2 in *=??:??:??:??:??:??*) ;; *) value=${2%%,*}=BC:24:11:00:$(printf %02X:%02X "${1#net}" $((vmid % 256)))${2#"${2%%,*}"} ;; esac ;;
+  qm:net[0-9]*) case $2 in *=??:??:??:??:??:??*) ;; *) value=${2%%,*}=$(generate_mac "$vmid" "$1")${2#"${2%%,*}"} ;; esac ;;
   esac
 }
 
@@ -277,6 +277,7 @@ case $program:$command in
   apply_pending
   [ ! -e "$SIM/fails-to-start" ] || ! grep -q -f "$SIM/fails-to-start" "$conf" || die "startup for container '$vmid' failed"
   switch_on
+  [ -z "$lab" ] || echo "$vmid" >>"$SIM/starts"
   ;;
 *:reboot)
   need_conf
@@ -291,6 +292,7 @@ case $program:$command in
   need_conf
   case "$command $*" in stop* | *'--forceStop 1'*) ;; *) refuse_paused ;; esac
   [ "$program" = qm ] || [ -e "$runs" ] || die "CT $vmid not running"
+  [ "$command" = stop ] || [ ! -e "$SIM/ignores-shutdown-$vmid" ] || die "$what $vmid did not shut down - got timeout"
   rm -f "$runs" "$halted"
   ;;
 qm:resume)
@@ -350,10 +352,8 @@ pct:mount)
   ;;
 *:destroy)
   need_conf
-  [ "$program" = qm ] || [ ! -e "$runs" ] || die "unable to destroy CT $vmid - container is running"
-  [ ! -e "$runs" ] || die "VM $vmid is running - destroy failed"
-  set +f
-  rm -f "$conf" "$R/run/volumes/"*".vm-$vmid-disk-"*
+  # shellcheck source=destroy-guest.sh
+  . "${0%/*}/destroy-guest.sh"
   ;;
 *) not_implemented "$command" ;;
 esac

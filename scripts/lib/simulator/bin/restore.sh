@@ -1,6 +1,6 @@
 #!/bin/sh
 # Simulates the commands that read the backups of the vzdump test double, based on pve-container 6.1.10 and qemu-server 9.2.6:
-#   extract VOLUME | protect VOLUME | lxc VMID VOLUME OPTION … | qemu-server VMID VOLUME OPTION …
+#   extract VOLUME | protect VOLUME 0|1 | lxc VMID VOLUME OPTION … | qemu-server VMID VOLUME OPTION …
 # With run/sim/fails-to-restore, a restore stops after it has allocated the volumes, as if it had been killed.
 set -u
 R=$QUORATE_ROOT
@@ -51,7 +51,11 @@ restore() {
 
 case $1 in
 extract) find_backup "$2" && { is_archive || die 'ERROR: archive contains no configuration file'; } && grep -v '^#volume' "$backup" ;;
-protect) find_backup "$2" && mkdir -p "${backup%/*/*}/protected" && : >"${backup%/*/*}/protected/${backup##*/}" ;;
+protect)
+  find_backup "$2"
+  mark=${backup%/*/*}/protected/${backup##*/}
+  if [ "$3" = 0 ]; then rm -f "$mark"; else mkdir -p "${mark%/*}" && : >"$mark"; fi
+  ;;
 *)
   kind=$1 vmid=$2 conf=$R/etc/pve/nodes/$node/$1/$2.conf
   find_backup "$3"

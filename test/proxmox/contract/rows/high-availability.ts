@@ -88,7 +88,7 @@ export const highAvailability: ContractSection = {
       title: 'an ignored guest keeps running, and is listed as ignored',
       call: 'ha-manager set ct:701 --state ignored',
       effect: ['wait_for is_listed 701 running ignored && echo ignored', /ignored/],
-      doubles: [],
+      doubles: ['simulated'],
     },
     {
       title: 'HA manages an ignored guest again once its state is reset',
@@ -98,11 +98,12 @@ export const highAvailability: ContractSection = {
         `wait_for is_listed 701 running started && ${until('^service ct:701 .pve1, started')} && echo managed`,
         /managed/,
       ],
-      doubles: [],
+      doubles: ['simulated'],
+      except: { simulated: 'its status lists no services' },
     },
     {
       title: 'pct migrate of an HA guest exits 0 although the migration fails, and HA starts the guest again',
-      given: 'hold_migration_lock 701',
+      given: 'ha-manager set ct:701 --state started; hold_migration_lock 701',
       call: 'pct migrate 701 pve2 --restart',
       effect: [
         `wait_for prints 'lock file' ${newestMigration} && wait_for is_listed 701 pve1 running started && echo stayed`,
@@ -149,5 +150,17 @@ export const highAvailability: ContractSection = {
       doubles: ['simulated'],
     },
     { title: 'arm-ha exits 0 if HA is armed', call: 'ha-manager crm-command arm-ha', doubles: ['simulated'] },
+    {
+      title: 'ha-manager remove leaves the guest running',
+      call: 'ha-manager remove ct:701',
+      effect: ['pct status 701; grep -c 701 "$pve/ha/resources.cfg" || :', /running\n0\n/],
+      doubles: ['simulated'],
+    },
+    {
+      title: 'ha-manager add takes the properties of a resource as options',
+      call: 'ha-manager add ct:701 --max_relocate 2 --state ignored',
+      effect: ['cat "$pve/ha/resources.cfg"', /^ct: 701\n\tmax_relocate 2\n\tstate ignored\n/m],
+      doubles: ['simulated'],
+    },
   ],
 }

@@ -25,6 +25,7 @@ import {
   listCopiedCloudInitVolumes,
   type MigrationFacts,
   type MigrationObstacle,
+  type StorageMap,
 } from './migration-obstacles.ts'
 
 export interface MigrationCheckOptions {
@@ -34,6 +35,7 @@ export interface MigrationCheckOptions {
   readonly earlier?: readonly Pick<GuestMigration, 'guest' | 'to'>[]
   /** The new node of every guest that the run migrates, by VMID. */
   readonly destinations?: ReadonlyMap<number, string>
+  readonly storageMap?: StorageMap | undefined
 }
 
 export interface GuestMigrationCheck {
@@ -69,6 +71,8 @@ export async function createMigrationCheck(
         lacksBandwidthLimit: guest.ha !== '' && !(await hasHaMigrationLimit(commands, node)),
         processorDifference: needsSameProcessor ? await queryProcessorDifference(commands, node, to) : null,
         conflictingRules: await queryConflictingRules(commands, { guest, to }, files, options),
+        storageMap: options.storageMap,
+        sourceStorages: options.storageMap === undefined ? [] : await listNodeStorages(cached, node),
         target: {
           name: to,
           storages: hasVolumes ? await listNodeStorages(commands, to) : [],

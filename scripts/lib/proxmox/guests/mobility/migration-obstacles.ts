@@ -23,6 +23,7 @@ import {
 } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import type { PveNodeStorage } from '../../storages.ts'
 import { listHaRulesOfGuest } from './ha-rules.ts'
+import { canCopyVolumeOffline } from '../../../../../renderers/shared/guests/storage-transfer.ts'
 
 export type MigrationObstacleKind =
   | 'cluster'
@@ -30,6 +31,7 @@ export type MigrationObstacleKind =
   | 'lock'
   | 'device'
   | 'storage'
+  | 'target-storage'
   | 'space'
   | 'snapshot'
   | 'bridge'
@@ -49,6 +51,9 @@ export interface MigrationObstacle {
   readonly fix?: string
 }
 
+/** By storage, the storage on the target that gets its volumes. Those of any other storage stay on it. */
+export type StorageMap = ReadonlyMap<string, string>
+
 /** What the source and target nodes report right before the migration. */
 export interface MigrationFacts {
   readonly guest: GuestSummary
@@ -63,6 +68,9 @@ export interface MigrationFacts {
   readonly processorDifference?: string | null
   /** The anti-affinity rules that the guest would violate on the target. */
   readonly conflictingRules?: readonly string[]
+  readonly storageMap?: StorageMap | undefined
+  /** The types of the source node's storages. Needed only with `storageMap`. */
+  readonly sourceStorages?: readonly Pick<PveNodeStorage, 'id' | 'type'>[]
   readonly target: {
     readonly name: string
     readonly storages: readonly PveNodeStorage[]
@@ -76,18 +84,19 @@ type Facts = MigrationFacts
 
 type LocalVolume = ReturnType<typeof listLocalVolumes>[number]
 
-type AddObstacle = (kind: MigrationObstacleKind, what: string) => void
+type AddObstacle = (kind: MigrationObstacleKind, what: string, fix?: string) => void
 
 const onlyOffline = 'so it can migrate only while it is shut down'
 
 export function findMigrationObstacles(facts: Facts): readonly MigrationObstacle[] {
   const { guest, target, processorDifference, conflictingRules = [] } = facts
   const obstacles: MigrationObstacle[] = []
-  const add: AddObstacle = (kind, what) => obstacles.push({ kind, what })
+  const add: AddObstacle = (kind, what, fix) => obstacles.push({ kind, what, ...(fix !== undefined && { fix }) })
   if (guest.lock !== '') add('lock', `it is locked (${guest.lock})`)
   checkPlacement(add, facts)
   checkLocalVolumes(add, facts)
   checkSnapshots(add, facts)
+  checkTargetStorages(add, facts)
   if (processorDifference != null) add('processor', `it has "cpu: host" and ${processorDifference}, ${onlyOffline}`)
   for (const rule of conflictingRules)
     add('anti-affinity', `the rule "${rule}" keeps it apart from a guest on ${target.name}`)
@@ -103,8 +112,9 @@ export function findMigrationObstacles(facts: Facts): readonly MigrationObstacle
   return obstacles
 }
 
-function checkPlacement(add: AddObstacle, { guest, config, target }: Facts): void {
-  const storages = listConfiguredVolumes(config.current).flatMap(({ storage }) => storage ?? [])
+function checkPlacement(add: AddObstacle, facts: Facts): void {
+  const { guest, config, target } = facts
+  const storages = listConfiguredVolumes(config.current).flatMap(({ storage }) => mapStorage(facts, storage) ?? [])
   const isActive = (id: string) => target.storages.some((storage) => storage.id === id && storage.isActive)
   const listKeys = (ties: readonly ConfiguredNodeTie[]) => unique(ties.map(({ key }) => key)).join(', ')
   const obstacles = findGuestPlacementObstacles({
@@ -136,7 +146,7 @@ function checkLocalVolumes(add: AddObstacle, facts: Facts): void {
   }
   if (listJobsToTarget(facts).find(({ isDisabled }) => !isDisabled)?.hasReplica === true) return
   for (const { id, isActive, freeBytes } of facts.target.storages) {
-    const onStorage = volumes.filter(({ storage }) => storage === id)
+    const onStorage = volumes.filter(({ storage }) => mapStorage(facts, storage) === id)
     const bytes = sumBy(onStorage, ({ sizeBytes }) => sizeBytes || 0)
     if (onStorage.length === 0 || !isActive || bytes <= freeBytes) continue
     add('space', `the storage ${id} on ${facts.target.name} does not have ${Math.ceil(bytes / 2 ** 30)} GiB free`)
@@ -156,6 +166,43 @@ function checkSnapshots(add: AddObstacle, facts: Facts): void {
     if (stuck !== undefined) add('snapshot', `Proxmox VE cannot migrate its snapshot "${name}" on ${stuck.storage}`)
     else if (isVm && facts.guest.isRunning && !disks.every(isReplicated))
       add('snapshot', `its snapshot "${name}" is not replicated, ${onlyOffline}`)
+  }
+}
+
+function mapStorage({ storageMap }: Facts, storage: string | undefined): string | undefined {
+  return storageMap?.get(storage ?? '') ?? storage
+}
+
+/** Proxmox VE ignores the map for a guest under HA and for a shared storage, and replication keeps the storage's ID. */
+function checkTargetStorages(add: AddObstacle, facts: Facts): void {
+  const { guest, config, jobs, storageMap = new Map<string, string>(), sourceStorages = [], target } = facts
+  if (storageMap.size === 0) return
+  if (guest.ha !== '') add('target-storage', 'HA cannot change the storage of a guest')
+  if (jobs.some(({ vmid }) => vmid === guest.vmid))
+    add('target-storage', 'a replicated guest cannot change its storage')
+
+  const local = listLocalVolumes(facts, config.current)
+  for (const [from, to] of storageMap) {
+    const volumes = local.filter(({ storage }) => storage === from)
+    if (volumes.length === 0)
+      add('target-storage', `a migration does not copy its disks from the shared storage ${from}`)
+
+    const fromType = sourceStorages.find(({ id }) => id === from)?.type
+    const toType = target.storages.find(({ id }) => id === to)?.type
+    if (fromType === undefined || toType === undefined) continue
+
+    // The deployment creates the cloud-init drive again.
+    const stuck = volumes.filter(
+      ({ source }) => !hasCloudInitDrive(source) && !canCopyVolumeOffline(fromType, toType, source),
+    )
+    const offline = stuck.filter(({ key }) => guest.type === 'lxc' || /^(?:unused|tpmstate)/.test(key))
+    const route = `from ${from} (${fromType}) to ${to} (${toType})`
+    if (offline.length > 0)
+      add('target-storage', `Proxmox VE cannot copy its ${offline.map(({ key }) => key).join(', ')} ${route}`)
+    else if (stuck.length > 0 && !guest.isRunning) {
+      const what = `Proxmox VE can copy its disks ${route} only while it is running`
+      add('target-storage', what, `run "qm start ${guest.vmid}" on ${guest.node}`)
+    }
   }
 }
 
@@ -180,8 +227,9 @@ export function listCopiedCloudInitVolumes(facts: Facts): readonly string[] {
   const { config, target } = facts
   const copied = listLocalVolumes(facts, [config.current, ...config.snapshots.values()].flat())
     .filter(({ source, properties }) => properties.get('media') === 'cdrom' && hasCloudInitDrive(source))
+    .map(({ source, storage = '' }) => ({ name: source.slice(storage.length), storage: mapStorage(facts, storage) }))
     .filter(({ storage }) => target.storages.some(({ id, isActive }) => id === storage && isActive))
-  return unique(copied.map(({ source }) => source))
+  return unique(copied.map(({ storage, name }) => `${storage}${name}`))
 }
 
 export function listConfiguredBridges({ current }: ParsedGuestConfig): readonly string[] {

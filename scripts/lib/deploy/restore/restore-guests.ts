@@ -27,9 +27,14 @@ import {
   protectBackup,
   restoreBackup,
   planRenamingReplicas,
+  type GuestRestore,
   type RestoreOperation,
 } from './restore-backup.ts'
 import { completeConfig, listGaps, startGuest } from './start-guest.ts'
+import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import { describeReplacedGuest, isRestoredGuest } from '../../proxmox/guests/identity.ts'
+import { isStartedByHa } from '../../proxmox/guests/guest-references.ts'
+import { restoreReferences, selectReferencesToRestore } from './destroyed-guest.ts'
 
 export interface GuestRestoreOutcome {
   readonly guest: string
@@ -143,7 +148,7 @@ function describeBackup({ id, createdAt, sizeBytes }: ChosenBackup): GuestRestor
 /** Lets the same command run again after some of its guests have failed. */
 function isAlreadyRestored({ backup }: RestoreContext, found: GuestWhereabouts): boolean {
   const { record } = found
-  if (needsRestore(found) || record === undefined) return false
+  if (needsRestore(found) || found.replaced !== undefined || record === undefined) return false
   return backup === undefined ? record.backup !== undefined || record.state === 'started' : backup === record.backup
 }
 
@@ -179,6 +184,8 @@ export async function planGuestRestore(
   const guest = { ...found.guest, node: found.node ?? found.guest.node }
   refuseUnreachableNode(context, found, guest.node)
   if (found.node === null) return await planFromBackup(context, found, offline)
+  if (found.replaced !== undefined) throw refused('guest-exists', guest.name, describeReplacedGuest(found.replaced))
+
   const current = await readGuestConfig(context.commands, guest)
   if (current === null || (record?.state !== 'restoring' && record?.state !== 'stopped')) {
     const next = `to look into a backup, restore it under another VMID in the web interface; to check it, run "quorate restore-test ${guest.name}"`
@@ -190,9 +197,28 @@ export async function planGuestRestore(
   refuseOpenWork(context.openWork, { ...context, hosts: [guest.node], guest: guest.name })
   const config =
     record.backup === undefined ? current : await readBackupConfig(context.commands, guest.node, record.backup)
+  refuseOtherGuest(guest, current, config)
   const restore = { guest, config, record }
-  const operations = isRestoring ? [completeConfig(restore), startGuest(restore)] : [startGuest(restore)]
+  const operations = [...(isRestoring ? [completeConfig(restore)] : []), ...planStart(restore, found)]
   return { backup: null, space: [], gaps: await listGaps(context, restore), operations }
+}
+
+/** The guest of an unfinished restore may have been destroyed since. */
+function refuseOtherGuest(
+  guest: OrderedGuest,
+  current: readonly GuestConfigSetting[],
+  saved: readonly GuestConfigSetting[],
+): void {
+  if (isRestoredGuest(guest, current, saved)) return
+  throw refused('guest-exists', guest.name, {
+    what: `the guest with VMID ${guest.vmid} on ${guest.node} is not the one that was restored, and a restore never overwrites one`,
+    next: `free that VMID and run again, or give ${guest.name} another VMID to create it without its data`,
+  })
+}
+
+function planStart(restore: GuestRestore, { destruction }: GuestWhereabouts): readonly RestoreOperation[] {
+  const references = destruction?.state === 'destroyed' ? [restoreReferences(restore, destruction)] : []
+  return [...references, startGuest(restore)]
 }
 
 function refuseUnreachableNode({ nodes }: RestoreContext, found: GuestWhereabouts, node: string): void {
@@ -206,13 +232,17 @@ function refuseUnreachableNode({ nodes }: RestoreContext, found: GuestWhereabout
 
 async function planFromBackup(
   context: RestoreContext,
-  { guest: lost, record: earlier }: GuestWhereabouts,
+  found: GuestWhereabouts,
   offline: readonly string[],
 ): Promise<GuestRestorePlan> {
+  const { guest: lost, record: earlier } = found
+  const destruction = found.destruction?.state === 'destroyed' ? found.destruction : undefined
+  const isChosen = context.backup !== undefined || context.beforeMs !== undefined
+  const search = isChosen || destruction?.backup === undefined ? context : { ...context, backup: destruction.backup }
   const listLeftovers = async (candidate: OrderedGuest) =>
     (await listLeftoverVolumes(context, candidate)).filter((volume) => !isPartialVolume(earlier, volume))
-  const backup = await chooseBackup(context, lost, offline).catch(async (error: unknown) => {
-    if (error instanceof FailureError && error.failure.code === 'backup-not-found')
+  const backup = await chooseBackup(search, lost, offline).catch(async (error: unknown) => {
+    if (error instanceof FailureError && error.failure.code === 'backup-not-found' && search === context)
       refuseSurvivingVolumes(lost, null, await listLeftovers(lost))
     throw error
   })
@@ -225,17 +255,18 @@ async function planFromBackup(
   if (!context.beside.includes(guest.name)) refuseSurvivingVolumes(guest, backup, leftovers)
   const others = leftovers.filter(({ node }) => node === guest.node).map(({ id }) => id)
   const resource = await new Cluster(context, guest.node).readHaResource(guest.vmid)
+  const returnsToHa = isStartedByHa(destruction && selectReferencesToRestore(context.target, guest, destruction))
   const record: RecoveryRecord = {
     state: 'restoring',
     isRebuild: earlier?.isRebuild === true && earlier.state !== 'done',
     backup: backup.id,
-    pausesHa: (resource?.ha ?? 'ignored') !== 'ignored' || earlier?.pausesHa === true,
+    pausesHa: (resource?.ha ?? 'ignored') !== 'ignored' || earlier?.pausesHa === true || returnsToHa,
     target: { node: guest.node, storages: space.map(({ storage }) => storage), others },
   }
   const restore = { guest, config: backup.config, record }
   const operations = backup.isProtected ? [] : [protectBackup(guest, backup)]
   if (earlier?.state === 'restoring') operations.push(discardEarlierAttempt(guest, earlier))
   operations.push(...(await planRenamingReplicas(context, guest, leftovers)))
-  operations.push(restoreBackup(restore, backup, space), completeConfig(restore), startGuest(restore))
+  operations.push(restoreBackup(restore, backup, space), completeConfig(restore), ...planStart(restore, found))
   return { backup, space, gaps: await listGaps(context, restore), operations }
 }

@@ -18,7 +18,7 @@ import { isLabBackupJob, listJobsCoveringGuest } from '../../proxmox/cluster/con
 import { readPveConfigFiles } from '../../proxmox/cluster/config/config-files.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
-import { refuseUnavailableDevices } from '../../deploy/refusals/node-resources.ts'
+import { refuseUnavailableDevices } from '../refusals/node-resources.ts'
 import { findAnsweringAddresses } from '../../proxmox/guests/needs/addresses.ts'
 import { queryNodeDevices } from '../../proxmox/guests/passthrough/node-devices.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'

@@ -9,12 +9,19 @@ import { refuseUnreachableHosts } from '../../hosts/state/readiness.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import type { RecoveryRecord } from '../../hosts/client/recovery.ts'
 import type { RestoreContext } from './request.ts'
+import { findReplacedGuests, type ReplacedGuest } from '../../proxmox/guests/identity.ts'
+import type { DestructionRecord } from '../../hosts/client/destructions.ts'
+import { listFormerlyDestroyedGuests } from '../../hosts/open-work/destructions.ts'
 
 export interface GuestWhereabouts {
   readonly guest: OrderedGuest
   /** The node that has a guest with its VMID, or null. */
   readonly node: string | null
   readonly record: RecoveryRecord | undefined
+  /** Set if the guest on `node` is another one. */
+  readonly replaced?: ReplacedGuest | undefined
+  /** Set if quorate has destroyed the guest. */
+  readonly destruction?: DestructionRecord | undefined
 }
 
 export interface GuestSurvey {
@@ -40,10 +47,13 @@ export async function surveyGuests(
   const clusters = await mapConcurrently([...oneNodePerCluster.values()], (node) => listClusterGuests(commands, node))
   const existing = clusters.flat()
   const recoveries = collectRecoveries(inspection.facts)
+  const replaced = new Map(findReplacedGuests(inspection.facts, target).map((each) => [each.name, each]))
+  const destroyed = listFormerlyDestroyedGuests(inspection.facts, target)
   const guests = (target.guestOrder ?? []).map((guest) => {
     const recovery = recoveries.get(guest.vmid)
     const node = existing.find(({ vmid }) => vmid === guest.vmid)?.node ?? recovery?.node ?? null
-    return { guest, node, record: recovery?.record }
+    const destruction = destroyed.find((each) => each.guest === guest)?.destruction.record
+    return { guest, node, record: recovery?.record, replaced: replaced.get(guest.name), destruction }
   })
   return { nodes, guests, foreign: existing.filter(({ vmid }) => recoveries.get(vmid)?.record.isRebuild !== true) }
 }

@@ -1,0 +1,47 @@
+/** Finds in git the guests that were destroyed, and whose files were deleted afterwards. */
+import type { Lab } from '../../../../renderers/renderer.ts'
+import { asMap } from '../../../../renderers/shared/collections.ts'
+import { parseYaml } from '../../definition/yaml/parse-yaml.ts'
+import { openGitRepository } from './git.ts'
+
+/**
+ * Returns `before` as if it still had the files of the destroyed guests that `after` adds again, so that the review does
+ * not call them new. `folder` is the lab. Runs git only if a guest is added.
+ */
+export async function addEarlierDestructions(folder: string, before: Lab, after: Lab): Promise<Lab> {
+  const known = { ...before.hosts, ...before.guestsToDestroy }
+  const added = Object.values(after.hosts).filter(({ name, guest }) => guest !== null && !Object.hasOwn(known, name))
+  const git = added.length === 0 || Object.keys(before.hosts).length === 0 ? null : await openGitRepository(folder)
+  if (git === null) return before
+
+  const lastTexts = collectDeletedFiles(await git.addedAndDeletedFiles('guests'))
+  const guestsToDestroy = { ...before.guestsToDestroy }
+  for (const host of added) {
+    const text = lastTexts.get(host.name)
+    const { destroy, vmid, finalBackup } = asMap(text === undefined ? null : parseYaml(text).value)
+    if (destroy === host.name && host.guest !== null && vmid === host.guest.vmid)
+      guestsToDestroy[host.name] = { host: { ...host, guest: host.guest }, finalBackup: finalBackup !== false }
+  }
+  return Object.keys(guestsToDestroy).length === 0 ? before : { ...before, guestsToDestroy }
+}
+
+/** The VMIDs of destroyed guests whose files were deleted. They stay reserved for a revert. */
+export async function listDestroyedVmids(folder: string): Promise<readonly number[]> {
+  const git = await openGitRepository(folder)
+  if (git === null || (await git.head()) === null) return []
+
+  return [...collectDeletedFiles(await git.addedAndDeletedFiles('guests'))].flatMap(([name, text]) => {
+    const { destroy, vmid } = asMap(parseYaml(text).value)
+    return destroy === name && typeof vmid === 'number' ? [vmid] : []
+  })
+}
+
+/** By guest, the text that its file had when it was last deleted. `patches` are sorted newest first. */
+function collectDeletedFiles(patches: readonly string[]): ReadonlyMap<string, string> {
+  const texts = new Map<string, string>()
+  for (const file of patches.flatMap((patch) => patch.split(/^diff --git /m))) {
+    const [, name, lines = ''] = /^.*\/([^/]+)\.yaml\ndeleted file[^]*?\n@@.*\n([^]*)/.exec(file) ?? []
+    if (name !== undefined && !texts.has(name)) texts.set(name, (lines.match(/(?<=^-).*/gm) ?? []).join('\n'))
+  }
+  return texts
+}

@@ -1,0 +1,100 @@
+/** Decides from the hosts' facts what "destroy" means for a guest in this run. */
+import { runsProxmox } from '../../../../renderers/renderer.ts'
+import type { GuestDestructionPlan } from '../../bundle/guests/destruction-plans.ts'
+import type { PlanInput } from '../../engine/operation-kind.ts'
+import type { FailureError } from '../../failure.ts'
+import {
+  collectDestructions,
+  isDestroyed,
+  isUnfinishedDestruction,
+  type GuestDestruction,
+} from '../../hosts/open-work/destructions.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
+import { formatGuestLabel } from '../../proxmox/guest-kinds.ts'
+import { identifyGuest, type ReplacedGuest } from '../../proxmox/guests/identity.ts'
+import { readLastCommit } from '../host-commits.ts'
+import { cannotDestroyError } from './obstacles.ts'
+
+/** `node` is the one that has the guest. */
+export interface GuestToDestroy extends GuestDestructionPlan {
+  readonly kind: 'due'
+  readonly name: string
+  readonly pveName: string | null
+  /** Set if the cluster has no record that the guest is the lab's. */
+  readonly needsRecord: boolean
+  readonly destruction: GuestDestruction | undefined
+}
+
+type Verdict =
+  | GuestToDestroy
+  | { readonly kind: 'done' }
+  | { readonly kind: 'ignored'; readonly why: string }
+  /** No node of its cluster is part of the run. */
+  | { readonly kind: 'unknown'; readonly node: string }
+
+/** Throws a FailureError if the VMID belongs to a guest that is not the lab's. Pure. */
+export function classifyGuestToDestroy({ facts, run }: PlanInput, name: string, plan: GuestDestructionPlan): Verdict {
+  const { vmid } = plan
+  const destruction = collectDestructions(facts).get(vmid)
+  const deleteFile = `delete guests/${name}.yaml`
+
+  if (destruction?.record.name === name && (isUnfinishedDestruction(destruction) || destruction.isBeingRestored)) {
+    const { node, recordedOn, record } = destruction
+    const found = { node: node ?? recordedOn, pveName: record.pveName ?? null }
+    return { ...plan, ...found, kind: 'due', name, needsRecord: false, destruction }
+  }
+
+  if (destruction !== undefined && isDestroyed(destruction)) {
+    if (destruction.node === null) return { kind: 'done' }
+    const why = `VMID ${vmid} was destroyed once, so the guest that has it now stays; if that is ${name}, remove "destroy" to manage it again, and otherwise ${deleteFile}`
+    return { kind: 'ignored', why }
+  }
+
+  // The facts hide a guest that has taken the VMID of a deployed one.
+  const replaced = run.progress.replacedGuests?.departing.find((each) => each.vmid === vmid)
+  if (replaced !== undefined) throw otherGuestError(name, vmid, replaced.other)
+
+  const identity = identifyGuest(facts, { ...plan, name })
+  if (identity.kind === 'unknown') return { kind: 'unknown', node: plan.node }
+  if (identity.kind === 'absent') {
+    const why = `${name} has "destroy", but no node has ${formatGuestLabel(plan)}; check "vmid", or ${deleteFile}`
+    return { kind: 'ignored', why }
+  }
+
+  const { node, name: pveName, recordedName } = identity.status
+  if (identity.kind === 'other') throw otherGuestError(name, vmid, identity.status)
+  if (recordedName === null && !isInDeployedLab(facts, name)) {
+    const what = `${formatGuestLabel(plan)} has never been deployed as a guest of this lab`
+    throw cannotDestroyError(name, [{ what, next: 'deploy its file without "destroy" first' }])
+  }
+  return { ...plan, kind: 'due', name, node, pveName, needsRecord: recordedName === null, destruction }
+}
+
+function otherGuestError(name: string, vmid: number, other: ReplacedGuest['other']): FailureError {
+  const what = `VMID ${vmid} belongs to ${other.name === null ? 'an unnamed guest' : `"${other.name}"`} on ${other.node}`
+  const next = `check "vmid" and "type" or, if ${name} is gone, delete guests/${name}.yaml`
+  return cannotDestroyError(name, [{ what, next }])
+}
+
+/** A node's manifest has a group for each of its guests. */
+function isInDeployedLab(facts: LabFacts, name: string): boolean {
+  return [...facts.values()].some(({ manifest }) => manifest?.groups.some(({ id }) => id === `guest@${name}`) === true)
+}
+
+/** Why this run must not destroy the guest, or null. */
+export async function findReasonToWait(
+  { run, facts, state }: PlanInput,
+  guest: { readonly node: string; readonly kind: string },
+): Promise<string | null> {
+  if (run.outerCommand !== undefined) return `"quorate ${run.outerCommand}" destroys no guests`
+  const hostCommits = [...facts.values()].flatMap((fact) => readLastCommit(fact) ?? [])
+  if (run.destroysGuests !== true || (await run.isRollback?.(hostCommits)) === true)
+    return 'this run does not deploy the newest commit to the real hosts'
+  if (run.only.length > 0) return 'this run has --only'
+
+  const nodes = Object.keys(run.target.hosts).filter((host) => runsProxmox(run.target.hosts[host]))
+  const absent = [guest.node, ...nodes].find((node) => !facts.has(node))
+  if (absent !== undefined) return `${absent} is not part of this run`
+  if (guest.kind === 'unknown') return `/etc/pve is not mounted on ${guest.node}`
+  return state?.rollout.byHand?.some(({ automatic }) => automatic !== true) === true ? 'a manual step is open' : null
+}

@@ -1,0 +1,76 @@
+/** Makes the last backup of a stopped guest, and checks that a revert could restore it. */
+import { backupKeyPath } from '../../../../renderers/shared/model/backups.ts'
+import type { DeploymentRun } from '../../engine/run.ts'
+import { refused, type FailureError } from '../../failure.ts'
+import { runOrFail } from '../../hosts/command-runner.ts'
+import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
+import { abbreviateFingerprint, fingerprintLabKey } from '../../proxmox/backup-keys.ts'
+import { readBackupConfig } from '../../proxmox/backups.ts'
+import { runVzdump } from '../../proxmox/guests/back-up-guest.ts'
+import { formatProtectCommand, listDisks } from '../../proxmox/restore-command.ts'
+import { listNodeStorages, listStorageVolumes, type PveStorageVolume } from '../../proxmox/storages.ts'
+import { listOwnVolumes, type DoomedGuest } from './obstacles.ts'
+
+/** Unix time in seconds. Undefined if the guest gets no final backup. */
+export async function findTimeAfterLastBackup(run: DeploymentRun, guest: DoomedGuest): Promise<number | undefined> {
+  if (guest.backupStorage === undefined) return undefined
+  const backups = await listGuestBackups(run, guest, guest.backupStorage)
+  return Math.max(0, ...backups.map(({ createdAt }) => createdAt)) + 1
+}
+
+/** Returns the volume ID. Prunes nothing. */
+export async function createFinalBackup(run: DeploymentRun, guest: DoomedGuest, storage: string): Promise<string> {
+  const { commands } = run
+  const earlier = new Set((await listGuestBackups(run, guest, storage)).map(({ id }) => id))
+
+  // Proxmox Backup Server compresses backups itself. By default, a container's backup leaves out /tmp and /var/tmp.
+  const isServer = (await listNodeStorages(commands, guest.node)).some(
+    ({ id, type }) => id === storage && type === 'pbs',
+  )
+  const notes = ['--notes-template', `Final backup of ${guest.name}, which quorate restores after a revert`]
+  const options = ['--mode', 'stop', '--stdexcludes', '0', ...(isServer ? [] : ['--compress', 'zstd']), ...notes]
+  await runVzdump(commands, guest, storage, options)
+
+  const added = (await listGuestBackups(run, guest, storage)).filter(({ id }) => !earlier.has(id))
+  const [newest] = added.toSorted((a, b) => b.createdAt - a.createdAt)
+  if (newest === undefined) throw unusableBackupError(guest, `"${storage}" does not list it`)
+  return newest.id
+}
+
+/** Protects the backup from pruning, and reads it back. Throws a FailureError unless a revert could restore it. */
+export async function secureFinalBackup(run: DeploymentRun, guest: DoomedGuest, volume: string): Promise<void> {
+  const { commands } = run
+  const { node } = guest
+  const storage = volume.split(':')[0]!
+  await runOrFail(commands, node, formatProtectCommand(node, storage, volume), `protecting ${volume}`)
+
+  const backup = (await listGuestBackups(run, guest, storage)).find(({ id }) => id === volume)
+  if (backup?.isProtected !== true) throw unusableBackupError(guest, `${volume} is not listed as protected`)
+  if (backup.isUnfinished === true || backup.hasFailedVerification)
+    throw unusableBackupError(guest, `${volume} is incomplete or damaged`)
+  refuseOtherKey(run, guest, storage, backup)
+
+  // The node decrypts the configuration with the storage's key.
+  const saved = listDisks(await readBackupConfig(commands, node, volume)).filter(({ isInBackup }) => isInBackup)
+  const missing = listOwnVolumes(guest).find(({ source }) => !saved.some((disk) => disk.source === source))
+  if (missing !== undefined) throw unusableBackupError(guest, `${volume} lacks ${missing.key}`)
+}
+
+/** The nodes' key may be lost with the nodes, so the backup must be readable with the key in git. */
+function refuseOtherKey(run: DeploymentRun, guest: DoomedGuest, storage: string, backup: PveStorageVolume): void {
+  const files = Object.values(run.target.hosts).map((bundle) => findBundleFile(bundle, backupKeyPath(storage)))
+  const file = files.find((each) => each !== null)
+  const key = file === undefined ? null : fingerprintLabKey(run.target, file, run.secrets)
+  if (key === null || backup.keyFingerprint === key) return
+
+  throw unusableBackupError(guest, `${backup.id} is not encrypted with the lab's key ${abbreviateFingerprint(key)}`)
+}
+
+function listGuestBackups({ commands }: DeploymentRun, { node, vmid }: DoomedGuest, storage: string) {
+  return listStorageVolumes(commands, node, storage, { content: 'backup', vmid })
+}
+
+function unusableBackupError({ name, node }: DoomedGuest, why: string): FailureError {
+  const next = `check the storage, its permissions and its key on ${node}, and deploy again`
+  return refused('backup-unusable', name, { what: `the final backup of ${name} cannot be relied on: ${why}`, next })
+}

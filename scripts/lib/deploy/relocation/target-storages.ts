@@ -1,0 +1,106 @@
+/** Decides to which storages a migration copies a guest's disks, and keeps its cloud-init drive out of the way. */
+import { listConfiguredVolumes, parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import { bootDiskSlot, formatStorageKey, hasCloudInitDrive } from '../../../../renderers/shared/guests/disks.ts'
+import { canCopyVolumeOffline } from '../../../../renderers/shared/guests/storage-transfer.ts'
+import { listAttachedDisks, listLabDiskKeys } from '../../bundle/guests/guest-disks.ts'
+import type { DeploymentRun } from '../../engine/run.ts'
+import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
+import type { GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
+import { Cluster } from '../../proxmox/cluster.ts'
+import { pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
+import { findClusterGuest } from '../../proxmox/guests.ts'
+import { listGuestHardwareStates } from '../../proxmox/guests/hardware-state.ts'
+import type { StorageMap } from '../../proxmox/guests/mobility/migration-obstacles.ts'
+import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
+import { listNodeStorages } from '../../proxmox/storages.ts'
+
+export interface TargetStorages {
+  readonly map: StorageMap
+  /** The storages whose disks should end up on several storages. A migration can map each to only one. */
+  readonly ambiguous: readonly string[]
+  /** The slot of a cloud-init drive that Proxmox VE cannot copy. It holds no data, so it is created again instead. */
+  readonly cloudInitSlot?: string
+}
+
+/**
+ * Undefined if every disk stays on its storage. A disk with its own `storage` goes there. Any other disk of the lab goes
+ * to the guest's `storage` only if the new node lacks its present one, because it may have been moved there by hand.
+ */
+export async function planTargetStorages(
+  { commands, target }: DeploymentRun,
+  facts: LabFacts,
+  { guest, node }: GuestRenameOrMove,
+): Promise<TargetStorages | undefined> {
+  const state = listGuestHardwareStates(facts, target).find(({ vmid }) => vmid === guest.vmid)
+  if (state === undefined) return undefined
+
+  const places = ['rootfs', bootDiskSlot({}), ...listLabDiskKeys(state.wanted, guest.tool).keys()]
+  const disks = listAttachedDisks(state.actual).flatMap(({ place, storage: from = '' }) => {
+    const own = state.wanted.get(formatStorageKey(place))
+    return places.includes(place) ? [{ from, to: own ?? guest.storage ?? from, hasOwn: own !== undefined }] : []
+  })
+  if (disks.every(({ from, to }) => from === to)) return undefined
+
+  const onTarget = await listNodeStorages(commands, guest.node)
+  const moving = disks.filter(
+    ({ from, to, hasOwn }) => from !== to && (hasOwn || onTarget.every(({ id }) => id !== from)),
+  )
+  if (moving.length === 0) return undefined
+
+  const onSource = await listNodeStorages(commands, node)
+  const map = new Map(moving.map(({ from, to }) => [from, to]))
+  const ambiguous = [...map].filter(([id, chosen]) => disks.some(({ from, to }) => from === id && to !== chosen))
+
+  const settings = [...state.actual].map(([key, value]) => ({ key, value, line: '' }))
+  const drive = listConfiguredVolumes(settings).find(({ source }) => hasCloudInitDrive(source))
+  const fromType = onSource.find(({ id }) => id === drive?.storage)?.type ?? ''
+  // The steps may have yet to add the new storage, whose type is then unknown.
+  const toType = onTarget.find(({ id }) => id === map.get(drive?.storage ?? ''))?.type
+  const isInTheWay =
+    drive !== undefined &&
+    map.has(drive.storage ?? '') &&
+    (toType === undefined || !canCopyVolumeOffline(fromType, toType, drive.source))
+
+  return { map, ambiguous: ambiguous.map(([id]) => id), ...(isInTheWay && { cloudInitSlot: drive.key }) }
+}
+
+/** Ejecting deletes the drive's volume, and works while the VM runs (qemu-server 9.2.6, vmconfig_update_disk). */
+export async function ejectCloudInitDrive(run: DeploymentRun, node: string, vmid: number, slot: string): Promise<void> {
+  await new Cluster(run, node).configure({ tool: 'qm', node, vmid }, [`--${slot}`, 'none,media=cdrom'])
+}
+
+/** Creates the drive on the storage of the VM's first disk, wherever the VM is now. Does nothing if it has one. */
+export async function restoreCloudInitDrive(
+  run: DeploymentRun,
+  via: string,
+  vmid: number,
+  slot: string,
+): Promise<void> {
+  const missing = await findMissingCloudInitDrive(run.commands, via, vmid, slot)
+  if (missing === null) return
+
+  const { node, storage } = missing
+  await new Cluster(run, node).configure({ tool: 'qm', node, vmid }, [`--${slot}`, `${storage}:cloudinit`])
+}
+
+/** Returns where the drive belongs, or null unless `slot` is empty. `via` is any node of the VM's cluster. */
+export async function findMissingCloudInitDrive(
+  commands: PveQueryRunner,
+  via: string,
+  vmid: number,
+  slot: string,
+): Promise<{ readonly node: string; readonly storage: string } | null> {
+  const guest = await findClusterGuest(commands, via, vmid)
+  if (guest?.type !== 'qemu') return null
+
+  const path = pmxcfsGuestPath(guest)
+  const { current, values } = parseGuestConfig((await readPmxcfsFiles(commands, via, [path])).get(path) ?? '')
+  const volumes = listConfiguredVolumes(current)
+  const isEmpty = volumes.some(({ key, source }) => key === slot && source === 'none')
+  if (!isEmpty || volumes.some(({ source }) => hasCloudInitDrive(source))) return null
+
+  const disks = listAttachedDisks(values)
+  const storage = (disks.find((disk) => disk.slot === bootDiskSlot({})) ?? disks[0])?.storage
+  return storage === undefined ? null : { node: guest.node, storage }
+}

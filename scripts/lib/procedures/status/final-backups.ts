@@ -1,0 +1,52 @@
+/** Lists the backups that were made when guests were destroyed. No job prunes them. Changes nothing. */
+import { nullForFailure } from '../../failure.ts'
+import { collectDestructions, isDestroyed } from '../../hosts/open-work/destructions.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
+import { listBackups, type StoredBackup } from '../../proxmox/backups.ts'
+import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
+import { formatProtectCommand } from '../../proxmox/restore-command.ts'
+
+export interface FinalBackup {
+  readonly guest: string
+  readonly vmid: number
+  readonly volume: string
+  /** Whether a revert would restore it. Otherwise the guest has returned, or has a newer final backup. */
+  readonly isNeededForRevert: boolean
+  /** Null if its storage cannot be listed. */
+  readonly sizeBytes: number | null
+  /** How to delete it. Absent if its storage cannot be listed. */
+  readonly release?: { readonly node: string; readonly command: string }
+}
+
+/** Leaves out those that were deleted, and those that are ordinary backups again. Asks nothing if there are no records. */
+export async function queryFinalBackups(
+  commands: PveQueryRunner,
+  facts: LabFacts,
+  nodes: readonly string[],
+): Promise<readonly FinalBackup[]> {
+  const recorded = [...collectDestructions(facts).values()].flatMap((destruction) => {
+    const { name: guest, backup, earlierBackups = [] } = destruction.record
+    return [...earlierBackups, ...(backup === undefined ? [] : [backup])].map((volume) => {
+      const isNeededForRevert = volume === backup && isDestroyed(destruction) && destruction.node === null
+      return { guest, vmid: destruction.vmid, volume, isNeededForRevert }
+    })
+  })
+  if (recorded.length === 0) return []
+
+  const catalog = await listBackups(commands, nodes).catch(nullForFailure)
+  const isListed = (storage: string | undefined) =>
+    catalog?.storages.some((each) => each.storage === storage) === true &&
+    !catalog.unreadable.some((each) => each.storage === storage || each.storage === null)
+
+  return recorded.flatMap((entry): readonly FinalBackup[] => {
+    const stored = catalog?.backups.find(({ id }) => id === entry.volume)
+    if (stored === undefined)
+      return entry.isNeededForRevert && !isListed(entry.volume.split(':')[0]) ? [{ ...entry, sizeBytes: null }] : []
+    return entry.isNeededForRevert || stored.isProtected ? [{ ...entry, ...describeStored(stored) }] : []
+  })
+}
+
+function describeStored({ id, node, storage, sizeBytes }: StoredBackup): Pick<FinalBackup, 'sizeBytes' | 'release'> {
+  const unprotect = formatProtectCommand(node, storage, id, { isProtected: false }).join(' ')
+  return { sizeBytes, release: { node, command: `${unprotect} && pvesm free ${id}` } }
+}

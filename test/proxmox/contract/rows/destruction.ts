@@ -1,0 +1,90 @@
+import { shippedDoubles, type ContractSection } from '../row.ts'
+
+const json = '--output-format json'
+const users = 'cat "$pve/user.cfg"'
+const grant = 'pvesh set /access/acl --path /vms/801'
+
+export const destruction: ContractSection = {
+  name: 'destruction',
+  nodes: 'one',
+  given: 'storages; container 801',
+  rows: [
+    {
+      title: 'pvesh set adds a guest to a pool',
+      given: String.raw`printf 'user:eva@pve:1:0::::::\ngroup:crew:::\npool:toys::::\n' | append "$pve/user.cfg"`,
+      call: 'pvesh set /pools --poolid toys --vms 801',
+      effect: [users, /^pool:toys::801::$/m],
+      doubles: ['simulated'],
+    },
+    {
+      title: 'pvesh set gives a user a role on a guest',
+      call: `${grant} --users eva@pve --roles PVEVMUser --propagate 1`,
+      effect: [users, /^acl:1:\/vms\/801:eva@pve:PVEVMUser:$/m],
+      doubles: ['simulated'],
+    },
+    {
+      title: 'pvesh set gives a group a role on a guest',
+      call: `${grant} --groups crew --roles PVEAuditor --propagate 0`,
+      effect: [users, /^acl:0:\/vms\/801:@crew:PVEAuditor:$/m],
+      doubles: ['simulated'],
+    },
+    {
+      title: 'pvesh set gives no role to an unknown user',
+      call: `${grant} --users nobody@pve --roles PVEVMUser --propagate 1`,
+      exit: 'nonzero',
+      stderr: /user 'nobody@pve' does not exist/,
+      doubles: ['simulated'],
+    },
+    {
+      title: 'the newest task of its type is the last start of a container',
+      given: 'pct start 801; pct stop 801',
+      call: `pvesh get /nodes/pve1/tasks --vmid 801 --typefilter vzstart --limit 1 ${json}`,
+      json: { type: 'vzstart', upid: /^UPID:pve1:/ },
+      doubles: ['simulated'],
+    },
+    {
+      title: 'a backup of a stopped container may include its temporary files, and have notes',
+      call: 'vzdump 801 --storage local --mode stop --remove 0 --stdexcludes 0 --compress zstd --notes-template Final',
+      effect: ['backup_of 801', /^local:backup\/vzdump-lxc-801-/],
+      doubles: ['simulated'],
+    },
+    {
+      title: 'a backup that is no longer protected can be removed',
+      given:
+        'for flag in 1 0; do pvesh set "/nodes/pve1/storage/local/content/$(backup_of 801)" --protected $flag; done',
+      call: 'pvesm free "$(backup_of 801)"',
+      effect: ['backup_of 801; echo listed', /^listed$/m],
+      doubles: ['simulated'],
+    },
+    {
+      title: 'pct unlock removes the lock of an unfinished destruction',
+      given: "edit_conf 801 '$a lock: destroyed'",
+      call: 'pct unlock 801',
+      effect: ['conf 801 | grep -c ^lock || :', /^0$/m],
+      doubles: shippedDoubles,
+    },
+    {
+      title: 'qm unlock lets a VM with that lock be destroyed',
+      given: String.raw`printf 'lock: destroyed\nmemory: 64\n' | write "$pve/nodes/pve1/qemu-server/802.conf"`,
+      call: 'qm unlock 802',
+      effect: ['qm destroy 802; conf 802', /^absent$/m],
+      doubles: shippedDoubles,
+    },
+    {
+      title: 'pct destroy refuses a protected container',
+      given: 'pct set 801 --protection 1',
+      call: 'pct destroy 801',
+      exit: 'nonzero',
+      stderr: /can't remove CT 801 - protection mode enabled/,
+      doubles: shippedDoubles,
+    },
+    {
+      title: "pct destroy removes the container's permissions, and takes it out of its pool",
+      given: 'pct set 801 --protection 0',
+      call: 'pct destroy 801',
+      effect: [`${users} | grep -c 801 || :`, /^0$/m],
+      doubles: shippedDoubles,
+    },
+  ],
+  cleanUp: 'pveum user delete eva@pve; pveum group delete crew; pveum pool delete toys',
+}
