@@ -43,8 +43,8 @@ To back up the nodes, run "quorate keep --to DIR".`,
   },
   {
     words: ['destroy', 'delete', 'remove', 'rm'],
-    hint: `quorate never destroys your guests. Delete the guest's file and deploy, then
-destroy the guest in Proxmox VE.
+    hint: `To destroy a guest, add "destroy" with its name to its file, and deploy
+("quorate explain guests.destroy").
 To stop managing a host, run "quorate release HOST --apply".`,
   },
   {

@@ -81,7 +81,7 @@ const suggestions = {
   apply: 'quorate deploy --apply',
   rollback: 'quorate deploy --apply --at COMMIT',
   backup: 'quorate explain guests.backup',
-  destroy: 'quorate release HOST --apply',
+  destroy: 'quorate explain guests.destroy',
   migrate: 'node',
 }
 

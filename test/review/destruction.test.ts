@@ -38,6 +38,15 @@ test('a file that is renamed as it gets the key destroys nothing', () => {
   assert.match(details.join(), 'VMID 110 belongs to wiki, so the deployment is refused')
 })
 
+test('a new VMID beside the key destroys nothing', () => {
+  assert.match(describeWiki(everydayLab, withWiki({ destroy: 'wiki', vmid: 112 })), 'wiki has VMID 110, not 112')
+})
+
+test('the review warns if another guest takes the VMID of a destroyed one', () => {
+  const taken = { ...deleted, 'guests/blog.yaml': everydayLab[wiki]! }
+  assert.match(reviewCommentBody(reviewEdit(destroyed, taken)), /⚠️ VMID 110 belonged to the destroyed guest wiki/)
+})
+
 test('the hosts get the same files as if the file were deleted, but the digest differs', () => {
   const plans = [deleted, destroyed, waived].map((lab) => planEdit(everydayLab, lab))
   for (const { after } of plans) assert.equal(after.hosts, plans[0]?.after.hosts)
@@ -49,6 +58,7 @@ test('the hosts get the same files as if the file were deleted, but the digest d
 test('a revert restores the guest, or warns that it will be empty', () => {
   assert.match(describeWiki(destroyed, everydayLab), /^info guest-restored: wiki is restored from its final backup/m)
   assert.not.match(describeWiki(destroyed, everydayLab), 'guest-created')
+  assert.match(reviewCommentBody(reviewEdit(destroyed, everydayLab)), 'plus the restore of wiki')
   assert.match(describeWiki(waived, everydayLab), /^notice guest-created: .*will be empty/m)
   assert.match(reviewCommentBody(reviewEdit(waived, everydayLab)), /⚠️.*Creates an empty/)
 })
@@ -72,6 +82,9 @@ test('git tells the review of a destruction whose file was deleted since', async
     assert.is((await findAfterDeleting('vmid: 110\ndestroy: wiki\n'))?.finalBackup, true)
     assert.is((await findAfterDeleting('vmid: 110\ndestroy: wiki\nfinalBackup: false\n'))?.finalBackup, false)
     assert.equal(await listDestroyedVmids(join(repository.folder, 'lab')), [110])
+    const blog = requireValidLabState({ ...deleted, 'guests/blog.yaml': everydayLab[wiki]! }).lab
+    const { guestsToDestroy = {} } = await addEarlierDestructions(join(repository.folder, 'lab'), before, blog)
+    assert.equal(Object.keys(guestsToDestroy), ['wiki'])
     assert.is(await findAfterDeleting('vmid: 110\n'), undefined)
     assert.equal(await listDestroyedVmids(join(repository.folder, 'lab')), [])
     assert.is(await findAfterDeleting('vmid: 109\ndestroy: wiki\n'), undefined)

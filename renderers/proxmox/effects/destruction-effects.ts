@@ -12,6 +12,7 @@ const destroyedForGood = defineEffect('guest-destroyed', 'loss', 'Irreversibly d
 const notDestroyed = defineEffect('guest-destroyed', 'notice', 'Cannot destroy', 'guest')
 const restored = defineEffect('guest-restored', 'info', 'Restores', 'guest', false)
 const createdEmpty = defineEffect('guest-created', 'notice', 'Creates an empty', 'guest', false)
+const notCreated = defineEffect('guest-created', 'notice', 'May be unable to create', 'guest', false)
 const notRestored = defineEffect('guest-restored', 'notice', 'Cannot restore', 'guest', false)
 
 export function describeDestructions(before: Lab, after: Lab): readonly LabEffect[] {
@@ -44,9 +45,15 @@ function describeDestruction(before: Lab, after: Lab, { host, finalBackup }: Gue
 
   const old = getOwn(before.hosts, name)
   const isInLab = old?.guest?.vmid === guest.vmid
+  if (old?.guest != null && !isInLab)
+    return notDestroyed(
+      name,
+      `${name} has VMID ${old.guest.vmid}, not ${guest.vmid}, so it only leaves the lab. To destroy it, keep  vmid: ${old.guest.vmid}  and write a new VMID in a later commit.`,
+    )
+
   const label = `${name} (${guest.type === 'vm' ? 'VM' : 'container'} ${guest.vmid})`
   const disks = isInLab ? describeDisks(before, { ...old, guest: old.guest }) : describeDisks(after, host)
-  const fate = `${isInLab ? label : `If it still exists, ${label}`} is shut down after the last step, and destroyed with ${disks}.`
+  const fate = `${isInLab ? label : `If it still exists, ${label}`} is shut down after the last step, and destroyed with its configuration and ${disks}.`
 
   if (!finalBackup)
     return destroyedForGood(name, `${fate} It has "finalBackup: false", so no backup is made, and its data is lost.`)
@@ -68,6 +75,15 @@ function describeDisks(lab: Lab, host: VmOrContainerHost): string {
   const hasForeignData = Object.keys({ ...create.bindMounts, ...create.nodeDisks }).length > 0
   const kept = hasForeignData ? `. Its ${type === 'vm' ? 'passed-through disks' : 'bind-mounted folders'} stay` : ''
   return `all its disks${lossMinutes === undefined ? '' : ' and their replicas'}: ${disks.join(', ')}${kept}`
+}
+
+/** For a guest that enters the lab with the VMID of another one, which an earlier commit has destroyed. */
+export function describeReusedVmid({ guestsToDestroy = {} }: Lab, { name, guest }: VmOrContainerHost): LabEffect[] {
+  const owner = Object.values(guestsToDestroy).find(({ host }) => host.guest.vmid === guest.vmid)?.host.name
+  if (owner === undefined || owner === name || guest.create === undefined || guest.create.existing === true) return []
+
+  const detail = `VMID ${guest.vmid} belonged to the destroyed guest ${owner}, so the deployment is refused while ${owner} has backups. Write the VMID that "quorate next vmid" prints.`
+  return [notCreated(name, detail)]
 }
 
 /** For a guest that enters the lab. Null unless an earlier commit has destroyed it. */

@@ -9,7 +9,7 @@ import { describeAccessChanges } from './access-effects.ts'
 import { describeGuestChangeImpact } from './guest-effects.ts'
 import { matchOldAndNewGuests, type GuestBeforeAndAfter } from './guest-pairs.ts'
 import { describeProtectionChanges } from './protection-effects.ts'
-import { describeDestructions, isDestroyed } from './destruction-effects.ts'
+import { describeDestructions, describeReusedVmid, isDestroyed } from './destruction-effects.ts'
 
 const storageAdded = defineEffect('storage-added', 'info', 'Adds the storage', 'storage')
 const storageRemoved = defineEffect('storage-removed', 'notice', 'Removes the storage', 'storage')
@@ -27,6 +27,7 @@ export function describeProxmoxChangeImpact(before: Lab, after: Lab): readonly L
   const removedStorages = setDifference(oldStorages, storages)
   const effects = [
     ...describeDestructions(before, after),
+    ...changed.flatMap((pair) => (pair.old === undefined && pair.next ? describeReusedVmid(before, pair.next) : [])),
     ...changed.flatMap((pair) => describeGuestChangeImpact(before, after, pair)),
     ...describeDeviceHandovers(changed),
     ...changed.flatMap((pair) => describePoolChanges(old, next, pair)),

@@ -39,12 +39,13 @@ export function describeStorageMove(change: GuestChange): StorageMove | null {
   }
 
   const live = pairs.find(needsQemu)
-  const block = (reason: string) => ({
-    detail: `${name} cannot migrate to ${node}, because ${reason}.`,
+  const byHand = 'First move its disks by hand to a storage that both nodes have.'
+  const block = (reason: string, next = byHand) => ({
+    detail: `${name} cannot migrate to ${node}, because ${reason}. ${next}`,
     isBlocked: true,
   })
   if (pairs.some(isShared)) return block('a migration does not copy the disks on a shared storage')
-  if (old.host.guest.lossMinutes !== undefined) return block('HA cannot change its storage. Remove "survives" first')
+  if (old.host.guest.lossMinutes !== undefined) return block('HA cannot change its storage', 'Remove "survives" first.')
   if (live !== undefined && (type === 'lxc' || old.host.guest.create.tpm !== undefined))
     return block(`Proxmox VE cannot copy its ${type === 'lxc' ? 'disks' : 'TPM state'} from ${live.from} to ${live.to}`)
 

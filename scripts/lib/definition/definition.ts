@@ -22,7 +22,7 @@ import { tryFindServicesOnOtherGuests } from './services-on-other-guests.ts'
 import { findUnusedDefaults, traceInheritedFindings } from './guest-defaults/default-findings.ts'
 import { valueAtPath } from './value-at-path.ts'
 import { acceptsWarning, type WarningAcceptance } from './accepted-warnings.ts'
-import { explainReferencesToDestroyedGuests } from './guests-to-destroy.ts'
+import { explainBooleanDestroy, explainReferencesToDestroyedGuests } from './guests-to-destroy.ts'
 
 export interface LabDefinition {
   /** The title from lab.yaml, or null if it has none. */
@@ -81,7 +81,7 @@ export function parseAndValidateLab(
   const { title = null, acceptWarnings: acceptances = [] } = readLabSettings(files.definitions)
   const isOpen = (finding: Finding) => !acceptances.some((each) => acceptsWarning(each, finding))
   const withFindings = (all: readonly Finding[]): LabDefinition => {
-    const explained = explainReferencesToDestroyedGuests(all, draft.lab, valueAt)
+    const explained = explainReferencesToDestroyedGuests(explainBooleanDestroy(all, valueAt), draft.lab, valueAt)
     const reported = unreadable ? all : reportJoinedEntries(explained, files, () => getSchemaDefinitions(renderers))
     return {
       title,

@@ -49,6 +49,20 @@ export function checkDestroyKeys(files: readonly DefinitionFile[]): readonly Fin
   })
 }
 
+/** The schema's help would say to put `true` in quotes. */
+export function explainBooleanDestroy(
+  findings: readonly Finding[],
+  valueAt: (location: LabPath) => unknown,
+): readonly Finding[] {
+  return findings.map((finding): Finding => {
+    const { file, path } = finding.at
+    if (finding.rule !== 'wrong-type' || path.join() !== 'destroy' || !file.startsWith('guests/')) return finding
+    const name = nameFromYamlPath(file)
+    const help = valueAt(finding.at) === false ? 'remove the line' : `to destroy ${name}, write  destroy: ${name}`
+    return { ...finding, help }
+  })
+}
+
 /** The usual help for an unknown host would send the user looking for a typing mistake. */
 export function explainReferencesToDestroyedGuests(
   findings: readonly Finding[],

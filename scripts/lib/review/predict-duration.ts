@@ -10,6 +10,7 @@ import {
   estimateGuestCreation,
   estimatePackageInstall,
   estimateRelocation,
+  estimateReturn,
   estimateRunDuration,
   type TimedOperation,
 } from '../hosts/operations/durations.ts'
@@ -20,18 +21,22 @@ import { groupByKey } from '../../../renderers/shared/collections.ts'
 import type { Rollout, RolloutPlan } from '../rollout/rollout.ts'
 import { createNeededGuestLookup } from '../rollout/steps/new-guests.ts'
 import { typicalTime, type DurationEstimate } from '../rollout/typical-times.ts'
+import { listCreatedGuests } from './text/rollout-text.ts'
 
 type Sides = Pick<BaseRevisionComparison, 'before' | 'after' | 'renderers'> &
   Partial<Pick<BaseRevisionComparison, 'renames'>>
 
 export function addPredictedDuration<P extends RolloutPlan>(plan: P, sides: Sides): P {
   if (plan.kind === 'refused') return plan
-  const { rollout } = plan
+  const { rollout, effects } = plan
+  const created = listCreatedGuests(rollout, effects)
+  const restored = (rollout.makes ?? []).filter((guest) => !created.includes(guest))
   const operations = [
     ...predictPackageInstalls(sides, rollout),
     ...predictRelocations(sides),
     ...predictClusterChanges(sides),
-    ...predictCreations(sides, rollout),
+    ...restored.map(({ host }) => beforeRollout('restore-guest', host, estimateReturn(host))),
+    ...predictCreations(sides, { ...rollout, makes: created }),
     ...predictDependantRestarts(rollout),
     ...predictDestructions(sides),
   ]

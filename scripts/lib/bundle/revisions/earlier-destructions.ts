@@ -4,35 +4,42 @@ import { asMap } from '../../../../renderers/shared/collections.ts'
 import { parseYaml } from '../../definition/yaml/parse-yaml.ts'
 import { openGitRepository } from './git.ts'
 
+interface DeletedDestruction {
+  readonly name: string
+  readonly vmid: number
+  readonly finalBackup: boolean
+}
+
 /**
- * Returns `before` as if it still had the files of the destroyed guests that `after` adds again, so that the review does
- * not call them new. `folder` is the lab. Runs git only if a guest is added.
+ * Returns `before` as if it still had the files of the destroyed guests whose VMIDs `after` uses again, so that the review
+ * knows of their backups. `folder` is the lab. Runs git only if a guest is added.
  */
 export async function addEarlierDestructions(folder: string, before: Lab, after: Lab): Promise<Lab> {
   const known = { ...before.hosts, ...before.guestsToDestroy }
   const added = Object.values(after.hosts).filter(({ name, guest }) => guest !== null && !Object.hasOwn(known, name))
-  const git = added.length === 0 || Object.keys(before.hosts).length === 0 ? null : await openGitRepository(folder)
-  if (git === null) return before
+  if (added.length === 0 || Object.keys(before.hosts).length === 0) return before
 
-  const lastTexts = collectDeletedFiles(await git.addedAndDeletedFiles('guests'))
   const guestsToDestroy = { ...before.guestsToDestroy }
-  for (const host of added) {
-    const text = lastTexts.get(host.name)
-    const { destroy, vmid, finalBackup } = asMap(text === undefined ? null : parseYaml(text).value)
-    if (destroy === host.name && host.guest !== null && vmid === host.guest.vmid)
-      guestsToDestroy[host.name] = { host: { ...host, guest: host.guest }, finalBackup: finalBackup !== false }
+  for (const { name, vmid, finalBackup } of await listDeletedDestructions(folder)) {
+    const host = added.find(({ guest }) => guest?.vmid === vmid)
+    if (host?.guest != null && !Object.hasOwn(known, name))
+      guestsToDestroy[name] = { host: { ...host, name, guest: host.guest }, finalBackup }
   }
   return Object.keys(guestsToDestroy).length === 0 ? before : { ...before, guestsToDestroy }
 }
 
 /** The VMIDs of destroyed guests whose files were deleted. They stay reserved for a revert. */
 export async function listDestroyedVmids(folder: string): Promise<readonly number[]> {
+  return (await listDeletedDestructions(folder)).map(({ vmid }) => vmid)
+}
+
+async function listDeletedDestructions(folder: string): Promise<readonly DeletedDestruction[]> {
   const git = await openGitRepository(folder)
   if (git === null || (await git.head()) === null) return []
 
   return [...collectDeletedFiles(await git.addedAndDeletedFiles('guests'))].flatMap(([name, text]) => {
-    const { destroy, vmid } = asMap(parseYaml(text).value)
-    return destroy === name && typeof vmid === 'number' ? [vmid] : []
+    const { destroy, vmid, finalBackup } = asMap(parseYaml(text).value)
+    return destroy === name && typeof vmid === 'number' ? { name, vmid, finalBackup: finalBackup !== false } : []
   })
 }
 

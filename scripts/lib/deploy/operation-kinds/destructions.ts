@@ -15,12 +15,12 @@ import {
   type FormerlyDestroyedGuest,
   type GuestDestruction,
 } from '../../hosts/open-work/destructions.ts'
-import { estimateDestruction } from '../../hosts/operations/durations.ts'
+import { estimateDestruction, estimateReturn } from '../../hosts/operations/durations.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { waitForLogin } from '../../hosts/wait-for-login.ts'
 import { formatGuestLabel, isNamedAs, kindOf } from '../../proxmox/guest-kinds.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
-import { addDurations, transferTime, typicalTime } from '../../rollout/typical-times.ts'
+import { typicalTime } from '../../rollout/typical-times.ts'
 import { classifyGuestToDestroy, findReasonToWait, type GuestToDestroy } from '../destruction/classify.ts'
 import { destroyGuest } from '../destruction/destroy-guest.ts'
 import { cannotDestroyError, listOwnVolumes, refuseUndestroyable } from '../destruction/obstacles.ts'
@@ -59,7 +59,7 @@ function planReturningGuest(
     queue: 'restores',
     needsFreshFacts: true,
     supersedesReview: true,
-    duration: addDurations([!isUnfinished && transferTime('restore', name), typicalTime('startGuests')]),
+    duration: isUnfinished ? typicalTime('startGuests') : estimateReturn(name),
 
     async check() {
       if (isUnfinished) return

@@ -63,6 +63,10 @@ function indexByStep(operations: readonly TimedOperation[]): (step: Step) => rea
   return ({ id }) => index.get(id)?.map(({ operation }) => operation) ?? []
 }
 
+export function estimateReturn(guest: string): DurationEstimate {
+  return addDurations([transferTime('restore', guest), typicalTime('startGuests')])
+}
+
 export function estimatePackageInstall(host: string): DurationEstimate {
   return addDurations([typicalTime('installPackages'), variableTime('packages', host)])
 }
