@@ -19,7 +19,7 @@ for volume in $volumes; do
   [ ! -e "$SIM/fails-to-destroy" ] || die "$(cat "$SIM/fails-to-destroy")"
 done
 
-if grep -qsE "^(pool:.*[:,]$vmid[:,]|acl:.:/vms/$vmid:)" "$pve/user.cfg"; then
+if grep -qsE "^(pool:.*[:,]${vmid}[:,]|acl:.:/vms/$vmid:)" "$pve/user.cfg"; then
   text=$(awk -F : -v OFS=: -v "vmid=$vmid" '
     $1 == "acl" && $3 == "/vms/" vmid { next }
     $1 == "pool" { $4 = "," $4 ","; sub("," vmid ",", ",", $4); gsub(/^,|,$/, "", $4) }
