@@ -20,6 +20,7 @@ import { indexWorkingFiles, type PullState, type WorkingTree, type PullInput } f
 import { pullServiceFile } from './service-edits.ts'
 import { hideOtherGuests } from '../../proxmox/guests/hide-other-guests.ts'
 import { describeReplacedGuest, findReplacedGuests } from '../../proxmox/guests/identity.ts'
+import { applyRecoveriesToFacts } from '../../hosts/state/excused-drift.ts'
 
 export interface PullPlan {
   /** `before` is null for a new file. */
@@ -63,13 +64,19 @@ function reportRemainingDrift(state: PullState, start: WorkingTree): readonly st
   const { selectedVmids, cluster } = state
   const { rendering } = state.tree
   const replaced = findReplacedGuests(state.facts, rendering)
-  const facts = hideOtherGuests(state.facts, replaced)
   const isSelected = (path: string) => selectedVmids?.some((vmid) => isConfigOfGuest(path, vmid)) ?? true
   const left: string[] = []
   const deletedPaths = [...cluster.deployed.keys()].filter((path) => !cluster.texts.has(path) && isSelected(path))
-  for (const { name, vmid } of rendering.guestOrder ?? [])
-    if (deletedPaths.some((path) => isConfigOfGuest(path, vmid)) && !replaced.some((each) => each.vmid === vmid))
-      left.push(`${name} no longer exists; run "quorate restore ${name}", or delete its file`)
+  const lost = (rendering.guestOrder ?? []).filter(
+    ({ vmid }) =>
+      deletedPaths.some((path) => isConfigOfGuest(path, vmid)) && !replaced.some((each) => each.vmid === vmid),
+  )
+  for (const { name } of lost) left.push(`${name} no longer exists; run "quorate restore ${name}", or delete its file`)
+
+  // Proxmox VE takes a destroyed guest out of its pool, and a restore puts it back.
+  const lostVmids = lost.map(({ vmid }) => vmid)
+  const visible = [...hideOtherGuests(state.facts, replaced)]
+  const facts = new Map(visible.map(([host, fact]) => [host, applyRecoveriesToFacts(fact, lostVmids)]))
   for (const guest of replaced.filter(({ vmid }) => selectedVmids?.includes(vmid) ?? true)) {
     const { what, next } = describeReplacedGuest(guest)
     left.push(`${what}, which is not pulled; ${next}`)
