@@ -53,7 +53,7 @@ export const newGuests: OperationKind = {
   async plan(input) {
     const { run, state, earlier } = input
     if (state === null) return []
-    const returning = listReturningGuests(input.facts, run).map(({ guest }) => guest.name)
+    const returning = listReturningGuests(state.facts, run).map(({ guest }) => guest.name)
     const missing = [...state.facts.values()]
       .filter(
         ({ host, isUncreated }) => isUncreated === true && isSelectedByOnly(run, host) && !returning.includes(host),
