@@ -7,7 +7,7 @@ interface LocatedRisk extends PartRisk {
 }
 
 /** Lists the risks that the lab's parts declare, each with the host on which it is checked. */
-export function listServicePartRisks({ hosts }: LabRendering): readonly LocatedRisk[] {
+export function listServicePartRisks({ hosts }: Pick<LabRendering, 'hosts'>): readonly LocatedRisk[] {
   return Object.values(hosts).flatMap(({ host, parts }) =>
     parts.flatMap(({ id, risk }) => (risk === undefined ? [] : [{ ...risk, host, part: id }])),
   )

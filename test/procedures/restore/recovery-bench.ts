@@ -108,15 +108,24 @@ export async function withNewNodes(use: (bench: RecoveryBench) => Promise<void>)
   })
 }
 
-async function startBench(copyFrom: Partial<Folders>) {
+/** New nodes for another lab, which is committed but not deployed. */
+export async function startBenchForLab(labFiles: Readonly<Record<string, string | null>>): Promise<RecoveryBench> {
+  const bench = await startBench({}, labFiles)
+  await bench.commit(labFiles)
+  return bench
+}
+
+async function startBench(copyFrom: Partial<Folders>, labFiles: Readonly<Record<string, string | null>> = files) {
   const repository = await createTemporaryRepository()
   if (copyFrom.repository !== undefined) execFileSync('cp', ['-a', `${copyFrom.repository}/.`, repository.folder])
+  const rendering = renderGuestLab(labFiles)
+  const guests = Object.keys(rendering.guests ?? {})
   const options = {
     proxmox: 'clustered',
-    uncreatedGuests: ['wiki', 'shop'],
+    uncreatedGuests: guests,
     ...(copyFrom.hosts !== undefined && { copyFrom: copyFrom.hosts }),
   } as const
-  const bench = await startTestBench(renderGuestLab(files), 50, renderers, options)
+  const bench = await startTestBench(rendering, 50, renderers, options)
   const hosts = bench.lab
   const lab = join(repository.folder, 'lab')
   const path = (host: string, name: string) => join(hosts.folder(host), name)
@@ -126,7 +135,8 @@ async function startBench(copyFrom: Partial<Folders>) {
     mkdirSync(dirname(path(host, name)), { recursive: true })
     writeFileSync(path(host, name), text)
   }
-  write('wiki', 'root/.ssh/authorized_keys', read('pve1', 'etc/pve/priv/authorized_keys'))
+  for (const guest of guests.filter((name) => rendering.hosts[name]?.os !== 'other'))
+    write(guest, 'root/.ssh/authorized_keys', read('pve1', 'etc/pve/priv/authorized_keys'))
   const access = { knownHosts: parseKnownHosts(hosts.knownHosts), identity: { privateKey: hosts.privateKey } }
   const transport: HostTransport = {
     clock: hosts.clock,

@@ -28,6 +28,7 @@ import { planReturn, refuseTakenAddress } from '../destruction/return-guest.ts'
 import { clearRemains, findGuestNow, findRemains, settleDestruction } from '../destruction/settle-destruction.ts'
 import { createRunOutlook } from '../guest-needs/run-outlook.ts'
 import { defineBookkeeping, defineOperation } from './define.ts'
+import { listServicePartRisks } from '../../bundle/risks.ts'
 
 const bootSeconds = 300
 
@@ -147,6 +148,7 @@ async function planDestruction(input: PlanInput, guest: GuestToDestroy): Promise
   const isInFlux = destruction !== undefined && (isUnfinishedDestruction(destruction) || destruction.isBeingRestored)
   const found = isInFlux ? null : await findGuestNow(planned.commands, node, vmid)
 
+  const risks = listServicePartRisks({ hosts: expected?.before ?? {} }).map(({ id }) => id)
   const volumes = found === null ? [] : listOwnVolumes(found).map(({ source }) => source)
   const disks = volumes.length === 0 ? '' : ` with ${formatTruncatedList(volumes, 6)}`
   const backup = backupStorage === undefined ? 'without a backup' : `after a final backup to ${backupStorage}`
@@ -166,7 +168,7 @@ async function planDestruction(input: PlanInput, guest: GuestToDestroy): Promise
     },
 
     async run({ run, state }) {
-      const record = await destroyOrFinish(run, state.facts, guest)
+      const record = await destroyOrFinish(run, state.facts, guest, risks)
       if (record?.state !== 'destroyed') return 'nothing-to-do'
       const where = record.backup === undefined ? 'it has no final backup' : `a revert restores ${record.backup}`
       run.report({ kind: 'guest', host: name, detail: `destroyed; ${where}` })
@@ -180,6 +182,7 @@ async function destroyOrFinish(
   run: LockedRun,
   facts: LabFacts,
   guest: GuestToDestroy,
+  risks: readonly string[],
 ): Promise<DestructionRecord | null> {
   const { name, node, vmid, destruction } = guest
   let { pveName } = guest
@@ -202,7 +205,7 @@ async function destroyOrFinish(
   const doomed = { ...guest, ...found }
   if (destruction === undefined || !isUnfinishedDestruction(destruction))
     await refuseUndestroyable(run, facts, doomed, await listNodeStorages(run.commands, found.node))
-  return await destroyGuest(run, facts, doomed, destruction?.record)
+  return await destroyGuest(run, facts, doomed, destruction?.record, risks)
 }
 
 /** The unfinished destructions of guests whose files have been deleted since. */

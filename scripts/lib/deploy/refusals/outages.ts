@@ -11,12 +11,17 @@ import { findGroupsAtRiskOnAnyNode, isProbedMemberInterrupted } from '../../host
 import { listClusterGuests, type GuestSummary } from '../../proxmox/guests.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import type { HostComparison } from '../compare-with-hosts.ts'
+import { listRisksOfReturningGuests } from '../../hosts/open-work/destructions.ts'
 
 /** Refuses a risk that the lab introduces for the first time, if its probe shows that a host is not ready for it. */
 export async function refuseUnacceptedOutageRisks(run: DeploymentRun, comparison: HostComparison): Promise<void> {
   const { session, acceptOutage, without } = run
   const { deployed, target } = comparison
-  const accepted = new Set([...acceptOutage, ...listServicePartRisks(deployed).map(({ id }) => id)])
+  const accepted = new Set([
+    ...acceptOutage,
+    ...listServicePartRisks(deployed).map(({ id }) => id),
+    ...listRisksOfReturningGuests(comparison.facts, target, run.clock.now()),
+  ])
   const newRisks = listServicePartRisks(target).filter(({ id, host }) => !accepted.has(id) && !without.includes(host))
   const mayRun = await createCommandFilter(run, comparison.facts)
   await mapConcurrently(newRisks, async ({ id, host, part, what, unless }) => {

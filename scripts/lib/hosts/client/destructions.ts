@@ -27,6 +27,8 @@ export interface DestructionRecord {
   /** The final backups from earlier destructions of this VMID. They stay protected. */
   readonly earlierBackups?: readonly string[]
   readonly references?: GuestReferences
+  /** The risks that the lab had accepted while the guest was in it, such as "watchdog". */
+  readonly risks?: readonly string[]
 }
 
 /** What the cluster's configuration says about a guest, besides the lab's entries. No backup has it. */

@@ -57,6 +57,19 @@ export function isDestroyed({ record, isManagedAgain }: GuestDestruction): boole
   return record.state === 'destroyed' && !isManagedAgain
 }
 
+/** By then, the nodes' logs are long enough to judge the risk again. */
+const riskMemoryMs = 14 * 24 * 3_600_000
+
+/**
+ * The destruction of the last HA guest turns HA off. The lab need not accept its risk again when that guest comes back,
+ * with its old VMID or a new one.
+ */
+export function listRisksOfReturningGuests(facts: LabFacts, { hosts }: LabRendering, now: number): readonly string[] {
+  return [...collectDestructions(facts).values()].flatMap(({ record: { name, at, risks = [] } }) =>
+    Object.hasOwn(hosts, name) && now - Date.parse(at) < riskMemoryMs ? risks : [],
+  )
+}
+
 /** A guest of the lab whose VMID has a record of its own destruction. */
 export interface FormerlyDestroyedGuest {
   readonly guest: OrderedGuest
