@@ -80,8 +80,16 @@ export async function restoreCloudInitDrive(
   const missing = await findMissingCloudInitDrive(run.commands, via, vmid, slot)
   if (missing === null) return
 
-  const { node, storage } = missing
-  await new Cluster(run, node).configure({ tool: 'qm', node, vmid }, [`--${slot}`, `${storage}:cloudinit`])
+  const { node, storage, boot } = missing
+  const options = [`--${slot}`, `${storage}:cloudinit`, ...(boot === undefined ? [] : ['--boot', boot])]
+  await new Cluster(run, node).configure({ tool: 'qm', node, vmid }, options)
+}
+
+interface MissingCloudInitDrive {
+  readonly node: string
+  readonly storage: string
+  /** The boot order from before Proxmox VE appended the empty drive to it, as a pending change. */
+  readonly boot?: string
 }
 
 /** Returns where the drive belongs, or null unless `slot` is empty. `via` is any node of the VM's cluster. */
@@ -90,7 +98,7 @@ export async function findMissingCloudInitDrive(
   via: string,
   vmid: number,
   slot: string,
-): Promise<{ readonly node: string; readonly storage: string } | null> {
+): Promise<MissingCloudInitDrive | null> {
   const guest = await findClusterGuest(commands, via, vmid)
   if (guest?.type !== 'qemu') return null
 
@@ -102,5 +110,10 @@ export async function findMissingCloudInitDrive(
 
   const disks = listAttachedDisks(values)
   const storage = (disks.find((disk) => disk.slot === bootDiskSlot({})) ?? disks[0])?.storage
-  return storage === undefined ? null : { node: guest.node, storage }
+  if (storage === undefined) return null
+
+  const boot = values.get('boot') ?? ''
+  const hasBootedWithIt = current.some(({ key, value }) => key === 'boot' && value.split(/[=;,]/).includes(slot))
+  const isAppended = boot.endsWith(`;${slot}`) && !hasBootedWithIt
+  return { node: guest.node, storage, ...(isAppended && { boot: boot.slice(0, boot.lastIndexOf(';')) }) }
 }
