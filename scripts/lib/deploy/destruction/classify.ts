@@ -22,6 +22,8 @@ export interface GuestToDestroy extends GuestDestructionPlan {
   readonly pveName: string | null
   /** Set if the cluster has no record that the guest is the lab's. */
   readonly needsRecord: boolean
+  /** Set if this run takes the guest out of the lab. */
+  readonly isLeaving: boolean
   readonly destruction: GuestDestruction | undefined
 }
 
@@ -41,7 +43,7 @@ export function classifyGuestToDestroy({ facts, run }: PlanInput, name: string, 
   if (destruction?.record.name === name && (isUnfinishedDestruction(destruction) || destruction.isBeingRestored)) {
     const { node, recordedOn, record } = destruction
     const found = { node: node ?? recordedOn, pveName: record.pveName ?? null }
-    return { ...plan, ...found, kind: 'due', name, needsRecord: false, destruction }
+    return { ...plan, ...found, kind: 'due', name, needsRecord: false, isLeaving: false, destruction }
   }
 
   if (destruction !== undefined && isDestroyed(destruction)) {
@@ -63,11 +65,12 @@ export function classifyGuestToDestroy({ facts, run }: PlanInput, name: string, 
 
   const { node, name: pveName, recordedName } = identity.status
   if (identity.kind === 'other') throw otherGuestError(name, vmid, identity.status)
-  if (recordedName === null && !isInDeployedLab(facts, name)) {
+  const isLeaving = isInDeployedLab(facts, name)
+  if (recordedName === null && !isLeaving) {
     const what = `${formatGuestLabel(plan)} has never been deployed as a guest of this lab`
     throw cannotDestroyError(name, [{ what, next: 'deploy its file without "destroy" first' }])
   }
-  return { ...plan, kind: 'due', name, node, pveName, needsRecord: recordedName === null, destruction }
+  return { ...plan, kind: 'due', name, node, pveName, needsRecord: recordedName === null, isLeaving, destruction }
 }
 
 function otherGuestError(name: string, vmid: number, other: ReplacedGuest['other']): FailureError {

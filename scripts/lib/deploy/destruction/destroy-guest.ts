@@ -3,7 +3,7 @@
  * backup, because nothing proves that the disks are unchanged since an earlier one.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { omitUndefined, unique, unlessEmpty } from '../../../../renderers/shared/collections.ts'
+import { omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 import { isGuestVolumeKey, parseGuestVolume } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { listSshRouteEndpoints } from '../../bundle/ssh-route.ts'
 import type { LockedRun } from '../../engine/run.ts'
@@ -44,17 +44,16 @@ interface Attempt {
 }
 
 /**
- * `earlier` is the VMID's record, if any, and `risks` are those that were deployed before this run. Returns the record of the
- * destroyed guest. After a failure, a guest that is still whole runs again if it did before.
+ * `earlier` is the VMID's record, if any. Returns that of the destroyed guest. After a failure, a guest that is still whole
+ * runs again if it did before.
  */
 export async function destroyGuest(
   run: LockedRun,
   facts: LabFacts,
   guest: DoomedGuest,
   earlier: DestructionRecord | undefined,
-  risks: readonly string[],
 ): Promise<DestructionRecord> {
-  const attempt: Attempt = { run, facts, guest, record: await createRecord(run, guest, earlier, risks) }
+  const attempt: Attempt = { run, facts, guest, record: await createRecord(run, guest, earlier) }
   try {
     await saveRecord(attempt, {})
     await shutDown(attempt)
@@ -76,7 +75,6 @@ async function createRecord(
   run: LockedRun,
   guest: DoomedGuest,
   earlier: DestructionRecord | undefined,
-  risks: readonly string[],
 ): Promise<DestructionRecord> {
   const { name, tool, config } = guest
   const unfinished = earlier !== undefined && isUnfinishedDestruction({ record: earlier }) ? earlier : undefined
@@ -95,7 +93,7 @@ async function createRecord(
     attemptsSince: failed?.attemptsSince ?? (await findTimeAfterLastBackup(run, guest)),
     earlierBackups: unlessEmpty([...(earlier?.earlierBackups ?? []), ...kept]),
     references: mergeReferences(unfinished?.references, await readGuestReferences(run, guest)),
-    risks: unlessEmpty(unique([...risks, ...(failed?.risks ?? [])])),
+    risks: failed?.risks,
   })
 }
 

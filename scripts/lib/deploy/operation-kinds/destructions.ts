@@ -1,4 +1,5 @@
 /** Destroys the guests with "destroy" after the last step, and restores those that a revert brings back before the first. */
+import { omitUndefined, unique, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 import { formatTruncatedList } from '../../../../renderers/shared/words.ts'
 import type { GuestDestructionPlan } from '../../bundle/guests/destruction-plans.ts'
 import type { DeployOperation, OperationKind, PlanInput } from '../../engine/operation-kind.ts'
@@ -122,33 +123,65 @@ async function planGuestWithKey(
   }
 
   const reason = await findReasonToWait(input, guest)
-  const record = guest.kind === 'due' && guest.needsRecord ? [planOwnershipRecord(guest)] : []
-  if (reason === null && guest.kind === 'due') return [...record, await planDestruction(input, guest)]
+  const departure = guest.kind === 'due' ? createDepartureRecord(input, guest) : null
+  const record = guest.kind === 'due' ? planEarlyRecords(guest, departure) : []
+  if (reason === null && guest.kind === 'due') return [...record, await planDestruction(input, guest, departure)]
 
   warn(`${name} is not destroyed yet, because ${reason}; the next "quorate deploy --apply" of the whole lab does that`)
   const isStopping = guest.kind === 'due' && guest.destruction?.record.state === 'stopping'
   return isStopping && canSettle(input, guest.destruction) ? [planCallingOff(guest.destruction)] : record
 }
 
-/** After the steps, only this record shows that a guest without `create` was in the lab. */
-function planOwnershipRecord({ name, node, vmid }: GuestToDestroy): DeployOperation {
-  return defineBookkeeping('record-doomed-guest', name, {
-    title: 'record that it belongs to the lab',
-    done: 'recorded that it belongs to the lab',
-    when: 'before-rollout',
-    queue: 'destructions',
-    run: ({ run }) => markGuestsAsCreated(run.session, node, [[vmid, name]]),
+/**
+ * The record of a destruction that has not begun. With it, a revert finds the guest's place in its backup job and in HA,
+ * however far the run gets. Null unless this run takes the guest out of the lab.
+ */
+function createDepartureRecord({ run, state }: PlanInput, guest: GuestToDestroy): DestructionRecord | null {
+  const { name, tool, isLeaving, destruction } = guest
+  if (!isLeaving || state === null || run.only.length > 0) return null
+
+  const { earlierBackups = [], backup, attemptsSince } = destruction?.record ?? {}
+  return omitUndefined({
+    state: 'returned',
+    name,
+    tool,
+    at: new Date(run.clock.now()).toISOString(),
+    attemptsSince: backup === undefined ? attemptsSince : undefined,
+    earlierBackups: unlessEmpty([...earlierBackups, ...(backup === undefined ? [] : [backup])]),
+    risks: unlessEmpty(unique(listServicePartRisks({ hosts: state.before }).map(({ id }) => id))),
   })
 }
 
-async function planDestruction(input: PlanInput, guest: GuestToDestroy): Promise<DeployOperation> {
+/** After the steps, only these records show that the guest was in the lab. */
+function planEarlyRecords(guest: GuestToDestroy, departure: DestructionRecord | null): readonly DeployOperation[] {
+  const { name, node, vmid, needsRecord } = guest
+  if (!needsRecord && departure === null) return []
+
+  return [
+    defineBookkeeping('record-doomed-guest', name, {
+      title: 'record that it belongs to the lab',
+      done: 'recorded that it belongs to the lab',
+      when: 'before-rollout',
+      queue: 'destructions',
+      async run({ run: { session } }) {
+        if (needsRecord) await markGuestsAsCreated(session, node, [[vmid, name]])
+        if (departure !== null) await writeDestructionRecord(session, node, vmid, departure)
+      },
+    }),
+  ]
+}
+
+async function planDestruction(
+  input: PlanInput,
+  guest: GuestToDestroy,
+  departure: DestructionRecord | null,
+): Promise<DeployOperation> {
   const { run: planned, facts, state: expected } = input
   const { name, node, vmid, backupStorage, destruction } = guest
   // A task of an earlier run may still be changing such a guest, so it is checked only right before its turn.
   const isInFlux = destruction !== undefined && (isUnfinishedDestruction(destruction) || destruction.isBeingRestored)
   const found = isInFlux ? null : await findGuestNow(planned.commands, node, vmid)
 
-  const risks = listServicePartRisks({ hosts: expected?.before ?? {} }).map(({ id }) => id)
   const volumes = found === null ? [] : listOwnVolumes(found).map(({ source }) => source)
   const disks = volumes.length === 0 ? '' : ` with ${formatTruncatedList(volumes, 6)}`
   const backup = backupStorage === undefined ? 'without a backup' : `after a final backup to ${backupStorage}`
@@ -168,7 +201,7 @@ async function planDestruction(input: PlanInput, guest: GuestToDestroy): Promise
     },
 
     async run({ run, state }) {
-      const record = await destroyOrFinish(run, state.facts, guest, risks)
+      const record = await destroyOrFinish(run, state.facts, guest, departure ?? destruction?.record)
       if (record?.state !== 'destroyed') return 'nothing-to-do'
       const where = record.backup === undefined ? 'it has no final backup' : `a revert restores ${record.backup}`
       run.report({ kind: 'guest', host: name, detail: `destroyed; ${where}` })
@@ -182,7 +215,7 @@ async function destroyOrFinish(
   run: LockedRun,
   facts: LabFacts,
   guest: GuestToDestroy,
-  risks: readonly string[],
+  earlier: DestructionRecord | undefined,
 ): Promise<DestructionRecord | null> {
   const { name, node, vmid, destruction } = guest
   let { pveName } = guest
@@ -205,7 +238,7 @@ async function destroyOrFinish(
   const doomed = { ...guest, ...found }
   if (destruction === undefined || !isUnfinishedDestruction(destruction))
     await refuseUndestroyable(run, facts, doomed, await listNodeStorages(run.commands, found.node))
-  return await destroyGuest(run, facts, doomed, destruction?.record, risks)
+  return await destroyGuest(run, facts, doomed, earlier)
 }
 
 /** The unfinished destructions of guests whose files have been deleted since. */

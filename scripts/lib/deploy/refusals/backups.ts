@@ -179,8 +179,10 @@ function mapRejoiningGuests(
   restored: readonly number[],
 ): ReadonlyMap<number, Partial<BackupRetentionChange>> {
   const rejoining = new Map<number, Partial<BackupRetentionChange>>()
-  for (const { vmid, node, record } of listFormerlyDestroyedGuests(facts, target).map((each) => each.destruction)) {
-    const isBack = record.state === 'returned' && record.backup !== undefined && !restored.includes(vmid)
+  for (const { destruction } of listFormerlyDestroyedGuests(facts, target)) {
+    const { vmid, node, record, isBeingRestored } = destruction
+    const isRestoring = isBeingRestored || restored.includes(vmid)
+    const isBack = record.state === 'returned' && record.backup !== undefined && !isRestoring
     const willBeEmpty = node === null && record.backup === undefined
     if (!isBack && !willBeEmpty) rejoining.set(vmid, { formerJob: 'same-place', pausedAt: record.attemptsSince })
   }

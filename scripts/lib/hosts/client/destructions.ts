@@ -9,7 +9,7 @@ export interface DestructionRecord {
    * - stopping: the guest is whole, but may be shut down for its final backup.
    * - removing: that backup has been checked, and the guest's disks may be partly deleted.
    * - destroyed: the guest is gone. One that has the VMID now is not destroyed again.
-   * - returned: the guest has been restored or created again, or its destruction was called off.
+   * - returned: the guest has been restored or created again, or its destruction was called off or has not begun.
    */
   readonly state: (typeof destructionStates)[number]
   /** In the lab. */
