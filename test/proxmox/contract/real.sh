@@ -70,7 +70,7 @@ repair_start() {
 
 on_pve1() { if [ "$(hostname)" = pve1 ]; then "$@"; else ssh -o BatchMode=yes "$address1" "$@"; fi; }
 
-backup_of() { for file in /var/lib/vz/dump/vzdump-*-"$1"-*; do case $file in *.log | *.protected) ;; *) echo "local:backup/${file##*/}" ;; esac done; }
+backup_of() { for file in /var/lib/vz/dump/vzdump-*-"$1"-*; do case $file in *.log | *.notes | *.protected) ;; *) echo "local:backup/${file##*/}" ;; esac done; }
 
 break_resize() { :; }
 repair_resize() { :; }
