@@ -40,8 +40,8 @@ export function describeStorageMove(change: GuestChange): StorageMove | null {
 
   const live = pairs.find(needsQemu)
   const byHand = 'First move its disks by hand to a storage that both nodes have.'
-  const block = (reason: string, next = byHand) => ({
-    detail: `${name} cannot migrate to ${node}, because ${reason}. ${next}`,
+  const block = (reason: string, advice = byHand) => ({
+    detail: `${name} cannot migrate to ${node}, because ${reason}. ${advice}`,
     isBlocked: true,
   })
   if (pairs.some(isShared)) return block('a migration does not copy the disks on a shared storage')
