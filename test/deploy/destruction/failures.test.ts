@@ -177,7 +177,8 @@ test('no guest is shut down if a step of the same commit fails', () =>
       'files/all/etc/late': 'x\n',
     })
     assert.is((await bench.deploy()).exit, 3)
-    assert.equal([bench.isRunning(), bench.read('pve1', 'run/sim/starts'), bench.readRecord()], [true, starts, null])
+    assert.equal([bench.isRunning(), bench.read('pve1', 'run/sim/starts')], [true, starts])
+    assert.equal([bench.readRecord()?.state, bench.readRecord()?.backup], ['returned', undefined])
   }))
 
 test.run()

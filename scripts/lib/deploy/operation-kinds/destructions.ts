@@ -112,7 +112,7 @@ async function planGuestWithKey(
   input: PlanInput,
   name: string,
   plan: GuestDestructionPlan,
-): Promise<DeployOperation[]> {
+): Promise<readonly DeployOperation[]> {
   const { run } = input
   const guest = classifyGuestToDestroy(input, name, plan)
   const warn = (warning: string) => reportWarningsOnce(run, [warning])
