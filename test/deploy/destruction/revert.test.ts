@@ -84,6 +84,7 @@ test('a revert is refused while the final backup is gone, or the VMID or the add
       const { exit, failure } = await bench.deploy()
       assertFailure(failure, code, data)
       assert.equal([exit, bench.readVolumes(), bench.listJobVmids()], [4, [], '120'])
+      return failure
     }
 
     bench.sh('pve1', `mv run/backups/${final} run/aside`)
@@ -91,7 +92,7 @@ test('a revert is refused while the final backup is gone, or the VMID or the add
     bench.sh('pve1', `mv run/aside run/backups/${final}`)
 
     bench.write('pve2', 'etc/pve/nodes/pve2/lxc/110.conf', 'hostname: stranger\n')
-    await assertRefusal('guest-conflict', ['stranger', 'pve2'])
+    assert.match((await assertRefusal('guest-conflict', ['stranger', 'pve2']))?.next ?? '', 'free VMID 110')
     bench.sh('pve2', 'rm etc/pve/nodes/pve2/lxc/110.conf')
 
     bench.write('pve1', 'run/sim/ip/spare', 'inet 192.0.2.110/32\n')
