@@ -18,10 +18,48 @@ verb_fencing() {
 #   disarmed   all watchdogs were closed on request
 #   unknown    the output was not understood
 #
+# The manager's status file is enough for the two states that allow nothing. Only ha-manager can say that no watchdog is open.
+read_ha_state() {
+  read_manager_status
+  case $ha_published in
+  armed | disarming) ha_state=$ha_published ha_quorate=yes ha_timeout= ;;
+  *) read_ha_state_from_program ;;
+  esac
+}
+
+# Sets ha_published to armed, disarming or disarmed, as the "fencing" line of ha-manager would have it. Leaves it empty without quorum, without an active
+# master, for a version without that line, and for files of another form.
+read_manager_status() {
+  ha_published='' ha_master=no ha_written='' ha_has_quorum=no ha_disarm=
+  command -v ha-manager >/dev/null 2>&1 || return 0
+  ha_fields=$(timeout -k 1 $((3 * timeout_factor)) grep -hoE '"quorate": 1|"master_node":"|"timestamp":[0-9]+|"disarm":[^}]*' \
+    "$R/etc/pve/.members" "$R/etc/pve/ha/manager_status" 2>/dev/null </dev/null) || return 0
+  while IFS= read -r ha_line; do
+    case $ha_line in
+    '"quorate": 1') ha_has_quorum=yes ;;
+    '"master_node":"') ha_master=yes ;;
+    '"timestamp":'*) ha_written=${ha_written:+twice}${ha_line#*:} ;;
+    *) ha_disarm=${ha_disarm:+twice}$ha_line ;;
+    esac
+  done <<LINES
+$ha_fields
+LINES
+  [ "$ha_has_quorum:$ha_master" = yes:yes ] || return 0
+  case $ha_disarm in
+  '"disarm":{'*'"state":"disarming"'*) ha_published=disarming ;;
+  '"disarm":{'*'"state":"disarmed"'*) ha_published=disarmed ;;
+  '')
+    ha_now=$(date +%s)
+    is_number "$ha_written" && is_number "$ha_now" || return 0
+    [ $((ha_now - ha_written)) -lt -2 ] || [ $((ha_now - ha_written)) -gt 30 ] || ! can_disarm || ha_published=armed
+    ;;
+  esac
+}
+
 # The output is that of PVE/API2/HA/Status.pm in pve-ha-manager 5.2.0, where "disarm mode" alone does not mean that the watchdog is closed:
 # "fencing disarmed, resource mode: freeze (CRM watchdog released)", "lrm n1 (disarm mode, watchdog released, Mon Nov 23 00:00:00 2026)".
 # Versions before 5.1.3 print nothing about fencing or watchdogs.
-read_ha_state() {
+read_ha_state_from_program() {
   ha_state=none ha_quorate=no ha_fencing='' ha_timeout='' lrm_now=
   command -v ha-manager >/dev/null 2>&1 || return 0
   # Every version prints a line about quorum first. Without that line the state stays unknown.

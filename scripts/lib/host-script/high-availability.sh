@@ -89,8 +89,13 @@ cancel_ha_rearm() {
   record dropped
 }
 
+# The status file answers while HA is still disarmed, and ha-manager confirms that this has ended.
 is_ha_restored() {
-  read_ha_state
+  read_manager_status
+  case $ha_published in
+  disarm*) ha_state=$ha_published ha_quorate=yes ha_timeout= ;;
+  *) read_ha_state_from_program ;;
+  esac
   case $ha_state:$ha_quorate in armed:yes | idle:yes | none:yes) ;; *) return 1 ;; esac
 }
 

@@ -14,6 +14,7 @@ import {
   isStorageOnRootFileSystem,
   listNodeStorages,
   listStorageVolumes,
+  type PveNodeStorage,
   type PveStorageVolume,
 } from './storages.ts'
 import { isNamedAs } from './guest-kinds.ts'
@@ -26,7 +27,10 @@ export interface BackupStorageLocation {
   readonly isBackupServer: boolean
 }
 
-export interface StoredBackup extends PveStorageVolume, BackupStorageLocation {}
+export interface StoredBackup extends PveStorageVolume, BackupStorageLocation {
+  /** The guest's name in the log beside the backup. Absent if that was not read. */
+  readonly loggedName?: string
+}
 
 export interface BackupCatalog {
   /** Newest first. */
@@ -42,11 +46,19 @@ export interface UnlistedStorage {
   readonly why: string
 }
 
+/** How `listBackups` learns of a node's storages. */
+export interface BackupStorageSource {
+  list(node: string): Promise<readonly PveNodeStorage[]>
+  /** True only if the storage certainly has no backups, which saves listing it. */
+  isEmpty?(node: string, storage: string): Promise<boolean>
+}
+
 /** A shared storage is read on the first of the nodes that has it. Without `vmids`, lists all backups. */
 export async function listBackups(
   commands: PveQueryRunner,
   nodes: readonly string[],
   vmids?: readonly number[],
+  source: BackupStorageSource = { list: (node) => listNodeStorages(commands, node, 'backup') },
 ): Promise<BackupCatalog> {
   const unreadable: BackupCatalog['unreadable'][number][] = []
   const orNone = <T>(node: string, storage: string | null, list: Promise<readonly T[]>) =>
@@ -57,7 +69,7 @@ export async function listBackups(
       return []
     })
   const found = await mapConcurrently(nodes, async (node) => {
-    const own = await orNone(node, null, listNodeStorages(commands, node, 'backup'))
+    const own = await orNone(node, null, source.list(node))
     return own.map(({ id, type, isShared, isActive }) => {
       return { isActive, node, storage: id, isShared, isBackupServer: type === 'pbs' }
     })
@@ -68,6 +80,8 @@ export async function listBackups(
     .filter((each, _, all) => !each.isShared || each === all.find(({ storage }) => storage === each.storage))
   const backups = await mapConcurrently(storages, async ({ isActive, ...location }) => {
     const { node, storage } = location
+    if (isActive && (await source.isEmpty?.(node, storage)) === true) return []
+
     const volumes: PveStorageVolume[] = []
     for (const filter of vmids?.map((vmid) => ({ vmid })) ?? [{}]) {
       const listing = listStorageVolumes(commands, node, storage, { content: 'backup', ...filter })
@@ -172,7 +186,9 @@ export async function findGuestBackups<Backup extends StoredBackup>(
   const { name, vmid } = guest
   const candidates = selectBackupsByVmid(guest, backups)
   if (name === null) return candidates
-  for (const [index, { node, id }] of candidates.entries()) {
+  for (const [index, { node, id, loggedName }] of candidates.entries()) {
+    if (loggedName !== undefined && isNamedAs(loggedName, vmid, name)) return candidates.slice(index)
+
     const config = await readBackupConfig(commands, node, id).catch((error: unknown) => {
       if (!(error instanceof FailureError) || error.failure.code !== 'command-failed') throw error
       return null

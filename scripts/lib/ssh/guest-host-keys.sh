@@ -43,24 +43,40 @@ print_addresses() {
   set -f
 }
 
-# $1 pct or qm, $2 VMID of a guest on this node. The guest's shell expands the command.
-# shellcheck disable=SC2016
+cat_keys='cat /etc/ssh/ssh_host_*_key.pub'
+
+# $1 pct or qm, $2 VMID of a guest on this node.
 print_local_host_keys() {
-  cat_keys='cat /etc/ssh/ssh_host_*_key.pub'
-  case $1 in
-  pct)
-    keys=$(timeout -k 2 $((60 * ${timeout_factor:-1})) pct exec "$2" -- sh -c "$cat_keys" 2>&1 </dev/null)
-    [ $? -ne 124 ] || keys="pct exec did not finish within $((60 * ${timeout_factor:-1})) s, so the node is too slow (for more time, raise timeoutFactor in lab.yaml)"
-    ;;
-  *)
-    # The agent answers {"exitcode": 0, "out-data": "ssh-ed25519 AAAA… root@vm\nssh-rsa …"}. Without an agent, the keys that cloud-init printed at creation are
-    # used.
-    keys=$(timeout -k 2 $((60 * ${timeout_factor:-1})) qm guest exec "$2" -- sh -c "$cat_keys" 2>&1 </dev/null)
-    case $keys in *'"out-data"'*) keys=$(printf '%s\n' "$keys" | sed -n 's/.*"out-data" *: *"\([^"]*\)".*/\1/p' | sed 's/\\n/\n/g') ;; esac
-    case $keys in ssh-* | ecdsa-*) ;; *) [ ! -f "$R/etc/pve/quorate/guests/$2.keys" ] || keys=$(cat "$R/etc/pve/quorate/guests/$2.keys") ;; esac
-    ;;
-  esac
+  if [ "$1" = pct ]; then read_container_keys "$2"; else read_vm_keys "$2"; fi
   # pct also prints warnings about the cluster's configuration, such as a permission for a user who does not exist.
   printf '%s\n' "$keys" | sed -nE 's/^(ssh|ecdsa)-/key &/p' | grep . ||
     printf 'silent %s\n' "$(printf '%s' "$keys" | tail -c 200 | tr '\n\t\r' '   ')"
+}
+
+# $1 VMID. Sets keys, also to an error. "pct exec" needs over a second to start lxc-attach, so it runs only if LXC's own tools give no answer.
+read_container_keys() {
+  if running=$(timeout -k 1 $((4 * ${timeout_factor:-1})) lxc-ls --active -1 2>/dev/null </dev/null); then
+    keys="container '$1' not running!"
+    printf '%s\n' "$running" | grep -qx "$1" || return 0
+    keys=$(timeout -k 1 $((4 * ${timeout_factor:-1})) lxc-attach --name "$1" --clear-env -- sh -c "$cat_keys" 2>/dev/null </dev/null) && return 0
+  fi
+  keys=$(timeout -k 2 $((60 * ${timeout_factor:-1})) pct exec "$1" -- sh -c "$cat_keys" 2>&1 </dev/null)
+  [ $? -ne 124 ] || keys="pct exec did not finish within $((60 * ${timeout_factor:-1})) s, so the node is too slow (for more time, raise timeoutFactor in lab.yaml)"
+}
+
+# $1 VMID. Sets keys, also to an error. Without an agent, the keys that cloud-init printed at creation are used.
+read_vm_keys() {
+  keys='' recorded=$R/etc/pve/quorate/guests/$1.keys
+  if [ ! -f "$recorded" ] || may_have_agent "$1"; then
+    # The agent answers {"exitcode": 0, "out-data": "ssh-ed25519 AAAA… root@vm\nssh-rsa …"}.
+    keys=$(timeout -k 2 $((60 * ${timeout_factor:-1})) qm guest exec "$1" -- sh -c "$cat_keys" 2>&1 </dev/null)
+    case $keys in *'"out-data"'*) keys=$(printf '%s\n' "$keys" | sed -n 's/.*"out-data" *: *"\([^"]*\)".*/\1/p' | sed 's/\\n/\n/g') ;; esac
+  fi
+  case $keys in ssh-* | ecdsa-*) ;; *) [ ! -f "$recorded" ] || keys=$(cat "$recorded") ;; esac
+}
+
+# $1 VMID of the VM at config. A running VM has a PID file, unless the node keeps those elsewhere.
+may_have_agent() {
+  [ -d "$R/run/qemu-server" ] || return 0
+  [ -e "$R/run/qemu-server/$1.pid" ] && grep -q '^agent:' "$R/etc/pve/nodes/$config"
 }

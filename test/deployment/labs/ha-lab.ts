@@ -3,6 +3,7 @@ import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { simulatedProgramsFolder } from '../../../scripts/lib/simulator/lab.ts'
+import type { Clock } from '../../../scripts/lib/clock.ts'
 
 export type SimulatedHaState = 'armed' | 'disarming' | 'disarmed'
 export type HaDefect =
@@ -54,6 +55,32 @@ export function simulateHa(shared: string, nodes: readonly string[]): SimulatedH
   ha.version('5.1.3')
   return ha
 }
+
+/**
+ * Makes the master write its status to `pve` every ten seconds of the returned clock, as the real one does. It needs two of
+ * those cycles to disarm HA.
+ */
+export function publishHaStatus(ha: SimulatedHa, pve: string, clock: Clock): Clock {
+  let [nextCycle, previous] = [0, ha.state]
+  const runCycle = () => {
+    if (clock.now() < nextCycle) return
+    if (previous === 'disarming' && ha.state === 'disarming') ha.set('disarmed')
+    ;[nextCycle, previous] = [clock.now() + 10_000, ha.state]
+    writeManagerStatus()
+  }
+  const writeManagerStatus = () => {
+    const disarm = previous === 'armed' ? {} : { disarm: { mode: 'freeze', state: previous } }
+    const status = { master_node: 'pve1', ...disarm, service_status: {}, timestamp: haTimestamp }
+    writeFileSync(join(pve, 'ha/manager_status'), JSON.stringify(status))
+  }
+
+  mkdirSync(join(pve, 'ha'), { recursive: true })
+  runCycle()
+  return { ...clock, sleep: (ms) => clock.sleep(ms).then(runCycle) }
+}
+
+/** What `date +%s` must print for that status to be fresh. */
+export const haTimestamp = 1_700_000_000
 
 /** Turns the small lab's pool into a quorum, which each step interrupts for up to `maxSeconds`. */
 export function withQuorumGroups(rendering: LabRendering, maxSeconds: number): LabRendering {

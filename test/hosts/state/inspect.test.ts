@@ -134,6 +134,31 @@ test('ha-manager is not started on a node whose LRM is idle, unless the cluster 
   assert.is((await look(host)).ha, 'armed')
 })
 
+const fresh = { master_node: 'n1', node_status: { n1: 'online' }, timestamp: 1_699_999_970 }
+const disarmWith = (state: string) => ({ ...fresh, disarm: { state, mode: 'freeze' } })
+// ha-manager fails here, so the state is unknown whenever the files have not decided.
+for (const [situation, status, means, { quorate = 1, canDisarm = true } = {}] of [
+  ['an active master', fresh, 'armed'],
+  ['a request to disarm', disarmWith('disarming'), 'disarming'],
+  ['a master that has disarmed', disarmWith('disarmed'), 'unknown'],
+  ['a new state', disarmWith('paused'), 'unknown'],
+  ['a silent master', { ...fresh, timestamp: 1_699_999_969 }, 'unknown'],
+  ['a master whose clock is ahead', { ...fresh, timestamp: 1_700_000_003 }, 'unknown'],
+  ['two timestamps', { ...fresh, service_status: { timestamp: 1_700_000_000 } }, 'unknown'],
+  ['no master', { timestamp: 1_700_000_000 }, 'unknown'],
+  ['no quorum', fresh, 'unknown', { quorate: 0 }],
+  ['a version that cannot disarm', fresh, 'unknown', { canDisarm: false }],
+] as const) {
+  test(`without ha-manager, a status file with ${situation} means ${means}`, async ({ host }) => {
+    host.replace('ha-manager', 'exit 1')
+    host.replace('date', 'echo 1700000000')
+    host.write('/usr/share/perl5/PVE/CLI/ha_manager.pm', canDisarm ? 'disarm-ha' : '')
+    host.write('/etc/pve/.members', `{\n"cluster": { "name": "lab", "nodes": 3, "quorate": ${quorate} }\n}\n`)
+    host.write('/etc/pve/ha/manager_status', JSON.stringify(status))
+    assert.is((await look(host)).ha, means)
+  })
+}
+
 test('the HA state is unknown if ha-manager fails', async ({ host }) => {
   host.replace('ha-manager', 'echo "quorum OK"; exit 1')
   assert.is((await look(host)).ha, 'unknown')

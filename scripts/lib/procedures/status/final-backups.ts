@@ -2,9 +2,10 @@
 import { nullForFailure } from '../../failure.ts'
 import { collectDestructions, isDestroyed } from '../../hosts/open-work/destructions.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
-import { listBackups, type StoredBackup } from '../../proxmox/backups.ts'
+import type { StoredBackup } from '../../proxmox/backups.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 import { formatProtectCommand } from '../../proxmox/restore-command.ts'
+import { surveyBackups } from '../../proxmox/survey-backups.ts'
 
 export interface FinalBackup {
   readonly guest: string
@@ -33,7 +34,7 @@ export async function queryFinalBackups(
   })
   if (recorded.length === 0) return []
 
-  const catalog = await listBackups(commands, nodes).catch(nullForFailure)
+  const catalog = await surveyBackups(commands, nodes).catch(nullForFailure)
   const isListed = (storage: string | undefined) =>
     catalog?.storages.some((each) => each.storage === storage) === true &&
     !catalog.unreadable.some((each) => each.storage === storage || each.storage === null)

@@ -7,13 +7,14 @@ import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { asFailure } from '../../failure.ts'
 import { fingerprintLabKey, queryBackupKeys, readsBackup } from '../../proxmox/backup-keys.ts'
-import { findUnlistedStorages, listBackups, type StoredBackup, type UnlistedStorage } from '../../proxmox/backups.ts'
+import { findUnlistedStorages, type StoredBackup, type UnlistedStorage } from '../../proxmox/backups.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 import { readStorageConfig, isStorageOnRootFileSystem } from '../../proxmox/storages.ts'
 import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import type { LiveGuest } from '../../hosts/state/host-problems.ts'
 import { unique, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
+import { surveyBackups } from '../../proxmox/survey-backups.ts'
 
 /** The lists of names have only the lab's guests. */
 export interface RebuildReadiness {
@@ -79,7 +80,7 @@ export async function queryBackupEvidence(query: EvidenceQuery): Promise<BackupE
   }
   if (bundle === undefined) return knowNothingElse('no node answers')
   try {
-    const catalog = await listBackups(commands, nodes)
+    const catalog = await surveyBackups(commands, nodes)
     backups = catalog.backups
     const storages = await readStorageConfig(commands, bundle.host)
     const hasServer = [...storages.values()].some(({ type }) => type === 'pbs')

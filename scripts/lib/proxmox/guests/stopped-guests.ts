@@ -6,7 +6,7 @@ import pLimit from 'p-limit'
 import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { reasonOf } from '../../failure.ts'
+import { nullForFailure, reasonOf } from '../../failure.ts'
 import { isProbedGuestGroup } from '../../rollout/groups.ts'
 import type { Session } from '../../hosts/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
@@ -25,6 +25,7 @@ import { unique } from '../../../../renderers/shared/collections.ts'
 import { readStoppedDependants } from './dependants.ts'
 import { isCreationUnfinished } from './missing-guests.ts'
 import { describeReplacedGuest, findReplacedGuests } from './identity.ts'
+import listIdleGuestsScript from './list-idle-guests.sh'
 
 export interface StoppedGuest {
   readonly node: string
@@ -128,6 +129,10 @@ async function examineGuest(lab: InspectedLab, name: string, vmid: number, node:
   const { commands, facts } = lab
   let queried = node
   try {
+    const idle = await findIdleGuest(lab, vmid, node)
+    if (idle !== null && !(await isWantedByHa(commands, idle)))
+      return (await findOwnReasonToStart(lab, name, vmid)) ?? idle
+
     const guest = await findClusterGuest(commands, node, vmid)
     if (guest === undefined) return null
     const { tool } = kindOf(guest)
@@ -154,6 +159,21 @@ async function examineGuest(lab: InspectedLab, name: string, vmid: number, node:
     const why = `${queried} cannot tell whether ${name} is stopped: ${reasonOf(error)}`
     return { why, remedy: `fix the error that ${queried} reports, or start ${name}` }
   }
+}
+
+/** Starts no program of Proxmox VE, and asks each node once. Null unless the guest is certainly stopped and unlocked. */
+async function findIdleGuest(
+  { commands, facts }: InspectedLab,
+  vmid: number,
+  via: string,
+): Promise<StoppedGuest | null> {
+  const node = facts.get(via)?.guests?.find((each) => each.vmid === vmid)?.node ?? via
+  if (!facts.has(node)) return null
+
+  const reply = await commands.query(node, ['sh', '-c', listIdleGuestsScript.text, 'sh', node]).catch(nullForFailure)
+  const lines = reply?.exit === 0 ? reply.stdout.split('\n') : []
+  const tool = (['pct', 'qm'] as const).find((each) => lines.includes(`${each} ${vmid}`))
+  return tool === undefined ? null : { node, vmid, tool }
 }
 
 /** quorate has stopped these guests itself, or has yet to finish them. */
@@ -185,11 +205,15 @@ function findLock(name: string, { lock, node, vmid }: GuestSummary, tool: string
 }
 
 /** The requested state is in resources.cfg. The cluster's list only has the state that HA has reached. */
-async function findHaRequest(lab: InspectedLab, name: string, guest: GuestSummary): Promise<Verdict> {
-  const { node, vmid } = guest
-  const text = (await readPmxcfsFiles(lab.commands, node, ['ha/resources.cfg'])).get('ha/resources.cfg') ?? ''
+async function isWantedByHa(commands: PveQueryRunner, { node, vmid }: Omit<StoppedGuest, 'tool'>): Promise<boolean> {
+  const text = (await readPmxcfsFiles(commands, node, ['ha/resources.cfg'])).get('ha/resources.cfg') ?? ''
   const resource = parsePveSectionsById(text).get(String(vmid))
-  if (resource === undefined || ['stopped', 'disabled', 'ignored'].includes(resource.value('state'))) return null
+  return resource !== undefined && !['stopped', 'disabled', 'ignored'].includes(resource.value('state'))
+}
+
+async function findHaRequest(lab: InspectedLab, name: string, guest: GuestSummary): Promise<Verdict> {
+  const { node } = guest
+  if (!(await isWantedByHa(lab.commands, guest))) return null
   // HA accepts no other request for a guest that has failed.
   const command = `ha-manager set ${formatHaResourceId(guest)} --state ${describeHaError(guest) === null ? 'stopped' : 'disabled'}`
   return {

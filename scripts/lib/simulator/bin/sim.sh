@@ -41,7 +41,7 @@ require_program() {
 }
 case ${0##*/} in
   dnsmasq | haproxy | keepalived | tincd) require_program "${0##*/}" ;;
-  ceph | curl | pct | pvecm | pvesh | pvesm | pvesr | qm | vzdump) require_program "${0##*/}" node ;;
+  ceph | curl | lxc-ls | pct | pvecm | pvesh | pvesm | pvesr | qm | vzdump) require_program "${0##*/}" node ;;
 esac
 
 # Sets `path` to the real location of a host path. Accepts both "/etc/x" and "$QUORATE_ROOT/etc/x". Executables resolve to those of the real machine.

@@ -122,9 +122,11 @@ export const backups: ContractSection = {
       doubles: ['simulated'],
     },
     {
-      title: 'vzdump says that it has finished',
+      title: "vzdump says that it has finished, and logs the guest's name",
+      given: 'mkdir -p "$R/var/lib/vz/dump"',
       call: 'vzdump 310 --storage local --mode snapshot --remove 0 --bwlimit 1024000',
       stdout: /^INFO: Finished Backup of VM 310 \(/m,
+      effect: ['cat "$R"/var/lib/vz/dump/vzdump-lxc-310-*.log', /^[\d: -]+INFO: CT Name: \S+$/m],
       doubles: ['simulated'],
     },
     {

@@ -173,6 +173,18 @@ export const containerPower: ContractSection = {
       except: { rehearsal: 'its guests are separate machines, whose keys are pinned' },
     },
     {
+      title: 'lxc-attach gives the same output',
+      call: `lxc-attach --name 110 --clear-env -- sh -c 'cat /etc/ssh/ssh_host_*_key.pub'`,
+      stdout: /^(?:(?:ssh|ecdsa)-\S+ \S+.*\n)+$/,
+      doubles: ['simulated'],
+    },
+    {
+      title: 'lxc-ls lists a running container',
+      call: 'lxc-ls --active -1',
+      stdout: /^110$/m,
+      doubles: ['simulated'],
+    },
+    {
       title: 'the status in the API has the memory in use',
       call: 'pvesh get /nodes/pve1/lxc/110/status/current --output-format json',
       json: { status: 'running', mem: Number },
@@ -193,6 +205,12 @@ export const containerPower: ContractSection = {
       doubles: shippedDoubles,
     },
     { title: 'pct stop', call: 'pct stop 110', doubles: shippedDoubles },
+    {
+      title: 'lxc-ls omits a stopped container',
+      call: 'lxc-ls --active -1',
+      stdout: /^(?![^]*\b110\b)/,
+      doubles: ['simulated'],
+    },
     { title: 'pct destroy', call: 'pct destroy 110', effect: ['conf 110', /^absent$/m], doubles: shippedDoubles },
   ],
 }

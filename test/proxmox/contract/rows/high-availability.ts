@@ -49,7 +49,7 @@ export const highAvailability: ContractSection = {
       title: 'manager_status is written once HA has a guest',
       file: 'ha/manager_status',
       call: 'cat "$pve/ha/manager_status"',
-      json: { master_node: /^pve/ },
+      stdout: /^(?=.*"master_node":"pve)(?=.*"timestamp":\d+)(?!.*"timestamp".*"timestamp")(?!.*"disarm")/,
       doubles: [],
     },
     {
@@ -142,6 +142,13 @@ export const highAvailability: ContractSection = {
         ),
       ],
       doubles: ['simulated'],
+    },
+    {
+      title: 'manager_status says that HA is disarmed',
+      file: 'ha/manager_status',
+      call: 'cat "$pve/ha/manager_status"',
+      stdout: /"disarm":\{[^}]*"state":"disarmed"/,
+      doubles: [],
     },
     {
       title: 'arm-ha arms HA again',

@@ -1,5 +1,7 @@
 import { shippedDoubles, type ContractSection } from '../row.ts'
 
+const withoutPidFiles = 'it has no folder for PID files, so quorate asks qm'
+
 export const vmCreation: ContractSection = {
   name: 'vm-creation',
   nodes: 'one',
@@ -215,7 +217,19 @@ export const runningVm: ContractSection = {
       ],
       doubles: shippedDoubles,
     },
+    {
+      title: 'a running VM has a PID file',
+      call: 'qm status 210 && test -e /run/qemu-server/210.pid',
+      doubles: [],
+      except: { simulated: withoutPidFiles, rehearsal: withoutPidFiles },
+    },
     { title: 'qm stop', call: 'qm stop 210', doubles: shippedDoubles },
+    {
+      title: 'a stopped VM has no PID file',
+      call: 'qm status 210 && cd /run/qemu-server && test ! -e 210.pid',
+      doubles: [],
+      except: { simulated: withoutPidFiles, rehearsal: withoutPidFiles },
+    },
     { title: 'qm destroy', call: 'qm destroy 210', effect: ['conf 210', /^absent$/m], doubles: shippedDoubles },
   ],
 }

@@ -13,6 +13,8 @@ const rearmTimeoutSeconds = 60
 /** After HA is seen armed, how long to wait for the other hosts, which only have to cancel their scheduled rearm. */
 const cleanupTimeoutSeconds = 15
 const pollIntervalMs = 2000
+/** A request is repeated in case it was lost, but only after the master has had time to read it. */
+const repeatRequestMs = 20_000
 
 /**
  * Returns null if a host with quorum saw HA armed, and otherwise the reason for the failure. `step` is the name under
@@ -28,6 +30,7 @@ export async function rearmHa(
   const remaining = new Set(hosts)
   const faults = new Map<string, FailureError>()
   let armedAt: number | null = null
+  let requestedAt = -Infinity
   const call = async (host: string, send: typeof requestHaArm): Promise<boolean> => {
     try {
       await send(session, host, step)
@@ -44,7 +47,10 @@ export async function rearmHa(
   const isArmed = await pollUntil(clock, {
     awaited: 'HA to be rearmed',
     async poll() {
-      if (armedAt === null && !(await trySequentially(hosts, (host) => call(host, requestHaArm)))) return false
+      if (armedAt === null && clock.now() >= requestedAt + repeatRequestMs) {
+        if (!(await trySequentially(hosts, (host) => call(host, requestHaArm)))) return false
+        requestedAt = clock.now()
+      }
       await mapConcurrently([...remaining], async (host) => {
         if (!(await call(host, completeHaRearm))) return
         remaining.delete(host)

@@ -1,0 +1,59 @@
+/** Times quorate's commands against one call of pvesh over SSH, and counts the programs of Proxmox VE that they start. */
+import { join } from 'node:path'
+import { runProcessOrThrow } from '../../../scripts/lib/rehearsal/run-process.ts'
+import { repositoryRoot } from '../../conventions/source-tree.ts'
+import { createScratchFolder, writeLab, type ProxmoxNodes } from './nodes.ts'
+import { printProgress } from './sequential-suite.ts'
+import type { LabUser } from './user.ts'
+
+export interface CommandTimer {
+  /** Alternates `run` with the baseline, and keeps the medians. The user has `checkout` meanwhile. */
+  measure(title: string, checkout: string, rounds: number, run: () => Promise<unknown>): Promise<void>
+  print(): void
+}
+
+/** The nodes' own health check also starts these programs. */
+const countStartsScript = `for name in ha-manager pct pvecm pvesh pvesm pvesr pveum qm; do
+  printf '#!/bin/sh\\ngrep -q quorate-health /proc/self/cgroup || echo %s "$1 $2" >>/run/starts\\nexec %s "$@"\\n' $name "$(command -v $name)" >/usr/local/sbin/$name
+  chmod 755 /usr/local/sbin/$name
+done`
+
+const median = (values: readonly number[]) => values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? NaN
+
+async function measureSeconds(run: () => Promise<unknown>): Promise<number> {
+  const began = performance.now()
+  await run()
+  return (performance.now() - began) / 1000
+}
+
+export async function createCommandTimer(nodes: ProxmoxNodes, user: LabUser): Promise<CommandTimer> {
+  const onAll = (script: string) => Promise.all(nodes.names.map((node) => nodes.sh(node, script)))
+  await onAll(countStartsScript)
+
+  const folder = await createScratchFolder('ssh')
+  writeLab(folder, { known: nodes.twin.knownHosts })
+  const login = ['-i', join(user.lab, '../../identity'), '-o', `UserKnownHostsFile=${join(folder, 'known')}`]
+  const ssh = ['ssh', ...login, '-o', 'StrictHostKeyChecking=accept-new', 'root@192.0.2.11']
+  const rows: string[] = []
+
+  return {
+    async measure(title, checkout, rounds, run) {
+      const [baselines, times]: number[][] = [[], []]
+      user.useCheckout(checkout)
+      await onAll('touch /etc/bed-no-preload')
+      for (let round = 0; round < rounds; round += 1) {
+        baselines!.push(await measureSeconds(() => runProcessOrThrow([...ssh, 'pvesh get /cluster/resources'])))
+        await onAll(': >/run/starts')
+        times!.push(await measureSeconds(run))
+      }
+      const starts = (await onAll('cat /run/starts; rm /etc/bed-no-preload')).join('\n').match(/^.+/gm) ?? []
+      user.useCheckout(repositoryRoot)
+
+      const [time, baseline] = [median(times!), median(baselines!)]
+      const figures = `${time.toFixed(1)} s, ${(time / baseline).toFixed(1)} × ${baseline.toFixed(1)} s, ${starts.length} starts`
+      rows.push(`${title}${checkout === repositoryRoot ? '' : ' (compared version)'}: ${figures}`)
+      printProgress(`${rows.at(-1)}\n  ${[...new Set(starts)].join('\n  ')}`)
+    },
+    print: () => void process.stdout.write(`\n${rows.join('\n')}\n`),
+  }
+}
