@@ -35,7 +35,7 @@ function formatGuest(vmid: number, keys: object = {}): Record<string, string> {
 }
 
 async function measureReports(guests: number, rounds: readonly number[]): Promise<void> {
-  for (const line of reports)
+  for (const line of ['deploy --apply', 'drift', 'status'])
     for (const [index, checkout] of checkouts.entries())
       await timer.measure(`${line}, ${guests} guests`, checkout, rounds[index]!, () => user.quorate(line))
 }

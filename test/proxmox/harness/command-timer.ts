@@ -1,5 +1,7 @@
 /** Times quorate's commands against one call of pvesh over SSH, and counts the programs of Proxmox VE that they start. */
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { runProcessOrThrow } from '../../../scripts/lib/rehearsal/run-process.ts'
 import { repositoryRoot } from '../../conventions/source-tree.ts'
 import { createScratchFolder, writeLab, type ProxmoxNodes } from './nodes.ts'
@@ -26,6 +28,18 @@ async function measureSeconds(run: () => Promise<unknown>): Promise<number> {
   return (performance.now() - began) / 1000
 }
 
+/** Lays out a checkout's build as in an installed package, whose launcher does not look for changed sources. */
+async function installCheckout(checkout: string): Promise<string> {
+  const { freshBuild } = await import(pathToFileURL(join(checkout, 'scripts/build/build.js')).href)
+  const folder = await createScratchFolder('installed')
+  writeLab(folder, {
+    'package.json': '{ "type": "module" }',
+    'dist/quorate.js': `export * from ${JSON.stringify(await freshBuild())}`,
+    'scripts/launcher.js': readFileSync(join(checkout, 'scripts/launcher.js'), 'utf8'),
+  })
+  return folder
+}
+
 export async function createCommandTimer(nodes: ProxmoxNodes, user: LabUser): Promise<CommandTimer> {
   const onAll = (script: string) => Promise.all(nodes.names.map((node) => nodes.sh(node, script)))
   await onAll(countStartsScript)
@@ -39,14 +53,13 @@ export async function createCommandTimer(nodes: ProxmoxNodes, user: LabUser): Pr
   return {
     async measure(title, checkout, rounds, run) {
       const [baselines, times]: number[][] = [[], []]
-      user.useCheckout(checkout)
-      await onAll('touch /etc/bed-no-preload')
+      user.useCheckout(await installCheckout(checkout))
       for (let round = 0; round < rounds; round += 1) {
         baselines!.push(await measureSeconds(() => runProcessOrThrow([...ssh, 'pvesh get /cluster/resources'])))
         await onAll(': >/run/starts')
         times!.push(await measureSeconds(run))
       }
-      const starts = (await onAll('cat /run/starts; rm /etc/bed-no-preload')).join('\n').match(/^.+/gm) ?? []
+      const starts = (await onAll('cat /run/starts')).join('\n').match(/^.+/gm) ?? []
       user.useCheckout(repositoryRoot)
 
       const [time, baseline] = [median(times!), median(baselines!)]
