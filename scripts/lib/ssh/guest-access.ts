@@ -7,6 +7,7 @@ import { sshEndpointUnreachableError } from './connect-errors.ts'
 import type { SocketDialer } from './login.ts'
 import { rootShellCommand } from './remote.ts'
 import type { SshConnection } from './connection.ts'
+import agentScript from './guest-agent.sh'
 import tunnelScript from './guest-tunnel.sh'
 import { listOrderedEndpoints, type OrderedSshRoute } from './routes.ts'
 import script from './guest-host-keys.sh'
@@ -30,7 +31,7 @@ export async function createGuestDialer(host: string, { indirect }: SshRoute, ju
   const forward: SocketDialer = (address, port) => connection.forward(address, port)
   if (indirect === undefined) return forward
   const { through, vmid, addresses } = indirect
-  const run = (call: string) => [rootShellCommand(connection.endpoint), `${tunnelScript.text}\n${call}\n`] as const
+  const run = (call: string) => [rootShellCommand(connection.endpoint), `${agentScript.text}\n${tunnelScript.text}\n${call}\n`] as const
   const locate = `${locateFunctions[through]} ${vmid}`
   const { stdout } = await connection.exec(...run(locate), locateTimeoutMs)
   const [place = '', owner = ''] = stdout.split(/\s+/)

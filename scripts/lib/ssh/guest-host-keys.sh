@@ -1,5 +1,5 @@
 # Runs on a Proxmox VE node, and reports the SSH host keys or addresses of a guest. The node can be trusted with that, because it has root access to the guest
-# anyway. The caller appends a call of print_host_keys or print_addresses.
+# anyway. The caller puts guest-agent.sh in front, and appends a call of print_host_keys or print_addresses.
 
 set -fu
 R=${QUORATE_ROOT-}
@@ -66,8 +66,9 @@ read_container_keys() {
 
 # $1 VMID. Sets keys, also to an error. Without an agent, the keys that cloud-init printed at creation are used.
 read_vm_keys() {
-  keys='' recorded=$R/etc/pve/quorate/guests/$1.keys
-  if [ ! -f "$recorded" ] || may_have_agent "$1"; then
+  recorded=$R/etc/pve/quorate/guests/$1.keys
+  keys=$(ask_agent "$1" guest-exec "$cat_keys") || keys=
+  if [ -z "$keys" ] && { [ ! -f "$recorded" ] || may_have_agent "$1"; }; then
     # The agent answers {"exitcode": 0, "out-data": "ssh-ed25519 AAAA… root@vm\nssh-rsa …"}.
     keys=$(timeout -k 2 $((60 * ${timeout_factor:-1})) qm guest exec "$1" -- sh -c "$cat_keys" 2>&1 </dev/null)
     case $keys in *'"out-data"'*) keys=$(printf '%s\n' "$keys" | sed -n 's/.*"out-data" *: *"\([^"]*\)".*/\1/p' | sed 's/\\n/\n/g') ;; esac

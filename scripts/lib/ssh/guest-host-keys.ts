@@ -3,6 +3,7 @@ import type { SshRoute } from '../bundle/rendering.ts'
 import { refused, failed, FailureError } from '../failure.ts'
 import { nothingSentMessage } from './connect-errors.ts'
 import { rootShellCommand } from './remote.ts'
+import agentScript from './guest-agent.sh'
 import script from './guest-host-keys.sh'
 import { parseKnownHosts, type KnownHosts } from './known-hosts.ts'
 import type { JumpNode } from './guest-access.ts'
@@ -24,7 +25,7 @@ const queryTimeoutMs = 75_000
 export async function queryGuestHostKeys(host: string, guest: GuestRef, jump: JumpNode): Promise<GuestHostKeysReply> {
   const { tool, vmid } = guest
   const { name: node, connection } = jump
-  const request = `${script.text}\nprint_host_keys ${tool} ${vmid}\n`
+  const request = `${agentScript.text}\n${script.text}\nprint_host_keys ${tool} ${vmid}\n`
   const { stdout } = await connection.exec(rootShellCommand(connection.endpoint), request, queryTimeoutMs)
   const lines = stdout.split('\n').map((line) => line.split(' '))
   const [[kind = '', ...details] = []] = lines

@@ -1,5 +1,5 @@
-# Runs on a Proxmox VE node, and reaches a guest in a network in which the node has no address, or at an address that the lab does not know. The caller appends
-# a call of one function.
+# Runs on a Proxmox VE node, and reaches a guest in a network in which the node has no address, or at an address that the lab does not know. The caller puts
+# guest-agent.sh in front, and appends a call of one function.
 
 set -fu
 R=${QUORATE_ROOT-}
@@ -85,7 +85,10 @@ locate_dhcp_vm() {
   if [ -n "$R" ] || ! command -v qemu-system-x86_64 >/dev/null; then echo routed && return; fi
   find_local_guest qemu-server "$1" || return 0
   macs=$(sed -n '/^\[/q; s/^net[0-9]*: [a-z0-9_-]*=\(..:..:..:..:..:..\).*/\1/p' "$config" | tr 'A-F\n' 'a-f ')
-  found=$(timeout -k 2 $((40 * ${timeout_factor:-1})) qm agent "$1" network-get-interfaces 2>/dev/null </dev/null | list_agent_addresses | select_by_mac)
+  # A stopped VM has no PID file.
+  interfaces=$(ask_agent "$1" guest-network-get-interfaces) || [ ! -e "/run/qemu-server/$1.pid" ] ||
+    interfaces=$(timeout -k 2 $((40 * ${timeout_factor:-1})) qm agent "$1" network-get-interfaces 2>/dev/null </dev/null)
+  found=$(printf '%s' "$interfaces" | list_agent_addresses | select_by_mac)
   [ -n "$found" ] || found=$({
     ip -4 neighbour show | awk '$4 == "lladdr" { print $1, $5 }'
     cat "$R/etc/pve/quorate/guests/$1.addresses"

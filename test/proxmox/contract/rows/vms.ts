@@ -218,8 +218,8 @@ export const runningVm: ContractSection = {
       doubles: shippedDoubles,
     },
     {
-      title: 'a running VM has a PID file',
-      call: 'qm status 210 && test -e /run/qemu-server/210.pid',
+      title: 'a running VM has a PID file, and a socket for its agent',
+      call: 'qm status 210 && test -e /run/qemu-server/210.pid && test -S /run/qemu-server/210.qga',
       doubles: [],
       except: { simulated: withoutPidFiles, rehearsal: withoutPidFiles },
     },
