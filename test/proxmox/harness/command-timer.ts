@@ -20,6 +20,9 @@ const countStartsScript = `for name in ha-manager pct pvecm pvesh pvesm pvesr pv
   chmod 755 /usr/local/sbin/$name
 done`
 
+/** Proxmox VE makes these calls itself, whenever a replication is due. */
+const replicationCall = /^(?:pvesm (?:import|export)|pvesr (?:prepare|finalize)-local-job)/
+
 const median = (values: readonly number[]) => values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? NaN
 
 async function measureSeconds(run: () => Promise<unknown>): Promise<number> {
@@ -59,7 +62,8 @@ export async function createCommandTimer(nodes: ProxmoxNodes, user: LabUser): Pr
         await onAll(': >/run/starts')
         times!.push(await measureSeconds(run))
       }
-      const starts = (await onAll('cat /run/starts')).join('\n').match(/^.+/gm) ?? []
+      const logged = (await onAll('cat /run/starts')).join('\n').match(/^.+/gm) ?? []
+      const starts = logged.filter((line) => !replicationCall.test(line))
       user.useCheckout(repositoryRoot)
 
       const [time, baseline] = [median(times!), median(baselines!)]
