@@ -38,10 +38,10 @@ test('the index links to every page, and the index of the keys to their pages', 
   assert.ok(listLinkedPages('README.md').includes(index))
 })
 
-// "upgrade" leaves a lab's README alone. It sends the reader to docs/, where the index is the only file.
-test('the index has a link for each page that the READMEs of existing labs name', () => {
+// "upgrade" leaves a lab's README alone.
+test('the changelog has a link for each page that the READMEs of existing labs name', () => {
   const names = 'getting-started github import other-ci pull-requests quorum-lost secrets troubleshooting updates'
-  for (const name of names.split(' ')) assert.match(readPage(index), `[${name}.md](`)
+  for (const name of names.split(' ')) assert.match(readPage('CHANGELOG.md'), `[${name}.md](`)
 })
 
 /** Returns the anchor that GitHub generates for a heading. */
