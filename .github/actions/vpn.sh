@@ -16,7 +16,8 @@ case ${1-} in
 up)
   [ -n "${WIREGUARD-}" ] || exit 0
   mkdir -m 0700 "$folder"
-  (umask 077 && printf '%s\n' "$WIREGUARD" >"$file")
+  # quorate connects by address. A DNS line would need resolvconf, and would send the runner's own queries to the lab.
+  (umask 077 && printf '%s\n' "$WIREGUARD" | sed -E '/^[[:space:]]*[Dd][Nn][Ss][[:space:]]*=/d' >"$file")
   if ! command -v wg-quick >/dev/null; then
     sudo apt-get update -qq
     sudo apt-get install -y -qq --no-install-recommends wireguard-tools

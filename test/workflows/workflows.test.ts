@@ -655,7 +655,9 @@ test('the VPN is up for one job only, and its key is in a private file that is r
   assert.is(vpn('down', '').status, 0)
   assert.match(readFileSync(log, 'utf8'), `down ${file}`)
   assert.not.ok(existsSync(file))
-  assert.is(vpn('up', 'PrivateKey = poison').status, 0)
+  const profile = ['[Interface]', 'DNS = 192.168.1.11, my-lab.internal', ' dns=10.0.0.1\r', 'Endpoint = dns.example:1']
+  assert.is(vpn('up', profile.join('\n')).status, 0)
+  assert.is(readFileSync(file, 'utf8'), '[Interface]\nEndpoint = dns.example:1\n', 'DNS lines are left out')
   writeFileSync(join(bin, 'wg-quick'), '#!/bin/sh\nexit 7\n', { mode: 0o755 })
   assert.is(vpn('down', '').status, 7, 'a failed disconnect fails the step')
   assert.not.ok(existsSync(file), 'the key is removed anyway')
