@@ -1,11 +1,15 @@
 /** Which commit may follow a failed deployment. Runs the deploy command on real git repositories and simulated nodes. */
+import { execFileSync } from 'node:child_process'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { fetchRefsAdvice } from '../../scripts/lib/bundle/revisions/git.ts'
 import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { buildGitLabFiles, startGitLab, type GitLab } from '../deployment/labs/git-lab.ts'
+import { buildGitLabFiles, startGitLab, type CapturedRun, type GitLab } from '../deployment/labs/git-lab.ts'
+import { pullRequestPage, readPage } from '../docs/manual.ts'
+import { createTempFolder } from '../tools/folders.ts'
 
 const test = suite<{ lab: GitLab }>('the hold')
 
@@ -76,6 +80,40 @@ test('a commit that would repeat the failed step is held, also without the refs,
   for (const host of ['n1', 'n2']) writeFileSync(join(lab.hosts.folder(host), 'etc/repaired'), '')
   await deploy(lab, 0, { at: three })
   assert.equal([banner(lab), unfinished(lab), lab.deployed()], ['two\n', '', three])
+})
+
+test("with the advised git setting, a pull neither lifts a hold nor loses what a workstation's deployment shares", async ({
+  lab,
+}) => {
+  const { git, folder } = lab.repository
+  const origin = createTempFolder()
+  const atOrigin = (...args: readonly string[]) => git('-C', origin, ...args).trim()
+  const type = (command = '') => void execFileSync('sh', ['-c', command], { cwd: folder, stdio: 'pipe' })
+  const share = ({ note }: CapturedRun) => type(/deployed is now at .*to share this: (.*)\)/.exec(note)?.[1])
+  const [setting, pull] = [...fetchRefsAdvice.matchAll(/"(.*?)"/g)].map(([, command = '']) => command)
+  assert.match(readPage(pullRequestPage), `$ ${setting}\n$ ${pull}\n`)
+
+  const { one, two } = await fail(lab)
+  atOrigin('init', '--bare')
+  git('remote', 'add', 'origin', origin)
+  git('push', '--set-upstream', 'origin', 'main')
+  type(setting)
+  type(pull)
+  assert.equal([unfinished(lab), lab.deployed()], ['', null])
+  await lab.commit(labWith('two', failing, 'unrelated'))
+  assert.is((await deployOutcome(lab, 4)).failure?.code, 'deployment-held')
+
+  git('push', 'origin', `${one}:refs/quorate/deployed`, `${two}:refs/quorate/unfinished`)
+  const corrected = await lab.commit(labWith('two', probe('true')))
+  const correction = await deploy(lab, 0)
+  git('pull')
+  assert.equal([unfinished(lab), lab.deployed()], [two, one])
+  share(correction)
+  assert.equal([atOrigin('rev-parse', 'refs/quorate/deployed'), lab.deployed()], [corrected, corrected])
+
+  atOrigin('update-ref', '-d', 'refs/quorate/unfinished')
+  type(pull)
+  assert.equal([unfinished(lab), lab.deployed()], ['', corrected])
 })
 
 test('the failed commit may be retried, and a commit that corrects only the probe is deployed', async ({ lab }) => {

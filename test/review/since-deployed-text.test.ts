@@ -27,7 +27,7 @@ test('up to ten undeployed commits are listed, and the rest are counted', () => 
   )
   assert.match(
     formatDeployedCommit({ deployed: null, ahead: [], behind: [] }),
-    'git fetch origin "+refs/quorate/*:refs/quorate/*"',
+    `run "git config --add remote.origin.fetch '+refs/quorate/*:refs/quorate/*'" once, and then "git pull --prune"`,
   )
   assert.is(formatDeployedCommit(null), '')
 })

@@ -139,8 +139,7 @@ async function moveUnfinishedRef(refs: DeploymentGitRefs, outcome: DeployOutcome
   if (refs.target.git === null) return ''
   const ref = unfinishedDeploymentGitRef
   const hasFailed = (outcome.exit === 3 || outcome.exit === 4) && outcome.failure?.code !== 'task-failed'
-  if (hasFailed && hasStartedStep(outcome))
-    return `${ref} is at ${outcome.commit?.slice(0, 7)} (to share this: git push --force origin ${ref})\n`
+  if (hasFailed && hasStartedStep(outcome)) return `${ref} is at ${formatSharedCommit(ref, outcome.commit ?? '')}\n`
   const isComplete = arrival.kind === 'complete'
   await refs.target.git.setUnfinished(isComplete ? null : refs.unfinished)
   return isComplete && refs.unfinished !== null ? `${ref} was deleted (to share this: git push origin :${ref})\n` : ''
@@ -153,7 +152,12 @@ async function moveDeployedRef(refs: DeploymentGitRefs, { commit }: DeployOutcom
   if (arrival.kind === 'partial') return arrival.why === null ? '' : `${unchangedText}: ${arrival.why}\n`
   if (target.git === null || commit === null) return `${unchangedText}: the hosts have files that are not committed\n`
   if (commit === deployed) return ''
-  if (await target.git.moveDeployed(commit, deployed))
-    return `${ref} is now at ${commit.slice(0, 7)} (to share this: git push --force origin ${ref})\n`
+  if (await target.git.moveDeployed(commit, deployed)) return `${ref} is now at ${formatSharedCommit(ref, commit)}\n`
   return `${ref} was not updated, because someone else moved it during this run; check "quorate status" and deploy again\n`
+}
+
+/** The command names the commit, because a fetch may reset the ref before the user pushes it. */
+function formatSharedCommit(ref: string, commit: string): string {
+  const short = commit.slice(0, 7)
+  return `${short} (to share this: git push --force origin ${short}:${ref})`
 }

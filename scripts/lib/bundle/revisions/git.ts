@@ -103,6 +103,12 @@ export const lastDeployedCommitGitRef = 'refs/quorate/deployed'
 /** While this ref exists, deploying a different commit needs the user's explicit consent. */
 export const unfinishedDeploymentGitRef = 'refs/quorate/unfinished'
 
+/**
+ * Makes every fetch replace the two refs with those of the origin. That can discard what a deployment from this clone has
+ * recorded, which is safe because deployments go by the hosts' records. Only --prune removes a ref that the origin has deleted.
+ */
+export const fetchRefsAdvice = `run "git config --add remote.origin.fetch '+refs/quorate/*:refs/quorate/*'" once, and then "git pull --prune"`
+
 export const unshallowAdvice = 'this is a shallow clone; run "git fetch --unshallow" (in CI: fetch-depth: 0)'
 
 /** Candidates for the main branch, in order of preference. */

@@ -2,6 +2,7 @@
  * Plans which Proxmox VE nodes create, join or leave the cluster, and in which order. The plan starts from what the
  * nodes report, not from the lab. Pure.
  */
+import { fetchRefsAdvice } from '../../bundle/revisions/git.ts'
 import { disarmAnyHaVersionAdvice } from '../disarm-advice.ts'
 import type { ProxmoxClusterMember, ProxmoxCluster, Renderer } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
@@ -90,7 +91,7 @@ function findLeavingNodes(
   if (unreachable.length > 0) {
     const names = unreachable.join(', ')
     const unknown = unreachable.filter((host) => !Object.hasOwn(target.hosts, host)).join(', ')
-    const fetch = `quorate has not tried to reach ${unknown}, because this clone lacks the deployed commit; run "git pull" ("git fetch --unshallow" in a shallow clone) and "git fetch origin '+refs/quorate/*:refs/quorate/*'", and deploy again. Only for a node that is lost: `
+    const fetch = `quorate has not tried to reach ${unknown}, because this clone lacks the deployed commit; ${fetchRefsAdvice} ("git fetch --unshallow" in a shallow clone), and deploy again. Only for a node that is lost: `
     throw refused('node-excluded', names, {
       what: `${names} would leave the cluster but cannot be contacted, and a removed node must never come back online with its old corosync configuration`,
       next: `${unknown === '' ? '' : fetch}after powering off ${names} permanently, run on ${peer}: ${unreachable.map((host) => `pvecm delnode ${host}`).join('; ')}; then run quorate deploy ${unreachable.map((host) => `--without ${host}`).join(' ')} --apply. If the remaining nodes lack quorum, first run "pvecm expected N" with their number of votes`,

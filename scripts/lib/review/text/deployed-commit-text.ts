@@ -1,5 +1,10 @@
 /** Formats the deployed commit, and the commits between it and another one, for a terminal. */
-import { lastDeployedCommitGitRef, unfinishedDeploymentGitRef, type CommitSummary } from '../../bundle/revisions/git.ts'
+import {
+  fetchRefsAdvice,
+  lastDeployedCommitGitRef,
+  unfinishedDeploymentGitRef,
+  type CommitSummary,
+} from '../../bundle/revisions/git.ts'
 import {
   canBeHeld,
   isFullRevert,
@@ -46,7 +51,7 @@ export function formatUndeployedBase(base: UndeployedBase | undefined, deployed:
 function describeUnfinished(base: UndeployedBase, deployed: string): string {
   if (isFullRevert(base)) return `this change returns the hosts that it reached to ${deployed}`
   if (!canBeHeld(base)) return 'this change edits everything that it changed'
-  return 'a later commit is held if it repeats the failed step unchanged, so merge a revert or a correction first, unless this is one'
+  return `a later commit is held if it repeats the failed step unchanged, so merge a revert or a correction first, unless this is one (${pruneHint})`
 }
 
 function formatOtherRisks({ commit, refusals, effects }: RisksFromOtherCommit): string {
@@ -79,7 +84,7 @@ export function formatDeployedCommit(since: CommitsSinceDeployment | null): stri
 /** For `status`: `unfinished` is the full commit hash of a deployment that did not finish. Empty if there is none. */
 export function formatUnfinishedDeployment(unfinished: string | null): string {
   if (unfinished === null) return ''
-  return `the deployment of ${shortHash(unfinished)} failed or was interrupted (${unfinishedDeploymentGitRef}); retry it, or deploy a revert or a correction\n`
+  return `the deployment of ${shortHash(unfinished)} failed or was interrupted (${unfinishedDeploymentGitRef}); retry it, or deploy a revert or a correction (${pruneHint})\n`
 }
 
 /** Says from which commit to which a deployment goes. `to` is a full hash, or null if the target is not a commit. */
@@ -102,7 +107,10 @@ export function formatDeploymentCommitRange(
   return `${head}; ${ahead.length > 0 ? added : ''}${behind.length > 0 ? undone : ''}`
 }
 
-const fetchHint = `if you deployed from elsewhere, run: git fetch origin "+refs/quorate/*:refs/quorate/*"`
+const fetchHint = `if you deployed from elsewhere, ${fetchRefsAdvice}`
+
+/** A plain "git pull" keeps the ref of an unfinished deployment after the origin has deleted it. */
+const pruneHint = 'if a deployment from elsewhere has succeeded since, run "git pull --prune"'
 
 /** One line per commit, each with its newline. Shows at most ten, then a count of the rest. */
 export function formatCommitList(commits: readonly CommitSummary[]): string {
