@@ -79,30 +79,41 @@ function readExplainTopics(): readonly string[] {
   return listExplainCommandTopics(schema)
 }
 
+/**
+ * The script is saved to a file, because the manual's alias works only in a lab's repository, and a shell can start in any
+ * folder.
+ */
+function formatInstructions(shell: string): string {
+  return `# To install this script, run "quorate completion ${shell} >~/.quorate.${shell}", and add "source ~/.quorate.${shell}" to ~/.${shell}rc.`
+}
+
+/** Avoids mapfile, which the bash of macOS lacks. No candidate has a space or a wildcard. */
 function bash(specs: readonly ShellCompletionSpec[]): string {
-  return `# In ~/.bashrc: source <(quorate completion bash)
+  return `${formatInstructions('bash')}
 ${generateShellCompletionFunction(specs)}
 _quorate() {
   local word=\${COMP_WORDS[COMP_CWORD]}
-  mapfile -t COMPREPLY < <(compgen -W "$(_quorate_candidates "\${COMP_WORDS[@]:1:COMP_CWORD-1}")" -- "$word")
+  COMPREPLY=($(compgen -W "$(_quorate_candidates "\${COMP_WORDS[@]:1:COMP_CWORD-1}")" -- "$word"))
 }
 complete -o default -F _quorate quorate
 `
 }
 
 function zsh(specs: readonly ShellCompletionSpec[]): string {
-  return `# In ~/.zshrc, after compinit: source <(quorate completion zsh)
+  return `${formatInstructions('zsh')}
 ${generateShellCompletionFunction(specs)}
 _quorate() {
   compadd -- \${=$(_quorate_candidates "\${(@)words[2,CURRENT-1]}")} || _files
 }
+(( $+functions[compdef] )) || { autoload -Uz compinit && compinit }
 compdef _quorate quorate
 `
 }
 
 /** fish uses its own format, with one line and a description per completion. */
 function fish(specs: readonly ShellCompletionSpec[]): string {
-  return `# In ~/.config/fish/config.fish: quorate completion fish | source\n${specs.flatMap(fishLines).join('')}`
+  const install = 'quorate completion fish >~/.config/fish/completions/quorate.fish'
+  return `# To install this script, run "${install}".\n${specs.flatMap(fishLines).join('')}`
 }
 
 function fishLines({ commandPath, words, options }: ShellCompletionSpec): readonly string[] {
@@ -130,9 +141,9 @@ function fishQuote(text: string): string {
 /**
  * A shell command that prints the hosts of the lab in the folder "lab", one per line. It works in any shell. It prints
  * only valid host names, because bash expands completions and would run the command in a file name such as
- * "$(anything).yaml".
+ * "$(anything).yaml". "command" bypasses an alias of ls, which may add colours or columns.
  */
-const listHostsShellCommand = String.raw`ls lab/nodes lab/guests 2>/dev/null | sed -n 's/^\([a-z0-9-]*\)\.yaml$/\1/p'`
+const listHostsShellCommand = String.raw`command ls lab/nodes lab/guests 2>/dev/null | sed -n 's/^\([a-z0-9-]*\)\.yaml$/\1/p'`
 
 /**
  * The POSIX shell function that bash and zsh share. It prints the completions for the arguments typed so far, or nothing

@@ -1,12 +1,14 @@
 /** Runs the scripts from `quorate completion` in a real shell. */
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { runCli } from '../../scripts/quorate.ts'
 import type { TerminalOutput } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
+import { aliasLine, firstLabPage, readPage } from '../docs/manual.ts'
+import { testUnlessSkipped } from '../tools/unless.ts'
 import { plainCliHooks } from '../tools/recording-terminal.ts'
 import { createTempFolder } from '../tools/folders.ts'
 
@@ -90,6 +92,64 @@ test('zsh gets the same candidates as bash, and fish gets a description for each
   assert.match(scripts.fish, "-n '__fish_seen_subcommand_from plan' -l format -x -a 'text mermaid json'")
   assert.match(scripts.fish, String.raw`-d 'write the hosts\' files to a folder'`)
 })
+
+/**
+ * Prints what the shell makes of $LINE after a tab. bash and zsh complete only on a terminal, which zpty provides. Each
+ * shell starts in the home folder, and then changes into the lab's repository.
+ */
+const pressTab = (shell: string) => String.raw`zmodload zsh/zpty
+zpty shell ${shell} -i
+zpty -w shell 'cd my-lab'
+zpty -w shell "$LINE"$'\t'
+zpty -w shell exit
+zpty -r shell`
+
+for (const [shell, startupFile] of [
+  ['bash', '.bashrc'],
+  ['zsh', '.zshrc'],
+  ['fish', '.config/fish/config.fish'],
+] as const) {
+  const driver = shell === 'fish' ? shell : 'zsh'
+  const skipReason = spawnSync(driver, ['--version']).status === 0 ? null : `apt-get install ${driver}`
+  testUnlessSkipped(skipReason, test)(`${shell} starts outside the lab, and completes the manual's alias`, () => {
+    const home = createTempFolder()
+    const run = (program: string, script: string, cwd: string, LINE = '') => {
+      const env = { PATH: process.env['PATH'], HOME: home, TERM: 'dumb', LINE }
+      const { stdout, stderr } = spawnSync(program, ['-c', script], { cwd, env, encoding: 'utf8', timeout: 30_000 })
+      return stdout + stderr
+    }
+    // Without generated_completions, fish starts to generate them in the background.
+    for (const path of [
+      '.config/fish/completions',
+      '.local/share/fish/generated_completions',
+      'my-lab/node_modules/.bin',
+    ])
+      mkdirSync(join(home, path), { recursive: true })
+    cpSync(join(folder, 'lab'), join(home, 'my-lab/lab'), { recursive: true })
+    writeFileSync(join(home, 'script'), scripts[shell])
+    const double = '#!/bin/sh\nif [ "$1" = completion ]; then cat ~/script; else echo "ran: $*."; fi\n'
+    writeFileSync(join(home, 'my-lab/node_modules/.bin/quorate'), double, { mode: 0o755 })
+    writeFileSync(join(home, startupFile), `alias ls='ls -l'\n${aliasLine}\n`)
+
+    const page = readPage(firstLabPage)
+    const commands = /^\$ quorate completion .*\n.*/m.exec(page)?.[0].replaceAll('$ ', '').replaceAll('bash', shell)
+    const install = shell === 'fish' ? `quorate completion fish >${/~\/\.config[^`]+/.exec(page)?.[0]}` : commands
+    assert.is(run('sh', `${aliasLine}\n${install}`, join(home, 'my-lab')), '')
+
+    for (const [line, word] of [
+      ['quorate secrets keyg', 'keygen'],
+      ['quorate deploy --apply --only dn', 'dns1'],
+    ] as const) {
+      const said = run(driver, shell === 'fish' ? 'cd my-lab; complete -C $LINE' : pressTab(shell), home, line)
+      assert.match(
+        said,
+        shell === 'fish' ? new RegExp(`^${word}\\b.*\\n$`) : `ran: ${line.slice(8).replace(/\w+$/, word)}.`,
+        said,
+      )
+      assert.not.match(said, /not found|no such file/i)
+    }
+  })
+}
 
 test('the --json output matches its contract', async () => {
   const document = JSON.parse(await printed('zsh', '--json')) as { script: string }

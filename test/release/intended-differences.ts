@@ -97,6 +97,17 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       lines: /^[-+].*agentToken: true.*quorate secrets (?:set|generate)/,
     },
     {
+      reason: 'One git setting fetches the refs.',
+      where: /: status$/,
+      lines:
+        /^[-+](?:no deployment is recorded, because this clone has no |the deployment of \w+ failed or was interrupted )/,
+    },
+    {
+      reason: 'The completion script is saved to a file.',
+      where: /^help: completion --help: stdout$/,
+      lines: /^[-+] +\$ quorate completion bash/,
+    },
+    {
       reason: 'secrets generate has --all.',
       where: /^help: secrets (?:generate )?--help: stdout$/,
       lines: /generate missing |the secrets to generate|^[-+] +(?:have no value|the ACME key|have)$|^\+ +--all /,

@@ -77,5 +77,5 @@ function addInit(add: RegisterCliCommand): void {
 export function registerShellCompletionCommand(add: RegisterCliCommand, program: Command): void {
   const load = async () => (await import('../../commands/completion.ts')).runCompletionCommand.bind(null, program)
   const shell = new Argument('<shell>', 'your shell').choices(['bash', 'zsh', 'fish'])
-  add('completion', 'print a shell completion script', 'completion bash', load).addArgument(shell)
+  add('completion', 'print a shell completion script', 'completion bash >~/.quorate.bash', load).addArgument(shell)
 }
