@@ -1,6 +1,16 @@
 /** Adapts the schema for editors, which see a guest's file without its defaults. */
 import { asMap, isRecord } from '../../renderers/shared/collections.ts'
+import { listExplainCommandTopics, resolveExplainCommandTopic } from '../lib/definition/schema/explain-topics.ts'
 import type { LabJsonSchema } from '../lib/definition/schema/schema.ts'
+import { fileSchemasFolder } from '../lib/repository/editor-settings.ts'
+
+/** One schema for each kind of lab file, by its path in the package. Each only refers to its part of lab.schema.json. */
+export function generateFileSchemas(schema: LabJsonSchema): ReadonlyMap<string, string> {
+  const defs = listExplainCommandTopics(schema).map((topic) => resolveExplainCommandTopic(topic).def)
+  return new Map(
+    defs.map((def) => [`${fileSchemasFolder}/${def}.json`, `{ "$ref": "../lab.schema.json#/$defs/${def}" }\n`]),
+  )
+}
 
 export function toEditorSchema(schema: LabJsonSchema): LabJsonSchema {
   const { $defs } = schema

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { format, resolveConfig } from 'prettier'
@@ -12,7 +12,7 @@ import {
 } from '../../scripts/lib/definition/schema/schema-to-typescript.ts'
 import { assembleLabJsonSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
-import { toEditorSchema } from '../../scripts/build/editor-schema.ts'
+import { generateFileSchemas, toEditorSchema } from '../../scripts/build/editor-schema.ts'
 
 const kinds = ['lab', 'networks', 'requirements', 'node', 'guest']
 
@@ -23,6 +23,14 @@ const servicesWithFile = renderers.flatMap(({ service, isDefinedInLabFile }) =>
 test('lab.schema.json is up to date (npm run schema)', () => {
   const kept = JSON.parse(readFileSync(join(quoratePackageRoot, 'lab.schema.json'), 'utf8')) as object
   assert.is(JSON.stringify(kept), JSON.stringify(toEditorSchema(assembleLabJsonSchema(renderers))))
+})
+
+test('schemas/ is up to date (npm run schema)', () => {
+  const paths = readdirSync(join(quoratePackageRoot, 'schemas')).map((name) => `schemas/${name}`)
+  assert.equal(
+    Object.fromEntries(paths.map((path) => [path, readFileSync(join(quoratePackageRoot, path), 'utf8')])),
+    Object.fromEntries(generateFileSchemas(assembleLabJsonSchema(renderers))),
+  )
 })
 
 test("each renderer's schema.ts is up to date with its schema (npm run schema)", async () => {

@@ -45,6 +45,7 @@ const packed = [
   'package.json',
   'package-lock.json',
   'lab.schema.json',
+  'schemas',
   'lab',
   'tsconfig.json',
   'tsconfig.types.json',

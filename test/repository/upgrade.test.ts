@@ -158,6 +158,17 @@ test('an older lab gets the npm setting once, after its own lines', async ({ fol
   }
 })
 
+test('an older lab gets the schemas in its editor settings once, unless it has deleted them', async ({ folder }) => {
+  const file = join(folder, '.vscode/settings.json')
+  const settings: unknown = JSON.parse(await readFile(file, 'utf8'))
+  await writeFile(file, '{\n  "yaml.schemaStore.enable": false\n}\n')
+  assert.match(await runUpgrade(folder), '1 file updated:\n  .vscode/settings.json\n')
+  assert.equal(JSON.parse(await readFile(file, 'utf8')), settings)
+  assert.match(await runUpgrade(folder), 'everything is up to date')
+  await rm(file)
+  assert.match(await runUpgrade(folder), 'everything is up to date')
+})
+
 test('a workflow with uncommitted changes is not overwritten', async ({ folder }) => {
   await appendFile(join(folder, workflow), '# my own word\n')
   try {

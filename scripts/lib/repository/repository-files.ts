@@ -13,6 +13,7 @@ import { quoratePackageRoot } from '../roots.ts'
 import { formatSopsConfig } from '../secrets/creation-rule.ts'
 import { failed } from '../failure.ts'
 import type { InitAnswers } from './answers.ts'
+import { editorSettingsPath, formatEditorSettings } from './editor-settings.ts'
 import { checksumsPath, formatChecksums } from './generated-files.ts'
 import { generateNewLabYamlFiles } from './lab-files.ts'
 import readme from './readme.njk'
@@ -59,8 +60,7 @@ export async function generateNewLabRepositoryFiles(
     '.gitignore': ['node_modules/', 'out/', 'quorate-demo/', 'quorate-site/', ''].join('\n'),
     '.sops.yaml': formatSopsConfig('lab/secrets.yaml', answers.recipients),
     '.vscode/extensions.json': json({ recommendations: ['redhat.vscode-yaml'] }),
-    // Each file refers to its locally installed schema, so the online schema store is not needed.
-    '.vscode/settings.json': json({ 'yaml.schemaStore.enable': false }),
+    [editorSettingsPath]: formatEditorSettings(),
     ...(ci === 'github' ? await generateGitHubFiles() : {}),
     ...Object.fromEntries(lab),
   }

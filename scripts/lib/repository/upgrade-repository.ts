@@ -1,9 +1,9 @@
 /**
- * Upgrades a lab's repository to the installed version of quorate: the format of the lab's files, the workflows and
- * npm's settings.
+ * Upgrades a lab's repository to the installed version of quorate: the format of the lab's files, the workflows, and
+ * the settings of npm and the editor.
  */
 import { existsSync } from 'node:fs'
-import { appendFile, mkdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join, relative, sep } from 'node:path'
 import { labFile } from '../../../renderers/renderer.ts'
 import { openGitRepository } from '../bundle/revisions/git.ts'
@@ -16,6 +16,7 @@ import {
 import { readLabSourceFiles, type LabSourceFile } from '../definition/read-sources.ts'
 import { failed } from '../failure.ts'
 import { quoratePackageRoot } from '../roots.ts'
+import { addSchemaMappings, editorSettingsPath } from './editor-settings.ts'
 import {
   checksumsPath,
   findReplacedEdit,
@@ -68,16 +69,29 @@ export async function upgradeRepository(
   for (const { path, own } of workflows) texts.set(path, own)
   await requireCommitted(repoRoot, [...texts.keys()].toSorted())
   const replaced = await listReplacedChanges(repoRoot, workflows)
-  // An .npmrc need not be committed, because it may hold a token and the upgrade only appends to it.
-  const npmSettings = (await readIfExists(join(repoRoot, npmSettingsPath))) ?? ''
-  const missingSettings = addNpmSettings(npmSettings).slice(npmSettings.length)
-  if (missingSettings !== '') await appendFile(join(repoRoot, npmSettingsPath), missingSettings)
-  const files = [...texts.keys(), ...(missingSettings === '' ? [] : [npmSettingsPath])].toSorted()
+  for (const [path, text] of await extendSettings(repoRoot, lab)) texts.set(path, text)
   for (const [path, text] of texts) {
     await mkdir(dirname(join(repoRoot, path)), { recursive: true })
     await writeFile(join(repoRoot, path), text)
   }
-  return { ...format, files, ...replaced }
+  return { ...format, files: [...texts.keys()].toSorted(), ...replaced }
+}
+
+/**
+ * Returns the new texts of the settings that lack something. These files need not be committed, because the upgrade only
+ * adds to them, and an .npmrc may hold a token. Editor settings that the user deleted are not restored.
+ */
+async function extendSettings(repoRoot: string, labPath: string): Promise<ReadonlyMap<string, string>> {
+  const texts = new Map<string, string>()
+  for (const [path, extend] of [
+    [npmSettingsPath, addNpmSettings],
+    [editorSettingsPath, (text: string) => addSchemaMappings(text, labPath)],
+  ] as const) {
+    const there = (await readIfExists(join(repoRoot, path))) ?? ''
+    const extended = extend(there)
+    if (extended !== there) texts.set(path, extended)
+  }
+  return texts
 }
 
 /** `there` is null if the file does not exist yet. */
