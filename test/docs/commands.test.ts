@@ -13,15 +13,18 @@ import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/simulato
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { createTempFolder } from '../tools/folders.ts'
 import {
-  containerSteps,
   impliedSteps,
   initOptions,
   mergeLines,
+  mergeSteps,
   preparationSteps,
+  pullRequestSteps,
+  readSection,
   replaceServerOption,
 } from './first-day.ts'
 import {
   firstDayTasks,
+  firstLabPage,
   pullRequestPage,
   readPage,
   rentedPage,
@@ -51,8 +54,11 @@ const sysctlSteps = [20, 10].flatMap((value) =>
 function listLanSteps(page: string): readonly Step[] {
   const steps = stepsOf(readPage(page)).filter(({ task }) => task !== firstDayTasks.growth)
   if (page === repairPage) return [...sysctlSteps, ...steps]
+  // The next page needs a cluster, so this is the order without GitHub. first-day.test.ts has the review first.
+  if (page === firstLabPage) return [...steps, ...readSection(pullRequestPage, firstDayTasks.deploy)]
   if (page !== pullRequestPage) return steps
-  return [...containerSteps, ...steps.filter(({ task }) => task !== firstDayTasks.container)]
+  const others = steps.filter(({ task }) => task !== firstDayTasks.container && task !== firstDayTasks.deploy)
+  return [...pullRequestSteps, ...impliedSteps(firstDayTasks.container, 'git switch main'), ...mergeSteps, ...others]
 }
 
 /** The page refers to the first lab for the steps after "init", and says to merge each section that writes a file. */

@@ -15,12 +15,14 @@ import {
   firstDaySteps,
   growthSteps,
   impliedSteps,
-  initOptions,
   mergeLines,
+  replaceServerOption,
+  serverInitOptions,
   typeSteps,
   type FirstDayShape,
+  type FirstDayWorkstation,
 } from './first-day.ts'
-import { listYamlBlocks, pullRequestPage } from './manual.ts'
+import { firstDayTasks, listYamlBlocks, pullRequestPage, readPage } from './manual.ts'
 import { enter, quorate, type Step } from './typing.ts'
 
 const identity = { GIT_AUTHOR_NAME: 'you', GIT_AUTHOR_EMAIL: 'you@localhost' }
@@ -86,12 +88,11 @@ function installNodes(lab: SimulatedLab, { hosts }: LabRendering): void {
 /** `inspect` gets a function that reads a file on a host. */
 async function typeFirstDay(
   shape: FirstDayShape,
-  laterSteps: readonly Step[],
+  steps: readonly Step[],
   inspect: (read: (host: string, path: string) => string) => void,
 ): Promise<void> {
   const [here, folder] = [process.cwd(), mkdtempSync(join(tmpdir(), 'quorate-first-day-'))]
-  const steps = [...firstDaySteps(shape), ...laterSteps]
-  await run(['init', join(folder, 'my-lab'), ...initOptions(shape).split(' ')])
+  await run(['init', join(folder, 'my-lab'), ...replaceServerOption(serverInitOptions(shape)).split(' ')])
   const rendering = await renderFinalLab(folder, steps)
   const lab = await startSimulatedLab({ rendering, folder: join(folder, 'hosts'), pace: 40 })
   const leave = enter(lab, rendering)
@@ -103,7 +104,7 @@ async function typeFirstDay(
     const logIn = (words: readonly string[]) =>
       ['deploy', 'peer', 'status'].includes(words[0] ?? '') ? [...words, '--identity', key] : words
     process.chdir(join(folder, 'my-lab'))
-    await typeSteps(steps, {
+    const workstation: FirstDayWorkstation = {
       quorate: (words, exit) => run(logIn(words), exit),
       shell,
       async fingerprint(host) {
@@ -111,7 +112,12 @@ async function typeFirstDay(
         const line = lab.knownHosts.split('\n').find((each) => each.startsWith(`${address} `))
         return sshKeyFingerprint(Buffer.from(line?.split(' ')[2] ?? '', 'base64'))
       },
-    })
+    }
+    const review = steps.findIndex(({ task }) => task === firstDayTasks.deploy)
+    await typeSteps(steps.slice(0, review), workstation)
+    const headline = /a comment.* that starts with "(.+?)"/.exec(readPage(pullRequestPage))?.[1]
+    assert.match(await run(['comment', '--dry-run', '--base', 'main']), `# ${headline} `)
+    await typeSteps(steps.slice(review), workstation)
     assert.ok(existsSync(join(lab.folder('pve1'), 'run/guests/110')), 'the container is running')
     inspect((host, path) => readFileSync(join(lab.folder(host), path), 'utf8'))
   } finally {
@@ -131,14 +137,14 @@ const firstDay = (name: string, body: () => Promise<void>) =>
   missing.length === 0 ? test(name, body) : test.skip(`${name} (no ${missing.join(' and ')} here)`, body)
 
 firstDay('one node gets a container, and keeps it while the lab grows to three nodes', () =>
-  typeFirstDay('One node', growthSteps, (read) => {
+  typeFirstDay('One node', [...firstDaySteps('One node'), ...growthSteps], (read) => {
     assert.match(read('pve3', container), lanNic)
     assert.match(read('pve3', 'etc/pve/corosync.conf'), threeNodes)
   }),
 )
 
 firstDay('two nodes and a quorum device become a cluster with a container', () =>
-  typeFirstDay('Two nodes', [], (read) => {
+  typeFirstDay('Two nodes', firstDaySteps('Two nodes'), (read) => {
     assert.match(read('pve2', container), lanNic)
     assert.match(read('pve2', 'etc/pve/corosync.conf'), 'host: 192.168.1.53')
     assert.ok(read('pi', 'etc/corosync/qnetd/nssdb/cluster-my-lab.crt'))
@@ -153,7 +159,7 @@ const tunnelSteps = impliedSteps(
 )
 
 firstDay('three nodes on a LAN become a cluster with a container, and a tunnel for the runner', () =>
-  typeFirstDay('Three nodes', tunnelSteps, (read) => {
+  typeFirstDay('Three nodes', firstDaySteps('Three nodes', tunnelSteps), (read) => {
     const profile = readFileSync('../runner-vpn/pve1.conf', 'utf8')
     assert.match(profile, 'Endpoint = home.example.com:51801')
     assert.match(profile, '192.168.1.11/32, 192.168.1.12/31')
@@ -163,7 +169,7 @@ firstDay('three nodes on a LAN become a cluster with a container, and a tunnel f
 )
 
 firstDay('three rented servers become a cluster with a container', () =>
-  typeFirstDay('Rented', [], (read) => {
+  typeFirstDay('Rented', firstDaySteps('Rented'), (read) => {
     assert.match(read('pve3', container), /^net0: .*bridge=vmbr1,gw=10\.1\.0\.1,.*ip=10\.1\.0\.20\/24/m)
     assert.match(read('pve3', 'etc/pve/corosync.conf'), threeNodes)
   }),

@@ -24,9 +24,9 @@ export function serverInitOptions(shape: FirstDayShape): string {
   return options
 }
 
-/** The options that describe the same servers without logging in to them. */
+/** The options that describe the same servers without logging in to them, and that leave their package sources alone. */
 export function initOptions(shape: FirstDayShape): string {
-  return replaceServerOption(serverInitOptions(shape))
+  return replaceServerOption(serverInitOptions(shape)).replace(/--repository \S+ /, '')
 }
 
 /** Simulated hosts are made from a lab, and do not report their routes, so "init --server" cannot read them. */
@@ -54,26 +54,29 @@ export function impliedSteps(task: string, ...lines: readonly string[]): readonl
 /** The effect of "merge the change" on the edits in the working tree. */
 export const mergeLines = ['git add -A', "git commit -m 'Merge the change'", 'quorate deploy --apply']
 
-/** The first pull request, its squash merge, and the deployment that the merge starts. */
-export const containerSteps = [
+/** The commands that commit the example container to a branch. */
+export const pullRequestSteps = [
+  ...impliedSteps(firstDayTasks.container, "perl -pi -e 's/^# // if /^# title/../^# create/' lab/guests/wiki.yaml"),
   ...readSection(pullRequestPage, firstDayTasks.container),
-  ...impliedSteps(firstDayTasks.container, 'git switch main', 'git merge --squash wiki', ...mergeLines),
 ]
 
-/** The commands between "init" and the first deployment, with the hosts of this shape. */
+/** The squash merge of that branch, and the deployment that the merge starts. */
+export const mergeSteps = impliedSteps(firstDayTasks.container, 'git merge --squash wiki', ...mergeLines)
+
+/** The commands between "init" and the first pull request, with the hosts of this shape. */
 export function preparationSteps(shape: FirstDayShape): readonly Step[] {
   const hosts = [...initOptions(shape).matchAll(/(\w+)=|@(\S+)/g)].map(([, node, device]) => node ?? device)
   const pins = hosts.map((host) => `${host}=SHA256:…`).join(' ')
   return stepsOf(readPage(firstLabPage))
-    .filter(({ task }) => task !== firstDayTasks.init && task !== firstDayTasks.deploy)
+    .filter(({ task }) => task !== firstDayTasks.init)
     .filter(({ line }) => testedElsewhere[line] === undefined)
     .map((step) => ({ ...step, line: step.line.replace(/pve1=SHA256.*/, pins) }))
 }
 
-/** The commands after "init --node". */
-export function firstDaySteps(shape: FirstDayShape): readonly Step[] {
-  const deployment = readSection(shape === 'Rented' ? rentedPage : firstLabPage, firstDayTasks.deploy)
-  return [...preparationSteps(shape), ...deployment, ...containerSteps]
+/** The commands after "init --node". `runnerSteps` run after the first deployment, while the pull request is open. */
+export function firstDaySteps(shape: FirstDayShape, runnerSteps: readonly Step[] = []): readonly Step[] {
+  const deployment = readSection(shape === 'Rented' ? rentedPage : pullRequestPage, firstDayTasks.deploy)
+  return [...preparationSteps(shape), ...pullRequestSteps, ...deployment, ...runnerSteps, ...mergeSteps]
 }
 
 /** The commands after "init --server", which has pinned the host keys of the nodes, but not that of a quorum device. */

@@ -41,7 +41,7 @@ export const typedPages = [
 /** The headings of sections that tests select. */
 export const firstDayTasks = {
   init: 'Create the repository',
-  deploy: 'Deploy',
+  deploy: 'Deploy from your workstation',
   container: 'Open a pull request',
   growth: 'Grow from one node to three',
 }
