@@ -159,6 +159,8 @@ async function typeWalkthrough(walkthrough: Walkthrough): Promise<void> {
   const agent = await startAgent(folder, lab.privateKey)
   const leave = enter(lab, rendering)
   try {
+    for (const { host, kind } of Object.values(rendering.hosts))
+      if (kind === 'node') writeFileSync(join(lab.folder(host), 'etc/os-release'), 'VERSION_CODENAME=trixie\n')
     process.env['SSH_AUTH_SOCK'] = agent.socket
     process.env['XDG_CONFIG_HOME'] = join(folder, 'config')
     mkdirSync(join(folder, 'quorate'))

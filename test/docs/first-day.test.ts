@@ -72,12 +72,13 @@ function resetQuorumDevice(lab: SimulatedLab): void {
   )
 }
 
-/** Writes the network configuration of the Proxmox VE installer. */
+/** Writes the Debian release and the network configuration of the Proxmox VE installer. */
 function installNodes(lab: SimulatedLab, { hosts }: LabRendering): void {
   for (const { host, way } of Object.values(hosts).filter(({ kind }) => kind === 'node')) {
     const [address = ''] = way.addresses
     const bridge = `address ${address}/24\n\tgateway ${address.replace(/\d+$/, '1')}\n\tbridge-ports nic0\n\tbridge-stp off\n\tbridge-fd 0`
     mkdirSync(join(lab.folder(host), 'etc/network'), { recursive: true })
+    writeFileSync(join(lab.folder(host), 'etc/os-release'), 'VERSION_CODENAME=trixie\n')
     writeFileSync(
       join(lab.folder(host), 'etc/network/interfaces'),
       `auto lo\niface lo inet loopback\n\niface nic0 inet manual\n\nauto vmbr0\niface vmbr0 inet static\n\t${bridge}\n`,
