@@ -10,7 +10,7 @@ import { findSecretLeak, readFilesToScanForSecrets } from './lib/secrets/leaks.t
 import { FailureError, type ExitCode, type Failure } from './lib/failure.ts'
 import { createTerminalOutput, type TerminalOutput } from './cli/terminal.ts'
 import { githubStepOutputFilePaths, setSecretLeakStepOutput } from './cli/workflow-step.ts'
-import { formatFailure } from './lib/review/text/error-text.ts'
+import { formatFailureWithCause } from './lib/review/text/error-text.ts'
 
 /** Runs the command given in process.argv and sets the exit code. Never throws. */
 export async function main(): Promise<void> {
@@ -73,7 +73,7 @@ export async function runCliCommandWithErrorHandling(
 export function formatCliError(error: unknown, debug: boolean): { readonly exit: ExitCode; readonly text: string } {
   const trace = debug && error instanceof Error ? formatStackTrace(error) : ''
   const { failure, exit } = error instanceof FailureError ? error : { failure: describeCrash(error), exit: 4 as const }
-  return { exit, text: `${formatFailure(`error: ${failure.what}`, failure).join('\n')}\n${trace}` }
+  return { exit, text: `${formatFailureWithCause('error: ', failure).join('\n')}\n${trace}` }
 }
 
 /**

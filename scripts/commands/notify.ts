@@ -8,7 +8,7 @@ import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
 import { testNotifyTargets, type NodeNotifyResult } from '../lib/hosts/test-notify-targets.ts'
 import { failed, type FailureError, type ExitCode } from '../lib/failure.ts'
 import { listNotifyTargets } from '../../renderers/shared/health/alert-targets.ts'
-import { formatFailure } from '../lib/review/text/error-text.ts'
+import { formatFailureWithCause } from '../lib/review/text/error-text.ts'
 
 /** Returns 4 if a node cannot be asked, or a target does not accept the message. */
 export async function runNotifyCommand(
@@ -44,5 +44,5 @@ function formatResult({ node, targets, failure }: NodeNotifyResult): readonly st
     const result = sent === null ? 'add --apply to send a test message' : `${sent ? 'sent' : 'failed'}: ${reply}`
     return `${node}  ${target} (${kind})  ${result}`
   })
-  return failure === null ? lines : [...lines, ...formatFailure(`${node}  failed: ${failure.what}`, failure)]
+  return failure === null ? lines : [...lines, ...formatFailureWithCause(`${node}  failed: `, failure)]
 }

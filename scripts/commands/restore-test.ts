@@ -19,7 +19,7 @@ import { parseTimeLimit, type TimeLimitOptions } from '../cli/options.ts'
 import { estimateRestoreAndStart } from '../lib/procedures/restore/recovery.ts'
 import { formatDurationLines } from '../lib/review/text/duration-text.ts'
 import { addDurations, typicalTime, type DurationEstimate } from '../lib/rollout/typical-times.ts'
-import { formatFailure } from '../lib/review/text/error-text.ts'
+import { formatFailureWithCause } from '../lib/review/text/error-text.ts'
 
 /** `positionals` names the guests, and defaults to all that have `backup:`. Returns 4 if any test fails. */
 export async function runRestoreTestCommand(
@@ -68,7 +68,7 @@ function untestedResult(guest: string, reason: StopReason): RestoreTestResult {
 
 function formatRestoreResult(result: RestoreTestResult): readonly string[] {
   const { guest, backup, passed, skipped, otherSystem, failure } = result
-  if (failure !== null) return formatFailure(`${guest}  failed: ${failure.what}`, failure)
+  if (failure !== null) return formatFailureWithCause(`${guest}  failed: `, failure)
   if (passed.length === 0)
     return [`${guest}  there is enough space to restore ${backup}; add --apply to restore and test it`]
   const line = `${guest}  ${backup} was restored and tested, and the restored guest was removed: ${passed.join(' · ')}`

@@ -39,6 +39,14 @@ const fixedWords: readonly (readonly [words: string, writer: string, reader: str
   ['waiting up to ', 'scripts/lib/host-script/packages.sh', 'hosts/packages/install-packages.ts'],
   ['W: some package lists could not be updated', 'scripts/lib/host-script/packages.sh', 'hosts/packages/install-errors.ts'],
   ['E: these packages are only partly installed, and cannot be configured:', 'scripts/lib/host-script/packages.sh', 'hosts/packages/install-errors.ts'],
+  [' cannot be reached: ', 'scripts/lib/ssh/connect-errors.ts', 'review/text/failure-wording.ts'],
+  [' refuses the key for ', 'scripts/lib/ssh/connect-errors.ts', 'review/text/failure-wording.ts'],
+  [' does not match the pinned key', 'scripts/lib/ssh/connect-errors.ts', 'review/text/failure-wording.ts'],
+  ['quorate cannot log in to ', 'scripts/lib/engine/step/access/deployer-logins.ts', 'review/text/failure-wording.ts'],
+  ['; a host may also be too slow ', 'scripts/lib/engine/step/deadline.ts', 'review/text/failure-wording.ts'],
+  [', because a host was cut off or is too slow ', 'scripts/lib/engine/step/deadline.ts', 'review/text/failure-wording.ts'],
+  [' other than to kernel variables, nftables and the network', 'renderers/shared/units/infer-rollback.ts', 'review/text/failure-wording.ts'],
+  [' of guest ', 'scripts/lib/host-script/state-restore.sh', 'review/text/outcome-text.ts'],
   ['the lab has ', 'scripts/lib/bundle/load-lab.ts', 'bundle/revisions/render-with-own-version.ts'],
 ]
 

@@ -144,7 +144,7 @@ function changeNotes(before: LabRendering, after: LabRendering, change: FileChan
   const old = findChangedFile(before, change)
   const next = findChangedFile(after, change)
   if (change.stays === true) return [staysNote]
-  const notes = (next ?? old)?.file.own === undefined ? [] : ['shared file: quorate manages only these entries']
+  const notes = (next ?? old)?.file.own === undefined ? [] : [sharedFileNote]
   if (old === undefined || next === undefined) return notes
   if (old.part !== next.part) notes.push(`now written by ${next.part} instead of ${old.part}`)
   const onDisk = old.file.store === 'disk' && next.file.store === 'disk'
@@ -172,6 +172,12 @@ function secretNotes(before: LabRendering, after: LabRendering, change: FileChan
     else note(to === 'unset' ? 'is no longer set' : 'changed or was re-encrypted (value not shown)')
   }
   return notes
+}
+
+const sharedFileNote = 'shared file: quorate manages only these entries'
+
+export function isSharedFileDiffNote(note: string): boolean {
+  return note === sharedFileNote
 }
 
 const staysNote = 'the file stays on the host, which may still need it'

@@ -45,7 +45,12 @@ export type DeployEvent =
       readonly detail: string
       readonly isRollback: boolean
     })
-  | (StepEvent & { readonly kind: 'failed'; readonly hosts: readonly string[]; readonly why: string })
+  | (StepEvent & {
+      readonly kind: 'failed'
+      readonly hosts: readonly string[]
+      readonly parts?: readonly string[]
+      readonly why: string
+    })
   | (StepEvent & { readonly kind: 'reverted'; readonly host: string; readonly detail: string })
   /** Unmanaged file content was overwritten. A backup is kept on the host. */
   | { readonly kind: 'kept'; readonly host: string; readonly path: string; readonly backupPath: string }

@@ -12,7 +12,8 @@ export function reportPhase(context: StepContext, job: StepJob, phase: RolloutSt
 }
 
 export function reportStepFailure(context: StepContext, job: StepJob, why: string): void {
-  context.report({ kind: 'failed', ...stepNumbers(job), hosts: job.stages.map(({ host }) => host), why })
+  const hosts = job.stages.map(({ host }) => host)
+  context.report({ kind: 'failed', ...stepNumbers(job), hosts, parts: job.step.parts, why })
 }
 
 export function formatFileCount(job: StepJob): string {

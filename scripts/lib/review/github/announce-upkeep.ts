@@ -11,6 +11,7 @@ import {
 } from '../text/upkeep-text.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 import { joinSummary, updateTrackingIssue, type ReportTarget } from './tracking-issue.ts'
+import { shortenFailure } from '../text/failure-wording.ts'
 
 const installAdvice = 'Run `npx --no-install quorate upkeep --apply` to install the updates, one host at a time.'
 const scheduleAdvice =
@@ -34,7 +35,8 @@ export function rollingUpdateSummaryMarkdown(outcome: RollingUpdateOutcome, run:
     cell(formatHostUpdateNotes(update)),
   ])
   const title = failure ? '❌ Updates need manual action' : `Updates are pending on ${pluralize(due.length, 'host')}`
-  const reasons = failure ? [failure.what, failure.now, failure.next].map((text) => truncatedSpan(text, 1500)) : []
+  const words = failure && shortenFailure(failure)
+  const reasons = words ? [words.what, words.now, words.next].map((text) => truncatedSpan(text, 1500)) : []
   const table = truncatedTable(['host', 'state', 'packages', 'notes'], rows, 40_000, 'host', 'in the artifact "upkeep"')
   if (window !== null) {
     const causes = 'Either `QUORATE_UPKEEP` is not `true`, or the scheduled runs failed or missed the window.'

@@ -10,6 +10,8 @@ import {
   listNotableOperations,
   describeInstallState,
   formatConfigSnippets,
+  omitCause,
+  shortenDeploymentFailure,
 } from '../text/outcome-text.ts'
 import { listBreakageLines, summarizeBreakages } from '../text/breakage-text.ts'
 import { formatPendingChanges } from '../text/stopped-guests-text.ts'
@@ -19,6 +21,7 @@ import { pluralize } from '../../../../renderers/shared/words.ts'
 import { formatLabelCounts } from '../lists.ts'
 import { truncatedCodeBlock, truncatedLines, truncatedTable } from './size-limits.ts'
 import { truncatedSpan, withHeading, collapsedSection } from './markdown.ts'
+import { shortenFailure } from '../text/failure-wording.ts'
 
 /** The size limit of each section. Their sum stays below GitHub's limit for a comment. */
 const maxSectionChars = {
@@ -78,26 +81,24 @@ export function deployOutcomeMarkdownBlocks(
 
 function failureBlock({ failure }: DeployOutcome, artifactHint: string, isAdviceReplaced: FailureFilter): string {
   if (failure === null) return ''
-  const { what, where, now, next } = failure
+  const { what, where, now, next } = shortenDeploymentFailure(failure)
   // A list of files is often both the end of the cause and its location.
   const fields = {
     why: what,
     ...(!(where.includes(':') && what.includes(where)) && { where }),
-    now: omitCause(now, failure),
+    now,
     ...(!isAdviceReplaced(failure) && { next }),
   }
   const lines = Object.entries(fields).map(([name, text]) => `- **${name}** ${truncatedSpan(text, 1200)}`)
   return truncatedLines(lines, maxSectionChars.failure, 'line', artifactHint)
 }
 
-/** The failure states its cause first, so the rest of the report only refers to it. */
-function omitCause(text: string, failure: Failure | null): string {
-  return failure === null || failure.what === '' ? text : text.replaceAll(failure.what, 'see "why" above')
-}
-
 function furtherRefusalsBlock(outcome: DeployOutcome, artifactHint: string, isAdviceReplaced: FailureFilter): string {
   const advise = (refusal: Failure) => (isAdviceReplaced(refusal) ? 'see below' : truncatedSpan(refusal.next, 600))
-  const rows = (outcome.refusals ?? []).slice(1).map((refusal) => [truncatedSpan(refusal.what, 600), advise(refusal)])
+  const rows = (outcome.refusals ?? [])
+    .slice(1)
+    .map(shortenFailure)
+    .map((refusal) => [truncatedSpan(refusal.what, 600), advise(refusal)])
   return truncatedTable(['also refused', 'next'], rows, maxSectionChars.refusals, 'refusal', artifactHint)
 }
 

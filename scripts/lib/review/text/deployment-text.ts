@@ -3,14 +3,19 @@ import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { DeployEvent, RolloutStepPhase } from '../../hosts/event.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 import { formatStepNumberRanges } from '../step-numbers.ts'
+import type { Failure } from '../../failure.ts'
+import { shortenFailure } from './failure-wording.ts'
 
 export interface DeployProgressFormatter {
   /**
    * Returns the event's lines, each with its newline. Empty while a step's phases are being collected into one line.
    */
   lines(event: DeployEvent): string
-  /** Returns the remaining output, which closes an open log group. */
-  close(): string
+  /**
+   * Returns the remaining output, which closes an open log group. It has the deferred causes, except for those that
+   * `reported` states.
+   */
+  close(reported?: Failure | null): string
 }
 
 export interface ProgressOptions {
@@ -18,13 +23,17 @@ export interface ProgressOptions {
   now(): number
   /** Wrap related lines in GitHub's collapsible log groups. */
   readonly groups: boolean
+  /** Set if a report follows that states the cause of a failure. A step then only says that it has failed. */
+  readonly defersCauses?: boolean
 }
 
 /** A step's line is printed after these phases. */
 const flushAfterPhases: readonly RolloutStepPhase[] = ['armed', 'confirmed']
 
 /** Each line has the time (UTC), the subject, and what happened. */
-export function createDeployProgressFormatter({ now, groups }: ProgressOptions): DeployProgressFormatter {
+export function createDeployProgressFormatter(options: ProgressOptions): DeployProgressFormatter {
+  const { now, groups, defersCauses = false } = options
+  const deferred: { readonly why: string; readonly line: string }[] = []
   const pendingPhases = new Map<number, string[]>()
   const describePhase = createPhaseFormatter()
   let isGroupOpen = false
@@ -66,8 +75,16 @@ export function createDeployProgressFormatter({ now, groups }: ProgressOptions):
           pendingPhases.set(event.step, [...before, describePhase(event.phase, event.detail, event.isRollback)])
           return flushAfterPhases.includes(event.phase) ? flush(event) : ''
         }
-        case 'failed':
-          return flush(event) + stepLine(formatHosts(event.hosts), event, `failed: ${event.why}`)
+        case 'failed': {
+          const hosts = formatHosts(event.hosts)
+          const { what } = shortenFailure({
+            what: event.why,
+            where: `step ${event.step}, ${event.parts?.join(', ') ?? ''}`,
+          })
+          const withCause = stepLine(hosts, event, `failed: ${what}`)
+          if (defersCauses) deferred.push({ why: event.why, line: withCause })
+          return flush(event) + (defersCauses ? stepLine(hosts, event, 'failed') : withCause)
+        }
         case 'reverted':
           return stepLine(event.host, event, event.detail)
         case 'kept':
@@ -81,10 +98,12 @@ export function createDeployProgressFormatter({ now, groups }: ProgressOptions):
           return line(event.kind, event.detail)
       }
     },
-    close() {
+    close(reported) {
       const end = isGroupOpen ? '::endgroup::\n' : ''
       isGroupOpen = false
-      return end
+      const isReported = (why: string) => [reported?.what, reported?.now].some((text) => text?.includes(why))
+      const others = deferred.splice(0).filter(({ why }) => !isReported(why))
+      return end + others.map((other) => other.line).join('')
     },
   }
 }

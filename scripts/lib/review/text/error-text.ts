@@ -1,6 +1,7 @@
 /** The one layout in which a terminal shows a failure. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { Failure } from '../../failure.ts'
+import { shortenFailure, type FailureWords } from './failure-wording.ts'
 
 interface FailureRows extends Partial<Pick<Failure, 'where' | 'now' | 'next'>> {
   /** The cause, if the headline does not state it. */
@@ -17,9 +18,16 @@ export function formatFailure(headline: string, { why, where, now, logs, next }:
   return lines.map(sanitizeForDisplay)
 }
 
+/** For a failure whose cause is its headline, after `prefix`. */
+export function formatFailureWithCause(prefix: string, failure: FailureWords): readonly string[] {
+  const words = shortenFailure(failure)
+  return formatFailure(`${prefix}${words.what}`, words)
+}
+
 /** The first refusal is left out, because it is the error of the run. */
 export function formatFurtherRefusals(refusals: readonly Failure[]): readonly string[] {
   return refusals
     .slice(1)
+    .map(shortenFailure)
     .flatMap(({ what, where, next }) => formatFailure('also refused:', { why: what, where, next }))
 }

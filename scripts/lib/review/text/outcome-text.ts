@@ -17,11 +17,17 @@ import { alignPairs, textSection, formatLabelCounts, limitList } from '../lists.
 import { formatBreakages } from './breakage-text.ts'
 import { formatPendingChanges } from './stopped-guests-text.ts'
 import { formatFurtherRefusals, formatFailure } from './error-text.ts'
+import { shortenFailure, simplifyWords } from './failure-wording.ts'
+import { displayGuestHunks } from '../guest-diffs.ts'
+import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { displayGuestKey } from '../../../../renderers/shared/guests/display.ts'
+import type { Failure } from '../../failure.ts'
 
 /** Shows the result for each host. For a failure, also shows the cause, the current state and what to do next. */
 export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean): string {
   const { failure, exit, logs = [], refusals = [], edits = [], unchecked = [], packages = [] } = outcome
-  const describeHost = (host: HostDeployOutcome) => `${labelHost(host).padEnd(9)}  ${sanitizeForDisplay(host.detail)}`
+  const describeHost = (host: HostDeployOutcome) =>
+    `${labelHost(host).padEnd(9)}  ${sanitizeForDisplay(omitCause(host.detail, failure))}`
   const details = [
     ...alignPairs(Object.entries(mapValues(outcome.hosts, describeHost))).map((line) => `  ${line}\n`),
     formatAdoptedFiles(outcome),
@@ -44,9 +50,25 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
   if (failure === null)
     return `${apply ? formatHostDeployResultCounts(outcome) : formatDryRun(outcome)}\n${details}${broken}`
   const headline = `error: ${deploymentFailureHeading(outcome)} (exit ${exit})`
-  const error = formatFailure(headline, { ...failure, why: failure.what, logs })
+  const words = shortenDeploymentFailure(failure)
+  const error = formatFailure(headline, { ...words, why: words.what, logs })
   const diffs = edits.map(formatManualFileEditDiff).join('')
   return [...error, ...formatFurtherRefusals(refusals), `${details}${diffs}${broken}`].join('\n')
+}
+
+export function shortenDeploymentFailure(failure: Failure): Failure {
+  return shortenFailure({ ...failure, what: nameGuestSettings(failure.what), now: omitCause(failure.now, failure) })
+}
+
+/** The failure states its cause first, so the rest of the report only refers to it. */
+export function omitCause(text: string, failure: Failure | null): string {
+  const rest = failure === null || failure.what === '' ? text : text.replaceAll(failure.what, 'see "why" above')
+  return simplifyWords(nameGuestSettings(rest))
+}
+
+/** A host that cannot restore a guest's setting knows only its key. */
+function nameGuestSettings(text: string): string {
+  return text.replaceAll(/(?<=^| )\w+\/\S{1,1000}(?= of guest \d+ is )/g, displayGuestKey)
 }
 
 const hostLabels = ['applied', 'rebooted', 'pending', 'unchanged', 'reverted', 'unknown'] as const
@@ -216,7 +238,8 @@ export function formatManualFileEditDiff({ host, path, kind, from, hunks, why }:
   const name = `${host}:${escapeInvisibleChars(path)}`
   if (hunks === null || from === null) return `\n${name}: ${escapeInvisibleChars(why ?? 'the file differs')}\n`
   const side = kind === 'foreign' ? kind : from
-  const lines = (side === 'deployed' ? hunks : reverseHunks(hunks)).replace(/\n$/, '').split('\n')
+  const ordered = side === 'deployed' ? hunks : reverseHunks(hunks)
+  const lines = (isGuestConfigPath(path) ? displayGuestHunks(ordered) : ordered).replace(/\n$/, '').split('\n')
   const shown = limitList(lines, maxEditLines, (more) => `… and ${more} more lines`)
   return textSection(`${name}: ${editHeadings[side]}`, shown.map(escapeInvisibleChars))
 }

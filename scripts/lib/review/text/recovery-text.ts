@@ -5,7 +5,7 @@ import type { GuestRestoreOutcome } from '../../deploy/restore/restore-guests.ts
 import { formatGibibytes } from '../../format-bytes.ts'
 import { formatDurationLines } from './duration-text.ts'
 import { formatAge } from './lab-state-text.ts'
-import { formatFailure } from './error-text.ts'
+import { formatFailureWithCause } from './error-text.ts'
 
 interface RecoveryTextOptions {
   readonly command: 'restore' | 'rebuild'
@@ -53,7 +53,7 @@ function formatGuest(restore: GuestRestoreOutcome, { apply, now }: RecoveryTextO
   const shown = operations.filter((operation) => !apply || operation.outcome === 'done').map(({ title }) => title)
   if (shown.length > 0) add(apply ? 'done' : 'plan', shown.join('; '))
   if (!apply && lacks.length > 0) add('note', `it starts only with --accept-incomplete ${guest}`)
-  if (failure !== null) for (const line of formatFailure(`error: ${failure.what}`, failure)) lines.push(`  ${line}`)
+  if (failure !== null) for (const line of formatFailureWithCause('error: ', failure)) lines.push(`  ${line}`)
   return lines
 }
 

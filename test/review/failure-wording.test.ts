@@ -1,0 +1,85 @@
+/** A printed failure states its cause once, and suggests more time only if that could help. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
+import { adviseOnSlowStep } from '../../scripts/lib/engine/step/deadline.ts'
+import type { Failure } from '../../scripts/lib/failure.ts'
+import { deployOutcomeMarkdownBlocks } from '../../scripts/lib/review/markdown/outcome-markdown.ts'
+import { createDeployProgressFormatter } from '../../scripts/lib/review/text/deployment-text.ts'
+import { formatDeploymentOutcome } from '../../scripts/lib/review/text/outcome-text.ts'
+import { HostTooSlowError, ifOnlyTooSlow, timeoutAdvice } from '../../scripts/lib/ssh/too-slow.ts'
+import { formatCliError } from '../../scripts/quorate.ts'
+
+const unreachable =
+  'n2 cannot be reached: 192.0.2.12: connect ETIMEDOUT 192.0.2.12:22; 2001:db8::12: connect ETIMEDOUT 2001:db8::12:22'
+
+function failStep(reason: string, part = 'interfaces', timing = {}): Failure {
+  const base = { code: 'group-unhealthy', phase: 'probing', seconds: 99, isLate: false, isAtHaLimit: false } as const
+  const what = adviseOnSlowStep(reason, { ...base, parts: [part], ...timing })
+  return { code: base.code, what, where: `step 1, ${part} on n2`, now: 'n2: rolled back', next: 'deploy again' }
+}
+
+/** For the terminal and for a comment. */
+function report(failure: Failure, detail = 'step 1 rolled back'): readonly string[] {
+  const hosts = { n2: { outcome: 'reverted', detail } } as const
+  const steps = [{ id: 1, outcome: 'reverted', detail: failure.what }] as const
+  const outcome: DeployOutcome = { format: 1, lab: 'lab', rollout: null, commit: null, exit: 3, hosts, steps, failure }
+  return [formatDeploymentOutcome(outcome, true), deployOutcomeMarkdownBlocks(outcome, '').join('\n')]
+}
+
+const count = (text: string, words: string) => text.split(words).length - 1
+
+test('a lockout is not blamed on a slow host, and its error is named once for all addresses', () => {
+  const timings = [{}, { isLate: true }, { isAtHaLimit: true }]
+  for (const failure of [
+    ...timings.map((each) => failStep(unreachable, 'interfaces', each)),
+    failStep(unreachable, 'custom.route'),
+  ]) {
+    assert.match(failure.what, 'too slow')
+    for (const text of report(failure)) {
+      assert.match(text, 'n2 cannot be reached: the connection timed out (192.0.2.12, 2001:db8::12)')
+      assert.not.match(text, /too slow|timeoutFactor|less busy/)
+    }
+  }
+})
+
+test('more time is suggested once for a slow daemon, a slow login and a guest that may still be booting', () => {
+  const slowLogin = `n2 cannot be reached: the login is too slow: no response within 15 s (${timeoutAdvice})`
+  const failures = [
+    failStep('web is not active'),
+    failStep(`${slowLogin}; ${slowLogin.replace('n2', 'n3')}`, 'interfaces', { isLate: true }),
+    failStep(unreachable, 'proxmox.guest.wiki'),
+  ]
+  for (const text of failures.flatMap((failure) => report(failure))) assert.is(count(text, 'timeoutFactor'), 1, text)
+  assert.is(count(formatCliError(new HostTooSlowError('n2', 30_000), false).text, 'timeoutFactor'), 1)
+})
+
+test('more time is not suggested after a refused key', () => {
+  const failure = {
+    ...failStep(''),
+    what: 'n2 refuses the key for root',
+    where: 'n2',
+    next: `fix it; ${ifOnlyTooSlow}`,
+  }
+  for (const text of report(failure)) assert.not.match(text, 'timeoutFactor')
+})
+
+test("the state and the hosts only refer to the cause, and use the reader's words", () => {
+  const irreversible = 'any changes by "newaliases" other than to kernel variables, nftables and the network'
+  const failure = { ...failStep(''), what: 'web has crashed', now: `web has crashed; it does not undo ${irreversible}` }
+  for (const text of report(failure, 'web has crashed; card/vmbr0/30 of guest 110 is "a" instead of "b"')) {
+    assert.is(count(text, 'web has crashed'), 1, text)
+    assert.match(text, 'does not undo what "newaliases" did')
+    assert.match(text, 'NIC on vmbr0 (VLAN 30) of guest 110')
+  }
+})
+
+test('the progress leaves a cause to the report, and ends with the causes that the report lacks', () => {
+  const progress = createDeployProgressFormatter({ now: () => 0, groups: false, defersCauses: true })
+  const fail = (step: number, why: string) => progress.lines({ kind: 'failed', step, steps: 2, hosts: ['n2'], why })
+  const failure = failStep(unreachable)
+  assert.match(fail(1, failure.what) + fail(2, 'web has crashed'), /^.* 1\/2 failed\n.* 2\/2 failed\n$/)
+  assert.match(progress.close(failure), /^.* 2\/2 failed: web has crashed\n$/)
+})
+
+test.run()
