@@ -19,6 +19,8 @@ import { findRepoRoot } from '../lib/roots.ts'
 import type { KnownWarning } from '../lib/review/review-data.ts'
 import { printJsonLine } from '../cli/print-result.ts'
 import { unlessEmpty } from '../../renderers/shared/collections.ts'
+import { selectFilteredTraffic } from '../lib/review/actual-effects.ts'
+import { markDestroyedGuests } from '../lib/review/guest-diffs.ts'
 
 export interface DiffCommandOptions extends LabCommandOptions {
   /** The revision to compare with. Defaults to the merge base with the main branch. */
@@ -55,9 +57,11 @@ export async function runDiffCommand(options: DiffCommandOptions, terminal: Term
   if (oldLab !== undefined && newLab !== undefined) terminal.note(describeRenamedHosts(oldLab, newLab))
   terminal.note(`${base.note ?? `compared with ${base.commit?.slice(0, 7)}`}\n`)
   if (note !== '') terminal.note(note)
+  const shown = markDestroyedGuests(diffs, Object.keys(after.guestsToDestroy ?? {}))
+  const traffic = reach === undefined ? '' : formatNetworkReachabilityDiff(selectFilteredTraffic(reach, changes))
   if (options.format === 'mermaid') terminal.out(renderDiagram(diffTopology(before, after, changes)))
-  else if (options.format === 'markdown') terminal.out(formatFileDiffsAsMarkdown(diffs))
-  else terminal.out(formatFileDiffs(diffs, terminal) + (reach ? formatNetworkReachabilityDiff(reach) : ''))
+  else if (options.format === 'markdown') terminal.out(formatFileDiffsAsMarkdown(shown))
+  else terminal.out(formatFileDiffs(shown, terminal) + traffic)
   return 0
 }
 

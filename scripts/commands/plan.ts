@@ -2,7 +2,7 @@
 import { planWithEffects } from '../lib/analysis/plan-with-effects.ts'
 import { describeRenamedHosts } from '../lib/analysis/lab-edits.ts'
 import { describeCurrentRevision } from '../lib/bundle/revisions/git.ts'
-import { createChangedLineCounter } from '../lib/bundle/diff.ts'
+import { buildFileDiffs, createChangedLineCounter } from '../lib/bundle/diff.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { buildPlanJsonOutput } from '../lib/review/rollout-document.ts'
 import { rolloutMermaidDiagram } from '../lib/review/markdown/mermaid.ts'
@@ -14,6 +14,9 @@ import type { TerminalOutput } from '../cli/terminal.ts'
 import { printResult } from '../cli/print-result.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { addPredictedDuration } from '../lib/review/predict-duration.ts'
+import { markDestroyedGuests } from '../lib/review/guest-diffs.ts'
+import { findAbandonedGuests } from '../lib/bundle/revisions/earlier-destructions.ts'
+import { isCreation, qualifyReusedVmids } from '../lib/review/actual-effects.ts'
 
 export interface PlanCommandOptions extends LabCommandOptions {
   /** The base revision. Defaults to the merge base with the main branch. */
@@ -43,13 +46,17 @@ export async function runPlanCommand(options: PlanCommandOptions, output: Termin
     from: base.commit?.slice(0, 7) ?? null,
     to: await describeCurrentRevision(findRepoRoot(options.lab)),
     lines: createChangedLineCounter(before, after),
+    listDiffs: () =>
+      markDestroyedGuests(buildFileDiffs(before, after, sides.changes), Object.keys(after.guestsToDestroy ?? {})),
     verbose: options.verbose === true,
   }
   const isJson = options.json || options.format === 'json'
   const document = isJson && buildPlanJsonOutput(result, before.hosts, after, effects, edits)
+  const abandoned =
+    !isJson && effects.some(isCreation) ? await findAbandonedGuests(options.lab) : new Map<number, string>()
   const formatText = () =>
     options.format === 'mermaid' && result.kind === 'rollout'
       ? rolloutMermaidDiagram(result.rollout)
-      : formatRolloutPlan(result, { ...textOptions, effects, edits })
+      : formatRolloutPlan(result, { ...textOptions, effects: qualifyReusedVmids(effects, after, abandoned), edits })
   return printResult(output, document, formatText, result.kind === 'rollout' ? 0 : 4)
 }

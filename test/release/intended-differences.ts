@@ -42,6 +42,8 @@ export const newHistoryCommands: readonly string[] = ['changePool', 'destroyGues
 export const replacedPrograms: readonly string[] = []
 
 const manifests = /: (?:render --json: stdout|out\/[^/]+\/manifest\.json)$/
+const printedDiffs = /: diff(?: --format markdown)?(?: --base HEAD)?: stdout$/
+const printedPlans = /: plan(?: --base HEAD)?: stdout$/
 
 /** By the first eight digits of the commit that this checkout is compared with. */
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
@@ -236,6 +238,41 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       where: /^labs\/docs\/examples\/benchmark: plan(?: --format mermaid)?: stdout$/,
       lines:
         /^[-+](?:rollout (?:85cbc65c|2befdc80)$|16 hosts, 41[03] files|(?:steps? | +s)(?:44|[7-9]\d|1[0-5]\d)\b| +etcd and [23] more$| +steps 15 to 20 and 11[47] |A rollback of steps (?:44|89|92)\b)/,
+    },
+    {
+      reason: "A guest's diff has the guest's name, and neither line numbers nor the note about a shared file.",
+      where: printedDiffs,
+      lines:
+        /^[-+].*\/etc\/pve\/nodes\/[\w-]+\/(?:lxc|qemu-server)\/(?:\d+|VMID)\.conf|^-(?: {2}!|⚠️) shared file: |^- *@@ [-+\d, ]+@@$|^-$/,
+    },
+    {
+      reason: "A guest's diff names its settings.",
+      where: printedDiffs,
+      lines:
+        /^-(?: {2})?[-+ ](?:(?:bind|card|cdrom|device|disk|drive|mac|machine|mount|nodedisk|option|pci|storage|usb)\/\S+|copies|description):|^\+(?: {2})?[-+ ](?:[\w-]+ of the |(?:NIC|MAC address) on |(?:physical )?disk |bind mount at |(?:PCI |USB )?device |CD drive |storage of |(?:TPM|machine|replication|description): )/,
+    },
+    {
+      reason: 'Guests with the same change share one diff, which has no unchanged settings.',
+      where: printedDiffs,
+      lines:
+        /^-(?:(?: {2})?[-+ ](?:audio0|cores|cpu|disk|features|memory|onboot|spice_enhancements|startup|swap|tags|usb\d|vga): |```(?:diff)?$)/,
+    },
+    {
+      reason: 'Ports open and close only on hosts that have the firewall.',
+      where: /: (?:diff|plan)(?: --base HEAD)?: stdout$/,
+      lines:
+        /^[-+](?:opens|closes) .* → |^[-+] {2}- (?:Opens|Closes) \w+ |^[-+]\S.*\b(?:Opens|Closes) (?:tcp|udp|vrrp|\d+ ports)/,
+    },
+    {
+      reason: 'A plan without steps agrees with the diff.',
+      where: printedPlans,
+      lines: /^-(?:nothing to roll out: )?no files change on any host$|^\+no steps are needed for \d+ files? on /,
+    },
+    {
+      reason: 'A plan says more briefly what a rollback does not undo, and says it once for similar guests.',
+      where: printedPlans,
+      lines:
+        /^-A rollback of .* cannot undo (?:any changes|changes made) by |^\+A rollback of .* does not undo what |^- {2}.*\b(?:nftables|the) (?:and the )?network\.$|^- {2}network\.$|^[-+]A rollback of .* of guests? \d/,
     },
   ],
 }

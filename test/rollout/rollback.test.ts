@@ -17,7 +17,7 @@ function rolloutOf(before: LabRendering, after: LabRendering): Rollout {
 }
 
 const notes = (rollout: Rollout) =>
-  Array.from(formatRolloutNotes(rollout).matchAll(/cannot undo (.*)\.$/gm), ([, what]) => what)
+  Array.from(formatRolloutNotes(rollout).matchAll(/(?:cannot|does not) undo (.*)\.$/gm), ([, what]) => what)
 const lab = renderAllServicesLab()
 const changed = (files: LabFileOverrides) => rolloutOf(lab, renderAllServicesLab([1, 2], files))
 
@@ -55,7 +55,6 @@ for (const [what, files, isSaved] of [
   })
 }
 
-const besides = 'other than to kernel variables, nftables and the network'
 for (const [files, expected] of [
   [{ 'services/sysctl.yaml': 'values: { nodes: { vm.swappiness: 10 } }\n' }, []],
   [
@@ -63,14 +62,14 @@ for (const [files, expected] of [
     ['kernel.modules_disabled=1, until the next reboot'],
   ],
   [item('router', '/etc/sysctl.d/a.conf', '{ run: [sysctl, --system] }'), []],
-  [item('router', '/etc/aliases', '{ run: [newaliases] }'), [`any changes by "newaliases" ${besides}`]],
+  [item('router', '/etc/aliases', '{ run: [newaliases] }'), ['what "newaliases" did']],
   [
     item('router', '/etc/modules-load.d/a.conf', '{ unit: systemd-modules-load.service, do: restart }'),
     ['loaded kernel modules'],
   ],
   [
     { 'services/interfaces.yaml': 'hosts: [nodes]\noptions: { n2: { eno1: [post-up ethtool -K eno1 tso off] } }\n' },
-    [`changes made by the "up" commands in /etc/network/interfaces, ${besides}`],
+    ['what the "up" commands in /etc/network/interfaces did'],
   ],
   [
     { 'services/prometheus.yaml': `${removableServiceFiles['prometheus']}retention: 2d\n` },

@@ -7,6 +7,7 @@ import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { limitList } from './lists.ts'
 import { findGuestPlacement, splitEffectCommand } from '../../../renderers/shared/model/lab-effect.ts'
+import { selectActualEffects } from './actual-effects.ts'
 
 const maxSentences = 4
 const maxEditSentences = 3
@@ -36,7 +37,7 @@ export function formatLabChangeHeadline(
   edits: readonly LabEdit[] = [],
 ): string {
   const steps = rollout.waves.flat()
-  const effects = all.filter(({ secondary }) => secondary !== true || steps.length === 0)
+  const effects = selectActualEffects(all, rollout).filter(({ secondary }) => secondary !== true || steps.length === 0)
   const groups = [...groupByKey(effects, ({ action }) => action).values()]
   const shown = groups.slice(0, maxSentences)
   const more = groups.slice(maxSentences).flat().length

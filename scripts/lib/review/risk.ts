@@ -1,8 +1,9 @@
 /** How much a change can break and which unit actions it triggers, according to the plan. */
-import type { FileDiff } from '../bundle/diff.ts'
 import type { RolloutPlan, Step } from '../rollout/rollout.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { buildRolloutTableRows, quorumsLosingVotes, stripHostSuffix, type RolloutTableRow } from './rollout-rows.ts'
+import type { DisplayedDiff } from './guest-diffs.ts'
+import { generalizeActions } from './guest-rows.ts'
 
 export interface FileChangeRisk {
   /** Changes with a higher weight are shown first. */
@@ -16,15 +17,16 @@ export interface FileChangeRisk {
 const noRisk: FileChangeRisk = { weight: 0, reasons: [], unitActions: [] }
 
 /** Returns a function that gives the risk of a diff. A diff on several hosts gets the weight of the riskiest. */
-export function createFileDiffRiskLookup(plan: RolloutPlan | null): (diff: FileDiff) => FileChangeRisk {
+export function createFileDiffRiskLookup(plan: RolloutPlan | null): (diff: DisplayedDiff) => FileChangeRisk {
   if (plan === null) return () => noRisk
   if (plan.kind !== 'refused') return rolloutRisks(buildRolloutTableRows(plan.rollout, () => null))
   const refused = new Set(plan.refusals.map(({ part, host }) => JSON.stringify([part, host])))
   const unsafe = { weight: 1, reasons: ['cannot be deployed safely'], unitActions: [] }
-  return ({ hosts, part }) => (hosts.some((host) => refused.has(JSON.stringify([part, host]))) ? unsafe : noRisk)
+  const isRefused = ({ hosts, part }: DisplayedDiff) => hosts.some((host) => refused.has(JSON.stringify([part, host])))
+  return (diff) => ((diff.originals ?? [diff]).some(isRefused) ? unsafe : noRisk)
 }
 
-function rolloutRisks(rows: readonly RolloutTableRow[]): (diff: FileDiff) => FileChangeRisk {
+function rolloutRisks(rows: readonly RolloutTableRow[]): (diff: DisplayedDiff) => FileChangeRisk {
   const stepsByFile = new Map<string, { readonly row: RolloutTableRow; readonly step: Step }>()
   for (const row of rows) {
     for (const step of row.steps) {
@@ -33,12 +35,15 @@ function rolloutRisks(rows: readonly RolloutTableRow[]): (diff: FileDiff) => Fil
       }
     }
   }
-  return ({ hosts, path }) => {
-    const matches = hosts.flatMap((host) => stepsByFile.get(JSON.stringify([host, path])) ?? [])
+  const findSteps = ({ hosts, path }: DisplayedDiff) =>
+    hosts.flatMap((host) => stepsByFile.get(JSON.stringify([host, path])) ?? [])
+  return (diff) => {
+    const { originals = [diff] } = diff
+    const matches = originals.flatMap(findSteps)
     return {
       weight: matches.reduce((max, { step }) => Math.max(max, riskWeight(step)), 0),
       reasons: unique(matches.flatMap(({ step }) => riskReasons(step))),
-      unitActions: unique(matches.flatMap(({ row }) => row.actions)),
+      unitActions: unique(matches.flatMap(({ row }) => (originals.length > 1 ? generalizeActions(row) : row.actions))),
     }
   }
 }

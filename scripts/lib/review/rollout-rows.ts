@@ -144,10 +144,12 @@ function formatInterruptions(step: Step): readonly string[] {
   })
 }
 
+export const batchPrefix = 'together with '
+
 /** Each interrupting step has its own row, which would otherwise hide that several run together. */
 function formatBatch({ beside, interrupts }: Step): readonly string[] {
   if (beside === undefined || interrupts.length === 0) return []
-  return [`together with ${formatHostList(unique(beside.map(extractHostFromMemberId)))}`]
+  return [`${batchPrefix}${formatHostList(unique(beside.map(extractHostFromMemberId)))}`]
 }
 
 /** Longer output does not fit on one screen. */

@@ -14,6 +14,8 @@ import { liveHostStatusHtmlSection } from './live-state.ts'
 import { html, type Markup, type HtmlValue } from './markup.ts'
 import { guestsOfNode, hostsGroupedByNode } from './host-order.ts'
 import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable, addressList, type HtmlRow } from './table.ts'
+import { isGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
+import { displayGuestLine } from '../../../renderers/shared/guests/display.ts'
 
 /** Lists all hosts in one table. */
 export function hostListHtmlPage({ lab, rendering }: SiteData): SitePage {
@@ -128,15 +130,22 @@ function filesSection(site: SiteData, { host, parts }: HostConfigBundle, shared:
     ({ path, mode, owner, own, content }) =>
       html`<details>
         <summary><code>${path}</code></summary>
-        <p class="quiet" id="${path}">
-          ${mode}
-          ${owner}${own === undefined ? '' : ', quorate manages only these entries, because other programs also write to this file'}
-        </p>
-        ${sharedTextLink(host, shared.get(content)) ?? preformatted(formatWithPlaceholders(rendering.contents[content] ?? []))}
+        <p class="quiet" id="${path}">${mode} ${owner}${own === undefined ? '' : describeSharedFile(path)}</p>
+        ${sharedTextLink(host, shared.get(content)) ?? preformatted(displayFile(path, formatWithPlaceholders(rendering.contents[content] ?? [])))}
       </details>`,
   )
   return html`<h2>Files</h2>
     ${shown}`
+}
+
+function describeSharedFile(path: string): string {
+  return isGuestConfigPath(path)
+    ? ', shown as the settings of the guest that quorate manages'
+    : ', quorate manages only these entries, because other programs also write to this file'
+}
+
+function displayFile(path: string, text: string): string {
+  return isGuestConfigPath(path) ? text.split('\n').map(displayGuestLine).join('\n') : text
 }
 
 /**

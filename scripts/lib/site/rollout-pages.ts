@@ -31,6 +31,7 @@ import { html, type Markup } from './markup.ts'
 import type { SitePage } from './site-data.ts'
 import { htmlPlainList, htmlTable } from './table.ts'
 import { rolloutTimelineSvg, type OutageBar } from './timeline.ts'
+import { selectActualEffects } from '../review/actual-effects.ts'
 
 export function rolloutPlanHtmlPage(lab: Lab, plan: RolloutPlan): SitePage {
   const content = plan.kind === 'rollout' ? rolloutContent(lab, plan) : refusalContent(plan.refusals)
@@ -42,7 +43,7 @@ function rolloutContent(lab: Lab, { rollout, effects = [], edits }: Extract<Roll
   const steps = rollout.waves.flat().length
   const waves = rollout.waves.length
   return html`<h1>Rollout</h1>
-    ${effects.length === 0 ? null : effectList(effects, formatLabChangeHeadline(effects, rollout, edits))}
+    ${effects.length === 0 ? null : effectList(selectActualEffects(effects, rollout), formatLabChangeHeadline(effects, rollout, edits))}
     <p class="lead">
       ${pluralize(steps, 'step')} in ${pluralize(waves, 'wave')}. Steps in the same wave can run in parallel.
     </p>

@@ -1,12 +1,13 @@
-/** Finds in git the guests that were destroyed, and whose files were deleted afterwards. */
+/** Finds in git the guests whose files were deleted, and whether they had been destroyed. */
 import type { Lab } from '../../../../renderers/renderer.ts'
 import { asMap } from '../../../../renderers/shared/collections.ts'
 import { parseYaml } from '../../definition/yaml/parse-yaml.ts'
 import { openGitRepository } from './git.ts'
 
-interface DeletedDestruction {
+interface DeletedGuest {
   readonly name: string
   readonly vmid: number
+  readonly isDestroyed: boolean
   readonly finalBackup: boolean
 }
 
@@ -33,13 +34,25 @@ export async function listDestroyedVmids(folder: string): Promise<readonly numbe
   return (await listDeletedDestructions(folder)).map(({ vmid }) => vmid)
 }
 
-async function listDeletedDestructions(folder: string): Promise<readonly DeletedDestruction[]> {
+/** By VMID, the names of the guests whose files were deleted without "destroy". They may still exist. */
+export async function findAbandonedGuests(folder: string): Promise<ReadonlyMap<number, string>> {
+  const newest = new Map((await listDeletedGuests(folder)).toReversed().map((guest) => [guest.vmid, guest]))
+  return new Map([...newest].flatMap(([vmid, { name, isDestroyed }]) => (isDestroyed ? [] : [[vmid, name]])))
+}
+
+async function listDeletedDestructions(folder: string): Promise<readonly DeletedGuest[]> {
+  return (await listDeletedGuests(folder)).filter(({ isDestroyed }) => isDestroyed)
+}
+
+/** Sorted newest first. */
+async function listDeletedGuests(folder: string): Promise<readonly DeletedGuest[]> {
   const git = await openGitRepository(folder)
   if (git === null || (await git.head()) === null) return []
 
   return [...collectDeletedFiles(await git.addedAndDeletedFiles('guests'))].flatMap(([name, text]) => {
     const { destroy, vmid, finalBackup } = asMap(parseYaml(text).value)
-    return destroy === name && typeof vmid === 'number' ? { name, vmid, finalBackup: finalBackup !== false } : []
+    if (typeof vmid !== 'number') return []
+    return { name, vmid, isDestroyed: destroy === name, finalBackup: finalBackup !== false }
   })
 }
 

@@ -32,6 +32,7 @@ import {
   truncationNote,
   truncatedLines,
 } from './size-limits.ts'
+import { displayGuestDiffs, type DisplayedDiff } from '../guest-diffs.ts'
 
 /** Longer diffs are collapsed. */
 const maxUnfoldedLines = 40
@@ -39,7 +40,7 @@ const maxUnfoldedLines = 40
 /** GitHub-flavoured Markdown, ending with a newline. Shows each diff once under its hosts, or "no changes". */
 export function formatFileDiffsAsMarkdown(diffs: readonly FileDiff[]): string {
   const { shown, folded } = foldQuoratePrograms(diffs)
-  const files = shown.flatMap((diff) => [diffHeaderMarkdown(diff), diffHunksMarkdown(diff)])
+  const files = displayGuestDiffs(shown).flatMap((diff) => [diffHeaderMarkdown(diff), diffHunksMarkdown(diff)])
   return `${joinBlocks([...files, ...folded.map(foldedMarkdown), summarizeFileChangeCounts(diffs)])}\n`
 }
 
@@ -74,9 +75,10 @@ function diffHunksMarkdown(diff: FileDiff): string {
 const maxDiffChars = 6000
 const maxLineChars = 300
 const maxHostNames = 24
+const maxGuestNames = 12
 const maxNotes = 8
 
-type RiskLookup = (diff: FileDiff) => FileChangeRisk
+type RiskLookup = (diff: DisplayedDiff) => FileChangeRisk
 
 /**
  * Shows new and changed files, riskiest first, in at most `maxChars` characters. A file whose diff does not fit is
@@ -88,7 +90,7 @@ export function changedFilesSection(
   maxChars: number,
   artifactHint: string,
 ): string {
-  const ordered = diffs
+  const ordered = displayGuestDiffs(diffs, maxGuestNames)
     .filter(({ kind }) => kind !== 'removed')
     .map((diff) => ({ diff, risk: lookUpRisk(diff) }))
     .toSorted((a, b) => b.risk.weight - a.risk.weight)
@@ -101,7 +103,7 @@ export function changedFilesSection(
     const head = diffHeader(diff, risk)
     const full = joinBlocks([head, truncatedDiff(diff, artifactHint)])
     const fitted = used + full.length + 2 <= maxCharsWithDiffs ? full : `${head} (diff ${artifactHint})`
-    if (used + fitted.length + 2 > maxChars) omitted.push(diff)
+    if (used + fitted.length + 2 > maxChars) omitted.push(...(diff.originals ?? [diff]))
     else {
       blocks.push(fitted)
       used += fitted.length + 2
@@ -118,7 +120,7 @@ function omittedFilesNote(diffs: readonly FileDiff[], artifactHint: string): str
   return truncationNote(files, 'file', '').replace(/: $/, where)
 }
 
-function diffHeader(diff: FileDiff, risk: FileChangeRisk): string {
+function diffHeader(diff: DisplayedDiff, risk: FileChangeRisk): string {
   const reasons = risk.reasons.map((reason) => trustedMarkdown(reason, 160))
   const warning = reasons.length === 0 ? '' : ` ⚠️ ${limitList(reasons, 4).join(', ')}`
   const notes = diff.notes.map((note) => escapeAndTruncate(note, maxLineChars))
@@ -126,7 +128,7 @@ function diffHeader(diff: FileDiff, risk: FileChangeRisk): string {
     ...diff,
     hosts: diff.hosts.slice(0, maxHostNames).map((host) => escapeAndTruncate(host, 80)),
     path: escapeAndTruncate(diff.path, maxLineChars),
-    part: escapeAndTruncate(diff.part, 80),
+    part: escapeAndTruncate(diff.part, diff.originals === undefined ? 80 : maxLineChars),
     notes: limitList(notes, maxNotes, (more) => `${more} more notes`),
   }
   return diffHeaderMarkdown(shown, { hosts: moreHosts(diff.hosts), part: `${formatUnitActions(risk)}${warning}` })

@@ -3,7 +3,6 @@
  * the same review gives identical text.
  */
 import { createHash } from 'node:crypto'
-import type { AllowedTrafficDiff } from '../../analysis/reachability.ts'
 import type { FileDiff } from '../../bundle/diff.ts'
 import { parseReviewedChangesMarker, buildMarker, formatReviewedChangesMarker } from '../github/comment-marker.ts'
 import { createLineCountLookup } from '../rollout-rows.ts'
@@ -40,6 +39,8 @@ import { truncatedSpan, trustedMarkdown, collapsedSection, joinBlocks, withHeadi
 import { rehearsalReportMarkdownBlocks } from './rehearsal-markdown.ts'
 import { formatRolloutAsMarkdown } from './rollout-markdown.ts'
 import { splitEffectCommand } from '../../../../renderers/shared/model/lab-effect.ts'
+import { selectActualEffects, selectFilteredTraffic } from '../actual-effects.ts'
+import { markDestroyedGuests } from '../guest-diffs.ts'
 
 /** GitHub's limit is 65,536 characters. This leaves a margin. */
 export const maxGitHubCommentChars = 60_000
@@ -68,7 +69,7 @@ const maxPathChars = 200
 export function reviewCommentBody(review: ReviewData, before: string | null): string {
   const { changes, plan } = review
   const artifactHint = formatArtifactHint(review.artifact)
-  const diffs = changes?.diffs ?? []
+  const diffs = markDestroyedGuests(changes?.diffs ?? [], listDestroyedGuests(review))
   const lookUpRisk = createFileDiffRiskLookup(plan)
   const lineCounts = createLineCountLookup(diffs)
   const above = [
@@ -77,7 +78,7 @@ export function reviewCommentBody(review: ReviewData, before: string | null): st
     effectsSection(review, artifactHint),
     unsetSecretsSection(changes?.unsetSecrets ?? [], maxSectionChars.unsetSecrets, artifactHint),
     problemsSection(review, artifactHint),
-    reachabilitySection(changes?.reach, artifactHint),
+    reachabilitySection(review, artifactHint),
     requirementsSection(review, artifactHint),
     undeployedSection(review, artifactHint),
     changedSecretsSection(diffs, maxSectionChars.secrets, artifactHint),
@@ -97,6 +98,13 @@ export function reviewCommentBody(review: ReviewData, before: string | null): st
   const files = joinBlocks([changedFilesSection(shown, lookUpRisk, maxChangesChars, artifactHint), ...below])
   const filesSection = collapsedSection(summarizeFileChangeCounts(diffs), files)
   return `${joinBlocks([...above, filesSection, footer(review, artifactHint)])}\n`
+}
+
+function listDestroyedGuests({ plan }: ReviewData): readonly string[] {
+  const effects = plan?.kind === 'rollout' ? (plan.effects ?? []) : []
+  return effects.flatMap(({ kind, severity, subject }) =>
+    kind === 'guest-destroyed' && severity === 'loss' ? [subject] : [],
+  )
 }
 
 function formatArtifactHint(url: string | null, name = 'review'): string {
@@ -158,7 +166,7 @@ function warningBlock(warning: string, paths: readonly string[], maxChars: numbe
 
 /** Always visible, so it is short enough for a phone: at most 6,000 characters. */
 function effectsSection({ plan, changes }: ReviewData, artifactHint: string): string {
-  const all = plan?.kind === 'rollout' ? (plan.effects ?? []) : []
+  const all = plan?.kind === 'rollout' ? selectActualEffects(plan.effects ?? [], plan.rollout) : []
   // Ports have their own section.
   const effects = mergeSimilarEffects(
     all.filter(({ kind }) => changes?.reach === undefined || !kind.startsWith('port-')),
@@ -194,8 +202,11 @@ function formatProblem({ severity, rule, file, line: number, message, help }: Pr
   return `- ${icon} ${where} ${format(message, 400)} (${truncatedSpan(rule, 80)})<br>help: ${format(help, 400)}`
 }
 
-function reachabilitySection(reach: AllowedTrafficDiff | undefined, artifactHint: string): string {
-  const text = reach === undefined ? '' : formatNetworkReachabilityDiff(reach)
+function reachabilitySection({ changes }: ReviewData, artifactHint: string): string {
+  const text =
+    changes?.reach === undefined
+      ? ''
+      : formatNetworkReachabilityDiff(selectFilteredTraffic(changes.reach, changes.changes))
   return withHeading('#### Firewall changes', truncatedBulletList(text, maxSectionChars.reach - 30, artifactHint))
 }
 

@@ -22,6 +22,7 @@ import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { joinWithinLimit, truncatedBulletList, maxTruncationNoteChars, truncationNote } from './size-limits.ts'
 import { trustedMarkdown, truncatedSpan, markdownTable, collapsedSection } from './markdown.ts'
 import { rolloutMermaidDiagram } from './mermaid.ts'
+import { foldGuestRows } from '../guest-rows.ts'
 
 /** A larger diagram is unreadable. GitHub's own limit is 50,000 characters. */
 const maxDiagramChars = 4000
@@ -63,7 +64,7 @@ export function formatRolloutAsMarkdown(
 }
 
 function stepTable(rollout: Rollout, lines: LineCountLookup, maxChars: number, artifactHint: string): string {
-  const { headers, rows } = buildRolloutStepTable(rollout, lines)
+  const { headers, rows } = buildRolloutStepTable(rollout, lines, 'guests')
   const columns = fixedColumnCount + maxQuorumColumns
   const shown = headers
     .slice(0, columns)
@@ -108,7 +109,7 @@ const maxSteps = 6
 
 /** Steps that do the same thing on their hosts share one line. At most 5,000 characters. */
 function rolloutStepSummaryMarkdown(rollout: Rollout): string {
-  const rows = buildRolloutTableRows(rollout, () => null)
+  const rows = foldGuestRows(buildRolloutTableRows(rollout, () => null))
   const groups = [...groupByKey(rows, ({ part, actions }) => JSON.stringify([part, actions])).values()]
   const more = groups.slice(maxSteps).flatMap((group) => group.flatMap(({ steps }) => steps)).length
   return [...groups.slice(0, maxSteps).map(describeSteps), ...(more === 0 ? [] : [`- … and ${more} more`])].join('\n')
@@ -118,7 +119,9 @@ function describeSteps(rows: readonly RolloutTableRow[]): string {
   const { part, actions } = rows[0] as RolloutTableRow
   const steps = rows.flatMap((row) => row.steps)
   const hosts = unique(rows.flatMap((row) => row.hosts))
-  const isRolling = hosts.length > 1 && new Set(rows.map(({ wave }) => wave)).size === hosts.length
+  const unfolded = rows.flatMap((row) => row.folded ?? [row])
+  const targets = rows.some(({ folded }) => folded !== undefined) ? unfolded.length : hosts.length
+  const isRolling = targets > 1 && new Set(unfolded.map(({ wave }) => wave)).size === targets
   const lost = steps.flatMap(quorumsLosingVotes).find(({ external }) => external === undefined)
   const externalCounts = new Set(steps.flatMap(({ groups }) => formatExternalGroupCounts(groups)))
   const texts = [

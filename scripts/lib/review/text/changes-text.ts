@@ -11,12 +11,13 @@ import {
 } from '../changes-summary.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 import { createTerminalColorizer, type Paint } from './paint.ts'
+import { displayGuestDiffs } from '../guest-diffs.ts'
 
 /** Shows each diff once, under its hosts and path, or "no changes". quorate's own programs are only named. Ends with a newline. */
 export function formatFileDiffs(diffs: readonly FileDiff[], options: { readonly colour: boolean }): string {
   const paint = createTerminalColorizer(options.colour)
   const { shown, folded } = foldQuoratePrograms(diffs)
-  const files = shown.map((diff) => `${formatFile(diff, paint)}\n`)
+  const files = displayGuestDiffs(shown).map((diff) => `${formatFile(diff, paint)}\n`)
   return [...files, ...folded.map((each) => formatFolded(each, paint)), `${summarizeFileChangeCounts(diffs)}\n`].join(
     '',
   )

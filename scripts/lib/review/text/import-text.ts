@@ -14,6 +14,8 @@ import { formatLabOption } from '../../secrets/add-lab-option.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 import { unique, groupByKey } from '../../../../renderers/shared/collections.ts'
 import { textSection } from '../lists.ts'
+import { displayGuestHunks } from '../guest-diffs.ts'
+import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 
 export interface ImportJsonOutput {
   readonly format: 1
@@ -117,7 +119,8 @@ function formatComparison(files: readonly ImportFileComparison[]): string {
     const shown = kind === 'bytes' ? matching.filter(({ notes }) => notes.length > 0) : matching
     const texts = shown.map(({ host, path, notes, changes }) => {
       const diff = kind === 'found' || kind === 'other' ? (changes ?? ['the diff is too large to show']) : []
-      return { host, path, text: [...notes, ...diff].map((line) => `\n      ${sanitizeForDisplay(line)}`).join('') }
+      const lines = isGuestConfigPath(path) ? diff.map(displayGuestHunks) : diff
+      return { host, path, text: [...notes, ...lines].map((line) => `\n      ${sanitizeForDisplay(line)}`).join('') }
     })
     const heading = `${pluralize(matching.length, 'file is', 'files are')} ${what}`
     return [heading, ...mergeAcrossHosts(texts).map((line) => `  ${line}`)]

@@ -14,6 +14,9 @@ import { formatRolloutRefusals, formatSafety, omitOrderReasons } from './safety-
 import { createTerminalColorizer, noPaint, type Paint, type TextStyle } from './paint.ts'
 import { formatStepLayout, buildRolloutStepTable, formatFoldedSteps } from './steps-text.ts'
 import { formatDurationEstimate, formatDurationLines } from './duration-text.ts'
+import type { FileDiff } from '../../bundle/diff.ts'
+import { selectActualEffects } from '../actual-effects.ts'
+import { summarizeFileChangeCounts } from '../changes-summary.ts'
 
 export interface RolloutTextOptions {
   /** Width of the terminal, in characters. */
@@ -24,6 +27,8 @@ export interface RolloutTextOptions {
   readonly from: string | null
   readonly to: string | null
   readonly lines: LineCountLookup
+  /** Returns what `diff` shows. Absent if that is not known. */
+  readonly listDiffs?: () => readonly FileDiff[]
   readonly effects?: readonly LabEffect[]
   readonly edits?: readonly LabEdit[] | undefined
   /** Lists the steps wave by wave, with the reasons for their order. Defaults to false. */
@@ -46,9 +51,8 @@ function formatSteps(plan: RolloutPlan & { kind: 'rollout' }, options: RolloutTe
   const steps = rollout.waves.flat()
   const noted = omitNeedlessNotes(rollout, options)
   const others = `${formatNewGuests(noted, paint)}${formatManualTasks(noted, paint)}`
-  const lead = (options.effects ?? []).length === 0 ? 'nothing to roll out: ' : ''
   const time = [...formatDurationLines(estimate), ''].join('\n')
-  if (steps.length === 0) return `${others === '' ? `${lead}no files change on any host\n` : others}${time}`
+  if (steps.length === 0) return `${others === '' ? `${describeLackOfSteps(options)}\n` : others}${time}`
   return [
     formatHeader(rollout, formatRolloutSizeSummary(rollout, estimate), options, paint),
     verbose
@@ -56,6 +60,14 @@ function formatSteps(plan: RolloutPlan & { kind: 'rollout' }, options: RolloutTe
       : formatFoldedSteps(rollout, lines, columns, paint),
     formatRolloutNotes(noted, paint),
   ].join('\n')
+}
+
+/** Files can change without a step. For example, the configuration of a new guest is created with the guest. */
+function describeLackOfSteps({ effects = [], listDiffs }: RolloutTextOptions): string {
+  const diffs = listDiffs?.()
+  if (diffs !== undefined && diffs.length > 0) return `no steps are needed for ${summarizeFileChangeCounts(diffs)}`
+  if (effects.length === 0) return 'nothing to roll out: no files change on any host'
+  return diffs === undefined ? 'no steps are needed' : 'no files change on any host'
 }
 
 /** Leaves out the new guests that the effects describe and, unless verbose, the reasons for the order. */
@@ -140,7 +152,7 @@ const maxEffectLines = 20
 function formatChangeEffects(rollout: Rollout, options: RolloutTextOptions, paint: Paint): string {
   const { effects: all = [], edits, columns } = options
   if (all.length === 0) return ''
-  const effects = mergeSimilarEffects(mergeInterruptions(all))
+  const effects = mergeSimilarEffects(mergeInterruptions(selectActualEffects(all, rollout)))
   const headline = wrapLines(paint('bold', formatLabChangeHeadline(all, rollout, edits)), columns)
   const lines = effects.slice(0, maxEffectLines).map((effect) => formatEffect(effect, columns, paint))
   const more = effects.length > maxEffectLines ? [`  … and ${effects.length - maxEffectLines} more (see --json)`] : []

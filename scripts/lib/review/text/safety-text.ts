@@ -1,5 +1,5 @@
 /** Explains for a terminal why a rollout is safe and has this order, what it risks, or why it is refused. */
-import { formatStepNumbersAsProse } from '../step-numbers.ts'
+import { formatStepNumberRanges, formatStepNumbersAsProse } from '../step-numbers.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import type { GroupFailureMargin, Step, SshAccessChange, PlanRefusal } from '../../rollout/rollout.ts'
@@ -9,6 +9,8 @@ import { formatSshEndpoints } from '../../bundle/ssh-route.ts'
 import { acceptAllOutagesHint } from '../../rollout/refusals.ts'
 import { limitList } from '../lists.ts'
 import { noPaint, type Paint } from './paint.ts'
+import { simplifyIrreversibleChanges } from './failure-wording.ts'
+import { parseGuestPartId } from '../../../../renderers/shared/guests/part-id.ts'
 
 /** For each list. */
 const maxLines = 12
@@ -45,9 +47,11 @@ export function omitOrderReasons(step: Step): Step {
   return { ...step, because }
 }
 
-/** Reasons that differ only in the host or part that they start with are listed once. */
+/** Reasons that differ only in the host, guest or part that they start with are listed once. */
 function listOrderReasons(steps: readonly Step[]): readonly string[] {
-  const names = new Set(steps.flatMap(({ part, writes }) => [part, ...writes.map(({ host }) => host)]))
+  const names = new Set(
+    steps.flatMap(({ part, writes }) => [part, parseGuestPartId(part), ...writes.map(({ host }) => host)]),
+  )
   const findSubject = (reason: string) => reason.replace(/^the /, '').split(' ')[0] ?? ''
   const all = unique(steps.flatMap((step) => step.because))
   const jumpHosts = all.flatMap(
@@ -55,7 +59,8 @@ function listOrderReasons(steps: readonly Step[]): readonly string[] {
   )
   const groups = groupByKey(
     all.filter((reason) => !jumpHosts.some((host) => reason.startsWith(`${host} is changed last, because quorate`))),
-    (reason) => (names.has(findSubject(reason)) ? reason.replace(findSubject(reason), '') : reason),
+    (reason) =>
+      names.has(findSubject(reason)) ? reason.replace(findSubject(reason), '').replace(/ reboot \d+/, '') : reason,
   )
   return [...groups.values()].map(([first = '', ...others]) =>
     others.length === 0 ? first : `${first}. The same applies to ${others.map(findSubject).join(', ')}`,
@@ -87,11 +92,17 @@ function isRollingPool({ before, needs }: GroupFailureMargin): boolean {
   return needs === 0 || (before > 2 && needs === before - 1)
 }
 
+const guestPattern = / of guest (\d+)(?=,|$)/
+
 function describeIrreversibleSteps(steps: readonly Step[]): readonly string[] {
   const all = steps.flatMap((step) => listIrreversibleChanges([step]).map((what) => ({ id: step.id, what })))
-  const lines = [...groupByKey(all, ({ what }) => what)].map(
-    ([what, entries]) => `A rollback of ${nameSteps(entries)} cannot undo ${sanitizeForDisplay(what)}.`,
-  )
+  const lines = [...groupByKey(all, ({ what }) => what.replace(guestPattern, '')).values()].map((entries) => {
+    const { what } = entries[0]!
+    const vmids = unique(entries.map((entry) => Number(guestPattern.exec(entry.what)?.[1]))).toSorted((a, b) => a - b)
+    const text = vmids.length === 1 ? what : what.replace(guestPattern, ` of guests ${formatStepNumberRanges(vmids)}`)
+    const simple = simplifyIrreversibleChanges(text)
+    return `A rollback of ${nameSteps(entries)} ${simple === text ? 'cannot' : 'does not'} undo ${sanitizeForDisplay(simple)}.`
+  })
   return limitList(lines, maxLines, (more) => `… and ${more} more that cannot be undone (see --json)`)
 }
 

@@ -24,6 +24,7 @@ import type { Id } from '../../../../renderers/renderer.ts'
 import { formatRoundedSeconds } from './duration-text.ts'
 import type { Paint, TextStyle } from './paint.ts'
 import { formatTextTable, type TextTableRow } from './text-table.ts'
+import { foldGuestRows } from '../guest-rows.ts'
 
 export interface RolloutStepTextTable {
   readonly headers: readonly string[]
@@ -42,7 +43,7 @@ export function formatFoldedSteps(rollout: Rollout, lines: LineCountLookup, colu
   const newGuests = new Set(rollout.makes?.map(({ host }) => host))
   const isSetup = (step: Step) => !isDisruptive(step) && step.writes.every(({ host }) => newGuests.has(host))
   const waves = rollout.waves.map((wave) => wave.filter((step) => !isSetup(step)))
-  const table = buildRolloutStepTable({ ...rollout, waves }, lines, foldIdenticalRows)
+  const table = buildRolloutStepTable({ ...rollout, waves }, lines, 'identical')
   const others = table.rows.length === 0 ? '' : formatStepLayout(table, columns, paint)
   return `${others}${formatGuestSetup(rollout.waves.flat().filter(isSetup), paint)}`
 }
@@ -58,13 +59,16 @@ function formatStepNumbers(steps: readonly Step[]): string {
   return `${inflect(steps, 'step')} ${formatStepNumberRanges(steps.map(({ id }) => id))}`
 }
 
+/** Which steps of different waves share a row: none, those that change guests in the same way, or all identical ones. */
+type RowFolding = 'none' | 'guests' | 'identical'
+
 /** The table has six fixed columns, plus one for each affected quorum and one for all external groups. */
 export function buildRolloutStepTable(
   rollout: Rollout,
   lines: LineCountLookup,
-  fold = (rows: readonly RolloutTableRow[]) => rows,
+  folding: RowFolding = 'none',
 ): RolloutStepTextTable {
-  const sources = fold(condenseRolloutTableRows(buildRolloutTableRows(rollout, lines)))
+  const sources = foldRows(buildRolloutTableRows(rollout, lines), folding)
   const margins = rollout.waves.flat().flatMap(({ groups }) => groups)
   const quorums = listQuorums(margins)
   const services = unique(margins.flatMap(({ external }) => external?.service ?? []))
@@ -83,6 +87,14 @@ export function buildRolloutStepTable(
     ...(services.length === 0 ? [] : [orDash(formatExternalGroupCounts(row.steps[0]!.groups))]),
   ])
   return { headers, sources, rows }
+}
+
+function foldRows(all: readonly RolloutTableRow[], folding: RowFolding): readonly RolloutTableRow[] {
+  const rows = folding === 'none' ? all : foldGuestRows(all)
+  const guestRows = rows.filter(({ folded }) => folded !== undefined)
+  const condensed = condenseRolloutTableRows(rows.filter(({ folded }) => folded === undefined))
+  const others = folding === 'identical' ? foldIdenticalRows(condensed) : condensed
+  return guestRows.length === 0 ? others : [...others, ...guestRows].toSorted((a, b) => a.steps[0]!.id - b.steps[0]!.id)
 }
 
 /** A folded row must not read as if its hosts changed at the same time. */
