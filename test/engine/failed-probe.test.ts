@@ -17,7 +17,9 @@ test('the reason for a rollback has the expectation and the finding, and suggest
   useAndClose(startGitLab(filesWithProbe(0)), async (lab) => {
     const reasonWith = async (withinSeconds: number) => {
       await lab.commit(filesWithProbe(withinSeconds))
-      return (JSON.parse((await lab.deploy({ json: true })).out) as DeployOutcome).failure?.what
+      const { out, note } = await lab.deploy({ json: true })
+      assert.is(note.match(/printed "99"/g)?.length, 1, note)
+      return (JSON.parse(out) as DeployOutcome).failure?.what
     }
     const reason = 'expected "the limit is 600", but sh -c echo 99 printed "99", which does not match /^600$/'
     assert.is(await reasonWith(0), reason)

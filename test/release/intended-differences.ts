@@ -264,6 +264,12 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
         /^[-+](?:opens|closes) .* → |^[-+] {2}- (?:Opens|Closes) \w+ |^[-+]\S.*\b(?:Opens|Closes) (?:tcp|udp|vrrp|\d+ ports)/,
     },
     {
+      reason: 'A reason that applies to many guests or hosts is listed once, with at most 13 names.',
+      where: printedPlans,
+      lines:
+        /^[-+]\S+ (?:will reboot, because|keeps running)|^\+.* and \d+ more\.$|^[-+] {2}(?:[\w.-]+, )*[\w.-]+[,.]$/,
+    },
+    {
       reason: 'A plan without steps agrees with the diff.',
       where: printedPlans,
       lines: /^-(?:nothing to roll out: )?no files change on any host$|^\+no steps are needed for \d+ files? on /,

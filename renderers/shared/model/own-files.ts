@@ -22,3 +22,8 @@ export function isQuorateProgram({ path, service }: ServiceFile): boolean {
 export function isQuorateUnit({ path, service }: ServiceFile): boolean {
   return service !== 'custom' && path.startsWith('/etc/systemd/system/quorate-')
 }
+
+/** True for the files that say what a host's own firewall accepts. */
+export function isFirewallRuleset({ path }: Pick<ServiceFile, 'path'>): boolean {
+  return /^\/etc\/quorate\/firewall\.(?:\w+\.)?nft$/.test(path)
+}

@@ -7,6 +7,7 @@ import { allOtherPortsLabel, type AllowedTrafficDiff, type TrafficRule } from '.
 import type { FileChange } from '../bundle/compare.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
+import { isFirewallRuleset } from '../../../renderers/shared/model/own-files.ts'
 
 /** Keeps the traffic for which `changes` add or remove a rule. */
 export function selectFilteredTraffic(reach: AllowedTrafficDiff, changes: readonly FileChange[]): AllowedTrafficDiff {
@@ -25,7 +26,7 @@ export function selectFilteredTraffic(reach: AllowedTrafficDiff, changes: readon
 }
 
 function findChangedFirewalls(changes: readonly FileChange[]): ReadonlySet<string> {
-  return new Set(changes.filter(({ service }) => service === 'firewall').map(({ host }) => host))
+  return new Set(changes.filter(isFirewallRuleset).map(({ host }) => host))
 }
 
 /** A node has the rule for a forwarded port. All other ports open or close only with a firewall. */

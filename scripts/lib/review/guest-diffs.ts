@@ -4,7 +4,7 @@ import { isGuestConfigPath, parseGuestConfigPath } from '../../../renderers/shar
 import { displayGuestLine } from '../../../renderers/shared/guests/display.ts'
 import { parseGuestPartId } from '../../../renderers/shared/guests/part-id.ts'
 import { isSharedFileDiffNote, type FileDiff } from '../bundle/diff.ts'
-import { limitList } from './lists.ts'
+import { abbreviateNames } from './lists.ts'
 
 export interface DisplayedDiff extends FileDiff {
   /** Set for the settings of guests: one diff for each guest, as the JSON documents have it. */
@@ -24,7 +24,7 @@ export function displayGuestDiffs(diffs: readonly FileDiff[], maxNames = Infinit
 function mergeDiffs(originals: readonly FileDiff[], maxNames: number): DisplayedDiff {
   const first = originals[0]!
   const isOne = originals.length === 1
-  const names = limitList(unique(originals.map(nameGuest)), maxNames).join(', ')
+  const names = abbreviateNames(unique(originals.map(nameGuest)), maxNames)
   // The unchanged settings differ between the guests.
   const hunks = isOne || first.hunks === null ? first.hunks : listChangedLines(first.hunks)
   return {

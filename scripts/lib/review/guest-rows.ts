@@ -4,6 +4,7 @@ import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-pa
 import { parseGuestPartId } from '../../../renderers/shared/guests/part-id.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
 import { batchPrefix, type RolloutTableRow } from './rollout-rows.ts'
+import { abbreviateNames } from './lists.ts'
 
 /** Any other row stays as it is. A folded row has `folded`, and takes the place of its first guest. */
 export function foldGuestRows(rows: readonly RolloutTableRow[]): readonly RolloutTableRow[] {
@@ -42,11 +43,11 @@ export function generalizeActions({ steps, actions }: RolloutTableRow): readonly
   return actions.map((action) => action.replace(new RegExp(` ${vmid}\\b`), ' VMID'))
 }
 
-/** Names every host, on one line for each kind of interruption. The number of waves shows which steps run together. */
+/** One line for each kind of interruption. The number of waves shows which steps run together. */
 function mergeInterruptions(lines: readonly string[]): readonly string[] {
   const parsed = lines.filter((line) => !line.startsWith(batchPrefix)).map((line) => line.split(/(?<=^\S+): /))
   return [...groupByKey(parsed, (parts) => parts.at(-1))].map(([what = '', same]) => {
     const hosts = unique(same.flatMap((parts) => parts.slice(0, -1)))
-    return hosts.length === 0 ? what : `${hosts.join(', ')}: ${what}`
+    return hosts.length === 0 ? what : `${abbreviateNames(hosts)}: ${what}`
   })
 }

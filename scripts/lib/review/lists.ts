@@ -9,6 +9,11 @@ export function limitList(
   return items.length > max ? [...items.slice(0, max), note(items.length - max)] : [...items]
 }
 
+/** For example "a, b and 3 more". */
+export function abbreviateNames(names: readonly string[], max = 12): string {
+  return `${names.slice(0, max).join(', ')}${names.length > max ? ` and ${names.length - max} more` : ''}`
+}
+
 /** For example "3 applied, 1 unchanged", in the order of `labels`. */
 export function formatLabelCounts(labels: readonly string[], items: readonly string[]): string {
   const used = labels.filter((label) => items.includes(label))

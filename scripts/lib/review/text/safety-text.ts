@@ -7,7 +7,7 @@ import { formatHostList, isClusterQuorum } from '../rollout-rows.ts'
 import { listIrreversibleChanges } from '../../rollout/steps/rollback.ts'
 import { formatSshEndpoints } from '../../bundle/ssh-route.ts'
 import { acceptAllOutagesHint } from '../../rollout/refusals.ts'
-import { limitList } from '../lists.ts'
+import { abbreviateNames, limitList } from '../lists.ts'
 import { noPaint, type Paint } from './paint.ts'
 import { simplifyIrreversibleChanges } from './failure-wording.ts'
 import { parseGuestPartId } from '../../../../renderers/shared/guests/part-id.ts'
@@ -63,7 +63,7 @@ function listOrderReasons(steps: readonly Step[]): readonly string[] {
       names.has(findSubject(reason)) ? reason.replace(findSubject(reason), '').replace(/ reboot \d+/, '') : reason,
   )
   return [...groups.values()].map(([first = '', ...others]) =>
-    others.length === 0 ? first : `${first}. The same applies to ${others.map(findSubject).join(', ')}`,
+    others.length === 0 ? first : `${first}. The same applies to ${abbreviateNames(others.map(findSubject))}`,
   )
 }
 
