@@ -246,9 +246,9 @@ function isCoveredByLab(option: DnsmasqOption, all: readonly DnsmasqOption[], la
   // Without upstream servers, no-resolv disables forwarding altogether.
   if (key === 'no-resolv') return upstreamResolvers(all).length > 0
   if (key === 'server') return isResolver(value)
-  // The lab can only announce a network's virtual router as the gateway.
-  if (gatewayAddresses(option).some((ip) => !Object.values(lab.networks).some(({ router }) => router.includes(ip))))
-    return false
+  // The lab can only announce a network's gateway or virtual router.
+  const announced = Object.values(lab.networks).flatMap(({ router, gateway = [] }) => [...router, ...gateway])
+  if (gatewayAddresses(option).some((ip) => !announced.includes(ip))) return false
   return Object.hasOwn(knownValues, key) && knownValues[key]?.test(value) === true
 }
 

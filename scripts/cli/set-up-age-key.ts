@@ -12,7 +12,7 @@ import {
 import { formatLabOption } from '../lib/secrets/add-lab-option.ts'
 import { inspectLabSecrets, type LabSecretsReport } from '../lib/secrets/lab-secrets.ts'
 import { findAgePublicKey, generateAgeIdentityFile } from '../lib/secrets/age-keys.ts'
-import { createTerminalPrompter, type PromptInputStream } from './prompts.ts'
+import { createTerminalPrompter, type PromptInputStream, type TerminalPrompter } from './prompts.ts'
 import type { TerminalOutput } from './terminal.ts'
 
 interface KeygenResult {
@@ -48,8 +48,35 @@ async function confirmKey(terminal: TerminalOutput, keyboard: PromptInputStream)
     identity === undefined ? `Create one in ${newKeyPath()} and add it` : `Add your key (${identity.place})`
   const prompter = createTerminalPrompter(keyboard, terminal)
   const question = `The lab has no age key to encrypt secrets for. ${action} to .sops.yaml? [Y/n] `
-  const answer = await prompter.ask(question).finally(() => prompter.close())
+  return isYes(await prompter.ask(question).finally(() => prompter.close()))
+}
+
+function isYes(answer: string | null): boolean {
   return answer !== null && /^(?:y|yes|)$/i.test(answer.trim())
+}
+
+/** Returns the user's public key, for a lab that does not exist yet. Null if there is none, and the user wants none. */
+export async function findOrOfferAgeKey(
+  ask: TerminalPrompter['ask'] | null,
+  terminal: TerminalOutput,
+): Promise<string | null> {
+  const [identity] = (await findAgeIdentities()).identities
+  if (identity !== undefined) {
+    terminal.note(`the secrets are encrypted for your age key (${identity.place})\n`)
+    return await findAgePublicKey(identity)
+  }
+  if (ask === null) return null
+  const question = `The servers have secrets, and you have no age key to encrypt them for. Create one in ${newKeyPath()}? [Y/n] `
+  return isYes(await ask(question)) ? await createAgeKey(newKeyPath(), terminal) : null
+}
+
+/** Returns the public key. */
+async function createAgeKey(path: string, terminal: TerminalOutput): Promise<string> {
+  const publicKey = await generateAgeIdentityFile(path)
+  terminal.note(
+    `created your age key in ${path}\nBack up this file now, outside the repository. Without it, you cannot decrypt the secrets or the node backups.\n`,
+  )
+  return publicKey
 }
 
 export async function setUpAgeKey(location: SecretsFileLocation, terminal: TerminalOutput): Promise<KeygenResult> {
@@ -57,11 +84,7 @@ export async function setUpAgeKey(location: SecretsFileLocation, terminal: Termi
   const own = await Promise.all((await findAgeIdentities()).identities.map(findAgePublicKey))
   const listed = own.find((key) => rule?.recipients.includes(key))
   const created = own.length === 0 ? newKeyPath() : null
-  const publicKey = listed ?? own[0] ?? (await generateAgeIdentityFile(created!))
-  if (created !== null)
-    terminal.note(
-      `created your age key in ${created}\nBack up this file now, outside the repository. Without it, you cannot decrypt the secrets or the node backups.\n`,
-    )
+  const publicKey = listed ?? own[0] ?? (await createAgeKey(created!, terminal))
   // Existing secrets have recipients of their own, even if .sops.yaml was lost.
   const isFirst = hasNoRecipients(rule) && !existsSync(file) && (rule !== null || existsSync(dirname(file)))
   const addedTo = isFirst ? await addFirstRecipient(location, publicKey) : null

@@ -10,6 +10,7 @@ import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { cachedFakeSecrets } from '../quick-secrets.ts'
 import { importedSecretSource } from '../../scripts/lib/inventory/compare-files.ts'
 import { buildLabFromScannedHosts, type LabImportResult } from '../../scripts/lib/inventory/inventory.ts'
+import type { NewLabSettings } from '../../scripts/lib/inventory/new-lab-settings.ts'
 import { loadImportReaders, matchesAnyGlob, type ScannedHost } from '../../scripts/lib/inventory/scan-hosts.ts'
 
 /** Files by host and path. */
@@ -58,7 +59,8 @@ function guestConfigFiles(lab: Lab, node: string): Record<string, RunningHostFil
 
 /**
  * Runs the import on these files. `reached` has the addresses that the user gave, `missing` the paths that no host has,
- * and `standing` the state that each host's kernel reports. `overrides` replaces other facts of a host.
+ * and `standing` the state that each host's kernel reports. `overrides` replaces other facts of a host. With
+ * `newLab`, it imports as `init --import` does.
  */
 export function importFromFiles(
   files: FilesByHost,
@@ -67,6 +69,7 @@ export function importFromFiles(
   missing: readonly string[] = [],
   standing: Readonly<Record<string, ScannedHost['standing']>> = {},
   overrides: Readonly<Record<string, Partial<ScannedHost>>> = {},
+  newLab?: NewLabSettings,
 ): LabImportResult {
   const hosts = Object.entries(files).map(([name, all]): ScannedHost => {
     const matching = Object.entries(all).filter(([path]) => matchesAnyGlob(patterns, path))
@@ -78,7 +81,11 @@ export function importFromFiles(
   const routes = Object.fromEntries(
     Object.keys(files).map((host) => [host, { addresses: hostAddresses(host), port: 22, user: 'root', via: [] }]),
   )
-  return buildLabFromScannedHosts(hosts, renderers, readers, routes, { labPath: 'lab', schema: '../lab.schema.json' })
+  return buildLabFromScannedHosts(hosts, renderers, readers, routes, {
+    labPath: 'lab',
+    schema: '../lab.schema.json',
+    ...(newLab && { newLab }),
+  })
 }
 
 /**

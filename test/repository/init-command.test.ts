@@ -83,7 +83,7 @@ test('an unknown CI system, and --server with --node, are refused', async ({ fol
 test('on a terminal, init asks its questions and writes the lab', async ({ folder }) => {
   const lab = join(folder, 'lab')
   const { note } = await runInit({ positionals: [lab] }, '\n\n\n\npve1=198.51.100.11/24\n\n\n')
-  assert.match(note, 'name of the lab [lab]: ')
+  assert.match(note, /--import --server ADDRESS…\nname of the lab \[lab\]: /)
   assert.ok((await readdir(join(lab, 'lab/nodes'))).includes('pve1.yaml'))
 })
 

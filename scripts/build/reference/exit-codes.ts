@@ -61,8 +61,9 @@ export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
   },
   init: {
     0: 'The repository was created.',
+    1: "With --import, the repository was created, but its lab has errors or would change a host's configuration.",
     2: 'An answer is invalid, or the folder is not empty. Nothing was written.',
-    4: 'A server cannot be verified or read, or has to be imported.',
+    4: 'A server cannot be verified or read, or has to be imported, or the servers to import are not one whole cluster.',
   },
   keep: {
     0: 'Every node has a recent backup.',

@@ -27,7 +27,7 @@ export function registerGettingStartedCliCommands(add: RegisterCliCommand): void
 function addInit(add: RegisterCliCommand): void {
   const example = 'init my-lab --node pve1=198.51.100.11/24 --node pve2=203.0.113.12/24 --node pve3=192.0.2.13/24'
   const load = async () => (await import('../../commands/init.ts')).runInitCommand
-  add('init', 'create the repository of a new lab', example, load)
+  add('init', 'create the repository of a new lab, or of an existing cluster', example, load)
     .argument('<dir>', 'a new or empty folder')
     .option(
       '--node <name=address...>',
@@ -37,6 +37,11 @@ function addInit(add: RegisterCliCommand): void {
     .option(
       '--server <address...>',
       'log in to each server, given as [USER@]ADDRESS[:PORT][=FINGERPRINT], and read its host name, NIC, addresses, gateway, memory and storage. Replaces --node, --platform and --port',
+    )
+    .option(
+      '--import',
+      'import the cluster, networks, guests and services of servers that are already in use, without changing them. --server must name every node',
+      false,
     )
     .option('--identity <file>', 'SSH private key for --server (default: the keys that ssh uses)')
     .option('--known-hosts <file>', 'verified SSH host keys for --server (default: ~/.ssh/known_hosts)')

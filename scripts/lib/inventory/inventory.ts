@@ -34,7 +34,13 @@ import { mayContainSecret } from './detect-secrets.ts'
 import { serializeLab } from './serialize-lab.ts'
 import { keepEarlierSettings, type LabFolderPaths } from './lab-folder.ts'
 import type { GuestFact } from './import-guests.ts'
+import { addNewLabDefaults, applyNewLabSettings, createLanPredicate, type NewLabSettings } from './new-lab-settings.ts'
 import { pruneUntilValid } from './prune-lab.ts'
+
+export interface ImportTarget extends LabFolderPaths {
+  /** Set if `init` imports the hosts into a new repository. */
+  readonly newLab?: NewLabSettings
+}
 
 export interface LabImportResult {
   /** The lab's files. */
@@ -43,6 +49,8 @@ export interface LabImportResult {
   readonly definition: LabDefinition
   /** Empty if the definition has an error. */
   readonly rendering: LabRendering
+  /** The network that is the nodes' LAN. Null if there is none, and always without `newLab`. */
+  readonly lan: string | null
   /** Each file that the lab renders, compared with the host's version. Includes those that are kept verbatim. */
   readonly files: readonly ImportFileComparison[]
   /** Other files that were found and stay unmanaged. Like `files`, empty if the definition has an error. */
@@ -74,19 +82,21 @@ export function buildLabFromScannedHosts(
   renderers: readonly Renderer[],
   readers: readonly ServiceImportReader[],
   routes: PerHost<SshRoute>,
-  location: LabFolderPaths,
+  { newLab, ...location }: ImportTarget,
   ceph: CephReading = { kind: 'none' },
 ): LabImportResult {
   const facts = readers.flatMap(({ reader }) => reader.facts?.(hosts) ?? [])
   const guests = facts.filter((fact) => fact.kind === 'guest')
   const context: ImportContext = { hosts, renderers, readers, location, guests, remarks: [] }
-  const merged = mergeFactsIntoLab(hosts, facts, routes)
-  const { lab: complete, read } = importServices(context, merged.lab, ceph)
+  const merged = mergeFactsIntoLab(hosts, facts, routes, createLanPredicate(newLab))
+  const base = newLab === undefined ? merged.lab : applyNewLabSettings(merged.lab, merged.lan, newLab)
+  const { lab: complete, read } = importServices(context, base, ceph)
   const compare = (trial: Lab) => {
     const { definition, rendering } = loadDraft(context, trial)
     return definition.lab === null ? null : hosts.flatMap((host) => compareFiles(rendering, host, []))
   }
-  const lab = removeSettingsThatChangeGuests(complete, compare, context.remarks)
+  const reconciled = removeSettingsThatChangeGuests(complete, compare, context.remarks)
+  const lab = newLab === undefined ? reconciled : addNewLabDefaults(reconciled, newLab, { ...context, compare })
   reportGuestsWithoutAddress(context, lab)
   const remarks = [merged, ...read, context].flatMap((each) => each.remarks ?? [])
 
@@ -106,6 +116,7 @@ export function buildLabFromScannedHosts(
   const unmanaged = hosts.flatMap((host) => listUnmanagedFiles(host, rendering, represented, plain))
   return {
     ...draft,
+    lan: merged.lan,
     files: compared.map((file) => {
       const notes = permissions.has(`${file.host}${file.path}`) ? [] : file.notes
       const isKeptVerbatim = isFound(file) && (['meaning', 'other'].includes(file.same) || file.notes.length > 0)

@@ -14,6 +14,7 @@ import { groupByKey, omitUndefined } from '../../../renderers/shared/collections
 import { parseCidrAddress } from '../../../renderers/shared/network/subnet.ts'
 import { listIps, connectedAddress, type FactsContext, type NodeAttachments } from './networks/node-attachments.ts'
 import { importNetworks, type ImportedNetworks } from './networks/import-networks.ts'
+import type { LanPredicate } from './networks/assign-network-names.ts'
 import { importGuests } from './import-guests.ts'
 import { importVirtualIps } from './networks/virtual-ips.ts'
 import { removeUnusedNetworks } from './prune-lab.ts'
@@ -23,7 +24,8 @@ export function mergeFactsIntoLab(
   scanned: readonly RunningHost[],
   facts: readonly ImportFact[],
   routes: PerHost<SshRoute>,
-): FactsContext & { readonly lab: Lab } {
+  isLan: LanPredicate,
+): FactsContext & Pick<ImportedNetworks, 'lan'> & { readonly lab: Lab } {
   const context: FactsContext = { facts, routes, remarks: [], disagreements: [] }
   const guestFacts = facts.filter((fact) => fact.kind === 'guest')
   // A guest may have the same name as a node, and a template the same name as a guest.
@@ -31,8 +33,8 @@ export function mergeFactsIntoLab(
     guestFacts.some((guest) => guest.name === name && guest.isTemplate !== true) &&
     !guestFacts.some(({ node }) => node === name)
   const nodes = scanned.filter(({ name }) => !isGuest(name))
-  const imported = importNetworks(context, nodes)
-  const { networks, attachments, management } = imported
+  const imported = importNetworks(context, nodes, isLan)
+  const { networks, attachments, management, lan } = imported
   const ids = assignNodeIds(context, nodes, attachments)
   const { user, port } = Object.values(routes)[0] ?? { user: 'root', port: 22 }
   // quorate would log in as root to a guest that it can create.
@@ -51,7 +53,7 @@ export function mergeFactsIntoLab(
     services: {},
     files: {},
   }
-  return { ...context, lab: removeUnusedNetworks(lab) }
+  return { ...context, lan, lab: removeUnusedNetworks(lab) }
 }
 
 /** Uses the cluster's node IDs, and assigns free ones to nodes outside a cluster. */

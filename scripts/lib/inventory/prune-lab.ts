@@ -132,6 +132,7 @@ function pruneNetworkSetting(lab: Lab, network: Network | undefined, key = '', n
     return { lab: { ...lab, networks: { ...lab.networks, [network.name]: { ...network, ...change } } }, description }
   }
   if (key === 'router' && network.router.length > 0) return update({ router: [] }, `the router of "${network.name}"`)
+  if (key === 'gateway' && network.gateway?.length) return update({ gateway: [] }, `the gateway of "${network.name}"`)
   const { [name]: removed, ...others } = network.virtual ?? {}
   if (key === 'virtual' && removed !== undefined) return update({ virtual: others }, `the virtual IP "${name}"`)
   if (key === 'mtu' && network.mtu !== null) return update({ mtu: null }, `the MTU of "${network.name}"`)

@@ -9,7 +9,7 @@ import type { ImportFileComparison } from './compare-files.ts'
 import { listCreateSettings, removeCreateSetting, removeCreate, type CreateSettingPath } from './prune-lab.ts'
 
 /** Renders a lab and compares it with the hosts. Null if the lab has an error. */
-type LabComparer = (lab: Lab) => readonly ImportFileComparison[] | null
+export type LabComparer = (lab: Lab) => readonly ImportFileComparison[] | null
 
 export function removeSettingsThatChangeGuests(found: Lab, compare: LabComparer, remarks: ImportRemark[]): Lab {
   const differing = findDifferingGuests(found, compare(found) ?? [])

@@ -19,9 +19,15 @@ export function serializeLab(lab: Lab, schema: string): readonly LabSourceFile[]
   const hosts = Object.values(lab.hosts)
   const first = hosts.find(({ kind }) => kind === 'node')
   const defaults: HostDefaults = omitUndefined({ platform: first?.platform ?? 'debian', debian: first?.debian })
-  const { name, domain } = lab
+  const { name, domain, packages } = lab
   const { user, port, network } = lab.management
-  const general = { name, ...(domain !== null && { domain }), ...defaults, management: { user, port, network } }
+  const general = {
+    name,
+    ...(domain !== null && { domain }),
+    ...defaults,
+    ...(packages && { packages }),
+    management: { user, port, network },
+  }
   const yaml = (path: string, def: string, value: Json): LabSourceFile => {
     const up = path.includes('/') ? '../' : ''
     return { path, text: formatYamlWithSchemaHeader(value, `${up}${schema}`, def) }
@@ -45,7 +51,7 @@ function serializeNetwork(network: Network): Json {
     interface: carrier === 'physical' || network.interface === name ? undefined : (network.interface ?? undefined),
     bridge: bridge ?? undefined,
     vlan,
-    gateway: gateway && scalarOrList(gateway),
+    gateway: unlessEmpty(gateway && scalarOrList(gateway)),
     mtu: mtu ?? undefined,
     router: unlessEmpty(scalarOrList(router)),
     virtual: Object.keys(virtual).length === 0 ? undefined : mapValues(virtual, scalarOrList),

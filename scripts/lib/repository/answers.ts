@@ -1,14 +1,9 @@
 /** The user's answers to `quorate init`, which describe a new lab, and what follows from them. */
 import { newestDebianRelease, type DebianRelease } from '../../../renderers/shared/model/lab.ts'
-import {
-  subnetsOverlap,
-  parseIpAddress,
-  subnetOfInterfaceAddress,
-  isPrivateAddress,
-} from '../../../renderers/shared/network/subnet.ts'
-import { unique } from '../../../renderers/shared/collections.ts'
+import { subnetsOverlap } from '../../../renderers/shared/network/subnet.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
 import { failed, type FailureError } from '../failure.ts'
+import { listNodeSubnets } from '../inventory/networks/lan.ts'
 
 export interface InitAnswers {
   readonly name: string
@@ -82,18 +77,8 @@ export function isProxmoxPlatform(platform: string): boolean {
 }
 
 /** The oldest release among the nodes, because a mixed cluster has only the features of its oldest Proxmox VE. */
-export function chooseLabDebianRelease({ nodes }: InitAnswers): DebianRelease {
+export function chooseLabDebianRelease({ nodes }: Pick<InitAnswers, 'nodes'>): DebianRelease {
   return nodes.flatMap(({ debian }) => debian ?? []).toSorted((a, b) => a - b)[0] ?? newestDebianRelease
-}
-
-export function listNodeSubnets(nodes: readonly InitWizardNode[]): readonly string[] {
-  const subnets: string[] = []
-  for (const text of nodes.flatMap(({ addresses }) => addresses)) {
-    const address = parseIpAddress(text)
-    if (address === null || address.prefix === null) continue
-    subnets.push(subnetOfInterfaceAddress({ ip: address.ip, prefix: address.prefix }))
-  }
-  return unique(subnets)
 }
 
 /** The first subnet 10.N.0.0/24 that overlaps neither the nodes' subnets nor `others`. */
@@ -101,21 +86,6 @@ export function findFreeSubnet(nodes: readonly InitWizardNode[], others: readonl
   const taken = [...others, ...listNodeSubnets(nodes)]
   const subnets = Array.from({ length: 256 }, (_, number) => `10.${number}.0.0/24`)
   return subnets.find((subnet) => !taken.some((other) => subnetsOverlap(subnet, other))) ?? subnets[0]!
-}
-
-/** The subnet that all nodes are in, preferably IPv4; null if there is none. A /32 or /128 address is in no subnet. */
-export function findSharedSubnet(nodes: readonly InitWizardNode[]): string | null {
-  const [first = [], ...others] = nodes.map((node) => listNodeSubnets([node]))
-  const shared = first.filter(
-    (subnet) => !/^[\d.]+\/3[12]$|\/12[78]$/.test(subnet) && others.every((subnets) => subnets.includes(subnet)),
-  )
-  return shared.find((subnet) => !subnet.includes(':')) ?? shared[0] ?? null
-}
-
-/** Rented servers can share a subnet too, but its other addresses belong to other customers. */
-export function isOnPrivateLan(nodes: readonly InitWizardNode[]): boolean {
-  const subnet = findSharedSubnet(nodes)
-  return subnet !== null && isPrivateAddress(subnet.split('/')[0]!)
 }
 
 /** `option` is the one that sets the value, and `next` says what to enter instead. */

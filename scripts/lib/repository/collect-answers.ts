@@ -3,17 +3,18 @@ import { basename } from 'node:path'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { asFailure, failed } from '../failure.ts'
 import { parseAndValidateLab } from '../definition/definition.ts'
+import type { NewLabSettings } from '../inventory/new-lab-settings.ts'
+import { findSharedSubnet } from '../inventory/networks/lan.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import {
   isProxmoxPlatform,
-  findSharedSubnet,
   invalidAnswer,
   type InitAnswers,
   type InitWizardNode,
   type InitWizardStorage,
 } from './answers.ts'
 import type { VerifiedServer } from './server-facts/read-server-facts.ts'
-import { listQuestions, type InitOption, type Question } from './questions.ts'
+import { listQuestions, parseShape, type InitOption, type Question } from './questions.ts'
 import { generateNewLabYamlFiles } from './lab-files.ts'
 
 /** The value of each option. `node` lists all nodes that were given. */
@@ -58,6 +59,44 @@ export async function collectInitAnswers(
     else answers = applyDefault(answers, { ...question, applyAnswer })
   }
   return answers
+}
+
+export type ImportAnswers = Omit<NewLabSettings, 'gateways'> & Pick<InitAnswers, 'recipients'>
+
+/** The options that describe or change the servers, each with what to do instead. */
+const optionsRefusedWithImport: Readonly<Partial<Record<InitOption, string>>> = {
+  node: 'name the servers with --server instead of --node',
+  platform: 'omit --platform',
+  port: 'omit --port; for another SSH port, write --server ADDRESS:PORT',
+  vpn: 'omit --vpn; you can add a VPN to the lab later',
+  carrier: 'omit --carrier; you can add a VPN to the lab later',
+  guests: 'omit --guests; you can add a network to networks.yaml later',
+  witness: 'omit --witness; a quorum device that the cluster has is imported',
+  repository: 'omit --repository; you can set "repository" in services/proxmox.yaml later',
+  storage: 'omit --storage; the storages are imported, and each guest can choose one with create.storage',
+}
+
+/** Never prompts. Throws a FailureError (exit 2) for an invalid option, or one that an import cannot follow. */
+export function collectImportAnswers(
+  given: InitCommandOptionValues,
+  defaultName: string,
+  renderers: readonly Renderer[],
+): ImportAnswers {
+  const questions = listQuestions([])
+  let answers = defaultAnswers(defaultName, questions)
+  for (const question of questions) {
+    const { option } = question
+    const [text] = [given[option] ?? []].flat()
+    const instead = optionsRefusedWithImport[option]
+    if (text !== undefined && instead !== undefined)
+      throw invalidAnswer(`--import describes the servers as they are, so --${option} does not apply`, option, instead)
+    if (instead !== undefined || option === 'shape') continue
+    if (text === undefined) answers = applyDefault(answers, question)
+    else answers = requireValid(option, question.applyAnswer(answers, text), renderers)
+  }
+  const { name, domain: defaultDomain, recipients } = answers
+  const shape = given.shape === undefined ? undefined : parseShape(given.shape)
+  return { name, domain: given.domain, defaultDomain, shape, recipients }
 }
 
 /**

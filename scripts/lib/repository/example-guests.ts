@@ -10,24 +10,41 @@ import { isProxmoxPlatform, chooseLabDebianRelease, type InitAnswers } from './a
 
 export const exampleGuestPath = 'guests/wiki.yaml'
 
+/** Where the examples go, and what they must not use. */
+export interface ExampleGuestSite extends Pick<InitAnswers, 'platform' | 'nodes' | 'shape' | 'storage' | 'guests'> {
+  /** Besides the nodes' addresses and gateways. */
+  readonly usedAddresses: readonly string[]
+  readonly usedVmids: readonly number[]
+}
+
+export function locateExampleGuests(answers: InitAnswers): ExampleGuestSite {
+  const { dnsServers = [], usedVmids = [] } = answers.installed ?? {}
+  return { ...answers, usedAddresses: [...dnsServers, answers.witness ?? ''], usedVmids }
+}
+
 const lanNote =
   "# Make sure that no other device has its address, and that your router's DHCP range does not include it.\n"
 
 /** `schema` is the relative path to lab.schema.json. */
-export function exampleGuestFiles(answers: InitAnswers, network: string, schema: string): Record<string, string> {
-  const address = chooseExampleGuestAddress(answers)
+export function exampleGuestFiles(site: ExampleGuestSite, network: string, schema: string): Record<string, string> {
+  const address = chooseExampleGuestAddress(site)
   if (address === null) return {}
-  const second = isProxmoxPlatform(answers.platform) ? chooseExampleGuestAddress(answers, address) : null
+  const second = isProxmoxPlatform(site.platform) ? chooseExampleGuestAddress(site, address) : null
   const header = `# yaml-language-server: $schema=${schema}#/$defs/guest\n`
   return {
-    [exampleGuestPath]: header + formatExampleContainer(answers, address, network),
-    ...(second !== null && { 'guests/docker.yaml': header + formatExampleVm(answers, second, network) }),
+    [exampleGuestPath]: header + formatExampleContainer(site, address, network),
+    ...(second !== null && { 'guests/docker.yaml': header + formatExampleVm(site, second, network) }),
   }
 }
 
+/** False if the file describes a real guest. `labFiles` are keyed by path relative to the lab's folder. */
+export function hasExampleContainer(labFiles: Readonly<Record<string, string>>): boolean {
+  return /^# type: lxc$/m.test(labFiles[exampleGuestPath] ?? '')
+}
+
 /** Null if the lab has no network for guests, or if that network is full. `excludedAddress` is another example's address. */
-export function chooseExampleGuestAddress(answers: InitAnswers, excludedAddress = ''): string | null {
-  const { nodes, guests, witness, shape, installed } = answers
+export function chooseExampleGuestAddress(site: ExampleGuestSite, excludedAddress = ''): string | null {
+  const { nodes, guests, shape, usedAddresses } = site
   if (guests === null) return null
   const { family, first, last } = usableIpRangeOfSubnet(guests)
   if (shape !== 'lan') {
@@ -40,7 +57,7 @@ export function chooseExampleGuestAddress(answers: InitAnswers, excludedAddress 
   const isInLan = (ip: string) => parseIpAddress(ip) !== null && isIpInSubnet(ip, guests)
   const nodeIps = nodes.flatMap(({ addresses }) => addresses.map((address) => address.split('/')[0]!))
   const gateways = nodes.flatMap((each) => each.gateways)
-  const others = [...gateways, ...(installed?.dnsServers ?? []), witness ?? '', excludedAddress]
+  const others = [...gateways, ...usedAddresses, excludedAddress]
   const toNumber = (ip: string) => subnetToIpRange(ip).first
   const taken = new Set([...nodeIps, ...others].filter(isInLan).map(toNumber))
   // Addresses near a node are most likely outside the router's DHCP range. The gap leaves room for more nodes.
@@ -55,15 +72,15 @@ export function chooseExampleGuestAddress(answers: InitAnswers, excludedAddress 
   return free === undefined ? null : ipFromBigInt(family, free)
 }
 
-function findFreeExampleVmid({ installed }: InitAnswers, from = 110): number {
+function findFreeExampleVmid({ usedVmids }: ExampleGuestSite, from = 110): number {
   let vmid = from
-  while (installed?.usedVmids.includes(vmid) === true) vmid += 1
+  while (usedVmids.includes(vmid)) vmid += 1
   return vmid
 }
 
-function formatExampleContainer(answers: InitAnswers, address: string, network: string): string {
-  const { nodes, shape } = answers
-  const canCreate = isProxmoxPlatform(answers.platform)
+function formatExampleContainer(site: ExampleGuestSite, address: string, network: string): string {
+  const { nodes, shape } = site
+  const canCreate = isProxmoxPlatform(site.platform)
   const when = canCreate ? 'To have the next deployment create it' : 'After you have created it on the node'
   const next = `#
 # Next: lab/services/haproxy.yaml forwards traffic to guests, and lab/services/dnsmasq.yaml provides DNS and DHCP.
@@ -74,18 +91,18 @@ ${shape === 'lan' ? lanNote : ''}# ${when}, uncomment the settings below, then r
 #
 # title: The wiki
 # type: lxc
-# vmid: ${findFreeExampleVmid(answers)}
+# vmid: ${findFreeExampleVmid(site)}
 # node: ${nodes[0]?.name}
 # addresses:
 #   ${network}: ${address}
 ${canCreate ? '# create: {}\n' : ''}${shape === 'lan' ? '' : next}`
 }
 
-function formatExampleVm(answers: InitAnswers, address: string, network: string): string {
-  const { nodes, storage, shape } = answers
+function formatExampleVm(site: ExampleGuestSite, address: string, network: string): string {
+  const { nodes, storage, shape } = site
   const storages = [...(storage === undefined ? [] : [storage]), ...(nodes[0]?.storages ?? [])]
   const files = storages.find(({ content }) => content.includes('vztmpl'))?.id ?? 'local'
-  const image = `debian-${chooseLabDebianRelease(answers)}-genericcloud-amd64.qcow2`
+  const image = `debian-${chooseLabDebianRelease(site)}-genericcloud-amd64.qcow2`
   return `# An example VM. The file name is the guest's name.
 ${shape === 'lan' ? lanNote : ''}# It needs a cloud image from https://cloud.debian.org/images/cloud/. Upload the image to the storage "${files}" under "Import",
 # or have the node download it, with a dated URL and its published checksum:  image: { url: URL, sha512: CHECKSUM }
@@ -93,7 +110,7 @@ ${shape === 'lan' ? lanNote : ''}# It needs a cloud image from https://cloud.deb
 # To have the next deployment create the VM, uncomment the settings below, then run: npx --no-install quorate check
 #
 # type: vm
-# vmid: ${findFreeExampleVmid(answers, findFreeExampleVmid(answers) + 1)}
+# vmid: ${findFreeExampleVmid(site, findFreeExampleVmid(site) + 1)}
 # node: ${nodes[0]?.name}
 # memory: 2GiB
 # addresses:

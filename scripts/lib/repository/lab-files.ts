@@ -3,24 +3,14 @@
  * them and a guest network that they route. On a LAN, the nodes keep the network configuration of their installer.
  */
 import { networksFile, labFile, type Platform, type Renderer } from '../../../renderers/renderer.ts'
-import {
-  subnetsOverlap,
-  isIpInSubnet,
-  nextFreeIpInSubnet,
-  parseIpAddress,
-} from '../../../renderers/shared/network/subnet.ts'
+import { subnetsOverlap, nextFreeIpInSubnet, parseIpAddress } from '../../../renderers/shared/network/subnet.ts'
 import { classifyLabFile } from '../definition/file-kind.ts'
 import { currentLabFormatVersion } from '../definition/format-migrations.ts'
 import { formatYamlWithSchemaHeader } from '../definition/yaml/format-yaml.ts'
+import { chooseLanGateways, lanNetworkName, listNodeSubnets } from '../inventory/networks/lan.ts'
 import { mapValues, unique, filterValues } from '../../../renderers/shared/collections.ts'
-import {
-  chooseLabDebianRelease,
-  listNodeSubnets,
-  type InitAnswers,
-  type InitWizardNode,
-  type InitWizardStorage,
-} from './answers.ts'
-import { exampleGuestPath, exampleGuestFiles } from './example-guests.ts'
+import { chooseLabDebianRelease, type InitAnswers, type InitWizardNode, type InitWizardStorage } from './answers.ts'
+import { exampleGuestFiles, exampleGuestPath, locateExampleGuests } from './example-guests.ts'
 
 /** Keyed by path relative to the lab's folder. */
 type Files<Content> = Record<string, Content>
@@ -28,7 +18,7 @@ type Files<Content> = Record<string, Content>
 const [publicNetwork, clusterNetwork, guestNetwork] = ['public', 'cluster', 'services']
 
 function managementNetwork({ shape }: InitAnswers): string {
-  return shape === 'lan' ? 'lan' : publicNetwork
+  return shape === 'lan' ? lanNetworkName : publicNetwork
 }
 
 /** The subnet of a guest network that the nodes carry and route; null if there is none. */
@@ -46,7 +36,7 @@ export function generateNewLabYamlFiles(answers: InitAnswers, renderers: readonl
   return {
     ...mapValues(all, (value, path) => toYaml(path, value)),
     ...(isRouted ? routerFiles(answers, renderers) : {}),
-    ...exampleGuestFiles(answers, network, relativeSchemaPath(exampleGuestPath)),
+    ...exampleGuestFiles(locateExampleGuests(answers), network, relativeSchemaPath(exampleGuestPath)),
   }
 }
 
@@ -56,7 +46,8 @@ function toYaml(path: string, value: object): string {
   return formatYamlWithSchemaHeader(value, relativeSchemaPath(path), kind.kind === 'definition' ? kind.def : '')
 }
 
-function relativeSchemaPath(path: string): string {
+/** `path` is a file in the lab's folder. */
+export function relativeSchemaPath(path: string): string {
   return `${'../'.repeat(path.split('/').length)}node_modules/quorate/lab.schema.json`
 }
 
@@ -71,7 +62,7 @@ function baseFiles(answers: InitAnswers): Files<object> {
   const subnets = listNodeSubnets(nodes).filter(
     (subnet, index, all) => !all.slice(0, index).some((earlier) => subnetsOverlap(subnet, earlier)),
   )
-  const gateways = shape === 'lan' ? chooseLanGateways(nodes, subnets) : []
+  const gateways = shape === 'lan' ? chooseLanGateways(listNodeGateways(nodes), subnets) : []
   const network = {
     title: shape === 'lan' ? 'LAN' : 'Management network',
     carrier: 'physical',
@@ -94,12 +85,10 @@ function baseFiles(answers: InitAnswers): Files<object> {
   }
 }
 
-/** One of the nodes' gateways per address family, for the guests. One that was entered or read wins over a guess. */
-function chooseLanGateways(nodes: readonly InitWizardNode[], subnets: readonly string[]): readonly string[] {
-  const gateways = [...nodes.filter(({ isGatewayGuessed }) => isGatewayGuessed !== true), ...nodes]
-    .flatMap((node) => node.gateways)
-    .filter((ip) => parseIpAddress(ip) !== null && [...subnets, 'fe80::/10'].some((subnet) => isIpInSubnet(ip, subnet)))
-  return [4, 6].flatMap((family) => gateways.find((ip) => parseIpAddress(ip)?.family === family) ?? [])
+/** A gateway that was entered or read comes before a guess. */
+function listNodeGateways(nodes: readonly InitWizardNode[]): readonly string[] {
+  const certain = nodes.filter(({ isGatewayGuessed }) => isGatewayGuessed !== true)
+  return [...certain, ...nodes].flatMap(({ gateways }) => gateways)
 }
 
 function nodeFiles(answers: InitAnswers): Files<object> {

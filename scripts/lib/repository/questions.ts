@@ -1,16 +1,9 @@
 /** The questions of `quorate init`. Each has a command-line option, a prompt, and usually a default. */
 import { usableIpRangeOfSubnet, parseIpAddress, ipFromBigInt } from '../../../renderers/shared/network/subnet.ts'
 import base from '../definition/schema/base.schema.json' with { type: 'json' }
+import { findSharedSubnet, isOnPrivateLan } from '../inventory/networks/lan.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
-import {
-  findFreeSubnet,
-  isProxmoxPlatform,
-  findSharedSubnet,
-  isOnPrivateLan,
-  invalidAnswer,
-  type InitAnswers,
-  type InitWizardNode,
-} from './answers.ts'
+import { findFreeSubnet, isProxmoxPlatform, invalidAnswer, type InitAnswers, type InitWizardNode } from './answers.ts'
 
 type NetworkOption = 'port' | 'shape' | 'vpn' | 'carrier' | 'guests' | 'witness'
 export type InitOption =
@@ -193,16 +186,20 @@ function defaultGateway(text: string): readonly string[] {
   return first > last || gateway === address.ip ? [] : [gateway]
 }
 
-function applyShape(answers: InitAnswers, shape: string): InitAnswers {
-  if (shape === 'rented') return answers
-  if (shape !== 'lan') throw invalidAnswer(`"${shape}" is not a valid shape`, 'shape', 'use lan or rented')
+export function parseShape(text: string): 'lan' | 'rented' {
+  if (text === 'lan' || text === 'rented') return text
+  throw invalidAnswer(`"${text}" is not a valid shape`, 'shape', 'use lan or rented')
+}
+
+function applyShape(answers: InitAnswers, text: string): InitAnswers {
+  if (parseShape(text) === 'rented') return answers
   const subnet = findSharedSubnet(answers.nodes)
   if (subnet === null) {
     const next = 'correct their addresses and prefix lengths, or use rented'
     throw invalidAnswer('the nodes are not in one subnet that has room for guests', 'shape', next)
   }
   const canBridgeGuests = isProxmoxPlatform(answers.platform) && answers.installed?.bridge !== null
-  return { ...answers, shape, guests: canBridgeGuests ? subnet : null }
+  return { ...answers, shape: 'lan', guests: canBridgeGuests ? subnet : null }
 }
 
 function refuseOnLan({ shape }: InitAnswers, option: string): void {

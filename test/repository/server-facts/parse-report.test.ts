@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseServerReport } from '../../../scripts/lib/repository/server-facts/parse-report.ts'
-import { parseServerArgument } from '../../../scripts/lib/repository/server-facts/read-server-facts.ts'
+import { parseServerArgument } from '../../../scripts/lib/repository/server-facts/verify-servers.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 
 const ip = (local: string, prefixlen: number, more = {}) => ({ local, prefixlen, scope: 'global', ...more })

@@ -110,6 +110,7 @@ it('does not log in to a server whose key is not verified', () => {
 it('init and status follow an SSH configuration with an alias, a key file and jump hosts', () => {
   const { init, status, labFile } = readRealServer().commands
   assert.equal([init.exit, init.forwarded], [0, ['198.51.100.11']], init.output)
+  assert.match(init.output, /pve1 has guests.*\n.* init \/mnt\/new --ci none --import --server '?box=SHA256:/)
   assert.match(labFile, /port: 2222/)
   assert.equal([status.exit, status.forwarded], [0, ['198.51.100.12']], status.output)
 })
@@ -118,7 +119,7 @@ it('refuses a server that is listed twice, and one whose address comes from DHCP
   const { attempts } = readRealServer()
   assertFailure(attempts['twice']?.failure, 'node-identity-mismatch', ['"pve1"'])
   assertFailure(attempts['leased']?.failure, 'server-needs-import', ['DHCP'])
-  assert.match(attempts['leased']?.failure?.next ?? '', 'quorate import NAME=198.51.100.11 --port 2222')
+  assert.match(attempts['leased']?.failure?.next ?? '', '--import')
 })
 
 test.run()

@@ -3,11 +3,8 @@ import { execSync } from 'node:child_process'
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { waitForSshdPort } from '../../../scripts/lib/bench/openssh-servers.ts'
 import { FailureError, type Failure } from '../../../scripts/lib/failure.ts'
-import {
-  readServerFacts,
-  type ServerFactsRequest,
-  type VerifiedServer,
-} from '../../../scripts/lib/repository/server-facts/read-server-facts.ts'
+import { readServerFacts, type VerifiedServer } from '../../../scripts/lib/repository/server-facts/read-server-facts.ts'
+import type { ServerLoginRequest } from '../../../scripts/lib/repository/server-facts/verify-servers.ts'
 import { runCli } from '../../../scripts/quorate.ts'
 import { recordingTerminal } from '../../tools/recording-terminal.ts'
 
@@ -29,7 +26,7 @@ const shell = (command: string) => execSync(command, { encoding: 'utf8' }).trim(
 const countLogins = () => readFileSync('/mnt/log', 'utf8').split('Accepted publickey').length - 1
 const fingerprintOf = (key: string) => shell(`ssh-keygen -lf /mnt/${key}.pub`).split(' ')[1]!
 
-async function attempt(server: string, request: Partial<ServerFactsRequest> = {}): Promise<RealServerAttempt> {
+async function attempt(server: string, request: Partial<ServerLoginRequest> = {}): Promise<RealServerAttempt> {
   const before = countLogins()
   const defaults = { servers: [server], identity: '/mnt/client', agent: undefined, knownHosts: '/dev/null', ask: null }
   try {

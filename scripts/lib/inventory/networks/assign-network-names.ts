@@ -2,13 +2,21 @@
 import { parseCidrAddress, subnetsOverlap } from '../../../../renderers/shared/network/subnet.ts'
 import { unique, groupByKey } from '../../../../renderers/shared/collections.ts'
 import { isLoopbackOrDummyName, hasHostPrefix } from '../../../../renderers/shared/network/node-links.ts'
+import { lanNetworkName } from './lan.ts'
 import { subnetsOf, listIps, type NodeAttachment, type NodeAttachments } from './node-attachments.ts'
 
 const hasGateway = ({ gateways }: NodeAttachment): boolean => gateways.length > 0
 const wasReached = ({ isReached }: NodeAttachment): boolean => isReached === true
 
-/** `taken` has the names already used by VPN networks. */
-export function assignNetworkNames(physical: NodeAttachments, taken: readonly string[]): NodeAttachments {
+/** Decides whether the network with the default gateway is a LAN, given the nodes' attachments to it. */
+export type LanPredicate = (uplink: NodeAttachments) => boolean
+
+/** `taken` has the names already used by VPN networks. They stay, because a VPN's files are named after its network. */
+export function assignNetworkNames(
+  physical: NodeAttachments,
+  taken: readonly string[],
+  isLan: LanPredicate,
+): NodeAttachments {
   const attachments = dropRedundantMeshAttachments(physical)
   // Merging the groups of each host's main attachment gives one management network for all hosts.
   const perHost = [...groupByKey(attachments, ({ host }) => host).values()]
@@ -20,13 +28,15 @@ export function assignNetworkNames(physical: NodeAttachments, taken: readonly st
   // A host that uses DHCP has no gateway in its files, so fall back to the network through which a host was reached.
   const uplink = groups.find((group) => group.some(hasGateway)) ?? groups.find((group) => group.some(wasReached))
   const ordered = uplink === undefined ? groups : unique([uplink, ...groups])
-  const uplinkName = taken.includes('public') ? 'uplink' : 'public'
+  const lan = uplink !== undefined && isLan(uplink) ? uplink : undefined
+  const uplinkNames = lan === undefined ? ['public'] : [lanNetworkName, 'public']
+  const uplinkName = uplinkNames.find((name) => !taken.includes(name)) ?? 'uplink'
   const names = [...taken]
   return ordered.flatMap((group) => {
     const wanted = group === uplink ? uplinkName : sanitizeNetworkName(group[0]?.network.replace(/^lo$/, 'mesh') ?? '')
     const network = uniqueName(wanted, names)
     names.push(network)
-    return group.map((attachment) => ({ ...attachment, network }))
+    return group.map((attachment) => ({ ...attachment, network, ...(group === lan && { isOnLan: true as const }) }))
   })
 }
 

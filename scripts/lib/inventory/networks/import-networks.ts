@@ -3,6 +3,7 @@ import {
   reconcileObservedValues,
   type Lab,
   type GuestImportFact,
+  type ImportFact,
   type RunningHost,
   type Network,
 } from '../../../../renderers/renderer.ts'
@@ -15,24 +16,37 @@ import {
   type FactsContext,
   type NodeAttachment,
 } from './node-attachments.ts'
-import { assignNetworkNames, chooseManagementNetwork, uniqueName, sanitizeNetworkName } from './assign-network-names.ts'
+import {
+  assignNetworkNames,
+  chooseManagementNetwork,
+  uniqueName,
+  sanitizeNetworkName,
+  type LanPredicate,
+} from './assign-network-names.ts'
 
 type Networks = Lab['networks']
+type InterfaceFact = Extract<ImportFact, { kind: 'link' }>
 export type ImportedGuestNic = GuestImportFact['feet'][number]
 
 export interface ImportedNetworks {
   /** Sorted by name. */
   readonly networks: Networks
   readonly management: string
+  /** The name of the nodes' LAN, or null. */
+  readonly lan: string | null
   readonly attachments: NodeAttachments
 }
 
-export function importNetworks(context: FactsContext, nodes: readonly RunningHost[]): ImportedNetworks {
+export function importNetworks(
+  context: FactsContext,
+  nodes: readonly RunningHost[],
+  isLan: LanPredicate,
+): ImportedNetworks {
   const found = nodes.flatMap((node) => importNodeAttachments(context, node))
   const inVpns = found.filter(({ port }) => port === null)
   const onPorts = found.filter(({ port }) => port !== null)
   const vpnNames = inVpns.map(({ network }) => network)
-  const named = assignNetworkNames(onPorts, vpnNames)
+  const named = assignNetworkNames(onPorts, vpnNames, isLan)
   const management = chooseManagementNetwork(named)
   // A bridge without a port can serve only guests in the lab, so one that has a gateway or is in the management network
   // is imported as a port instead.
@@ -40,7 +54,8 @@ export function importNetworks(context: FactsContext, nodes: readonly RunningHos
     port !== bridge || (gateways.length === 0 && network !== management)
   const attachments = [...named.map((each) => (keepsBridge(each) ? each : { ...each, bridge: null })), ...inVpns]
   const networks = addGuestNetworks(context, buildNodeNetworks(context, attachments), attachments)
-  return { networks, management, attachments }
+  const lan = attachments.find(({ isOnLan }) => isOnLan === true)?.network ?? null
+  return { networks, management, lan, attachments }
 }
 
 function buildNodeNetworks({ facts, disagreements }: FactsContext, attachments: NodeAttachments): Networks {
@@ -91,8 +106,9 @@ function usableSubnets(own: readonly string[], taken: readonly string[]): readon
 
 /** Adds the networks that only guests' NICs reveal: VLANs, and bridges on which no node has an address. */
 function addGuestNetworks({ facts }: FactsContext, nodeNetworks: Networks, attachments: NodeAttachments): Networks {
-  const nics = facts.flatMap((fact) => (fact.kind === 'guest' && fact.isTemplate !== true ? fact.feet : []))
   const links = facts.filter((fact) => fact.kind === 'link')
+  const nics = facts.flatMap((fact) => (fact.kind === 'guest' && fact.isTemplate !== true ? fact.feet : []))
+  nics.push(...listFutureLanNics(attachments, links))
   const networks = { ...nodeNetworks }
   const nodeSubnets = subnetsOf(attachments)
   const lacksNetwork = (nic: ImportedGuestNic) => findNetworkOfNic(networks, nic) === undefined
@@ -114,6 +130,15 @@ function addGuestNetworks({ facts }: FactsContext, nodeNetworks: Networks, attac
     networks[name] = { name, title: name, ...plain, subnets, bridge, ...vlan }
   }
   return Object.fromEntries(sortedEntries(networks))
+}
+
+/** If the nodes are on the LAN through a VLAN of a bridge, returns the NIC that a new guest would have there. */
+function listFutureLanNics(attachments: NodeAttachments, links: readonly InterfaceFact[]): readonly ImportedGuestNic[] {
+  const port = attachments.find(({ isOnLan, bridge }) => isOnLan === true && bridge === null)?.port ?? ''
+  const vlanPort = links.find((link) => link.interface === port)?.vlanPort ?? port
+  const [, bridge = '', tag = ''] = /^(.+)\.(\d+)$/.exec(vlanPort) ?? []
+  const isBridge = links.some((link) => link.interface === bridge && link.ports !== null)
+  return isBridge ? [{ bridge, tag, addresses: [], gateways: [] }] : []
 }
 
 /** Whether all nodes in the network use one of these VLAN interfaces of a bridge, such as "vmbr0.20". */

@@ -47,6 +47,8 @@ export interface NodeAttachment {
   readonly byDhcp?: true | undefined
   /** Set if quorate connected to the host through one of this attachment's addresses. */
   readonly isReached?: true
+  /** Set if the network was recognized as the nodes' LAN. */
+  readonly isOnLan?: true
 }
 
 export type NodeAttachments = readonly NodeAttachment[]
@@ -126,6 +128,10 @@ function importLinks(context: FactsContext, host: RunningHost, links: readonly L
   const found = host.standing?.find(({ address, interface: name }) =>
     reached === null ? name !== 'lo' && !address.includes(':') : stripPrefix(address) === reached,
   )
+  const owner = attachments.find((each) => found !== undefined && listIps(each).includes(stripPrefix(found.address)))
+  // For a host that was given by a DNS name, a gateway says more about its main network than its first address does.
+  if (owner !== undefined && attachments.some(({ gateways }) => gateways.length > 0)) return attachments
+  if (owner !== undefined) return attachments.map((each) => (each === owner ? { ...each, isReached: true } : each))
   const leased = links.find(({ byDhcp, gateways }) => byDhcp === true && gateways.length === 0)
   if (found === undefined && leased === undefined && attachments.length > 0) return attachments
   const address = found?.address ?? (reached === null ? null : `${reached}/${reached.includes(':') ? 128 : 32}`)

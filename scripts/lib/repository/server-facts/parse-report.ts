@@ -5,7 +5,8 @@ import { showValue as quote } from '../../definition/display-value.ts'
 import { parseIpAddress, isIpInSubnet } from '../../../../renderers/shared/network/subnet.ts'
 import base from '../../definition/schema/base.schema.json' with { type: 'json' }
 import { unique } from '../../../../renderers/shared/collections.ts'
-import { parsePveStorageCfg, isStorageOnNode } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
+import { chooseStorage, listNodeStorages, type NodeStorage } from '../../inventory/guest-storages.ts'
+import { parsePmxcfsMembersFile } from '../../proxmox/cluster/quorum.ts'
 import { malformedReportError, needsImportError, serverError } from './server-failures.ts'
 
 export interface ServerFacts extends ServerNetworkFacts, ServerProxmoxFacts {
@@ -43,7 +44,7 @@ export interface ServerGateway {
 /** On Debian, the lists are empty and the storages are null. */
 export interface ServerProxmoxFacts {
   /** The storages that are enabled on this node. */
-  readonly storages: readonly ServerStorage[]
+  readonly storages: readonly NodeStorage[]
   /** The best storage for container disks, such as "local-lvm". Null if none takes them. */
   readonly containerStorage: string | null
   /** The best storage for container templates, such as "local" or "local-btrfs". Null if none takes them. */
@@ -52,12 +53,12 @@ export interface ServerProxmoxFacts {
   readonly usedVmids: readonly number[]
 }
 
-export interface ServerStorage {
-  readonly id: string
-  /** As in storage.cfg, such as "dir", "lvmthin", "zfspool" or "btrfs". */
-  readonly type: string
-  /** As in storage.cfg, such as "rootdir", "images", "vztmpl" and "backup". */
-  readonly content: readonly string[]
+/** What `init --import` needs besides the files that the import reads. */
+export interface ServerIdentity extends Pick<ServerFacts, 'name' | 'dnsServers' | 'usedVmids' | 'warnings'> {
+  /** The kernel's default gateways, which are in no file if they come from DHCP. */
+  readonly gateways: readonly string[]
+  /** By name, the addresses of the nodes in the server's Proxmox VE cluster, as far as it knows them. */
+  readonly memberAddresses: ReadonlyMap<string, string>
 }
 
 /** The decoded text of each fact, by name. */
@@ -67,15 +68,11 @@ const noProxmox: ServerProxmoxFacts = { storages: [], containerStorage: null, te
 
 /** Throws a FailureError (exit 4) if the output is malformed or init cannot describe the server. */
 export function parseServerReport(output: string, login: SshEndpoint): ServerFacts {
-  if (!/^fact end$/m.test(output)) throw malformedReportError(login, 'its settings')
-  const report = new Map<string, string>()
-  for (const [, key = '', base64 = ''] of output.matchAll(/^fact (\S+) (\S*)$/gm))
-    report.set(key, Buffer.from(base64, 'base64').toString())
+  const report = decodeReport(output, login)
   const debian = parseRelease(report.get('os-release') ?? '', login)
   if (report.has('cluster')) throw needsImportError(login, 'it is already in a cluster')
-  const [name = ''] = (report.get('hostname') ?? '').split('.')
-  if (!new RegExp(base.$defs['base.hostName'].pattern, 'u').test(name))
-    throw needsImportError(login, `its host name ${quote(name)} is not a valid node name`)
+  const name = parseHostName(report)
+  if (!isValidHostName(name)) throw needsImportError(login, `its host name ${quote(name)} is not a valid node name`)
   const memoryKiB = /^MemTotal: +(\d{1,15}) kB$/m.exec(report.get('meminfo') ?? '')?.[1]
   if (memoryKiB === undefined) throw malformedReportError(login, 'its memory')
   return {
@@ -87,6 +84,46 @@ export function parseServerReport(output: string, login: SshEndpoint): ServerFac
     dnsServers: parseDnsServers(report),
     ...(report.has('proxmox') ? parseServerProxmox(report, name, login) : noProxmox),
   }
+}
+
+/** Accepts any network configuration. Throws a FailureError (exit 4) if the server cannot be imported. */
+export function parseServerIdentity(output: string, login: SshEndpoint): ServerIdentity {
+  const report = decodeReport(output, login)
+  const hostName = parseHostName(report)
+  const name = hostName.toLowerCase()
+  if (!isValidHostName(name)) {
+    const what = `the host name ${quote(hostName)} of ${login.address} is not valid in a lab`
+    const next = 'give the server a host name that has only lower-case letters, digits and hyphens'
+    throw serverError('node-identity-mismatch', login, what, next)
+  }
+  const isProxmox = report.has('proxmox')
+  const routes = ['routes4', 'routes6'].map((key) => preferredRoute(parseUntrustedJson(report.get(key))))
+  const members = [...parsePmxcfsMembersFile(report.get('members')).addresses]
+  const renamed = `Its host name is ${hostName}, so quorate cannot manage its guests and storages until you rename it to ${name}.`
+  return {
+    name,
+    gateways: routes.flatMap((route) => parseIpAddress(asJsonString(route?.['gateway']))?.ip ?? []),
+    dnsServers: parseDnsServers(report),
+    usedVmids: isProxmox ? parseServerProxmox(report, name, login).usedVmids : [],
+    memberAddresses: new Map(members.filter(([, ip]) => parseIpAddress(ip)?.prefix === null)),
+    warnings: isProxmox && name !== hostName ? [renamed] : [],
+  }
+}
+
+function decodeReport(output: string, login: SshEndpoint): Report {
+  if (!/^fact end$/m.test(output)) throw malformedReportError(login, 'its settings')
+  const report = new Map<string, string>()
+  for (const [, key = '', base64 = ''] of output.matchAll(/^fact (\S+) (\S*)$/gm))
+    report.set(key, Buffer.from(base64, 'base64').toString())
+  return report
+}
+
+function parseHostName(report: Report): string {
+  return report.get('hostname')?.split('.')[0] ?? ''
+}
+
+function isValidHostName(name: string): boolean {
+  return new RegExp(base.$defs['base.hostName'].pattern, 'u').test(name)
 }
 
 function parseRelease(osRelease: string, login: SshEndpoint): DebianRelease {
@@ -221,13 +258,6 @@ function parseGateway(route: UntrustedJsonObject, link: KernelLink, login: SshEn
   return [{ address: gateway.ip, onLink: !sameFamily.some(({ cidr }) => isIpInSubnet(gateway.ip, cidr)) }]
 }
 
-/** The installer's storages come first, then other local ones. */
-const preferredIds = ['local-zfs', 'local-lvm', 'local-btrfs']
-const localTypes = ['zfspool', 'lvmthin', 'btrfs', 'lvm', 'dir']
-
-/** The types whose sections take container disks if they have no `content` line. */
-const typesWithRootdirByDefault = ['zfspool', 'lvmthin', 'btrfs', 'dir']
-
 /** Reads storage.cfg and .vmlist. Throws a FailureError if /etc/pve could not be read. */
 function parseServerProxmox(report: Report, node: string, login: SshEndpoint): ServerProxmoxFacts {
   if (!report.has('vmlist')) {
@@ -241,34 +271,13 @@ function parseServerProxmox(report: Report, node: string, login: SshEndpoint): S
   const vmids = Object.keys(asJsonObject(asJsonObject(vmlist)['ids']))
   if (vmlist === undefined || !vmids.every((vmid) => /^\d{1,9}$/.test(vmid)))
     throw malformedReportError(login, 'its VMIDs')
-  const storages = listStorages(report.get('storage.cfg') ?? '', node)
+  const storages = listNodeStorages(report.get('storage.cfg') ?? '', node)
   return {
     storages,
     containerStorage: chooseStorage(storages, 'rootdir'),
     templateStorage: chooseStorage(storages, 'vztmpl'),
     usedVmids: vmids.map(Number).toSorted((a, b) => a - b),
   }
-}
-
-function listStorages(text: string, node: string): readonly ServerStorage[] {
-  return [...parsePveStorageCfg(text).values()].flatMap((storage) => {
-    const { id, type, get, list } = storage
-    const isWellFormed = /^[a-z]+$/.test(type) && /^[A-Za-z][\w.-]*$/.test(id)
-    if (!isWellFormed || (get('disable') ?? '0') !== '0' || !isStorageOnNode(storage, node)) return []
-    const byDefault = typesWithRootdirByDefault.includes(type) ? ['images', 'rootdir'] : []
-    const content = get('content') === undefined ? byDefault : list('content')
-    return [{ id, type, content: content.filter((each) => /^[a-z]+$/.test(each) && each !== 'none').toSorted() }]
-  })
-}
-
-function chooseStorage(storages: readonly ServerStorage[], content: string): string | null {
-  const candidates = storages.filter((storage) => storage.content.includes(content))
-  const ranked = [
-    ...preferredIds.flatMap((id) => candidates.filter((storage) => storage.id === id)),
-    ...localTypes.flatMap((type) => candidates.filter((storage) => storage.type === type)),
-    ...candidates,
-  ]
-  return ranked[0]?.id ?? null
 }
 
 export type UntrustedJsonObject = Readonly<Record<string, unknown>>

@@ -24,7 +24,8 @@ report() {
 # Ends a line that the login shell may have left open.
 echo
 report uid id -u
-report hostname uname -n
+# A simulated host shares its kernel, so only a file has its name.
+if [ -n "$R" ] && [ -f "$R/etc/hostname" ]; then report hostname cat "$R/etc/hostname"; else report hostname uname -n; fi
 report os-release cat "$R/etc/os-release"
 report meminfo cat /proc/meminfo
 report connection printenv SSH_CONNECTION
@@ -37,5 +38,6 @@ report resolved.conf cat "$R/run/systemd/resolve/resolv.conf"
 report proxmox test -d "$R/etc/pve"
 report storage.cfg cat "$R/etc/pve/storage.cfg"
 report vmlist cat "$R/etc/pve/.vmlist"
+report members cat "$R/etc/pve/.members"
 report cluster test -e "$R/etc/pve/corosync.conf" -o -e "$R/etc/corosync/authkey"
 echo 'fact end'

@@ -11,10 +11,7 @@ export function serverError(code: FailureCode, { address }: SshEndpoint, what: s
 
 /** `reason` is a clause such as "its address is on the bond bond0". */
 export function needsImportError(login: SshEndpoint, reason: string): FailureError {
-  const user = login.user === 'root' ? '' : ` --user ${login.user}`
-  const port = login.port === 22 ? '' : ` --port ${login.port}`
-  const command = `npx --no-install quorate import NAME=${login.address}${user}${port} --known-hosts ~/.ssh/known_hosts --out lab`
-  const next = `log in to each server once with ssh, then import them as they are, with one NAME=ADDRESS for each: ${command}`
+  const next = 'import the servers as they are, with --import'
   return serverError('server-needs-import', login, `init cannot describe ${login.address}, because ${reason}`, next)
 }
 

@@ -78,6 +78,12 @@ const generatedValuesNote =
   '\nThe values that Proxmox VE generates stay on the guests: volume names, MAC addresses, meta, smbios1 and vmgenid.\n'
 
 export function formatLabImportReport(report: ImportJsonOutput, colour: boolean): string {
+  const { folder } = report
+  return `${formatImportFindings(report, colour)}\nNext: review ${folder}, then run "quorate check --lab ${folder}" and "quorate deploy --lab ${folder}", which is a dry run\n`
+}
+
+/** The report without its next step. */
+export function formatImportFindings(report: ImportJsonOutput, colour: boolean): string {
   const { folder, written, problems, files, disagreements, remarks, left } = report
   // Files that the import keeps verbatim ("as found") are reported separately below.
   const otherProblems = problems.filter(({ rule }) => rule !== 'as-found')
@@ -97,7 +103,6 @@ export function formatLabImportReport(report: ImportJsonOutput, colour: boolean)
     written.some((path) => path.includes('guests/')) ? generatedValuesNote : '',
     formatSecrets(report.secrets, folder),
     report.lab === null ? '' : formatSummary(report),
-    `\nNext: review ${folder}, then run "quorate check --lab ${folder}" and "quorate deploy --lab ${folder}", which is a dry run\n`,
   ]
   return parts.join('')
 }
