@@ -182,7 +182,7 @@ test('Dependabot covers every folder that pins a version', async () => {
 
 test('the README lists the steps of the first deployment in order, with the node names', async () => {
   const readme = (await filesFor())['README.md'] ?? ''
-  const steps = ['npm install', 'quorate trust pve1=SHA256', 'pve3=SHA256', 'quorate import pve1=']
+  const steps = ['npm install', 'quorate trust pve1=SHA256', 'pve3=SHA256', '--import --server 198.51.100.11']
   const rest = [
     'quorate secrets set',
     'quorate plan',

@@ -14,6 +14,7 @@ import { formatSopsConfig } from '../secrets/creation-rule.ts'
 import { failed } from '../failure.ts'
 import type { InitAnswers } from './answers.ts'
 import { editorSettingsPath, formatEditorSettings } from './editor-settings.ts'
+import { hasExampleContainer } from './example-guests.ts'
 import { checksumsPath, formatChecksums } from './generated-files.ts'
 import { generateNewLabYamlFiles } from './lab-files.ts'
 import readme from './readme.njk'
@@ -42,18 +43,36 @@ export async function generateNewLabRepositoryFiles(
   renderers: readonly Renderer[],
   ci: LabCiSystem = 'github',
 ): Promise<Readonly<Record<string, string>>> {
+  return await generateRepositoryFiles(answers, generateNewLabYamlFiles(answers, renderers), ci)
+}
+
+/** Like `generateNewLabRepositoryFiles`. The paths of `files` are relative to the lab's folder. */
+export async function generateImportedRepositoryFiles(
+  lab: Pick<InitAnswers, 'name' | 'recipients'> & { readonly files: LabFiles },
+  ci: LabCiSystem,
+): Promise<Readonly<Record<string, string>>> {
+  return await generateRepositoryFiles({ ...lab, nodes: [], witness: null, isImported: true }, lab.files, ci)
+}
+
+type LabFiles = Readonly<Record<string, string>>
+
+async function generateRepositoryFiles(
+  answers: Pick<InitAnswers, 'name' | 'recipients' | 'nodes' | 'witness'> & { readonly isImported?: true },
+  labFiles: LabFiles,
+  ci: LabCiSystem,
+): Promise<Readonly<Record<string, string>>> {
   const { version } = JSON.parse(await readShipped('package.json')) as { readonly version: string }
   // The name that npm, and therefore packQuorateTarball(), gives the file.
   const packageFile = `quorate-${version}.tgz`
-  const labFiles = generateNewLabYamlFiles(answers, renderers)
   const lab = Object.entries(labFiles).map(([path, text]) => [`lab/${path}`, text] as const)
   const nodes = answers.nodes.map(({ name }) => name)
   const pins = [...nodes, ...(answers.witness === null ? [] : [answers.witness])].map((node) => `${node}=SHA256:…`)
-  const addresses = answers.nodes.map(({ name, addresses: [first = ''] }) => `${name}=${first.split('/')[0]}`)
-  const hasExampleGuest = lab.some(([path]) => path.startsWith('lab/guests/'))
+  const addresses = answers.nodes.map(({ addresses: [first = ''] }) => first.split('/')[0])
+  const isImported = answers.isImported === true
+  const hasExampleGuest = hasExampleContainer(labFiles)
   return {
     'README.md': formatWithPlaceholders(
-      template(readme, { name: answers.name, packageFile, pins, addresses, ci, hasExampleGuest }),
+      template(readme, { name: answers.name, packageFile, pins, addresses, ci, hasExampleGuest, isImported }),
     ),
     'package.json': json({ private: true, dependencies: { quorate: `file:${packageFile}` } }),
     [npmSettingsPath]: addNpmSettings(''),
