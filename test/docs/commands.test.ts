@@ -77,8 +77,6 @@ const walkthroughs: Readonly<Record<string, Walkthrough>> = {
     allNodes: `${initOptions('Three nodes')} pve4=192.168.1.14/24`,
     before: {
       [firstDayTasks.deploy]: (lab) => installNodes(lab, initOptions('Three nodes')),
-      // The result of the import is not part of this lab.
-      [firstDayTasks.container]: () => rmSync('found', { recursive: true, force: true }),
       'A file was edited on a host': (lab) =>
         appendFileSync(join(lab.folder('pve2'), 'etc/sysctl.d/zz-quorate.conf'), '# mine\n'),
     },

@@ -19,6 +19,7 @@ export const documents = [
 
 export const firstLabPage = 'docs/start/first-lab.md'
 export const pullRequestPage = 'docs/start/first-pull-request.md'
+export const importPage = 'docs/start/existing-cluster.md'
 export const repairPage = 'docs/repair/failed-deployment.md'
 /** The only page whose examples are not for the LAN lab. */
 export const rentedPage = 'docs/start/rented-servers.md'
@@ -28,7 +29,6 @@ export const rentedLabPage = 'docs/examples/rented-lab.md'
 /** commands.test.ts runs these in order. Each page continues with the LAN lab that the previous one left. */
 export const typedPages = [
   firstLabPage,
-  'docs/start/existing-cluster.md',
   pullRequestPage,
   'docs/guides/guests.md',
   'docs/guides/high-availability.md',

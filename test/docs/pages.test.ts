@@ -4,13 +4,14 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
-import { documents, readPage, rentedLabPage, rentedPage, testedElsewhere, typedPages } from './manual.ts'
+import { documents, importPage, readPage, rentedLabPage, rentedPage, testedElsewhere, typedPages } from './manual.ts'
 import { quorate, stepsOf } from './typing.ts'
 
 test('every sh block in the manual is run by a test', () => {
   // Pages that have their own test.
   const known = [
     ...typedPages,
+    importPage,
     rentedPage,
     rentedLabPage,
     'docs/contributing/add-a-service.md',
