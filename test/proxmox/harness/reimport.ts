@@ -21,7 +21,7 @@ export interface ReimportedLab {
 }
 
 /** Prints each guest's configuration, and every task, which includes starts and reboots. */
-const printGuestState = `find /etc/pve/nodes -name '[0-9]*.conf' | sort | xargs -r tail -v -n +1
+export const printGuestState = `find /etc/pve/nodes -name '[0-9]*.conf' | sort | xargs -r tail -v -n +1
 cat /var/log/pve/tasks/index /var/log/pve/tasks/active 2>/dev/null | grep -oE 'UPID:[^ ]*:(qm|vz)[^ ]*' | sort -u`
 
 const quorateState = '/var/lib/quorate'
