@@ -16,6 +16,7 @@ import {
 } from '../../../renderers/proxmox/definition.ts'
 import { acceptsContent } from '../../../renderers/proxmox/storage.ts'
 import { asMap, mapValues, sortedEntries } from '../../../renderers/shared/collections.ts'
+import { runsProxmox } from '../../../renderers/shared/model/lab.ts'
 import { listInheritedGateways } from '../../../renderers/shared/network/attachments.ts'
 import { ipFamily } from '../../../renderers/shared/network/subnet.ts'
 import { chooseStorage, listNodeStorages, storageCfgPath } from './guest-storages.ts'
@@ -89,7 +90,7 @@ export function addNewLabDefaults(found: Lab, settings: NewLabSettings, context:
  * a storage out if it is disabled, as "local" is on Btrfs, and adds one as `existing` if the import has found none.
  */
 function provideGuestStorages(found: Lab, { hosts, renderers }: CompletionContext): Lab {
-  const nodes = listNodes(found).filter(({ platform }) => platform === 'proxmox')
+  const nodes = listNodes(found).filter(runsProxmox)
   if (nodes.length === 0) return found
   const hosting = renderers.find((renderer) => renderer.hosting !== undefined)?.hosting
   const service = asMap(proxmoxService(found) ?? hosting?.('proxmox', undefined, nodes[0]?.debian))

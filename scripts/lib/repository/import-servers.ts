@@ -10,7 +10,7 @@ import { importHosts, writeImportedLab, type ImportedHosts, type WrittenImport }
 import { findSharedSubnet } from '../inventory/networks/lan.ts'
 import { formatSopsConfig } from '../secrets/creation-rule.ts'
 import type { SshHostConnector } from '../ssh/remote.ts'
-import { invalidAnswer, type InitWizardNode } from './answers.ts'
+import { invalidAnswer, isProxmoxPlatform, type InitWizardNode } from './answers.ts'
 import type { ImportAnswers } from './collect-answers.ts'
 import { exampleGuestFiles, exampleGuestPath, type ExampleGuestSite } from './example-guests.ts'
 import { relativeSchemaPath } from './lab-files.ts'
@@ -104,7 +104,7 @@ export function locateImportedExamples({ servers, hosts, inventory }: ImportedSe
   const nodes: InitWizardNode[] = []
   for (const { name, platform, addresses, debian } of listNodes(lab)) {
     const nic = addresses[network.name]
-    if (platform !== 'proxmox' || nic === undefined) continue
+    if (!isProxmoxPlatform(platform) || nic === undefined) continue
     const storageCfg = hosts.find((host) => host.name === name)?.files[storageCfgPath]?.text ?? ''
     const storages = sortByPreference(listNodeStorages(storageCfg, name))
     const cidrs = nic.addresses.map(({ ip, prefix }) => `${ip}/${prefix}`)

@@ -7,6 +7,7 @@ import {
   type ParsedCorosyncConf,
 } from '../../../../renderers/corosync/parse-corosync-conf.ts'
 import { inflect, joinWithAnd } from '../../../../renderers/shared/words.ts'
+import { isProxmoxPlatform } from '../answers.ts'
 import type { IdentifiedServer } from './read-server-facts.ts'
 import { serverError } from './server-failures.ts'
 
@@ -15,7 +16,7 @@ import { serverError } from './server-failures.ts'
  * share no VMID. `hosts` are the same servers, as the import has read them.
  */
 export function requireOneWholeCluster(servers: readonly IdentifiedServer[], hosts: readonly RunningHost[]): void {
-  const proxmoxHosts = hosts.filter(({ platform }) => platform === 'proxmox')
+  const proxmoxHosts = hosts.filter(({ platform }) => isProxmoxPlatform(platform))
   const nodes = servers.filter(({ name }) => proxmoxHosts.some((host) => host.name === name))
   const confs = parseCorosyncConfs(proxmoxHosts).filter(({ at }) => at.path.startsWith('/etc/pve/'))
   const [conf] = confs
