@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { createBriefProgress } from '../../scripts/cli/demo/demo-output.ts'
+import { createBriefProgress } from '../../scripts/cli/demo/demo-progress.ts'
 import type { DeployEvent, RolloutStepPhase } from '../../scripts/lib/hosts/event.ts'
 import { createDeployProgressFormatter } from '../../scripts/lib/review/text/deployment-text.ts'
 

@@ -2,33 +2,36 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
 import { suite, test as single } from 'uvu'
 import * as assert from 'uvu/assert'
 import { runDemoCommand } from '../../scripts/commands/demo.ts'
-import { FailureError, type Failure } from '../../scripts/lib/failure.ts'
+import { FailureError } from '../../scripts/lib/failure.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { removeHostFolders } from '../deployment/remove-hosts.ts'
+import { readPage } from '../docs/manual.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 
 const newFolder = () => mkdtempSync(join(tmpdir(), 'quorate-demo-'))
 
 /**
- * Checks the output and the files of one demo run, started as the README describes. test/package/package.test.ts covers
- * the output without --json.
+ * Checks the output and the files of one demo run, started as the README describes, with the colours of a terminal of 80
+ * columns. test/package/package.test.ts covers the output without --json and without colours.
  */
-const test = suite<{ folder: string; stdout: string; stderr: string }>('demo')
+const test = suite<{ folder: string; stdout: string; stderr: string; report: string }>('demo')
 
 test.before((context) => {
   const folder = newFolder()
   const words = ['--silent', 'run', 'demo', '--', '--folder', folder, '--json']
-  const { status, stdout, stderr } = spawnSync('npm', words, { cwd: repositoryRoot, encoding: 'utf8' })
-  Object.assign(context, { folder, stdout, stderr })
+  const env = { ...process.env, NO_COLOR: undefined, FORCE_COLOR: '1', COLUMNS: '80' }
+  const { status, stdout, stderr } = spawnSync('npm', words, { cwd: repositoryRoot, encoding: 'utf8', env })
+  Object.assign(context, { folder, stdout, stderr, report: stripVTControlCharacters(stderr) })
   assert.is(status, 0, stderr)
 })
 test.after(({ folder }) => removeHostFolders(folder))
 
-test('deploys a change as planned, then finds nothing to do, then rolls back a mistake', ({ folder, stdout }) => {
+test('creates the wiki as planned, then finds nothing to do, then rolls back a mistake', ({ folder, stdout }) => {
   const document = JSON.parse(stdout) as {
     outcomes: Record<
       'first' | 'change' | 'again' | 'mistake',
@@ -40,35 +43,66 @@ test('deploys a change as planned, then finds nothing to do, then rolls back a m
   const ends = (run: { hosts: Record<string, { outcome: string }> }) =>
     Object.values(run.hosts).map(({ outcome }) => outcome)
   assert.is(first.exit, 0)
-  assert.equal(ends(change), ['applied', 'applied', 'applied', 'applied', 'applied'])
-  assert.equal([again.steps.length, ...ends(again)], [0, ...Array.from({ length: 5 }, () => 'unchanged')])
+  assert.equal(ends(change), ['applied', 'applied', 'applied', 'unchanged', 'unchanged', 'unchanged'])
+  assert.match(readFileSync(join(folder, 'hosts/pve1/etc/pve/nodes/pve1/lxc/110.conf'), 'utf8'), 'hostname: wiki')
+  assert.equal([again.steps.length, ...ends(again)], [0, ...Array.from({ length: 6 }, () => 'unchanged')])
   const planned = JSON.parse(readFileSync(join(folder, 'plan.json'), 'utf8')) as { rollout: { digest: string } }
   assert.is(change.rollout, planned.rollout.digest, 'the reviewed rollout was executed')
   assert.is(mistake.exit, 3)
-  assert.equal(ends(mistake), ['unchanged', 'unchanged', 'unchanged', 'reverted', 'unchanged'])
+  assert.equal(ends(mistake), ['unchanged', 'unchanged', 'unchanged', 'reverted', 'unchanged', 'unchanged'])
 })
 
 test('keeps the bundles, the plan, the report and the hosts, with no private key in the report or the bundle', ({
   folder,
-  stderr,
+  report,
 }) => {
-  assert.equal(readdirSync(folder).toSorted(), ['.quorate-demo', 'bundles', 'hosts', 'lab', 'plan.json', 'report.txt'])
+  assert.equal(readdirSync(folder).toSorted(), [
+    '.quorate-demo',
+    'bundles',
+    'comment.md',
+    'hosts',
+    'lab',
+    'plan.json',
+    'report.txt',
+    'site',
+  ])
   assertContract('rollout', JSON.parse(readFileSync(join(folder, 'plan.json'), 'utf8')))
-  const report = readFileSync(join(folder, 'report.txt'), 'utf8')
-  assert.is(report, stderr)
-  assert.equal(report.match(/^\d(?= {2})/gm), ['1', '2', '3', '4'])
   for (const text of [report, readFileSync(join(folder, 'bundles/pve1/etc/tinc/cluster/rsa_key.priv'), 'utf8')]) {
     assert.not.match(text, 'PRIVATE KEY')
   }
 })
 
-test('prints a short report, with one line per step and the cause of the failure', ({ stdout, stderr }) => {
-  const lines = stderr.split('\n')
-  assert.ok(lines.length < 90, `${lines.length} lines`)
-  assert.equal(stderr.match(/\b\d\/5\b/g), ['1/5', '2/5', '3/5', '4/5', '5/5'])
-  const { failure } = (JSON.parse(stdout) as { outcomes: { mistake: { failure: Failure } } }).outcomes.mistake
-  for (const text of [failure.what, failure.where, failure.now, failure.next])
-    assert.match(stderr.replaceAll(/\s+/g, ' '), text)
+test('tells the story of the README in two screens', ({ report }) => {
+  const lines = report.trimEnd().split('\n')
+  assert.ok(lines.length <= 60, `${lines.length} lines`)
+  // A path is never wrapped.
+  assert.equal(
+    lines.filter((line) => line.length > 80 && !line.includes(tmpdir())),
+    [],
+  )
+
+  const [, file = '', comment = '', deployment = '', lockout = ''] = report.split(/^\d {2}/m)
+  const guest = /# lab\/guests\/wiki\.yaml\n([^`]*)/.exec(readPage('README.md'))?.[1] ?? ''
+  const withoutAddress = (text: string) => text.replace(/addresses: .*/, '')
+  assert.is(withoutAddress(`${file.match(/(?<=^ +\+ ).*/gm)?.join('\n')}\n`), withoutAddress(guest))
+  assert.match(comment, /│ ✅ .*wiki/)
+  assert.match(deployment, /wiki: .*110[^]*confirmed[^]*nothing to do/)
+  assert.equal(lockout.match(/(?<=^ +\d\d:\d\d {2})\w+/gm), ['pve2', 'pve2', 'pve2'])
+  assert.match(lockout, /pve2 would have stayed\s+unreachable/)
+})
+
+test('colours the terminal, but not the report', ({ folder, stderr, report }) => {
+  assert.match(stderr, '\u001b[32m+ vmid: 110')
+  assert.is(readFileSync(join(folder, 'report.txt'), 'utf8'), report)
+})
+
+test('names the comment and the site, which has the wiki and not the mistake', ({ folder, report }) => {
+  for (const name of ['comment.md', 'site/index.html']) assert.match(report, `${join(folder, name)}\n`)
+  assert.match(readFileSync(join(folder, 'comment.md'), 'utf8'), /^### ✅ .*wiki[^]*```diff/m)
+
+  const site = (name: string) => readFileSync(join(folder, 'site', name), 'utf8')
+  assert.match(site('index.html'), 'wiki')
+  assert.equal(new Set(site('host-pve2.html').match(/eno\d/g)), new Set(['eno1']))
 })
 
 single('the demo refuses a folder that contains other files, and leaves them alone', async () => {

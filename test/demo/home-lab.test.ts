@@ -23,7 +23,7 @@ test('the home lab deploys in the demo, and a node that loses its NIC rolls back
   assert.is(mistake.hosts.pve3.outcome, 'reverted')
   // The lab has no MTU to lower, so the demo makes no good change and writes no plan.
   assert.match(said, /^2 {2}A bad change/m)
-  assert.not.match(said, 'plan.json')
+  assert.not.match(said, /plan\.json|comment\.md/)
 })
 
 test.run()

@@ -56,6 +56,8 @@ test('deploys the lab to fresh hosts, then the uncommitted change, and then roll
   )
   assert.match(said, /Your change\n[^]*sysctl\.d\/zz-quorate\.conf/)
   assert.match(said, 'pve1 became unreachable')
+  assert.is(readFileSync('quorate-demo/comment.md', 'utf8'), comment.out)
+  assert.ok(existsSync('quorate-demo/site/index.html'))
   assert.not.match(said, /^ +\+net\.ipv4\.ip_forward/m, 'diffs need --verbose')
   const lines = readFileSync('quorate-demo/report.txt', 'utf8').split('\n').length
   assert.ok(lines < 60, `${lines} lines`)

@@ -1,4 +1,5 @@
 /** HTML pages that show quorate's output as a GitHub comment or in a terminal. */
+import { stripVTControlCharacters } from 'node:util'
 import { escapeHtmlText, githubMarkdownToHtml } from './markdown-html.ts'
 
 const font = `-apple-system, 'Segoe UI', 'Liberation Sans', sans-serif, 'Noto Color Emoji'`
@@ -22,7 +23,7 @@ export function commentPage(markdown: string): string {
   )
 }
 
-/** `command` is the typed command. Lines longer than `columns` are wrapped. */
+/** `command` is the typed command. `output` may have colours. Lines longer than `columns` are wrapped. */
 export function terminalPage(command: string, output: string, columns: number): string {
   const lines = output.trimEnd().split('\n').map(terminalLine)
   return htmlPage(
@@ -36,8 +37,24 @@ export function terminalPage(command: string, output: string, columns: number): 
 
 /** A wrapped line continues with a hanging indent, aligned with the line's last column of text. */
 function terminalLine(text: string): string {
-  const column = /^(?:.{0,20} {2,})?/.exec(text)?.[0].length ?? 0
-  return `<div style="padding-left: ${column}ch; text-indent: -${column}ch">${escapeHtmlText(text)}</div>`
+  const column = /^(?:.{0,20} {2,})?/.exec(stripVTControlCharacters(text))?.[0].length ?? 0
+  return `<div style="padding-left: ${column}ch; text-indent: -${column}ch">${colourToHtml(escapeHtmlText(text))}</div>`
+}
+
+/** By SGR code. The other codes that quorate prints end a style. */
+const terminalStyles: Readonly<Record<string, string>> = {
+  1: 'font-weight: bold; color: #fff',
+  2: 'opacity: 0.6',
+  31: 'color: #ff7b72',
+  32: 'color: #3fb950',
+  33: 'color: #d29922',
+  36: 'color: #39c5cf',
+}
+
+function colourToHtml(line: string): string {
+  return line.replaceAll(/\u001b\[(\d+)m/g, (_, code: string) =>
+    code in terminalStyles ? `<span style="${terminalStyles[code]}">` : '</span>',
+  )
 }
 
 function htmlPage(body: string, style: string): string {

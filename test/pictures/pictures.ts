@@ -8,6 +8,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from '
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { stripVTControlCharacters } from 'node:util'
 import { chromium, type Browser } from 'playwright-core'
 import { reviewCommentBody } from '../../scripts/lib/review/markdown/review-comment.ts'
 import { quoratePackageRoot } from '../../scripts/lib/roots.ts'
@@ -23,15 +24,18 @@ const out = join(quoratePackageRoot, 'docs', 'pictures')
 const columns = 118
 /** In pixels, wide enough for `columns`. */
 const width = 1010
+/** The demo's lines are shorter. */
+const demoColumns = 88
+const demoWidth = 770
 /** Narrow, so that the README's picture stays readable on a phone. */
 const readmeWidth = 480
 /** Kept small, because every reader of the README downloads the pictures. */
 const maxBytes = 150_000
 
-/** Runs a quorate command and returns its standard output. */
+/** Runs a quorate command and returns its standard output, in colour. */
 async function captureOutput(...args: readonly string[]): Promise<string> {
   let text = ''
-  const terminal = { out: (chunk: string) => void (text += chunk), note: () => {}, colour: false, columns, live: false }
+  const terminal = { out: (chunk: string) => void (text += chunk), note: () => {}, colour: true, columns, live: false }
   await runCli(args, terminal, plainCliHooks)
   return text
 }
@@ -76,9 +80,10 @@ async function planHtml(): Promise<string> {
 
 /** The last part of the demo, in which a change cuts a host off and is rolled back. */
 async function rolloutHtml(folder: string): Promise<string> {
-  const text = await captureOutput('demo', '--folder', join(folder, 'demo'))
-  const part = text.slice(text.search(/^4 {2}/m), text.search(/^Results in /m))
-  return terminalPage('quorate demo', `…\n${part}`, columns)
+  const parts = (await captureOutput('demo', '--folder', join(folder, 'demo'))).split('\n\n')
+  const part = parts.find((text) => stripVTControlCharacters(text).startsWith('4  '))
+  if (part === undefined) throw new Error('the demo has no part 4')
+  return terminalPage('quorate demo', `…\n${part}`, demoColumns)
 }
 
 async function draw(browser: Browser, name: string, html: string, pageWidth = width, scale = 1): Promise<void> {
@@ -116,7 +121,7 @@ try {
   const page = await browser.newPage({ viewport: { width: 1280, height: 720 }, colorScheme: 'light' })
   await page.goto(pathToFileURL(join(folder, 'site', 'index.html')).href)
   await save('site.png', async (path) => await page.screenshot({ path }))
-  await draw(browser, 'rollout.png', await rolloutHtml(folder))
+  await draw(browser, 'rollout.png', await rolloutHtml(folder), demoWidth)
 } finally {
   await browser.close()
   rmSync(folder, { recursive: true, force: true })

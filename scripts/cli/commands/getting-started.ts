@@ -5,7 +5,7 @@ import { withLabOption, type RegisterCliCommand } from './add-command.ts'
 export function registerGettingStartedCliCommands(add: RegisterCliCommand): void {
   const loadDemo = async () => (await import('../../commands/demo.ts')).runDemoCommand
   add('demo', 'try quorate on simulated hosts', 'demo', loadDemo)
-    .option('--folder <dir>', 'output folder for the rendered files, the plan and the report (default: quorate-demo)')
+    .option('--folder <dir>', 'output folder for the comment, the site and the other results (default: quorate-demo)')
     .option(
       '--lab <dir>',
       'simulate the first deployment of your own lab, and a change to it (default: an example lab)',

@@ -36,19 +36,21 @@ export interface DemoCluster {
 
 /**
  * Starts one simulated host in `folder` for each host of the rendering. With 'configured', they already have the rendered
- * files, as if configured by hand. With 'bare', they have only the operating system.
+ * files, as if configured by hand, and only the `uncreatedGuests` do not exist yet. With 'bare', they have only the
+ * operating system.
  */
 export async function startDemoCluster(
   rendering: LabRendering,
   renderers: readonly Renderer[],
   folder: string,
   hosts: 'configured' | 'bare',
+  uncreatedGuests: readonly string[] = [],
 ): Promise<DemoCluster> {
   // Generate throwaway values, because a demo must not use real secrets.
   const secrets = await pregenerateFakeSecrets(rendering.secrets)
   // No test double has the checksum of a real release, so the hosts start with their programs.
   const options = { rendering, folder, pace: demoClockSpeedFactor, manualInstalls: 'all' } as const
-  const lab = await startSimulatedLab(hosts === 'bare' ? options : { ...options, configured: secrets })
+  const lab = await startSimulatedLab(hosts === 'bare' ? options : { ...options, configured: secrets, uncreatedGuests })
   const { defaults } = createSimulatedDeployer(lab, rendering, 'demo')
   let runs = 0
   return {

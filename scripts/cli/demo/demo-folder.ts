@@ -1,10 +1,14 @@
-/** Copies a lab into the demo's folder, so that the demo can edit it without touching the user's files. */
+/** The demo's folder. It has a copy of the lab, so that the demo can edit it without touching the user's files. */
 import { spawnSync } from 'node:child_process'
 import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createTwoFilesPatch } from 'diff'
+import type { Renderer } from '../../../renderers/renderer.ts'
+import { renderLabFolder } from '../../lib/bundle/load-lab.ts'
 import { failed } from '../../lib/failure.ts'
 import { quoratePackageRoot } from '../../lib/roots.ts'
+import { writeLabSite } from '../lab-site.ts'
+import type { DemoContext } from './demo-output.ts'
 
 /** Marks a folder as created by the demo, so that the next run may empty it. */
 const markerFile = '.quorate-demo'
@@ -41,6 +45,14 @@ export async function resetDemoFolder(folder: string, from = exampleLab): Promis
   return lab
 }
 
+/** Describes the copy as it is now. */
+export async function saveSite({ folder, lab }: DemoContext, renderers: readonly Renderer[]): Promise<void> {
+  const { sources, definition, rendering } = await renderLabFolder(lab, folder, renderers)
+  if (definition.lab === null || rendering === null) return
+  const loaded = { sources, definition, rendering, lab: definition.lab, repoRoot: folder, renderers }
+  await writeLabSite(loaded, { revision: null, live: null, plan: null, rehearsal: null }, join(folder, 'site'))
+}
+
 /** Applies the edits and returns the changed lines in diff style, without context. */
 export async function applyDemoEdits(lab: string, edits: readonly DemoLabEdit[]): Promise<string> {
   const diffs = []
@@ -54,6 +66,12 @@ export async function applyDemoEdits(lab: string, edits: readonly DemoLabEdit[])
     diffs.push(`lab/${file}\n${changedLines(before, after)}`)
   }
   return diffs.join('')
+}
+
+/** Creates a file in the lab, and returns its lines in diff style. */
+export async function addDemoFile(lab: string, file: string, text: string): Promise<string> {
+  await writeFile(join(lab, file), text)
+  return `lab/${file}\n${text.replaceAll(/^(?=.)/gm, '  + ')}`
 }
 
 function changedLines(before: string, after: string): string {

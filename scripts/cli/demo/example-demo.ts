@@ -1,0 +1,109 @@
+/** The demo on the example lab, which follows the README: a new container, its review and deployment, and a lockout. */
+import { rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Renderer } from '../../../renderers/renderer.ts'
+import { loadValidLabOrThrow, type ValidLab } from '../../lib/bundle/load-lab.ts'
+import type { LabRendering } from '../../lib/bundle/rendering.ts'
+import { writeHostBundlesToFolder } from '../../lib/bundle/write-bundles.ts'
+import { loadServiceRenderers } from '../../lib/definition/load-renderers.ts'
+import { quoratePackageRoot } from '../../lib/roots.ts'
+import { formatCommentForTerminal } from './comment-text.ts'
+import { startDemoCluster, demoClockSpeedFactor } from './demo-cluster.ts'
+import { addDemoFile, applyDemoEdits, saveSite } from './demo-folder.ts'
+import {
+  demoIndent,
+  indentDemoText,
+  printDemoEdit,
+  printDemoHeading,
+  printDemoText,
+  printLabDiagram,
+  type DemoContext,
+  type DemoOutcomes,
+  type DemoRun,
+} from './demo-output.ts'
+import { deployLockout, deployWithProgress } from './demo-progress.ts'
+import { saveCommentOnNewFile, savePlan } from './demo-review.ts'
+
+const wikiFile = 'guests/wiki.yaml'
+/** The README's container, on the example lab's network. */
+const wiki = `type: lxc
+vmid: 110
+node: pve1
+addresses: { services: 10.0.1.20 }
+create: { disk: 8GiB, cores: 2 }
+`
+
+const unpluggedNic = { file: 'nodes/pve2.yaml', from: 'port: eno1', to: 'port: eno2' }
+
+/** Runs the demo. Throws only on errors that a simulated host cannot cause. */
+export async function runExampleDemo(context: DemoContext): Promise<DemoOutcomes> {
+  const renderers = await loadServiceRenderers(quoratePackageRoot)
+  await allowNewGuests(context.lab)
+  const before = await loadCopy(context, renderers)
+  context.print(`A simulated cluster. No server is contacted, and time runs ${demoClockSpeedFactor} times faster.\n\n`)
+  printLabDiagram(context, before.lab)
+
+  printDemoHeading(context, 1, 'You open a pull request that adds a container')
+  printDemoEdit(context, await addDemoFile(context.lab, wikiFile, wiki))
+  const after = await loadCopy(context, renderers)
+
+  printDemoHeading(context, 2, 'quorate comments with what the merge will do')
+  await printComment(context)
+  await saveSite(context, renderers)
+  await writeHostBundlesToFolder(after.rendering, join(context.folder, 'bundles'))
+
+  const initial = addUncreatedGuests(before.rendering, after.rendering)
+  const cluster = await startDemoCluster(initial, renderers, join(context.folder, 'hosts'), 'configured', ['wiki'])
+  try {
+    return await deployChanges({ ...context, renderers, cluster }, before.rendering, after.rendering)
+  } finally {
+    await cluster.close()
+  }
+}
+
+/** Guests are created by the proxmox service. The requirements would reject a guest that depends on one node. */
+async function allowNewGuests(lab: string): Promise<void> {
+  await writeFile(join(lab, 'services/proxmox.yaml'), 'version: 9\n')
+  await rm(join(lab, 'requirements.yaml'))
+}
+
+function loadCopy({ lab, folder, print }: DemoContext, renderers: readonly Renderer[]): Promise<ValidLab> {
+  return loadValidLabOrThrow(lab, folder, renderers, { note: print, colour: false, warnings: false })
+}
+
+async function printComment(context: DemoContext): Promise<void> {
+  const comment = await saveCommentOnNewFile(context, wikiFile)
+  if (comment === null) return printDemoText(context, 'A review needs git. Install git to see the comment.\n')
+  context.print(indentDemoText(formatCommentForTerminal(comment, context.paint, context.columns - demoIndent)))
+}
+
+/** The simulation has to know every guest from the start. The other hosts keep their files from `before`. */
+function addUncreatedGuests(before: LabRendering, after: LabRendering): LabRendering {
+  return { ...after, hosts: { ...after.hosts, ...before.hosts }, contents: { ...after.contents, ...before.contents } }
+}
+
+async function deployChanges(run: DemoRun, before: LabRendering, after: LabRendering): Promise<DemoOutcomes> {
+  await savePlan(run, before, after)
+  printDemoHeading(run, 3, 'You merge, and quorate deploys over SSH')
+  // The hosts already have these files, so this deployment only adopts them.
+  const first = await run.cluster.deploy(before, () => {})
+  if (first.failure !== null) printDemoText(run, `${first.failure.what}\n`)
+  const change = await deployWithProgress(run, after, ['wiki'])
+  const again = await run.cluster.deploy(after, () => {})
+  const isStable = again.exit === 0 && again.steps.length === 0
+  printDemoText(
+    run,
+    `${isStable ? 'A second run finds nothing to do.' : (again.failure?.what ?? 'A second run changed files.')}\n`,
+  )
+
+  printDemoHeading(run, 4, 'A mistake passes every check: pve2 switches to an unplugged NIC')
+  printDemoEdit(run, await applyDemoEdits(run.lab, [unpluggedNic]))
+  const mistake = await deployLockout(run, (await loadCopy(run, run.renderers)).rendering)
+
+  const isAsExpected =
+    first.exit === 0 && first.steps.length === 0 && change.exit === 0 && isStable && mistake.exit === 3
+  printDemoText(run, isAsExpected ? conclusion : 'The demo did not run as expected. See the first error above.\n')
+  return { first, change, again, mistake, isAsExpected }
+}
+
+const conclusion = 'pve1 and pve3 kept quorum.\nWithout the timer, pve2 would have stayed unreachable.\n'
