@@ -30,7 +30,7 @@ export async function deployWithProgress(
   if (run.verbose) return await deployVerbosely(run, target)
   const progress = createBriefProgress(createFullProgress(run), run.paint, shownGuests)
   const outcome = await run.cluster.deploy(target, (event) => printDemoText(run, progress.lines(event), hangingIndent))
-  printDemoText(run, `${progress.close()}${formatBriefOutcome(outcome)}`, hangingIndent)
+  printDemoText(run, `${progress.close(outcome.failure)}${formatBriefOutcome(outcome)}`, hangingIndent)
   return outcome
 }
 
@@ -65,12 +65,12 @@ function firstClause(text: string): string {
 async function deployVerbosely(run: DemoRun, target: LabRendering): Promise<DeployOutcome> {
   const progress = createFullProgress(run)
   const outcome = await run.cluster.deploy(target, (event) => run.print(indentDemoText(progress.lines(event))))
-  run.print(indentDemoText(`${progress.close()}${formatDeploymentOutcome(outcome, true)}`))
+  run.print(indentDemoText(`${progress.close(outcome.failure)}${formatDeploymentOutcome(outcome, true)}`))
   return outcome
 }
 
 function createFullProgress({ cluster }: DemoRun): DeployProgressFormatter {
-  return createDeployProgressFormatter({ now: () => cluster.clock.now(), groups: false })
+  return createDeployProgressFormatter({ now: () => cluster.clock.now(), groups: false, defersCauses: true })
 }
 
 /** A rollout with more steps than this prints a running count instead of one line per step. */
@@ -117,7 +117,10 @@ export function createBriefProgress(
       bufferedLines.set(event.step, `${bufferedLines.get(event.step) ?? ''}${details}`)
       return event.phase === 'confirmed' && !event.isRollback ? confirm(event) : ''
     },
-    close: () => (warnings === 0 ? '' : `${pluralize(warnings, 'warning')} (shown with --verbose)\n`),
+    close(reported) {
+      const hint = warnings === 0 ? '' : `${pluralize(warnings, 'warning')} (shown with --verbose)\n`
+      return `${full.close(reported)}${hint}`
+    },
   }
 }
 
