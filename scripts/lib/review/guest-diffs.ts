@@ -49,8 +49,8 @@ function nameGuest({ part, path }: FileDiff): string {
 
 function generalizePaths(diffs: readonly FileDiff[]): string {
   const nodes = new Set(diffs.map(({ path }) => parseGuestConfigPath(path)?.node))
-  const parts = diffs[0]!.path.split('/').with(-1, 'VMID.conf')
-  return (nodes.size === 1 ? parts : parts.with(-3, 'NODE')).join('/')
+  const path = diffs[0]!.path.replace(/[^/]+$/, 'VMID.conf')
+  return nodes.size === 1 ? path : path.replace(/(?<=\/nodes\/)[^/]+/, 'NODE')
 }
 
 /** Leaves out the line numbers, because they are not those of the file on the node. */

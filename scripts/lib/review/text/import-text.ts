@@ -124,8 +124,8 @@ function formatComparison(files: readonly ImportFileComparison[]): string {
     const shown = kind === 'bytes' ? matching.filter(({ notes }) => notes.length > 0) : matching
     const texts = shown.map(({ host, path, notes, changes }) => {
       const diff = kind === 'found' || kind === 'other' ? (changes ?? ['the diff is too large to show']) : []
-      const lines = isGuestConfigPath(path) ? diff.map(displayGuestHunks) : diff
-      return { host, path, text: [...notes, ...lines].map((line) => `\n      ${sanitizeForDisplay(line)}`).join('') }
+      const hunks = isGuestConfigPath(path) ? diff.map(displayGuestHunks) : diff
+      return { host, path, text: [...notes, ...hunks].map((line) => `\n      ${sanitizeForDisplay(line)}`).join('') }
     })
     const heading = `${pluralize(matching.length, 'file is', 'files are')} ${what}`
     return [heading, ...mergeAcrossHosts(texts).map((line) => `  ${line}`)]
