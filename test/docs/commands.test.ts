@@ -54,7 +54,7 @@ const sysctlSteps = [20, 10].flatMap((value) =>
 function listLanSteps(page: string): readonly Step[] {
   const steps = stepsOf(readPage(page)).filter(({ task }) => task !== firstDayTasks.growth)
   if (page === repairPage) return [...sysctlSteps, ...steps]
-  // The next page needs a cluster, so this is the order without GitHub. first-day.test.ts has the review first.
+  // The guides need a cluster, so this is the order without GitHub. first-day.test.ts has the review first.
   if (page === firstLabPage) return [...steps, ...readSection(pullRequestPage, firstDayTasks.deploy)]
   if (page !== pullRequestPage) return steps
   const others = steps.filter(({ task }) => task !== firstDayTasks.container && task !== firstDayTasks.deploy)
