@@ -43,7 +43,8 @@ test('creates the wiki as planned, then finds nothing to do, then rolls back a m
   const ends = (run: { hosts: Record<string, { outcome: string }> }) =>
     Object.values(run.hosts).map(({ outcome }) => outcome)
   assert.is(first.exit, 0)
-  assert.equal(ends(change), ['applied', 'applied', 'applied', 'unchanged', 'unchanged', 'unchanged'])
+  const applied = Object.keys(change.hosts).filter((host) => change.hosts[host]!.outcome === 'applied')
+  assert.equal(applied, ['dns1', 'dns2', 'wiki'])
   assert.match(readFileSync(join(folder, 'hosts/pve1/etc/pve/nodes/pve1/lxc/110.conf'), 'utf8'), 'hostname: wiki')
   assert.equal([again.steps.length, ...ends(again)], [0, ...Array.from({ length: 6 }, () => 'unchanged')])
   const planned = JSON.parse(readFileSync(join(folder, 'plan.json'), 'utf8')) as { rollout: { digest: string } }
@@ -86,7 +87,7 @@ test('tells the story of the README in two screens', ({ report }) => {
   const withoutAddress = (text: string) => text.replace(/addresses: .*/, '')
   assert.is(withoutAddress(`${file.match(/(?<=^ +\+ ).*/gm)?.join('\n')}\n`), withoutAddress(guest))
   assert.match(comment, /│ ✅ .*wiki/)
-  assert.match(deployment, /wiki: .*110[^]*confirmed[^]*nothing to do/)
+  assert.match(deployment, /confirmed[^]*wiki: creating container 110[^]*nothing to do/)
   assert.equal(lockout.match(/(?<=^ +\d\d:\d\d {2})\w+/gm), ['pve2', 'pve2', 'pve2'])
   assert.match(lockout, /pve2 would have stayed\s+unreachable/)
 })
