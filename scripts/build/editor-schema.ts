@@ -8,7 +8,7 @@ import { fileSchemasFolder } from '../lib/repository/editor-settings.ts'
 export function generateFileSchemas(schema: LabJsonSchema): ReadonlyMap<string, string> {
   const defs = listExplainCommandTopics(schema).map((topic) => resolveExplainCommandTopic(topic).def)
   return new Map(
-    defs.map((def) => [`${fileSchemasFolder}/${def}.json`, `{ "$ref": "../lab.schema.json#/$defs/${def}" }\n`]),
+    defs.map((def) => [`${fileSchemasFolder}/${def}.json`, `{ "$ref": "../../lab.schema.json#/$defs/${def}" }\n`]),
   )
 }
 

@@ -25,8 +25,8 @@ test('lab.schema.json is up to date (npm run schema)', () => {
   assert.is(JSON.stringify(kept), JSON.stringify(toEditorSchema(assembleLabJsonSchema(renderers))))
 })
 
-test('schemas/ is up to date (npm run schema)', () => {
-  const paths = readdirSync(join(quoratePackageRoot, 'schemas')).map((name) => `schemas/${name}`)
+test('scripts/schemas/ is up to date (npm run schema)', () => {
+  const paths = readdirSync(join(quoratePackageRoot, 'scripts/schemas')).map((name) => `scripts/schemas/${name}`)
   assert.equal(
     Object.fromEntries(paths.map((path) => [path, readFileSync(join(quoratePackageRoot, path), 'utf8')])),
     Object.fromEntries(generateFileSchemas(assembleLabJsonSchema(renderers))),

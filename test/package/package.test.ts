@@ -45,7 +45,6 @@ const packed = [
   'package.json',
   'package-lock.json',
   'lab.schema.json',
-  'schemas',
   'lab',
   'tsconfig.json',
   'tsconfig.types.json',

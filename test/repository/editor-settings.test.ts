@@ -59,7 +59,7 @@ test('nothing is underlined in the example lab', () =>
   }))
 
 const { 'yaml.schemas': mappings } = JSON.parse(formatEditorSettings()) as { 'yaml.schemas': Settings }
-const guestSchema = './node_modules/quorate/schemas/guest.json'
+const guestSchema = './node_modules/quorate/scripts/schemas/guest.json'
 
 test("the mappings are inserted, and the user's settings, comments and line endings stay", () => {
   for (const [before, after] of [

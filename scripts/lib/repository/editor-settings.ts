@@ -12,7 +12,7 @@ export const editorSettingsPath = '.vscode/settings.json'
  * The package's folder with one schema for each kind of lab file. In its settings, yaml-language-server 1.25 does not
  * resolve a relative path that has a fragment, such as "lab.schema.json#/$defs/guest".
  */
-export const fileSchemasFolder = 'schemas'
+export const fileSchemasFolder = 'scripts/schemas'
 
 const schemasKey = 'yaml.schemas'
 
