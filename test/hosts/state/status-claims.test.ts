@@ -43,12 +43,15 @@ function createCommands({ guests = [wiki], storageCfg = pbs, content = { safe: [
     if (program === 'pct') return 'status: running\n'
     if (program === 'pvesm') return `hostname: ${path.endsWith('-other') ? 'other' : 'wiki'}\n`
     if (rest.includes('storage.cfg')) return `\n==> storage.cfg\n${storageCfg}`
+    // The folder of "local" is either empty or not, and has no logs.
+    if (rest.includes('/var/lib/vz/dump')) return content['local']?.length === 0 ? '' : null
     if (program !== 'pvesh') return '\n==> nodes/pve1/qemu-server/900.conf\nname: base\ntemplate: 1\n'
     if (path === '/cluster/resources') return guests
     const listed = content[path.split('/')[4] ?? '']
     if (listed !== undefined) return listed === 'stale' ? [] : listed
     return Object.entries(content).map(([storage, volumes]) => ({
       storage,
+      content: 'backup',
       shared: storage !== 'local',
       active: Array.isArray(volumes),
     }))
