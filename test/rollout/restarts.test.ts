@@ -44,7 +44,7 @@ test('guests of one group restart one at a time, and the plan names what each re
   assert.equal(first?.writes[0]?.acts, [{ run: ['pct', 'reboot', '111'] }])
   const names = { columns: 200, from: null, to: null, lines: () => null }
   const text = formatRolloutPlan({ kind: 'rollout', rollout }, names)
-  assert.match(text, /pct reboot 111 +dns1: dnsmasq/)
+  assert.match(text, /pct reboot VMID +dns1, dns2: dnsmasq/)
   assert.match(text, /dns1 will reboot.* features /)
 })
 
