@@ -70,7 +70,7 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
 
   const loadImport = async () => (await import('../../commands/import.ts')).runImportCommand
   const importExample = 'import pve1=198.51.100.11 pve2=203.0.113.12 pve3=192.0.2.13'
-  addCommand('import', 'create only the lab folder from existing hosts (see init --import)', importExample, loadImport)
+  addCommand('import', 'write only a lab folder from existing hosts', importExample, loadImport)
     .argument('<host...>', 'the nodes and guests to import, each as NAME=ADDRESS or a resolvable name')
     .option('--out <dir>', 'a new or empty folder for the lab', 'lab')
     .option('--user <name>', 'SSH user', 'root')
