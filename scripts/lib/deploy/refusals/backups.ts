@@ -109,12 +109,14 @@ async function checkPlace(
     .find((old) => describeBackupPlace(old) === place && old.list('content').includes('backup'))
   const isChanged =
     oldStorages.get(id)?.text !== storage?.text || change.storageSecrets.some(({ path }) => path.endsWith(`/${id}.pw`))
+
   const listChanges = (more: BackupHistory = {}) =>
     listRetentionChanges(run, change, { ...history, ...more }).filter((each) => each.storage === id)
   const changes = listChanges()
   const mustList = reader !== undefined && (changes.length > 0 || isChanged)
   const listed = mustList ? await listUnprotectedBackups(run.session, change.joined, reader) : []
   const error = storage === undefined ? missingStorageReason : typeof listed === 'string' ? listed : undefined
+
   // A correction may let the jobs reach a guest's backups for the first time. An account may see only its own.
   const mayReveal = isChanged && (error !== undefined || reader?.get('username') !== storage?.get('username'))
   const isUnseen = ({ vmid }: BackupRetentionChange) =>
@@ -123,6 +125,7 @@ async function checkPlace(
     ...changes.filter((each) => !isUnseen(each)),
     ...listChanges(reader === undefined ? {} : { unreachedPlace: place }).filter(isUnseen),
   ].filter(({ vmid }) => !isLossAccepted(run, `backups@${vmid}`))
+
   const isLabJob = (job: string) => change.managedEntries['jobs.cfg']?.includes(job) === true
   const newJobs = jobs
     .filter((job) => isLabJob(job.id) && !oldJobs.some((old) => isSameJobAndPlace(old, job)))
@@ -130,6 +133,7 @@ async function checkPlace(
     .map((job) => job.id)
   const pausedJobs = jobs.filter(({ pausedAt }) => pausedAt !== null).map((job) => job.id)
   const canWait = ({ job }: BackupRetentionChange) => newJobs.includes(job) || pausedJobs.includes(job)
+
   const unchecked = unique(changes.filter((each) => !canWait(each)).map(({ vmid }) => vmid))
   const warn = (warning: string) => reportWarningsOnce(run, [warning])
   for (const { job } of changes)
@@ -142,6 +146,7 @@ async function checkPlace(
     warn(
       `cannot determine which backups on "${id}" the lab's job would prune, because ${error}; before the job next runs, protect any backups of guest ${unchecked.join(', ')} that you want to keep`,
     )
+
   const losses = changes.flatMap((each) => {
     const backups = typeof listed !== 'string' ? listed : canWait(each) ? [] : null
     return findBackupsLostToRetention(each, backups, run.clock.now()) ?? []

@@ -53,6 +53,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
   } catch (error) {
     return abortBeforeActivation(context, job, error)
   }
+
   const { seconds, soakSeconds, endpoints, peerLogins, groupChecks, isAtHaLimit = false } = ready
   const armedAt = new Date(clock.now()).toISOString()
   const until = clock.now() + seconds * 1000
@@ -60,6 +61,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
   let isLate = false
   let isFinal = false
   let rebooted: readonly string[] = []
+
   const rollBack = async (
     code: FailureCode,
     reason: string,
@@ -77,6 +79,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
     for (const { host } of job.guests) session.reconnect(host)
     return { kind: 'undone', code, why, faults: failures, armedAt, hosts: reverted, hadConcurrentWrite, rebooted }
   }
+
   try {
     return await runArmedPhases()
   } catch (error) {
@@ -91,6 +94,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
   async function runArmedPhases(): Promise<StepResult> {
     await armStepRollbackTimers(context, job, seconds)
     reportPhase(context, job, 'armed', `${seconds} s`)
+
     phase = 'activating'
     const activation = await activateStep(context, job, seconds)
     const { disconnected, stopped, failures, idleUnits, pendingGuestChanges } = activation
@@ -100,11 +104,13 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
     const loss =
       disconnected.length === 0 ? '' : `; the connection to ${disconnected.join(', ')} was lost in the process`
     reportPhase(context, job, 'activated', `${describeActions(job)}${loss}`)
+
     // Reconnects, because existing connections may survive a change that blocks new ones.
     for (const host of job.step.affects) session.reconnect(host, listOpenedEndpoints(job, host))
     const running = job.guests.filter(({ host }) => !stopped.includes(host))
     for (const { host, newEndpoints } of running) session.reconnect(host, newEndpoints)
     await mapConcurrently(running, (guest) => restartFailedGuestUnits(session, guest))
+
     const runningHostChecks = job.hostHealthChecks
       .filter(({ group }) => !stopped.includes(group.id))
       .map((spec) => omitUnitChecks(spec, idleUnits.get(spec.group.id) ?? []))
@@ -123,6 +129,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
       (await detectLockout(context, newAddresses, until))
     isFinal = problem?.isFinal === true
     if (problem !== null) return rollBack(problem.code, problem.text, problem.faults)
+
     const cephProblem = (await context.ceph?.waitUntilRecovered(until - secondsReservedForStepConfirm * 1000)) ?? null
     if (cephProblem !== null) return rollBack('ceph-not-recovered', cephProblem, [cephProblem])
     const overwriteProblem = await detectOverwrittenConfigEntries(session, job.sharedWrites)
@@ -139,6 +146,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
       return { ...result, next: adviseOnPveConfigProblems(losses) }
     }
     reportPhase(context, job, 'probed', describeProbedGroups(groupChecks))
+
     try {
       if (lockstep !== undefined) await confirmLockstepChange(context, chooseLockstepLeader(job, lockstep))
       else for (const item of job.stages) await confirmStepOnHost(context, item)
