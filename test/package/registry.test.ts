@@ -105,8 +105,8 @@ test('outside a lab, the documented form fails, while a plain npx runs the unrel
   assert.match((await shell(root, 'npx quorate check')).said, 'unrelated')
 })
 
-test('npx runs a package that it downloaded earlier, until the folder that the manual names is deleted', async () => {
-  const [, cache = ''] = /`(~\/\.npm\/\w+)`/.exec(readPage('docs/operate/other-ci.md')) ?? []
+test('npx runs a package that it downloaded earlier, until the folder that the changelog names is deleted', async () => {
+  const [, cache = ''] = /`(~\/\.npm\/\w+)`/.exec(readPage('CHANGELOG.md')) ?? []
   assert.is(cache, '~/.npm/_npx')
   const { said } = await shell(root, `npx quorate >/dev/null; ${documentedForm}; rm -r ${cache}; ${documentedForm}`)
   assert.equal([said.match(/^unrelated$/gm)?.length, said.includes('npx canceled')], [1, true], said)
