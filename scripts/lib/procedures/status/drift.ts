@@ -8,11 +8,12 @@ import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { queryCephStatus, type CephStatus } from '../../proxmox/ceph/read-cluster.ts'
 import { queryGuestGroupStatus, type GuestGroupStatus } from '../../hosts/groups/endpoint-probe.ts'
 import { findExpectedCommit, findHostsOnOlderCommit, type DeployedCommitHistory } from '../../hosts/outdated-hosts.ts'
+import { readLastCommit } from '../../deploy/host-commits.ts'
 import { queryRemovedGuests } from '../../proxmox/guests/removed-guests.ts'
 import { holdHaFiles } from '../../proxmox/cluster/major-upgrade-hold.ts'
 import { findDriftedFiles } from '../../hosts/state/assess.ts'
 import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
-import type { LabFacts } from '../../hosts/state/facts.ts'
+import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
 import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import type { SshHostConnector } from '../../ssh/remote.ts'
 import type { Session } from '../../hosts/session.ts'
@@ -148,7 +149,9 @@ export async function queryLabDriftStatus(
     const outdatedHosts = history && (await findHostsOnOlderCommit([...facts.values()], hold.target, history))
     const manifests = [...facts.values()].flatMap(({ manifest }) => manifest ?? [])
     const tasks = await queryPartTasks(session, manifests)
-    const removedGuests = await queryRemovedGuests(commands, facts, rendering)
+    const removedGuests = await queryRemovedGuests(commands, facts, rendering, (fact) =>
+      isAheadOfCheckout(fact, history),
+    )
     const unreachable = new Set(inspected.unreachable.keys())
     const groups = probesGroups ? await queryGuestGroupStatus(session, rendering, unreachable) : {}
     const nodes = hosts.filter((host) => rendering.hosts[host]?.kind === 'node')
@@ -283,4 +286,9 @@ export function haveAllHostsAnswered({ hosts, maintenance, stoppedGuests = {} }:
 
 export function hasStuckRollback({ hosts }: Pick<LabDriftStatus, 'hosts'>): boolean {
   return Object.values(hosts).some(({ stuckRollback }) => stuckRollback !== undefined)
+}
+
+async function isAheadOfCheckout(fact: HostFacts, history: DeployedCommitHistory | undefined): Promise<boolean> {
+  const commit = readLastCommit(fact)
+  return commit !== null && history !== undefined && !(await history.isAncestor(commit, 'HEAD'))
 }

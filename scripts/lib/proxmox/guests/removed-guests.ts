@@ -10,16 +10,22 @@ import { isRecordedGuest } from './identity.ts'
 import { nullForFailure } from '../../failure.ts'
 import { getOwn } from '../../../../renderers/shared/collections.ts'
 
-/** Returns the notes by node. Asks only the nodes that have such a guest. */
+/**
+ * Returns the notes by node. Asks only the nodes that have such a guest. A node that `isAhead` of the checkout gets no
+ * notes, because its guests may be in a commit that has not been pulled.
+ */
 export async function queryRemovedGuests(
   commands: PveQueryRunner,
   facts: LabFacts,
   lab: LabRendering,
+  isAhead: (fact: HostFacts) => Promise<boolean>,
 ): Promise<ReadonlyMap<string, readonly string[]>> {
   const nodes = [...facts.values()].filter((fact) => describeRemovedGuests(fact, lab).length > 0)
-  const notes = await mapConcurrently(nodes, async (fact) => {
+  const notes = await mapConcurrently(nodes, async (fact): Promise<readonly [string, readonly string[]]> => {
+    if (await isAhead(fact)) return [fact.host, []]
+
     const cluster = await readGuestStorageUses(commands, fact.host).catch(nullForFailure)
-    return [fact.host, describeRemovedGuests(fact, lab, cluster?.guests)] as const
+    return [fact.host, describeRemovedGuests(fact, lab, cluster?.guests)]
   })
   return new Map(notes)
 }
