@@ -72,7 +72,7 @@ test('each kind of refusal offers only the steps that can end it', () => {
     [refusal('secret-missing', 'run "quorate secrets set a"'), ['Fix', 'Workstation']],
     [refusal('lease-held', 'wait'), ['Retry']],
     [refusal('hosts-ahead', 'run "git pull"'), ['Continue', 'Fix']],
-    [down, ['Continue', 'Fix', 'Retry']],
+    [down, ['Continue', 'Fix', 'Fix', 'Retry']],
   ]
   for (const [failure, expected] of cases) {
     const { text, labels } = report(refusedBy(failure))
@@ -94,6 +94,11 @@ test('advice about --identity is translated into the secret of the workflow', ()
   const rejected = createSshLoginError('pve1', '192.0.2.11', 'root', new Error('authentication methods failed')).failure
   assert.match(report(refusedBy(rejected)).text, 'logs in with the secret `SSH_KEY`')
   assert.not.match(report(refusedBy(down)).text, 'SSH_KEY')
+})
+
+test('the tunnel is named if the runner has reached no host, and not if a step has cut one off', () => {
+  assert.match(report(refusedBy(down)).text, 'the secret `WIREGUARD`')
+  assert.not.match(report({ ...sampleEndings['reverted']!.outcome!, failure: down }).text, 'WIREGUARD')
 })
 
 test('the cause of a failed step is stated once', () => {

@@ -145,6 +145,10 @@ function listFixSteps({ outcome, exit }: DeploymentExit, { inputs = {} }: Recove
   const fixes = failures.flatMap(({ code }) => (causedElsewhere.has(code) ? [] : [replacedAdvice[code] ?? general]))
   if (failures.some(({ suggests }) => suggests?.identity === true))
     fixes.unshift('the workflow logs in with the secret `SSH_KEY`, which must be a private key that the hosts accept')
+  if (failures.some(({ code }) => code === 'host-unreachable') && !hasBegun(outcome))
+    fixes.unshift(
+      "if the hosts are up, check the runner's route to them, such as the secret `WIREGUARD`, its endpoint and your router's port forward",
+    )
   return unique(fixes).map((fix) => `Fix: ${fix}`)
 }
 
