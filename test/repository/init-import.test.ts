@@ -83,6 +83,7 @@ test('a refusal says how to go on, and leaves no folder', async () => {
     ['--import --server 192.168.1.12', 4, '--server 192.168.1.12 192.168.1.11 192.168.1.13'],
     [`--import ${all} 192.168.1.11`, 4, 'list each server once'],
     [`--import --known-hosts /dev/null ${all}`, 4, '192.168.1.11=SHA256:…'],
+    ['--import --server 127.0.0.1:1', 4, 'nothing was written next check the address after --server'],
     [`--import --repository no-subscription ${all}`, 2, 'omit --repository'],
     ['--import --node pve1=192.168.1.11/24', 2, 'with --server'],
     [`--import --name No ${all}`, 2, '--name'],
@@ -109,13 +110,19 @@ test("the page's commands change no host, and then the README's container is cre
     /# vmid: 110\n# node: pve1\n.*\n# {3}lan: 192\.168\.1\.20\n/,
   )
   assert.match(readFileSync('lab/guests/docker.yaml', 'utf8'), 'lan: 192.168.1.22')
-  assert.not.match(readFileSync('README.md', 'utf8'), /quorate trust|--import/)
+  assert.not.match(readFileSync('README.md', 'utf8'), /quorate trust|--import|--adopt/)
 
   writeFileSync('lab/guests/wiki.yaml', wiki)
   shell("git commit -am 'Add the wiki'")
   await run('deploy --apply')
   const created = readFileSync(onNode('etc/pve/nodes/pve1/lxc/110.conf'), 'utf8')
   assert.match(created, /^net0: .*bridge=vmbr0,gw=192\.168\.1\.1,.*ip=192\.168\.1\.20\/24/m)
+
+  // A clone that has not pulled the merge must not be told to destroy the new guest.
+  shell('git reset -q --hard HEAD~')
+  const { out } = await run('status')
+  assert.match(out, 'not in the history of this checkout')
+  assert.not.match(out, 'pct destroy')
 })
 
 test('secrets stay on the servers without a key, and are encrypted for one that the user agrees to', async () => {

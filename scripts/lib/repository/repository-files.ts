@@ -57,7 +57,9 @@ export async function generateImportedRepositoryFiles(
 type LabFiles = Readonly<Record<string, string>>
 
 async function generateRepositoryFiles(
-  answers: Pick<InitAnswers, 'name' | 'recipients' | 'nodes' | 'witness'> & { readonly isImported?: true },
+  answers: Pick<InitAnswers, 'name' | 'recipients' | 'nodes' | 'witness' | 'installed'> & {
+    readonly isImported?: true
+  },
   labFiles: LabFiles,
   ci: LabCiSystem,
 ): Promise<Readonly<Record<string, string>>> {
@@ -69,10 +71,20 @@ async function generateRepositoryFiles(
   const pins = [...nodes, ...(answers.witness === null ? [] : [answers.witness])].map((node) => `${node}=SHA256:…`)
   const addresses = answers.nodes.map(({ addresses: [first = ''] }) => first.split('/')[0])
   const isImported = answers.isImported === true
+  const arePinned = isImported || (answers.installed !== undefined && answers.witness === null)
   const hasExampleGuest = hasExampleContainer(labFiles)
   return {
     'README.md': formatWithPlaceholders(
-      template(readme, { name: answers.name, packageFile, pins, addresses, ci, hasExampleGuest, isImported }),
+      template(readme, {
+        name: answers.name,
+        packageFile,
+        pins,
+        addresses,
+        ci,
+        hasExampleGuest,
+        isImported,
+        arePinned,
+      }),
     ),
     'package.json': json({ private: true, dependencies: { quorate: `file:${packageFile}` } }),
     [npmSettingsPath]: addNpmSettings(''),

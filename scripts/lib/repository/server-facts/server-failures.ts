@@ -20,3 +20,10 @@ export function malformedReportError(login: SshEndpoint, part: string): FailureE
   const next = 'make sure that the SSH user can run sh, base64 and ip on the server, or describe the server with --node'
   return serverError('malformed-reply', login, what, next)
 }
+
+/** The usual advice for an unreachable host is about a lab, and there is none yet. Returns any other error unchanged. */
+export function adviseOnUnreachableServer(error: FailureError, login: SshEndpoint): FailureError {
+  const { code, what } = error.failure
+  if (code !== 'host-unreachable') return error
+  return serverError(code, login, what, 'check the address after --server, and that the server is up and runs sshd')
+}

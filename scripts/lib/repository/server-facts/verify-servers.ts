@@ -20,11 +20,11 @@ import {
   createConnectorFromOptions,
   parseKnownHostsFile,
 } from '../../ssh/trust/access.ts'
-import { usageError } from '../../failure.ts'
+import { asFailure, usageError } from '../../failure.ts'
 import { showValue } from '../../definition/display-value.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { parseIpAddress } from '../../../../renderers/shared/network/subnet.ts'
-import { serverError } from './server-failures.ts'
+import { adviseOnUnreachableServer, serverError } from './server-failures.ts'
 
 export interface ServerLoginRequest {
   /** Each is "[USER@]ADDRESS[:PORT][=FINGERPRINT]". The defaults are root and 22. */
@@ -77,7 +77,10 @@ export async function verifyServers(request: ServerLoginRequest): Promise<Verifi
     const known: KnownHosts = { keysFor: (address, port) => parseKnownHosts(pins()).keysFor(address, port) }
     const scan = await createKeyScannerFromCliOptions(routes, known, access, request.agent)
     for (const server of servers) {
-      const presented = (await scan(server.host, directRoute(server.login))).flatMap(({ keys }) => keys)
+      const scanned = await scan(server.host, directRoute(server.login)).catch((error: unknown) => {
+        throw adviseOnUnreachableServer(asFailure(error), server.login)
+      })
+      const presented = scanned.flatMap(({ keys }) => keys)
       verified.push({ ...server, key: await verifyServerHostKey(server, presented, verifiers) })
     }
     await writeFile(join(access.lab, 'known_hosts'), pins())
