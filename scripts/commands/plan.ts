@@ -38,7 +38,9 @@ export async function runPlanCommand(options: PlanCommandOptions, output: Termin
   const [oldLab, newLab] = labs
   if (oldLab !== undefined && newLab !== undefined) terminal.note(describeRenamedHosts(oldLab, newLab))
   if (note !== '') terminal.note(note)
-  const { result: planned, effects, edits } = planWithEffects(sides)
+  const { result: planned, effects: found, edits } = planWithEffects(sides)
+  const abandoned = found.some(isCreation) ? await findAbandonedGuests(options.lab) : new Map<number, string>()
+  const effects = qualifyReusedVmids(found, after, abandoned)
   const result = addPredictedDuration(planned, sides)
   const textOptions = {
     columns,
@@ -52,11 +54,9 @@ export async function runPlanCommand(options: PlanCommandOptions, output: Termin
   }
   const isJson = options.json || options.format === 'json'
   const document = isJson && buildPlanJsonOutput(result, before.hosts, after, effects, edits)
-  const abandoned =
-    !isJson && effects.some(isCreation) ? await findAbandonedGuests(options.lab) : new Map<number, string>()
   const formatText = () =>
     options.format === 'mermaid' && result.kind === 'rollout'
       ? rolloutMermaidDiagram(result.rollout)
-      : formatRolloutPlan(result, { ...textOptions, effects: qualifyReusedVmids(effects, after, abandoned), edits })
+      : formatRolloutPlan(result, { ...textOptions, effects, edits })
   return printResult(output, document, formatText, result.kind === 'rollout' ? 0 : 4)
 }

@@ -148,7 +148,7 @@ test('plan and diff agree on files that change without a step, and a plan knows 
   const repository = await createTemporaryRepository()
   const run = async (command: string) => {
     const { printed, terminal } = recordingTerminal({ columns: 400 })
-    const args = [command, '--lab', join(repository.folder, 'lab'), '--base', 'HEAD']
+    const args = [...command.split(' '), '--lab', join(repository.folder, 'lab'), '--base', 'HEAD']
     assert.is(await runCli(args, terminal, plainCliHooks), 0, printed.note)
     return printed.out.replaceAll(/\s+/g, ' ')
   }
@@ -169,6 +169,7 @@ test('plan and diff agree on files that change without a step, and a plan knows 
     await repository.commit({})
     await repository.write({ 'lab/guests/wiki.yaml': guest })
     assert.match(await run('plan'), /^Reuses or creates wiki\..* belonged to blog, .* it is renamed to wiki and keeps/)
+    assert.match(await run('comment --dry-run'), /### ✅ Reuses or creates wiki\..* belonged to blog/)
   } finally {
     await repository.remove()
   }
