@@ -24,10 +24,10 @@ interface MemoryDouble {
   call(node: string, words: readonly string[]): Promise<ShellResult>
 }
 
-/** Neither double has disks, locks, storage.cfg or pvestatd, and every start succeeds. */
+/** Neither double has disks, locks, PID files, storage.cfg or pvestatd, and every start succeeds. */
 const unreachableSetUp = /break_start|edit_conf|systemctl|_lock|storages/
 const unreachableTitle =
-  /^(?:qm migrate fails if its task|an offline storage|the API handlers|the newest task|\w+ migrate (?:copies the disks|fails if the target lacks))/
+  /^(?:qm migrate fails if its task|a \w+ VM has \w+ PID file|an offline storage|the API handlers|the newest task|\w+ migrate (?:copies the disks|fails if the target lacks))/
 
 /** Each call goes to this process through descriptor 3. The reply is one line: the exit code and the output. */
 const prelude = String.raw`call() {
