@@ -15,9 +15,13 @@ export const newLabKeys: readonly RegExp[] = [
   /,\s*"router": \{[^{}]*"address": "172\.25\.8\.\d+"[^{}]*\}/g,
 ]
 
+/** These files of test/settings exist only for such keys, so they are removed too. */
+export const newLabFiles: readonly string[] = ['guests/gone.yaml']
+
 /** The cases that exist to show a rule or a key that the release lacks. Their own tests have the expected output. */
 export const newCases = [
-  /^errors\/(?:entries-joined|tag-case-differs)$/,
+  /^errors\/(?:destroy-keys|destroy-true|entries-joined|tag-case-differs)$/,
+  /^mistakes\/proxmox-guests\/(?:access-to-destroyed-guest|destroy-)/,
   /^mistakes\/custom\/(?:command-|item-empty|script-not-executable|template-without-extension|windows-line-endings)/,
   /^mistakes\/(?:proxmox\/option-|zerotier\/zerotier-)/,
 ]
@@ -40,6 +44,9 @@ export const newHistoryCommands: readonly string[] = ['changePool', 'destroyGues
 
 /** quorate's own programs that this version replaces in the histories' lab, after the release has deployed it. */
 export const replacedPrograms: readonly string[] = []
+
+/** Whether the first run records manifests that differ although the files do not. The nodes' now tolerate a warning of ifupdown2. */
+export const hasNewManifests: boolean = true
 
 const manifests = /: (?:render --json: stdout|out\/[^/]+\/manifest\.json)$/
 const printedDiffs = /: diff(?: --format markdown)?(?: --base HEAD)?: stdout$/
@@ -103,6 +110,17 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       where: /: status$/,
       lines:
         /^[-+](?:no deployment is recorded, because this clone has no |the deployment of \w+ failed or was interrupted )/,
+    },
+    {
+      reason: 'init has --import.',
+      where: /^help: (?:init |import )?--help: stdout$/,
+      lines:
+        /create the repository of a new lab|a lab (?:folder )?from (?:the configuration of )?existing hosts|^\+ +(?:--import |servers that are already in use|them\. --server must)/,
+    },
+    {
+      reason: 'The demo leaves a comment and a site.',
+      where: /^help: demo --help: stdout$/,
+      lines: /^[-+] +--folder <dir> /,
     },
     {
       reason: 'The completion script is saved to a file.',

@@ -8,7 +8,7 @@ import { brokenLabNames, brokenLabSources } from '../definition/broken-lab.ts'
 import { listMistakeLabs } from '../renderers/mistakes/index.ts'
 import { labValuesToSources } from '../settings/lab-files.ts'
 import { buildSettingCase, listSettingCommits, locateAllSettings } from '../settings/setting-cases.ts'
-import { fileWithOtherFailures, newCases, newLabKeys } from './intended-differences.ts'
+import { fileWithOtherFailures, newCases, newLabFiles, newLabKeys } from './intended-differences.ts'
 
 /** File contents by path relative to the lab's folder. */
 export type LabFiles = Readonly<Record<string, string>>
@@ -40,7 +40,11 @@ const toFiles = (sources: readonly LabSourceFile[]): LabFiles =>
 const withoutNewKeys = (text: string) => newLabKeys.reduce((rest, key) => rest.replace(key, ''), text)
 
 const toReleasedFiles = (values: Parameters<typeof labValuesToSources>[0]): LabFiles =>
-  toFiles(labValuesToSources(values).map((source) => ({ ...source, text: withoutNewKeys(source.text) })))
+  toFiles(
+    labValuesToSources(values)
+      .filter(({ path }) => !newLabFiles.includes(path))
+      .map((source) => ({ ...source, text: withoutNewKeys(source.text) })),
+  )
 
 /** A number below `limit`. It depends only on the name, so that a new case does not change what the others run. */
 const pickByName = (name: string, limit: number) => createHash('sha256').update(name).digest().readUInt32BE() % limit

@@ -9,7 +9,7 @@ import { createTemporaryRepository } from '../bundle/temporary-repository.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { startTestBench } from '../deployment/bench.ts'
 import type { DeployerKill } from '../deployment/histories/run-deployer.ts'
-import { replacedPrograms } from './intended-differences.ts'
+import { hasNewManifests, replacedPrograms } from './intended-differences.ts'
 import { customCommand, type Harness } from './with-hosts.ts'
 
 export interface TakeoverCase {
@@ -59,8 +59,8 @@ export async function assertTakeover(old: Harness, now: Harness, { kill, reactio
 }
 
 /**
- * The first run may write the records of guests that the old version lacks, and replace quorate's own programs in steps
- * without actions.
+ * The first run may write the records of guests that the old version lacks, record new manifests, and replace quorate's
+ * own programs in steps without actions.
  */
 async function assertNothingToDo(now: Harness, bench: Parameters<Harness['runDeployer']>[0]): Promise<void> {
   for (const isFirst of [true, false]) {
@@ -70,7 +70,8 @@ async function assertNothingToDo(now: Harness, bench: Parameters<Harness['runDep
     const isUpgrade =
       work.length > 0 && work.every(([kind, , , path = '']) => kind === 'file' && replacedPrograms.includes(path))
     const stepVerbs = isUpgrade ? ['open', 'stage', 'arm', 'activate', 'confirm', 'prune'] : []
-    const allowed = isFirst ? ['guestfiles', ...stepVerbs] : []
+    const recordVerbs = hasNewManifests && work.length === 0 ? ['open', 'stage', 'record', 'prune'] : []
+    const allowed = isFirst ? ['guestfiles', ...stepVerbs, ...recordVerbs] : []
     const sent = calls.flatMap(({ host, verb }) => (allowed.includes(verb) ? [] : `${host} ${verb}`)).join(', ')
     assert.ok(outcome?.exit === 0 && sent === '', `this version has something to do: ${sent}\n${printed}`)
     if (calls.length === 0) return

@@ -34,13 +34,7 @@ export interface HistoryCase {
 }
 
 /** One export from each file of the harness. */
-export const harnessExports = [
-  'commandArbitraries',
-  'runHistory',
-  'createTransport',
-  'readClusterState',
-  'runCommandLine',
-]
+export const harnessExports = ['renameGuest', 'runHistory', 'createTransport', 'readClusterState', 'runCommandLine']
 
 export async function loadHarness(root: string): Promise<Harness> {
   // The copy keeps the original runDeployer.
