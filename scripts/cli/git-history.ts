@@ -62,6 +62,10 @@ export async function openGitHistory(
     ...openGuestNameHistory(folder),
     deployed: await git.deployedCommit(),
     isAncestor: (commit, descendant) => git.isInHistory(commit, descendant),
+    async isAheadOfCheckout(commit) {
+      const head = await git.head()
+      return head !== null && !(await git.isInHistory(commit, head))
+    },
     async render(revision) {
       const request = { repoRoot, git, labPath, packageRoot: quoratePackageRoot, lab: '', revision, render }
       const rendering = await tryRenderLabAtGitRevision(request)

@@ -45,7 +45,7 @@ export const newHistoryCommands: readonly string[] = ['changePool', 'destroyGues
 /** quorate's own programs that this version replaces in the histories' lab, after the release has deployed it. */
 export const replacedPrograms: readonly string[] = []
 
-/** Whether the first run records manifests that differ although the files do not. The nodes' now tolerate a warning of ifupdown2. */
+/** Whether the first run records new manifests although no file changes. They now tolerate a warning of ifupdown2. */
 export const hasNewManifests: boolean = true
 
 const manifests = /: (?:render --json: stdout|out\/[^/]+\/manifest\.json)$/

@@ -123,6 +123,10 @@ test("the page's commands change no host, and then the README's container is cre
   const { out } = await run('status')
   assert.match(out, 'not in the history of this checkout')
   assert.not.match(out, 'pct destroy')
+
+  // A branch without commits has no history to compare with.
+  shell('git checkout -q --orphan empty')
+  assert.match((await run('status')).out, 'wiki (container 110) is no longer in the lab')
 })
 
 test('secrets stay on the servers without a key, and are encrypted for one that the user agrees to', async () => {

@@ -11,6 +11,8 @@ export interface DeployedCommitHistory extends GuestNameHistory {
   /** The commit that was last deployed to all hosts, as far as this clone knows. */
   readonly deployed: string | null
   isAncestor(commit: string, descendant: string): Promise<boolean>
+  /** Whether the history of HEAD lacks the commit. False on a branch without commits. */
+  isAheadOfCheckout(commit: string): Promise<boolean>
   /**
    * Renders a commit with the running quorate release, so that two commits differ only in their labs. Returns null if
    * this clone cannot render it.

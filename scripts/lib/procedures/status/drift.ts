@@ -290,5 +290,5 @@ export function hasStuckRollback({ hosts }: Pick<LabDriftStatus, 'hosts'>): bool
 
 async function isAheadOfCheckout(fact: HostFacts, history: DeployedCommitHistory | undefined): Promise<boolean> {
   const commit = readLastCommit(fact)
-  return commit !== null && history !== undefined && !(await history.isAncestor(commit, 'HEAD'))
+  return commit !== null && history !== undefined && (await history.isAheadOfCheckout(commit))
 }
