@@ -127,7 +127,10 @@ export async function takeOver(lab: ReleasedLab): Promise<void> {
   await deployWithoutRestarts(lab)
 }
 
-export async function rebootEachNode(lab: ReleasedLab): Promise<void> {
+export async function rebootEachNode(
+  lab: ReleasedLab,
+  waitForOtherGuests?: (nodes: ProxmoxNodes) => Promise<void>,
+): Promise<void> {
   const { nodes, user } = lab
   const stored = await readStored(nodes)
   for (const node of nodes.names.toReversed()) {
@@ -136,6 +139,7 @@ export async function rebootEachNode(lab: ReleasedLab): Promise<void> {
     await booted
     await nodes.until(node, 'pvecm status | grep "Total votes: *3"', 180)
     await waitForWiki(nodes)
+    await waitForOtherGuests?.(nodes)
   }
   await assertLabIsHealthy(user, nodes)
   await assertTokenWorks(lab)

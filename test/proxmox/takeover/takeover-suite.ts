@@ -4,6 +4,7 @@ import { setStatus, upsFile } from '../downtime/battery.ts'
 import { powerFile } from '../downtime/lab.ts'
 import { assertLabIsHealthy, waitForWiki } from '../harness/rented-lab.ts'
 import { sequentialSuite } from '../harness/sequential-suite.ts'
+import { assertMoreGuestsWork, deployMoreGuests, readMoreGuests } from './more-guests.ts'
 import {
   bootReleasedLab,
   deployWiki,
@@ -15,10 +16,11 @@ import {
   type ReleasedLab,
 } from './released-lab.ts'
 
-export function createTakeoverSuite(release: string) {
+export function createTakeoverSuite(release: string, { hasMoreGuests = false } = {}) {
   const test = sequentialSuite(`a lab that release ${release} deployed`)
   let lab: ReleasedLab
   let storedBeforeMaintenance: string
+  let moreGuestsBefore: readonly string[]
 
   test('the release forms the cluster', async () => {
     lab = await bootReleasedLab(release)
@@ -29,6 +31,12 @@ export function createTakeoverSuite(release: string) {
     await deployWiki(lab, 'pve2', { 'services/power.yaml': powerFile(), 'services/ups.yaml': upsFile })
     await assertUpsIsMonitored(lab)
   })
+
+  if (hasMoreGuests)
+    test('the release creates a container that uses DHCP, and a cloud VM', async () => {
+      await deployMoreGuests(lab)
+      moreGuestsBefore = await readMoreGuests(lab.nodes)
+    })
 
   test("the release takes the container's node into maintenance", async () => {
     storedBeforeMaintenance = await readStored(lab.nodes)
@@ -57,8 +65,14 @@ export function createTakeoverSuite(release: string) {
     assert.is(await readStored(nodes), storedBeforeMaintenance)
   })
 
+  if (hasMoreGuests)
+    test('the other container and the VM have neither restarted nor changed', async () => {
+      assert.equal(await readMoreGuests(lab.nodes), moreGuestsBefore)
+      await assertMoreGuestsWork(lab.nodes)
+    })
+
   test('the lab survives a reboot of each node', async () => {
-    await rebootEachNode(lab)
+    await rebootEachNode(lab, hasMoreGuests ? assertMoreGuestsWork : undefined)
     await assertUpsIsMonitored(lab)
   })
 
