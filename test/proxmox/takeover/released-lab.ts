@@ -41,6 +41,14 @@ const access = `users: { tofu@pve: { tokens: { ci: {} } } }
 access: [{ path: /vms, tokens: [tofu@pve!ci], roles: [PVEAuditor] }]
 `
 
+/** The releases refuse their own `bridge-fd 0`, because the ifupdown2 of Proxmox VE 9 warns about it. */
+const interfaces = `hosts: [nodes]
+options:
+  pve1: &bridges { vmbr0: [bridge-fd 2], vmbr1: [bridge-fd 2] }
+  pve2: *bridges
+  pve3: *bridges
+`
+
 export async function bootReleasedLab(release: string): Promise<ReleasedLab> {
   const checkout = await createScratchFolder('release')
   checkOutCommit(release, checkout)
@@ -48,7 +56,7 @@ export async function bootReleasedLab(release: string): Promise<ReleasedLab> {
   const nodes = await bootLab(user.lab, { preinstall: false })
   for (const node of nodes.names) await connectPackageServers(nodes, node)
   await user.trust(nodes)
-  user.commit({ 'services/proxmox.yaml': proxmox })
+  user.commit({ 'services/proxmox.yaml': proxmox, 'services/interfaces.yaml': interfaces })
   await user.deploy('--adopt')
   return { nodes, user }
 }
@@ -74,6 +82,8 @@ export async function deployWiki(lab: ReleasedLab, node: string, moreFiles: Reco
   await assertFileIsServed(nodes)
   // These fail while another replication holds the guest's lock.
   await nodes.until(node, 'pvesr run --id 110-0; pvesr run --id 110-1', 300)
+  // The releases create this folder with the mode 0700, and the changelog says to correct that.
+  await nodes.sh(node, 'chmod 755 /mnt/rehearsal/dump')
   await nodes.until(node, 'vzdump 110 --storage safe --compress zstd', 300)
   await assertFileIsServed(nodes)
   await assertTokenWorks(lab)
