@@ -151,9 +151,11 @@ test('a VMID is refused if another guest uses it or has left a backup under it',
 })
 
 test("if creating fails, the run stops with Proxmox VE's error and says that the guest does not exist", async () => {
-  user.commit({ 'guests/blog.yaml': guest({ vmid: 132, addresses: { lan: '192.0.2.132' } }, { storage: 'absent' }) })
+  await sh('echo damaged >/var/lib/vz/template/cache/damaged.tar.zst')
+  const create = { template: 'local:vztmpl/damaged.tar.zst' }
+  user.commit({ 'guests/blog.yaml': guest({ vmid: 132, addresses: { lan: '192.0.2.132' } }, create) })
   const { output } = await user.quorate('deploy --apply --at HEAD', 4)
-  assert.match(output.replaceAll(/\s+/g, ' '), /storage 'absent' does not exist.*container 132 does not exist/)
+  assert.match(output.replaceAll(/\s+/g, ' '), /unable to create CT 132.*container 132 does not exist/)
 })
 
 test('the dry run refuses a missing folder, a symbolic link and a clone that is too small, and its advice works', async () => {
