@@ -15,6 +15,7 @@ const app = `type: vm
 vmid: 120
 node: pve3
 memory: 768MiB
+timeoutFactor: 10
 addresses: { services: 10.1.0.21 }
 create: { storage: images, disk: 4GiB, image: 'local:import/debian-13-genericcloud-amd64.qcow2' }
 `
