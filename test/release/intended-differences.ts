@@ -23,7 +23,16 @@ export const newCases = [
   /^errors\/(?:destroy-keys|destroy-true|entries-joined|tag-case-differs)$/,
   /^mistakes\/proxmox-guests\/(?:access-to-destroyed-guest|destroy-)/,
   /^mistakes\/custom\/(?:command-|item-empty|script-not-executable|template-without-extension|windows-line-endings)/,
-  /^mistakes\/(?:proxmox\/option-|zerotier\/zerotier-)/,
+  /^mistakes\/(?:proxmox\/option-|zerotier\/zerotier-|zerotier\/unknown-network-2$)/,
+  /^mistakes\/proxmox-guests\/(?:ambiguous-gateway|cloud-init-key-overridden|features-without-nesting)/,
+  /^mistakes\/(?:dnsmasq\/upstream-is-self|keepalived\/virtual-address-(?:unserved|untracked))/,
+  // The release requires these keys.
+  /^settings\/custom\.NAME\.(?:files|layer|title)(?: set, as a change| taken out)|^settings\/custom\.NAME\.files\.(?:path|secrets) taken out/,
+]
+
+/** Each version's histories use its own lab, so the release's lab gets the changes that ours has had since. */
+export const historyLabEdits: readonly (readonly [old: string, now: string])[] = [
+  ["shared: true, content: ['backup']", "shared: true, mountpoint: true, content: ['backup']"],
 ]
 
 /** The definitions in lab.schema.json that are new or have a new form. They are left out on both sides. */
@@ -31,6 +40,8 @@ export const changedSchemaPaths: readonly string[] = [
   'custom.examples',
   'custom.additionalProperties.required',
   'custom.additionalProperties.properties.packages',
+  'guest.properties.destroy',
+  'guest.properties.finalBackup',
   'proxmox.properties.storage.additionalProperties.properties.options',
   'zerotier.examples',
   'zerotier.properties.router',
@@ -50,6 +61,7 @@ export const hasNewManifests: boolean = true
 
 const manifests = /: (?:render --json: stdout|out\/[^/]+\/manifest\.json)$/
 const printedDiffs = /: diff(?: --format markdown)?(?: --base HEAD)?: stdout$/
+const addedFileCases = /^(?:labs\/test\/labs\/basics|settings\/hosts\.hosts (?:set|taken out)(?:, as a change)?): /
 const printedPlans = /: plan(?: --base HEAD)?: stdout$/
 
 /** By the first eight digits of the commit that this checkout is compared with. */
@@ -106,12 +118,6 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       lines: /^[-+].*agentToken: true.*quorate secrets (?:set|generate)/,
     },
     {
-      reason: 'One git setting fetches the refs.',
-      where: /: status$/,
-      lines:
-        /^[-+](?:no deployment is recorded, because this clone has no |the deployment of \w+ failed or was interrupted )/,
-    },
-    {
       reason: 'init has --import.',
       where: /^help: (?:init |import )?--help: stdout$/,
       lines:
@@ -160,18 +166,13 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
         "A ZeroTier gateway's manifest has a membership check, its routes, and advice on installation and failover.",
       where: manifests,
       lines:
-        /^[-+] .*(?:install\.zerotier\.com|--dev0 \/dev\/net\/tun)|^\+ .*(?:zerotier-cli listnetworks|ZeroTier membership|", and route |the controller's route)|^\+ +(?:"(?:task|noFailover)": \{|"(?:status|run|retry|routed)": \[|"(?:sh|-c|[\da-f]{16}|[\d.]+\/\d+|)"|[\]}]),?$/,
+        /^[-+] .*(?:install\.zerotier\.com|--dev0 \/dev\/net\/tun)|^\+ .*(?:zerotier-cli listnetworks|ZeroTier membership|", and route |the controller's route)|^\+ +(?:"(?:task|noFailover)": \{|"(?:status|run|retry|routed)": \[\]?|"(?:sh|-c|[\da-f]{16}|[\d.]+\/\d+|)"|[\]}]),?$/,
     },
     {
       reason: 'A failure lists the options that it suggests, and a host says that it is in maintenance.',
       where: /: outcome$/,
       lines:
         /^\+ +(?:"suggests": \{|"(?:override|without)": \[|"[a-z][\w-]*(?::\/\S+)?",?|"(?:identity|inMaintenance)": true,?|[\]}],?)$|^[-+] +"detail": "skipped \(maintenance\)",?$/,
-    },
-    {
-      reason: 'A deployment without a current ref takes the previous commit from the hosts.',
-      where: /deploy/,
-      lines: /^\+ *according to the hosts, the previous commit is \S+$/,
     },
     {
       reason: "A node's manifest records the DHCP NICs of its guests.",
@@ -270,16 +271,16 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
         /^-(?: {2})?[-+ ](?:(?:bind|card|cdrom|device|disk|drive|mac|machine|mount|nodedisk|option|pci|storage|usb)\/\S+|copies|description):|^\+(?: {2})?[-+ ](?:[\w-]+ of the |(?:NIC|MAC address) on |(?:physical )?disk |bind mount at |(?:PCI |USB )?device |CD drive |storage of |(?:TPM|machine|replication|description): )/,
     },
     {
-      reason: 'Guests with the same change share one diff, which has no unchanged settings.',
-      where: printedDiffs,
-      lines:
-        /^-(?:(?: {2})?[-+ ](?:audio0|cores|cpu|disk|features|memory|onboot|spice_enhancements|startup|swap|tags|usb\d|vga): |```(?:diff)?$)/,
-    },
-    {
       reason: 'Ports open and close only on hosts that have the firewall.',
       where: /: (?:diff|plan)(?: --base HEAD)?: stdout$/,
       lines:
         /^[-+](?:opens|closes) .* → |^[-+] {2}- (?:Opens|Closes) \w+ |^[-+]\S.*\b(?:Opens|Closes) (?:tcp|udp|vrrp|\d+ ports)/,
+    },
+    {
+      reason: 'Guests with the same change share one diff, which has no unchanged settings.',
+      where: printedDiffs,
+      lines:
+        /^-(?:(?: {2})?[-+ ](?:audio0|cores|cpu|disk|features|memory|onboot|spice_enhancements|startup|swap|tags|usb\d|vga): |```(?:diff)?$)/,
     },
     {
       reason: 'A reason that applies to many guests or hosts is listed once, with at most 13 names.',
@@ -297,6 +298,115 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       where: printedPlans,
       lines:
         /^-A rollback of .* cannot undo (?:any changes|changes made) by |^\+A rollback of .* does not undo what |^- {2}.*\b(?:nftables|the) (?:and the )?network\.$|^- {2}network\.$|^[-+]A rollback of .* of guests? \d/,
+    },
+    { reason: 'The version is 0.3.0.', where: /^help: --version/, lines: /^-0\.2\.0$|^\+0\.3\.0$/ },
+    {
+      reason: "The schema has the keys that destroy a guest, and describes an item's maxSeconds better.",
+      where: /^help: lab\.schema\.json$/,
+      lines:
+        /^\+ +(?:"(?:destroy|finalBackup)": \{|"\$ref": ".*\/(?:destroy|finalBackup)"|\},)$|"description": "How long the actions may take/,
+    },
+    {
+      reason: 'The advice for another image, and for a guest that has left the lab, is to use destroy.',
+      where: /: (?:plan(?: --json)? --base HEAD: stdout|status(?: --json)?|drift)$/,
+      lines:
+        /A template or image is only used when |^- +name and VMID\.$|^\+ +deploy {2}destroy: |is no longer in the lab but keeps running/,
+    },
+    {
+      reason: 'A manifest says how to install k3s.',
+      where: /^settings\/.*: render --json: stdout$/,
+      lines:
+        /^\+ {12,}(?:"(?:installers|\/usr\/local\/bin\/k3s|help|packages)": \{|"1[01]": ".*services\/k3s\.yaml.*|"(?:ca-certificates|curl)": "\/usr\/.*|"#!\/bin\/sh.*prints the version of k3s.*|(?:"version": )?"v1\.3\d\.\d\+k3s1",?|"--new",|"(?:a{64}|b{64})")$/,
+    },
+    {
+      reason: 'k3s may lack k3s-killall.sh, so the advice for a new cluster is to reboot.',
+      where: /^settings\/k3s\..*: plan(?: --json)? --base HEAD: std(?:out|err)$/,
+      lines: /on each k3s host: (?:k3s-killall\.sh|reboot to end its pods)|a datastore member, unless other programs/,
+    },
+    {
+      reason: 'The plan of any lab names the programs that must be installed by hand.',
+      where: /: plan(?: --json)?(?: --base HEAD)?: stdout$/,
+      lines:
+        /^\+.*(?:Needs a manual installation of|Install (?:k3s|zerotier-one) by hand on |"packages: install" in lab\.yaml\.$)|^\+ +"(?:kind": "program-needed|noun": "program|subject": "(?:k3s|zerotier-one))",$/,
+    },
+    {
+      reason: "The review says when an item's changed command runs, instead of only that it is recorded.",
+      where: /^settings\/custom\.NAME\.(?:check|onChange|probe).*: plan(?: --json)? --base HEAD: stdout$/,
+      lines:
+        /^-.*(?:Records new settings for|No files change on n\d|"(?:settings-recorded|host|info|n\d)",$|"undoable": true$| \},?$| \{$)|^\+.*(?:Does not run the new commands of|Records an untested probe for|The changed (?:action|check|probe) of page|Then it will run: | test -[de] \/etc$|"(?:command-not-run|item|notice|page)",$)/,
+    },
+    {
+      reason: 'The review warns about a changed default gateway, and about outdated DHCP leases.',
+      where:
+        /^settings\/(?:networks\.NAME\.gateway|guests\.addresses\.NAME\.inherit|dnsmasq\.network) .*: plan --base HEAD: stdout$/,
+      lines:
+        /^-Changes the network of |^- {2}Interrupts dnsmasq|^\+.*(?:default gateway|gateway of the network iot|to other networks|Outdates the DHCP leases|DHCP clients in|renew their leases|reboot the device)/,
+    },
+    {
+      reason: "Those changes of a plan's first paragraph move its other sentences to other lines.",
+      where:
+        /^(?:labs\/test\/labs\/visited: plan|(?:settings\/|mistakes\/refusals\/).*, as a change: plan --base HEAD): stdout$/,
+      lines:
+        /^[-+](?: {2})?(?:Adds the node home1|Changes the (?:network|settings|tags|VPN profiles) |Configures \S+ on \d|Ignores a change to g2|Removes \S+ from \d)|^[-+] {2,4}(?:.*\(up to \d+ s\)|s\)|8472|(?:office|realm people)\. .* on 3 hosts)\.$/,
+    },
+    {
+      reason: 'The notice about a manual installation is one more effect in the JSON.',
+      where: /^(?:labs\/test\/labs\/visited|mistakes\/refusals\/10\/commit-2|settings\/k3s\.agents set).*: plan --json/,
+      lines: /^\+ +(?:"severity": "notice",|"undoable": true|\},|\{)$/,
+    },
+    {
+      reason: 'The help for a secret in a plain file gives the whole path.',
+      where: /^mistakes\/custom\/secret-without-template: /,
+      lines: /rename it to (?:lab\/files\/)?nodes\/etc\/sysctl\.d\/60-forwarding\.conf\.njk/,
+    },
+    {
+      reason: 'The new warnings also appear among the older ones of a change, and in the example of how to accept one.',
+      where: /^settings\/.*: (?:stderr|check: stdout|diff --json --base HEAD: stdout)$/,
+      lines:
+        /^-\d older warnings?, which .*: (?:source-unused|virtual-address-unheld)$|^\+.*(?:k3s-datastore-unprotected|"lab\/services\/k3s\.yaml"|pods can read|give "services" the virtual IP "router")|^- {2}\}$|^- +(?:- rule: virtual-address-unheld|subject: networks\.lan\.virtual)$/,
+    },
+    {
+      reason: 'A virtual IP that stays with a failed HAProxy gets a warning.',
+      where: /^settings\/keepalived\.additions changed.*: stderr$/,
+      lines: /^\+.*(?:virtual-address-untracked|"web": \{|the address does not fail over|unit: haproxy\.service)/,
+    },
+    {
+      reason: "The help for k3s' agent token wraps elsewhere.",
+      where: /^settings\/k3s\.agentToken taken out.*: stderr$/,
+      lines: /^- +k3s\.agent-token$/,
+    },
+    {
+      reason: 'A router with one host has its own address as its peer, because keepalived refuses an empty list.',
+      where: /^settings\/nodes\.addresses (?:set|taken out)(?:, as a change)?: /,
+      lines:
+        /3f0e2720|be5f46af|a644abb5|d9cde6e6|^[-+]rollout (?:0095c8ea|e48bd72f) |vrrp_instance services|keepalived\.conf {2}\+[02] −2|^- +\],$|^\+ +(?:@@ -(?:22|39),7 |\+ +10\.0\.1\.[12]$)/,
+    },
+    {
+      reason: 'dnsmasq without upstream gets three more files, which find its servers.',
+      where:
+        /^settings\/dnsmasq\.upstream (?:set|taken out)(?:, as a change)?: (?:render --json|plan --base HEAD): stdout$/,
+      lines:
+        /dnsmasq|\/sbin\/resolvconf|^[-+]rollout \w{8} |^[-+]2 hosts, [28] files, 2 steps|^- step {2}host |^\+ +"(?:# Written by quorate: edit the lab, not this file\.\\n"|defaultUpstream": \[\],|(?:content": "|renderHash": ")?(?:763ace8a|93010a45|b34bd6bd|034310f7|998700d6|97a8eb06))/,
+    },
+    {
+      reason: "VMs without create get cloud-init's template for /etc/hosts, and the drop-in for systemd-resolved.",
+      where: addedFileCases,
+      lines:
+        /^\+.*(?:hosts\.debian\.tmpl|resolved|\[Resolve\]|# Written by quorate|services\/(?:hosts|resolver)\.yaml|"(?:unlessHandWritten|hasCloudInit)"|\b(?:dff5a09c|ee34efd2|eed9e632|f0f706fe|737538f7|5d30f3fb)|localhost|ip6-all|basics\.example|DNS=10\.6\.0\.21|hosts (?:new|stays)$)|^\+[ +]*(?:```(?:diff)?|@@ -1,0 \+1,(?:4|13) @@|mode 644)?$|^-\(absent\)$/,
+    },
+    {
+      reason: "These files have the usual keys in a manifest, a diff and a plan's step.",
+      where: new RegExp(
+        `(?=.*(?:--json|manifest))(?:${addedFileCases.source}|^settings/dnsmasq\\.upstream taken out:)`,
+      ),
+      lines:
+        /^\+ +(?:"(?:acts|added|affects|because|before|between|changes|check|comments|completes|contentBefore|directories|exit|files|from|gate|groups|hosts|indents|inline|interrupts|layer|maxSeconds|missing|needs|notes|onChange|onRemove|order|packages|path|probe|removed|run|seconds|secrets|stays|syntax|ways|whole|withinSeconds|writes)": .{1,8}|(?:"\w+": )?"(?:0644|0755|-c|addresses|desk|disk|g\d|guests\/\w+\.yaml|host|hosts|inner|networks\.yaml|new|resolver|root:root|services|sh)",?|[[\]{}0],?)$/,
+    },
+    {
+      reason: 'So these plans have more files, another digest, and other numbers for their later steps.',
+      where: addedFileCases,
+      lines:
+        /^[-+](?:rollout \w{8} |(?:wrote )?(?:29|31) files |steps? [\d–]+: (?:hosts|sshd|sysctl|time) on | +steps 1\d and \d+: | +s\d+\["\d+.*: (?:hosts|sshd|sysctl|time) on | step {2}host | 1–3 {3}g1, g2, g3 | +"digest": | +(?:"id": )?\d+,?$)/,
     },
   ],
 }

@@ -57,7 +57,6 @@ export function listLabCases(isWanted: CaseFilter, everyCommand: boolean): reado
   const cases = new Map<string, LabCase>()
   // Many settings share a lab or a change. Such a case is listed once, under its first name.
   const add = (name: string, files: LabFiles, wanted: readonly string[], before?: LabFiles) => {
-    if (newCases.some((pattern) => pattern.test(name))) return
     const hasOtherFailures = Object.hasOwn(files, fileWithOtherFailures ?? '')
     const lines = hasOtherFailures ? wanted.filter((line) => !failures.includes(line)) : wanted
 
@@ -100,7 +99,7 @@ export function listLabCases(isWanted: CaseFilter, everyCommand: boolean): reado
       )
     }
   }
-  return [...cases.values()]
+  return [...cases.values()].filter(({ name }) => !newCases.some((pattern) => pattern.test(name)))
 }
 
 function listFolders(parent: string): readonly string[] {

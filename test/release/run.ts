@@ -5,7 +5,7 @@
  */
 import { spawn, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { mkdirSync, readdirSync, realpathSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -16,7 +16,7 @@ import { formatCounts, oneFailure } from '../runner/counts.ts'
 import { withTempFolder } from '../tools/folders.ts'
 import { nodeTypeScriptArgs } from '../tools/typescript.ts'
 import { formatDifferences, sortOutIntended } from './differences.ts'
-import { intendedDifferences, lastRelease, newHistoryCommands } from './intended-differences.ts'
+import { historyLabEdits, intendedDifferences, lastRelease, newHistoryCommands } from './intended-differences.ts'
 import { listLabCases, type CaseFilter } from './lab-cases.ts'
 import { buildVersion, checkOutCommit } from './versions.ts'
 import type { CaseResult, ReleaseCase } from './worker.ts'
@@ -81,11 +81,18 @@ function listHostCases(isWanted: CaseFilter): readonly ReleaseCase[] {
   return cases
 }
 
+function alignHistoryLab(oldRoot: string): void {
+  const path = join(oldRoot, 'test/deployment/histories/lab-model.ts')
+  if (!existsSync(path)) return
+  const text = historyLabEdits.reduce((edited, [old, now]) => edited.replace(old, now), readFileSync(path, 'utf8'))
+  writeFileSync(path, text)
+}
+
 /** The old version's results are valid as long as the code that observes them is unchanged. */
 function openCache(commit: string, again: boolean): string {
   const code = readSourceTree('test/release', /\/with(out)?-hosts\.ts$/)
   const key = createHash('sha256')
-    .update(JSON.stringify([code, process.version, process.getuid?.()]))
+    .update(JSON.stringify([code, historyLabEdits, process.version, process.getuid?.()]))
     .digest('hex')
   const parent = join(repositoryRoot, 'node_modules/.cache/quorate/releases', commit)
   mkdirSync(parent, { recursive: true })
@@ -165,6 +172,7 @@ setInterval(() => print(`${results.size} of ${total} cases are done\n`), 30_000)
 await withTempFolder(async (folder) => {
   const oldRoot = realpathSync(folder)
   checkOutCommit(commit, oldRoot)
+  alignHistoryLab(oldRoot)
   if (labCases.length > 0) await Promise.all([oldRoot, repositoryRoot].map(buildVersion))
   const args = [oldRoot, openCache(commit, again)]
   // Separate workers, because a process that holds the harnesses takes longer to start git.
