@@ -72,18 +72,22 @@ const sh = async (host: string, script: string) => {
   process.stderr.write(`${host}: ${script}: ${exit} ${stdout}${stderr}\n`)
   return stdout.trim()
 }
+/** The wiki's machine runs from the start, but must not answer at its address before its container is created. */
+const setWikiLink = (state: 'down' | 'up') => sh('pve1', `ip link set veth110i0 ${state}`)
 const guestEvents: string[] = []
 const deploy = (shouldKill: (event: DeployEvent) => boolean = () => false) => {
   const options = { previous: revisions.before.rendering, adopt: true, without: [] }
   const run: DeployerProcess = context.deploy(revisions.after, options, (event) => {
     context.reportEvent(event)
     if (event.kind === 'guest') guestEvents.push(event.detail)
+    if (event.kind === 'guest' && event.detail.startsWith('creating container')) void setWikiLink('up')
     if (shouldKill(event)) run.kill()
   })
   return run.outcome
 }
 
 async function addWiki(): Promise<WikiDeployment> {
+  await setWikiLink('down')
   const killed = await deploy(
     (event) => event.kind === 'phase' && event.phase === 'activated' && event.hosts.includes('wiki'),
   )
