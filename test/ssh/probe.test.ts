@@ -102,6 +102,16 @@ test('a pattern with catastrophic backtracking times out, and the failure says s
   assert.match(said(`${'a'.repeat(40)}!`) ?? '', 'takes more than a second')
 })
 
+test('a pattern is not blamed for a second in which the process did not run', () => {
+  let stalls = 1
+  const match = (expression: RegExp, text: string) => {
+    const found = expression.test(text)
+    if (stalls-- > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60_000)
+    return found
+  }
+  assert.is(matchRegexWithTimeout('^Quorate:\\s+Yes', 'gm', `${'-'.repeat(400)}\nQuorate: Yes\n`, match), true)
+})
+
 test('a failed probe quotes standard error if there is any, and otherwise the lines that match "quote"', () => {
   const probe = { title: 'all vote', run: ['x'], exit: [0], stdout: '^votes 3$', quote: '^votes.*', withinSeconds: 0 }
   const said = (exit: number, stdout: string, stderr = '') => describeProbeFailure(probe, { exit, stdout, stderr })

@@ -13,10 +13,19 @@ export function matchRegexWithTimeout<R>(
   text: string,
   match: (expression: RegExp, text: string) => R,
 ): R | null {
-  const expression = new RegExp(pattern, flags)
-  if (isCheapToMatch(pattern, text)) return match(expression, text)
+  const run = () => match(new RegExp(pattern, flags), text)
+  if (isCheapToMatch(pattern, text)) return run()
+
+  const before = process.cpuUsage()
+  const result = runWithTimeout(run)
+  // The timeout also expires while a busy machine does not run this process.
+  const wasStalled = result === null && process.cpuUsage(before).user / 1000 < matchTimeoutMs / 2
+  return wasStalled ? runWithTimeout(run) : result
+}
+
+function runWithTimeout<R>(run: () => R): R | null {
   context ??= createContext({}) as Record<string, unknown>
-  context['run'] = () => match(expression, text)
+  context['run'] = run
   try {
     return script.runInContext(context, { timeout: matchTimeoutMs }) as R
   } catch (error) {
