@@ -12,6 +12,7 @@ twinTest('pvecm joins three fresh nodes into a cluster, and an isolated node kee
     ['pve2', 'pve3'].map((node) => `successfully added node '${node}' to cluster.`),
   )
   assert.equal([...new Set(found.quorate)], ['Quorate:          Yes\nsame'])
+  assert.equal(found.policies, ['0', '0', '0'], 'corosync has no real-time priority on the shared CPUs')
   assert.equal(found.members.cluster, { name: 'small', version: 3, nodes: 3, quorate: 1 })
   assert.equal(Object.keys(found.members.nodelist), ['pve1', 'pve2', 'pve3'])
   assert.match(found.first, 'Operation not permitted')

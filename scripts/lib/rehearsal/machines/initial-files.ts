@@ -29,7 +29,7 @@ export function freshlyInstalledNodeFiles({ name, nics }: TwinNode, options: Fre
   const network = options.ifupdown
     ? [machineFile('/etc/network/interfaces', renderInterfaces(nics))]
     : [...nics.map(networkdFile), enableNetworkd]
-  return [...commonFiles(name, nics, options), noBridgeNetfilter, ...network]
+  return [...commonFiles(name, nics, options), noBridgeNetfilter, ordinaryCorosyncPriority, ...network]
 }
 
 /** The guest has the addresses and default route that its node would set up. */
@@ -41,6 +41,15 @@ export function freshlyInstalledGuestFiles({ name, ports }: TwinGuest, options: 
 const noBridgeNetfilter = machineFile(
   '/usr/lib/sysctl.d/10-twin.conf',
   '-net.bridge.bridge-nf-call-iptables = 0\n-net.bridge.bridge-nf-call-ip6tables = 0\n',
+)
+
+/**
+ * corosync polls without pause while it forms a membership. At its usual real-time priority, the nodes together would
+ * take all CPUs that they share, and starve the VPN that their membership is waiting for.
+ */
+const ordinaryCorosyncPriority = machineFile(
+  '/usr/lib/systemd/system/corosync.service.d/twin.conf',
+  '[Service]\nCapabilityBoundingSet=~CAP_SYS_NICE\n',
 )
 
 /** Equivalent to enabling systemd-networkd. */

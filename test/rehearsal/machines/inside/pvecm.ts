@@ -14,6 +14,8 @@ export interface PvecmResult {
   /** The last line of output of each join. */
   readonly joined: readonly string[]
   readonly quorate: readonly string[]
+  /** The scheduling policy of corosync on every node. */
+  readonly policies: readonly string[]
   readonly members: { readonly cluster: object; readonly nodelist: Readonly<Record<string, object>> }
   /**
    * Observed on the isolated node: a write while it loses the quorum, a later write, file modes, and a file that the
@@ -87,6 +89,8 @@ for (const node of nodes) await until(node, 'corosync-quorumtool -s | grep -q "^
 const quorate = await onAllNodes(
   'corosync-quorumtool -s | grep ^Quorate; cmp /etc/pve/corosync.conf /etc/corosync/corosync.conf && echo same',
 )
+// Field 41 is the scheduling policy (proc_pid_stat(5)).
+const policies = await onAllNodes('cut -d" " -f41 "/proc/$(systemctl show -P MainPID corosync)/stat"')
 const members = JSON.parse(await shOrThrow(two, 'cat /etc/pve/.members')) as PvecmResult['members']
 
 await shOrThrow(one, 'echo old >/etc/pve/x')
@@ -106,6 +110,7 @@ const result: PvecmResult = {
   halfway,
   joined,
   quorate,
+  policies,
   members,
   seconds,
   modes,
