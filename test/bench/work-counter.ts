@@ -43,7 +43,8 @@ export function startWorkCounter(): WorkCounter {
  */
 export function runCountingProgram(program: string): unknown {
   const file = fileURLToPath(new URL(program, import.meta.url))
-  const run = spawnSync(process.execPath, nodeTypeScriptArgs(file), {
+  // Optimized code does not count the calls that it has inlined.
+  const run = spawnSync(process.execPath, ['--no-opt', '--no-maglev', ...nodeTypeScriptArgs(file)], {
     encoding: 'utf8',
     maxBuffer: 2 ** 24,
     stdio: ['ignore', 'pipe', 'inherit'],
