@@ -8,6 +8,7 @@ import {
   attachTestClientIpCommands,
   detachTestClientIpCommands,
   simulatedWanNetnsName,
+  simulatedWanSetupIpCommands,
   testClientNetnsName,
   createNetnsCommands,
 } from '../../scripts/lib/rehearsal/machines/network-commands.ts'
@@ -49,6 +50,26 @@ else
     const { status: ended, stderr: said } = runInNamespaces(script.join('\n'))
     assert.is(said, '')
     assert.is(ended, 0)
+  })
+
+const macTitle = 'a node and its gateway have the same MAC addresses after the node is powered off and on'
+
+if (status !== 0) test.skip(`${macTitle} (no namespaces here: ${stderr.trim()})`, () => {})
+else
+  test(macTitle, async () => {
+    const topology = buildRehearsalNetworkTopology([await loadTestLab('example')])
+    const [node] = topology.nodes
+    const nic = node?.nics[0]
+    if (node === undefined || nic === undefined) throw new Error('no node has a NIC')
+
+    const show = [`-n ${node.name} link show ${nic.port}`, `-n ${simulatedWanNetnsName} link show s${nic.segment}`]
+    const on = [...nodeNetnsSetupIpCommands(node), ...show]
+    const commands = [...simulatedWanSetupIpCommands(topology), ...on, ...nodeNetnsTeardownIpCommands(node), ...on]
+    const { stdout } = runInNamespaces(['mount -t tmpfs tmpfs /run', ...commands].join('\nip '))
+
+    const addresses = stdout.match(/(?<=link\/ether )\S+/g) ?? []
+    assert.is(addresses.length, 4)
+    assert.equal(addresses.slice(2), addresses.slice(0, 2))
   })
 
 test.run()

@@ -1,4 +1,5 @@
 /** Generates the commands that build a rehearsal's network, mostly as ordered `ip -batch` lines. Pure. */
+import { createHash } from 'node:crypto'
 import type { TwinGuestNic, TwinNode, TwinClient, TwinTopology } from './topology.ts'
 
 /**
@@ -29,7 +30,7 @@ export function simulatedWanSetupIpCommands(topology: TwinTopology): readonly st
     `${inWan} link set runner up`,
     ...gateways.map((address) => `route add default via ${address.replace(/\/.*/, '')} dev up0`),
     ...topology.segments.flatMap((segment, index) => [
-      `${inWan} link add s${index} type bridge`,
+      `${inWan} link add s${index} address ${macAddress(simulatedWanNetnsName, `s${index}`)} type bridge`,
       ...segment.gateways.map((address) => `${inWan} ${addAddress(address, `s${index}`)}`),
       `${inWan} link set s${index} up`,
     ]),
@@ -40,10 +41,24 @@ function addAddress(address: string, device: string): string {
   return `addr add ${address} dev ${device}${address.includes(':') ? ' nodad' : ''}`
 }
 
+/**
+ * A device keeps its MAC address when it is created again, as after a reboot. Its neighbours would otherwise send to the
+ * old address for up to a minute.
+ */
+function macAddress(netns: string, device: string, firstByte = '02'): string {
+  const hash = createHash('sha256').update(`${netns}/${device}`).digest()
+  return [firstByte, ...[...hash.subarray(0, 5)].map((byte) => byte.toString(16).padStart(2, '0'))].join(':')
+}
+
+/** A bridge without an address of its own takes the lowest among its ports, so LXC also starts these with fe. */
+function bridgePortMacAddress(netns: string, device: string): string {
+  return macAddress(netns, device, 'fe')
+}
+
 /** Creates a node's network namespace and connects its ports. */
 export function nodeNetnsSetupIpCommands({ name, nics }: TwinNode): readonly string[] {
   const ports = nics.flatMap(({ port, segment }, index) => [
-    `${inWan} link add ${wanPortName(name, index)} type veth peer name ${port} netns ${name}`,
+    `${inWan} link add ${wanPortName(name, index)} type veth peer name ${port} address ${macAddress(name, port)} netns ${name}`,
     `${inWan} link set ${wanPortName(name, index)} master s${segment}`,
     `${inWan} link set ${wanPortName(name, index)} up`,
   ])
@@ -124,7 +139,7 @@ export function attachGuestToBridgeIpCommands(name: string, node: string, nic: T
   const { port, peer, bridge, routedFrom } = nic
   const mtu = nic.mtu === null ? '' : ` mtu ${nic.mtu}`
   const commands = [
-    `-n ${node} link add ${peer}${mtu} type veth peer name ${port}${mtu} netns ${name}`,
+    `-n ${node} link add ${peer} address ${bridgePortMacAddress(node, peer)}${mtu} type veth peer name ${port} address ${macAddress(name, port)}${mtu} netns ${name}`,
     `-n ${node} link set ${peer} master ${bridge}`,
     `-n ${node} link set ${peer} up`,
   ]
@@ -136,7 +151,10 @@ export function attachGuestToBridgeIpCommands(name: string, node: string, nic: T
 
 /** Creates the bridge of a port that has `routedFrom`. */
 export function createGuestBridgeIpCommands(node: string, { bridge }: TwinGuestNic): readonly string[] {
-  return [`-n ${node} link add ${bridge} type bridge`, `-n ${node} link set ${bridge} up`]
+  return [
+    `-n ${node} link add ${bridge} address ${macAddress(node, bridge)} type bridge`,
+    `-n ${node} link set ${bridge} up`,
+  ]
 }
 
 /** Connects a test client to a bridge and configures its address. */
@@ -144,12 +162,11 @@ export function attachTestClientIpCommands(client: TwinClient, index: number): r
   const { network, node, bridge, address, gateways, mtu } = client
   const name = testClientNetnsName(network)
   const size = mtu === null ? '' : ` mtu ${mtu}`
-  // Keep the MAC address when the client moves, because other hosts have it cached.
-  const mac = `02:71:75:6f:76:${index.toString(16).padStart(2, '0')}`
+  const peer = `vvisit${index}`
   return [
-    `-n ${node} link add vvisit${index}${size} type veth peer name eth0 address ${mac}${size} netns ${name}`,
-    `-n ${node} link set vvisit${index} master ${bridge}`,
-    `-n ${node} link set vvisit${index} up`,
+    `-n ${node} link add ${peer} address ${bridgePortMacAddress(node, peer)}${size} type veth peer name eth0 address ${macAddress(name, 'eth0')}${size} netns ${name}`,
+    `-n ${node} link set ${peer} master ${bridge}`,
+    `-n ${node} link set ${peer} up`,
     `-n ${name} link set eth0 up`,
     `-n ${name} addr add ${address} dev eth0`,
     ...gateways.map((gateway) => `-n ${name} route add default via ${gateway} dev eth0`),
