@@ -1,11 +1,12 @@
 #!/bin/sh
-# Simulates pct destroy and qm destroy, without options. Sourced by new-guests.sh; do not execute it.
+# Simulates pct destroy and qm destroy. Sourced by new-guests.sh; do not execute it.
 # With run/sim/fails-to-destroy, it stops after the first volume, as if the node had lost power.
 # Variables are shared with the calling program.
 # shellcheck disable=SC2154
 pve=$R/etc/pve
 
-[ $# -eq 2 ] || not_implemented destroy "$3"
+[ $# -eq 2 ] || [ "$#:$3" = 3:--purge ] || not_implemented destroy "$3"
+[ $# -eq 2 ] || ! grep -qsw "$vmid" "$pve/ha/resources.cfg" "$pve/replication.cfg" "$pve/jobs.cfg" || not_implemented destroy '--purge of a guest that has jobs'
 [ "$(sed -n '/^\[/q;s/^protection: *//p' "$conf")" != 1 ] || die "can't remove $what $vmid - protection mode enabled"
 ! grep -qsE "^(ct|vm): *$vmid\$" "$pve/ha/resources.cfg" || die "unable to remove $what $vmid - used in HA resources and purge parameter not set."
 ! grep -qs "^local: $vmid-" "$pve/replication.cfg" || die "There is a replication job '$vmid-0' for guest '$vmid' - Please remove that first."

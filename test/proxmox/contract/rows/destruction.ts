@@ -71,6 +71,13 @@ export const destruction: ContractSection = {
       doubles: shippedDoubles,
     },
     {
+      title: 'qm destroy --purge destroys a VM that has no jobs',
+      given: String.raw`printf 'memory: 64\n' | write "$pve/nodes/pve1/qemu-server/802.conf"`,
+      call: 'qm destroy 802 --purge',
+      effect: ['conf 802', /^absent$/m],
+      doubles: shippedDoubles,
+    },
+    {
       title: 'pct destroy refuses a protected container',
       given: 'pct set 801 --protection 1',
       call: 'pct destroy 801',
