@@ -1,6 +1,6 @@
 /** Follows the advice about migrations on simulated hosts. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -68,6 +68,7 @@ test('a guest moves between unclustered nodes by backup and restore, as the advi
       runOnNode(bench, 'pve2', 'pct start 110')
       await bench.lab.clock.sleep(15_000)
       await expectSuccess(bench.deploy(render('pve2'), request))
+      assert.is(readFileSync(hostFilePath(bench, 'pve2', 'etc/pve/quorate/guests/110'), 'utf8'), 'made wiki\n')
       assert.equal((await expectSuccess(bench.deploy(render('pve2'), request))).steps, [])
     },
   )

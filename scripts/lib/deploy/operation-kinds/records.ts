@@ -18,6 +18,8 @@ import { raiseFenceIfPossible } from '../../hosts/lease/with-lease.ts'
 import { listFullHosts } from '../../hosts/state/readiness.ts'
 import { listGuestVmids } from '../../hosts/state/guest-files.ts'
 import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
+import { indexGuestIdentities, isRecordedGuest } from '../../proxmox/guests/identity.ts'
+import { isCreationUnfinished } from '../../proxmox/guests/missing-guests.ts'
 import { reasonOf } from '../../failure.ts'
 
 /**
@@ -39,13 +41,18 @@ export const guestRecords: OperationKind = {
 /** Returns, by node, the VMID and name of each guest that has no record yet or is recorded under an old name. */
 function findUnrecordedGuests(facts: LabFacts, { guests = {} }: LabRendering): ReadonlyMap<string, [number, string][]> {
   const byNode = new Map<string, [number, string][]>()
-  const statuses = [...facts.values()].flatMap((fact) => fact.guests ?? [])
-  for (const [name, { vmid }] of Object.entries(guests)) {
-    const reported = statuses.filter((each) => each.vmid === vmid)
-    const node = reported.find((each) => each.node !== null && facts.has(each.node))?.node
-    const records = reported.filter(({ recordedState }) => recordedState !== null && recordedState !== 'released')
-    const isRecorded = records.some((each) => each.recordedState !== 'made' || each.recordedName === name)
-    if (node != null && !isRecorded) byNode.set(node, [...(byNode.get(node) ?? []), [vmid, name]])
+  const identities = indexGuestIdentities(facts)
+
+  for (const [name, { vmid, tool }] of Object.entries(guests)) {
+    const identity = identities.identify({ name, vmid, tool })
+    // A new file with the VMID of a recorded guest renames that guest.
+    const isRenamed = identity.kind === 'other' && isRecordedGuest(identity.status)
+    if (identity.kind !== 'own' && !isRenamed) continue
+
+    const { node, recordedName } = identity.status
+    const isRecorded =
+      identity.status.recordedState === 'made' ? recordedName === name : isCreationUnfinished(identity.status)
+    if (facts.has(node) && !isRecorded) byNode.set(node, [...(byNode.get(node) ?? []), [vmid, name]])
   }
   return byNode
 }

@@ -63,6 +63,8 @@ export function indexGuestIdentities(facts: LabFacts): GuestIdentities {
   const isOwn = (guest: NamedGuest, status: ExistingGuestStatus): boolean => {
     const { name, vmid, tool } = guest
     if (status.tool !== tool) return false
+    // Identifiers can outlast the record that says whose they are, and a node that gets a guest by hand has no record.
+    if (status.recordedName === null) return isNamedAs(status.name, vmid, name)
     if (!isRecordOf(guest, status)) return status.hasRecordedIdentifier !== true && isNamedAs(status.name, vmid, name)
 
     const oldNames = [...renames].flatMap(([old, next]) => (next === name ? [old] : []))
