@@ -43,7 +43,7 @@ ip netns exec guest /usr/sbin/sshd -o PidFile=none`
 
 const readProfile = (key: string) => new RegExp(`^${key} = (.*)`, 'm').exec(profile)?.[1]
 const greet = (address: string, port = 22) =>
-  `timeout 30 bash -c 'head -c 3 </dev/tcp/${address}/${port}' || printf none`
+  `timeout 30 bash --norc -c 'head -c 3 </dev/tcp/${address}/${port}' || printf none`
 
 async function assertAccess(): Promise<void> {
   await server.console(createGuest)

@@ -112,7 +112,7 @@ export class Server {
 
   /** The kernel completes the TCP handshake, so a slow sshd is not mistaken for a lockout. */
   async isSshPortOpen(): Promise<boolean> {
-    const connect = ['timeout', '2', 'bash', '-c', `: </dev/tcp/${serverAddress}/22`]
+    const connect = ['timeout', '2', 'bash', '--norc', '-c', `: </dev/tcp/${serverAddress}/22`]
     return (await runProcess(this.network.inside(connect))).exit === 0
   }
 

@@ -50,7 +50,7 @@ addresses:
 /** The image has no ping, but a refused connection shows that packets travel both ways. */
 async function assertReachable(namespace: string, address: string): Promise<void> {
   const output = await server.console(
-    `ip netns exec ${namespace} timeout 10 bash -c '</dev/tcp/${address}/1' 2>&1 || true`,
+    `ip netns exec ${namespace} timeout 10 bash --norc -c '</dev/tcp/${address}/1' 2>&1 || true`,
   )
   assert.match(output, 'Connection refused')
 }

@@ -43,7 +43,7 @@ done
 const visit = `
 ip link set eth0 address "$2"; ip addr flush dev eth0; ip addr add "$3/24" dev eth0; ip route add default via 10.147.17.1
 for at in 10.4.0.54/636 10.4.0.54/22 10.4.0.80/443 10.4.0.80/22 10.4.0.11/443 10.147.17.1/8006; do
-  { status=0; timeout 2 bash -c ": </dev/tcp/$at" 2>/dev/null || status=$?; [ "$status" = 124 ] || echo "$1 $at"; } &
+  { status=0; timeout 2 bash --norc -c ": </dev/tcp/$at" 2>/dev/null || status=$?; [ "$status" = 124 ] || echo "$1 $at"; } &
 done
 wait
 `

@@ -48,7 +48,8 @@ const targets = ['10.0.1.53', '10.0.1.54', '10.0.1.11', '10.0.1.12', '10.0.1.1',
 
 /** Returns the addresses at which the device gets SSH's greeting. */
 async function findReachable(device: Device): Promise<readonly string[]> {
-  const greet = (ip: string) => local(`ip netns exec ${device} timeout 8 bash -c 'head -c 3 </dev/tcp/${ip}/22' || :`)
+  const greet = (ip: string) =>
+    local(`ip netns exec ${device} timeout 8 bash --norc -c 'head -c 3 </dev/tcp/${ip}/22' || :`)
   const greetings = await Promise.all(targets.map(greet))
   return targets.filter((_, index) => greetings[index] === 'SSH')
 }
@@ -94,7 +95,7 @@ await saveProfiles('phone')
 await connect('phone', 'pve2')
 assert.equal(await findReachable('phone'), ['10.0.1.53', '10.0.1.11', '10.0.1.12', '10.213.0.1'])
 // An open connection must not keep the deployment from closing the guest's firewall again.
-await local(`ip netns exec phone bash -c 'exec 3</dev/tcp/10.0.1.53/22; timeout 120 cat <&3 >/dev/null 2>&1 &'`)
+await local(`ip netns exec phone bash --norc -c 'exec 3</dev/tcp/10.0.1.53/22; timeout 120 cat <&3 >/dev/null 2>&1 &'`)
 await deploy(withPeers({ laptop }))
 assert.equal(await findReachable('phone'), [])
 const samples = (await pings.stop()).slice(0, -5)

@@ -14,9 +14,10 @@ await network.authorize(ben, '10.147.17.102')
 
 const targets = ['10.0.1.54/22', '10.0.1.54/53', '10.0.1.53/53', '10.0.1.12/22', '10.0.1.1/22', `${address}/22`]
 
+/** Without --norc, bash reads ~/.bashrc, because Node.js gives it a socket as its input. */
 async function findReachable(user: string): Promise<string> {
   const connect = (target: string) =>
-    local(`ip netns exec ${user} timeout 4 bash -c ': </dev/tcp/${target}' && echo ${target} || :`)
+    local(`ip netns exec ${user} timeout 4 bash --norc -c ': </dev/tcp/${target}' && echo ${target} || :`)
   return (await Promise.all(targets.map(connect))).filter((target) => target !== '').join()
 }
 
