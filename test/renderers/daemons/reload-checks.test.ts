@@ -58,10 +58,14 @@ function testDaemon(
   planned: () => ReturnType<typeof planCheck>,
   daemon: readonly [start: string, isUp: string, signal: string],
   runInNamespace = inNamespace,
+  absentProgram = '',
 ) {
+  const without = absentProgram === '' ? '' : `, on a host without ${absentProgram}`
+  const hideProgram =
+    absentProgram === '' ? [] : ['sh', '-c', `ln -sf /bin/false /run/${absentProgram}; PATH=/run:$PATH exec "$@"`, 'sh']
   const needsRoot = runInNamespace === inNamespaceAsRealRoot && process.getuid?.() !== 0
   testUnlessSkipped(needsRoot ? 'needs root' : daemonSkipReason(...programs), test)(
-    `${programs[0]} passes its reload check only after the reload`,
+    `${programs[0]} passes its reload check only after the reload${without}`,
     () => {
       const { check, labs } = planned()
       assert.ok(check !== undefined, 'the step has no reload check')
@@ -73,6 +77,7 @@ function testDaemon(
             ...folders,
             ...daemon,
             check?.stdout ?? '',
+            ...hideProgram,
             ...(check?.run ?? []),
           )
           assert.is(stdout, 'loaded\n', `${stdout}${stderr}`)
@@ -103,15 +108,15 @@ const monitoring = {
     ...alertmanager('http://192.0.2.99:1/old'),
   },
 }
-testDaemon(
-  ['prometheus', 'curl', 'ip'],
-  () => planCheck('prometheus.server', monitoring, { 'services/prometheus.yaml': { interval: 20 } }),
-  [
-    '. /etc/default/prometheus; exec prometheus $ARGS --storage.tsdb.path=/mnt/data',
-    'curl -f http://192.0.2.11:9090/-/ready',
-    'HUP',
-  ],
-)
+const planServerCheck = () =>
+  planCheck('prometheus.server', monitoring, { 'services/prometheus.yaml': { interval: 20 } })
+const server = [
+  '. /etc/default/prometheus; exec prometheus $ARGS --storage.tsdb.path=/mnt/data',
+  'curl -f http://192.0.2.11:9090/-/ready',
+  'HUP',
+] as const
+for (const absent of ['curl', 'wget'])
+  testDaemon(['prometheus', 'curl', 'wget', 'ip'], planServerCheck, server, inNamespace, absent)
 testDaemon(
   ['prometheus-alertmanager', 'curl', 'ip'],
   () =>
