@@ -132,7 +132,7 @@ function toHours(duration: string): number {
 /** $1: the URL of the daemon's metrics; then the files. Debian's container template has wget, but no curl. */
 const reloadCheckScript = [
   `get_metrics() { curl -fsg --noproxy '*' --max-time 2 "$1" || wget -qO- --no-proxy --no-hsts --tries 1 --timeout 2 "$1"; }`,
-  `loaded=$(get_metrics "$1" | awk '$1 ~ /^(prometheus|alertmanager)_config_last_reload_success_timestamp_seconds$/ { printf "%.0f", int($2) }')`,
+  `loaded=$(get_metrics "$1" | awk '$1 ~ /^(prometheus|alertmanager)_config_last_reload_success_timestamp_seconds$/ { last = $2 } END { printf "%.0f", int(last) }')`,
   'shift',
   'for file; do [ "${loaded:-0}" -ge "$(stat -c %Z "$file")" ] || exit 1; done',
 ].join('; ')

@@ -1,4 +1,5 @@
 /** Runs each reload check against its real daemon: it must fail until the daemon has been told to load the new files. */
+import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -129,6 +130,16 @@ testDaemon(
     'HUP',
   ],
 )
+
+test("a response that breaks off does not distort the time of Prometheus's last reload", () => {
+  const [, , checkScript] = planServerCheck().check?.run ?? []
+  const metric = 'prometheus_config_last_reload_success_timestamp_seconds'
+  const runCheck = (loadedAt: number) => {
+    const doubles = `curl() { printf '${metric} 1.7'; return 28; }; wget() { printf '# HELP\\n${metric} ${loadedAt}\\n'; }`
+    return spawnSync('sh', ['-c', `${doubles}; ${checkScript}`, 'sh', 'URL', process.execPath]).status
+  }
+  assert.equal([runCheck(1_000_000_000), runCheck(2_100_000_000)], [1, 0])
+})
 
 const access = (tcp: number) => ({ web: { users: ['anna'], network: 'lan', hosts: ['n3'], tcp: [tcp] } })
 const visitors = {
