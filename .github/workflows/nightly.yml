@@ -83,7 +83,7 @@ jobs:
   # A job of its own, because the emulated machine has to finish each step before its rollback timer fires.
   vm:
     runs-on: ubuntu-24.04
-    timeout-minutes: 240 # the suite takes about two hours on two cores
+    timeout-minutes: 240 # the suite takes one to three hours on two cores
     container:
       image: node:20.20.2-bookworm
       # For mmdebstrap's mounts, a network namespace and a TAP device.
