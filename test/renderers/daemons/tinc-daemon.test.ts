@@ -39,19 +39,22 @@ listen() {
     const again = () => Date.now() > end ? process.exit(1) : setTimeout(ask, 100)
     ask()' "$2" "$3"
 }
+# tinc 1.0.36 seeds its message IDs with its start time in seconds. After two starts in the same second, the peer can
+# drop the new edge as a duplicate, and then crashes on the key request of a node that it considers unreachable.
+stop_one() { sleep 1; kill $one; wait $one; }
 heard=$(listen "$7" "$6" "$9")
 echo "heard: $heard"
 if [ -n "\${10}" ]; then
   cp "\${10}/public" "$2/hosts/pve1"
   echo "its peer has the new public half: $(listen "$7" "$6" "$9")"
-  kill $one; wait $one
+  stop_one
   cp "\${10}/public" "$1/hosts/pve1"; cp "\${10}/private" "$1/rsa_key.priv"
   tincd -c "$1" -D -d1 --pidfile=/run/one.pid >>/run/one.log 2>&1 & one=$!
   echo "it has the private one: $(listen "$7" "$6" "$9")"
   kill $one
 elif [ -n "\${11}" ]; then
   mv "$2/hosts/pve1" "$2/hosts/\${11}"; sed -i "s/^ConnectTo = pve1/ConnectTo = \${11}/" "$2/tinc.conf"; kill -HUP $two
-  kill $one; wait $one
+  stop_one
   mv "$1/hosts/pve1" "$1/hosts/\${11}"; sed -i "s/^Name = .*/Name = \${11}/" "$1/tinc.conf"
   tincd -c "$1" -D -d1 --pidfile=/run/one.pid >>/run/one.log 2>&1 & one=$!
   echo "by its new name: $(listen "$7" "$6" "$9")"
@@ -60,7 +63,7 @@ elif [ -n "$heard" ]; then
   kill -HUP $one; sleep 0.3; [ -d /proc/$one ] && echo "survives a reload"
   echo ConnectTo >>"$1/tinc.conf"; kill -HUP $one; wait $one; echo "a broken file ends it: $?"
 fi
-grep -h . /run/one.log >&2
+grep . /run/one.log /run/two.log >&2
 kill $server $two $other 2>/dev/null
 exit 0
 `
