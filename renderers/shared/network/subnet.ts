@@ -207,7 +207,8 @@ export function doIpRangesOverlap(a: IpRange, b: IpRange): boolean {
 
 /** Converts an address to a number, for comparing and counting within one address family. */
 export function ipToBigInt(ip: string): bigint {
-  return toAddressObject(ip).bigInt()
+  const range = ip.includes('/') ? null : parseIpv4Range(ip)
+  return range === null ? toAddressObject(ip).bigInt() : BigInt(range.first)
 }
 
 export function ipFromBigInt(family: 4 | 6, value: bigint): string {
