@@ -99,6 +99,16 @@ test('a deployment leaves the guest that has taken a VMID alone, and refuses onl
     assert.is(bench.read('pve1', wikiConfig), photos)
   }))
 
+test('a deployment without a new guest does not record the guest that already has its VMID', () =>
+  withBackedUpLab(async (bench) => {
+    bench.sh('pve2', 'qm create 130 --name games --net0 virtio,bridge=vmbr0')
+
+    await bench.commit({ 'guests/blog.yaml': shopFile({ vmid: 130, addresses: { public: '192.0.2.130' } }) })
+    await deployOrFail(bench, { without: ['blog'] })
+    assert.not.ok(bench.list('pve2', 'etc/pve/quorate/guests').includes('130'))
+    assertFailure((await bench.deploy()).failure, 'guest-conflict', ['games'])
+  }))
+
 test('deleting the file of a replaced guest resolves the conflict', () =>
   withBackedUpLab(async (bench) => {
     const photos = await replaceWiki(bench)
