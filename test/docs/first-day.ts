@@ -81,7 +81,11 @@ export function firstDaySteps(shape: FirstDayShape, runnerSteps: readonly Step[]
 
 /** The commands after "init --server", which has pinned the host keys of the nodes, but not that of a quorum device. */
 export function stepsAfterServerInit(shape: FirstDayShape): readonly Step[] {
-  return firstDaySteps(shape).filter(({ task }) => shape === 'Two nodes' || task !== 'Pin the SSH host keys')
+  return firstDaySteps(shape).flatMap((step) => {
+    if (step.task !== 'Pin the SSH host keys') return [step]
+    // The device's pin is optional, so "quorate trust" already succeeds.
+    return shape === 'Two nodes' ? [{ ...step, exit: 0 }] : []
+  })
 }
 
 export const growthSteps = readSection('docs/operate/nodes.md', firstDayTasks.growth)
