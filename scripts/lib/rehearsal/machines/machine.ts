@@ -89,7 +89,8 @@ export async function createRehearsalMachine(options: RehearsalMachineOptions): 
   await runProcessOrThrow(['mount', '-t', 'tmpfs', '-o', size, `twin-${name}`, folder])
   await Promise.all([upper, work, root].map((path) => mkdir(path, { recursive: true })))
   if (disk !== null) await runProcessOrThrow(['tar', '--extract', ...tarOptions, '--file', disk, '--directory', upper])
-  const layers = `lowerdir=${image},upperdir=${upper},workdir=${work}`
+  // Without xino, a directory gets a new inode number when memory runs low, and tar fails to unpack into it.
+  const layers = `lowerdir=${image},upperdir=${upper},workdir=${work},xino=on`
   await runProcessOrThrow(['mount', '-t', 'overlay', `twin-${name}`, '-o', layers, root])
   await removePathsFromMachineRootfs(root, hypervisor?.removed ?? [])
   await writeFilesIntoMachineRootfs(root, files)
