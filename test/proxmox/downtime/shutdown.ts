@@ -1,4 +1,6 @@
 /** `quorate shutdown` and `quorate startup`. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { takeWatchdogExpiries } from '../harness/watchdog.ts'
 import {
@@ -37,12 +39,13 @@ export async function shutDownWithKilledDeployer(lab: DowntimeLab): Promise<void
   }
   assert.match((await user.quorate(shutdown)).stdout, /pve3 +has stopped its guests/)
   await waitUntilOff(nodes, nodes.names)
+  // Read while the node is off, because the next replication can start right after the boot.
+  const replica = readFileSync(join(nodes.twin.machine('pve3').root, 'rpool/data/subvol-110-disk-0/srv/events'), 'utf8')
   await switchOn(nodes)
   await assertGuestsCycled(nodes, since)
   await assertHaIsArmed(nodes)
   await assertWatchdogStayedClosed(nodes)
-  // The last replication ran after the guest had stopped.
-  assert.match(await nodes.sh('pve3', 'tail -n 1 /rpool/data/subvol-110-disk-0/srv/events'), /^stopped/)
+  assert.match(replica, /\nstopped \S+\n$/, `the last replication ran before the guest had stopped:\n${replica}`)
   assert.match((await user.quorate('startup --apply')).stdout, 'nothing to do')
   assert.match((await user.quorate('deploy --apply')).output, 'nothing to do')
 }
