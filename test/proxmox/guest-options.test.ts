@@ -61,6 +61,22 @@ ${notes}`
 const mountUnit = (options: string) => ({
   [`files/nodes/etc/systemd/system/${unit}`]: `[Mount]\nWhat=/srv/share\nWhere=/srv/media-library\nOptions=${options}\n[Install]\nWantedBy=local-fs.target\n`,
 })
+/** Closes the tray the first two times that it opens. The firmware does that too, but only every few seconds. */
+const closeTray = `import json, pathlib, socket
+connection = socket.socket(socket.AF_UNIX)
+connection.connect("/run/tray.qmp")
+connection.sendall(b'{"execute": "qmp_capabilities"}')
+left = 2
+for line in connection.makefile():
+    message = json.loads(line)
+    if "return" in message:
+        pathlib.Path("/run/tray.ready").touch()
+        if left == 0:
+            break
+    elif message.get("data", {}).get("tray-open"):
+        connection.sendall(b'{"execute": "blockdev-close-tray", "arguments": {"id": "ide0"}}')
+        left -= 1
+`
 const connectHardware = () => sh(`mkdir -p /dev/disk/by-id; ln -s ${loop} ${disk}; ip link add vmbr1 up type bridge`)
 
 async function assertConfig(vmid: number, ...lines: readonly RegExp[]) {
@@ -191,6 +207,23 @@ test('options change on running guests, and a revert removes them, but not those
   )
   await assertConfig(110, /mountoptions=nodev,size/)
   await assertNotes()
+})
+
+test('a CD is changed although the VM closes its tray', async () => {
+  await sh(`qm set 120 --args '-qmp unix:/run/tray.qmp,server=on,wait=off'; ${restartVmScript(120)}`)
+  await sh(`cat >/run/close-tray.py <<'END'\n${closeTray}END
+    systemd-run --unit close-tray --remain-after-exit python3 /run/close-tray.py`)
+  await nodes.until('pve1', 'test -e /run/tray.ready', 60)
+  const larger = nas.replace('disk: 1GiB', 'disk: 2GiB')
+  user.commit({ 'guests/nas.yaml': larger.replace('b.iso', 'a.iso') })
+  await user.deploy()
+  assert.match(await sh('qm config 120 --current'), /^ide0: local:iso\/a.iso/m)
+  assert.match(await sh("echo 'info block' | qm monitor 120"), '/a.iso')
+  assert.is(await sh('systemctl show --value -p SubState close-tray'), 'exited')
+
+  await sh('systemctl stop close-tray; qm set 120 --delete args')
+  user.commit({ 'guests/nas.yaml': larger })
+  await user.deploy()
 })
 
 test('restored guests get their passed-through disk and their ID map back', async () => {

@@ -42,7 +42,7 @@ apply_guest_changes() {
       set -- "$@" "$guest_word"
     done
     pending_before=" $(print_pending_keys) "
-    run_guest_command set config "$@" --digest "$guest_digest" || {
+    run_guest_command set config "$@" --digest "$guest_digest" || retry_cd_changes || {
       revert_pending "$@"
       return 1
     }
@@ -57,7 +57,7 @@ apply_guest_changes() {
     esac
     grow_disk "${guest_size%%=*}" "${guest_size#*=}" || return 1
   done
-  [ "$guest_tool" = pct ] || for guest_disk in $(print_outdated_pending_disks); do refresh_disk_size "$guest_disk" || return 1; done
+  [ "$guest_tool" = pct ] || for guest_disk in $(print_outdated_pending_disks); do set_drive_again "$guest_disk" || return 1; done
   case $guest_tool:$guest_node:$guest_args in "pct:$own_node:"*"$NL--net"*) sync_container_mtu "$guest_id" "$guest_at" 2>"$T/err" ;; esac
 }
 
@@ -80,6 +80,24 @@ is_protected() { [ "$(sed -n '/^\[/q;s/^protection: *//p' "$1")" = 1 ]; }
 # Whether pct or qm refused a change because the file had changed since it was read.
 is_digest_error() {
   grep -q -e 'detected modified configuration' -e 'checksum mismatch' "$T/err"
+}
+
+# After a "set" that failed. qm opens the tray of a CD drive and changes the medium in separate calls (Blockdev.pm). A VM can close the tray in between, as its
+# firmware does every few seconds while it finds nothing to boot. The change then stays pending, and all others have been applied. Fails for any other error.
+retry_cd_changes() {
+  cd_slots=$(print_closed_trays) || return 1
+  for cd_slot in $cd_slots; do
+    cd_tries=5
+    until set_drive_again "$cd_slot"; do
+      cd_tries=$((cd_tries - 1))
+      [ "$cd_tries" -gt 0 ] && print_closed_trays >/dev/null || return 1
+    done
+  done
+}
+
+# Prints the drives in $T/err that could not be hotplugged. Fails unless a closed tray is the reason for each.
+print_closed_trays() {
+  awk -F: '/^[a-z0-9_-]+: hotplug problem/ { if (/Tray of device .* is not open/) { print $1; count++ } else has_other = 1 } END { exit has_other || !count }' "$T/err"
 }
 
 # The keys in the pending section of the file guest_at, on one line.
@@ -111,7 +129,7 @@ grow_disk() {
   ! grep -q "Failed to update the container's filesystem" "$T/err" && has_disk_size "$1" "$2" && return
   resize_output=$(tail -n 2 "$T/err")
   # qm leaves an outdated size in the configuration if the volume is large enough already.
-  [ "$guest_tool" = qm ] && refresh_disk_size "$1" && has_disk_size "$1" "$2" && return
+  [ "$guest_tool" = qm ] && set_drive_again "$1" && has_disk_size "$1" "$2" && return
   printf '%s of guest %s did not grow to %s: %s\n' "$1" "$guest_id" "$2" "$resize_output" >"$T/err"
   return 1
 }
@@ -124,8 +142,8 @@ has_disk_size() {
     END { exit !has_grown }' "$guest_at"
 }
 
-# $1 a disk of a VM. Sets it to what it will be anyway, because qm then reads its size from the storage (API2/Qemu.pm create_disks).
-refresh_disk_size() {
+# $1 a drive of a VM. Sets it to what it will be anyway. qm then reads its size from the storage (API2/Qemu.pm create_disks), and tries to hotplug it again.
+set_drive_again() {
   write_guest_views "$f_path" 2>"$T/err" && run_guest_command set config "--$1" "$(sed -n "s/^$1: //p" "$T/guests/${f_path##*/}")"
 }
 

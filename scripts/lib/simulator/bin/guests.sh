@@ -3,6 +3,7 @@
 #   set VMID --KEY VALUE … [--delete KEY,…] [--revert KEY,…]
 # A guest is running while run/guests/VMID exists. Changes that cannot be hot-plugged go to [PENDING], or [pve:pending] for a container.
 # The old name and ipconfigN of a running VM are kept below [special:cloudinit]. With run/sim/fails-to-hotplug a new mount point stays pending, and the call fails.
+# So does the change of a CD, once for each line of run/sim/closes-tray.
 set -fu
 # shellcheck source=container-nic.sh
 . "${0%/*}/container-nic.sh"
@@ -131,6 +132,9 @@ case ,$gone in *,unused*)
 esac
 stuck=
 [ "$runs" = 0 ] || [ ! -e "$R/run/sim/fails-to-hotplug" ] || stuck=$(printf '%s' "$changes" | sed -n 's/^\(mp[0-9]*\):.*/\1/p' | head -n 1)
+closed_tray=
+[ "$runs" = 0 ] || [ ! -s "$R/run/sim/closes-tray" ] || closed_tray=$(printf '%s' "$changes" | sed -n 's/^\([a-z]*[0-9]*\):.*media=cdrom.*/\1/p' | head -n 1)
+[ -z "$closed_tray" ] || { stuck=$closed_tray && sed -i 1d "$R/run/sim/closes-tray"; }
 
 # Proxmox VE writes the sorted keys first, then pending changes, then snapshots.
 # shellcheck disable=SC2016 # awk's own variables
@@ -219,5 +223,6 @@ text=$(printf '%s' "$changes" | description=$description awk -v "runs=$runs" -v 
 if ! printf '%s\n' "$text" | tee "$conf.tmp.$$" >/dev/null 2>&1 || ! mv -f "$conf.tmp.$$" "$conf"; then
   refuse "unable to open file '$conf.tmp.$$' - Permission denied"
 fi
+[ -z "$closed_tray" ] || refuse_value "$stuck" "hotplug problem - VM $vmid qmp command 'blockdev-remove-medium' failed - Tray of device '$stuck' is not open"
 [ -z "$stuck" ] || refuse_value "$stuck" "unable to hotplug $stuck: $(cat "$R/run/sim/fails-to-hotplug")"
 printf 'update %s %s:%s\n' "$what" "$vmid" "$(printf '%s' " $changes" | tr '\n' ' ')"
