@@ -41,6 +41,21 @@ test('a container with "os: other" is created, changed and shown in status witho
   assert.is(await traces(), '')
 })
 
+test("status shows a start and a stop that the cluster's list does not have yet", async () => {
+  const listed = `pvesh get /cluster/resources --type vm --output-format json | grep -o '"status":"[a-z]*"'`
+  for (const [before, verb, after] of [
+    ['running', 'stop', 'stopped'],
+    ['stopped', 'start', 'running'],
+  ]) {
+    // Pausing pvestatd extends the ten seconds for which the list lags.
+    await nodes.until('pve1', `${listed} | grep ${before}`, 60)
+    await nodes.sh('pve1', `systemctl kill -s STOP pvestatd; pct ${verb} 110`)
+    for (const command of ['status', 'status --host talos'])
+      assert.match((await user.quorate(command)).output, new RegExp(`talos +${after} on pve1`))
+    assert.match(await nodes.sh('pve1', `${listed}; systemctl kill -s CONT pvestatd`), before!)
+  }
+})
+
 test('the container becomes a managed guest once it accepts the SSH key', async () => {
   user.commit({ 'guests/talos.yaml': container('debian', '192.0.2.111') })
   assert.match((await user.quorate('deploy', 4)).output, 'add the public key')

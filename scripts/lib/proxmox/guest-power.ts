@@ -1,7 +1,11 @@
-/** Interprets the status of a guest. */
+/** Interprets the status of a guest, and asks its node for the current one. */
+import pLimit from 'p-limit'
+import { nullForFailure } from '../failure.ts'
 import { queryOrFail } from '../hosts/command-runner.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
 import type { PveQueryRunner } from './pvesh.ts'
 import { kindOf, type LocatedGuest } from './guest-kinds.ts'
+import listIdleGuestsScript from './list-idle-guests.sh'
 
 /**
  * Only "stopped" is stopped. For a VM that is on, Proxmox VE passes on QEMU's run state (qemu-server 9.2.6, vmstatus),
@@ -18,6 +22,8 @@ export interface GuestPower {
 
 /** Proxmox VE refuses to shut down or reboot such a VM (vm_is_paused), but migrates it. */
 const pausedStates = ['paused', 'suspended', 'prelaunch']
+/** pct and qm need a second of processor time to start. */
+export const maxConcurrentPowerQueries = 4
 
 export function parseGuestPower(status: string): GuestPower {
   if (status === 'unknown' || status === '') return { isRunning: false, hasUnknownStatus: true }
@@ -48,4 +54,41 @@ export async function queryGuestPower(commands: PveQueryRunner, guest: LocatedGu
   const argv = [kindOf(guest).tool, 'status', String(vmid)]
   const output = await queryOrFail(commands, node, argv, `reading the status of guest ${vmid}`)
   return parseGuestPower(/\S+(?=\s*$)/.exec(output)?.[0] ?? '')
+}
+
+/**
+ * Corrects the status that the cluster's list has for the guests on `node`, and returns the others unchanged. Starts pct
+ * or qm only for a guest whose processes do not confirm that status. If that fails, the status is unknown.
+ */
+export async function refreshGuestPower<Guest extends LocatedGuest & GuestPower>(
+  commands: PveQueryRunner,
+  node: string,
+  guests: readonly Guest[],
+): Promise<readonly Guest[]> {
+  if (!guests.some((guest) => guest.node === node)) return guests
+  const idle = await queryIdleGuests(commands, node)
+  // A run state may have passed, such as "inmigrate", or the "prelaunch" in which a backup keeps a stopped VM.
+  const isConfirmed = (guest: Guest) =>
+    idle.has(guest.vmid) ? isStopped(guest) : guest.isRunning && guest.runState === undefined
+
+  const limit = pLimit(maxConcurrentPowerQueries)
+  return await mapConcurrently(guests, async (guest) => {
+    if (guest.node !== node || isConfirmed(guest)) return guest
+    const power = await limit(queryGuestPower, commands, guest).catch(nullForFailure)
+    const { hasUnknownStatus: _unknown, runState: _state, ...rest } = guest
+    return { ...rest, ...(power ?? parseGuestPower('unknown')) } as Guest
+  })
+}
+
+/**
+ * Returns the tool of each guest on the node that is certainly stopped and unlocked, by VMID. Starts no program of
+ * Proxmox VE. Empty if the node cannot tell.
+ */
+export async function queryIdleGuests(
+  commands: PveQueryRunner,
+  node: string,
+): Promise<ReadonlyMap<number, 'pct' | 'qm'>> {
+  const reply = await commands.query(node, ['sh', '-c', listIdleGuestsScript.text, 'sh', node]).catch(nullForFailure)
+  const lines = reply?.exit === 0 ? [...reply.stdout.matchAll(/^(pct|qm) (\d+)$/gm)] : []
+  return new Map(lines.map(([, tool, vmid]) => [Number(vmid), tool === 'pct' ? 'pct' : 'qm']))
 }

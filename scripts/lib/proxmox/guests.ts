@@ -2,7 +2,7 @@
 import { malformedReplyError } from '../hosts/call-errors.ts'
 import type { CommandResult } from '../hosts/probe-failure.ts'
 import { parsePveObject, queryPveList, type PveQueryRunner } from './pvesh.ts'
-import { parseGuestPower, queryGuestPower, type GuestPower } from './guest-power.ts'
+import { parseGuestPower, refreshGuestPower, type GuestPower } from './guest-power.ts'
 import { parseHaState } from './ha-states.ts'
 
 export interface GuestSummary extends GuestPower {
@@ -20,7 +20,8 @@ export interface GuestSummary extends GuestPower {
 }
 
 /**
- * Lists all guests in the node's cluster, including those outside the lab. Their status can be up to ten seconds old.
+ * Lists all guests in the node's cluster, including those outside the lab. Their status can be up to ten seconds old. That
+ * is enough to wait for a status, but a decision or a report needs `refreshGuestPower`.
  */
 export async function listClusterGuests(commands: PveQueryRunner, node: string): Promise<GuestSummary[]> {
   const guests: GuestSummary[] = []
@@ -45,16 +46,20 @@ export async function listClusterGuests(commands: PveQueryRunner, node: string):
   return guests
 }
 
-/**
- * Asks the node again about each VM that is listed as halted. The list may still have a state that has passed, such as
- * "inmigrate", or the "prelaunch" in which a backup keeps a VM that is otherwise stopped.
- */
+/** Their status is current. */
 export async function listGuestsOnNode(commands: PveQueryRunner, node: string): Promise<GuestSummary[]> {
-  const guests: GuestSummary[] = []
-  for (const { runState, ...guest } of await listClusterGuests(commands, node))
-    if (guest.node === node)
-      guests.push({ ...guest, ...(runState !== undefined && (await queryGuestPower(commands, guest))) })
-  return guests
+  const guests = await refreshGuestPower(commands, node, await listClusterGuests(commands, node))
+  return guests.filter((guest) => guest.node === node)
+}
+
+/** Its status is current if it is on `node`. */
+export async function findCurrentGuest(
+  commands: PveQueryRunner,
+  node: string,
+  vmid: number,
+): Promise<GuestSummary | undefined> {
+  const guest = await findClusterGuest(commands, node, vmid)
+  return guest && (await refreshGuestPower(commands, node, [guest]))[0]
 }
 
 export async function findClusterGuest(

@@ -8,7 +8,7 @@ import { ifOnlyTooSlow } from '../ssh/too-slow.ts'
 import type { HostCommands } from '../hosts/hosts.ts'
 import { waitUntilClear } from '../hosts/wait-until-clear.ts'
 import { isStopped } from './guest-power.ts'
-import { findClusterGuest, queryNewestGuestTask, type GuestSummary } from './guests.ts'
+import { findClusterGuest, findCurrentGuest, queryNewestGuestTask, type GuestSummary } from './guests.ts'
 import { describeHaError, isMovedByHa } from './ha-states.ts'
 import { listReplicationJobs } from './jobs.ts'
 import { queryPveBwlimitArgs } from './limits.ts'
@@ -56,7 +56,7 @@ async function tryMigration(tools: HostCommands, migration: GuestMigration): Pro
   const { commands } = tools
   const { guest: planned, name, to } = migration
   await waitForRunningReplication(tools, migration)
-  const found = await findClusterGuest(commands, planned.node, planned.vmid)
+  const found = await findCurrentGuest(commands, planned.node, planned.vmid)
   if (found?.node === to) return null
   // The checks for obstacles hold only for the planned node.
   if (found?.node !== planned.node) return `it is no longer on ${planned.node}`

@@ -239,6 +239,11 @@ export function createMemoryCluster(names: readonly string[], guests: Guest[], a
     const print = (files: readonly string[]) => files.map((file) => `\n==> ${file}\n${readFile(file)}\n`).join('')
     if (script.includes('stopped-guests'))
       return script.includes('cat ') ? hosts[host]!.stoppedGuests : void (hosts[host]!.stoppedGuests = words[0] ?? '')
+    if (script.includes('lxc-ls'))
+      return guests
+        .filter(({ node, status }) => node === host && status === 'stopped')
+        .map(({ type, vmid }) => `${type === 'lxc' ? 'pct' : 'qm'} ${vmid}\n`)
+        .join('')
     if (script.includes('nodes/*/lxc'))
       return print(['corosync.conf', ...Object.keys(setup.files).filter((file) => !file.startsWith('ha/'))])
     if (script.includes('==> %s')) return print(words)

@@ -30,6 +30,8 @@ const backup = (storage: string, hours: number, more: object = {}) => ({
 
 interface Cluster {
   readonly guests?: readonly object[]
+  /** What the node says about a container, whatever the cluster's list has. */
+  readonly power?: string
   readonly storageCfg?: string
   /** The enabled storages. Null fails to list, and "stale" is inactive and lists as empty. */
   readonly content?: Readonly<Record<string, readonly object[] | null | 'stale'>>
@@ -38,9 +40,14 @@ interface Cluster {
   readonly more?: Partial<LabDriftStatus>
 }
 
-function createCommands({ guests = [wiki], storageCfg = pbs, content = { safe: [] } }: Cluster): PveQueryRunner {
+function createCommands({
+  guests = [wiki],
+  power = 'running',
+  storageCfg = pbs,
+  content = { safe: [] },
+}: Cluster): PveQueryRunner {
   const answer = ([program, , path = '', ...rest]: readonly string[]): unknown => {
-    if (program === 'pct') return 'status: running\n'
+    if (program === 'pct') return `status: ${power}\n`
     if (program === 'pvesm') return `hostname: ${path.endsWith('-other') ? 'other' : 'wiki'}\n`
     if (rest.includes('storage.cfg')) return `\n==> storage.cfg\n${storageCfg}`
     // The folder of "local" is either empty or not, and has no logs.
@@ -167,7 +174,7 @@ test("the cluster's outdated list does not contradict the hosts that answer or f
     const { text } = await queryStatus({ guests: [{ ...wiki, status }], answering: ['pve1', 'wiki'] })
     assert.match(text, 'wiki  running on pve1')
   }
-  const failed = await queryStatus({ guests: [{ ...wiki, status: 'stopped', hastate: 'error' }] })
+  const failed = await queryStatus({ guests: [{ ...wiki, status: 'stopped', hastate: 'error' }], power: 'stopped' })
   assert.match(failed.text, 'stopped on pve1 · HA error')
 })
 

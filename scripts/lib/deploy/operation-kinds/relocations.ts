@@ -8,7 +8,7 @@ import { refused } from '../../failure.ts'
 import { runBatchedCommands } from '../../hosts/probe.ts'
 import { estimateRelocation } from '../../hosts/operations/durations.ts'
 import type { OperationEffect } from '../../hosts/operations/operation.ts'
-import { findClusterGuest } from '../../proxmox/guests.ts'
+import { findCurrentGuest } from '../../proxmox/guests.ts'
 import { adviseToStart, findStoppedGuests, type StoppedGuest } from '../../proxmox/guests/stopped-guests.ts'
 import { UnusableHostError } from '../../ssh/remote.ts'
 import { migrateOrRenameGuest, describeRelocation, type Relocation } from '../relocation/migrate-and-rename.ts'
@@ -157,7 +157,7 @@ async function checkAgainAndMigrate(
   facts: LabFacts,
   planned: Relocation,
 ): Promise<OperationEffect<DeployContext> | void> {
-  const live = (await findClusterGuest(run.commands, planned.node, planned.guest.vmid)) ?? planned.live
+  const live = (await findCurrentGuest(run.commands, planned.node, planned.guest.vmid)) ?? planned.live
   if (live.node === planned.guest.node) return 'nothing-to-do'
   const move = { ...planned, live, node: live.node }
   await refuseObstacles(run, move, [], [move])

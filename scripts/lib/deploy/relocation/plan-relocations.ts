@@ -5,7 +5,7 @@ import { findGuestRenameRefusals } from '../../rollout/relocation-refusals.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import { uncollectedChecks, type Checks } from '../../hosts/operations/checks.ts'
 import { isSelectedByOnly } from '../../hosts/host-selection.ts'
-import { findClusterGuest, type GuestSummary } from '../../proxmox/guests.ts'
+import { findCurrentGuest, type GuestSummary } from '../../proxmox/guests.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import {
   findRenamedOrMovedGuests,
@@ -46,7 +46,7 @@ export async function planRelocations(
   const planRelocation = async (edit: GuestRenameOrMove): Promise<Relocation> => {
     const { host, guest, node } = edit
     const hasNodes = facts.has(node) && facts.has(guest.node)
-    const live = hasNodes ? await findClusterGuest(run.commands, node, guest.vmid) : undefined
+    const live = hasNodes ? await findCurrentGuest(run.commands, node, guest.vmid) : undefined
     if (live === undefined)
       throw refused('node-excluded', host, {
         what: `${host} cannot be migrated or renamed without ${node} and ${guest.node}`,

@@ -1,4 +1,5 @@
 /** Decides what happens to each running guest of the node. Changes nothing. */
+import { refreshGuestPower } from '../../proxmox/guest-power.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
 import { formatHaResourceId } from '../../proxmox/ha-states.ts'
 import { cacheQueries } from '../../proxmox/pvesh.ts'
@@ -34,7 +35,7 @@ export const emptyGuestPlacement: GuestPlacement = {
 export async function placeGuests(request: MaintenanceRequest, earlier?: MaintenanceRecord): Promise<GuestPlacement> {
   const { commands, node } = request
   const found = await listGuestsToDrain(request, node)
-  const all = await listClusterGuests(commands, node)
+  const all = await refreshGuestPower(commands, node, await listClusterGuests(commands, node))
   const running = all.filter(({ vmid }) => found.guests.includes(vmid) || found.managed.includes(vmid))
   const unmovable = new Set([...(earlier?.unmovable ?? []), ...(found.unmovable ?? [])])
   const isMovable = (vmid: number) => ![...unmovable].some((id) => id.endsWith(`:${vmid}`))

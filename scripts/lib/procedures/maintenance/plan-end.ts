@@ -1,7 +1,6 @@
 /** Plans the operations that undo what a maintenance has recorded, however far its start got. */
 import type { Checks } from '../../hosts/operations/checks.ts'
 import { isStopped } from '../../proxmox/guest-power.ts'
-import { listClusterGuests } from '../../proxmox/guests.ts'
 import { doesHaKeepStopped } from '../../proxmox/ha-states.ts'
 import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import { requireCephDaemonsUp, waitForCephDaemons } from '../upkeep/ceph-waits.ts'
@@ -13,7 +12,7 @@ import {
   locateLabGuests,
   listGuestsDownWithHost,
 } from '../upkeep/health-gates.ts'
-import { planGuestReturn } from '../upkeep/return-guests.ts'
+import { listGuestsForReturn, planGuestReturn } from '../upkeep/return-guests.ts'
 import { hostRunsProxmox } from '../upkeep/request.ts'
 import { listMaintenanceCopies } from '../../hosts/open-work/list.ts'
 import type { Group } from '../../../../renderers/renderer.ts'
@@ -60,7 +59,7 @@ async function checkReturn(request: MaintenanceRequest, record: MaintenanceRecor
   if (isProxmoxNode) await waitForKnownGuestStatus(request, node)
   // After a shutdown of the lab, HA is armed only while the nodes boot.
   if (needsHaMaintenance(record)) await checks.attempt(async () => refuseDisarmedHa(node, await request.queryHaState()))
-  const guests = isProxmoxNode ? await listClusterGuests(request.commands, node) : []
+  const guests = isProxmoxNode ? await listGuestsForReturn(request, node) : []
   await checks.attempt(() => {
     const haGuests = guests.filter(({ vmid }) => record.managed.includes(vmid))
     refuseReturnToOlderVersion(request, haGuests)

@@ -1,13 +1,14 @@
 /** Lists the guests of the lab and of its nodes, with their backups, for `status`. Changes nothing. */
 import { runsProxmox } from '../../../../renderers/renderer.ts'
+import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import type { GuestNameHistory } from '../../bundle/guests/guest-renames.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { kindOf, pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
-import { queryGuestPower } from '../../proxmox/guest-power.ts'
-import { listClusterGuests } from '../../proxmox/guests.ts'
+import { refreshGuestPower } from '../../proxmox/guest-power.ts'
+import { listClusterGuests, type GuestSummary } from '../../proxmox/guests.ts'
 import { describeHaError } from '../../proxmox/ha-states.ts'
 import { findGuestBackups, selectBackupsByVmid } from '../../proxmox/backups.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
@@ -146,25 +147,29 @@ async function findGuests(search: GuestSearch, nodes: readonly HostFacts[]): Pro
 
 async function listGuests(search: GuestSearch, node: string): Promise<readonly FoundGuest[]> {
   const { commands, guestOrder, facts, unreachable, stopped } = search
-  const guests = await listClusterGuests(commands, node)
-  if (guests.length === 0) return []
-  const texts = await readPmxcfsFiles(commands, node, guests.map(pmxcfsGuestPath))
-  // The cluster's list lags by ten seconds, and keeps a dead node's guests running for five minutes (pmxcfs 9.1.6).
-  const queryState = async (guest: (typeof guests)[number]): Promise<Omit<OtherGuestStatus, 'node'>> => {
+  const listed = await listClusterGuests(commands, node)
+  if (listed.length === 0) return []
+  const [texts, byNode] = await Promise.all([
+    readPmxcfsFiles(commands, node, listed.map(pmxcfsGuestPath)),
+    mapConcurrently([...groupByKey(listed, (guest) => guest.node)], async ([home, guests]) =>
+      facts.has(home) ? await refreshGuestPower(commands, home, guests) : guests,
+    ),
+  ])
+  const toState = (guest: GuestSummary): Omit<OtherGuestStatus, 'node'> => {
     const name = guestOrder.find(({ vmid }) => vmid === guest.vmid)?.name ?? ''
     if (stopped.get(name)?.node === guest.node) return { state: 'stopped' }
+    // The cluster's list keeps a dead node's guests running for five minutes (pmxcfs 9.1.6).
     if (unreachable.has(guest.node)) return { state: facts.has(name) ? 'running' : 'unknown' }
-    if (guest.isRunning || !facts.has(name) || !facts.has(guest.node)) return toGuestState(guest)
-    return toGuestState((await queryGuestPower(commands, guest).catch(nullForFailure)) ?? guest)
+    return toGuestState(guest)
   }
-  return await mapConcurrently(guests, async (guest) => {
+  return byNode.flat().map((guest) => {
     const { values, pendingKeys, bootedWith } = parseGuestConfig(texts.get(pmxcfsGuestPath(guest)) ?? '')
     const row: GuestRow = {
       name: values.get('hostname') ?? values.get('name') ?? '',
       vmid: guest.vmid,
       isInLab: false,
       node: guest.node,
-      ...(values.get('template') === '1' ? { state: 'template' } : await queryState(guest)),
+      ...(values.get('template') === '1' ? { state: 'template' } : toState(guest)),
       ...(describeHaError(guest) !== null && { hasHaError: true }),
       pending: [...pendingKeys, ...[...bootedWith.keys()].filter((key) => key.startsWith('ipconfig'))],
     }

@@ -3,12 +3,12 @@ import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { addDurations, typicalTime, variableTime } from '../../rollout/typical-times.ts'
 import { estimateMigration } from '../../hosts/operations/durations.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
-import { isStopped, isStuck } from '../../proxmox/guest-power.ts'
-import { findClusterGuest, listClusterGuests, type GuestSummary } from '../../proxmox/guests.ts'
+import { isStopped, isStuck, refreshGuestPower } from '../../proxmox/guest-power.ts'
+import { findClusterGuest, findCurrentGuest, listClusterGuests, type GuestSummary } from '../../proxmox/guests.ts'
 import { describeHaError, doesHaKeepStopped, formatHaResourceId, parseHaResourceVmid } from '../../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import { migrationTimeoutSeconds } from '../../proxmox/migrate-guest.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
+import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import {
   isSettled,
   needsHaMaintenance,
@@ -34,8 +34,16 @@ export async function returnGuestsToNode(
   // HA forgets where a guest came from while it ignores that guest, as it does while the guest's storage is down.
   const clients = toVmids(listStorageUsers(request.target).filter(({ uses }) => uses !== undefined))
   const forgotten = drained.managed.filter((vmid) => clients.includes(vmid))
-  const all = await listClusterGuests(request.commands, node)
+  const all = await listGuestsForReturn(request, node)
   await runGuestOperations(request, planGuestReturn(request, node, drained, all, forgotten))
+}
+
+/** Lists the cluster's guests, with the current status of those on the node and on the other available ones. */
+export async function listGuestsForReturn(request: DowntimeRequest, node: string): Promise<GuestList> {
+  let guests: GuestList = await listClusterGuests(request.commands, node)
+  for (const each of unique([node, ...listAvailableNodes(request)]))
+    guests = await refreshGuestPower(request.commands, each, guests)
+  return guests
 }
 
 /** `all` are the cluster's guests. The HA guests in `returning` are migrated back if HA does not do so itself. */
@@ -116,7 +124,7 @@ function migrateBack(node: string, { vmid, type, node: from }: GuestSummary): Gu
     duration: estimateMigration(String(vmid), type === 'lxc'),
     async run(request) {
       await waitForKnownGuestStatus(request, from)
-      const guest = await findClusterGuest(request.commands, node, vmid)
+      const guest = await findCurrentGuest(request.commands, from, vmid)
       if (guest?.node !== from || !(await canReturnToNode(request, { guest, to: node }))) return 'nothing-to-do'
       return await migrateDrainedGuest(request, node, guest, node)
     },

@@ -4,7 +4,7 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { nullForFailure } from '../../failure.ts'
 import type { HostCommandRunner } from '../../hosts/command-runner.ts'
 import { listClusterGuests, type GuestSummary } from '../guests.ts'
-import type { GuestPower } from '../guest-power.ts'
+import { refreshGuestPower, type GuestPower } from '../guest-power.ts'
 
 export interface OtherGuestStatus {
   /** The node that has the guest now or, if there is none, the node in the lab. */
@@ -34,9 +34,14 @@ export async function queryOtherGuestStatus(
   table: readonly GuestState[],
 ): Promise<PerHost<OtherGuestStatus>> {
   const replies = new Map<string, Promise<readonly GuestSummary[] | null>>()
+  const vmids = names.map((name) => hosts[name]?.vmid)
+  const listGuests = async (node: string) => {
+    const guests = (await listClusterGuests(commands, node)).filter(({ vmid }) => vmids.includes(vmid))
+    return await refreshGuestPower(commands, node, guests)
+  }
   const queryNode = (node: string) => {
     if (!runsProxmox(hosts[node])) return Promise.resolve(null)
-    const reply = replies.get(node) ?? listClusterGuests(commands, node).catch(nullForFailure)
+    const reply = replies.get(node) ?? listGuests(node).catch(nullForFailure)
     replies.set(node, reply)
     return reply
   }

@@ -6,11 +6,17 @@ import pLimit from 'p-limit'
 import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { nullForFailure, reasonOf } from '../../failure.ts'
+import { reasonOf } from '../../failure.ts'
 import { isProbedGuestGroup } from '../../rollout/groups.ts'
 import type { Session } from '../../hosts/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import { adviseOnHaltedVm, isStopped, queryGuestPower } from '../guest-power.ts'
+import {
+  adviseOnHaltedVm,
+  isStopped,
+  maxConcurrentPowerQueries,
+  queryGuestPower,
+  queryIdleGuests,
+} from '../guest-power.ts'
 import { describeHaError, formatHaResourceId } from '../ha-states.ts'
 import { findClusterGuest, type GuestSummary } from '../guests.ts'
 import { kindOf } from '../guest-kinds.ts'
@@ -25,7 +31,6 @@ import { unique } from '../../../../renderers/shared/collections.ts'
 import { readStoppedDependants } from './dependants.ts'
 import { isCreationUnfinished } from './missing-guests.ts'
 import { describeReplacedGuest, findReplacedGuests } from './identity.ts'
-import listIdleGuestsScript from './list-idle-guests.sh'
 
 export interface StoppedGuest {
   readonly node: string
@@ -52,9 +57,6 @@ interface InspectedLab {
   readonly target: LabRendering
 }
 
-/** pct and qm need a second of processor time to start. */
-const maxConcurrentQueries = 4
-
 /**
  * A guest is stopped on purpose if its node reports it as stopped, it is not locked, HA does not want it started, and
  * quorate does not have to start it. Asks about the unreachable guests and those in `uninspected`, so it costs nothing if
@@ -70,7 +72,7 @@ export async function findStoppedGuests(
   const unreachable = new Map(inspection.unreachable)
   const remedies = new Map<string, string>()
   const lab: InspectedLab = { commands: cacheQueries(createQueryRunner(session)), facts, target }
-  const limit = pLimit(maxConcurrentQueries)
+  const limit = pLimit(maxConcurrentPowerQueries)
   const vmids = listGuestVmids(target)
   // If something answers at a guest's address, the lab may have the wrong VMID.
   const names = unique([...unreachable.keys(), ...uninspected]).filter((name) => !reachableErrors.has(name))
@@ -170,9 +172,7 @@ async function findIdleGuest(
   const node = facts.get(via)?.guests?.find((each) => each.vmid === vmid)?.node ?? via
   if (!facts.has(node)) return null
 
-  const reply = await commands.query(node, ['sh', '-c', listIdleGuestsScript.text, 'sh', node]).catch(nullForFailure)
-  const lines = reply?.exit === 0 ? reply.stdout.split('\n') : []
-  const tool = (['pct', 'qm'] as const).find((each) => lines.includes(`${each} ${vmid}`))
+  const tool = (await queryIdleGuests(commands, node)).get(vmid)
   return tool === undefined ? null : { node, vmid, tool }
 }
 
