@@ -61,21 +61,21 @@ ${notes}`
 const mountUnit = (options: string) => ({
   [`files/nodes/etc/systemd/system/${unit}`]: `[Mount]\nWhat=/srv/share\nWhere=/srv/media-library\nOptions=${options}\n[Install]\nWantedBy=local-fs.target\n`,
 })
-/** Closes the tray the first two times that it opens. The firmware does that too, but only every few seconds. */
+/** Closes the tray as soon as it opens, once. The firmware does that too, but only every few seconds. */
 const closeTray = `import json, pathlib, socket
 connection = socket.socket(socket.AF_UNIX)
 connection.connect("/run/tray.qmp")
 connection.sendall(b'{"execute": "qmp_capabilities"}')
-left = 2
+has_closed = False
 for line in connection.makefile():
     message = json.loads(line)
     if "return" in message:
         pathlib.Path("/run/tray.ready").touch()
-        if left == 0:
+        if has_closed:
             break
     elif message.get("data", {}).get("tray-open"):
         connection.sendall(b'{"execute": "blockdev-close-tray", "arguments": {"id": "ide0"}}')
-        left -= 1
+        has_closed = True
 `
 const connectHardware = () => sh(`mkdir -p /dev/disk/by-id; ln -s ${loop} ${disk}; ip link add vmbr1 up type bridge`)
 
