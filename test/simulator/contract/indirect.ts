@@ -49,7 +49,6 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
     'pvesh set /cluster/replication/*': () => [['pvesh', 'set', '/cluster/replication/*', '--delete']],
   },
   'proxmox/list-idle-guests.sh': { 'pct *': none, 'qm *': none },
-  'guests/stopped-guests.ts': { 'pct qm': none },
   'open-work/destructions.ts': { 'pct qm': none },
   'proxmox/pvesh.ts': { 'pvesh get *': none },
   'proxmox/storages.ts': {
