@@ -64,7 +64,8 @@ function runFor(rendering: LabRendering, more: Partial<DeploymentRun> = {}, stat
   const resources = JSON.stringify([{ vmid: 110, type: 'lxc', node: 'pve1', status }])
   const ask = (_host: string, _verb: string, _words: unknown, input: readonly (readonly string[])[]) => {
     const other = JSON.stringify(input).includes('110.conf') ? '\n==> nodes/pve1/lxc/110.conf\n' : '[]'
-    const text = JSON.stringify(input).includes('/cluster/resources') ? resources : other
+    const fromNode = JSON.stringify(input).includes('"status"') ? `status: ${status}\n` : other
+    const text = JSON.stringify(input).includes('/cluster/resources') ? resources : fromNode
     return Promise.resolve({ refused: null, records: [['ended', '0', Buffer.from(text).toString('base64'), '']] })
   }
   const asked = { only: [], without: [], acceptOutage: [], relocatesGuests: true, progress: {}, report() {} }

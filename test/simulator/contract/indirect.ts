@@ -145,7 +145,6 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'rehearsal/limitations.ts': ['pvecm on'],
   'mobility/migration-obstacles.ts': ['pvestatd'],
   'proxmox/migrate-guest.ts': ['pvesr status'],
-  'relocation/plan-relocations.ts': ['pvestatd on'],
   'upkeep/guest-operations.ts': ['pvestatd'],
   'upkeep/drain-node.ts': ['ha-manager set', 'pvesr status'],
   'upkeep/return-guests.ts': ['pvesr status'],

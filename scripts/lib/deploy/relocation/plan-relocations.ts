@@ -101,7 +101,7 @@ function applyRestartPolicy(
   if (guest.tool === 'qm' && takesNewName && live.hasUnknownStatus === true)
     throw refused('guest-status-unknown', host, {
       what: `Proxmox VE does not know whether ${host} is running, so quorate cannot reboot it for its new name`,
-      next: `run "systemctl restart pvestatd" on ${node}, and deploy again`,
+      next: `fix the error that "qm status ${guest.vmid}" reports on ${node}, and deploy again`,
     })
   const restarts = live.isRunning && (guest.tool === 'pct' ? edit.needsMove : takesNewName)
   const isHeld = restarts && (guest.keepsRunning === true || findRestartBlocker(run.target, host) !== undefined)
