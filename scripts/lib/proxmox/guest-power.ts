@@ -14,7 +14,7 @@ import listIdleGuestsScript from './list-idle-guests.sh'
 export interface GuestPower {
   /** Also set for a VM that is halted, because its memory and its disks are in use. */
   readonly isRunning: boolean
-  /** Set while the node's pvestatd is stopped or hangs, for example on an NFS storage. The guest may be running. */
+  /** Set if the node cannot be asked. The cluster's list also has it while pvestatd hangs. The guest may be running. */
   readonly hasUnknownStatus?: true
   /** QEMU's run state if the VM is on but halted, for example "paused" or "io-error". */
   readonly runState?: string

@@ -58,7 +58,7 @@ test('each obstacle to a migration is found, without false positives', () => {
   assertObstacles([
     [{}, /^$/],
     [{ guest: { ...guest, lock: 'backup' } }, /^lock: it is locked/],
-    [{ guest: { ...guest, isRunning: false, hasUnknownStatus: true } }, /^status: .* restart pvestatd\)$/],
+    [{ guest: { ...guest, isRunning: false, hasUnknownStatus: true } }, /^status: .* pct status 110\)$/],
     [{ target: { ...target, spareMemoryBytes: Number.NaN } }, /^memory: pve2 does not have 1024 MiB/],
     [{ target: { ...target, bridges: [] } }, /^bridge: pve2 has no bridge vmbr0$/],
     [{ target: { ...target, storages: [] } }, /^storage: the storage tank is not active on pve2$/],

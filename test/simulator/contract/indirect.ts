@@ -143,7 +143,6 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'step/quorum-gate.ts': ['pvecm status'],
   'text/replacement-text.ts': ['ha-manager set', 'qmrestore'],
   'rehearsal/limitations.ts': ['pvecm on'],
-  'mobility/migration-obstacles.ts': ['pvestatd'],
   'proxmox/migrate-guest.ts': ['pvesr status'],
   'upkeep/guest-operations.ts': ['pvestatd'],
   'upkeep/drain-node.ts': ['ha-manager set', 'pvesr status'],

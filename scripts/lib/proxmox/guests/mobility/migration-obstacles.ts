@@ -13,6 +13,7 @@ import {
 } from '../../../../../renderers/shared/guests/node-ties.ts'
 import { hasCloudInitDrive } from '../../../../../renderers/shared/guests/disks.ts'
 import { isProxmoxNicKey } from '../../../../../renderers/shared/guests/nics.ts'
+import { kindOf } from '../../guest-kinds.ts'
 import { isStuck } from '../../guest-power.ts'
 import type { GuestSummary } from '../../guests.ts'
 import { unique, sumBy } from '../../../../../renderers/shared/collections.ts'
@@ -107,7 +108,10 @@ export function findMigrationObstacles(facts: Facts): readonly MigrationObstacle
   for (const { id, isDisabled, hasReplica } of listJobsToTarget(facts))
     if (isDisabled || !hasReplica) add('replication', `its replication job ${id} is not healthy`)
   if (guest.hasUnknownStatus === true)
-    add('status', `Proxmox VE does not know whether it is running (on ${guest.node}: systemctl restart pvestatd)`)
+    add(
+      'status',
+      `Proxmox VE does not know whether it is running (on ${guest.node}: ${kindOf(guest).tool} status ${guest.vmid})`,
+    )
   if (isStuck(guest)) add('status', `QEMU has halted it (${guest.runState})`)
   return obstacles
 }
