@@ -96,4 +96,20 @@ test('a guest whose status is unknown is not taken for a stopped one', async () 
   await assertRefused(drainNode(nodeWithGuest('unknown'), 'n1', turn), 'guest-status-unknown', ['n1'])
 })
 
+test('a drain does not start while the node cannot confirm the status of a guest', async () => {
+  for (const listed of ['io-error', 'stopped']) {
+    const node = nodeWithGuest(listed)
+    const commands = {
+      query: (host: string, words: readonly string[]) =>
+        words[0] === 'qm'
+          ? Promise.resolve({ exit: 255, stdout: '', stderr: 'timeout' })
+          : node.commands.query(host, words),
+      run: () => assert.unreachable('a host was changed'),
+    }
+    const named = ['n1', 'qm status 110']
+    await assertRefused(listGuestsToDrain({ ...node, commands }, 'n1'), 'guest-status-unknown', named)
+    await assertRefused(drainNode({ ...node, commands }, 'n1', turn), 'guest-status-unknown', named)
+  }
+})
+
 test.run()

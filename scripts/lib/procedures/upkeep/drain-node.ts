@@ -24,7 +24,7 @@ import {
   type DependantsRecord,
 } from './drain-dependants.ts'
 import {
-  waitForKnownGuestStatus,
+  listGuestsWithKnownStatus,
   isSettled,
   needsHaMaintenance,
   runGuestOperations,
@@ -50,8 +50,7 @@ export async function listGuestsToDrain(
     !['', 'suspended'].includes(guest.lock) || !(doesHaLetRun(guest) || doesHaKeepStopped(guest))
   const problem = `guests on ${node} are locked, migrating or in an error state`
   await waitForNoGuest(request, node, problem, 600, (guest) => guest.node === node && isBusy(guest))
-  await waitForKnownGuestStatus(request, node)
-  const running = (await listGuestsOnNode(request.commands, node)).filter(({ isRunning }) => isRunning)
+  const running = (await listGuestsWithKnownStatus(request, node)).filter(({ isRunning }) => isRunning)
   if (goesDown) refuseStuckVms(running)
   const haGuests = running.filter(({ ha }) => ha !== '')
   // HA would restart these containers under the guests that use their storage, so quorate migrates them itself.
@@ -184,8 +183,7 @@ export async function drainNode(
 ): Promise<void> {
   const isStillRunningHere = (guest: GuestSummary) =>
     guest.node === node && !isStopped(guest) && guest.ha === '' && guests.includes(guest.vmid)
-  await waitForKnownGuestStatus(request, node)
-  const here = await listGuestsOnNode(request.commands, node)
+  const here = await listGuestsWithKnownStatus(request, node)
   const running = here.filter(isStillRunningHere)
   // A storage server that has stopped meanwhile may have left its dependants running.
   const stopped = toVmids(here.filter((guest) => isStopped(guest) && guests.includes(guest.vmid)))

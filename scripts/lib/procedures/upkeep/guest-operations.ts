@@ -2,9 +2,10 @@
 import type { Operation } from '../../hosts/operations/operation.ts'
 import { createOperationRunner } from '../../hosts/operations/runner.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
+import { kindOf } from '../../proxmox/guest-kinds.ts'
 import { isStuck, isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
 import { doesHaLetRun } from '../../proxmox/ha-states.ts'
-import { listClusterGuests, queryNewestGuestTask, type GuestSummary } from '../../proxmox/guests.ts'
+import { listClusterGuests, listGuestsOnNode, queryNewestGuestTask, type GuestSummary } from '../../proxmox/guests.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { nullForFailure } from '../../failure.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
@@ -89,6 +90,21 @@ export function waitForKnownGuestStatus(request: DowntimeRequest, node: string):
     return toVmids(guests.filter((guest) => guest.node === node && guest.hasUnknownStatus === true)).join(', ') || null
   }
   return waitOrAbort(request, what, 120, findUnknown, 'guest-status-unknown')
+}
+
+/** Lists the node's guests once it has confirmed the status of each. One that it cannot confirm may be a halted VM. */
+export async function listGuestsWithKnownStatus(request: DowntimeRequest, node: string): Promise<GuestList> {
+  await waitForKnownGuestStatus(request, node)
+  let guests: GuestList = []
+  const findUnknown = async () => {
+    guests = await listGuestsOnNode(request.commands, node)
+    const unknown = guests.find((guest) => guest.hasUnknownStatus === true)
+    return unknown === undefined
+      ? null
+      : `fix the error that "${kindOf(unknown).tool} status ${unknown.vmid}" reports there`
+  }
+  await waitOrAbort(request, `${node} cannot tell whether a guest is running`, 120, findUnknown, 'guest-status-unknown')
+  return guests
 }
 
 /**
