@@ -856,6 +856,7 @@ const tested: GuardTable['tested'] = {
     ['queryUpdateStatus', 'a host that does not report its boot ID and kernel is refused'],
     ['requireHostCanGoDown', 'a host is not rebooted if that'],
     ['waitForNoGuest', 'a guest that does not shut down'],
+    ['listGuestsWithKnownStatus: «unknown === undefined» → true', 'a drain does not start while the node cannot confirm'],
     ['parseUpdateProgress', 'a damaged record of an update is'],
     ['beginHostUpdate', 'an update does not start on a'],
     ['completeHostUpdate', 'an update does not continue on a'],
