@@ -14,7 +14,7 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # A fresh machine, as a contributor has it. npm test takes three to seven minutes.
+  # A fresh machine, as a contributor has it. npm test takes two to seven minutes.
   plain:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
