@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { readdirSync, writeFileSync } from 'node:fs'
 import { createRequire, syncBuiltinESMExports } from 'node:module'
 import type * as Net from 'node:net'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import type { readClusterState } from '../deployment/histories/cluster-state.ts'
 import type * as Commands from '../deployment/histories/commands.ts'
 import type { HistoryBench } from '../deployment/histories/history-bench.ts'
@@ -182,6 +182,8 @@ function createMask(bench: HistoryBench): (text: string) => string {
     // Records that are sent as base64 hold commits and times too.
     let masked = text.replaceAll(/\beyJ[\w+/]+=*/g, (json) => Buffer.from(json, 'base64').toString())
     masked = masked.replaceAll(hostsFolder(bench), '<hosts>').replaceAll(dirname(bench.lab), '<repository>')
+    // Advice names the lab by a relative path, which has only this part if the checkout is in the same temporary folder.
+    masked = masked.replaceAll(basename(dirname(bench.lab)), '<repository>')
     for (const [index, commit] of commits.trim().split('\n').entries())
       masked = masked.replaceAll(new RegExp(`\\b${commit.slice(0, 7)}[0-9a-f]*`, 'g'), `<commit ${index + 1}>`)
     for (const [pattern, replacement] of masks) masked = masked.replaceAll(pattern, replacement)
