@@ -4,7 +4,7 @@ import { uncollectedChecks, type Checks } from '../hosts/operations/checks.ts'
 import { assumeQdeviceCertificatesCopied, assumeQuorumDeviceSetUp } from '../proxmox/cluster/quorum-device.ts'
 import { predictFactsAfterNodeRemoval } from '../proxmox/cluster/check-node-replacement.ts'
 import { dedupeFilesSharedByPmxcfs } from '../hosts/state/pmxcfs-sharing.ts'
-import { describeGuestChangeNeedingRestart } from '../hosts/state/guest-options.ts'
+import { describePendingGuestChanges } from '../hosts/state/guest-options.ts'
 import { findSelectedUnitBootProblems } from '../hosts/state/boot-units.ts'
 import type { LockedRun, DeploymentRun } from '../engine/run.ts'
 import {
@@ -48,8 +48,7 @@ function reportHostStates({ apply, report, target }: DeploymentRun, hosts: reado
   const unfinished = describeKilledRunLeftovers(hosts)
   if (!apply && unfinished.length > 0)
     note(`an earlier run left unfinished work (${unfinished.join('; ')}); --apply finishes it or rolls it back first`)
-  for (const change of hosts.flatMap((fact) => fact.pendingGuestChanges ?? []))
-    note(describeGuestChangeNeedingRestart(change))
+  for (const detail of hosts.flatMap(({ host }) => describePendingGuestChanges(hosts, host))) note(detail)
   for (const { host, unavailable = [] } of hosts) {
     const names = unavailable.join(', ')
     const detail = `${host} needs ${names}, which none of its package lists has; --apply updates the lists first, and stops if the sources in /etc/apt lack a package`

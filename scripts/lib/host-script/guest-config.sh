@@ -251,20 +251,21 @@ print_outdated_pending_disks() {
     section == "[PENDING]" && volume[key] == main_property($2, "file") && size[key] != property($2, "size") { print key }' "$guest_at"
 }
 
-# $1 a .waits file of write_guest_views, which need not exist.
+# $1 a .waits file of write_guest_views, which need not exist. The guest's node is named only if it is another one.
 show_pending_changes() {
   IFS=' ' read -r guest_at guest_pending <"$1" || return 0
   find_guest_by_path "/etc/pve/nodes/${guest_at##*/nodes/}"
-  record waits "$guest_tool" "$guest_id" "$guest_pending"
+  if is_local_guest "$guest_at"; then set -- -; else set -- "$guest_node"; fi
+  record waits "$guest_tool" "$guest_id" "$guest_pending" "$1"
 } 2>/dev/null
 
-# Covers the guests on this node whose views were written.
-show_local_pending_changes() {
+# Covers the guests whose views were written, wherever they run: the node that a guest has migrated to does not manage its configuration.
+show_all_pending_changes() {
   { [ -n "$T" ] && [ -d "$T/guests" ]; } || return 0
   set +f
   for guest_waiting in "$T"/guests/*.waits; do
     set -f
-    ! { IFS=' ' read -r guest_at _ <"$guest_waiting"; } 2>/dev/null || ! is_local_guest "$guest_at" || show_pending_changes "$guest_waiting"
+    show_pending_changes "$guest_waiting"
   done
   set -f
 }

@@ -39,7 +39,7 @@ verb_inspect() {
   show_ceph
   show_files all
   show_file_origins
-  show_local_pending_changes
+  show_all_pending_changes
   show_next_boot_changes
   show_health
   [ ! -d "$R/etc/pve/quorate/guests" ] || show_unqueried_guests

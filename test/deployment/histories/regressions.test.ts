@@ -90,4 +90,12 @@ test('a removed guest that is added again under another name is renamed, also af
     deploy({}, null, 'recover'),
   ]))
 
+test("a postponed restart is still reported while the guest is not on the lab's node", () =>
+  runWrittenHistory([
+    editGuestByHand(120, 'migrate'),
+    changeGuest(120, 'memory'),
+    deploy({ postponeRestarts: true }, null, 'recover'),
+    deploy({}, null, 'recover'),
+  ]))
+
 test.run()

@@ -83,6 +83,18 @@ test('a running guest is not restarted; its pending options are reported, and ar
   assert.is(read(bench, fileOf(202)), 'cores: 2\n\n[PENDING]\nvga: std\n')
 })
 
+test('the pending options of a migrated guest are reported once, and name the node that has it', async ({ bench }) => {
+  write(bench, `etc/pve/${fileOf(209, 'n2')}`, 'cores: 2\n')
+  write(bench, '../n2/run/guests/209', '')
+  const lab = options(209, 'vga: qxl\n')
+  const only209 = (lines: readonly string[] = []) => lines.filter((line) => line.startsWith('VM 209 '))
+  const change = 'so changes to vga take effect at its next start: qm reboot 209'
+  assert.equal(only209(await deployed(bench, lab)), [`VM 209 is running on n2, ${change}`])
+  // Both nodes manage the file here, so both know of the change.
+  const { hosts } = await queryLabDriftStatus(renderSharedFileLab(lab), [], bench.connect)
+  assert.equal([only209(hosts['n1']?.pending), only209(hosts['n2']?.pending)], [[], [`VM 209 is running, ${change}`]])
+})
+
 test("a rollback restores a guest's options, and keeps an option that was set concurrently", async ({ bench }) => {
   write(bench, `etc/pve/${fileOf(203)}`, 'cores: 2\n')
   const conf = placeOf(bench, `etc/pve/${fileOf(203)}`)

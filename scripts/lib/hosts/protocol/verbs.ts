@@ -61,7 +61,13 @@ const keyPairs = repeatedRecord({
   hash: eitherField(enumField('absent'), sha256Field),
   publicHalf: optionalLastField(nonEmptyField),
 })
-const pendingChanges = repeatedRecord({ tool: enumField('pct', 'qm'), vmid: integerField, keys: nonEmptyField })
+const pendingChanges = repeatedRecord({
+  tool: enumField('pct', 'qm'),
+  vmid: integerField,
+  keys: nonEmptyField,
+  /** The guest's node, unless it is the one that replies. */
+  node: nullableField(nonEmptyField),
+})
 const heldUnits = repeatedRecord({ unit: nonEmptyField })
 const adoptedFiles = repeatedRecord({ path: nonEmptyField, savedAt: nonEmptyField })
 const fileContents = repeatedRecord({

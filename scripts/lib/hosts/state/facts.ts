@@ -57,7 +57,7 @@ export interface HostFacts {
   /** Absent unless the host has Ceph daemons or /etc/pve/ceph.conf. The `ceph` program alone does not count. */
   readonly ceph?: LocalCephFacts
   readonly managed: readonly ManagedFileStatus[]
-  /** The configuration changes that take effect when the node's running guests are next started, one sentence each. */
+  /** The configuration changes that take effect at the next start of the guests that the node manages. */
   readonly pendingGuestChanges?: readonly GuestChangeAwaitingRestart[]
   /** The files and units whose change the host has not booted with yet. */
   readonly nextBoot?: readonly string[]

@@ -13,7 +13,7 @@ import { haveSameManagedFields } from '../../bundle/entries/merge.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { selectEntryFormat } from '../../bundle/entries/pve-formats.ts'
 import { findFileInHostBundle, type FileChange } from '../../bundle/compare.ts'
-import type { LabFacts } from './facts.ts'
+import type { HostFacts, LabFacts } from './facts.ts'
 import { liveCoManagedFile, deployedAndDesiredEntryTexts, isFileCreatedByOtherProgram } from './shared-entries.ts'
 
 /** A file as a step writes it, with the names of the entries that the step sets or removes. */
@@ -41,9 +41,19 @@ export function estimateGuestReconfigureSeconds(files: readonly WrittenFile[]): 
   })
 }
 
-export function describeGuestChangeNeedingRestart({ tool, vmid, keys }: GuestChangeAwaitingRestart): string {
+export function describeGuestChangeNeedingRestart({ tool, vmid, keys, node }: GuestChangeAwaitingRestart): string {
   const kind = tool === 'pct' ? 'container' : 'VM'
-  return `${kind} ${vmid} is running, so changes to ${keys.replaceAll(' ', ', ')} take effect at its next start: ${tool} reboot ${vmid}`
+  const where = node === null ? '' : ` on ${node}`
+  return `${kind} ${vmid} is running${where}, so changes to ${keys.replaceAll(' ', ', ')} take effect at its next start: ${tool} reboot ${vmid}`
+}
+
+/** The pending changes to report under `host`. Each guest is listed once: by its own node if that knows of it. */
+export function describePendingGuestChanges(hosts: readonly HostFacts[], host: string): readonly string[] {
+  const all = hosts.flatMap((fact) => (fact.pendingGuestChanges ?? []).map((change) => ({ by: fact.host, change })))
+  const preferred = [...all.filter(({ change }) => change.node === null), ...all]
+  return all
+    .filter((each) => each.by === host && each === preferred.find(({ change }) => change.vmid === each.change.vmid))
+    .map(({ change }) => describeGuestChangeNeedingRestart(change))
 }
 
 /**

@@ -2,7 +2,7 @@
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { describeHeldHaFiles, type HaFileHold } from '../../proxmox/cluster/major-upgrade-hold.ts'
 import { abbreviateHostList } from '../../hosts/host-selection.ts'
-import { describeGuestChangeNeedingRestart } from '../../hosts/state/guest-options.ts'
+import { describePendingGuestChanges } from '../../hosts/state/guest-options.ts'
 import type { FileDrift } from '../../hosts/state/assess.ts'
 import { describeUnitBootProblem, findUnitBootProblems, type UnitDrift } from '../../hosts/state/boot-units.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
@@ -91,7 +91,7 @@ export function toHostStatus(findings: LabFindings, host: string): HostDriftStat
     pending: [
       ...describeKilledRunLeftovers([fact]),
       ...describePendingFiles(fact),
-      ...(fact.pendingGuestChanges ?? []).map(describeGuestChangeNeedingRestart),
+      ...describePendingGuestChanges([...facts.values()], host),
       ...(findings.removedGuests.get(host) ?? []),
       ...describeHeldHaFiles(findings.hold, fact),
     ],
