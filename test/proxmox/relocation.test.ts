@@ -1,7 +1,8 @@
 /** Moving guests to another node and renaming them in the lab, on two real nodes. */
 import * as assert from 'uvu/assert'
 import { formPair, readHostKey } from './harness/cluster-by-hand.ts'
-import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
+import { assertIdle } from './harness/lost-lab.ts'
+import { bootLab, lanLab, templateVolume, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
 import { webServerService } from './harness/web-server.ts'
@@ -112,6 +113,55 @@ test('renaming a stopped VM without managed files is refused, and a revert deplo
   await user.deploy()
   assert.match(await nodes.sh('pve1', 'qm config 120'), /^name: app$/m)
   assert.is(await nodes.sh('pve1', 'qm status 120'), 'status: stopped')
+})
+
+test('a postponed restart is reported until it is done, although the guest was migrated by hand', async () => {
+  // A new container, because pve1 still reads the configuration of those that the lab once had there.
+  const mail = (features: string) => ({
+    'guests/mail.yaml': `type: lxc\nvmid: 111\nnode: pve2\nos: other\naddresses: { lan: 192.0.2.111 }
+create: { storage: local-zfs, disk: 2GiB, template: "${templateVolume}", restart: false, features: [${features}] }\n`,
+  })
+  const assertReported = async () => {
+    for (const command of ['deploy --apply', 'deploy --apply', 'drift', 'status']) {
+      const output = (await user.quorate(command, null)).output.replaceAll(/\s+/g, ' ')
+      assert.match(output, /container 111 is running on pve1, so changes to features .*: pct reboot 111/, command)
+    }
+  }
+  const followAdvice = async () => {
+    await nodes.until('pve1', 'pct exec 111 -- systemctl is-active multi-user.target', 60)
+    await nodes.sh('pve1', 'pct reboot 111')
+    assert.not.match((await user.quorate('status', null)).output, 'pct reboot')
+    await assertIdle(user)
+    return await nodes.sh('pve1', 'pct config 111 --current | grep ^features:')
+  }
+  user.commit(mail('nesting'))
+  await user.deploy()
+  await nodes.until('pve2', 'pct exec 111 -- systemctl is-active multi-user.target', 60)
+  await nodes.sh('pve2', 'pct migrate 111 pve1 --restart')
+
+  user.commit(mail('keyctl, nesting'))
+  await assertReported()
+  assert.is(await followAdvice(), 'features: keyctl=1,nesting=1')
+
+  user.shell('git revert --no-edit HEAD')
+  await assertReported()
+  await nodes.twin.powerOff('pve2')
+  await nodes.twin.powerOn('pve2')
+  await nodes.until('pve2', 'pvecm status | grep "Total votes: *2"', 120)
+  await nodes.until('pve1', 'curl -sS 192.0.2.110:3000', 120)
+  await assertReported()
+  assert.is(await followAdvice(), 'features: nesting=1')
+})
+
+test('a node is not drained while it cannot confirm the status of a guest', async () => {
+  // With pvestatd paused, the cluster's list still has the VM as stopped, so quorate must ask qm.
+  await nodes.sh('pve1', 'systemctl kill -s STOP pvestatd; qm start 120; chmod -x /usr/sbin/qm')
+  const { output } = await user.quorate('maintenance start pve1 --apply', 4)
+  assert.match(output.replaceAll(/\s+/g, ' '), /pve1 cannot tell whether a guest is running.*"qm status 120"/)
+  await nodes.sh('pve1', 'chmod +x /usr/sbin/qm; systemctl kill -s CONT pvestatd')
+  assert.is(await nodes.sh('pve1', 'qm status 120; pct status 111'), 'status: running\nstatus: running')
+  await assertIdle(user)
+  await user.quorate('maintenance start pve1')
 })
 
 test.after(() => nodes.twin.close())
