@@ -222,6 +222,24 @@ test("a step that has failed is repeated after the correction in its guest's nod
     await expectSuccess(bench.deploy(render({ motd, blog, nat: nat('on\n') }), { commit: 'b'.repeat(40) }))
   }))
 
+test('a failed run sends nothing to a new guest after it has shut the guest down', () =>
+  withNewGuest(async (bench) => {
+    const messages: string[] = []
+    const connect = interceptMessages(bench.connect, ({ host, verb }, send) => {
+      messages.push(`${host} ${verb}`)
+      return send()
+    })
+    const broken = render({ motd: { ...motd, probe: [{ title: 'It fails', run: ['false'], withinSeconds: 0 }] } })
+    assert.is((await bench.deploy(broken, { connect, renderCommit: () => Promise.resolve(null) })).exit, 3)
+    assert.ok(messages.includes('pve1 stop'), messages.join())
+    const afterShutdown = messages.slice(messages.indexOf('pve1 stop'))
+    assert.equal(
+      afterShutdown.filter((message) => message.startsWith('wiki ')),
+      [],
+    )
+    await expectSuccess(bench.deploy(render({ motd }), { commit: 'b'.repeat(40) }))
+  }))
+
 test('the type of a new guest can be corrected if its creation has left nothing', () =>
   withNewGuest(async (bench) => {
     const wrong = render({}, { type: 'vm', create: { image: 'local:import/debian.qcow2' } })

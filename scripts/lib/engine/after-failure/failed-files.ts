@@ -28,16 +28,21 @@ export async function recordFailedSteps(run: DeploymentRun, outcome: DeployOutco
     .filter(({ length }) => length > 0)
     .map((each) => Object.fromEntries(each.map((change) => [formatHostPath(change), change.after])))
   const json = `${canonicalJson({ commit, fence: session.fence, steps })}\n`
-  // A host whose state is unknown may not answer, and the run would only wait for it again.
-  const hosts = unique(changes.flat().map(({ host }) => host)).filter(
-    (host) => outcome.hosts[host]?.outcome !== 'unknown',
-  )
+  const hosts = unique(changes.flat().map(({ host }) => host)).filter((host) => isExpectedToAnswer(run, outcome, host))
   const store = (host: string) => storeFailedRunOnHost(session, host, json).then(() => true, nullForFailure)
   const stored = await mapConcurrently(hosts, store)
   if (!stored.includes(true)) return outcome
   const failedFiles = steps.flatMap((files) => Object.keys(files)).toSorted()
   const hint = `a commit that reverts or corrects the step (${abbreviateFileList(failedFiles)}) is deployed as usual`
   return { ...outcome, failedFiles, failure: { ...failure, next: `${failure.next}; ${hint}` } }
+}
+
+/** The run would only wait for a host whose state is unknown, or for a new guest that it has shut down. */
+function isExpectedToAnswer({ progress }: DeploymentRun, outcome: DeployOutcome, host: string): boolean {
+  const isShutDown = progress.operations
+    .listRecords()
+    .some(({ kind, subject, status }) => kind === 'stop-new-guest' && subject === host && status === 'done')
+  return !isShutDown && outcome.hosts[host]?.outcome !== 'unknown'
 }
 
 /** For each failed step that `changes` would repeat in full, the changes that repeat it. */
