@@ -64,7 +64,7 @@ export async function destroyGuest(
     await saveRecord(attempt, { state: 'removing' })
     await removeGuestReferences(run, guest, attempt.record.references ?? {})
     await destroyAndRecord(run.commands, guest, attempt.record)
-    return attempt.record
+    return { ...attempt.record, state: 'destroyed' }
   } catch (error) {
     if (asFailure(error).exit === 5) throw error
     return await recoverFromFailure(attempt, error)

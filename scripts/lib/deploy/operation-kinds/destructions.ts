@@ -22,9 +22,10 @@ import { waitForLogin } from '../../hosts/wait-for-login.ts'
 import { formatGuestLabel, isNamedAs, kindOf } from '../../proxmox/guest-kinds.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
-import { classifyGuestToDestroy, findReasonToWait, type GuestToDestroy } from '../destruction/classify.ts'
+import { classifyGuestToDestroy, type GuestToDestroy } from '../destruction/classify.ts'
 import { destroyGuest } from '../destruction/destroy-guest.ts'
 import { cannotDestroyError, listOwnVolumes, refuseUndestroyable } from '../destruction/obstacles.ts'
+import { findReasonToWait } from '../destruction/postponement.ts'
 import { planReturn, refuseTakenAddress } from '../destruction/return-guest.ts'
 import { clearRemains, findGuestNow, findRemains, settleDestruction } from '../destruction/settle-destruction.ts'
 import { createRunOutlook } from '../guest-needs/run-outlook.ts'
@@ -122,7 +123,7 @@ async function planGuestWithKey(
     return []
   }
 
-  const reason = await findReasonToWait(input, guest)
+  const reason = await findReasonToWait(input, name, guest)
   const departure = guest.kind === 'due' ? createDepartureRecord(input, guest) : null
   const record = guest.kind === 'due' ? planEarlyRecords(guest, departure) : []
   if (reason === null && guest.kind === 'due') return [...record, await planDestruction(input, guest, departure)]
@@ -205,7 +206,7 @@ async function planDestruction(
       if (record?.state !== 'destroyed') return 'nothing-to-do'
       const where = record.backup === undefined ? 'it has no final backup' : `a revert restores ${record.backup}`
       run.report({ kind: 'guest', host: name, detail: `destroyed; ${where}` })
-      return {}
+      return { done: `destroyed; ${where}` }
     },
   })
 }
