@@ -28,7 +28,8 @@ import { armStartTimer, destroyAndRecord, disarmStartTimer } from '../../proxmox
 import { doesHaKeepStopped } from '../../proxmox/ha-states.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import { createFinalBackup, findTimeAfterLastBackup, secureFinalBackup } from './final-backup.ts'
-import { refuseUndestroyable, type DoomedGuest } from './obstacles.ts'
+import type { DoomedGuest } from './doomed-guest.ts'
+import { refuseUndestroyable } from './obstacles.ts'
 import { findGuestNow, releaseBackup, settleDestruction } from './settle-destruction.ts'
 
 /** HA's managers run every ten seconds, and a regular backup may hold the guest's lock. */

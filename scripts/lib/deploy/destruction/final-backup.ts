@@ -9,7 +9,7 @@ import { readBackupConfig } from '../../proxmox/backups.ts'
 import { runVzdump } from '../../proxmox/guests/back-up-guest.ts'
 import { formatProtectCommand, listDisks } from '../../proxmox/restore-command.ts'
 import { listNodeStorages, listStorageVolumes, type PveStorageVolume } from '../../proxmox/storages.ts'
-import { listOwnVolumes, type DoomedGuest } from './obstacles.ts'
+import { listOwnVolumes, type DoomedGuest } from './doomed-guest.ts'
 
 /** Unix time in seconds. Undefined if the guest gets no final backup. */
 export async function findTimeAfterLastBackup(run: DeploymentRun, guest: DoomedGuest): Promise<number | undefined> {

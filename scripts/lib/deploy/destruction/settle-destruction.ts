@@ -14,7 +14,7 @@ import { destroyAndRecord, disarmStartTimer, recordAsDestroyed } from '../../pro
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 import { formatProtectCommand } from '../../proxmox/restore-command.ts'
 import { listNodeStorages, listStorageVolumes } from '../../proxmox/storages.ts'
-import { listOwnVolumes } from './obstacles.ts'
+import { listOwnVolumes } from './doomed-guest.ts'
 
 export interface PresentGuest {
   readonly node: string
