@@ -24,9 +24,6 @@ export const historyLabEdits: readonly (readonly [old: string, now: string])[] =
 /** The definitions in lab.schema.json that are new or have a new form. They are left out on both sides. */
 export const changedSchemaPaths: readonly string[] = []
 
-/** `failures` is not compared for a lab with this file. */
-export const fileWithOtherFailures: string | null = null
-
 /** The release's own harness runs its histories, and lacks these commands. */
 export const newHistoryCommands: readonly string[] = []
 

@@ -8,7 +8,7 @@ import { brokenLabNames, brokenLabSources } from '../definition/broken-lab.ts'
 import { listMistakeLabs } from '../renderers/mistakes/index.ts'
 import { labValuesToSources } from '../settings/lab-files.ts'
 import { buildSettingCase, listSettingCommits, locateAllSettings } from '../settings/setting-cases.ts'
-import { fileWithOtherFailures, newCases, newLabFiles, newLabKeys } from './intended-differences.ts'
+import { newCases, newLabFiles, newLabKeys } from './intended-differences.ts'
 
 /** File contents by path relative to the lab's folder. */
 export type LabFiles = Readonly<Record<string, string>>
@@ -56,10 +56,7 @@ const pickByName = (name: string, limit: number) => createHash('sha256').update(
 export function listLabCases(isWanted: CaseFilter, everyCommand: boolean): readonly LabCase[] {
   const cases = new Map<string, LabCase>()
   // Many settings share a lab or a change. Such a case is listed once, under its first name.
-  const add = (name: string, files: LabFiles, wanted: readonly string[], before?: LabFiles) => {
-    const hasOtherFailures = Object.hasOwn(files, fileWithOtherFailures ?? '')
-    const lines = hasOtherFailures ? wanted.filter((line) => !failures.includes(line)) : wanted
-
+  const add = (name: string, files: LabFiles, lines: readonly string[], before?: LabFiles) => {
     const key = JSON.stringify([name.split('/')[0], before, files])
     if (!cases.has(key)) cases.set(key, { kind: 'lab', name, files, lines, ...(before && { before }) })
   }

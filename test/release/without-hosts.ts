@@ -59,20 +59,15 @@ export async function observeLab(run: CommandLine, { before, files, lines }: Lab
     writeLab(folder, files)
     process.chdir(folder)
     const seen: Observations = {}
-    for (const line of lines) Object.assign(seen, await runLine(run, line, await findUnfoldOption(run, line)))
+    // Plans are compared in full.
+    for (const line of lines)
+      Object.assign(seen, await runLine(run, line, line.startsWith('plan') ? ['--verbose'] : []))
     for (const [label, text] of Object.entries(seen)) seen[label] = text.replaceAll(folder, '<repository>')
     return { ...seen, ...readFiles(join(folder, 'out'), 'out/') }
   } finally {
     process.chdir(start)
     rmSync(folder, { recursive: true, force: true })
   }
-}
-
-/** Plans are compared in full. A version without --verbose does not fold them. */
-async function findUnfoldOption(run: CommandLine, line: string): Promise<readonly string[]> {
-  if (!line.startsWith('plan')) return []
-  const help = (await runLine(run, 'plan --help'))['plan --help: stdout'] ?? ''
-  return help.includes('--verbose') ? ['--verbose'] : []
 }
 
 /** The commit has a fixed date, so that its hash is the same in every run. */

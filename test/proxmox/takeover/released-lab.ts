@@ -27,6 +27,8 @@ import { webServerService } from '../harness/web-server.ts'
 export interface ReleasedLab {
   readonly nodes: ProxmoxNodes
   readonly user: LabUser
+  /** Whether the release is older than 0.3.0, and so needs two workarounds. */
+  readonly isOld: boolean
 }
 
 const wiki = (node: string) => `type: lxc
@@ -41,7 +43,9 @@ const access = `users: { tofu@pve: { tokens: { ci: {} } } }
 access: [{ path: /vms, tokens: [tofu@pve!ci], roles: [PVEAuditor] }]
 `
 
-/** The releases refuse their own `bridge-fd 0`, because the ifupdown2 of Proxmox VE 9 warns about it. */
+const releasesBefore030 = ['23013cf3', '1726e8c3', '054aba69']
+
+/** The old releases refuse their own `bridge-fd 0`, because the ifupdown2 of Proxmox VE 9 warns about it. */
 const interfaces = `hosts: [nodes]
 options:
   pve1: &bridges { vmbr0: [bridge-fd 2], vmbr1: [bridge-fd 2] }
@@ -56,9 +60,10 @@ export async function bootReleasedLab(release: string): Promise<ReleasedLab> {
   const nodes = await bootLab(user.lab, { preinstall: false })
   for (const node of nodes.names) await connectPackageServers(nodes, node)
   await user.trust(nodes)
-  user.commit({ 'services/proxmox.yaml': proxmox, 'services/interfaces.yaml': interfaces })
+  const isOld = releasesBefore030.includes(release)
+  user.commit({ 'services/proxmox.yaml': proxmox, ...(isOld && { 'services/interfaces.yaml': interfaces }) })
   await user.deploy('--adopt')
-  return { nodes, user }
+  return { nodes, user, isOld }
 }
 
 /** Deploys an HA container on `node` with backups, an API token, a port forward, and `moreFiles`. */
@@ -82,8 +87,8 @@ export async function deployWiki(lab: ReleasedLab, node: string, moreFiles: Reco
   await assertFileIsServed(nodes)
   // These fail while another replication holds the guest's lock.
   await nodes.until(node, 'pvesr run --id 110-0; pvesr run --id 110-1', 300)
-  // The releases create this folder with the mode 0700, and the changelog says to correct that.
-  await nodes.sh(node, 'chmod 755 /mnt/rehearsal/dump')
+  // The old releases create this folder with the mode 0700, and the changelog says to correct that.
+  if (lab.isOld) await nodes.sh(node, 'chmod 755 /mnt/rehearsal/dump')
   await nodes.until(node, 'vzdump 110 --storage safe --compress zstd', 300)
   await assertFileIsServed(nodes)
   await assertTokenWorks(lab)

@@ -9,7 +9,7 @@ import { createMemoryFolder } from '../../memory-folder.ts'
 import { daemonSkipReason } from '../../renderers/daemons/namespace.ts'
 import { failSuite, launchDirectly, runSuite } from '../../runner/run-suite.ts'
 import { appendSystemPath } from '../../tools/system-path.ts'
-import { installedLabsVariable, installLab, labSubnet } from './harness/installed-labs.ts'
+import { installedLabsVariable, installLab, labSubnet, type Release } from './harness/installed-labs.ts'
 
 /** No packet leaves the namespaces, no process outlives them, and the root file system is read-only in them. */
 const isolate = `set -e
@@ -28,14 +28,19 @@ function requirePrograms(): void {
   if (reason !== null) failSuite(reason, 'run the suite on Linux with iproute2 and user namespaces')
 }
 
+const releasesByFile = new Map<string, Release>([
+  ['last-release.test.ts', 'last'],
+  ['release-054aba69.test.ts', '0.2.0'],
+  ['earlier-release.test.ts', 'earlier'],
+])
+
 const folder = createMemoryFolder('quorate-installed-')
 process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
 
 await runSuite('workflows', process.argv.slice(2), (command, print, files) => {
   requirePrograms()
   installLab(folder, 'current')
-  for (const release of ['last', 'earlier'] as const)
-    if (files.includes(`${release}-release.test.ts`)) installLab(folder, release)
+  for (const [file, release] of releasesByFile) if (files.includes(file)) installLab(folder, release)
   const variables = [`${installedLabsVariable}=${folder}`, `PATH=${appendSystemPath(process.env['PATH'] ?? '')}`]
   const argv = ['env', ...variables, ...unshare, 'sh', '-c', isolate, 'sh', tmpdir(), ...command]
   return launchDirectly(argv, print, files)

@@ -7,7 +7,7 @@ import { repositoryRoot } from '../../../conventions/source-tree.ts'
 import { lastRelease } from '../../../release/intended-differences.ts'
 import { checkOutCommit } from '../../../release/versions.ts'
 
-const releases = { last: lastRelease, earlier: '1726e8c3' }
+const releases = { last: lastRelease, '0.2.0': '054aba69', earlier: '1726e8c3' }
 
 export type Release = keyof typeof releases
 

@@ -1,0 +1,5 @@
+import { createTakeoverSuite } from './harness/takeover-suite.ts'
+
+const test = createTakeoverSuite('0.2.0', { marksBeforeInstalling: false, rehearsesIn: 'rehearsal' })
+
+test.run()
