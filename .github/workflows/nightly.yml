@@ -1,4 +1,4 @@
-# Runs all of quorate's own tests every night, including the slow ones, and all cases of the tests that normally run only a sample.
+# Runs what ci.yml leaves out every night: the slow tests, and all cases of the tests that normally run only a sample.
 name: nightly
 on:
   schedule:
@@ -12,9 +12,9 @@ concurrency:
   cancel-in-progress: false
 
 jobs:
-  everything:
+  long:
     runs-on: ubuntu-24.04
-    # A part takes about an hour, but most slow files have only an estimated duration.
+    # A part takes about an hour. The parts are uneven if test/runner/slow-durations.json lacks their files.
     timeout-minutes: 240
     strategy:
       fail-fast: false

@@ -30,8 +30,8 @@ import {
   rentedPage,
   repairPage,
   testedElsewhere,
-  typedPages,
 } from './manual.ts'
+import { typedPages } from './documents.ts'
 import { enter, quorate, startAgent, stepsOf, withKeys, type Step } from './typing.ts'
 
 interface Walkthrough {

@@ -8,7 +8,8 @@ import { parse } from 'yaml'
 import { reviewReadmeExample } from '../pictures/readme-comment.ts'
 import { createTempFolder } from '../tools/folders.ts'
 import { initOptions } from './first-day.ts'
-import { documents, readPage, rentedPage, applyExample, listYamlBlocks } from './manual.ts'
+import { documents } from './documents.ts'
+import { readPage, rentedPage, applyExample, listYamlBlocks } from './manual.ts'
 import { quorate } from './typing.ts'
 
 const folder = createTempFolder()

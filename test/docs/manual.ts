@@ -3,19 +3,10 @@ import { readFileSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node
 import { join, dirname } from 'node:path'
 import * as assert from 'uvu/assert'
 import { parse, stringify } from 'yaml'
-import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
+import { repositoryRoot } from '../conventions/source-tree.ts'
 import { applyMergePatch, type LabValues } from '../settings/lab-files.ts'
 
 export const readPage = (path: string) => readFileSync(join(repositoryRoot, path), 'utf8')
-
-export const documents = [
-  'README.md',
-  'SUPPORT.md',
-  'SECURITY.md',
-  'CONTRIBUTING.md',
-  'CHANGELOG.md',
-  ...readSourceTree('docs', /\.md$/).map(({ path }) => path),
-]
 
 export const firstLabPage = 'docs/start/first-lab.md'
 export const pullRequestPage = 'docs/start/first-pull-request.md'
@@ -25,18 +16,6 @@ export const repairPage = 'docs/repair/failed-deployment.md'
 export const rentedPage = 'docs/start/rented-servers.md'
 /** Leads through lab/. */
 export const rentedLabPage = 'docs/examples/rented-lab.md'
-
-/** commands.test.ts runs these in order. Each page continues with the LAN lab that the previous one left. */
-export const typedPages = [
-  firstLabPage,
-  pullRequestPage,
-  'docs/guides/guests.md',
-  'docs/guides/high-availability.md',
-  'docs/guides/secrets-and-users.md',
-  'docs/operate/updates.md',
-  repairPage,
-  'docs/operate/nodes.md',
-]
 
 /** The headings of sections that tests select. */
 export const firstDayTasks = {

@@ -4,7 +4,8 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
-import { documents, importPage, readPage, rentedLabPage, rentedPage, testedElsewhere, typedPages } from './manual.ts'
+import { documents, typedPages } from './documents.ts'
+import { importPage, readPage, rentedLabPage, rentedPage, testedElsewhere } from './manual.ts'
 import { quorate, stepsOf } from './typing.ts'
 
 test('every sh block in the manual is run by a test', () => {

@@ -30,11 +30,8 @@ const names = faults.map(({ file, guard, testFile }) => `${file} ${guard} (${tes
 const selected = [...names.keys()].filter(
   (index) => patterns.length === 0 || patterns.some((pattern) => names[index]?.includes(pattern)),
 )
-const results = await resumeSuite(
-  'guards',
-  selected.map((index) => names[index] ?? ''),
-  values,
-)
+const tests = new Map(selected.map((index) => [names[index] ?? '', `test/${faults[index]?.testFile}`]))
+const results = await resumeSuite('guards', tests, values)
 const pending = selected.filter((index) => results.pending.includes(names[index] ?? ''))
 const verdicts = new Map<number, FaultVerdict>()
 

@@ -21,7 +21,8 @@ import * as assert from 'uvu/assert'
 import { generateAgentLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { generateSshKeyPair } from '../../scripts/lib/simulator/ssh-server.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
-import { aliasLine, documents } from '../docs/manual.ts'
+import { documents } from '../docs/documents.ts'
+import { aliasLine } from '../docs/manual.ts'
 import { createTempFolder } from '../tools/folders.ts'
 
 interface RelativeLink {

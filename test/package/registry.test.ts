@@ -12,7 +12,8 @@ import { collectInitAnswers } from '../../scripts/lib/repository/collect-answers
 import { generateNewLabRepositoryFiles } from '../../scripts/lib/repository/repository-files.ts'
 import { writeNewLabRepository } from '../../scripts/lib/repository/write-repository.ts'
 import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
-import { aliasLine, documents, readPage } from '../docs/manual.ts'
+import { documents } from '../docs/documents.ts'
+import { aliasLine, readPage } from '../docs/manual.ts'
 import { createTempFolder } from '../tools/folders.ts'
 
 let root = ''

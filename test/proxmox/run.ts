@@ -1,7 +1,7 @@
 /**
  * `npm run test:proxmox [PATTERN …]` runs the test files of this folder against the real Proxmox VE
  * programs. Each file gets its own network, mount and PID namespaces, without outside connectivity. The last line of
- * output is "N passed, N failed, N skipped".
+ * output is "N passed, N failed, N skipped". `npm run test:benchmarks` does the same with the files of benchmarks/.
  */
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -53,7 +53,10 @@ async function prepare(): Promise<Pick<TestBedSettings, 'archive' | 'image' | 't
 
 let preparing: ReturnType<typeof prepare> | undefined
 
-await runSuite('proxmox', process.argv.slice(2), async (command, print, [file]) => {
+const [first, ...others] = process.argv.slice(2)
+const suite = first === '--benchmarks' ? 'benchmarks' : 'proxmox'
+
+await runSuite(suite, suite === 'benchmarks' ? others : process.argv.slice(2), async (command, print, [file]) => {
   preparing ??= prepare().catch((error: unknown) => {
     if (error instanceof FailureError) failSuite(error.failure.what, error.failure.next)
     throw error

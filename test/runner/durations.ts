@@ -6,9 +6,18 @@ import type { FileResult } from './counts.ts'
 /** Seconds, by the path of the file below test/. */
 export type Durations = Readonly<Record<string, readonly [cpu: number, wall: number]>>
 
+/**
+ * The wall-clock seconds of a file in its slow suite, by its path below test/. An ordinary file has both kinds of entry,
+ * because it tries more cases in the long suite.
+ */
+export type SlowDurations = Readonly<Record<string, number>>
+
 const durationsPath = join(import.meta.dirname, 'durations.json')
+const slowDurationsPath = join(import.meta.dirname, 'slow-durations.json')
 
 export const readDurations = (path = durationsPath) => JSON.parse(readFileSync(path, 'utf8')) as Durations
+
+export const readSlowDurations = (path = slowDurationsPath) => JSON.parse(readFileSync(path, 'utf8')) as SlowDurations
 
 /**
  * Replaces the entries of these files, and drops those of deleted files. Ignores a file with a failed or skipped test,
@@ -18,9 +27,18 @@ export function saveDurations(results: readonly FileResult[], path = durationsPa
   const durations = { ...readDurations(path) }
   for (const { file, cpu, wall, passed, failed, skipped } of results)
     if (passed > 0 && failed + skipped === 0) durations[file] = [cpu, wall]
-  const lines = Object.entries(durations)
+  writeEntries(path, durations, (seconds) => `[${seconds.map((each) => Number(each.toFixed(1))).join(', ')}]`)
+}
+
+/** Replaces the entries of these files, and drops those of deleted files. */
+export function saveSlowDurations(measured: SlowDurations, path = slowDurationsPath): void {
+  writeEntries(path, { ...readSlowDurations(path), ...measured }, String)
+}
+
+function writeEntries<Value>(path: string, entries: Readonly<Record<string, Value>>, format: (value: Value) => string) {
+  const lines = Object.entries(entries)
     .filter(([file]) => existsSync(join(import.meta.dirname, '..', file)))
-    .map(([file, seconds]) => `  "${file}": [${seconds.map((each) => Number(each.toFixed(1))).join(', ')}]`)
+    .map(([file, value]) => `  "${file}": ${format(value)}`)
   writeFileSync(path, `{\n${lines.toSorted().join(',\n')}\n}\n`)
 }
 

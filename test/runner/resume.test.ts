@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { oneFailure } from './counts.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
@@ -9,13 +9,17 @@ import { readSuiteProgress, type ResumeOptions } from './resume.ts'
 const test = suiteWithFolder('the results of slow suites')
 const good = { passed: 2, failed: 0, skipped: 0 }
 const names = ['a', 'b', 'c']
+const tests = new Map(names.map((name) => [name, `test/${name}.test.ts`]))
 
 function createCheckout(folder: string) {
   const root = join(folder, 'checkout')
   mkdirSync(root)
   const identity = ['-c', 'user.name=test', '-c', 'user.email=test@example.org']
   const git = (...args: string[]) => execFileSync('git', [...identity, ...args], { cwd: root, encoding: 'utf8' }).trim()
-  const edit = (text: string, file = 'code') => writeFileSync(join(root, file), text)
+  const edit = (text: string, file = 'code') => {
+    mkdirSync(dirname(join(root, file)), { recursive: true })
+    writeFileSync(join(root, file), text)
+  }
   const commit = (text: string) => {
     edit(text)
     git('add', '.')
@@ -23,8 +27,9 @@ function createCheckout(folder: string) {
     return git('rev-parse', 'HEAD')
   }
   const open = (options: ResumeOptions = {}, env = {}) =>
-    readSuiteProgress('suite', names, options, root, { XDG_STATE_HOME: folder, ...env })
+    readSuiteProgress('suite', tests, options, root, { XDG_STATE_HOME: folder, ...env })
   git('init', '-q')
+  for (const file of tests.values()) edit('', file)
   return { root, git, edit, commit, open, first: commit('first') }
 }
 
@@ -58,6 +63,42 @@ test('a result does not count for other code, or for another selection of tests'
     change()
     assert.equal(open().pending, names)
   }
+})
+
+test('a result counts for the same content, whatever its commit', ({ folder }) => {
+  const { open, edit, commit, git } = createCheckout(folder)
+  edit('second')
+  open().record('a', good, 7)
+  commit('second')
+  git('commit', '-q', '--amend', '-m', 'Another subject')
+  assert.equal(open().pending, ['b', 'c'])
+  commit('third')
+  git('revert', '--no-edit', 'HEAD')
+  assert.equal([open().pending, [...open().seconds]], [['b', 'c'], [['a', 7]]])
+})
+
+test('an edit of a page or a test file discards only the results that depend on it', ({ folder }) => {
+  const { open, edit } = createCheckout(folder)
+  edit("import { steps } from './tools/steps.ts'", 'test/a.test.ts')
+  edit("runProgram('inside.ts')", 'test/tools/steps.ts')
+  edit("readPage('guides/guests.md')", 'test/programs/inside.ts')
+  edit("import { readSourceTree } from './source-tree.ts'", 'test/c.test.ts')
+  const discardedBy = (file: string) => {
+    const run = open()
+    for (const name of names) run.record(name, good, 1)
+    edit('edited', file)
+    return open().pending.join(' ')
+  }
+  const expected = {
+    'docs/guides/guests.md': 'a c',
+    'docs/guides/other-guests.md': 'c',
+    'CHANGELOG.md': 'c',
+    'test/b.test.ts': 'b c',
+    'test/runner/slow-durations.json': '',
+    'docs/examples/demo/lab.yaml': 'a b c',
+    'test/tools/unrelated.ts': 'a b c',
+  }
+  assert.equal(Object.fromEntries(Object.keys(expected).map((file) => [file, discardedBy(file)])), expected)
 })
 
 test('a result does not count if the code changed during the run, or is not in git', ({ folder }) => {

@@ -28,12 +28,12 @@ test('npm test runs the static checks and the files that match, and a failed che
 })
 
 test('a pattern that matches no file of the suite fails the run', ({ folder }) => {
-  const { end } = runNode(folder, ...scriptArgs('test:long'), 'runner/summary', 'nothing-like-it')
+  const { end } = runNode(folder, ...scriptArgs('test:long'), 'definition/ip-address', 'nothing-like-it')
   assert.equal(end, [1, '0 passed, 1 failed, 0 skipped'])
 })
 
 test('test:long records each file of a batch with its own counts', ({ folder }) => {
-  const files = ['runner/durations.test.ts', 'runner/summary.test.ts']
+  const files = ['bundle/canonical.test.ts', 'definition/ip-address.test.ts']
   const { end } = runNode(folder, ...scriptArgs('test:long'), ...files)
   const lines = readFileSync(join(folder, 'quorate/test-results/long.jsonl'), 'utf8').trim().split('\n')
   const results = lines.map((line) => JSON.parse(line) as { name: string; counts: TestCounts })

@@ -8,7 +8,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism, getPriority, setPriority } from 'node:os'
-import { basename, join } from 'node:path'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
 import pLimit from 'p-limit'
@@ -20,7 +20,9 @@ import {
   divideIntoParts,
   groupIntoBatches,
   readDurations,
+  readSlowDurations,
   saveDurations,
+  saveSlowDurations,
   sumSeconds,
   type Estimate,
 } from './durations.ts'
@@ -30,11 +32,12 @@ import {
   bareScript,
   bootsMachines,
   estimateSeconds,
+  estimateSlowSeconds,
   exclusiveSuites,
   listBareFiles,
+  listLongSuiteFiles,
   listSuiteFiles,
   oneNodeFiles,
-  suiteOf,
   testFolder,
   type SuiteName,
 } from './suites.ts'
@@ -68,23 +71,30 @@ export async function runSuite(suite: SuiteName, args: readonly string[], launch
   const { values, positionals } = parseArgs({ args: [...args], allowPositionals: true, options })
   const patterns = positionals.map((pattern) => pattern.replace(/^(\.\/)?test\//, ''))
   const durations = readDurations()
-  const estimate = (file: string) => estimateSeconds(file, durations)
   // The files of these suites are named relative to their own folder.
   const isExclusive = exclusiveSuites.has(suite)
-  const included: SuiteName[] = [suite]
-  if (suite === 'long') included.push('quick', 'rest')
-  if (suite === 'quick' && patterns.length > 0) included.push('rest')
-  const all = listSuiteFiles(included, durations).map((file) => (isExclusive ? basename(file) : file))
+  const folder = exclusiveSuites.get(suite) ?? ''
+  const isSlow = isExclusive || suite === 'long'
+  const slowDurations = readSlowDurations()
+  const estimate = (file: string) =>
+    isSlow ? estimateSlowSeconds(folder + file, slowDurations, durations) : estimateSeconds(file, durations)
+
+  const included: SuiteName[] = suite === 'quick' && patterns.length > 0 ? ['quick', 'rest'] : [suite]
+  const paths = suite === 'long' ? listLongSuiteFiles(durations) : listSuiteFiles(included, durations)
+  const all = paths.map((path) => path.slice(folder.length))
   // These belong to several suites. They are divided together with this one's, so that only one part runs each.
   const bareFiles = values.bare ? listBareFiles() : []
   const part = selectFiles([...new Set([...all, ...bareFiles])], patterns, values.part, estimate)
   const selected = part.filter((file) => all.includes(file))
-  const progress = isExclusive || suite === 'long' ? await resumeSuite(suite, selected, values) : null
+  const tests = new Map(selected.map((file) => [file, `test/${folder}${file}`]))
+  // A benchmark is run for what it prints.
+  const again = values.again || suite === 'benchmarks'
+  const progress = isSlow ? await resumeSuite(suite, tests, { ...values, again }) : null
   const files = progress?.pending ?? selected
   if (suite === 'long') process.env['QUORATE_EVERY_CASE'] = '1'
 
   const run = [process.execPath, ...nodeTypeScriptArgs(join(testFolder, 'run.ts'))]
-  run.push('--dir', join(testFolder, exclusiveSuites.get(suite) ?? ''))
+  run.push('--dir', join(testFolder, folder))
   if (isExclusive || values['no-skips']) run.push('--no-skips')
   async function runFiles(batch: readonly string[], launcher: Launcher, isAlone = false): Promise<Outcome> {
     const start = performance.now()
@@ -108,9 +118,10 @@ export async function runSuite(suite: SuiteName, args: readonly string[], launch
     : await runInLanes(files, extras, estimate, runFiles)
 
   const results = outcomes.flatMap((outcome) => outcome.files)
-  // The other files take longer in the long suite than they do in their own, because it tries every case.
-  const comparable = results.filter(({ file }) => suite !== 'long' || suiteOf(file, durations) === 'long')
-  if (values['save-durations']) saveDurations(comparable)
+  if (values['save-durations']) {
+    if (progress === null) saveDurations(results)
+    else saveSlowDurations(Object.fromEntries([...progress.seconds].map(([file, seconds]) => [folder + file, seconds])))
+  }
   for (const { counts, printed } of outcomes)
     if (counts.failed > 0) process.stdout.write(summarizeTestFailures(printed))
   const total = sumCounts([...outcomes.map(({ counts }) => counts), ...(progress === null ? [] : [progress.earlier])])

@@ -2,22 +2,24 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { Durations } from './durations.ts'
+import type { Durations, SlowDurations } from './durations.ts'
 import { longFiles } from './long-files.ts'
+import { readTestSources } from './test-sources.ts'
 
 /** "quick" is `npm test`, and `.ci/run` adds "rest". Every suite but "quick" runs with `npm run test:NAME`. */
-export type SuiteName = 'quick' | 'rest' | 'long' | 'vm' | 'proxmox' | 'workflows'
+export type SuiteName = 'quick' | 'rest' | 'long' | 'vm' | 'benchmarks' | 'proxmox' | 'workflows'
 
-/** The suites that have a folder of their own, and need the whole machine. */
+/** The suites that have a folder of their own, and need the whole machine. The first folder that fits counts. */
 export const exclusiveSuites = new Map<SuiteName, string>([
   ['vm', 'vm/'],
+  ['benchmarks', 'proxmox/benchmarks/'],
   ['proxmox', 'proxmox/'],
   ['workflows', 'workflows/act/'],
 ])
 
 /**
  * The files of test/proxmox that run two at a time, because one node keeps only one core busy. The other files with one
- * node measure time, follow the manual, or look for leftovers on the whole machine.
+ * node follow the manual, or look for leftovers on the whole machine.
  */
 export const oneNodeFiles: readonly string[] = [
   'advice',
@@ -109,6 +111,13 @@ export function listSuiteFiles(suites: readonly SuiteName[], durations: Duration
     .toSorted()
 }
 
+/** What `npm run test:long` runs: the long files, and the ordinary files that have more cases than `.ci/run` tries. */
+export function listLongSuiteFiles(durations: Durations): readonly string[] {
+  const sources = readTestSources(join(testFolder, '..'))
+  const files = listSuiteFiles(['quick', 'rest', 'long'], durations)
+  return files.filter((file) => longFiles.includes(file) || sources.hasMoreCases(`test/${file}`))
+}
+
 /** The files that `.ci/run` passes to .ci/bare, which runs them one after another. A long file would delay the whole run. */
 export const listBareFiles = (): readonly string[] =>
   execFileSync(bareScript, ['--list'], { encoding: 'utf8' })
@@ -119,3 +128,11 @@ export const listBareFiles = (): readonly string[] =>
 /** Returns wall-clock seconds. A file that has not been measured is assumed to be average for its kind. */
 export const estimateSeconds = (file: string, durations: Durations) =>
   durations[file]?.[1] ?? (bootsMachines(file) ? 600 : longFiles.includes(file) ? 200 : 2)
+
+/** Returns the wall-clock seconds that a file adds to its slow suite. */
+export function estimateSlowSeconds(file: string, slow: SlowDurations, durations: Durations): number {
+  const isExclusive = [...exclusiveSuites.values()].some((folder) => file.startsWith(folder))
+  const seconds = slow[file] ?? durations[file]?.[1] ?? (isExclusive ? 600 : estimateSeconds(file, durations))
+  const isPaired = oneNodeFiles.some((name) => file === `proxmox/${name}`)
+  return isPaired ? seconds / 2 : seconds
+}

@@ -1,8 +1,8 @@
 /** Prints how long a new container takes until its sshd answers, with quorate and by hand. Run it on an idle machine. */
 import * as assert from 'uvu/assert'
-import { bootLab, lanLab, templateVolume, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
-import { sequentialSuite } from './harness/sequential-suite.ts'
-import { createLabUser, type LabUser } from './harness/user.ts'
+import { bootLab, lanLab, templateVolume, writeLab, type ProxmoxNodes } from '../harness/nodes.ts'
+import { sequentialSuite } from '../harness/sequential-suite.ts'
+import { createLabUser, type LabUser } from '../harness/user.ts'
 
 const test = sequentialSuite('the time of a new container')
 let user: LabUser

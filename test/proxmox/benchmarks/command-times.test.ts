@@ -3,12 +3,12 @@
  * on an idle machine. With QUORATE_COMPARE=CHECKOUT, it also measures that version.
  */
 import * as assert from 'uvu/assert'
-import { repositoryRoot } from '../conventions/source-tree.ts'
-import { createCommandTimer, type CommandTimer } from './harness/command-timer.ts'
-import { deployEverydayLab, findNode, formatGuest, formatNetworks } from './harness/everyday-lab.ts'
-import type { ProxmoxNodes } from './harness/nodes.ts'
-import { sequentialSuite } from './harness/sequential-suite.ts'
-import type { LabUser } from './harness/user.ts'
+import { repositoryRoot } from '../../conventions/source-tree.ts'
+import { createCommandTimer, type CommandTimer } from '../harness/command-timer.ts'
+import { deployEverydayLab, findNode, formatGuest, formatNetworks } from '../harness/everyday-lab.ts'
+import type { ProxmoxNodes } from '../harness/nodes.ts'
+import { sequentialSuite } from '../harness/sequential-suite.ts'
+import type { LabUser } from '../harness/user.ts'
 
 const test = sequentialSuite('the times of commands')
 let user: LabUser
