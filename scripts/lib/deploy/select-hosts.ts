@@ -11,6 +11,7 @@ import { hostsToInspect, restrictRenderingToHosts } from '../bundle/select-hosts
 import { renderLabAtGitRevision, tryRenderLabAtGitRevision } from '../bundle/revisions/render-revision.ts'
 import { partitionHostsForSeparateDeploys } from '../rollout/ordering/step-sequences.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
+import { listPoolsOfHost } from '../rollout/groups.ts'
 import { planRollout } from '../rollout/plan.ts'
 import { filterValues, mapValues, unique } from '../../../renderers/shared/collections.ts'
 import { usageError } from '../failure.ts'
@@ -20,7 +21,10 @@ import { mergeSshRoutes } from '../ssh/routes.ts'
 import { applyRecordedCommits, listRemovedHosts, type PreviousLab } from './recorded-lab.ts'
 
 interface SelectedHosts extends Required<
-  Pick<DeployRequest, 'target' | 'previousRoutes' | 'hostsWithManagedFiles' | 'deployedCommit' | 'deployedVmids'>
+  Pick<
+    DeployRequest,
+    'target' | 'previousRoutes' | 'previousPools' | 'hostsWithManagedFiles' | 'deployedCommit' | 'deployedVmids'
+  >
 > {
   /** All hosts of the lab, including those that are not selected. Any host may be needed as a jump host. */
   readonly wholeLab: LabRendering
@@ -117,11 +121,13 @@ async function selectHosts(
   )
 
   const unfinished = findOtherUnfinishedCommit(refs)
+  const previousGroups = Object.values(previous.hosts).flatMap(({ groups }) => groups)
   return {
     wholeLab,
     oldNodeNames,
     target: cells.length === 0 ? wholeLab : await selectCells({ ...refs, unfinished }, wholeLab, cells),
     previousRoutes: mapValues(previous.hosts, ({ way }) => way),
+    previousPools: mapValues(rendering.guestsToDestroy ?? {}, (_, name) => listPoolsOfHost(previousGroups, name)),
     deployedCommit: previous.commit,
     deployedVmids: previous.vmids,
     hostsWithManagedFiles: listHostsWithManagedFiles(previous.hosts),

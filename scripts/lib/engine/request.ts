@@ -78,6 +78,8 @@ export interface DeployRequest extends HostSelection, LeaseRequest {
   readonly reviewed: string | null
   /** The hosts' SSH routes before this deployment. Needed if an address is about to change. */
   readonly previousRoutes?: PerHost<SshRoute>
+  /** For each guest with "destroy", the pools that it was a member of before this deployment. */
+  readonly previousPools?: PerHost<readonly string[]>
   /**
    * Hosts that had managed files before this deployment. A guest whose last file is removed must be contacted once
    * more.

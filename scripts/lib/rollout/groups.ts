@@ -66,6 +66,12 @@ export function omitNewGuestsFromGroup(group: Group, newGuests: readonly string[
   return { ...group, members: group.members.filter(({ host }) => !newGuests.includes(host)) }
 }
 
+/** The pools that count on the host for their minimum. */
+export function listPoolsOfHost(groups: readonly Group[], name: string): readonly Id[] {
+  const pools = groups.filter(({ kind, minimum }) => kind === 'pool' && minimum > 0)
+  return pools.filter(({ members }) => members.some(({ host }) => host === name)).map(({ id }) => id)
+}
+
 /** Names a group whose servers are installed outside quorate, such as Ceph's. */
 export interface ExternalGroupLabel {
   readonly service: string

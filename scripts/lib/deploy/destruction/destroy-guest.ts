@@ -29,6 +29,7 @@ import { doesHaKeepStopped } from '../../proxmox/ha-states.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import { createFinalBackup, findTimeAfterLastBackup, secureFinalBackup } from './final-backup.ts'
 import type { DoomedGuest } from './doomed-guest.ts'
+import { assertPoolsCanSpare, listFormerPools } from './former-groups.ts'
 import { refuseUndestroyable } from './obstacles.ts'
 import { findGuestNow, releaseBackup, settleDestruction } from './settle-destruction.ts'
 
@@ -54,14 +55,18 @@ export async function destroyGuest(
   guest: DoomedGuest,
   earlier: DestructionRecord | undefined,
 ): Promise<DestructionRecord> {
-  const attempt: Attempt = { run, facts, guest, record: await createRecord(run, guest, earlier) }
+  const pools = unlessEmpty(listFormerPools(run, facts, guest.name, earlier))
+  const record = omitUndefined({ ...(await createRecord(run, guest, earlier)), pools })
+  const attempt: Attempt = { run, facts, guest, record }
   try {
     await saveRecord(attempt, {})
+    await refuseIfStillNeeded(attempt)
     await shutDown(attempt)
     const lastStart = await queryLastStart(attempt)
     await backUp(attempt)
 
     await confirmUnchanged(attempt, lastStart)
+    await refuseIfStillNeeded(attempt)
     await saveRecord(attempt, { state: 'removing' })
     await removeGuestReferences(run, guest, attempt.record.references ?? {})
     await destroyAndRecord(run.commands, guest, attempt.record)
@@ -103,6 +108,11 @@ async function saveRecord(attempt: Attempt, changes: Partial<DestructionRecord>)
   attempt.record = { ...attempt.record, ...changes }
   await run.keepLease()
   await writeDestructionRecord(run.session, guest.node, guest.vmid, attempt.record)
+}
+
+/** Also after the backup, because the guest can still be started again if another member has failed meanwhile. */
+async function refuseIfStillNeeded({ run, record: { name, wasRunning, pools = [] } }: Attempt): Promise<void> {
+  if (wasRunning === true) await assertPoolsCanSpare(run, { name, pools })
 }
 
 async function shutDown({ run, facts, guest, record }: Attempt): Promise<void> {

@@ -20,12 +20,14 @@ import { estimateDestruction, estimateReturn } from '../../hosts/operations/dura
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { waitForLogin } from '../../hosts/wait-for-login.ts'
 import { formatGuestLabel, isNamedAs, kindOf } from '../../proxmox/guest-kinds.ts'
+import { queryGuestPower } from '../../proxmox/guest-power.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { classifyGuestToDestroy, type GuestToDestroy } from '../destruction/classify.ts'
 import { destroyGuest } from '../destruction/destroy-guest.ts'
 import { listOwnVolumes } from '../destruction/doomed-guest.ts'
 import { cannotDestroyError, refuseUndestroyable } from '../destruction/obstacles.ts'
+import { assertPoolsWillSpare, listFormerPools } from '../destruction/former-groups.ts'
 import { findReasonToWait } from '../destruction/postponement.ts'
 import { planReturn, refuseTakenAddress } from '../destruction/return-guest.ts'
 import { clearRemains, findGuestNow, findRemains, settleDestruction } from '../destruction/settle-destruction.ts'
@@ -138,7 +140,7 @@ async function planGuestWithKey(
  * The record of a destruction that has not begun. With it, a revert finds the guest's place in its backup job and in HA,
  * however far the run gets. Null unless this run takes the guest out of the lab.
  */
-function createDepartureRecord({ run, state }: PlanInput, guest: GuestToDestroy): DestructionRecord | null {
+function createDepartureRecord({ run, facts, state }: PlanInput, guest: GuestToDestroy): DestructionRecord | null {
   const { name, tool, isLeaving, destruction } = guest
   if (!isLeaving || state === null || run.only.length > 0) return null
 
@@ -151,6 +153,7 @@ function createDepartureRecord({ run, state }: PlanInput, guest: GuestToDestroy)
     attemptsSince: backup === undefined ? attemptsSince : undefined,
     earlierBackups: unlessEmpty([...earlierBackups, ...(backup === undefined ? [] : [backup])]),
     risks: unlessEmpty(unique(listServicePartRisks({ hosts: state.before }).map(({ id }) => id))),
+    pools: unlessEmpty(listFormerPools(run, facts, name, undefined)),
   })
 }
 
@@ -200,6 +203,10 @@ async function planDestruction(
       if (found === null || expected === null) return
       const storages = await createRunOutlook(planned.session, planned.commands, expected).listStorages(found.node)
       await refuseUndestroyable(planned, facts, { ...guest, ...found }, storages)
+
+      const pools = listFormerPools(planned, facts, name, departure ?? destruction?.record)
+      if (pools.length > 0 && (await queryGuestPower(planned.commands, found)).isRunning)
+        await assertPoolsWillSpare(planned, expected, { name, pools })
     },
 
     async run({ run, state }) {

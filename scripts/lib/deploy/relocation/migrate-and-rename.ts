@@ -1,8 +1,5 @@
 /** Renames and migrates guests. These changes run without a rollback timer and are never rolled back. */
-import type { Group } from '../../../../renderers/renderer.ts'
-import { describeDownMembers, excuseMembers, findDownMembers } from '../../hosts/groups/find-down-members.ts'
-import { findPoolShortfalls, needsAllMembers } from '../../rollout/safety/down-members.ts'
-import { findStorageDependants, listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
+import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import { failed, nullForFailure, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
@@ -13,7 +10,8 @@ import { Cluster } from '../../proxmox/cluster.ts'
 import { migrateGuest } from '../../proxmox/migrate-guest.ts'
 import { disableHostKeyRegeneration } from '../../proxmox/guests/prepare-system.ts'
 import { waitForLogin } from '../../hosts/wait-for-login.ts'
-import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import { assertGuestSafeToInterrupt, type GuestInterruption } from '../../engine/guest-gate.ts'
+import type { DeploymentRun } from '../../engine/run.ts'
 import type { GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
 import { rebuildDeployedState } from '../../hosts/state/deployed-rendering.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
@@ -40,47 +38,20 @@ export interface Relocation extends GuestRenameOrMove {
 export async function migrateOrRenameGuest(run: DeploymentRun, facts: LabFacts, relocation: Relocation): Promise<void> {
   const { host, guest, node, needsMove, needsRename, restarts, live } = relocation
   if (!needsMove && !needsRename) return
-  const touched = new Set(listGroupMargins(run, facts, relocation).map(({ group }) => group))
-  const gated = listRenderedGroups(deployedLab(run, facts)).filter(
-    ({ id }) => touched.has(id) && !run.acceptOutage.includes(id),
-  )
+
   // A VM that is paused stays so when it migrates, and does not answer.
   const isServing = live.isRunning && live.runState === undefined
-  const groups = isServing ? await omitDownMembers(run, gated, host) : gated
-  const waitForHealth = (what: string, seconds: number) =>
-    waitOrFail(run, host, what, seconds, async () =>
-      isServing ? await createGroupHealthCheck(run.session, run.clock)(groups, run.without) : null,
-    )
-  await waitForHealth(`it is not safe to migrate or restart ${host}`, 60)
+  const groups = isServing ? await assertGuestSafeToInterrupt(run, describeInterruption(run, facts, relocation)) : []
+
   run.report({ kind: 'guest', host, detail: describeRelocation(relocation, 'gets its new name', 'migrates') })
   const relocate = () => renameAndMigrate(run, relocation)
   await (restarts ? withDependantsStopped({ run }, node, host, relocate) : relocate())
-  const destination = needsMove ? guest.node : node
   run.session.reconnect(host)
-  if (facts.has(host) && isServing) await requireLogin(run, host)
-  await waitForHealth(`the services of ${host} are not healthy on ${destination}`, 180)
-}
+  if (!isServing) return
 
-/** As in a step, members that are already down block only if a group cannot spare the guest's healthy member. */
-async function omitDownMembers(run: DeploymentRun, groups: readonly Group[], guest: string): Promise<readonly Group[]> {
-  if (findStorageDependants(run.target, [guest]).length > 0) return groups
-
-  const pools = groups.filter((group) => !needsAllMembers(group, run.target))
-  const specs = pools.map((group) => ({ group, members: group.members }))
-  const down = await findDownMembers(run.session, specs, new Set(run.without))
-  if (down.size === 0) return groups
-
-  const listMembersOn = (hosts: readonly string[]) =>
-    pools.flatMap(({ members }) => members.flatMap(({ id, host }) => (hosts.includes(host) ? [id] : [])))
-  const demands = pools.map(({ id, members, minimum }) => ({ group: id, members, needs: minimum }))
-  const unavailable = new Set([...down.keys(), ...listMembersOn(run.without)])
-  if (findPoolShortfalls(demands, unavailable, listMembersOn([guest])).length > 0) return groups
-
-  reportWarningsOnce(run, describeDownMembers(down))
-  return groups.flatMap((group) => {
-    const members = excuseMembers({ group, members: group.members }, down).members.filter(({ id }) => !down.has(id))
-    return members.length === 0 ? [] : [{ ...group, members }]
-  })
+  if (facts.has(host)) await requireLogin(run, host)
+  const unhealthy = `the services of ${host} are not healthy on ${needsMove ? guest.node : node}`
+  await waitOrFail(run, host, unhealthy, 180, () => createGroupHealthCheck(run.session, run.clock)(groups, run.without))
 }
 
 async function renameAndMigrate(run: DeploymentRun, relocation: Relocation): Promise<void> {
@@ -118,11 +89,15 @@ export function deployedLab({ target }: DeploymentRun, facts: LabFacts) {
   return rebuildDeployedState(target.lab, facts.values())
 }
 
-export function listGroupMargins(run: DeploymentRun, facts: LabFacts, { host, node, restarts }: Relocation) {
+export function describeInterruption(run: DeploymentRun, facts: LabFacts, relocation: Relocation): GuestInterruption {
+  const { host, node, restarts } = relocation
   // The guests that use its storage do not notice a live migration.
   const guestOrder = restarts ? listStorageUsers(run.target) : []
-  const groups = listRenderedGroups({ ...deployedLab(run, facts), guestOrder })
-  return createHostDowntimeModel(groups, { [host]: node }, run.without)(host).groups
+  const deployed = listRenderedGroups({ ...deployedLab(run, facts), guestOrder })
+
+  const impact = createHostDowntimeModel(deployed, { [host]: node }, run.without)(host)
+  const groups = deployed.filter(({ id }) => impact.groups.some(({ group }) => group === id))
+  return { guest: host, action: `${restarts ? 'restart' : 'migrate or rename'} ${host}`, impact, groups }
 }
 
 /** `rename` and `migrate` are the verbs, in the tense that the message needs. */

@@ -6,6 +6,7 @@ import type { Rollout } from '../../rollout/rollout.ts'
 import { uncollectedChecks, type Checks } from '../../hosts/operations/checks.ts'
 import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import { findCurrentGuest, type GuestSummary } from '../../proxmox/guests.ts'
+import { refuseOutage } from '../../engine/guest-gate.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import {
   findRenamedOrMovedGuests,
@@ -19,7 +20,7 @@ import { createMigrationCheck } from '../../proxmox/guests/mobility/migration-ch
 import type { ResumeInput } from '../../engine/operation-kind.ts'
 import { formatMigrateCommand } from '../../proxmox/migrate-guest.ts'
 import { listPlannedChanges } from '../step-writes.ts'
-import { deployedLab, listGroupMargins, isRunningUnderOldName, type Relocation } from './migrate-and-rename.ts'
+import { deployedLab, describeInterruption, isRunningUnderOldName, type Relocation } from './migrate-and-rename.ts'
 import { planTargetStorages } from './target-storages.ts'
 
 /**
@@ -54,7 +55,7 @@ export async function planRelocations(
       })
     const storages = edit.needsMove ? await planTargetStorages(run, facts, edit) : undefined
     const relocation = applyRestartPolicy(run, { ...edit, ...(storages && { storages }) }, live)
-    refuseOutage(run, facts, relocation)
+    if (relocation.restarts) refuseOutage(run, describeInterruption(run, facts, relocation))
     if (!relocation.needsMove) return relocation
     const removed = listObstaclesThatStepsMayRemove(rollout, guest.node)
     const waitsFor = await refuseObstacles(run, relocation, relocations, selected, removed)
@@ -117,18 +118,6 @@ function applyRestartPolicy(
     `${host} will not be restarted, so it ${what}. At a convenient time, ${first}run on ${node}: ${command}`,
   ])
   return { ...edit, live, restarts: false, needsMove: edit.needsMove && guest.tool === 'qm' }
-}
-
-function refuseOutage(run: DeploymentRun, facts: LabFacts, relocation: Relocation): void {
-  const { host, restarts } = relocation
-  const margins = restarts ? listGroupMargins(run, facts, relocation) : []
-  const belowMin = margins.filter(({ group, during, needs }) => during < needs && !run.acceptOutage.includes(group))
-  if (belowMin.length === 0) return
-  const groups = belowMin.map(({ group }) => group).join(' ')
-  throw refused('group-below-minimum', host, {
-    what: `restarting ${host} would take ${groups} below its minimum`,
-    next: `to accept the outage, add --accept-outage ${groups}`,
-  })
 }
 
 function listObstaclesThatStepsMayRemove(rollout: Pick<Rollout, 'waves'>, node: string): MigrationObstacleKind[] {

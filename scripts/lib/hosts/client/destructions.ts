@@ -29,6 +29,8 @@ export interface DestructionRecord {
   readonly references?: GuestReferences
   /** The risks that the lab had accepted while the guest was in it, such as "watchdog". */
   readonly risks?: readonly string[]
+  /** The groups that counted on the guest for their minimum while it was in the lab. */
+  readonly pools?: readonly string[]
 }
 
 /** What the cluster's configuration says about a guest, besides the lab's entries. No backup has it. */
