@@ -9,7 +9,7 @@ export interface DestructionRecord {
    * - stopping: the guest is whole, but may be shut down for its final backup.
    * - removing: that backup has been checked, and the guest's disks may be partly deleted.
    * - destroyed: the guest is gone. One that has the VMID now is not destroyed again.
-   * - returned: the guest has been restored or created again, or its destruction was called off or has not begun.
+   * - returned: none of these applies. `DestructionStage` has the reasons.
    */
   readonly state: (typeof destructionStates)[number]
   /** In the lab. */
@@ -57,6 +57,12 @@ export interface ReportedDestruction {
   /** Whether quorate has created, restored or taken over a guest with this VMID since. */
   readonly isManagedAgain: boolean
   readonly record: DestructionRecord
+}
+
+/** A backup keeps its name if its storage gets another ID, or if it is copied to another storage. */
+export function isSameBackup(one: string | undefined, other: string | undefined): boolean {
+  const dropStorage = (volume: string) => volume.slice(volume.indexOf(':') + 1)
+  return one !== undefined && other !== undefined && dropStorage(one) === dropStorage(other)
 }
 
 export async function writeDestructionRecord(
