@@ -1,6 +1,7 @@
 #!/bin/sh
 # Simulates pct destroy and qm destroy. Sourced by new-guests.sh; do not execute it.
 # With run/sim/fails-to-destroy, it stops after the first volume, as if the node had lost power.
+# With run/sim/busy-STORAGE.NAME, that volume stays, and the command succeeds, as in qemu-server 8.4.10.
 # Variables are shared with the calling program.
 # shellcheck disable=SC2154
 pve=$R/etc/pve
@@ -16,7 +17,11 @@ pve=$R/etc/pve
 # A volume that the configuration does not name stays.
 volumes=$(sed -n "s/^[a-z0-9]*: \([^:,]*\):\(vm-$vmid-disk-[0-9]*\).*/\1.\2/p" "$conf")
 for volume in $volumes; do
-  rm -f "$R/run/volumes/$volume"
+  if [ -e "$SIM/busy-$volume" ]; then
+    echo "Could not remove disk '${volume%%.*}:${volume#*.}', check manually: dataset is busy" >&2
+    continue
+  fi
+  rm -rf "$R/run/volumes/$volume" "$SIM/volume-files/$volume"
   [ ! -e "$SIM/fails-to-destroy" ] || die "$(cat "$SIM/fails-to-destroy")"
 done
 

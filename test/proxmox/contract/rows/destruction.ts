@@ -49,6 +49,23 @@ export const destruction: ContractSection = {
       doubles: ['simulated'],
     },
     {
+      title: 'vzdump treats a retention as a maximum if it may not prune',
+      call: 'vzdump 801 --storage local --mode stop --remove 0 --prune-backups keep-last=1',
+      exit: 'nonzero',
+      stdout: /There is a max backup limit of 1 /,
+      doubles: ['simulated'],
+    },
+    {
+      title: 'pvesm path names the archive of a backup, and its marker lies beside it',
+      given: 'pvesh set "/nodes/pve1/storage/local/content/$(backup_of 801)" --protected 1',
+      call: 'pvesm path "$(backup_of 801)"',
+      effect: [
+        'file=$(pvesm path "$(backup_of 801)"); zstd -t "$file" && ls -L "$file.protected"',
+        /\.zst\.protected$/m,
+      ],
+      doubles: ['simulated'],
+    },
+    {
       title: 'a backup that is no longer protected can be removed',
       given:
         'for flag in 1 0; do pvesh set "/nodes/pve1/storage/local/content/$(backup_of 801)" --protected $flag; done',
