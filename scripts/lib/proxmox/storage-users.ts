@@ -23,11 +23,14 @@ import { queryOrFail } from '../hosts/command-runner.ts'
 import { unique, unlessEmpty } from '../../../renderers/shared/collections.ts'
 import type { PveQueryRunner } from './pvesh.ts'
 import type { StorageConfig } from './storages.ts'
+import { findVolumeAtPath } from './volume-paths.ts'
 
 interface StorageUse {
   readonly storage: string
-  /** A volume ID such as "tank:vm-200-disk-0", or a path on the storage. */
+  /** A volume ID such as "tank:vm-200-disk-0", or a path on the storage that is in no volume. */
   readonly source: string
+  /** Set if the guest names a path in the volume, instead of its ID. */
+  readonly path?: string
   /** False for an unused disk, a pending change and a snapshot, which a running guest does not touch. */
   readonly isAttached: boolean
 }
@@ -37,12 +40,14 @@ export interface ConfiguredGuest {
   readonly vmid: number
   readonly tool: 'pct' | 'qm'
   readonly isTemplate: boolean
-  /** Its host name and its static addresses. */
+  /** Its host name, and then its static addresses. */
   readonly names: readonly string[]
   readonly uses: readonly StorageUse[]
+  /** The paths on its node that it uses, and that name no storage. */
+  readonly otherPaths: readonly string[]
 }
 
-interface ClusterStorageUses {
+export interface ClusterStorageUses {
   /** A standalone node has only itself. */
   readonly nodes: readonly string[]
   readonly storages: StorageConfig
@@ -59,7 +64,11 @@ const printConfigsScript = [
 
 /** Covers all guests in the node's cluster, including those outside the lab. */
 export async function readGuestStorageUses(commands: PveQueryRunner, node: string): Promise<ClusterStorageUses> {
-  const files = await readConfigFiles(commands, node)
+  return parseGuestStorageUses(await readConfigFiles(commands, node), node)
+}
+
+/** `files` are those of `node`, by path below /etc/pve. Pure. */
+export function parseGuestStorageUses(files: ReadonlyMap<string, string>, node: string): ClusterStorageUses {
   const storages = parsePveStorageCfg(files.get('storage.cfg') ?? '')
   const guests: ConfiguredGuest[] = []
   for (const [path, text] of files) {
@@ -67,10 +76,10 @@ export async function readGuestStorageUses(commands: PveQueryRunner, node: strin
     if (location === null) continue
     const config = parseGuestConfig(text)
     const tool = location.type === 'lxc' ? 'pct' : 'qm'
-    const uses = listUses(config, location.node, storages, files.get('mapping/directory.cfg') ?? '')
+    const { uses, otherPaths } = listUses(config, location.node, storages, files.get('mapping/directory.cfg') ?? '')
     const isTemplate = config.values.get('template') === '1'
-    const names = config.current.flatMap(listNames)
-    guests.push({ node: location.node, vmid: location.vmid, tool, isTemplate, names, uses })
+    const names = listNames(config)
+    guests.push({ node: location.node, vmid: location.vmid, tool, isTemplate, names, uses, otherPaths })
   }
   const members = (files.get('corosync.conf') ?? '').matchAll(/^\s*name:\s*(\S+)/gm)
   return { nodes: unique([node, ...[...members].map(([, name]) => name!)]), storages, guests }
@@ -103,28 +112,44 @@ async function readConfigFiles(commands: PveQueryRunner, node: string): Promise<
   return new Map(parts.map((part) => [part.split('\n', 1)[0]!, part.replace(/^.*\n?/, '')]))
 }
 
-function listUses(config: ParsedGuestConfig, node: string, storages: StorageConfig, mappings: string): StorageUse[] {
+function listUses(
+  config: ParsedGuestConfig,
+  node: string,
+  storages: StorageConfig,
+  mappings: string,
+): Pick<ConfiguredGuest, 'uses' | 'otherPaths'> {
   const current = new Set(config.current)
   const pending = config.pendingKeys.map((key) => ({ key, value: config.values.get(key) ?? '', line: '' }))
   const uses: StorageUse[] = []
+  const otherPaths = new Set<string>()
+
   for (const setting of [...current, ...pending, ...[...config.snapshots.values()].flat()]) {
-    const source = findSource(setting, node, mappings)
-    const storage = parseGuestVolume(source).storage ?? findMountedStorage(storages, source)
     const isAttached = current.has(setting) && !/^(?:unused\d+|vmstate)$/.test(setting.key)
-    if (storage !== undefined) uses.push({ storage, source, isAttached })
+    for (const named of listSources(setting, node, mappings)) {
+      const volume = findVolumeAtPath(storages, named)
+      const source = volume ?? named
+      const storage = parseGuestVolume(source).storage ?? findMountedStorage(storages, source)
+      if (storage !== undefined)
+        uses.push({ storage, source, isAttached, ...(volume !== undefined && { path: named }) })
+      else if (source.startsWith('/')) otherPaths.add(source)
+    }
   }
-  return uses
+  return { uses, otherPaths: [...otherPaths] }
 }
 
-/** Returns the volume or the path that a setting refers to, or an empty text. */
-function findSource({ key, value }: GuestConfigSetting, node: string, directoryMappings: string): string {
-  if (isGuestVolumeKey(key) || key === 'vmstate') return parseGuestVolume(value).source
-  if (key === 'lxc.mount.entry') return value.split(/\s/, 1)[0]!
-  if (!/^virtiofs\d+$/.test(key)) return ''
+/** Returns the volumes and the paths that a setting refers to. */
+function listSources({ key, value }: GuestConfigSetting, node: string, directoryMappings: string): readonly string[] {
+  if (isGuestVolumeKey(key) || key === 'vmstate') return [parseGuestVolume(value).source]
+  // As in fstab, a space is written in octal.
+  if (key === 'lxc.mount.entry') return [value.split(/\s/, 1)[0]!.replaceAll('\\040', ' ')]
+  if (/^dev\d+$/.test(key)) return [parsePvePropertyString(value, 'path').get('path') ?? '']
+  if (key === 'args') return value.match(/(?<=^|[\s='"])\/[^\s,'"]+/g) ?? []
+  if (!/^virtiofs\d+$/.test(key)) return []
+
   const id = parsePvePropertyString(value, 'dirid').get('dirid')
   const mapping = directoryMappings.split(/^(?=\S)/m).find((section) => section.split(/\s/, 1)[0] === id) ?? ''
   const maps = [...mapping.matchAll(/^\s+map (.*)/gm)].map(([, map = '']) => parsePvePropertyString(map))
-  return maps.find((map) => map.get('node') === node)?.get('path') ?? ''
+  return [maps.find((map) => map.get('node') === node)?.get('path') ?? '']
 }
 
 /** Returns the network storage that is mounted at or above the path. */
@@ -134,10 +159,11 @@ function findMountedStorage(storages: StorageConfig, path: string): string | und
   return mounted.find(({ id, get }) => `${normalizePath(path)}/`.startsWith(`${get('path') ?? `/mnt/pve/${id}`}/`))?.id
 }
 
-function listNames({ key, value }: GuestConfigSetting): readonly string[] {
-  if (key === 'hostname' || key === 'name') return [value.toLowerCase()]
-  const addresses = isProxmoxKeyOfKind(nicKind, key) ? value.matchAll(/(?:^|,)ip6?=([^,/]+)\//g) : []
-  return [...addresses].map(([, ip = '']) => ip.toLowerCase())
+function listNames({ current }: ParsedGuestConfig): readonly string[] {
+  const names = current.filter(({ key }) => key === 'hostname' || key === 'name').map(({ value }) => value)
+  const nics = current.filter(({ key }) => isProxmoxKeyOfKind(nicKind, key))
+  const addresses = nics.flatMap(({ value }) => value.match(/(?<=(?:^|,)ip6?=)[^,/]+(?=\/)/g) ?? [])
+  return [...names, ...addresses].map((name) => name.toLowerCase())
 }
 
 /**
