@@ -50,7 +50,7 @@ test('the time summary lists installing packages, creating guests and uploading 
       [2, { kind: 'inspected', hosts: [], unreachable: [], driftCount: 0 }],
       [32, { kind: 'installing', host: 'n1', detail: 'Setting up web' }],
       [33, planned],
-      [73, { kind: 'guest', host: 'dns1', detail: 'answers after 40 s' }],
+      [73, { kind: 'guest', host: 'dns1', isCreation: true, detail: 'answers after 40 s' }],
       [74, phase('staged')],
       [76, phase('validated')],
       [77, phase('activated')],
@@ -66,6 +66,22 @@ test('staging ahead counts as monitoring time, and all time after a failure coun
   assert.is(
     summarize([1, planned], [2, phase('activated')], [5, phase('staged', 2)], [12, failed], [20, phase('probed')]),
     '20 s: 1 s to inspect and plan, 10 s to monitor changes, 8 s to roll back, 1 s for the rest',
+  )
+})
+
+test('after a successful retry nothing counts as a rollback, and a destruction is no creation', () => {
+  const failed: DeployEvent = { kind: 'failed', step: 1, steps: 2, hosts: ['n1'], why: 'the file has changed' }
+  const destroyed: DeployEvent = { kind: 'guest', host: 'wiki', detail: 'destroyed' }
+  assert.is(
+    summarize(
+      [1, planned],
+      [2, failed],
+      [5, phase('staged')],
+      [6, phase('activated')],
+      [9, phase('probed')],
+      [49, destroyed],
+    ),
+    '49 s: 1 s to inspect and plan, 40 s for other work on guests, 3 s to monitor changes, 3 s to roll back, 2 s for the rest',
   )
 })
 

@@ -13,7 +13,7 @@ import {
   type Host,
 } from '../../../renderers/renderer.ts'
 import { parseBackupKeyPath } from '../../../renderers/shared/model/backups.ts'
-import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import { getOwn, groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
@@ -211,6 +211,7 @@ function describeLeftServices(before: Lab, after: Lab, renderers: readonly Rende
   return Object.values(before.hosts).flatMap((host) => {
     const { name, kind } = host
     if (kind !== 'guest' || !isManagedHost(host) || Object.hasOwn(after.hosts, name)) return []
+    if (getOwn(after.guestsToDestroy ?? {}, name)?.host.guest.vmid === host.guest?.vmid) return []
 
     const services = listServices(before, name, renderers).join(', ')
     const detail = `${name} keeps its files for ${services}, and those services keep running until you stop them or the guest.`

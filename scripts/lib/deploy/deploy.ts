@@ -4,7 +4,13 @@ import type { DeployOutcome } from '../engine/outcome.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import { recordFailedSteps } from '../engine/after-failure/failed-files.ts'
 import { exitInfoForPendingManualSteps } from '../engine/exit-code.ts'
-import { withDeploymentRun, reportWarningsOnce, type DeploymentRun, type LockedRun } from '../engine/run.ts'
+import {
+  withDeploymentRun,
+  reportWarningsOnce,
+  type DeploymentRun,
+  type LockedRun,
+  type RunProgress,
+} from '../engine/run.ts'
 import { trackDeploymentTimeByActivity } from '../engine/time-spent.ts'
 import { refused, FailureError } from '../failure.ts'
 import { readStoppedDependants } from '../proxmox/guests/dependants.ts'
@@ -89,10 +95,16 @@ async function deployWithLease(
     return await recordFailedSteps(run, outcome)
   }
   // After a failover, a guest's replica can have an older fencing number, so even an idle run takes the lease.
-  const steps = progress.stepResults.size
-  const isIdle = steps + progress.operations.listRecords().length === 0
-  report({ kind: 'done', detail: isIdle ? nothingToDo : `${pluralize(steps, 'step')} confirmed in ${describeTime()}` })
+  const isIdle = progress.stepResults.size + progress.operations.listRecords().length === 0
+  report({ kind: 'done', detail: isIdle ? nothingToDo : `${describeFinishedWork(progress)} in ${describeTime()}` })
   return outcome
+}
+
+/** For example "2 steps confirmed". A run without steps counts its operations instead. */
+function describeFinishedWork({ stepResults, operations }: RunProgress): string {
+  const done = operations.listRecords().filter(({ status, isRoutine }) => status === 'done' && isRoutine !== true)
+  if (stepResults.size === 0 && done.length > 0) return `${pluralize(done.length, 'operation')} done`
+  return `${pluralize(stepResults.size, 'step')} confirmed`
 }
 
 /**

@@ -2,6 +2,7 @@
 import { leftoverFileCommand } from '../bundle/leftover-files.ts'
 import { isFileMissing } from '../hosts/state/assess.ts'
 import { groupByKey, omitUndefined, unlessEmpty } from '../../../renderers/shared/collections.ts'
+import { isConfigOfGuest } from '../../../renderers/shared/guests/config-path.ts'
 import type { Step, Rollout } from '../rollout/rollout.ts'
 import type { RunProgress, DeploymentOutcomeInput } from '../engine/run.ts'
 import { buildJournalctlCommands } from '../engine/after-failure/journal-commands.ts'
@@ -61,6 +62,8 @@ export function buildDeploymentOutcome(run: DeploymentOutcomeInput, end: RunFail
     const result = stepResults.get(id)
     return result?.kind === 'undone' ? buildJournalctlCommands(writes, result.armedAt) : []
   })
+  const destroyed = records.flatMap((record) => (record.destroyed ? [[record.subject, record.destroyed] as const] : []))
+  const isDeleted = (path: string) => destroyed.some(([, { vmid }]) => isConfigOfGuest(path, vmid))
   return omitUndefined({
     format: 1,
     lab: target.lab,
@@ -71,12 +74,13 @@ export function buildDeploymentOutcome(run: DeploymentOutcomeInput, end: RunFail
     steps: steps.map((step) => stepOutcome(run, step)),
     failure: end === null ? null : withState(end.failure),
     operations: unlessEmpty(records.map(toOperationOutcome)),
+    destroyed: destroyed.length === 0 ? undefined : Object.fromEntries(destroyed),
     refusals: unlessEmpty(refusals),
     unchecked: unlessEmpty(unchecked),
     estimate: apply || rollout === null ? undefined : estimateRemainingRun(progress, rollout),
     logs: unlessEmpty(logs),
     adopted: unlessEmpty(progress.adopted),
-    left: unlessEmpty(listReleasedFiles(progress, steps)),
+    left: unlessEmpty(listReleasedFiles(progress, steps).filter(({ path }) => !isDeleted(path))),
     ...toStoppedGuestsKey(progress.stoppedGuests),
     packages: unlessEmpty(listPackageOutcomes(run)),
     repairedUnits: repairedUnits && Object.fromEntries([...repairedUnits].toSorted(([a], [b]) => (a < b ? -1 : 1))),
@@ -89,7 +93,7 @@ function remainsApplied({ stepResults, rollbackResults }: RunProgress, id: numbe
 }
 
 /** The files that quorate stopped managing in a confirmed step, and that remain on their hosts. */
-function listReleasedFiles(progress: RunProgress, steps: readonly Step[]): DeployOutcome['left'] {
+function listReleasedFiles(progress: RunProgress, steps: readonly Step[]): NonNullable<DeployOutcome['left']> {
   const changes = steps.filter(({ id }) => remainsApplied(progress, id)).flatMap(listChangesOfStep)
   return changes.flatMap(({ host, path, stays, leftover }) => {
     if (leftover !== 'certain') return stays === true ? [{ host, path }] : []
@@ -122,19 +126,21 @@ function listUncheckedOperations(records: readonly OperationRecord[]): readonly 
 }
 
 export function toOperationOutcome(record: OperationRecord): OperationOutcome {
-  const { kind, subject, title, when, steps = [], needs = [], interrupts = [] } = record
+  const { kind, subject, title, when, hosts, steps = [], needs = [], interrupts = [] } = record
   return {
     id: operationId(record),
     kind,
     subject,
     title,
     when,
+    ...(hosts.length > 0 && { hosts }),
     ...(steps.length > 0 && { steps }),
     ...(needs.length > 0 && { needs }),
     ...(interrupts.length > 0 && { interrupts }),
     ...(record.pointOfNoReturn !== undefined && { pointOfNoReturn: true }),
     ...(record.isRoutine === true && { routine: true }),
     outcome: record.status,
+    ...(record.status === 'done' && { result: record.done }),
   }
 }
 

@@ -6,7 +6,7 @@ import type { ConfigSnippet } from '../../../renderers/renderer.ts'
 import type { CommitSummary } from '../bundle/revisions/git.ts'
 import type { ExitCode, Failure } from '../failure.ts'
 import type { DurationEstimate } from '../rollout/typical-times.ts'
-import type { OperationDescription, OperationRecord } from '../hosts/operations/operation.ts'
+import type { DestroyedGuest, OperationDescription, OperationRecord } from '../hosts/operations/operation.ts'
 import type { StoppedGuestStatus } from '../proxmox/guests/pending-changes.ts'
 import type { AdoptedExistingFile } from '../hosts/state/adopted.ts'
 import type { ManualFileEditDiff } from '../hosts/state/manual-edits.ts'
@@ -30,6 +30,8 @@ export interface DeployOutcome {
   readonly steps: readonly RolloutStepOutcome[]
   /** The changes outside the steps, in the order in which they run. Absent if there are none. */
   readonly operations?: readonly OperationOutcome[]
+  /** The guests that this run has destroyed, by name. They are not among `hosts`. Absent if there are none. */
+  readonly destroyed?: Readonly<Record<string, DestroyedGuest>>
   /** How long the steps and operations would take. Set only in a dry run that has a rollout. */
   readonly estimate?: DurationEstimate
   /** Null on success. */
@@ -153,6 +155,10 @@ export interface OperationOutcome extends Pick<
 > {
   readonly id: string
   readonly outcome: OperationRecord['status']
+  /** The hosts whose row mentions it. Absent if there are none. */
+  readonly hosts?: readonly string[]
+  /** What it did, in words. Only if it is done. */
+  readonly result?: string
   /** Set if confirmed steps are not rolled back once this operation has begun to change the hosts. */
   readonly pointOfNoReturn?: true
   /** Set for bookkeeping. */

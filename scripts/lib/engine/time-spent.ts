@@ -7,6 +7,7 @@ const activities = [
   'to inspect and plan',
   'to install packages',
   'to create guests',
+  'for other work on guests',
   'to upload and validate files',
   'to monitor changes',
   'to roll back',
@@ -29,7 +30,8 @@ export function trackDeploymentTimeByActivity(clock: Clock, report: DeployEventL
   const startedAt = clock.now()
   const spent = new Map<Activity, number>()
   const monitoredSteps = new Set<number>()
-  let [last, isPlanned, hasFailed] = [startedAt, false, false]
+  const failedSteps = new Set<number>()
+  let [last, isPlanned] = [startedAt, false]
   const add = (activity: Activity) => {
     const now = clock.now()
     spent.set(activity, (spent.get(activity) ?? 0) + now - last)
@@ -37,10 +39,10 @@ export function trackDeploymentTimeByActivity(clock: Clock, report: DeployEventL
   }
   /** The activity that the time before this event is attributed to. */
   const activityBefore = (event: DeployEvent): Activity => {
-    if (hasFailed) return 'to roll back'
+    if (failedSteps.size > 0) return 'to roll back'
     if (monitoredSteps.size > 0) return 'to monitor changes'
     if (event.kind === 'installing') return 'to install packages'
-    if (event.kind === 'guest') return 'to create guests'
+    if (event.kind === 'guest') return event.isCreation === true ? 'to create guests' : 'for other work on guests'
     if (!isPlanned) return 'to inspect and plan'
     const isStaging = event.kind === 'phase' && ['staged', 'validated'].includes(event.phase)
     return isStaging ? 'to upload and validate files' : 'for the rest'
@@ -49,13 +51,15 @@ export function trackDeploymentTimeByActivity(clock: Clock, report: DeployEventL
     report(event) {
       add(activityBefore(event))
       if (event.kind === 'planned') isPlanned = true
-      if (event.kind === 'failed') hasFailed = true
+      if (event.kind === 'failed') failedSteps.add(event.step)
+      // A step that is staged again is being retried.
+      if (event.kind === 'phase' && event.phase === 'staged' && !event.isRollback) failedSteps.delete(event.step)
       if (event.kind === 'phase' && event.phase === 'activated') monitoredSteps.add(event.step)
       if (event.kind === 'phase' && event.phase === 'probed') monitoredSteps.delete(event.step)
       report(event)
     },
     text() {
-      add(hasFailed ? 'to roll back' : 'for the rest')
+      add(failedSteps.size > 0 ? 'to roll back' : 'for the rest')
       const seconds = (ms: number) => Math.round(ms / 1000)
       const parts = activities.flatMap((activity) => {
         const duration = seconds(spent.get(activity) ?? 0)

@@ -25,8 +25,8 @@ export type DeployEvent =
   | { readonly kind: 'recovered'; readonly host: string; readonly detail: string }
   /** What a procedure is doing on a host. */
   | { readonly kind: 'progress'; readonly host: string; readonly detail: string }
-  /** A guest is created, started or stopped. */
-  | { readonly kind: 'guest'; readonly host: string; readonly detail: string }
+  /** A guest is created, started, stopped, migrated, backed up, restored or destroyed. */
+  | { readonly kind: 'guest'; readonly host: string; readonly detail: string; readonly isCreation?: true }
   /** A host generated a key pair. `fingerprint` is that of the public key ("SHA256:…"). */
   | { readonly kind: 'key-generated'; readonly host: string; readonly key: Id; readonly fingerprint: string }
   /** An installation of packages starts or ends. After a failure, each line of apt's output follows. */

@@ -1,5 +1,6 @@
 /** Turns a rollout into display rows. Steps of one wave that do the same thing on several hosts share a row. */
 import type { HostAction } from '../../../renderers/renderer.ts'
+import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
 import { isQuorateProgram } from '../../../renderers/shared/model/own-files.ts'
 import type { FileChange } from '../bundle/compare.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
@@ -86,6 +87,9 @@ function formatChanges(changes: readonly FileChange[], lines: LineCountLookup): 
 
 function formatChange(change: FileChange, lines: LineCountLookup): string {
   const path = sanitizeForDisplay(change.path.replace(/^\/etc\//, ''))
+  // The guest may be destroyed afterwards.
+  const guest = change.stays === true ? parseGuestConfigPath(change.path) : null
+  if (guest !== null) return `guest ${guest.vmid} leaves the lab`
   if (change.stays === true) return `${path} stays`
   if (change.kind !== 'changed') return `${path} ${change.kind}`
   const count = lines(change)

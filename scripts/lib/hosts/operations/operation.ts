@@ -69,7 +69,7 @@ export interface Operation<Context> extends OperationDescription {
 /** What only the run of an operation can tell. `done` and `hosts` replace those of the plan. */
 export type OperationEffect<Context> =
   | 'nothing-to-do'
-  | (Partial<Pick<OperationDescription, 'done' | 'hosts'>> & {
+  | (Partial<Pick<OperationRecord, 'done' | 'hosts' | 'destroyed'>> & {
       /** Passes what the operation has learnt to the operations and steps that follow it. */
       update?(context: Context): Context
     })
@@ -78,6 +78,14 @@ export interface OperationRecord extends OperationDescription {
   readonly status: 'not-started' | 'nothing-to-do' | 'done' | 'failed'
   /** What a failed operation has left, if it ran before a step. The failure itself then describes only that step. */
   readonly leftState?: string
+  /** Set if the operation has destroyed its subject. */
+  readonly destroyed?: DestroyedGuest
+}
+
+export interface DestroyedGuest {
+  readonly vmid: number
+  /** The volume ID of the final backup, which a revert restores. Absent if the guest's file has waived it. */
+  readonly backup?: string
 }
 
 export function operationId({ kind, subject }: Pick<OperationDescription, 'kind' | 'subject'>): string {

@@ -73,12 +73,12 @@ export async function createAndStartGuest(
     await writeNewVendorFile(session, guest)
     await tools.keepLease()
   }
-  report({ kind: 'guest', host, detail: exists ? `starting on ${node}` : `creating ${guest.title}` })
+  report({ kind: 'guest', host, isCreation: true, detail: exists ? `starting on ${node}` : `creating ${guest.title}` })
   await startGuestCreation(session, host, guest)
   await waitForCreation(tools, host, guest)
   if (guest.unmanaged === true) {
     const install = guest.installer === undefined ? '' : '; install its system on the console in the web interface'
-    return report({ kind: 'guest', host, detail: `running on ${node}${install}` })
+    return report({ kind: 'guest', host, isCreation: true, detail: `running on ${node}${install}` })
   }
   if (guest.installer !== undefined)
     throw failed('guest-not-installed', host, {
@@ -88,7 +88,12 @@ export async function createAndStartGuest(
     })
   await waitForSsh(tools, host, guest)
   await (guest.tool === 'qm' ? prepareNewVm(tools, host) : disableSshSocket(session, host))
-  report({ kind: 'guest', host, detail: `reachable after ${Math.round((tools.clock.now() - startedAt) / 1000)} s` })
+  report({
+    kind: 'guest',
+    host,
+    isCreation: true,
+    detail: `reachable after ${Math.round((tools.clock.now() - startedAt) / 1000)} s`,
+  })
 }
 
 async function waitForCreation(tools: GuestCreationContext, host: string, guest: GuestCreationPlan): Promise<void> {
@@ -151,7 +156,7 @@ async function prepareNewVm(tools: GuestCreationContext, host: string): Promise<
   await disableHostKeyRegeneration(tools.session, host)
   if (await installGuestAgent(tools, host)) return
   const detail = 'has no guest agent yet; until it reboots, it tries to install qemu-guest-agent every 30 minutes'
-  tools.report({ kind: 'guest', host, detail })
+  tools.report({ kind: 'guest', host, isCreation: true, detail })
 }
 
 /** Every node gets a VM's cloud-init vendor file, because the VM does not start without it. */

@@ -111,7 +111,7 @@ const operationOutcomeLabels: Readonly<Record<OperationOutcome['outcome'], strin
 
 function operationsBlock(outcome: DeployOutcome, artifactHint: string): string {
   const rows = listNotableOperations(outcome).map((operation) => [
-    truncatedSpan(`${operation.subject}: ${operation.title}`, 200),
+    truncatedSpan(`${operation.subject}: ${operation.result ?? operation.title}`, 300),
     describeOperationTiming(operation),
     operationOutcomeLabels[operation.outcome],
   ])

@@ -1,7 +1,12 @@
 /** Classifies how a deployment ended, from its outcome or, if it left none, from the command's exit code. */
 import type { DeployOutcome } from '../../engine/outcome.ts'
 import { summarizeBreakages } from './breakage-text.ts'
-import { deploymentFailureHeading, formatNothingToDeploy, formatHostDeployResultCounts } from './outcome-text.ts'
+import {
+  deploymentFailureHeading,
+  formatNothingToDeploy,
+  formatHostDeployResultCounts,
+  hasChangedAnything,
+} from './outcome-text.ts'
 
 /** The available evidence about a finished deployment. */
 export interface DeploymentExit {
@@ -55,9 +60,9 @@ export function classifyDeploymentResult({ outcome, exit, commit, head }: Deploy
   if (outcome.exit !== 0) return { kind: kindsByExit[outcome.exit], description: deploymentFailureHeading(outcome) }
   if (outcome.broken !== undefined)
     return { kind: 'broken', description: `deployed, but ${summarizeBreakages(outcome.broken)}` }
-  return Object.values(outcome.hosts).every((host) => host.outcome === 'unchanged')
-    ? { kind: 'nothing', description: formatNothingToDeploy(outcome.hosts) }
-    : { kind: 'deployed', description: formatHostDeployResultCounts(outcome) }
+  return hasChangedAnything(outcome)
+    ? { kind: 'deployed', description: formatHostDeployResultCounts(outcome) }
+    : { kind: 'nothing', description: formatNothingToDeploy(outcome.hosts) }
 }
 
 const kindsByExit = { 1: 'untouched', 2: 'untouched', 3: 'reverted', 4: 'needs-attention', 5: 'busy' } as const

@@ -31,7 +31,7 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
   const details = [
     ...alignPairs(Object.entries(mapValues(outcome.hosts, describeHost))).map((line) => `  ${line}\n`),
     formatAdoptedFiles(outcome),
-    apply ? formatDestroyedGuests(outcome) : formatPlannedOperations(outcome),
+    apply ? formatOtherOperations(outcome) : formatPlannedOperations(outcome),
     textSection('not checked yet:', unchecked.map(sanitizeForDisplay)),
     ...formatPendingChanges(outcome.stoppedGuests).map((line) => `${line}\n`),
     formatNoLongerManagedFiles(outcome.left ?? []),
@@ -112,9 +112,16 @@ export function formatNothingToDeploy(hosts: DeployOutcome['hosts']): string {
     : 'nothing to do in this run, but some hosts are not up to date'
 }
 
-/** For example "3 applied, 1 unchanged". */
-export function formatHostDeployResultCounts({ hosts }: DeployOutcome): string {
-  return formatLabelCounts(hostLabels, Object.values(hosts).map(labelHost))
+/** For example "1 destroyed, 3 applied, 1 unchanged". */
+export function formatHostDeployResultCounts({ hosts, destroyed = {} }: DeployOutcome): string {
+  const labels = [...Object.keys(destroyed).map(() => 'destroyed' as const), ...Object.values(hosts).map(labelHost)]
+  return formatLabelCounts(['destroyed', ...hostLabels], labels)
+}
+
+/** An operation may change the cluster, or a guest outside the lab, and leave every host's row as it is. */
+export function hasChangedAnything(outcome: DeployOutcome): boolean {
+  const isHostChanged = Object.values(outcome.hosts).some((host) => host.outcome !== 'unchanged')
+  return isHostChanged || listNotableOperations(outcome).some((operation) => operation.outcome === 'done')
 }
 
 function formatDryRun(outcome: DeployOutcome): string {
@@ -169,13 +176,14 @@ export function describeOperationTiming({ when, steps = [] }: OperationOutcome):
   return words[when]
 }
 
-/** They have no row, because they are no longer hosts. */
-function formatDestroyedGuests({ operations = [] }: DeployOutcome): string {
-  const done = operations.filter(({ kind, outcome }) => kind === 'destroy-guest' && outcome === 'done')
-  return textSection(
-    'destroyed:',
-    done.map(({ subject }) => sanitizeForDisplay(subject)),
-  )
+/** What no host's row says, such as the destruction of a guest or the sync of a realm. Packages have their own section. */
+function formatOtherOperations(outcome: DeployOutcome): string {
+  const pairs: [string, string][] = []
+  for (const { kind, subject, title, hosts, outcome: status, result } of listNotableOperations(outcome)) {
+    if (hosts !== undefined || kind === 'packages' || status === 'not-started') continue
+    pairs.push([sanitizeForDisplay(subject), sanitizeForDisplay(result ?? `did not finish: ${title}`)])
+  }
+  return textSection('operations:', alignPairs(pairs))
 }
 
 /** Returns a blank line, a heading and one line per operation. Empty if there are none. */

@@ -1,5 +1,6 @@
 /** Explains to the user why a step has its position in the rollout. */
 import type { LockstepMove } from '../../../../renderers/renderer.ts'
+import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import { findFailoverGroupMasters, type PlannerModel } from '../planner-model.ts'
 import { explainGuestRestart } from '../steps/guest-restarts.ts'
@@ -46,7 +47,8 @@ export function explainStepOrder(
     reasons.push(`${part} is changed after less critical services, because quorum depends on it`)
   if (lockstep !== null) reasons.push(...lockstepReasons(draft, lockstep))
   if (unknownTransition !== null) reasons.push(`${unknownTransition}, so hosts are changed one at a time`)
-  if (draft.writes.some(({ changes }) => changes.some(({ stays }) => stays === true))) reasons.push(stayingFilesNote)
+  const changes = draft.writes.flatMap((write) => write.changes)
+  if (changes.some(({ stays, path }) => stays === true && !isGuestConfigPath(path))) reasons.push(stayingFilesNote)
   if (draft.kind === 'removed' && afterwards !== undefined) reasons.push(`after ${part} is removed, ${afterwards}`)
   return [...reasons, ...abandonedAddressNotes(model, draft, later)]
 }
