@@ -16,14 +16,12 @@ tags:
     create: { disk: 64GiB, cores: 4 }
     # A desktop restarts on another node if its own fails. This arms the HA watchdog.
     survives: { node: 15m }
-    backup: daily
   kubernetes:
     memory: 8GiB
     create:
       disk: 40GiB
       cores: 4
       options: { balloon: 0 }
-    backup: daily
   monitoring:
     memory: 2GiB
     create: { disk: 32GiB }

@@ -6,4 +6,3 @@ node: pve2
 addresses:
   services: 10.0.1.55
 create: {}
-backup: daily

@@ -6,4 +6,3 @@ node: pve3
 addresses:
   services: 10.0.1.56
 create: {}
-backup: daily

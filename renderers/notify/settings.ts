@@ -12,6 +12,7 @@ import {
   type Flow,
 } from '../renderer.ts'
 import { acmeCertificate, acmeCertificateUses, haproxyTlsListeners } from '../shared/certificates.ts'
+import { findBackupInterval } from '../shared/model/backups.ts'
 import { isWatchedByProxmoxService, type BackupAndReplicationTargets } from '../shared/health/health-check.ts'
 import { listAlertTargets, type AlertTarget } from '../shared/health/alert-targets.ts'
 import { unique, filterValues, mapValues, groupByKey } from '../shared/collections.ts'
@@ -103,8 +104,8 @@ export function notifySettingsByHost(lab: Lab): PerHost<NotifySettings> {
 function listGuests(lab: Lab): PerHost<WatchedGuest> {
   const guests = filterValues(lab.hosts, ({ guest }) => guest !== null)
   return mapValues(guests, (host) => {
-    const { type, vmid, backup } = host.guest!
-    return { type, vmid, managed: isManagedHost(host), backup: backup !== undefined }
+    const { type, vmid } = host.guest!
+    return { type, vmid, managed: isManagedHost(host), backup: findBackupInterval(lab, host) !== undefined }
   })
 }
 

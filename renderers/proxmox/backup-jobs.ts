@@ -10,10 +10,14 @@ import {
 } from '../renderer.ts'
 import type { SecretRecipe } from '../shared/model/secret-recipe.ts'
 import {
+  backupIntervals,
   defaultBackupRetention,
   defaultBackupTime,
   findBackupInterval,
+  findBackupJobId,
+  listBackupServers,
   minBackupKeyBytes,
+  type BackupInterval,
 } from '../shared/model/backups.ts'
 import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import type { Reporter } from '../shared/model/findings.ts'
@@ -22,7 +26,6 @@ import type { ProxmoxService } from './schema.ts'
 import { createPveSection, listSetProperties, type PveConfigSection, type PveProperties } from './config-format.ts'
 import { pveStorageType, isSharedStorage } from './storage.ts'
 import { defaultReplicationRateMBps, listHaGuests } from './ha/ha-guests.ts'
-import { listBackupServers } from './guests/guest-order.ts'
 import {
   listLabGuests,
   proxmoxService,
@@ -58,18 +61,17 @@ export function renderVzdumpJobs(lab: Lab, { backups, datacenter, storage = {} }
     // Catches up if a node was off at the scheduled time.
     'repeat-missed': 1,
   }
-  return (['daily', 'weekly'] as const).flatMap((interval) => {
+  return backupIntervals.flatMap((interval) => {
     const selection = selectJobGuests(lab, backups, interval)
     if (selection === null) return []
     const common = { schedule: interval === 'daily' ? at : `sun ${at}`, storage: backups.storage, ...selection }
-    const existing = backups.jobs?.[interval]
-    if (existing !== undefined) return createPveSection('vzdump', existing, { ...ofExistingJob, ...common })
-    return createPveSection('vzdump', `quorate-${interval}`, { ...ofOwnJob, ...common })
+    const settings = backups.jobs?.[interval] === undefined ? ofOwnJob : ofExistingJob
+    return createPveSection('vzdump', findBackupJobId(lab, interval), { ...settings, ...common })
   })
 }
 
 /** Returns the job's properties that say which guests it covers, or null if there are none. */
-function selectJobGuests(lab: Lab, backups: PveBackupsDefinition, interval: 'daily' | 'weekly'): PveProperties | null {
+function selectJobGuests(lab: Lab, backups: PveBackupsDefinition, interval: BackupInterval): PveProperties | null {
   const { all = false, exclude = [] } = backups
   const guests = listLabGuests(lab)
   const covered = guests.filter((host) => findBackupInterval(lab, host) === interval).map(({ guest }) => guest.vmid)
@@ -91,7 +93,7 @@ export function checkBackupRetention(report: Reporter, { backups }: ProxmoxServi
 export function checkBackups(report: Reporter, lab: Lab): void {
   const { storage = {}, backups } = proxmoxService(lab) ?? {}
   if (backups === undefined) {
-    const guests = listLabGuests(lab).filter(({ guest }) => guest.backup !== undefined)
+    const guests = listLabGuests(lab).filter((host) => findBackupInterval(lab, host) !== undefined)
     if (guests[0] === undefined) return
     const message = `no backup storage is configured for ${guests.map(({ name }) => name).join(', ')}`
     const help = 'add  backups: { storage: … }  to services/proxmox.yaml, naming a storage with "backup" in its content'
@@ -121,9 +123,9 @@ function checkSelection(report: Reporter, lab: Lab, { all = false, exclude = [] 
       report.at('exclude', index).error('unknown-guest', `there is no guest or tag "${name}"`, help)
     }
   } else if (exclude.length > 0) {
-    const help = 'add  all: true  or remove "exclude"'
+    const help = 'add  all: true  or remove "exclude", and write  backup: false  in the files of those guests'
     report.at('exclude').warning('exclude-without-all', '"exclude" has no effect without "all"', help)
-  } else if (listLabGuests(lab).every(({ guest }) => guest.backup === undefined)) {
+  } else if (listLabGuests(lab).every((host) => findBackupInterval(lab, host) === undefined)) {
     const help = 'add  all: true  here, or  backup: daily  to the files of some guests'
     report.at('storage').warning('backups-unused', 'no guest is backed up, so there is no backup job', help)
   }
@@ -142,25 +144,27 @@ function checkStorageNodes(report: Reporter, lab: Lab, id: string, nodes: readon
 
 /** Reports the guests whose backups go to a storage that cannot be read without them. */
 export function checkSelfBackups(report: Reporter, lab: Lab): void {
-  const { storage, all = false, exclude = [] } = proxmoxService(lab)?.backups ?? {}
+  const { storage, exclude = [] } = proxmoxService(lab)?.backups ?? {}
   const servers = listBackupServers(lab)
-  const covered = servers.filter((host) => findBackupInterval(lab, host) !== undefined)
-  const toExclude = covered.filter(
-    ({ name, tags, guest }) => all && ![name, guest.vmid, ...tags].some((each) => exclude.includes(each)),
-  )
+  const covered = servers
+    .flatMap((name) => lab.hosts[name] ?? [])
+    .filter((host) => findBackupInterval(lab, host) !== undefined)
+  const toExclude = covered.filter(({ guest }) => guest?.backup === undefined)
   // A name may look like a number or a boolean to YAML.
   const entries = [...exclude, ...toExclude.map(({ name }) => name)].map((each) =>
     typeof each === 'string' && /^(?:[^a-z]|(?:true|false|null)$)/.test(each) ? `'${each}'` : each,
   )
   for (const host of covered) {
-    const { name, guest } = host
-    const reason = host === servers[0] ? `${name} itself serves` : `needs a storage of ${name}`
+    const { name } = host
+    const reason = name === servers[0] ? `${name} itself serves` : `needs a storage of ${name}`
     const message = `${name} is backed up to "${storage}", which ${reason}, so its backups cannot be read once it is lost`
-    const steps = guest.backup === undefined ? [] : [`write  backup: null  in guests/${name}.yaml`]
-    if (toExclude.includes(host))
-      steps.push(`write  exclude: [${entries.join(', ')}]  under "backups" in services/proxmox.yaml`)
-    const at = guest.backup === undefined ? serviceLabPath('proxmox', 'backups', 'all') : hostLabPath(host, 'backup')
-    const help = `${steps.join(', and ')}; back ${name} up to another storage with a job of your own`
+    const [at, step] = toExclude.includes(host)
+      ? [
+          serviceLabPath('proxmox', 'backups', 'all'),
+          `write  exclude: [${entries.join(', ')}]  under "backups" in services/proxmox.yaml`,
+        ]
+      : [hostLabPath(host, 'backup'), `write  backup: false  in guests/${name}.yaml`]
+    const help = `${step}; back ${name} up to another storage with a job of your own`
     report.add([{ ...warningFinding('backup-into-itself', at, message, help), subject: name }])
   }
 }
@@ -171,9 +175,10 @@ export function suggestGuestBackupImprovements(lab: Lab): readonly Finding[] {
   const advice: Finding[] = []
   for (const host of listLabGuests(lab)) {
     if (host.guest.lossMinutes === undefined || findBackupInterval(lab, host) !== undefined) continue
-    if (listBackupServers(lab).includes(host)) continue
+    if (listBackupServers(lab).includes(host.name)) continue
     const message = `${host.name} has no backup, and HA does not protect against deleted or damaged data`
-    const help = `${backups === undefined ? 'name a storage under "backups" in services/proxmox.yaml, and ' : ''}add  backup: daily`
+    const help =
+      backups === undefined ? 'name a storage under "backups" in services/proxmox.yaml' : 'write  backup: daily'
     advice.push(warningFinding('survives-without-backup', hostLabPath(host, 'survives'), message, help))
   }
   const id = backups?.storage ?? ''

@@ -9,6 +9,7 @@ import {
   renderHealthCheckPart,
   type BackupAndReplicationTargets,
 } from '../shared/health/health-check.ts'
+import type { Reporter } from '../shared/model/findings.ts'
 import { hostPart, plainFile, unitFile } from '../shared/units/systemd.ts'
 import rescue from './rescue.sh'
 import type { ProxmoxService } from './schema.ts'
@@ -37,6 +38,13 @@ export function listBackupAndReplicationTargets(
   const cephService = serviceDefinition<{ readonly acceptedChecks?: readonly string[] }>(lab, 'ceph')
   const ceph = cephService === null ? {} : { ceph: { acceptedChecks: cephService.acceptedChecks ?? [] } }
   return { backups: backups?.storage ?? null, guests, ...ceph }
+}
+
+export function checkWatchSetting(report: Reporter, { watch }: ProxmoxService, lab: Lab): void {
+  const survivor = listLabGuests(lab).find(({ guest }) => guest.lossMinutes !== undefined)
+  if (watch !== false || survivor === undefined) return
+  const message = `"watch: false" has no effect, because ${survivor.name} has "survives", which needs the nodes' health check`
+  report.keyWarning('no-effect', message, 'remove it')
 }
 
 export function renderHealthCheckAndRescueUnits(node: string, targets: BackupAndReplicationTargets): readonly Part[] {

@@ -17,6 +17,7 @@ import type { ProxmoxService } from './schema.ts'
 import { listHaGuests, defaultReplicationRateMBps, findReplicatedGuests } from './ha/ha-guests.ts'
 import { checkGuestCreation } from './guests/creation-problems.ts'
 import { findGuestDependencies, checkStartOrder } from './guests/guest-order.ts'
+import { checkWatchSetting } from './health-and-rescue.ts'
 import { checkGuestsToDestroy } from './guests/destruction-problems.ts'
 
 /** Reports settings that Proxmox VE would ignore with at most a log message. */
@@ -33,6 +34,7 @@ export function validateProxmoxService(lab: Lab): readonly Finding[] {
     checkCode(report, service, 'language', languages)
     checkMigrationNetwork(report.at('datacenter', 'migration', 'network'), service, lab)
     checkBackupRetention(report.at('backups', 'keep'), service)
+    checkWatchSetting(report.at('watch'), service, lab)
     checkStorages(report.at('storage'), service, lab)
     checkRealmLogins(report.at('realms'), service)
     checkAccessControl(report, service, lab)

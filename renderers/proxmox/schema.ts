@@ -135,7 +135,7 @@ export type ProxmoxService = {
     readonly propagate?: boolean
   }[]
   readonly certificate?: string | { readonly [name: string]: string }
-  readonly watch?: boolean
+  readonly watch?: boolean | { readonly importedGuests: readonly number[] }
   readonly backups?: {
     readonly storage: string
     readonly all?: boolean

@@ -3,7 +3,7 @@ import type { Lab } from '../renderer.ts'
 import { normalizePath } from '../shared/formats/normalize-path.ts'
 import { formatStorageOption } from '../shared/formats/storage-options.ts'
 import { sortedEntries } from '../shared/collections.ts'
-import { proxmoxService, type PveStorageDefinition } from './definition.ts'
+import type { PveStorageDefinition } from './definition.ts'
 import { createPveSection, type PveConfigSection, type PveProperties } from './config-format.ts'
 
 /** The keys that select a storage's type and location. Each storage has exactly one. */
@@ -102,16 +102,4 @@ export function formatStorageOptions(storage: PveStorageDefinition): ReadonlyMap
 /** Returns the address of an NFS server in the share's network, if the server is a lab host. */
 export function nfsServerAddress(lab: Lab, nfs: NonNullable<PveStorageDefinition['nfs']>): string | undefined {
   return nfs.network === undefined ? undefined : lab.hosts[nfs.server]?.addresses[nfs.network]?.addresses[0]?.ip
-}
-
-type StorageContent = PveStorageDefinition['content'][number]
-
-/** Returns the first storage in the lab that is available on the node and accepts this content type. */
-export function findStorageForContent(lab: Lab, node: string, content: StorageContent): string | undefined {
-  const all = Object.entries(proxmoxService(lab)?.storage ?? {})
-  return all.find(([, storage]) => acceptsContent(storage, node, content))?.[0]
-}
-
-export function acceptsContent(storage: PveStorageDefinition, node: string, content: StorageContent): boolean {
-  return storage.content.includes(content) && (storage.nodes === undefined || storage.nodes.includes(node))
 }

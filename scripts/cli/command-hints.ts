@@ -38,7 +38,8 @@ To update the workflows and lab format, run "quorate upgrade".`,
   },
   {
     words: ['backup', 'vzdump'],
-    hint: `To back up a guest, set "backup" in its file ("quorate explain guests.backup").
+    hint: `To back up the guests, set "backups" ("quorate explain proxmox.backups").
+A guest can differ from the others ("quorate explain guests.backup").
 To back up the nodes, run "quorate keep --to DIR".`,
   },
   {

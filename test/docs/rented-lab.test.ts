@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { findBackupInterval } from '../../renderers/shared/model/backups.ts'
 import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { parseValidLab } from '../definition/valid-lab.ts'
@@ -17,12 +18,14 @@ test('lab/ passes check without a warning', async () => {
   assert.match((await quorate(['check', '--lab', folder])).said, '; no problems')
 })
 
-test('every guest is created, those with data have backups, and the desktops fail over', () => {
-  for (const { name, guest } of Object.values(parseValidLab(sources).hosts)) {
+test('every guest is created and backed up, and the desktops fail over', () => {
+  const lab = parseValidLab(sources)
+  for (const host of Object.values(lab.hosts)) {
+    const { name, guest } = host
     if (guest === null) continue
 
     assert.ok(guest.create, name)
-    assert.is(guest.backup === undefined, /^(?:dns|front)/.test(name), name)
+    assert.is(findBackupInterval(lab, host), name.startsWith('monitor') ? 'weekly' : 'daily', name)
     assert.is(guest.lossMinutes !== undefined, name.startsWith('vdi'), name)
   }
 })

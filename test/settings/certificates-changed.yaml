@@ -1,5 +1,5 @@
 # The same with another value for each setting.
-services/proxmox.yaml: { certificate: { n1: git } }
+services/proxmox.yaml: { certificate: { n1: git }, watch: { importedGuests: [101] } }
 services/acme.yaml:
   email: ben@example.com
   directory: https://ca.example.org/directory

@@ -11,7 +11,13 @@ services/haproxy.yaml:
     git: { listen: [{ network: lan, port: 8443, certificate: git }], backend: wiki }
     mail: { listen: [{ network: lan, port: 9443, certificate: mail }], backend: wiki }
   backends: { wiki: { network: lan, port: 8080, servers: { n1: {} } } }
-services/proxmox.yaml: { version: 9, certificate: { n1: wiki } }
+guests/old.yaml: { type: vm, os: other, vmid: 100, node: n1, addresses: { lan: 192.0.2.100 }, backup: daily }
+services/proxmox.yaml:
+  version: 9
+  certificate: { n1: wiki }
+  storage: { nas: { nfs: { server: 192.0.2.5, export: /backups }, content: [backup] } }
+  backups: { storage: nas, jobs: { daily: nightly } }
+  watch: { importedGuests: [100] }
 services/acme.yaml:
   email: anna@example.com
   agreeToTerms: true

@@ -177,7 +177,6 @@ services/proxmox.yaml:
       cifs: { server: nas.example.com, share: pve, subdir: /lab, username: pve, domain: HOME }
       content: [iso]
     share: { dir: /mnt/share, shared: true, mountpoint: true, content: [backup] }
-  watch: true
   antiAffinity: { apps: [wiki, media] }
   backups:
     {

@@ -39,7 +39,7 @@ function wikiPage(guest: LabValues[string], proxmox: LabValues[string] = {}): st
 }
 
 test('a guest without HA, backups or devices says so', () => {
-  const text = wikiPage({})
+  const text = wikiPage({ backup: false })
   assert.match(text, 'High availability None. The lab does not restart wiki on another node if pve1 fails.')
   assert.match(text, 'Backups None.')
   assert.match(text, 'first disk 8GiB local-zfs no Devices The lab passes no device')

@@ -1,5 +1,5 @@
 /** Describes changes to what protects the guests: backups, their storage and keys, replication and HA. */
-import { defineEffect, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
+import { defineEffect, setDifference, type Host, type Lab, type LabEffect } from '../../renderer.ts'
 import {
   findBackupInterval,
   defaultBackupRetention,
@@ -37,7 +37,7 @@ export function describeProtectionChanges(before: Lab, after: Lab, pairs: readon
   const hasJobs =
     old.backups?.all === true ||
     next.backups?.all === true ||
-    pairs.some((pair) => pair.old?.guest.backup !== undefined && pair.next?.guest.backup !== undefined)
+    pairs.some((pair) => isBackedUp(before, pair.old) && isBackedUp(after, pair.next))
   return [
     ...(hasJobs ? describeJobChanges(old, next) : []),
     ...old.storages.flatMap((storage) => describeKeyAndOwner(storage, old, next)),
@@ -48,6 +48,10 @@ export function describeProtectionChanges(before: Lab, after: Lab, pairs: readon
       ...describeHa(pair.name, old.haStates.get(pair.old?.name ?? ''), next.haStates.get(pair.next?.name ?? '')),
     ]),
   ]
+}
+
+function isBackedUp(lab: Lab, host: Host | undefined): boolean {
+  return host !== undefined && findBackupInterval(lab, host) !== undefined
 }
 
 /** Both maps are keyed by guest name. */

@@ -1,7 +1,7 @@
 /** Says what happens to the disks of a guest that gets another node and another storage in one change. */
 import { canCopyVolumeOffline } from '../../shared/guests/storage-transfer.ts'
 import { findStorageDefinition } from '../definition.ts'
-import { resolveGuestStorage } from '../guests/guest-spec.ts'
+import { resolveGuestStorage } from '../../shared/guests/storage-servers.ts'
 import { isSharedStorage, pveStorageType } from '../storage.ts'
 import type { GuestChange } from './guest-pairs.ts'
 

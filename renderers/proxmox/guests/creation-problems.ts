@@ -4,7 +4,7 @@ import { findCreateKeyKind, listCreateKeys, listUsedSlots } from '../../shared/g
 import { completeIdMap, parseIdRange, type IdRange } from '../../shared/guests/id-map.ts'
 import { bootDiskSlot } from '../../shared/guests/disks.ts'
 import { proxmoxService, type VmOrContainerHost } from '../definition.ts'
-import { acceptsContent } from '../storage.ts'
+import { acceptsContent } from '../../shared/guests/storage-servers.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
 import { filterValues } from '../../shared/collections.ts'
 import { checkAmbiguousGateway } from './default-route.ts'

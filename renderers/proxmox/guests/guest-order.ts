@@ -11,14 +11,14 @@ import {
   type GuestCreateOptions,
 } from '../../renderer.ts'
 import { formatDidYouMean } from '../../shared/did-you-mean.ts'
-import { listGuestItems } from '../../shared/guests/keys.ts'
+import { findStorageServers, listHostIps, listUsedStorages } from '../../shared/guests/storage-servers.ts'
 import { unique, omitUndefined, unlessEmpty } from '../../shared/collections.ts'
 import { findBackupInterval } from '../../shared/model/backups.ts'
 import type { OrderedGuest } from '../../shared/model/ordered-guest.ts'
 import { maxBackupAgeHours } from '../health-and-rescue.ts'
-import { listLabGuests, proxmoxService, type VmOrContainerHost } from '../definition.ts'
+import { listLabGuests, proxmoxService } from '../definition.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
-import { listGuestsWithCreateOptions, resolveGuestStorage, type GuestWithCreateOptions } from './guest-spec.ts'
+import { listGuestsWithCreateOptions } from './guest-spec.ts'
 
 export interface GuestDependencies {
   /** The guests that each guest needs directly. A dependency that would close a cycle is left out. */
@@ -75,40 +75,8 @@ export function findGuestDependencies(lab: Lab): GuestDependencies {
   return { needs, servers, storageServersByGuest, findings }
 }
 
-/** Returns the guest that serves the lab's backup storage, followed by the guests whose storages that one uses. */
-export function listBackupServers(lab: Lab): readonly VmOrContainerHost[] {
-  const server = findStorageServers(lab).get(proxmoxService(lab)?.backups?.storage ?? '')
-  if (server === undefined) return []
-  const { storageServersByGuest } = findGuestDependencies(lab)
-  const names = new Set([server])
-  for (const name of names) for (const other of Object.values(storageServersByGuest.get(name) ?? {})) names.add(other)
-  return [...names].map((name) => lab.hosts[name]!).filter((host): host is VmOrContainerHost => host.guest !== null)
-}
-
 export function findStorageNodes(lab: Lab): Readonly<Record<string, string>> {
   return Object.fromEntries([...findStorageServers(lab)].filter(([, server]) => lab.hosts[server]?.kind === 'node'))
-}
-
-function listHostIps({ addresses }: Host): readonly string[] {
-  return Object.values(addresses).flatMap((attachment) => attachment.addresses.map(({ ip }) => ip))
-}
-
-function findStorageServers(lab: Lab): ReadonlyMap<string, string> {
-  const servers = new Map<string, string>()
-  for (const [id, { nfs, cifs, pbs }] of Object.entries(proxmoxService(lab)?.storage ?? {})) {
-    const server = (nfs ?? cifs ?? pbs)?.server.toLowerCase()
-    if (server === undefined) continue
-    const isServer = (host: Host) => [host.name, `${host.name}.${lab.domain}`, ...listHostIps(host)].includes(server)
-    const found = Object.values(lab.hosts).find(isServer)
-    if (found !== undefined) servers.set(id, found.name)
-  }
-  return servers
-}
-
-function listUsedStorages(lab: Lab, host: GuestWithCreateOptions): readonly string[] {
-  const { create } = host.guest
-  const first = create.existing === true ? create.storage : resolveGuestStorage(lab, host)
-  return unique([first, ...listGuestItems(create).map(({ storage }) => storage)]).filter((id) => id !== undefined)
 }
 
 /** Returns a shortest chain of dependencies, with both ends. */

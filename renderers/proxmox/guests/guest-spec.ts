@@ -4,7 +4,7 @@ import { defaultDiskGiB, type FileDownload } from '../../shared/model/guest-crea
 import type { GuestNic, LabGuest } from '../../shared/guests/kind.ts'
 import type { GuestFileDownload, GuestVendorData } from '../../shared/model/guest-source-plan.ts'
 import { proxmoxNodeNames, proxmoxService, type VmOrContainerHost } from '../definition.ts'
-import { findStorageForContent, acceptsContent } from '../storage.ts'
+import { acceptsContent, findStorageForContent, resolveGuestStorage } from '../../shared/guests/storage-servers.ts'
 import { buildGuestNics } from './nics.ts'
 
 export type GuestWithCreateOptions = VmOrContainerHost & { readonly guest: { readonly create: GuestCreateOptions } }
@@ -16,8 +16,6 @@ export interface GuestHardwareSpec {
   readonly nics: readonly GuestNic[]
 }
 
-/** The disk storage that the Proxmox VE installer creates with its default LVM layout. */
-const defaultStorage = 'local-lvm'
 /**
  * Enough for Debian with a service or two. A VM with a recent Debian does not boot with the Proxmox VE default of 512
  * MiB.
@@ -47,10 +45,6 @@ export function resolveGuestHardwareSpec(lab: Lab, host: GuestWithCreateOptions)
 }
 
 /** The storage of the first disk. */
-export function resolveGuestStorage(lab: Lab, { guest: { type, node, create } }: GuestWithCreateOptions): string {
-  return create.storage ?? findStorageForContent(lab, node, type === 'vm' ? 'images' : 'rootdir') ?? defaultStorage
-}
-
 /** The guest as the description of guest keys reads it. */
 export function toLabGuest(lab: Lab, host: VmOrContainerHost): LabGuest {
   const { guest, memoryMiB, tags, addresses } = host

@@ -1,7 +1,7 @@
 /** Reports a guest's source and cloud-init data if they are missing, ambiguous or unusable. */
 import type { Lab, GuestCreateOptions } from '../../renderer.ts'
 import { formatDidYouMean } from '../../shared/did-you-mean.ts'
-import { acceptsContent } from '../storage.ts'
+import { acceptsContent } from '../../shared/guests/storage-servers.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
 import { omitUndefined } from '../../shared/collections.ts'
 import { findGuestNameByVmid, findStorageDefinition } from '../definition.ts'

@@ -9,12 +9,8 @@ import {
   type PerHost,
   type Id,
 } from '../../renderer.ts'
-import {
-  listGuestsWithCreateOptions,
-  resolveGuestHardwareSpec,
-  isCreatedOnProxmox,
-  resolveGuestStorage,
-} from '../guests/guest-spec.ts'
+import { listGuestsWithCreateOptions, resolveGuestHardwareSpec, isCreatedOnProxmox } from '../guests/guest-spec.ts'
+import { resolveGuestStorage } from '../../shared/guests/storage-servers.ts'
 import { isSharedStorage } from '../storage.ts'
 import { unique, filterValues } from '../../shared/collections.ts'
 import { proxmoxNodeNames, proxmoxService, type HaNodePlacementRule, type PveStorageDefinition } from '../definition.ts'

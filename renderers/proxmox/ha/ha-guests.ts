@@ -16,7 +16,8 @@ import { diskKind, mountKind } from '../../shared/guests/disks.ts'
 import { listGuestItems } from '../../shared/guests/keys.ts'
 import { unique, mapValues, filterValues } from '../../shared/collections.ts'
 import { createPveSection, type PveConfigSection } from '../config-format.ts'
-import { hasCreateOptions, resolveGuestStorage } from '../guests/guest-spec.ts'
+import { hasCreateOptions } from '../guests/guest-spec.ts'
+import { resolveGuestStorage } from '../../shared/guests/storage-servers.ts'
 
 /** A guest that enables failover with `survives`. */
 export interface HaGuest {

@@ -1,7 +1,7 @@
 /** Imports the storages, and the backup jobs that write to them. */
 import type { Lab, ImportedService } from '../../renderer.ts'
 import { isIpAddress, findContainingSubnet } from '../../shared/network/subnet.ts'
-import { findGuestNameByVmid, type PveStorageDefinition } from '../definition.ts'
+import { findGuestNameByVmid, listLabGuests, type PveStorageDefinition } from '../definition.ts'
 import { parsePveSections, type PveSection } from '../../shared/formats/parse-pve-sections.ts'
 import { parsePvePropertyString } from '../../shared/formats/parse-property-string.ts'
 import { resumePruning } from '../../shared/formats/paused-pruning.ts'
@@ -11,6 +11,7 @@ import {
   storageFlagsOffByDefault,
   type StorageOptionValue,
 } from '../../shared/formats/storage-options.ts'
+import { findBackupInterval, isBackedUpByDefault } from '../../shared/model/backups.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { omitUndefined, unlessEmpty } from '../../shared/collections.ts'
 import {
@@ -102,6 +103,8 @@ type Backups = NonNullable<ProxmoxService['backups']>
 export interface ImportedBackups {
   readonly backups: Backups | undefined
   readonly guestBackups: NonNullable<ImportedService['guestBackups']>
+  /** Those of the lab's guests that the imported jobs back up. */
+  readonly vmids: readonly number[]
   readonly remarks: readonly { readonly line: number; readonly message: string }[]
 }
 
@@ -118,7 +121,7 @@ const retentionKeys: ReadonlyMap<string, string> = new Map([
  */
 export function importBackupJobs(text: string, lab: Lab, isValid: (backups: Backups) => boolean): ImportedBackups {
   let backups: Backups | undefined
-  const guestBackups: Record<string, 'daily' | 'weekly'> = {}
+  const guestBackups: Record<string, 'daily' | 'weekly' | false> = {}
   const remarks: { line: number; message: string }[] = []
   for (const found of parsePveSections(text).filter(({ type }) => type === 'vzdump')) {
     const job = parsePveSections(resumePruning(found.text))[0] ?? found
@@ -150,7 +153,15 @@ export function importBackupJobs(text: string, lab: Lab, isValid: (backups: Back
     const left = listPropertyKeys(job).filter((key) => !supportedKeys.includes(key))
     if (left.length > 0) remark(`keeps these settings, which are not in the lab: ${left.join(', ')}`)
   }
-  return { backups, guestBackups, remarks }
+
+  const imported = { ...lab, services: { proxmox: omitUndefined({ backups }) } }
+  const vmids: number[] = []
+  for (const host of listLabGuests(lab)) {
+    if (Object.hasOwn(guestBackups, host.name)) vmids.push(host.guest.vmid)
+    else if (isBackedUpByDefault(imported, host)) guestBackups[host.name] = false
+    else if (findBackupInterval(imported, host) !== undefined) vmids.push(host.guest.vmid)
+  }
+  return { backups, guestBackups, vmids: vmids.toSorted((a, b) => a - b), remarks }
 }
 
 function readJob({ value, list, isSet }: PveSection, lab: Lab): Backups {

@@ -80,7 +80,8 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isValid: (service:
   const jobs = importBackupJobs(jobsFile.text, lab, (backups) => render({ ...imported, backups }) !== undefined)
   for (const { line, message } of jobs.remarks) remark({ path: jobsFile.path, line }, message)
   // Watching the backups would add a timer to the nodes.
-  if (jobs.backups !== undefined) imported = { ...imported, backups: jobs.backups, watch: false }
+  if (jobs.backups !== undefined)
+    imported = { ...imported, backups: jobs.backups, watch: { importedGuests: jobs.vmids } }
   // Guests with `create` also need this service.
   const isNeeded = Object.keys(imported).length > 1 || Object.values(lab.hosts).some(hasCreateOptions)
   return {

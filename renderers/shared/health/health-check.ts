@@ -1,8 +1,7 @@
 /** Renders the nodes' health check, which the proxmox service or else "notify" deploys. */
 import { serviceDefinition, type Lab, type LabPath, type Part } from '../../renderer.ts'
-import { findBackupInterval } from '../model/backups.ts'
+import { findBackupInterval, isBackedUpByExistingJob } from '../model/backups.ts'
 import { hostPart, plainFile, unitFile, stopAndDisableActions, enableAndRestartActions } from '../units/systemd.ts'
-import type { Host } from '../model/lab.ts'
 import cephHealth from './health-ceph.py'
 import health from './health.py'
 import storageHealth from './storage-health.py'
@@ -23,14 +22,29 @@ export type BackupAndReplicationTargets = {
   readonly ceph?: { readonly acceptedChecks: readonly string[] }
 }
 
-/** Whether the proxmox service deploys the health check to its nodes. */
+/** "watch" in services/proxmox.yaml. */
+type WatchSetting = boolean | { readonly importedGuests: readonly number[] }
+
+/**
+ * Whether the proxmox service deploys the health check to its nodes. "survives" overrules "watch", because only this check
+ * reports the data that a returning node has saved, or could not save.
+ */
 export function isWatchedByProxmoxService(lab: Lab): boolean {
-  const service = serviceDefinition<{ readonly watch?: boolean }>(lab, 'proxmox')
+  const service = serviceDefinition<{ readonly watch?: WatchSetting }>(lab, 'proxmox')
   if (service === null) return false
-  const hasCephAlerts = serviceDefinition(lab, 'ceph') !== null && serviceDefinition(lab, 'prometheus') !== null
-  const isProtected = (host: Host) =>
-    host.guest?.lossMinutes !== undefined || findBackupInterval(lab, host) !== undefined
-  return service.watch ?? (hasCephAlerts || Object.values(lab.hosts).some(isProtected))
+
+  const { watch } = service
+  const hosts = Object.values(lab.hosts)
+  if (hosts.some(({ guest }) => guest?.lossMinutes !== undefined)) return true
+  if (typeof watch === 'boolean') return watch
+  if (serviceDefinition(lab, 'ceph') !== null && serviceDefinition(lab, 'prometheus') !== null) return true
+
+  const imported = watch?.importedGuests ?? []
+  const backedUp = hosts.filter((host) => findBackupInterval(lab, host) !== undefined)
+  const isAsImported = backedUp.every(
+    (host) => imported.includes(host.guest!.vmid) && isBackedUpByExistingJob(lab, host),
+  )
+  return !isAsImported
 }
 
 export function renderHealthCheckPart(

@@ -1,5 +1,9 @@
-/** When the lab backs a guest up, and where the encryption key of a Proxmox Backup Server storage is kept. */
+/** Whether and when the lab backs a guest up, and where the encryption key of a Proxmox Backup Server storage is kept. */
+import { listHostsBehindStorage } from '../guests/storage-servers.ts'
 import { serviceDefinition, type Host, type Lab } from './lab.ts'
+
+export const backupIntervals = ['daily', 'weekly'] as const
+export type BackupInterval = (typeof backupIntervals)[number]
 
 /** How many daily, weekly, monthly and yearly backups are kept. With `all`, the nodes prune nothing. */
 export type KeptBackupCounts = Readonly<
@@ -15,13 +19,13 @@ interface BackupSettings {
   readonly all?: boolean
   readonly exclude?: readonly (string | number)[]
   readonly at?: string
-  readonly jobs?: Readonly<Partial<Record<'daily' | 'weekly', string>>>
+  readonly jobs?: Readonly<Partial<Record<BackupInterval, string>>>
   readonly keep?: KeptBackupCounts
 }
 
 export interface GuestBackupSchedule {
   /** Weekly backups run on Sunday. */
-  readonly interval: 'daily' | 'weekly'
+  readonly interval: BackupInterval
   /** In the nodes' local time, such as "02:30". */
   readonly at: string
   readonly storage: string
@@ -46,11 +50,39 @@ export function findBackupSchedule(lab: Lab, host: Host): GuestBackupSchedule | 
   return { interval, at, storage, keep: keep ?? (jobs?.[interval] === undefined ? defaultBackupRetention : null) }
 }
 
-/** How often the lab's jobs back the guest up. Its own "backup" wins over "backups" in services/proxmox.yaml. */
-export function findBackupInterval(lab: Lab, { name, tags, guest }: Host): 'daily' | 'weekly' | undefined {
-  if (guest === null || guest.backup !== undefined) return guest?.backup
+/** How often the lab's jobs back the guest up. Its own "backup" wins over "all", and that wins over the default. */
+export function findBackupInterval(lab: Lab, host: Host): BackupInterval | undefined {
+  const { name, tags, guest } = host
+  if (guest === null || guest.backup === false) return undefined
+  if (guest.backup !== undefined) return guest.backup
+  if (isBackedUpByDefault(lab, host)) return 'daily'
+
   const { all = false, exclude = [] } = readBackupSettings(lab) ?? {}
   return all && ![name, guest.vmid, ...tags].some((each) => exclude.includes(each)) ? 'daily' : undefined
+}
+
+/** Whether the guest is backed up although neither its own "backup" nor "all" asks for that. */
+export function isBackedUpByDefault(lab: Lab, { name, guest }: Host): boolean {
+  const settings = readBackupSettings(lab)
+  if (settings === undefined || settings.all === true) return false
+  return guest?.create !== undefined && guest.backup === undefined && !listBackupServers(lab).includes(name)
+}
+
+/** The hosts that the backup storage needs, starting with its server. Their own backups there could not be restored. */
+export function listBackupServers(lab: Lab): readonly string[] {
+  const storage = findBackupStorage(lab)
+  return storage === undefined ? [] : listHostsBehindStorage(lab, storage)
+}
+
+/** Whether the guest's job is one from the web interface, which the lab has taken over. */
+export function isBackedUpByExistingJob(lab: Lab, host: Host): boolean {
+  const interval = findBackupInterval(lab, host)
+  return interval !== undefined && readBackupSettings(lab)?.jobs?.[interval] !== undefined
+}
+
+/** The ID in jobs.cfg. */
+export function findBackupJobId(lab: Lab, interval: BackupInterval): string {
+  return readBackupSettings(lab)?.jobs?.[interval] ?? `quorate-${interval}`
 }
 
 /** A key file is JSON with two dates and 32 bytes in Base64, so it is longer than this. */

@@ -95,7 +95,7 @@ export interface ImportedService {
   readonly remarks?: readonly ImportRemark[]
   readonly disagreements?: readonly ImportConflict[]
   /** The `backup` of guests, by name. */
-  readonly guestBackups?: Readonly<Record<string, 'daily' | 'weekly'>>
+  readonly guestBackups?: Readonly<Record<string, 'daily' | 'weekly' | false>>
   /** Custom files that belong to the definition, keyed by path below files/. */
   readonly files?: Readonly<Record<string, string>>
 }

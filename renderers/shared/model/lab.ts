@@ -165,8 +165,8 @@ export interface Guest {
    * stays down until its node returns.
    */
   readonly lossMinutes?: number
-  /** The backup interval. If absent, quorate does not manage the guest's backups. */
-  readonly backup?: 'daily' | 'weekly'
+  /** As its file says. If absent, "backups" in services/proxmox.yaml decides; see `findBackupInterval`. */
+  readonly backup?: 'daily' | 'weekly' | false
   /** The guests that it needs, as its file lists them. */
   readonly after?: readonly string[]
 }

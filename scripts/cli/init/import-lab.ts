@@ -1,6 +1,6 @@
 /** The part of `quorate init --import` that talks to the user: the servers, the age key and the report. */
 import { listNodes, type Renderer } from '../../../renderers/renderer.ts'
-import { findStorageForContent } from '../../../renderers/proxmox/storage.ts'
+import { findStorageForContent } from '../../../renderers/shared/guests/storage-servers.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
 import {
   chooseExampleGuestAddress,

@@ -14,7 +14,7 @@ import {
   proxmoxService,
   type PveStorageDefinition,
 } from '../../../renderers/proxmox/definition.ts'
-import { acceptsContent } from '../../../renderers/proxmox/storage.ts'
+import { acceptsContent } from '../../../renderers/shared/guests/storage-servers.ts'
 import { asMap, mapValues, sortedEntries } from '../../../renderers/shared/collections.ts'
 import { runsProxmox } from '../../../renderers/shared/model/lab.ts'
 import { listInheritedGateways } from '../../../renderers/shared/network/attachments.ts'

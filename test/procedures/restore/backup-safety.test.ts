@@ -51,7 +51,7 @@ test("a guest that leaves the lab stays in its pool, and a run that would end a 
   withBackedUpLab(async (bench) => {
     bench.write('pve1', 'etc/pve/jobs.cfg', handMadeJob('pool apps') + bench.read('pve1', 'etc/pve/jobs.cfg'))
     await bench.commit({
-      'guests/wiki.yaml': wikiFile({ backup: undefined }),
+      'guests/wiki.yaml': wikiFile({ backup: false }),
       'services/proxmox.yaml': proxmoxFile({ pools: { apps: {} } }),
     })
     assertFailure((await bench.deploy({ apply: false })).failure, 'cluster-config-unsafe', ['only backup job, nightly'])

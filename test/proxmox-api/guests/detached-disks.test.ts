@@ -97,7 +97,7 @@ test('the volumes of a guest that leaves the lab are recorded for its return, an
     bench.sh('pve2', 'rm -r etc/pve/quorate/volumes; qm set 120 --delete scsi1')
     await bench.commit({ 'guests/shop.yaml': null })
     assertDeployed(await bench.deploy())
-    await bench.commit(shopWith({ disk: '2GiB' }, { backup: undefined }))
+    await bench.commit(shopWith({ disk: '2GiB' }, { backup: false }))
     const adopt = () => bench.deploy({ adopt: true, apply: false })
     assertFailure((await adopt()).failure, 'hardware-conflict', ['with an empty one'])
     bench.write('pve2', shopConfig, bench.read('pve2', shopConfig).replace('BC:24:11', '02:00:00'))

@@ -151,7 +151,7 @@ test("a guest that was renamed in Proxmox VE is still the lab's, also after it h
     assert.is(bench.read('pve2', shopRecord), 'released shop\n')
     assert.match(JSON.stringify(await readStatus(bench)), 'qm destroy 120')
 
-    await bench.commit({ 'guests/shop.yaml': shopFile({ backup: undefined }) })
+    await bench.commit({ 'guests/shop.yaml': shopFile({ backup: false }) })
     await deployOrFail(bench)
     assert.is(bench.read('pve2', shopRecord), 'made shop\n')
   }))
@@ -162,7 +162,7 @@ test('a guest that has left the lab is not lost, so its VMID is free once its di
     await deployOrFail(bench)
     bench.sh('pve2', 'qm stop 120; qm destroy 120')
 
-    await bench.commit({ 'guests/shop.yaml': shopFile({ backup: undefined }) })
+    await bench.commit({ 'guests/shop.yaml': shopFile({ backup: false }) })
     assert.is((await readStatus(bench)).missingGuests, undefined)
     assertFailure((await bench.deploy()).failure, 'guest-conflict', ['vzdump-qemu-120'])
     for (const node of ['pve1', 'pve2']) bench.sh(node, 'find run/backups/ -name "*-120-*" -delete')

@@ -264,6 +264,7 @@ export const proxmoxGuestMistakes: readonly Mistake[] = [
     /has the same ones/,
   ],
   ['warning no-effect', [...haFiles, files('order: 1')], /HA decides/],
+  ['warning no-effect', [...withHa, proxmox('watch: false')], /web has "survives"/, proxmox('watch: null')],
   [
     'warning no-effect',
     [proxmox('repository: enterprise'), labKeys('upkeep: { restart: unattended }')],
@@ -363,12 +364,12 @@ export const proxmoxGuestMistakes: readonly Mistake[] = [
     'warning backup-into-itself',
     [...backupsOnShare, guest('files1', 'backup: weekly'), guest('desk1', 'backup: daily')],
     /^files1 is backed up to "own", which files1 itself serves/,
-    guest('files1', 'backup: null'),
+    guest('files1', 'backup: false'),
   ],
   [
     'warning backup-into-itself',
     [...backupsOnShare, guest('files1', 'backup: weekly')],
-    'write  backup: null  in guests/files1.yaml',
+    'write  backup: false  in guests/files1.yaml',
   ],
   ['error storage-without-disks', [office, files('storage: local')], /cannot store container disks/],
   [

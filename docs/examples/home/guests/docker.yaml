@@ -10,4 +10,3 @@ create:
   cores: 4
   cloudInit:
     packages: [docker.io, docker-cli, docker-compose]
-backup: daily

@@ -15,4 +15,3 @@ create:
   machine: q35
   usb: [{ id: '10c4:ea60' }]
   options: { agent: 1 }
-backup: daily

@@ -5,4 +5,3 @@ memory: 1GiB
 addresses: { lan: 192.168.1.20 }
 create: { storage: local-zfs }
 survives: { node: 15m }
-backup: daily

@@ -70,7 +70,7 @@ export type RawGuest = {
   readonly tags?: readonly string[]
   readonly addresses: { readonly [name: string]: string | readonly string[] | RawGuestAttachment }
   readonly after?: readonly string[]
-  readonly backup?: 'daily' | 'weekly'
+  readonly backup?: 'daily' | 'weekly' | false
   readonly destroy?: string
   readonly finalBackup?: boolean
   readonly survives?: { readonly node: string }

@@ -3,6 +3,9 @@ import { listNodes, type Host, type ImportRemark } from '../../../../renderers/r
 import { bootDiskSlot } from '../../../../renderers/shared/guests/disks.ts'
 import { importGuestSettings } from '../../../../renderers/shared/guests/import-settings.ts'
 import { asMap } from '../../../../renderers/shared/collections.ts'
+import { backupIntervals, findBackupJobId, isBackedUpByDefault } from '../../../../renderers/shared/model/backups.ts'
+import { backupJobsPath } from '../../bundle/guests/withhold-guests.ts'
+import { parseBackupJobs, selectsGuest } from '../../proxmox/cluster/config/backup-coverage.ts'
 import { guestDefaultsFile, readGuestDefaults, type GuestDefaults } from '../../definition/guest-defaults/defaults.ts'
 import { parseYaml } from '../../definition/yaml/parse-yaml.ts'
 import { importGuests, type GuestFact } from '../import-guests.ts'
@@ -69,11 +72,29 @@ function addGuest(context: GuestContext, { fact, path }: ClusterGuest): void {
   const host = fitNicsToNetworks(lab, found, state.cluster.texts.get(path) ?? '')
   const edit = { subject: `the guest ${host.name} (${fact.vmid})`, file: `guests/${host.name}.yaml` }
   applyChanges(state, [{ ...edit, update: () => omitDefaults(defaults, serializeHost(lab, host, host)) }])
+  keepBackupsAsFound(state, edit, host.name)
   // A guest that was created by hand rarely accepts the deployer's key.
   if ((state.tree.rendering.hosts[host.name]?.parts ?? []).length === 0) return
   applyChanges(state, [{ ...edit, update: (file) => ({ ...asMap(file), os: 'other' }) }])
   const note = `${host.name} has "os: other", so that it gets no files from the services for all guests; remove that once quorate can log in`
   state.notes.push(note)
+}
+
+/** By default, the guest would join the daily job, whose retention then applies to the backups that it has. */
+function keepBackupsAsFound(state: PullState, edit: Pick<LabEdit, 'subject' | 'file'>, name: string): void {
+  const { lab } = state.tree
+  const host = lab.hosts[name]
+  if (host?.guest == null || !isBackedUpByDefault(lab, host)) return
+
+  const { vmid } = host.guest
+  const jobs = state.nodes.flatMap(({ files }) => parseBackupJobs(files[backupJobsPath]?.text ?? ''))
+  const isInJob = (id: string) => jobs.some((job) => job.id === id && selectsGuest(job, { vmid }))
+  const backup = backupIntervals.find((interval) => isInJob(findBackupJobId(lab, interval))) ?? false
+  applyChanges(state, [{ ...edit, update: (file) => ({ ...asMap(file), backup }) }])
+  if (backup === false)
+    state.notes.push(
+      `${name} has "backup: false", because no job of the lab backs it up; remove that to back it up daily`,
+    )
 }
 
 function listNodeEdits(state: PullState, { fact, path, isUnderHa }: ClusterGuest, { name, guest }: Host): LabEdit[] {
