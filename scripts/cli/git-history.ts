@@ -3,37 +3,27 @@ import { relative, sep } from 'node:path'
 import type { Renderer } from '../../renderers/renderer.ts'
 import { renderLabOrThrow } from '../lib/bundle/load-lab.ts'
 import { listEarlierGuestNames, type GuestNameHistory } from '../lib/bundle/guests/guest-renames.ts'
-import { tryRenderLabAtGitRevision } from '../lib/bundle/revisions/render-revision.ts'
-import type { DeployedCommitHistory } from '../lib/hosts/outdated-hosts.ts'
+import { createCheckout, type Checkout } from '../lib/bundle/revisions/checkout.ts'
 import { quoratePackageRoot, findRepoRoot } from '../lib/roots.ts'
-import { openGitRepository, unshallowAdvice, type GitRepository } from '../lib/bundle/revisions/git.ts'
-import type { DeployRequest } from '../lib/engine/request.ts'
+import { openGitRepository, unshallowAdvice } from '../lib/bundle/revisions/git.ts'
+import type { LabHistory } from '../lib/procedures/status/drift.ts'
 import type { TerminalOutput } from './terminal.ts'
 
-type NoteOutput = Pick<TerminalOutput, 'note'>
-type AncestryCheck = Pick<DeployRequest, 'isInHistory'>
+/** `folder` is the lab. Returns an empty object outside a repository, and before its first commit. */
+export async function openCheckout(
+  folder: string,
+  renderers: readonly Renderer[],
+): Promise<{ readonly checkout?: Checkout }> {
+  const repoRoot = findRepoRoot(folder)
+  const git = await openGitRepository(repoRoot)
+  if (git === null) return {}
+  const [head, deployed] = await Promise.all([git.head(), git.deployedCommit()])
+  if (head === null) return {}
 
-/**
- * Returns `isInHistory`, which tests whether a commit is in the history of HEAD. Returns an empty object outside a
- * repository. A shallow clone cannot tell, so there the test passes with a warning.
- */
-export async function createGitAncestryCheck(folder: string, terminal: NoteOutput): Promise<AncestryCheck> {
-  const git = await openGitRepository(folder)
-  const head = (await git?.head()) ?? null
-  if (git === null || head === null) return {}
-  const warnIfShallow = createShallowCloneWarning(git, terminal, 'whether this clone is behind the hosts')
-  return { isInHistory: async (commit) => (await git.isInHistory(commit, head)) || (await warnIfShallow()) }
-}
-
-/** The returned function says whether the clone is shallow, and warns the first time. */
-function createShallowCloneWarning(git: GitRepository, terminal: NoteOutput, question: string): () => Promise<boolean> {
-  const warn = async () => {
-    const isShallow = await git.isShallow()
-    if (isShallow) terminal.note(`warning: quorate cannot check ${question}, because ${unshallowAdvice}\n`)
-    return isShallow
-  }
-  let result: Promise<boolean> | undefined
-  return () => (result ??= warn())
+  const labPath = relative(repoRoot, folder).split(sep).join('/')
+  const render = (lab: string) => renderLabOrThrow(lab, findRepoRoot(lab), renderers, { note: () => {}, colour: false })
+  const request = { repoRoot, git, labPath, packageRoot: quoratePackageRoot, lab: '', render }
+  return { checkout: createCheckout(git, head, { deployed }, request) }
 }
 
 /** `folder` is the lab. git runs only once a name is asked for. */
@@ -46,31 +36,24 @@ export function openGuestNameHistory(folder: string): Required<GuestNameHistory>
   return { listEarlierNames: async (guest) => listEarlierGuestNames(await (patches ??= readPatches()), guest) }
 }
 
-/** Returns undefined outside a git repository. */
+/** For `status` and `drift`. Warns once if a shallow clone lacks a commit that they compare a host with. */
 export async function openGitHistory(
   folder: string,
   renderers: readonly Renderer[],
-  terminal: NoteOutput,
-): Promise<DeployedCommitHistory | undefined> {
-  const repoRoot = findRepoRoot(folder)
-  const git = await openGitRepository(repoRoot)
-  if (git === null) return undefined
-  const labPath = relative(repoRoot, folder).split(sep).join('/')
-  const render = (lab: string) => renderLabOrThrow(lab, findRepoRoot(lab), renderers, { note: () => {}, colour: false })
-  const warnIfShallow = createShallowCloneWarning(git, terminal, 'whether a host is behind')
-  return {
-    ...openGuestNameHistory(folder),
-    deployed: await git.deployedCommit(),
-    isAncestor: (commit, descendant) => git.isInHistory(commit, descendant),
-    async isAheadOfCheckout(commit) {
-      const head = await git.head()
-      return head !== null && !(await git.isInHistory(commit, head))
-    },
-    async render(revision) {
-      const request = { repoRoot, git, labPath, packageRoot: quoratePackageRoot, lab: '', revision, render }
-      const rendering = await tryRenderLabAtGitRevision(request)
-      if (rendering === null) await warnIfShallow()
-      return rendering
-    },
+  terminal: Pick<TerminalOutput, 'note'>,
+): Promise<LabHistory> {
+  const { checkout } = await openCheckout(folder, renderers)
+  if (checkout === undefined) return {}
+
+  const warnIfShallow = async () => {
+    if (await checkout.isShallow())
+      terminal.note(`warning: quorate cannot check whether a host is behind, because ${unshallowAdvice}\n`)
   }
+  let warning: Promise<void> | undefined
+  const render = async (commit: string) => {
+    const rendering = await checkout.render(commit)
+    if (rendering === null) await (warning ??= warnIfShallow())
+    return rendering
+  }
+  return { ...openGuestNameHistory(folder), checkout: { ...checkout, render } }
 }

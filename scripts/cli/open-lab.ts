@@ -4,7 +4,7 @@ import type { SshAccessOptions } from '../lib/ssh/trust/access.ts'
 import type { ChangingCommand } from '../lib/hosts/open-work/rules.ts'
 import { withInspectedHosts, type InspectedHosts } from '../lib/procedures/inspected-hosts.ts'
 import { withHosts } from '../lib/hosts/hosts.ts'
-import { createGitAncestryCheck } from './git-history.ts'
+import { openCheckout } from './git-history.ts'
 import { createLockHolderIdentity, createProgressPrinter, type HostTransport } from './host-transport.ts'
 import type { InterruptibleOptions } from './options.ts'
 import type { TerminalOutput } from './terminal.ts'
@@ -33,7 +33,7 @@ export async function openLab(
     const routes = mergeSshRoutes(target, {})
     const request = {
       connect: await connect(routes, { ...options, lab: folder }),
-      ...(await createGitAncestryCheck(folder, terminal)),
+      ...(await openCheckout(folder, renderers)),
       ...shared,
       apply: scope.apply,
       without: scope.without ?? [],

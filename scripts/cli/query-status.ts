@@ -1,5 +1,5 @@
 /** Queries the state of the hosts for `status`, `drift` and `site --live`. */
-import { queryLabDriftStatus, type LabDriftStatus } from '../lib/procedures/status/drift.ts'
+import { queryLabDriftStatus, type QueriedLabStatus } from '../lib/procedures/status/drift.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import type { SecretsReader } from '../lib/procedures/status/rebuild-readiness.ts'
@@ -21,7 +21,7 @@ export async function queryLabStatus(
   terminal: TerminalOutput,
   probesGroups = false,
   transport = sshTransport,
-): Promise<LabDriftStatus> {
+): Promise<QueriedLabStatus> {
   const { folder, renderers, rendering } = await loadLab(options.lab, withoutWarnings(terminal))
   const history = await openGitHistory(folder, renderers, terminal)
   refuseUnknownHostNames(rendering, options.host, '--host')

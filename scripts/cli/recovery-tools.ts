@@ -7,6 +7,7 @@ import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import {
   estimateRecovery,
+  listUnrestored,
   toRecoveryExitCode,
   type RecoveryOutcome,
   type RecoveryTools,
@@ -57,10 +58,12 @@ export async function loadRecoveryTools(
   const guests = (target.guestOrder ?? []).map(({ name }) => name)
   // The error of a deployment is printed last, with the exit code of the whole command.
   let printFailure: ((exit: ExitCode) => void) | null = null
+  const fromBackups = new Set<string>()
   const onNodes: RecoveryTools['onNodes'] = (work, { apply } = options) => {
     const surveyAndWork = async (hosts: InspectedHosts) => {
       const context = { ...choices, ...hosts, target, apply, command }
       const survey = await surveyGuests(context, without, command)
+      for (const { name } of listUnrestored(survey)) fromBackups.add(name)
       return await work({ ...context, nodes: survey.nodes, ...history }, survey)
     }
     return onHosts(surveyAndWork, { apply, without: [...without, ...guests] }).catch((error: unknown) => {
@@ -83,6 +86,8 @@ export async function loadRecoveryTools(
         ...options,
         // A step may have failed only because a guest was missing, so it is not held.
         ...(options.apply && commit !== null && { at: commit }),
+        // A backup may have a commit that no branch has any more. A rebuild may have restored any guest in an earlier run.
+        mayRollBack: command === 'rebuild' ? guests : [...fromBackups],
         // After the first deployment, the files are no longer edited.
         override: deployments++ === 0 ? (options.override ?? []) : [],
         adopt: command === 'rebuild',

@@ -10,7 +10,7 @@ import { releaseHosts, type ReleaseOutcome } from '../lib/procedures/release.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import { FailureError, type ExitCode } from '../lib/failure.ts'
 import { formatReleasedHosts } from '../lib/review/text/release-text.ts'
-import { createGitAncestryCheck } from '../cli/git-history.ts'
+import { openCheckout } from '../cli/git-history.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import { printResult } from '../cli/print-result.ts'
@@ -28,7 +28,7 @@ export async function runReleaseCommand(
   terminal: TerminalOutput,
   transport = sshTransport,
 ): Promise<ExitCode> {
-  const { folder, rendering } = await loadLab(options.lab, withoutWarnings(terminal))
+  const { folder, rendering, renderers } = await loadLab(options.lab, withoutWarnings(terminal))
   refuseUnknownHostNames(rendering, options.positionals, 'quorate release')
   const outcome = await releaseHosts({
     rendering,
@@ -39,7 +39,7 @@ export async function runReleaseCommand(
     report: createProgressPrinter(terminal),
     ...createLockHolderIdentity(),
     run: 'quorate release',
-    ...(await createGitAncestryCheck(folder, terminal)),
+    ...(await openCheckout(folder, renderers)),
   })
   const nodes = options.positionals.filter((host) => rendering.hosts[host]?.kind === 'node')
   const document = buildHostReleaseJsonOutput(rendering.lab, outcome)

@@ -6,7 +6,7 @@ import { planNodeReplacement, prepareNodeReplacement, type ReplacementPlan } fro
 import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { buildNodeReplacementJsonOutput, formatNodeReplacementReport } from '../lib/review/text/replacement-text.ts'
-import { createGitAncestryCheck, openGuestNameHistory } from '../cli/git-history.ts'
+import { openCheckout, openGuestNameHistory } from '../cli/git-history.ts'
 import {
   createLockHolderIdentity,
   sshTransport,
@@ -47,7 +47,7 @@ export async function runReplaceCommand(
     interruption: options.interruption,
     target,
     renderers,
-    ...(options.at === undefined ? await createGitAncestryCheck(lab, terminal) : {}),
+    ...(options.at === undefined ? await openCheckout(lab, renderers) : {}),
     ...openGuestNameHistory(lab),
     connect: await createLabConnector(target, options, transport),
     clock: transport.clock,

@@ -5,8 +5,8 @@
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import { openGitRepository, unshallowAdvice, type GitRepository } from '../lib/bundle/revisions/git.ts'
 import { commitsSinceDeployment, type CommitsSinceDeployment } from '../lib/bundle/revisions/undeployed-commits.ts'
-import { hasStuckRollback, haveAllHostsAnswered, type LabDriftStatus } from '../lib/procedures/status/drift.ts'
-import { findHostsAheadOfCheckout, describeHostsAheadOfCheckout } from '../lib/deploy/host-commits.ts'
+import { hasStuckRollback, haveAllHostsAnswered, type QueriedLabStatus } from '../lib/procedures/status/drift.ts'
+import { describeNewerHosts, type HostCommits } from '../lib/hosts/state/host-commits.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { formatLabStatus } from '../lib/review/text/lab-state-text.ts'
 import { formatDeployedCommit, formatUnfinishedDeployment } from '../lib/review/text/deployed-commit-text.ts'
@@ -33,41 +33,35 @@ export async function runStatusCommand(
 
   const isAnyBehind = Object.values(state.hosts).some(({ behind }) => behind !== undefined)
   const isWholeLab = options.host.length === 0 && exit === 0 && unfinished === null
-  const recorded =
-    isWholeLab && git !== null && head !== null ? await findCommitAfterRef(state, git, head, since) : null
+  const recorded = isWholeLab && head !== null ? await findCommitAfterRef(state) : null
   const sinceHosts = recorded === null ? since : await commitsSinceDeployment(options.lab, head, git, recorded)
   const deployed = isAnyBehind ? '' : formatDeployedCommit(sinceHosts)
   terminal.out(`${formatLabStatus(state, Date.now())}${deployed}${formatUnfinishedDeployment(unfinished)}`)
-  if (git !== null && head !== null) terminal.out(await formatUnknownCommits(state, git, head))
+  if (git !== null && head !== null) terminal.out(await formatNewerHosts(state.commits, git))
   return exit
 }
 
 /** The hosts' newest commit, if the ref is missing or older. Null unless every host is at a commit. */
-async function findCommitAfterRef(
-  { hosts }: LabDriftStatus,
-  git: GitRepository,
-  head: string,
-  since: CommitsSinceDeployment | null,
-): Promise<string | null> {
-  const records = Object.values(hosts).filter(({ deployedAt }) => deployedAt !== null)
-  const newest = records.toSorted((a, b) => (a.deployedAt! < b.deployedAt! ? 1 : -1))[0]?.commit ?? null
-  if (newest === null || records.some(({ commit }) => commit === null)) return null
+async function findCommitAfterRef({ hosts, commits }: QueriedLabStatus): Promise<string | null> {
+  const deployed = Object.keys(hosts).filter((host) => hosts[host]?.deployedAt !== null)
+  if (deployed.some((host) => commits.exactCommitOf(host) === null)) return null
 
-  const isKnown = since?.deployed != null && (await git.isInHistory(newest, since.deployed))
-  return !isKnown && (await git.isAncestor(newest, head)) ? newest : null
+  const [newest = null] = await commits.listCommitsAfterRef()
+  const host = deployed.find((each) => commits.commitOf(each) === newest)
+  const relation = host === undefined ? null : await commits.relationTo(host)
+  return relation === 'same' || relation === 'behind' ? newest : null
 }
 
 /** Empty if every host's commit is in the local history. */
-async function formatUnknownCommits({ hosts }: LabDriftStatus, git: GitRepository, head: string): Promise<string> {
-  const all = Object.entries(hosts).map(([host, { commit }]) => ({ host, commit }))
-  const newer = await findHostsAheadOfCheckout(all, (commit) => git.isInHistory(commit, head))
+async function formatNewerHosts(commits: HostCommits, git: GitRepository): Promise<string> {
+  const newer = await commits.listNewerHosts()
   if (newer.length === 0) return ''
   const pullAdvice = 'run "git pull" to fetch what is missing, if it has been pushed'
-  return `${describeHostsAheadOfCheckout(newer)}; ${(await git.isShallow()) ? unshallowAdvice : pullAdvice}\n`
+  return `${describeNewerHosts(newer)}; ${(await git.isShallow()) ? unshallowAdvice : pullAdvice}\n`
 }
 
 export function buildStatusJsonOutput(
-  state: LabDriftStatus,
+  { commits: _commits, ...state }: QueriedLabStatus,
   since: CommitsSinceDeployment | null,
   unfinished: string | null,
 ) {

@@ -28,6 +28,7 @@ export const failureCodeDescriptions = {
   'revision-not-found': 'A revision or a common base does not exist in the repository.',
   'revision-unrenderable': 'A revision cannot be rendered by its own version of quorate.',
   'rendering-differs': 'A revision renders differently with this version of quorate.',
+  'other-branch': 'The checked-out branch is not the main branch.',
   'uncommitted-changes': 'Files would be overwritten that git does not have.',
 
   // GitHub

@@ -14,6 +14,7 @@ import { interceptMessages, neverSettles } from '../deployment/intercept-message
 import { customItemFiles, type CustomItems } from '../deployment/labs/custom-items.ts'
 import { guestLabYaml, newGuestConfigPaths, renderGuestLab } from '../deployment/labs/guest-lab.ts'
 import { withFailingProbe } from '../deployment/labs/small-lab.ts'
+import { fakeCheckout } from '../tools/fake-checkout.ts'
 
 /** A node and the container wiki. `wiki` has further keys of its file. */
 function render(items: CustomItems, wiki: object = {}, files: object = {}): LabRendering {
@@ -217,7 +218,7 @@ test("a step that has failed is repeated after the correction in its guest's nod
     const reaches = ['sh', '-c', 'test -e "$QUORATE_ROOT/../pve1/etc/nat.conf"']
     const blog = item('/etc/blog.conf', 'one\n', { probe: [{ title: 'It reaches its database', run: reaches }] })
     await expectSuccess(bench.deploy(render({ motd })))
-    const failed = await bench.deploy(render({ motd, blog }), { renderCommit: () => Promise.resolve(null) })
+    const failed = await bench.deploy(render({ motd, blog }), { checkout: fakeCheckout() })
     assert.equal(failed.failedFiles, ['wiki:/etc/blog.conf'])
     await expectSuccess(bench.deploy(render({ motd, blog, nat: nat('on\n') }), { commit: 'b'.repeat(40) }))
   }))
@@ -230,7 +231,7 @@ test('a failed run sends nothing to a new guest after it has shut the guest down
       return send()
     })
     const broken = render({ motd: { ...motd, probe: [{ title: 'It fails', run: ['false'], withinSeconds: 0 }] } })
-    assert.is((await bench.deploy(broken, { connect, renderCommit: () => Promise.resolve(null) })).exit, 3)
+    assert.is((await bench.deploy(broken, { connect, checkout: fakeCheckout() })).exit, 3)
     assert.ok(messages.includes('pve1 stop'), messages.join())
     const afterShutdown = messages.slice(messages.indexOf('pve1 stop'))
     assert.equal(

@@ -8,6 +8,7 @@ import { startDeployedBench } from '../deployment/bench.ts'
 import { withFailingProbe } from '../deployment/labs/small-lab.ts'
 import { renderGuestLab } from '../deployment/labs/guest-lab.ts'
 import { customItemFiles } from '../deployment/labs/custom-items.ts'
+import { fakeCheckout } from '../tools/fake-checkout.ts'
 
 /** Two items on one host. They have an action, because a step that interrupts nothing is never held. */
 function render(wiki: string, blog: string): LabRendering {
@@ -29,15 +30,15 @@ const deployed = render('one', 'one')
 /** Deploys `failing`, and returns the files that failed and the verdict on each of the `next` commits. */
 function judgeAfter(failing: LabRendering, next: readonly LabRendering[]) {
   return useAndClose(startDeployedBench(deployed, 20, renderers, { proxmox: 'clustered' }), async (bench) => {
-    const renderCommit = () => Promise.resolve(failing)
-    const outcome = await bench.deploy(failing, { commit: 'a'.repeat(40), renderCommit })
+    const checkout = fakeCheckout(failing)
+    const outcome = await bench.deploy(failing, { commit: 'a'.repeat(40), checkout })
     assert.match(outcome.failure?.where ?? '', 'steps 1, 2')
     const verdicts: string[] = []
     for (const rendering of next) {
       const events: unknown[] = []
       const hold = { rendering, deployed: null, carries: [] }
       const report = (event: unknown) => void events.push(event)
-      await bench.deploy(rendering, { apply: false, commit: 'b'.repeat(40), renderCommit, hold, report })
+      await bench.deploy(rendering, { apply: false, commit: 'b'.repeat(40), checkout, hold, report })
       verdicts.push(JSON.stringify(events).includes('would be refused') ? 'other' : 'fix')
     }
     return [outcome.failedFiles?.map((file) => file.split('/').at(-1)), verdicts]

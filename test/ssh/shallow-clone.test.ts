@@ -4,9 +4,9 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { createGitAncestryCheck, openGitHistory } from '../../scripts/cli/git-history.ts'
+import { openCheckout, openGitHistory } from '../../scripts/cli/git-history.ts'
 import { openGitRepository } from '../../scripts/lib/bundle/revisions/git.ts'
-import { refuseStaleGitCheckout } from '../../scripts/lib/deploy/host-commits.ts'
+import { refuseStaleGitCheckout } from '../../scripts/lib/deploy/refusals/outdated-checkout.ts'
 import type { HostFacts } from '../../scripts/lib/hosts/state/facts.ts'
 import { runStatusCommand } from '../../scripts/commands/status.ts'
 import { useAndClose } from '../tools/closing.ts'
@@ -38,17 +38,15 @@ test('in a shallow clone, the advice is git fetch --unshallow, and that command 
 
     const notes: string[] = []
     const terminal = { note: (text: string) => void notes.push(text) }
-    assert.is(await (await createGitAncestryCheck(clone, terminal)).isInHistory?.(old), true)
-    assert.is(await (await openGitHistory(join(clone, 'lab'), [], terminal))?.render(old), null)
-    assert.is(notes.length, 2)
+    assert.is(await (await openGitHistory(join(clone, 'lab'), [], terminal)).checkout?.render(old), null)
+    assert.is(notes.length, 1)
     const facts = new Map([['n1', { host: 'n1', deployed: { commit: old }, manifest: null } as HostFacts]])
-    const deploy = () =>
-      refuseStaleGitCheckout(facts, {
+    const deploy = async () =>
+      await refuseStaleGitCheckout(facts, {
         target: renderSmallLab({ body: 'one', asks: 'web.service' }, {}, ['n1']),
         apply: true,
         report: () => {},
-        isInHistory: (commit) => git.isInHistory(commit, 'HEAD'),
-        isShallowClone: () => git.isShallow(),
+        ...(await openCheckout(join(clone, 'lab'), [])),
       })
     const errors = await Promise.all([() => git.mergeBase(), () => git.resolve(old), deploy].map(expectFailure))
     const advice = errors.map(({ failure }) => failure.next)

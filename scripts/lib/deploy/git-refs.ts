@@ -4,22 +4,23 @@
  */
 import type { RenderedRevisionToDeploy } from '../bundle/revisions/deploy-target.ts'
 import { lastDeployedCommitGitRef, unfinishedDeploymentGitRef, unshallowAdvice } from '../bundle/revisions/git.ts'
-import { tryRenderLabAtGitRevision } from '../bundle/revisions/render-revision.ts'
+import { createCheckout, type Checkout, type DeploymentRefs } from '../bundle/revisions/checkout.ts'
+import { findCheckedOutBranch, type CheckedOutBranch } from '../bundle/revisions/main-branch.ts'
 import { commitsSinceDeployment, type CommitsSinceDeployment } from '../bundle/revisions/undeployed-commits.ts'
 import type { DeployOutcome } from '../engine/outcome.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import { hasStartedStep } from '../engine/after-failure/failed-files.ts'
-import { unique } from '../../../renderers/shared/collections.ts'
 import { abbreviateHostList, isSelectedByOnly } from '../hosts/host-selection.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 
 /** The repository as it was when the run began. */
-export interface DeploymentGitRefs {
+export interface DeploymentGitRefs extends DeploymentRefs {
   readonly target: RenderedRevisionToDeploy
   readonly since: CommitsSinceDeployment | null
-  /** The last commit that reached all hosts. */
-  readonly deployed: string | null
-  /** A commit whose deployment began and did not reach all hosts. */
+  /** Absent outside a repository, and before its first commit. */
+  readonly checkout?: Checkout
+  /** Null if HEAD is detached, or if the clone does not know the main branch. */
+  readonly branch: CheckedOutBranch | null
   readonly unfinished: string | null
   readonly head: string | null
   /** Whether --at named the commit. Such a commit is never held, and may be older than the commit on the hosts. */
@@ -33,12 +34,15 @@ export async function readGitRefs(
 ): Promise<DeploymentGitRefs> {
   const { git, commit } = target
   const isExplicit = at !== undefined
-  const [since, unfinished, head] = await Promise.all([
+  const [since, unfinished, head, branch] = await Promise.all([
     commitsSinceDeployment(lab, commit, git),
     git?.unfinishedCommit() ?? null,
     isExplicit ? (git?.head() ?? null) : commit,
+    git === null ? null : findCheckedOutBranch(git),
   ])
-  return { target, since, deployed: since?.deployed ?? null, unfinished, head, isExplicit }
+  const refs = { target, since, deployed: since?.deployed ?? null, unfinished, head, branch, isExplicit }
+  if (git === null || commit === null) return refs
+  return { ...refs, checkout: createCheckout(git, commit, refs, target.revisionRequest) }
 }
 
 /** A warning if a shallow clone lacks the commits that tell what was deployed before. Otherwise empty. */
@@ -50,36 +54,13 @@ export async function describeMissingHistory({ target: { git }, since }: Deploym
     : ''
 }
 
-/** Builds the callbacks of a DeployRequest that read the git history. */
-export function createGitHistoryCallbacks(
-  refs: DeploymentGitRefs,
-): Pick<DeployRequest, 'hold' | 'renderCommit' | 'isInHistory' | 'isOnOtherBranch' | 'isShallowClone'> {
-  const { since, deployed, isExplicit } = refs
-  const { git, commit, rendering, revisionRequest } = refs.target
-  if (git === null) return {}
-  return {
-    renderCommit: (revision) => tryRenderLabAtGitRevision({ ...revisionRequest, revision }),
-    isShallowClone: () => git.isShallow(),
-    ...(commit !== null && {
-      isOnOtherBranch: async (other: string) =>
-        !((await git.isAncestor(other, commit)) || (await git.isAncestor(commit, other)) || (await git.isShallow())),
-    }),
-    ...(commit !== null &&
-      !isExplicit && {
-        hold: { rendering, deployed, carries: since?.ahead ?? [] },
-        isInHistory: (other: string) => git.isInHistory(other, commit),
-      }),
-  }
-}
+/** The parts of a DeployRequest that come from git. */
+export function describeRevision(refs: DeploymentGitRefs): Pick<DeployRequest, 'checkout' | 'hold' | 'commitSource'> {
+  const { checkout, branch, since, deployed, head, isExplicit } = refs
+  if (checkout === undefined) return { commitSource: { branch, isHead: true } }
 
-/** Whether --at names a commit that precedes the last deployment. A fresh clone has no refs, but the hosts know it too. */
-export async function isRollbackToEarlierCommit(
-  { target: { git, commit }, deployed, unfinished, isExplicit }: DeploymentGitRefs,
-  hostCommits: readonly string[],
-): Promise<boolean> {
-  if (!isExplicit || git === null || commit === null) return false
-  const others = unique([unfinished ?? deployed ?? commit, ...hostCommits]).filter((other) => other !== commit)
-  return (await Promise.all(others.map((other) => git.isInHistory(commit, other)))).includes(true)
+  const hold = { rendering: refs.target.rendering, deployed, carries: since?.ahead ?? [] }
+  return { checkout, commitSource: { branch, isHead: checkout.commit === head }, ...(!isExplicit && { hold }) }
 }
 
 /** Whether a deployment has brought every host of the lab to its commit. */

@@ -26,7 +26,7 @@ import { applyHolds } from './holds.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
 import { findPartsAwaitingPackages, listFailedParts, listUnfinishedGuests } from './retried-work.ts'
 import { compareTargetWithHostFiles, resolveDeployedAndTargetState, type HostComparison } from './compare-with-hosts.ts'
-import { planHostCommits } from './host-commits.ts'
+import { planCommitRecords } from './commit-records.ts'
 import { createCommandFilter } from '../hosts/state/undeployed-commands.ts'
 import { operationKinds } from './operation-kinds/index.ts'
 import { isDiskFull } from '../hosts/state/readiness.ts'
@@ -172,7 +172,7 @@ async function planDeployment(unrestricted: DeploymentRun, inspected: LabFacts):
     // While a manual step is still to be done, no host is recorded as being at the commit.
     commit: manualServices.length > 0 ? null : run.commit,
     deployedAt: new Date(run.clock.now()).toISOString(),
-    ...(await planHostCommits(run, [...comparison.facts.values()], rollout)),
+    ...(await planCommitRecords(run, [...comparison.facts.values()], rollout)),
     sequences,
     running,
     assumed: plannerInput.before.hosts,

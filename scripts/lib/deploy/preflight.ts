@@ -36,7 +36,7 @@ import { refuseFirewallBlockingLabTraffic } from './refusals/blocked-traffic.ts'
 import { refuseOutageOfMovedGuests, refuseUnacceptedOutageRisks } from './refusals/outages.ts'
 import { refuseUnsafePassthrough, refuseMissingGuestBridges, checkGuestPaths } from './refusals/node-resources.ts'
 import { refuseRepeatedFailure } from './refusals/repeated-failure.ts'
-import { refuseStaleGitCheckout, type OwnershipRequest } from './host-commits.ts'
+import { refuseStaleGitCheckout, type OwnershipRequest } from './refusals/outdated-checkout.ts'
 import {
   refuseDiskProblems,
   refuseGuestHardwareConflict,

@@ -3,7 +3,7 @@
  * missing or out of date.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { filterValues, unique } from '../../../renderers/shared/collections.ts'
+import { filterValues } from '../../../renderers/shared/collections.ts'
 import { listRenderedFileChanges } from '../bundle/compare.ts'
 import { findGuestRenames, renameGuestsInAllBundles } from '../bundle/guests/guest-renames.ts'
 import type { HostBundles, HostConfigBundle } from '../bundle/rendering.ts'
@@ -12,13 +12,15 @@ import { renderLabAtGitRevision, tryRenderLabAtGitRevision } from '../bundle/rev
 import { isHostManifestUpToDate } from '../engine/host-records.ts'
 import { nullForFailure } from '../failure.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
+import { readHostCommits } from '../hosts/state/host-commits.ts'
 import type { LabInspection } from '../hosts/state/survey.ts'
 import type { DeploymentGitRefs } from './git-refs.ts'
-import { readLastCommit } from './host-commits.ts'
 
 export interface PreviousLab {
   /** The last deployed commit, if it is known. */
   readonly commit: string | null
+  /** The commits that hosts have got since the one of the ref, as far as the hosts have been asked. */
+  readonly commitsAfterRef: readonly string[]
   /** The hosts that may have deployed files. */
   readonly hosts: HostBundles
   /** The guests that count as lost if they do not exist. */
@@ -38,7 +40,8 @@ export async function applyRecordedCommits(
 ): Promise<PreviousLab> {
   const { rendering } = refs.target
   const facts = [...inspection.facts.values()]
-  const commits = await listUnaccountedCommits(refs, facts)
+  const hostCommits = readHostCommits(facts, refs.checkout)
+  const commits = await hostCommits.listCommitsAfterRef()
   const commit = commits.find((each) => each !== refs.unfinished)
   const recorded = commit === undefined ? null : await loadRecordedHosts(refs, commit)
   if (commit === undefined || recorded === null) return guess
@@ -66,9 +69,11 @@ export async function applyRecordedCommits(
   const isCertain = (host: string) =>
     (inspection.facts.has(host) || inspection.unreachable.has(host)) &&
     (refs.unfinished !== null || Object.hasOwn(recorded, host))
-  const isEverywhere = !isTarget && facts.every((fact) => readLastCommit(fact) === commit || hasFilesOf(recorded, fact))
+  const isAtCommit = (fact: HostFacts) => hostCommits.commitOf(fact.host) === commit || hasFilesOf(recorded, fact)
+  const isEverywhere = !isTarget && facts.every(isAtCommit)
   return {
     commit: isEverywhere ? commit : guess.commit,
+    commitsAfterRef: commits,
     hosts,
     vmids: [...vmids, ...listHandMadeVmids(refs, recorded)],
     possiblyRemoved: Object.keys(filterValues(hosts, (bundle, host) => isLeaving(bundle) && !isCertain(host))),
@@ -87,20 +92,6 @@ export function listRemovedHosts(lab: string, previous: PreviousLab, inspection:
     const fact = facts.get(host)
     return fact === undefined ? unreachable.has(host) : fact.manifest?.lab !== lab
   })
-}
-
-/** The recorded commits that are not in the history of the deployed ref, most recently deployed first. */
-async function listUnaccountedCommits(refs: DeploymentGitRefs, facts: readonly HostFacts[]): Promise<string[]> {
-  const { deployed, target } = refs
-  const readTime = (fact: HostFacts) => fact.missed?.at ?? (fact.deployed?.commit == null ? '' : fact.deployed.at)
-  const newestFirst = facts.toSorted((a, b) => (readTime(a) < readTime(b) ? 1 : -1))
-
-  const commits: string[] = []
-  for (const commit of unique(newestFirst.flatMap((fact) => readLastCommit(fact) ?? []))) {
-    if (deployed !== null && (commit === deployed || (await target.git?.isInHistory(commit, deployed)) === true)) break
-    commits.push(commit)
-  }
-  return commits
 }
 
 /** Rendering runs a commit's code. So a host may name only a commit in the history of the checkout; otherwise null. */
@@ -122,9 +113,10 @@ async function loadDepartingNodes(
   commits: readonly string[],
   facts: readonly HostFacts[],
 ): Promise<readonly HostBundles[]> {
+  const hostCommits = readHostCommits(facts)
   const labs: HostBundles[] = []
   for (const commit of commits.toReversed()) {
-    const nodes = facts.filter((fact) => fact.manifest?.kind === 'node' && readLastCommit(fact) === commit)
+    const nodes = facts.filter((fact) => fact.manifest?.kind === 'node' && hostCommits.commitOf(fact.host) === commit)
     if (nodes.every((fact) => isHostManifestUpToDate(fact, refs.target.rendering.hosts[fact.host]))) continue
     labs.push(filterValues((await loadRecordedHosts(refs, commit)) ?? {}, (bundle) => isDeparting(refs, bundle)))
   }

@@ -8,13 +8,13 @@ import type { Renderer } from '../../../renderers/renderer.ts'
 import { listRenderedFileChanges } from '../bundle/compare.ts'
 import { lastDeployedCommitGitRef } from '../bundle/revisions/git.ts'
 import { hostsToInspect, restrictRenderingToHosts } from '../bundle/select-hosts.ts'
-import { renderLabAtGitRevision, tryRenderLabAtGitRevision } from '../bundle/revisions/render-revision.ts'
+import { renderLabAtGitRevision } from '../bundle/revisions/render-revision.ts'
 import { partitionHostsForSeparateDeploys } from '../rollout/ordering/step-sequences.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
 import { listPoolsOfHost } from '../rollout/groups.ts'
 import { planRollout } from '../rollout/plan.ts'
 import { filterValues, mapValues, unique } from '../../../renderers/shared/collections.ts'
-import { usageError } from '../failure.ts'
+import { refused, usageError } from '../failure.ts'
 import type { DeploymentGitRefs } from './git-refs.ts'
 import type { LabInspection } from '../hosts/state/survey.ts'
 import { mergeSshRoutes } from '../ssh/routes.ts'
@@ -68,8 +68,7 @@ export async function withSelectedHosts<T>(
     const used = previous
     const selected = await selectHosts(refs, used, cells)
     const selectAgain = async (inspection: LabInspection) => {
-      // Runs that deploy other cells must divide the lab alike, so they all go by the ref.
-      if (cells.length === 0) previous = await confirm(used, inspection)
+      previous = await confirm(used, inspection)
       if (previous === used) return selected
       const confirmed = await selectHosts(refs, previous, cells)
       if (!isDeepStrictEqual(listContacts(confirmed), listContacts(selected))) throw new OutdatedSelectionError()
@@ -101,7 +100,7 @@ async function guessPreviousLab(refs: DeploymentGitRefs): Promise<PreviousLab> {
   const vmids = Object.values(earlier?.deployed ?? {}).flatMap(
     ({ host, way }) => (way.guest ?? rendering.guests?.[host])?.vmid ?? [],
   )
-  return { commit: deployed, hosts: earlier?.all ?? {}, vmids, possiblyRemoved: [] }
+  return { commit: deployed, commitsAfterRef: [], hosts: earlier?.all ?? {}, vmids, possiblyRemoved: [] }
 }
 
 function findOtherUnfinishedCommit({ unfinished, target }: DeploymentGitRefs): string | null {
@@ -120,12 +119,11 @@ async function selectHosts(
     filterValues(previous.hosts, ({ host }) => !oldNodeNames.includes(host)),
   )
 
-  const unfinished = findOtherUnfinishedCommit(refs)
   const previousGroups = Object.values(previous.hosts).flatMap(({ groups }) => groups)
   return {
     wholeLab,
     oldNodeNames,
-    target: cells.length === 0 ? wholeLab : await selectCells({ ...refs, unfinished }, wholeLab, cells),
+    target: cells.length === 0 ? wholeLab : await selectCells(refs, previous, wholeLab, cells),
     previousRoutes: mapValues(previous.hosts, ({ way }) => way),
     previousPools: mapValues(rendering.guestsToDestroy ?? {}, (_, name) => listPoolsOfHost(previousGroups, name)),
     deployedCommit: previous.commit,
@@ -154,14 +152,16 @@ function listOldNodeNames(previous: HostBundles, { hosts }: LabRendering): reado
 
 /**
  * Returns the lab with only the hosts of the named cells. A cell shares no host, group or step with the rest, and any of
- * its hosts names it. Cells are computed from the last fully deployed commit.
+ * its hosts names it. Runs that deploy other cells must divide the lab alike, so cells are computed from the ref's commit.
+ * The hosts may be at a later one, which must not connect the selected hosts with others.
  */
 async function selectCells(
   refs: DeploymentGitRefs,
+  { commitsAfterRef }: PreviousLab,
   lab: LabRendering,
   names: readonly string[],
 ): Promise<LabRendering> {
-  const { deployed, unfinished } = refs
+  const { deployed, checkout } = refs
   const { renderers, revisionRequest } = refs.target
   if (deployed === null) {
     const what = `the deployed commit is unknown, because ${lastDeployedCommitGitRef} does not exist`
@@ -177,14 +177,23 @@ async function selectCells(
   })
   // A guest that was removed from the lab is no longer managed.
   const isInLab = (host: string) => Object.hasOwn(lab.hosts, host)
-  if (unfinished !== null) {
-    const failedTarget = await tryRenderLabAtGitRevision({ ...revisionRequest, revision: unfinished })
-    const isSplit = (cell: readonly string[]) =>
-      new Set(cell.filter(isInLab).map((host) => wanted.includes(host))).size > 1
-    if (failedTarget === null || listCells(failedTarget, lab, renderers).some(isSplit)) {
-      const what = `the deployment of ${unfinished.slice(0, 7)} is unfinished, and may have connected these cells with other hosts`
-      throw usageError('deployment-held', '--cells', { what, next: 'deploy to all hosts', exit: 4 })
-    }
+  const isSplit = (cell: readonly string[]) =>
+    new Set(cell.filter(isInLab).map((host) => wanted.includes(host))).size > 1
+  const mayConnectCells = async (commit: string) => {
+    const other = (await checkout?.render(commit)) ?? null
+    return other === null || listCells(other, lab, renderers).some(isSplit)
+  }
+
+  const next = 'deploy to all hosts'
+  const unfinished = findOtherUnfinishedCommit(refs)
+  if (unfinished !== null && (await mayConnectCells(unfinished))) {
+    const what = `the deployment of ${unfinished.slice(0, 7)} is unfinished, and may have connected these cells with other hosts`
+    throw usageError('deployment-held', '--cells', { what, next, exit: 4 })
+  }
+  for (const commit of commitsAfterRef) {
+    if (commit === refs.target.commit || commit === unfinished || !(await mayConnectCells(commit))) continue
+    const what = `hosts are at ${commit.slice(0, 7)}, which is newer than ${lastDeployedCommitGitRef} and may have connected these cells with other hosts`
+    throw refused('deployment-held', '--cells', { what, next })
   }
   return restrictRenderingToHosts(lab, unique(wanted).filter(isInLab))
 }

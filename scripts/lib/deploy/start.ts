@@ -23,7 +23,7 @@ import type { LabFacts, HostFacts } from '../hosts/state/facts.ts'
 import { withLease } from '../hosts/lease/with-lease.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { describeDebianReleaseMismatches, describeUbuntuMismatch } from './debian-release-mismatch.ts'
-import { isFirstDeployment } from './host-commits.ts'
+import { isFirstDeployment } from './commit-records.ts'
 import {
   excuseRecreatedGuests,
   refuseUnreachableRestoredGuests,

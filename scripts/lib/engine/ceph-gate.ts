@@ -7,6 +7,8 @@ import { findCephObstacles, type CephAcceptance } from '../proxmox/ceph/may-stop
 import { readCephCluster, type CephReading } from '../proxmox/ceph/read-cluster.ts'
 import { cephRefusal, cephReturnSeconds, createCephStepGuard, type CephStepGuard } from '../proxmox/ceph/step-guard.ts'
 import { findCephFootprint, findCephNodesTouchedByStep } from '../proxmox/ceph/touched-nodes.ts'
+import type { LabFacts } from '../hosts/state/facts.ts'
+import { readHostCommits } from '../hosts/state/host-commits.ts'
 import { refuseIfStopped } from '../hosts/stop.ts'
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import type { RolloutState } from './step/rollout-state.ts'
@@ -27,8 +29,7 @@ export async function refuseStepsThatCephCannotSpare(run: DeploymentRun, state: 
   run.progress.ceph = reading
   if (nodes.some(({ host }) => state.facts.has(host))) reportDifferencesFromLab(run, reading)
   if (reading.kind === 'none') return
-  const hostCommits = [...state.facts.values()].flatMap(({ deployed }) => deployed?.commit ?? [])
-  run.progress.isRollback = (await run.isRollback?.(hostCommits)) ?? false
+  run.progress.isRollback = await isDeliberateRollback(run, state.facts)
   const touchedNodes = createTouchedNodeFinder(run, state, reading)
   const sets = state.rollout.waves.flatMap(mergeSameHostStepsInWave).map(touchedNodes)
   for (const touched of new Map(sets.filter(({ length }) => length > 0).map((set) => [set.join(), set])).values()) {
@@ -38,6 +39,17 @@ export async function refuseStepsThatCephCannotSpare(run: DeploymentRun, state: 
     if (!run.progress.isRollback) throw refusal
     reportWarningsOnce(run, [`${refusal.failure.what}. The run continues because it is a rollback`])
   }
+}
+
+/** Whether --at names a commit that precedes a deployed one. An unknown commit proves too little to lift this gate. */
+async function isDeliberateRollback({ checkout, mayRollBack }: DeploymentRun, facts: LabFacts): Promise<boolean> {
+  if (checkout === undefined || mayRollBack !== 'all') return false
+
+  const commits = readHostCommits(facts.values(), checkout)
+  const relations = [...facts.keys()].map((host) => commits.relationTo(host))
+  const ref = checkout.unfinished ?? checkout.deployed
+  if (ref !== null) relations.push(checkout.relate(ref))
+  return (await Promise.all(relations)).includes('ahead')
 }
 
 export type CephStepScheduler = (

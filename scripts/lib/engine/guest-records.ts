@@ -19,6 +19,9 @@ import {
   listGuestVmids,
   summarizeGuestFiles,
 } from '../hosts/state/guest-files.ts'
+import { isNewer } from '../bundle/revisions/checkout.ts'
+import { readHostCommits } from '../hosts/state/host-commits.ts'
+import { mayRollBackHost } from './request.ts'
 import { reportWarningsOnce, type DeploymentRun } from './run.ts'
 import type { RolloutState } from './step/rollout-state.ts'
 
@@ -32,7 +35,7 @@ export async function planStoppedGuestRecords(run: DeploymentRun, facts: LabFact
     const digest = computeShortDigest(summarizeGuestFiles(target.hosts[name], null, renderers).files)
     const earlier = isRecorded ? collectGuestFilesHeaders(facts).get(vmid)?.missed : undefined
     const known = earlier ?? { commit: deployed.commit, digest: computeShortDigest(deployed.files) }
-    const isInHistory = known.commit === null || ((await run.isInHistory?.(known.commit)) ?? true)
+    const isInHistory = await containsCommit(run, name, known.commit)
     // The commit either changes the guest's files, or replaces one with the same files, as a squash merge does. If it
     // changes the files of a commit that it does not contain, the clone is behind, and must be refused later.
     const isMissed = commit !== null && isSelectedByOnly(run, name) && isInHistory === (known.digest !== digest)
@@ -41,6 +44,12 @@ export async function planStoppedGuestRecords(run: DeploymentRun, facts: LabFact
       updates.push({ node, vmid, files: deployed, ...missed })
   }
   return updates
+}
+
+/** A deliberate rollback treats every commit as one that it contains. */
+async function containsCommit(run: DeploymentRun, guest: string, commit: string | null): Promise<boolean> {
+  if (commit === null || run.checkout === undefined || mayRollBackHost(run, guest)) return true
+  return !isNewer(await run.checkout.relate(commit))
 }
 
 /**
@@ -88,12 +97,13 @@ export async function writeGuestRecords(run: DeploymentRun, updates: readonly No
 export function listUpdatesOfInspectedGuests(run: DeploymentRun, facts: LabFacts): readonly NodeUpdate[] {
   const { target, renderers, progress } = run
   const headers = collectGuestFilesHeaders(facts)
+  const commits = readHostCommits(facts.values())
   const vmids = listGuestVmids(target)
   const managed = new Set([...vmids].filter(([name]) => target.hosts[name]?.os !== 'other').map(([, vmid]) => vmid))
   const updates: NodeUpdate[] = []
   for (const { node, vmid } of headers.values()) if (!managed.has(vmid)) updates.push({ node, vmid, files: null })
   for (const [name, vmid] of vmids) {
-    const { manifest = null, deployed } = facts.get(name) ?? {}
+    const manifest = facts.get(name)?.manifest ?? null
     const node = manifest === null ? undefined : findNodeWithGuestConfig(facts, manifest)
     if (manifest === null || node === undefined || !isSelectedByOnly(run, name)) continue
     const header = headers.get(vmid)
@@ -101,7 +111,7 @@ export function listUpdatesOfInspectedGuests(run: DeploymentRun, facts: LabFacts
       if (header !== undefined) updates.push({ node, vmid, files: null })
       continue
     }
-    const commit = progress.recorded.has(name) ? run.commit : (deployed?.commit ?? null)
+    const commit = progress.recorded.has(name) ? run.commit : commits.exactCommitOf(name)
     const files = summarizeGuestFiles(manifest, commit, renderers)
     if (header?.digest !== computeShortDigest(files) || header.missed !== undefined) updates.push({ node, vmid, files })
   }

@@ -2,6 +2,8 @@
 import type { Id, PerHost, Renderer } from '../../../renderers/renderer.ts'
 import type { SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
+import type { Checkout } from '../bundle/revisions/checkout.ts'
+import type { CheckedOutBranch } from '../bundle/revisions/main-branch.ts'
 import type { Clock } from '../clock.ts'
 import type { DeployEventListener } from '../hosts/event.ts'
 import type { UnfinishedDeployment } from './outcome.ts'
@@ -28,8 +30,6 @@ export interface DeployRequest extends HostSelection, LeaseRequest {
   readonly acceptOutage: readonly Id[]
   /** The names of Ceph's health checks that do not stop this run. */
   readonly acceptCephCheck?: readonly string[]
-  /** Whether the user asked for a commit that precedes those on the hosts. Ceph's gate then only warns. */
-  isRollback?(hostCommits: readonly string[]): Promise<boolean>
   /**
    * The data losses that the user accepts, such as "backups@110", "storage@tank" or "settings@pve4". Rehearsals use
    * "all".
@@ -44,8 +44,14 @@ export interface DeployRequest extends HostSelection, LeaseRequest {
    * Migrate and rename guests in Proxmox VE to match the lab. Absent for rehearsal hosts, whose guests cannot migrate.
    */
   readonly relocatesGuests?: boolean
-  /** Apply the key "destroy". Absent for disposable hosts, and if --at names another commit than the checked-out one. */
-  readonly destroysGuests?: boolean
+  /** Where the commit comes from. Absent for disposable hosts, whose guests are never destroyed. */
+  readonly commitSource?: {
+    /** False if --at names another commit than the checked-out one. */
+    readonly isHead: boolean
+    readonly branch: CheckedOutBranch | null
+  }
+  /** The hosts that --cells names. If there are any, `target` has only the hosts of their cells. */
+  readonly cells?: readonly string[]
   /** Guests whose disks change are backed up before the first step. */
   readonly backupFirst?: boolean
   /** Guests that are created empty even if they are lost, or may have backups. */
@@ -100,26 +106,20 @@ export interface DeployRequest extends HostSelection, LeaseRequest {
   readonly clock: Clock
   readonly report: DeployEventListener
   /**
-   * Set if the commit is held should it repeat a failed step. `rendering` is the whole lab, as `renderCommit` would
-   * return it. Absent if the user chose the revision explicitly.
+   * Set if the commit is held should it repeat a failed step. `rendering` is the whole lab, as `checkout` would
+   * render it. Absent if the user chose the revision explicitly.
    */
   readonly hold?: Omit<UnfinishedDeployment, 'unfinished'> & { readonly rendering: LabRendering }
-  /**
-   * Whether a host's commit (full hash) is an ancestor of the commit being deployed. Absent if the user chose the
-   * revision explicitly, because the user may want an older one.
-   */
-  isInHistory?(commit: string): Promise<boolean>
-  /** Whether a host's commit is neither an ancestor nor a descendant of the one being deployed, as after a squash merge. */
-  isOnOtherBranch?(commit: string): Promise<boolean>
-  /** In a shallow clone, `isInHistory` is false for the older commits too. */
-  isShallowClone?(): Promise<boolean>
-  /**
-   * Renders the lab at a host's commit (full hash), using the running quorate release. Returns null if that fails.
-   * Absent outside a repository.
-   */
-  renderCommit?(commit: string): Promise<LabRendering | null>
+  /** Relates the hosts' commits to `commit`. Absent outside a repository. */
+  readonly checkout?: Checkout
+  /** The hosts that may be taken back from a newer commit, as --at allows. By default, there are none. */
+  readonly mayRollBack?: readonly string[] | 'all'
   /** Called before the first write to a host. Not called if nothing has to be written. */
   onFirstWrite?(): Promise<void>
+}
+
+export function mayRollBackHost({ mayRollBack = [] }: Pick<DeployRequest, 'mayRollBack'>, host: string): boolean {
+  return mayRollBack === 'all' || mayRollBack.includes(host)
 }
 
 /** The strictest options: deploy to all hosts, accept no outage and overwrite no unmanaged or edited file. */

@@ -3,7 +3,7 @@ import { hostsToInspect } from '../bundle/select-hosts.ts'
 import type { ChangingCommand } from '../hosts/open-work/rules.ts'
 import { inspectHostsConcurrently, inspectLabHosts, type LabInspection } from '../hosts/state/survey.ts'
 import { refuseIfPreflightCheckFails } from '../deploy/preflight.ts'
-import type { OwnershipRequest } from '../deploy/host-commits.ts'
+import type { OwnershipRequest } from '../deploy/refusals/outdated-checkout.ts'
 import type { Hosts } from '../hosts/hosts.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import {

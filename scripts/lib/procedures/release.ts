@@ -2,9 +2,11 @@
  * Releases hosts from management. Removes quorate's state, while the deployed files and services remain as they are.
  */
 import { refuseIfPreflightCheckFails } from '../deploy/preflight.ts'
-import { findHostsAheadOfCheckout, type OwnershipRequest } from '../deploy/host-commits.ts'
+import type { OwnershipRequest } from '../deploy/refusals/outdated-checkout.ts'
+import { isNewer } from '../bundle/revisions/checkout.ts'
+import { readHostCommits } from '../hosts/state/host-commits.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
-import { asFailure, refused, type FailureError, type ExitCode, type Failure } from '../failure.ts'
+import { asFailure, refused, reworded, type FailureError, type ExitCode, type Failure } from '../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { HostFacts, LabFacts } from '../hosts/state/facts.ts'
 import { refuseIfStopped } from '../hosts/stop.ts'
@@ -23,7 +25,7 @@ import { majorityCount } from '../hosts/lease/majority.ts'
 import { unique, filterValues } from '../../../renderers/shared/collections.ts'
 
 export interface ReleaseRequest
-  extends Pick<OwnershipRequest, 'isInHistory'>, Omit<LeaseRequest, 'target'>, Omit<HostAccess, 'token'> {
+  extends Pick<OwnershipRequest, 'checkout'>, Omit<LeaseRequest, 'target'>, Omit<HostAccess, 'token'> {
   readonly rendering: LabRendering
   /** At least one host of the rendering. */
   readonly hosts: readonly string[]
@@ -91,16 +93,7 @@ async function planRelease(session: Session, request: ReleaseRequest, unleased?:
   refuseUnreachable(hosts, inspection, openWork)
   refuseUnfinished([...facts.values()].map((fact) => (unleased === undefined ? fact : { ...fact, lease: null })))
   const released = [...facts.values()].filter(({ host }) => hosts.includes(host))
-  // A host at a commit of this repository does not count as belonging to another lab. That allows a renamed lab to
-  // release its hosts and adopt them again.
-  const commits = released.map((fact) => ({ host: fact.host, commit: fact.deployed?.commit ?? null, fact }))
-  const notInHistory = await findHostsAheadOfCheckout(commits, request.isInHistory ?? (() => Promise.resolve(true)))
-  await refuseIfPreflightCheckFails('ownership', {
-    request: { ...request, target: rendering, report: () => {} },
-    command: null,
-    facts: new Map(notInHistory.map(({ host, fact }) => [host, fact])),
-    pullAdvice: 'run "git pull" and try again',
-  })
+  await refuseHostsOfOthers(request, released)
   refuseOpenWork(openWork, { command: 'release', apply: request.apply, hosts })
   const statelessNodes = nodes.filter((node) => facts.get(node)?.fence === 0)
   const preview = async (host: string): Promise<[string, ReleasedHost]> => {
@@ -115,6 +108,33 @@ async function planRelease(session: Session, request: ReleaseRequest, unleased?:
   refuseFenceLoss(nodes, statelessNodes, hosts)
   const managedHosts = hosts.filter((host) => previews.get(host)?.outcome === 'held')
   return { facts, statelessNodes, managedHosts, previews }
+}
+
+/**
+ * Refuses what `deploy` refuses. But a host at a commit of this checkout does not belong to another lab, whatever the
+ * lab's name was then. That allows a renamed lab to release its hosts and adopt them again.
+ */
+async function refuseHostsOfOthers(request: ReleaseRequest, released: readonly HostFacts[]): Promise<void> {
+  const { checkout, rendering } = request
+  const commits = readHostCommits(released, checkout)
+  const facts = new Map<string, HostFacts>()
+  for (const fact of released) {
+    const relation = await commits.relationTo(fact.host)
+    // A lab without a repository records no commits.
+    const isOwn = relation === null ? checkout === undefined : !isNewer(relation)
+    if (!isOwn) facts.set(fact.host, fact)
+  }
+
+  const ownership = { ...request, target: rendering, report: () => {} }
+  const pullAdvice = 'run "git pull" and try again'
+  try {
+    await refuseIfPreflightCheckFails('ownership', { request: ownership, command: null, facts, pullAdvice })
+  } catch (thrown) {
+    const error = asFailure(thrown)
+    // The usual advice is to release the hosts.
+    const next = `if that is the old name of this lab, put it back in lab.yaml until the hosts are released; otherwise, correct the hosts' addresses`
+    throw error.failure.code === 'foreign-lab' ? reworded(error, { next }) : error
+  }
 }
 
 async function releaseUnderLease(

@@ -30,7 +30,7 @@ type SharedRequestKeys =
   'target' | 'renderers' | 'apply' | 'without' | 'connect' | 'clock' | 'report' | 'owner' | 'run' | 'token'
 
 export interface ReplacementRequest
-  extends Pick<DeployRequest, SharedRequestKeys | 'isInHistory' | 'interruption'>, GuestNameHistory {
+  extends Pick<DeployRequest, SharedRequestKeys | 'checkout' | 'interruption'>, GuestNameHistory {
   readonly node: string
   /** The administrator confirms that the old server is off and will never boot from its old disks again. */
   readonly isOldServerOff: boolean

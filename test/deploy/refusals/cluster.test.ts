@@ -27,6 +27,7 @@ import {
   type ReplyScript,
 } from '../../deployment/scripted-hosts.ts'
 import { fakeSession } from '../../deployment/raw-calls.ts'
+import { outdatedCheckout } from '../../tools/fake-checkout.ts'
 
 const member = (id: number) => ({
   host: `n${id}`,
@@ -173,7 +174,7 @@ test('a node is not replaced without --off-for-good', () =>
 test('a node is not replaced from a clone that is behind', () => {
   const deployed = ['deployed', JSON.stringify({ commit: 'b'.repeat(40) })]
   const { request } = replacing({ inspect: [['free', '1000000'], pve('n1,n2,n3'), deployed] })
-  return assertRefused(planNodeReplacement({ ...request, isInHistory: () => Promise.resolve(false) }), 'hosts-ahead')
+  return assertRefused(planNodeReplacement({ ...request, checkout: outdatedCheckout }), 'hosts-ahead')
 })
 
 test('a node is not replaced while the old server answers over SSH', () =>

@@ -7,6 +7,7 @@ import { fakeSession } from '../../deployment/raw-calls.ts'
 import { namedProbe } from '../../engine/scripted-gate.ts'
 import { expectRollout } from '../../rollout/lab.ts'
 import { sketchRendering, type PartSketch } from '../../rollout/sketch.ts'
+import { fakeCheckout } from '../../tools/fake-checkout.ts'
 
 const acts = [{ run: ['restart'] }]
 const groups = ['app', 'dns'].map((id) => ({ id, minimum: 0, members: [{ id: `${id}@a` }] }))
@@ -34,7 +35,7 @@ async function isHeld(
     hold: { rendering: after },
     progress: { checks: { refusals: [] } },
     session: fakeSession(() => Promise.resolve({ records, refused: null })),
-    renderCommit: () => Promise.resolve(after),
+    checkout: fakeCheckout(after),
   }
   const failed = { commit: 'a'.repeat(40), fence: 1, steps: [{ 'a:/etc/app': 'new' }] }
   const facts = new Map([['a', { host: 'a', generations: [], failedRunRecord: JSON.stringify(failed) }]])

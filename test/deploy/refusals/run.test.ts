@@ -25,6 +25,7 @@ import {
   type ReplyScript,
 } from '../../deployment/scripted-hosts.ts'
 import { withInspectedHosts } from '../../../scripts/lib/procedures/inspected-hosts.ts'
+import { outdatedCheckout } from '../../tools/fake-checkout.ts'
 
 const target = renderSmallLab({ body: 'one' })
 const holder = { owner: 'test', run: 'by hand', token: 'token', seconds: 60 }
@@ -109,7 +110,7 @@ test('a deployment is refused if a newer commit was deployed just before it got 
   assertStops(
     (_host, hasLease) => (hasLease ? [['deployed', JSON.stringify({ commit: 'b'.repeat(40) })]] : []),
     ['hosts-ahead', ['n1, n2, n3', 'bbbbbbb'], 4],
-    { isInHistory: () => Promise.resolve(false) },
+    { checkout: outdatedCheckout },
   ))
 
 /** n2 was reinstalled, and the others still list it. */

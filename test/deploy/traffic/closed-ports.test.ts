@@ -13,6 +13,7 @@ import {
   renderTrafficLab,
   type TrafficLabFiles,
 } from './traffic-lab.ts'
+import { fakeCheckout } from '../../tools/fake-checkout.ts'
 
 interface Case {
   readonly before?: TrafficLabFiles
@@ -259,9 +260,7 @@ test('a first firewall may close a port that a service stops using in the same r
   const given = { before: proxy(5432), after: { ...proxy(5433), ...firewallServiceFile() }, sockets: fromPve2 }
   assert.is(verdict(await check(given)), 'warning')
   assert.is(
-    verdict(
-      await check({ ...given, request: { renderCommit: () => Promise.resolve(renderTrafficLab(given.before)) } }),
-    ),
+    verdict(await check({ ...given, request: { checkout: fakeCheckout(renderTrafficLab(given.before)) } })),
     'warning',
   )
   assert.is(verdict(await check({ ...given, before: proxy(5431) })), 'stop')

@@ -13,6 +13,7 @@ import {
   renderTrafficLab,
   type TrafficLabFiles,
 } from './traffic-lab.ts'
+import { fakeCheckout } from '../../tools/fake-checkout.ts'
 
 interface Case {
   /** cluster.fw after "enable: 1". */
@@ -201,9 +202,9 @@ for (const [title, given, expected] of cases) {
 
 test('the deployed commit decides whether a flow is new, even if the settings already had its port', async () => {
   const [before, after] = [proxy(443), proxy(80)]
-  const renderCommit = (): Promise<ReturnType<typeof renderTrafficLab>> => Promise.resolve(renderTrafficLab(before))
-  assert.is(verdict(await check({ before, after, request: { renderCommit } })), 'stop')
-  assert.is(verdict(await check({ before, after: proxy(443, 81), request: { renderCommit } })), 'warning')
+  const checkout = fakeCheckout(renderTrafficLab(before))
+  assert.is(verdict(await check({ before, after, request: { checkout } })), 'stop')
+  assert.is(verdict(await check({ before, after: proxy(443, 81), request: { checkout } })), 'warning')
 })
 
 test('the suggested rules let every flow pass, and are valid with many ports, both families and a subnet with host bits', async () => {

@@ -16,6 +16,7 @@ import { hostFilePath, startTestBench } from '../../deployment/bench.ts'
 import { buildGitLabFiles, plainDeployOptions, startGitLab, type GitLab } from '../../deployment/labs/git-lab.ts'
 import { installSimulatedCeph } from '../../deployment/labs/simulated-ceph.ts'
 import { renderSmallLab, webRenderer } from '../../deployment/labs/small-lab.ts'
+import { outdatedCheckout } from '../../tools/fake-checkout.ts'
 
 const banner = 'banner: { title: A banner, hosts: [nodes], layer: monitoring, files: [/etc/motd.d/banner] }\n'
 const labWithBanner = (text: string) => buildGitLabFiles(['n1'], banner, { 'nodes/etc/motd.d/banner': `${text}\n` })
@@ -35,7 +36,7 @@ async function release({ lab, reach, repository }: GitLab) {
     warnings: false,
   })
   const connect = await reach.connect(mergeSshRoutes(rendering, {}), { lab })
-  const who = { owner: 'test', run: 'test', token: 'token', isInHistory: () => Promise.resolve(false) }
+  const who = { owner: 'test', run: 'test', token: 'token', checkout: outdatedCheckout }
   return await releaseHosts({ rendering, hosts: ['n1'], apply: true, connect, ...who })
 }
 

@@ -51,11 +51,15 @@ export interface GitRepository {
   unfinishedCommit(): Promise<string | null>
   /** Points refs/quorate/unfinished to a commit, or deletes the ref if the commit is null. */
   setUnfinished(commit: string | null): Promise<void>
+  /** Whether the repository has the commit with this full hash. */
+  hasCommit(commit: string): Promise<boolean>
+  /** Lists the refs with these full names, and those below them. */
+  branches(...patterns: readonly string[]): Promise<readonly BranchRef[]>
   /** Whether a commit, given by its full hash, is `to` or one of its ancestors. False if the repository lacks either. */
   isAncestor(commit: string, to: string): Promise<boolean>
   /**
    * Whether a commit, given by its full hash, is in the history of `to`. A squash merge counts too, and is recognized
-   * by a later commit with the same tree. False if the repository does not have the commit.
+   * by a later commit with the same tree. False if the repository lacks either.
    */
   isInHistory(commit: string, to: string): Promise<boolean>
   isShallow(): Promise<boolean>
@@ -97,6 +101,17 @@ export interface CommitSummary {
   readonly subject: string
 }
 
+/** Names are full, such as "refs/heads/main". */
+export interface BranchRef {
+  readonly name: string
+  readonly commit: string
+  /** The ref that a symbolic ref points to. Otherwise empty. */
+  readonly target: string
+  /** Empty if the branch tracks none. */
+  readonly upstream: string
+  readonly isCheckedOut: boolean
+}
+
 /** Outside refs/heads, so it is not a branch and a clone does not fetch it. */
 export const lastDeployedCommitGitRef = 'refs/quorate/deployed'
 
@@ -134,6 +149,7 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
   })
   const [isInside, rawPrefix = ''] = output.split('\n')
   if (isInside !== 'true') return null
+  const knownCommits = new Map<string, Promise<boolean>>()
   const isCachedAncestor = cacheHistoryQuery((commit, to) => isAncestor(git, commit, to))
   return {
     prefix: rawPrefix.replace(/\/$/, ''),
@@ -165,6 +181,8 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
       if (commit === null) await git.raw('update-ref', '-d', unfinishedDeploymentGitRef)
       else await git.raw('update-ref', unfinishedDeploymentGitRef, commit)
     },
+    hasCommit: (commit) => getOrCompute(knownCommits, commit, () => hasCommit(git, commit)),
+    branches: (...patterns) => listBranches(git, patterns),
     isAncestor: isCachedAncestor,
     isInHistory: cacheHistoryQuery(
       async (commit, to) => (await isCachedAncestor(commit, to)) || (await isSquashed(git, commit, to)),
@@ -289,6 +307,20 @@ async function isShallow(git: SimpleGit): Promise<boolean> {
   return (await git.raw('rev-parse', '--is-shallow-repository')).trim() === 'true'
 }
 
+async function listBranches(git: SimpleGit, patterns: readonly string[]): Promise<readonly BranchRef[]> {
+  // The name of a ref cannot have a colon.
+  const format = '--format=%(refname):%(objectname):%(symref):%(upstream):%(HEAD)'
+  const lines = (await git.raw('for-each-ref', format, ...patterns)).split('\n').filter((line) => line !== '')
+  return lines.map((line) => {
+    const [name = '', commit = '', target = '', upstream = '', mark] = line.split(':')
+    return { name, commit, target, upstream, isCheckedOut: mark === '*' }
+  })
+}
+
+async function hasCommit(git: SimpleGit, commit: string): Promise<boolean> {
+  return isHash(commit) && (await findCommit(git, commit)) !== null
+}
+
 /** Returns the commit's hash, or null if git reports an error because the commit does not exist. */
 async function findCommit(git: SimpleGit, revision: string): Promise<string | null> {
   const known = verifiedCommits.get(git) ?? new Set()
@@ -355,7 +387,7 @@ async function isAncestor(git: SimpleGit, commit: string, to: string): Promise<b
 }
 
 async function isSquashed(git: SimpleGit, commit: string, to: string): Promise<boolean> {
-  if (!isHash(commit) || (await findCommit(git, commit)) === null) return false
+  if (!(await hasCommit(git, commit)) || (await findCommit(git, to)) === null) return false
   const [tree, since] = await Promise.all([
     git.raw('rev-parse', `${commit}^{tree}`),
     git.raw('log', '--format=%T', `${commit}..${to}`),

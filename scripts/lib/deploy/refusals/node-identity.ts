@@ -8,7 +8,7 @@ import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import type { HostComparison } from '../compare-with-hosts.ts'
-import { isFirstDeployment } from '../host-commits.ts'
+import { isFirstDeployment } from '../commit-records.ts'
 import { listPlannedChanges, plannedFileText } from '../step-writes.ts'
 
 const orRenameServer =

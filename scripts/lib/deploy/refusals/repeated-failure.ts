@@ -37,7 +37,7 @@ export async function refuseRepeatedFailure(run: DeploymentRun, state: RolloutSt
     names: changes.map(formatHostPath),
     steps: planned.filter((step) => listChangesOfStep(step).some((change) => changes.includes(change))),
   }))
-  const failed = candidates.length === 0 ? null : ((await run.renderCommit?.(record.commit)) ?? null)
+  const failed = candidates.length === 0 ? null : ((await run.checkout?.render(record.commit)) ?? null)
   if (failed === null) return
 
   const repeated: typeof candidates = []

@@ -5,10 +5,11 @@ import type { ServiceNetworkFlow } from '../../bundle/lab-traffic.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
+import { readHostCommits } from '../../hosts/state/host-commits.ts'
 
 export type TrafficRun = Pick<
   DeploymentRun,
-  'target' | 'renderers' | 'renderCommit' | 'acceptOutage' | 'deployerHosts' | 'session'
+  'target' | 'renderers' | 'checkout' | 'acceptOutage' | 'deployerHosts' | 'session'
 >
 
 export interface TrafficFindings {
@@ -39,11 +40,12 @@ export function formatSortedShortList(items: readonly string[], maximum = 6): st
  * no commit is recorded or one cannot be rendered.
  */
 export async function renderDeployedFlows(run: TrafficRun, state: RolloutState): Promise<ServiceNetworkFlow[] | null> {
-  const commits = new Set([...state.facts.values()].flatMap(({ deployed }) => deployed?.commit ?? []))
+  const hostCommits = readHostCommits(state.facts.values())
+  const commits = new Set([...state.facts.keys()].flatMap((host) => hostCommits.exactCommitOf(host) ?? []))
   if (commits.size === 0) return null
   const flows: ServiceNetworkFlow[] = []
   for (const commit of commits) {
-    const rendering = /^[0-9a-f]{40,64}$/.test(commit) ? await run.renderCommit?.(commit) : null
+    const rendering = /^[0-9a-f]{40,64}$/.test(commit) ? await run.checkout?.render(commit) : null
     if (rendering === null || rendering === undefined) return null
     flows.push(...(rendering.traffic?.flows ?? []))
   }

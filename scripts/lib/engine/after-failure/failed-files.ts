@@ -19,7 +19,7 @@ import { formatHostPath } from '../../hosts/host-path.ts'
 export async function recordFailedSteps(run: DeploymentRun, outcome: DeployOutcome): Promise<DeployOutcome> {
   const { session, commit, progress } = run
   const { failure } = outcome
-  if (commit === null || run.renderCommit === undefined || failure === null || !hasStartedStep(outcome)) return outcome
+  if (commit === null || run.checkout === undefined || failure === null || !hasStartedStep(outcome)) return outcome
   const changes = (progress.rollout?.waves ?? []).flatMap(mergeSameHostStepsInWave).flatMap((step) => {
     const result = progress.stepResults.get(step.id)
     return isCausedByFiles(result) ? [listSuspectChanges(step, result.why)] : []

@@ -10,10 +10,10 @@ import type { HostConfigBundle, LabRendering, SshRoute } from '../../bundle/rend
 import type { RunningParts } from '../../hosts/state/assumed-state.ts'
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import type { FileSerialNumber, DesiredFile } from '../../hosts/state/desired-file.ts'
-import type { DeployedCommitRecord, LabFacts } from '../../hosts/state/facts.ts'
+import type { DeployedCommitRecord, LabFacts, UndoneCommit } from '../../hosts/state/facts.ts'
 import { isServicePartOfGroupMember, buildMidRolloutHostBundle } from '../../hosts/state/mid-rollout.ts'
 import type { RolloutProgressLookup } from '../../hosts/groups/rollout-checks.ts'
-import { omitUndefined } from '../../../../renderers/shared/collections.ts'
+import { omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 import type { CoManagedFileWrite } from './step-result.ts'
 
 export interface RolloutState {
@@ -66,6 +66,8 @@ export interface RolloutState {
   readonly commit: string | null
   /** By host, the commit that its record keeps while it is between two commits, or after its steps were rolled back. */
   readonly lastCommits?: PerHost<string>
+  /** By host, the commits that it has had and that the history of this one lacks. */
+  readonly undoneCommits?: PerHost<readonly UndoneCommit[]>
   /** The hosts that no step writes to, but whose record of their commit or of a failure would refuse a later commit. */
   readonly staleRecords?: ReadonlySet<string>
   /** The parts whose step is confirmed, by host. */
@@ -78,7 +80,8 @@ export interface RolloutState {
 export function buildDeployedRecord(state: RolloutState, host: string, isComplete: boolean): DeployedCommitRecord {
   const commit = isComplete ? state.commit : null
   const lastCommit = commit === null ? state.lastCommits?.[host] : undefined
-  return omitUndefined({ commit, lastCommit, rollout: state.rollout.digest, at: state.deployedAt })
+  const undone = unlessEmpty(state.undoneCommits?.[host] ?? [])
+  return omitUndefined({ commit, lastCommit, undone, rollout: state.rollout.digest, at: state.deployedAt })
 }
 
 export function markRolloutStepConfirmed(

@@ -147,9 +147,18 @@ export interface DeployedCommitRecord {
   readonly commit: string | null
   /** If `commit` is null: the last commit that was completely deployed to the host. Older releases do not write it. */
   readonly lastCommit?: string
+  /** The last commits that the host has had and that the history of its commit lacks, oldest first. Absent if none. */
+  readonly undone?: readonly UndoneCommit[]
   readonly rollout: string
   /** ISO 8601. */
   readonly at: string
+}
+
+/** A commit that a deployment has replaced without containing it, as a rollback does. */
+export interface UndoneCommit {
+  readonly commit: string
+  /** The commit of that deployment. */
+  readonly by: string
 }
 
 export type ConfigGenerationState = HostStatusReply['generation'][number]['state']

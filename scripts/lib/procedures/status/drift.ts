@@ -7,13 +7,15 @@ import { backupJobsPath } from '../../bundle/guests/withhold-guests.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { queryCephStatus, type CephStatus } from '../../proxmox/ceph/read-cluster.ts'
 import { queryGuestGroupStatus, type GuestGroupStatus } from '../../hosts/groups/endpoint-probe.ts'
-import { findExpectedCommit, findHostsOnOlderCommit, type DeployedCommitHistory } from '../../hosts/outdated-hosts.ts'
-import { readLastCommit } from '../../deploy/host-commits.ts'
+import { findHostsOnOlderCommit } from '../../hosts/outdated-hosts.ts'
+import { readHostCommits, type HostCommits } from '../../hosts/state/host-commits.ts'
+import type { GuestNameHistory } from '../../bundle/guests/guest-renames.ts'
+import type { Checkout } from '../../bundle/revisions/checkout.ts'
 import { queryRemovedGuests } from '../../proxmox/guests/removed-guests.ts'
 import { holdHaFiles } from '../../proxmox/cluster/major-upgrade-hold.ts'
 import { findDriftedFiles } from '../../hosts/state/assess.ts'
 import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
-import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import type { SshHostConnector } from '../../ssh/remote.ts'
 import type { Session } from '../../hosts/session.ts'
@@ -83,6 +85,16 @@ export interface LabDriftStatus extends DriftDetails {
   readonly finalBackups?: readonly FinalBackup[]
 }
 
+export interface QueriedLabStatus extends LabDriftStatus {
+  /** Of the hosts in `hosts` that have answered. No JSON document has it. */
+  readonly commits: HostCommits
+}
+
+/** What the lab's git repository knows. */
+export interface LabHistory extends GuestNameHistory {
+  readonly checkout?: Checkout
+}
+
 /** Times are in ISO 8601. */
 export interface MaintenanceStatus extends Pick<MaintenanceRecord, 'node' | 'state'> {
   readonly since: string
@@ -122,22 +134,20 @@ export async function queryLabDriftStatus(
   rendering: LabRendering,
   only: readonly string[],
   connect: SshHostConnector,
-  history?: DeployedCommitHistory,
+  history: LabHistory = {},
   probesGroups = false,
   renderers: readonly Renderer[] = [],
   readSecrets?: SecretsReader,
-): Promise<LabDriftStatus> {
+): Promise<QueriedLabStatus> {
   return await withHosts(mergeSshRoutes(rendering, {}), { connect }, async ({ session, commands, clock }) => {
     const isOther = (host: string) => rendering.hosts[host]?.os === 'other'
     const others = (only.length > 0 ? only.toSorted() : Object.keys(rendering.hosts)).filter(isOther)
     const selected = only.length > 0 ? only.filter((host) => !isOther(host)) : null
     const all = await inspectSelectedHosts(session, rendering, selected)
-    const renderCommit = async (commit: string) => (await history?.render(commit)) ?? null
+    const { checkout } = history
     const deployedCommit =
-      history === undefined || all.stopped.size === 0
-        ? null
-        : await findExpectedCommit([...all.facts.values()], history)
-    const versions = { target: rendering, renderers, deployedCommit, renderCommit }
+      all.stopped.size === 0 ? null : await readHostCommits(all.facts.values(), checkout).findExpectedCommit()
+    const versions = { target: rendering, renderers, deployedCommit, checkout }
     const stoppedGuests = await listPendingChanges(session, versions, all)
     const hosts = (selected ?? [...all.facts.keys(), ...all.unreachable.keys(), ...all.stopped.keys()]).toSorted()
     const replaced = findReplacedGuests(all.facts, rendering)
@@ -146,12 +156,11 @@ export async function queryLabDriftStatus(
     const { facts } = hold
     const inspected = { ...all, facts, replaced }
 
-    const outdatedHosts = history && (await findHostsOnOlderCommit([...facts.values()], hold.target, history))
+    const commits = readHostCommits(facts.values(), checkout)
+    const outdatedHosts = checkout && (await findHostsOnOlderCommit([...facts.values()], hold.target, checkout))
     const manifests = [...facts.values()].flatMap(({ manifest }) => manifest ?? [])
     const tasks = await queryPartTasks(session, manifests)
-    const removedGuests = await queryRemovedGuests(commands, facts, rendering, (fact) =>
-      isAheadOfCheckout(fact, history),
-    )
+    const removedGuests = await queryRemovedGuests(commands, facts, rendering, checkout)
     const unreachable = new Set(inspected.unreachable.keys())
     const groups = probesGroups ? await queryGuestGroupStatus(session, rendering, unreachable) : {}
     const nodes = hosts.filter((host) => rendering.hosts[host]?.kind === 'node')
@@ -175,7 +184,7 @@ export async function queryLabDriftStatus(
 
     const driftedFiles = groupByKey(findDriftedFiles(facts), ({ host }) => host)
     const problems = [...tasks, ...storageProblems.flat()]
-    const findings = { ...inspected, rendering, hold, driftedFiles, removedGuests, problems, live }
+    const findings = { ...inspected, rendering, commits, hold, driftedFiles, removedGuests, problems, live }
     const states: Record<string, HostDriftStatus> = {}
     for (const host of hosts)
       states[host] = { ...toHostStatus(findings, host), ...omitUndefined({ behind: outdatedHosts?.get(host) }) }
@@ -192,6 +201,7 @@ export async function queryLabDriftStatus(
       format: 1,
       lab: rendering.lab,
       hosts: states,
+      commits,
       groups: Object.keys(groups).length > 0 ? groups : undefined,
       ceph: ceph ?? undefined,
       rebuild: rebuild ?? undefined,
@@ -286,9 +296,4 @@ export function haveAllHostsAnswered({ hosts, maintenance, stoppedGuests = {} }:
 
 export function hasStuckRollback({ hosts }: Pick<LabDriftStatus, 'hosts'>): boolean {
   return Object.values(hosts).some(({ stuckRollback }) => stuckRollback !== undefined)
-}
-
-async function isAheadOfCheckout(fact: HostFacts, history: DeployedCommitHistory | undefined): Promise<boolean> {
-  const commit = readLastCommit(fact)
-  return commit !== null && history !== undefined && (await history.isAheadOfCheckout(commit))
 }

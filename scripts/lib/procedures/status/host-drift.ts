@@ -19,6 +19,7 @@ import {
   type HealthCheckStatus,
   type LiveGuest,
 } from '../../hosts/state/host-problems.ts'
+import type { HostCommits } from '../../hosts/state/host-commits.ts'
 import { omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 
 export interface HostDriftStatus {
@@ -62,6 +63,7 @@ export interface HostDriftStatus {
 /** What was found out about all hosts. */
 interface LabFindings extends InspectionWithStoppedGuests {
   readonly rendering: LabRendering
+  readonly commits: HostCommits
   readonly hold: HaFileHold
   readonly driftedFiles: ReadonlyMap<string, readonly FileDrift[]>
   readonly removedGuests: ReadonlyMap<string, readonly string[]>
@@ -84,7 +86,7 @@ export function toHostStatus(findings: LabFindings, host: string): HostDriftStat
   const status = omitUndefined({
     reachable: true,
     why: null,
-    commit: fact.deployed?.commit ?? null,
+    commit: findings.commits.exactCommitOf(host),
     deployedAt: fact.deployed?.at ?? null,
     drift: findings.driftedFiles.get(host)?.map(({ path, kind }) => ({ path, kind })) ?? [],
     units: unlessEmpty(units),

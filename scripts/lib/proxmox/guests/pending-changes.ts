@@ -1,9 +1,10 @@
 /** Lists the changes that wait for stopped guests. */
 import type { PerHost, Renderer } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
+import type { Checkout } from '../../bundle/revisions/checkout.ts'
 import type { GuestFiles } from '../../hosts/client/guest-files.ts'
 import type { Session } from '../../hosts/session.ts'
-import { findNewestDeployedCommit } from '../../hosts/outdated-hosts.ts'
+import { readHostCommits } from '../../hosts/state/host-commits.ts'
 import { listGuestVmids, readGuestFiles, summarizeGuestFiles } from '../../hosts/state/guest-files.ts'
 import { sortedEntries, groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { InspectionWithStoppedGuests, StoppedGuest } from './stopped-guests.ts'
@@ -37,7 +38,7 @@ export interface PendingChangesInput {
   readonly renderers: readonly Renderer[]
   /** The commit that last reached all hosts, as far as this clone knows. */
   readonly deployedCommit?: string | null | undefined
-  renderCommit?(commit: string): Promise<LabRendering | null>
+  readonly checkout?: Checkout | undefined
 }
 
 /** The user's own files that say who may log in or connect. quorate cannot tell what a change to one of them means. */
@@ -55,7 +56,7 @@ export async function listPendingChanges(
 ): Promise<ReadonlyMap<string, StoppedGuestWithChanges>> {
   const { target, renderers } = input
   const records = await readGuestFiles(session, target, facts, [...stopped.keys()])
-  const commits = [input.deployedCommit ?? null, findNewestDeployedCommit([...facts.values()])]
+  const commits = [input.deployedCommit ?? null, readHostCommits(facts.values()).newest]
   const last = records.size === stopped.size ? null : await renderFirstCommit(input, commits)
   const lastNames = new Map(last === null ? [] : [...listGuestVmids(last.lab)].map(([name, vmid]) => [vmid, name]))
   const guests = new Map<string, StoppedGuestWithChanges>()
@@ -79,7 +80,7 @@ export function toStoppedGuestsKey(guests: ReadonlyMap<string, StoppedGuestWithC
 
 async function renderFirstCommit(input: PendingChangesInput, commits: readonly (string | null)[]) {
   for (const commit of new Set(commits)) {
-    const lab = commit === null ? null : await input.renderCommit?.(commit)
+    const lab = commit === null ? null : await input.checkout?.render(commit)
     if (lab != null) return { commit, lab }
   }
   return null

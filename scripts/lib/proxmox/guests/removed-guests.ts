@@ -1,6 +1,8 @@
 /** Guests that were removed from the lab keep running until an administrator decides what to do with them. */
 import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
+import { isNewer, type Checkout } from '../../bundle/revisions/checkout.ts'
+import { readHostCommits } from '../../hosts/state/host-commits.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { PveQueryRunner } from '../pvesh.ts'
 import { readGuestStorageUses, describeLentVolume, listLentVolumes, type ConfiguredGuest } from '../storage-users.ts'
@@ -11,18 +13,19 @@ import { nullForFailure } from '../../failure.ts'
 import { getOwn } from '../../../../renderers/shared/collections.ts'
 
 /**
- * Returns the notes by node. Asks only the nodes that have such a guest. A node that `isAhead` of the checkout gets no
+ * Returns the notes by node. Asks only the nodes that have such a guest. A node with a newer commit gets no
  * notes, because its guests may be in a commit that has not been pulled.
  */
 export async function queryRemovedGuests(
   commands: PveQueryRunner,
   facts: LabFacts,
   lab: LabRendering,
-  isAhead: (fact: HostFacts) => Promise<boolean>,
+  checkout: Checkout | undefined,
 ): Promise<ReadonlyMap<string, readonly string[]>> {
+  const commits = readHostCommits(facts.values(), checkout)
   const nodes = [...facts.values()].filter((fact) => describeRemovedGuests(fact, lab).length > 0)
   const notes = await mapConcurrently(nodes, async (fact): Promise<readonly [string, readonly string[]]> => {
-    if (await isAhead(fact)) return [fact.host, []]
+    if (checkout !== undefined && isNewer(await commits.relationTo(fact.host))) return [fact.host, []]
 
     const cluster = await readGuestStorageUses(commands, fact.host).catch(nullForFailure)
     return [fact.host, describeRemovedGuests(fact, lab, cluster?.guests)]
