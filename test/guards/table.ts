@@ -28,6 +28,12 @@ const tested: GuardTable['tested'] = {
     ['refuseUndestroyable', 'no waiver destroys a guest that is protected'],
     ['planDestruction: refuseUndestroyable', 'no waiver destroys a guest that is protected'],
   ],
+  'deploy/destruction/pool-gate': [
+    ['passGate', 'a guest is not destroyed while the other member is stopped'],
+    ['assertGuestSafeToInterrupt', 'the last healthy member is not migrated'],
+    ['destroyGuest: refuseIfStillNeeded #1', 'a guest is not shut down if the other member fails during the steps'],
+    ['destroyGuest: refuseIfStillNeeded #2', 'a guest is started again if the other member fails during the final backup'],
+  ],
   'deploy/destruction/failures': [
     ['shutDown: refuseUnreachableNodes', 'a guest runs again if a node accepts no new connection'],
     ['shutDown: guests-still-running', 'a guest runs again if it does not shut down'],

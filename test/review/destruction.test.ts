@@ -32,6 +32,15 @@ test('the review warns, and names the disks and the storage of the final backup'
   assert.match(describeWiki(destroyed, waived), /^loss guest-destroyed: If it still exists/)
 })
 
+test('the review says neither that the configuration of a destroyed guest stays, nor that its services keep running', () => {
+  const before = applyMergePatch(everydayLab, { 'services/hosts.yaml': { network: 'lan', hosts: ['guests'] } })
+  const review = (keys: Json) => reviewCommentBody(reviewEdit(before, applyMergePatch(before, { [wiki]: keys })))
+
+  assert.match(review(null), 'Leaves services running on')
+  assert.match(review({ destroy: 'wiki' }), 'guest 110 leaves the lab')
+  assert.not.match(review({ destroy: 'wiki' }), /services running|keep running|stays/)
+})
+
 test('a file that is renamed as it gets the key destroys nothing', () => {
   const renamed = { ...deleted, 'guests/old.yaml': applyMergePatch(everydayLab, { [wiki]: { destroy: 'old' } })[wiki]! }
   const details = planEdit(everydayLab, renamed).effects.map(({ detail }) => detail)

@@ -46,6 +46,7 @@ export const oneNodeFiles: readonly string[] = [
   'published-guest',
   'realms',
   'restore-test',
+  'spared-guests',
   'status',
   'storage-options',
   'users',
@@ -65,6 +66,8 @@ export const alwaysQuick: readonly string[] = [
   'guards/exceptions-on-hosts.test.ts',
   // The quorum gate.
   'deploy/without.test.ts',
+  // The same gate for a destruction, and its report.
+  'deploy/destruction/last-member.test.ts',
   // Lockouts, and their rollback by the timer.
   'engine/verify-ssh-access.test.ts',
 ]
