@@ -32,15 +32,21 @@ function hasIndependentLinks(lab: Lab): boolean {
 }
 
 /** corosync logs "A processor failed" when a node stops responding, but not after a clean shutdown (totemsrp.c). */
+const stableDays = 14
+
 const stableRingScript = [
   'log() { journalctl --quiet --no-pager --unit corosync.service "$@"; }',
-  '[ -n "$(log --until -14d | head -n 1)" ] || { echo "its log does not go back that far"; exit 1; }',
-  '! log --since -14d | grep -F "A processor failed"',
+  `[ -n "$(log --until -${stableDays}d | head -n 1)" ] || { echo "its log does not go back that far"; exit 1; }`,
+  `! log --since -${stableDays}d | grep -F "A processor failed"`,
 ].join('; ')
 
 /** Prevents HA from being enabled in a cluster whose nodes have recently lost contact. */
 export const haWatchdogRisk: PartRisk = {
   id: 'watchdog',
   what: 'HA turns on the watchdog, which resets a node that has no quorum for a minute',
-  unless: defineProbe({ title: 'corosync has lost no node for 14 days', run: ['sh', '-c', stableRingScript] }),
+  unless: defineProbe({
+    title: `corosync has lost no node for ${stableDays} days`,
+    run: ['sh', '-c', stableRingScript],
+  }),
+  periodDays: stableDays,
 }

@@ -74,6 +74,8 @@ export interface PartRisk {
   /** A one-sentence description of the risk. */
   readonly what: string
   readonly unless: Probe
+  /** How far the probe looks back. For so long after its destruction, a guest brings the risk back without the probe. */
+  readonly periodDays?: number
 }
 
 /**

@@ -4,9 +4,6 @@ import { holdHaFiles } from '../proxmox/cluster/major-upgrade-hold.ts'
 import {
   listIgnoredHaGuests,
   findMaintenance,
-  collectRecoveries,
-  listVmidsInState,
-  unfinishedStates,
   listHostsDownForMaintenance,
   listOpenWork,
 } from '../hosts/open-work/list.ts'
@@ -30,6 +27,7 @@ import { isLossAccepted } from './refusals/backups.ts'
 import { withholdReplacedGuests } from './replaced-guests.ts'
 import { listReturningGuests } from '../hosts/open-work/destructions.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
+import { indexGuestStates, isRestoreUnfinished, listVmidsWhere, type GuestState } from '../hosts/state/guest-state.ts'
 
 export async function applyHolds(unrestricted: DeploymentRun, inspected: LabFacts): Promise<ResumeInput> {
   const rest = withholdReplacedGuests(unrestricted, inspected)
@@ -53,21 +51,21 @@ export async function applyHolds(unrestricted: DeploymentRun, inspected: LabFact
 async function applyGuestHolds(run: DeploymentRun, facts: LabFacts): Promise<DeploymentRun> {
   const { target } = run
   // The list is older than the lease, so another run may have restored some of them.
-  const restored = [...collectRecoveries(facts).values()].filter(
-    ({ node, record }) => node !== null && !unfinishedStates.includes(record.state),
-  )
-  const unrestoredVmids = (run.unrestoredVmids ?? []).filter((vmid) => !restored.some((each) => each.vmid === vmid))
+  const isRecovered = (state: GuestState) =>
+    state.recovery !== undefined && state.node !== null && !isRestoreUnfinished(state)
+  const restored = listVmidsWhere(facts, isRecovered)
+  const unrestoredVmids = (run.unrestoredVmids ?? []).filter((vmid) => !restored.includes(vmid))
   const recreated = listRecreatedVmids(run, facts)
   const returning = listReturningGuests(facts, run).map(({ guest }) => guest)
   const isRestoredNow = ({ name }: OrderedGuest) => facts.has(name) && isSelectedByOnly(run, name)
   const provided = [...recreated, ...returning.filter(isRestoredNow).map(({ vmid }) => vmid)]
   const awaited = [
     ...unrestoredVmids,
-    ...listVmidsInState(facts, unfinishedStates),
+    ...listVmidsWhere(facts, isRestoreUnfinished),
     ...returning.map(({ vmid }) => vmid),
   ]
   const unfinished = unique(awaited).filter((vmid) => !provided.includes(vmid))
-  const empty = [...recreated, ...listVmidsInState(facts, ['empty'])]
+  const empty = [...recreated, ...listVmidsWhere(facts, ({ areBackupsHeld }) => areBackupsHeld)]
   const cachingRun = { ...run, commands: { ...run.commands, ...cacheQueries(run.commands) } }
   const withoutBackups: number[] = []
   for (const guest of target.guestOrder ?? []) {
@@ -125,11 +123,11 @@ export function refuseUnreachableRestoredGuests(
   inspection: LabInspection,
   returning: readonly string[],
 ): void {
-  const recoveries = collectRecoveries(inspection.facts)
+  const states = indexGuestStates(inspection.facts)
   const names: string[] = []
   for (const { name, vmid } of target.guestOrder ?? []) {
-    const recovery = recoveries.get(vmid)
-    const isUnfinished = recovery?.node != null && unfinishedStates.includes(recovery.record.state)
+    const state = states.get(vmid)
+    const isUnfinished = state?.node != null && isRestoreUnfinished(state)
     if (isUnfinished && inspection.unreachable.has(name) && !returning.includes(name)) names.push(name)
   }
   if (names.length === 0) return

@@ -9,6 +9,7 @@ import { findLastFailedDeployment } from '../hosts/open-work/list.ts'
 import { findRepeatedChanges } from '../engine/after-failure/failed-files.ts'
 import type { HostFacts, LabFacts } from '../hosts/state/facts.ts'
 import { isDpkgRequirement } from '../../../renderers/shared/model/part.ts'
+import { listVmidsWhere } from '../hosts/state/guest-state.ts'
 
 /** The parts whose files another commit has failed to deploy. The failed commit itself has no correction to wait for. */
 export function listFailedParts({ commit }: DeployRequest, facts: LabFacts, changes: readonly FileChange[]): string[] {
@@ -19,9 +20,9 @@ export function listFailedParts({ commit }: DeployRequest, facts: LabFacts, chan
 
 /** The guests that an earlier run tried to create. */
 export function listUnfinishedGuests(facts: LabFacts, { guests = {} }: LabRendering): readonly string[] {
-  const begun = new Set<number>()
-  for (const { vmid, recordedState, hasCreationFailed } of [...facts.values()].flatMap((fact) => fact.guests ?? []))
-    if (recordedState === 'making' || recordedState === 'stopped' || hasCreationFailed === true) begun.add(vmid)
+  const begun = new Set(listVmidsWhere(facts, ({ kind }) => kind === 'creating'))
+  for (const { vmid, hasCreationFailed } of [...facts.values()].flatMap((fact) => fact.guests ?? []))
+    if (hasCreationFailed === true) begun.add(vmid)
   return Object.keys(filterValues(guests, ({ vmid }, host) => begun.has(vmid) && facts.get(host)?.isUncreated === true))
 }
 

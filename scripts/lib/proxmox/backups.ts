@@ -18,6 +18,7 @@ import {
   type PveStorageVolume,
 } from './storages.ts'
 import { isNamedAs } from './guest-kinds.ts'
+import { isSameBackup } from '../hosts/client/destructions.ts'
 
 export interface BackupStorageLocation {
   readonly storage: string
@@ -142,6 +143,14 @@ export async function listBackupsOnStorage(
   } catch (error) {
     return asFailure(error).failure.what
   }
+}
+
+/** Finds the backup that a record names, on its own storage or else on any other one. */
+export function findRecordedBackup<Backup extends StoredBackup>(
+  backups: readonly Backup[],
+  volume: string | undefined,
+): Backup | undefined {
+  return backups.find(({ id }) => id === volume) ?? backups.find(({ id }) => isSameBackup(id, volume))
 }
 
 export function isBackupVolume(id: string): boolean {

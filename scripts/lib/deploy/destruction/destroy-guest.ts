@@ -9,8 +9,8 @@ import { listSshRouteEndpoints } from '../../bundle/ssh-route.ts'
 import type { LockedRun } from '../../engine/run.ts'
 import { asFailure, reasonOf, refused, reworded } from '../../failure.ts'
 import { writeDestructionRecord, type DestructionRecord } from '../../hosts/client/destructions.ts'
-import { isUnfinishedDestruction } from '../../hosts/open-work/destructions.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
+import type { GuestDestruction } from '../../hosts/state/guest-state.ts'
 import { refuseIfStopped } from '../../hosts/stop.ts'
 import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
@@ -36,6 +36,8 @@ import { findGuestNow, releaseBackup, settleDestruction } from './settle-destruc
 /** HA's managers run every ten seconds, and a regular backup may hold the guest's lock. */
 const releaseSeconds = 600
 
+export type EarlierDestruction = Pick<GuestDestruction, 'stage' | 'record'>
+
 /** One attempt to destroy a guest. */
 interface Attempt {
   readonly run: LockedRun
@@ -53,9 +55,9 @@ export async function destroyGuest(
   run: LockedRun,
   facts: LabFacts,
   guest: DoomedGuest,
-  earlier: DestructionRecord | undefined,
+  earlier: EarlierDestruction | undefined,
 ): Promise<DestructionRecord> {
-  const pools = unlessEmpty(listFormerPools(run, facts, guest.name, earlier))
+  const pools = unlessEmpty(listFormerPools(run, facts, guest.name, earlier?.record))
   const record = omitUndefined({ ...(await createRecord(run, guest, earlier)), pools })
   const attempt: Attempt = { run, facts, guest, record }
   try {
@@ -80,14 +82,15 @@ export async function destroyGuest(
 async function createRecord(
   run: LockedRun,
   guest: DoomedGuest,
-  earlier: DestructionRecord | undefined,
+  previous: EarlierDestruction | undefined,
 ): Promise<DestructionRecord> {
   const { name, tool, config } = guest
-  const unfinished = earlier !== undefined && isUnfinishedDestruction({ record: earlier }) ? earlier : undefined
+  const { stage, record: earlier } = previous ?? {}
+  const unfinished = stage === 'stopping' || stage === 'removing' ? earlier : undefined
   if (unfinished !== undefined) await disarmStartTimer(run.commands, guest)
   if (unfinished?.backup !== undefined) await releaseBackup(run, guest.node, unfinished.backup)
   const kept = unfinished === undefined && earlier?.backup !== undefined ? [earlier.backup] : []
-  const failed = unfinished ?? (earlier?.state === 'returned' && earlier.backup === undefined ? earlier : undefined)
+  const failed = unfinished ?? (stage === 'not-begun' || stage === 'called-off' ? earlier : undefined)
 
   return omitUndefined({
     state: 'stopping',
@@ -100,6 +103,7 @@ async function createRecord(
     earlierBackups: unlessEmpty([...(earlier?.earlierBackups ?? []), ...kept]),
     references: mergeReferences(unfinished?.references, await readGuestReferences(run, guest)),
     risks: failed?.risks,
+    pruning: earlier?.name === name ? earlier.pruning : undefined,
   })
 }
 

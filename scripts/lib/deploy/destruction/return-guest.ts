@@ -4,14 +4,13 @@ import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-gu
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { asFailure, refused, reworded, type FailureError } from '../../failure.ts'
 import {
-  isDestroyed,
   listFormerlyDestroyedGuests,
   listReturningGuests,
   type FormerlyDestroyedGuest,
-  type GuestDestruction,
 } from '../../hosts/open-work/destructions.ts'
-import { collectRecoveries, listOpenWork } from '../../hosts/open-work/list.ts'
+import { listOpenWork } from '../../hosts/open-work/list.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
+import type { GuestDestruction, GuestState } from '../../hosts/state/guest-state.ts'
 import { formatGuestLabel, isNamedAs } from '../../proxmox/guest-kinds.ts'
 import { findAnsweringAddresses } from '../../proxmox/guests/needs/addresses.ts'
 import type { RestoreContext } from '../restore/request.ts'
@@ -22,10 +21,9 @@ const pingSeconds = 1
 /** Returns the names of those that are part of the run. Throws a FailureError if another guest has taken the VMID of one. */
 export function findGuestsToBringBack(run: DeploymentRun, facts: LabFacts): readonly string[] {
   const isIncluded = ({ guest }: FormerlyDestroyedGuest) => !run.without.includes(guest.name)
-  const isTaken = ({ guest, destruction }: FormerlyDestroyedGuest) => {
-    const { node, currentName, isBeingRestored, record } = destruction
+  const isTaken = ({ guest, state, destruction: { currentName, record } }: FormerlyDestroyedGuest) => {
     const isSame = currentName === record.pveName || isNamedAs(currentName, guest.vmid, guest.name)
-    return isDestroyed(destruction) && node !== null && !isBeingRestored && !isSame
+    return state.kind === 'reappeared' && !isSame
   }
 
   const taken = listFormerlyDestroyedGuests(facts, run.target).filter(isIncluded).find(isTaken)
@@ -47,11 +45,12 @@ export async function planReturn(
   run: DeploymentRun,
   facts: LabFacts,
   guest: OrderedGuest,
-  { node, record }: Pick<GuestDestruction, 'node' | 'record'>,
+  state: GuestState,
+  { stage, record }: GuestDestruction,
 ): Promise<GuestReturn> {
-  const { name, vmid } = guest
+  const { name } = guest
   const context = createRestoreContext(run, facts, name)
-  const found = { guest, node, record: collectRecoveries(facts).get(vmid)?.record, destruction: record }
+  const found = { guest, node: state.node, state, destruction: stage === 'destroyed' ? record : undefined }
   const { gaps, operations } = await planGuestRestore(context, found, []).catch((error: unknown) => {
     throw explainRefusal(error, guest, record.backup)
   })
@@ -112,7 +111,11 @@ export async function refuseTakenAddress({ commands }: DeploymentRun, guest: Ord
   })
 }
 
-function vmidTakenError({ guest, destruction: { node, currentName } }: FormerlyDestroyedGuest): FailureError {
+function vmidTakenError({
+  guest,
+  state: { node },
+  destruction: { currentName },
+}: FormerlyDestroyedGuest): FailureError {
   const { name, vmid } = guest
   const other = currentName === null ? 'an unnamed guest' : `"${currentName}"`
   return refused('guest-conflict', name, {

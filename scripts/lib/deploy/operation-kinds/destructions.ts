@@ -8,23 +8,21 @@ import { writeDestructionRecord, type DestructionRecord } from '../../hosts/clie
 import { markGuestsAsCreated } from '../../hosts/client/proxmox-guests.ts'
 import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import {
-  collectDestructions,
-  isDestroyed,
-  isUnfinishedDestruction,
+  closeDestructionRecord,
   listFormerlyDestroyedGuests,
   listReturningGuests,
   type FormerlyDestroyedGuest,
-  type GuestDestruction,
 } from '../../hosts/open-work/destructions.ts'
 import { estimateDestruction, estimateReturn } from '../../hosts/operations/durations.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
+import { listGuestStates, type GuestState } from '../../hosts/state/guest-state.ts'
 import { waitForLogin } from '../../hosts/wait-for-login.ts'
 import { formatGuestLabel, isNamedAs, kindOf } from '../../proxmox/guest-kinds.ts'
 import { queryGuestPower } from '../../proxmox/guest-power.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { classifyGuestToDestroy, type GuestToDestroy } from '../destruction/classify.ts'
-import { destroyGuest } from '../destruction/destroy-guest.ts'
+import { destroyGuest, type EarlierDestruction } from '../destruction/destroy-guest.ts'
 import { listOwnVolumes } from '../destruction/doomed-guest.ts'
 import { cannotDestroyError, refuseUndestroyable } from '../destruction/obstacles.ts'
 import { assertPoolsWillSpare, listFormerPools } from '../destruction/former-groups.ts'
@@ -34,8 +32,11 @@ import { clearRemains, findGuestNow, findRemains, settleDestruction } from '../d
 import { createRunOutlook } from '../guest-needs/run-outlook.ts'
 import { defineBookkeeping, defineOperation } from './define.ts'
 import { listServicePartRisks } from '../../bundle/risks.ts'
+import { readPruningOfGuest } from '../refusals/returning-backups.ts'
 
 const bootSeconds = 300
+
+type DestroyingGuest = Extract<GuestState, { kind: 'destroying' }>
 
 /** The plan counts such a guest as new. Once it runs, the hosts are inspected again, and its files are compared as usual. */
 export const returningGuests: OperationKind = {
@@ -51,9 +52,9 @@ function planReturningGuest(
   facts: LabFacts,
   returning: FormerlyDestroyedGuest,
 ): DeployOperation {
-  const { guest, destruction } = returning
+  const { guest, state, destruction } = returning
   const { name, vmid } = guest
-  const isUnfinished = isUnfinishedDestruction(destruction)
+  const isUnfinished = state.kind === 'destroying'
 
   return defineOperation('restore-guest', name, {
     title: isUnfinished ? 'call off its destruction, or restore it' : `restore from ${destruction.record.backup}`,
@@ -69,23 +70,25 @@ function planReturningGuest(
 
     async check() {
       if (isUnfinished) return
-      const { gaps } = await planReturn(planned, facts, guest, destruction)
+      const { gaps } = await planReturn(planned, facts, guest, state, destruction)
       reportWarningsOnce(planned, gaps.length === 0 ? [] : [`check ${name} after its restore: ${gaps.join('; ')}`])
-      if (destruction.node === null) await refuseTakenAddress(planned, guest)
+      if (state.node === null) await refuseTakenAddress(planned, guest)
     },
 
     async run({ run }) {
       const unfinished = { node: destruction.recordedOn, vmid, record: destruction.record }
       const record = isUnfinished ? await settleDestruction(run, unfinished) : destruction.record
       if (isUnfinished && record.backup === undefined) {
-        const isStarted = record.state === 'returned' && record.wasRunning === true && destruction.node !== null
+        const isCalledOff = record.state === 'returned'
+        const isStarted = isCalledOff && record.wasRunning === true && state.node !== null
         if (isStarted && run.target.hosts[name]?.parts.length !== 0)
           await waitForLogin(run, name, { seconds: bootSeconds })
-        return { done: record.state === 'returned' ? 'its destruction was called off' : 'its remains were removed' }
+        return { done: isCalledOff ? 'its destruction was called off' : 'its remains were removed' }
       }
 
-      const node = isUnfinished ? null : destruction.node
-      await (await planReturn(run, facts, guest, { node, record })).run({ start: true })
+      const settled = isUnfinished ? { ...destruction, stage: 'destroyed' as const, record } : destruction
+      const current = isUnfinished ? { ...state, node: null } : state
+      await (await planReturn(run, facts, guest, current, settled)).run({ start: true })
       if (run.target.hosts[name]?.parts.length !== 0) await run.raiseFence(name)
       return { done: `restored from ${record.backup}` }
     },
@@ -94,21 +97,17 @@ function planReturningGuest(
 
 export const destructions: OperationKind = {
   async plan(input) {
-    const { run, facts, checks } = input
-    const keys = Object.entries(run.target.guestsToDestroy ?? {})
-    if (keys.length === 0 && collectDestructions(facts).size === 0) return []
-
+    const { run, checks } = input
     const operations: DeployOperation[] = []
-    for (const [name, plan] of keys)
+    for (const [name, plan] of Object.entries(run.target.guestsToDestroy ?? {}))
       operations.push(...((await checks.attempt(() => planGuestWithKey(input, name, plan))) ?? []))
     return [...operations, ...planAbandonedDestructions(input), ...planReturnRecords(input)]
   },
 
   planCleanup: ({ run, state }) =>
-    [...collectDestructions(state.facts).values()]
-      .filter(
-        (each) => each.record.state === 'stopping' && run.target.guestsToDestroy?.[each.record.name] !== undefined,
-      )
+    listGuestStates(state.facts)
+      .filter(isShutDownForBackup)
+      .filter(({ destruction }) => run.target.guestsToDestroy?.[destruction.record.name] !== undefined)
       .map((each) => ({ ...planCallingOff(each), when: 'after-rollback' })),
 }
 
@@ -127,21 +126,29 @@ async function planGuestWithKey(
   }
 
   const reason = await findReasonToWait(input, name, guest)
-  const departure = guest.kind === 'due' ? createDepartureRecord(input, guest) : null
+  const departure = guest.kind === 'due' ? await createDepartureRecord(input, guest) : null
   const record = guest.kind === 'due' ? planEarlyRecords(guest, departure) : []
   if (reason === null && guest.kind === 'due') return [...record, await planDestruction(input, guest, departure)]
 
   warn(`${name} is not destroyed yet, because ${reason}; the next "quorate deploy --apply" of the whole lab does that`)
-  const isStopping = guest.kind === 'due' && guest.destruction?.record.state === 'stopping'
-  return isStopping && canSettle(input, guest.destruction) ? [planCallingOff(guest.destruction)] : record
+  const state = guest.kind === 'due' ? guest.state : undefined
+  return isShutDownForBackup(state) && canSettle(input, state) ? [planCallingOff(state)] : record
+}
+
+function isShutDownForBackup(state: GuestState | undefined): state is DestroyingGuest {
+  return state?.kind === 'destroying' && state.destruction.stage === 'stopping'
 }
 
 /**
  * The record of a destruction that has not begun. With it, a revert finds the guest's place in its backup job and in HA,
  * however far the run gets. Null unless this run takes the guest out of the lab.
  */
-function createDepartureRecord({ run, facts, state }: PlanInput, guest: GuestToDestroy): DestructionRecord | null {
-  const { name, tool, isLeaving, destruction } = guest
+async function createDepartureRecord(
+  { run, facts, state }: PlanInput,
+  guest: GuestToDestroy,
+): Promise<DestructionRecord | null> {
+  const { name, tool, isLeaving } = guest
+  const { destruction } = guest.state
   if (!isLeaving || state === null || run.only.length > 0) return null
 
   const { earlierBackups = [], backup, attemptsSince } = destruction?.record ?? {}
@@ -154,6 +161,7 @@ function createDepartureRecord({ run, facts, state }: PlanInput, guest: GuestToD
     earlierBackups: unlessEmpty([...earlierBackups, ...(backup === undefined ? [] : [backup])]),
     risks: unlessEmpty(unique(listServicePartRisks({ hosts: state.before }).map(({ id }) => id))),
     pools: unlessEmpty(listFormerPools(run, facts, name, undefined)),
+    pruning: await readPruningOfGuest(run.session, guest, destruction?.record),
   })
 }
 
@@ -182,9 +190,11 @@ async function planDestruction(
   departure: DestructionRecord | null,
 ): Promise<DeployOperation> {
   const { run: planned, facts, state: expected } = input
-  const { name, node, vmid, backupStorage, destruction } = guest
+  const { name, node, vmid, backupStorage } = guest
+  const earlier: EarlierDestruction | undefined =
+    departure === null ? guest.state.destruction : { stage: 'not-begun', record: departure }
   // A task of an earlier run may still be changing such a guest, so it is checked only right before its turn.
-  const isInFlux = destruction !== undefined && (isUnfinishedDestruction(destruction) || destruction.isBeingRestored)
+  const isInFlux = guest.state.kind === 'destroying' || guest.state.kind === 'returning'
   const found = isInFlux ? null : await findGuestNow(planned.commands, node, vmid)
 
   const volumes = found === null ? [] : listOwnVolumes(found).map(({ source }) => source)
@@ -204,19 +214,24 @@ async function planDestruction(
       const storages = await createRunOutlook(planned.session, planned.commands, expected).listStorages(found.node)
       await refuseUndestroyable(planned, facts, { ...guest, ...found }, storages)
 
-      const pools = listFormerPools(planned, facts, name, departure ?? destruction?.record)
+      const pools = listFormerPools(planned, facts, name, earlier?.record)
       if (pools.length > 0 && (await queryGuestPower(planned.commands, found)).isRunning)
         await assertPoolsWillSpare(planned, expected, { name, pools })
     },
 
     async run({ run, state }) {
-      const record = await destroyOrFinish(run, state.facts, guest, departure ?? destruction?.record)
+      const record = await destroyOrFinish(run, state.facts, guest, earlier)
       if (record?.state !== 'destroyed') return 'nothing-to-do'
-      const where = record.backup === undefined ? 'it has no final backup' : `a revert restores ${record.backup}`
-      run.report({ kind: 'guest', host: name, detail: `destroyed; ${where}` })
-      return { done: `destroyed; ${where}` }
+      const effect = describeDestruction(vmid, record, 'destroyed')
+      run.report({ kind: 'guest', host: name, detail: effect.done })
+      return effect
     },
   })
+}
+
+function describeDestruction(vmid: number, { backup }: DestructionRecord, action: string) {
+  const where = backup === undefined ? 'it has no final backup' : `a revert restores ${backup}`
+  return { done: `${action}; ${where}`, destroyed: omitUndefined({ vmid, backup }) }
 }
 
 /** Returns null if the guest has disappeared without a record. */
@@ -224,17 +239,17 @@ async function destroyOrFinish(
   run: LockedRun,
   facts: LabFacts,
   guest: GuestToDestroy,
-  earlier: DestructionRecord | undefined,
+  earlier: EarlierDestruction | undefined,
 ): Promise<DestructionRecord | null> {
-  const { name, node, vmid, destruction } = guest
+  const { name, node, vmid, state } = guest
   let { pveName } = guest
-  if (destruction !== undefined && isUnfinishedDestruction(destruction)) {
-    const unfinished = { node, vmid, record: destruction.record }
+  if (state.kind === 'destroying') {
+    const unfinished = { node, vmid, record: state.destruction.record }
     const remains = await findRemains(run.commands, unfinished)
     if (remains.kind !== 'whole') return await clearRemains(run, remains, unfinished)
-  } else if (destruction?.isBeingRestored === true) {
+  } else if (state.kind === 'returning') {
     // Only a complete guest has a configuration that says what to back up and to delete.
-    await (await planReturn(run, facts, guest, destruction)).run({ start: false })
+    await (await planReturn(run, facts, guest, state, state.destruction)).run({ start: false })
     pveName = name
   }
 
@@ -245,7 +260,7 @@ async function destroyOrFinish(
     throw cannotDestroyError(name, [{ what: `VMID ${vmid} has just got another name`, next: 'deploy again' }])
 
   const doomed = { ...guest, ...found }
-  if (destruction === undefined || !isUnfinishedDestruction(destruction))
+  if (state.kind !== 'destroying')
     await refuseUndestroyable(run, facts, doomed, await listNodeStorages(run.commands, found.node))
   return await destroyGuest(run, facts, doomed, earlier)
 }
@@ -254,15 +269,15 @@ async function destroyOrFinish(
 function planAbandonedDestructions(input: PlanInput): readonly DeployOperation[] {
   const { guestOrder = [], guestsToDestroy = {} } = input.run.target
   const named = new Set([...guestOrder, ...Object.values(guestsToDestroy)].map(({ vmid }) => vmid))
-  const unfinished = [...collectDestructions(input.facts).values()].filter(isUnfinishedDestruction)
+  const unfinished = listGuestStates(input.facts).filter((state) => state.kind === 'destroying')
   return unfinished.filter((each) => !named.has(each.vmid) && canSettle(input, each)).map(planCallingOff)
 }
 
-function canSettle({ run, facts }: PlanInput, { node, recordedOn }: GuestDestruction): boolean {
-  return run.only.length === 0 && facts.has(node ?? recordedOn)
+function canSettle({ run, facts }: PlanInput, { node, destruction }: DestroyingGuest): boolean {
+  return run.only.length === 0 && facts.has(node ?? destruction.recordedOn)
 }
 
-function planCallingOff({ vmid, recordedOn, record }: GuestDestruction): DeployOperation {
+function planCallingOff({ vmid, destruction: { recordedOn, record } }: DestroyingGuest): DeployOperation {
   return defineOperation('call-off-destruction', record.name, {
     title: 'call off its unfinished destruction',
     done: 'called off its destruction',
@@ -271,28 +286,29 @@ function planCallingOff({ vmid, recordedOn, record }: GuestDestruction): DeployO
     needsFreshFacts: true,
     duration: typicalTime('startGuests'),
     async run({ run }) {
-      const { state } = await settleDestruction(run, { node: recordedOn, vmid, record })
-      return state === 'destroyed' ? { done: 'removed what its destruction had left' } : {}
+      const settled = await settleDestruction(run, { node: recordedOn, vmid, record })
+      if (settled.state !== 'destroyed') return {}
+      return describeDestruction(vmid, settled, 'removed what its destruction had left')
     },
   })
 }
 
-/** A guest that was restored by hand or created empty is in the lab again, so its final backup is no longer its state. */
+/** Once a guest is in the lab again, its final backup is no longer its state, and its backup job is checked as usual. */
 function planReturnRecords({ run, facts }: PlanInput): readonly DeployOperation[] {
   const returning = new Set(listReturningGuests(facts, run).map(({ guest }) => guest.name))
-  return listFormerlyDestroyedGuests(facts, run.target).flatMap(({ guest: { name, vmid }, destruction }) => {
-    const { node, recordedOn, record } = destruction
-    const willExist = node !== null || facts.get(name)?.isUncreated === true
-    const isIncluded = isSelectedByOnly(run, name) && !returning.has(name)
-    if (record.state !== 'destroyed' || !isIncluded || (isDestroyed(destruction) && !willExist)) return []
+  return listFormerlyDestroyedGuests(facts, run.target).flatMap(({ guest: { name, vmid }, state, destruction }) => {
+    const willExist = destruction.stage !== 'destroyed' || state.node !== null || facts.get(name)?.isUncreated === true
+    const closed = closeDestructionRecord(destruction)
+    if (closed === null || !willExist || !isSelectedByOnly(run, name) || returning.has(name)) return []
+    // Such a run may leave the guest out of its job.
+    if (run.only.length > 0 && (destruction.record.pruning ?? []).length > 0) return []
 
     return defineBookkeeping('record-return', name, {
-      title: 'record that it exists again',
-      done: 'recorded that it exists again',
+      title: 'record that it is back in the lab',
+      done: 'recorded that it is back in the lab',
       when: 'after-rollout',
       queue: 'destructions',
-      run: ({ run: { session } }) =>
-        writeDestructionRecord(session, recordedOn, vmid, { ...record, state: 'returned' }),
+      run: ({ run: { session } }) => writeDestructionRecord(session, destruction.recordedOn, vmid, closed),
     })
   })
 }

@@ -19,7 +19,7 @@ import {
 } from '../../proxmox/guests/creation-checks.ts'
 import { formatGuestLabel } from '../../proxmox/guest-kinds.ts'
 import { reportWarningsOnce } from '../../engine/run.ts'
-import { collectRecoveries } from '../../hosts/open-work/list.ts'
+import { indexGuestStates } from '../../hosts/state/guest-state.ts'
 import type { DeployOperation, OperationKind, PlanInput, DeployContext } from '../../engine/operation-kind.ts'
 import { hasConfirmedStepOnHost } from '../host-outcome.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
@@ -208,7 +208,7 @@ function protectEarlierBackups(state: RolloutState, newGuest: NewGuest, creation
     async run(context, passPointOfNoReturn) {
       const { run } = context
       const isHeld = run.progress.heldVmids?.includes(guest.vmid) === true
-      const earlier = collectRecoveries(state.facts).get(guest.vmid)?.record
+      const earlier = indexGuestStates(state.facts).get(guest.vmid)?.recovery
       reportWarningsOnce(run, await prepareEmptyGuest(run, host, guest, { ...earlier, isHeld }))
       passPointOfNoReturn()
       return await creation.run(context, passPointOfNoReturn)

@@ -11,15 +11,14 @@ import {
 } from '../../engine/guest-records.ts'
 import { updateHostManifests } from '../../engine/host-records.ts'
 import { writeRecoveryRecords } from '../../hosts/client/recovery.ts'
-import { collectRecoveries } from '../../hosts/open-work/list.ts'
+import { indexGuestStates, listGuestStatesOnHost } from '../../hosts/state/guest-state.ts'
 import { defineBookkeeping } from './define.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { raiseFenceIfPossible } from '../../hosts/lease/with-lease.ts'
 import { listFullHosts } from '../../hosts/state/readiness.ts'
 import { listGuestVmids } from '../../hosts/state/guest-files.ts'
 import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
-import { indexGuestIdentities, isRecordedGuest } from '../../proxmox/guests/identity.ts'
-import { isCreationUnfinished } from '../../proxmox/guests/missing-guests.ts'
+import { indexGuestIdentities, isKnownGuest } from '../../proxmox/guests/identity.ts'
 import { reasonOf } from '../../failure.ts'
 
 /**
@@ -45,13 +44,12 @@ function findUnrecordedGuests(facts: LabFacts, { guests = {} }: LabRendering): R
 
   for (const [name, { vmid, tool }] of Object.entries(guests)) {
     const identity = identities.identify({ name, vmid, tool })
-    // A new file with the VMID of a recorded guest renames that guest.
-    const isRenamed = identity.kind === 'other' && isRecordedGuest(identity.status)
+    // A file with the VMID of a recorded guest renames that guest, unless `refuseTakeovers` has ended the run.
+    const isRenamed = identity.kind === 'other' && isKnownGuest(identity.state)
     if (identity.kind !== 'own' && !isRenamed) continue
 
-    const { node, recordedName } = identity.status
-    const isRecorded =
-      identity.status.recordedState === 'made' ? recordedName === name : isCreationUnfinished(identity.status)
+    const { node } = identity.status
+    const isRecorded = identity.state.managedAs === name || identity.state.kind === 'creating'
     if (facts.has(node) && !isRecorded) byNode.set(node, [...(byNode.get(node) ?? []), [vmid, name]])
   }
   return byNode
@@ -84,11 +82,11 @@ function findDepartedGuests(facts: LabFacts, target: LabRendering): ReadonlyMap<
   const seen = new Set<string>()
 
   for (const fact of facts.values()) {
-    for (const { vmid, recordedState, recordedName } of fact.guests ?? []) {
+    for (const { vmid, managedAs } of listGuestStatesOnHost(fact)) {
       const id = `${pmxcfsInstanceId(fact)} ${vmid}`
-      if (recordedState !== 'made' || recordedName === null || inLab.has(vmid) || seen.has(id)) continue
+      if (managedAs === null || inLab.has(vmid) || seen.has(id)) continue
       seen.add(id)
-      byNode.set(fact.host, [...(byNode.get(fact.host) ?? []), [vmid, recordedName]])
+      byNode.set(fact.host, [...(byNode.get(fact.host) ?? []), [vmid, managedAs]])
     }
   }
   return byNode
@@ -138,19 +136,22 @@ function warnAboutFullDisks(run: DeploymentRun, facts: LabFacts): void {
 /** Records that restored and recreated guests are up to date, so that later changes to them count as drift again. */
 export const finishedRecoveries: OperationKind = {
   plan({ run: { target, only, without, progress }, facts }) {
-    const recoveries = collectRecoveries(facts)
-    if (recoveries.size === 0 || only.length > 0) return []
+    if (only.length > 0) return []
+    const states = indexGuestStates(facts)
     return (target.guestOrder ?? []).flatMap(({ name, vmid, backup }) => {
-      const { node, record } = recoveries.get(vmid) ?? {}
+      const state = states.get(vmid)
+      if (state?.recovery === undefined) return []
+
+      const { kind, node, recovery, areBackupsHeld } = state
       const isBackedUp = backup !== undefined && progress.heldVmids?.includes(vmid) !== true
-      const isFinished = record?.state === 'started' || (record?.state === 'empty' && isBackedUp)
-      if (!isFinished || node == null || !facts.has(node) || without.includes(name)) return []
+      const isFinished = kind === 'restored' || (areBackupsHeld && isBackedUp)
+      if (!isFinished || node === null || !facts.has(node) || without.includes(name)) return []
       return defineBookkeeping('finish-recovery', name, {
         title: 'record that its recovery is finished',
         done: 'recorded that its recovery is finished',
         when: 'after-rollout',
         queue: 'recoveries',
-        run: ({ run }) => writeRecoveryRecords(run.session, node, [[vmid, { ...record, state: 'done' }]]),
+        run: ({ run }) => writeRecoveryRecords(run.session, node, [[vmid, { ...recovery, state: 'done' }]]),
       })
     })
   },

@@ -176,14 +176,15 @@ function findConflict(key: string, state: GuestHardwareState): HardwareConflict 
 }
 
 /** A disk that the lab did not list before is only adopted at its current size, because growing it cannot be undone. */
-function findSlotConflict(slot: string, { actual, deployed, wanted }: GuestHardwareState): HardwareConflict | null {
+function findSlotConflict(slot: string, state: GuestHardwareState): HardwareConflict | null {
+  const { actual, deployed, wanted, isComingBack } = state
   const key = formatDiskKey(slot)
   const [size, wantedSize] = [actual, wanted].map((lines) => lines.get(key)?.split(',')[0])
   if (size === undefined || size === wantedSize) return null
   const what = `already has ${actual.get(slot)} in ${slot}`
   if (slot === tpmSlot) return { what, next: 'remove "tpm", because quorate does not replace a TPM' }
   if (size === 'other') return { what, next: 'use a free slot under "disks"' }
-  if (deployed.has(key)) return null
+  if (deployed.has(key) || isComingBack === true) return null
   return { what, next: `use a free slot under "disks", or write  disk: ${size}iB  to manage that disk` }
 }
 

@@ -11,18 +11,17 @@ import { findGroupsAtRiskOnAnyNode, isProbedMemberInterrupted } from '../../host
 import { listClusterGuests, type GuestSummary } from '../../proxmox/guests.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import type { HostComparison } from '../compare-with-hosts.ts'
-import { listRisksOfReturningGuests } from '../../hosts/open-work/destructions.ts'
+import { listGuestStates } from '../../hosts/state/guest-state.ts'
+import type { PartRisk } from '../../../../renderers/renderer.ts'
 
 /** Refuses a risk that the lab introduces for the first time, if its probe shows that a host is not ready for it. */
 export async function refuseUnacceptedOutageRisks(run: DeploymentRun, comparison: HostComparison): Promise<void> {
   const { session, acceptOutage, without } = run
   const { deployed, target } = comparison
-  const accepted = new Set([
-    ...acceptOutage,
-    ...listServicePartRisks(deployed).map(({ id }) => id),
-    ...listRisksOfReturningGuests(comparison.facts, target, run.clock.now()),
-  ])
-  const newRisks = listServicePartRisks(target).filter(({ id, host }) => !accepted.has(id) && !without.includes(host))
+  const accepted = new Set([...acceptOutage, ...listServicePartRisks(deployed).map(({ id }) => id)])
+  const newRisks = listServicePartRisks(target)
+    .filter(({ id, host }) => !accepted.has(id) && !without.includes(host))
+    .filter((risk) => !isRiskOfReturningGuest(risk, comparison, run.clock.now()))
   const mayRun = await createCommandFilter(run, comparison.facts)
   await mapConcurrently(newRisks, async ({ id, host, part, what, unless }) => {
     if (!mayRun(host, part, unless.run)) return
@@ -34,6 +33,24 @@ export async function refuseUnacceptedOutageRisks(run: DeploymentRun, comparison
       now: 'no step was started',
       next: `deploy this once ${unless.title}, or accept the risk with --accept-outage ${id}`,
     })
+  })
+}
+
+const dayMs = 24 * 3_600_000
+
+/**
+ * The destruction of the last HA guest turns HA off. The lab need not accept such a risk again when that guest comes back,
+ * with its old VMID or a new one, until the probe can judge the time since. Pure.
+ */
+export function isRiskOfReturningGuest(
+  { id, periodDays = 0 }: PartRisk,
+  { facts, target }: Pick<HostComparison, 'facts' | 'target'>,
+  now: number,
+): boolean {
+  return listGuestStates(facts).some(({ destruction }) => {
+    if (destruction === undefined) return false
+    const { name, at, risks = [] } = destruction.record
+    return risks.includes(id) && Object.hasOwn(target.hosts, name) && now - Date.parse(at) < periodDays * dayMs
   })
 }
 

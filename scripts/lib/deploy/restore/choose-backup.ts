@@ -9,6 +9,7 @@ import {
   listBackups,
   readBackupConfig,
   findGuestBackups,
+  findRecordedBackup,
   selectBackupsByVmid,
   type BackupCatalog,
   type StoredBackup,
@@ -20,7 +21,13 @@ export interface ChosenBackup extends StoredBackup {
   readonly config: readonly GuestConfigSetting[]
 }
 
-type BackupSearch = Pick<RestoreContext, 'commands' | 'nodes' | 'target' | 'backup' | 'beforeMs' | 'listEarlierNames'>
+type BackupSearch = Pick<
+  RestoreContext,
+  'commands' | 'nodes' | 'target' | 'backup' | 'beforeMs' | 'listEarlierNames'
+> & {
+  /** Set if `backup` is from a record, so that its storage may have another ID by now. */
+  readonly onAnyStorage?: boolean
+}
 
 /** `offline` are the storages that cannot be online yet, because their server is missing too. */
 export async function chooseBackup(
@@ -33,7 +40,8 @@ export async function chooseBackup(
   const catalog = await listBackups(commands, asked, [guest.vmid])
   const matching = selectBackupsByVmid(guest, catalog.backups).filter(({ createdAt }) => createdAt * 1000 < beforeMs)
   const candidates = await markBackupsWithoutKey(commands, matching[0]?.node ?? guest.node, matching)
-  const requested = candidates.find(({ id }) => id === wanted)
+  const requested =
+    search.onAnyStorage === true ? findRecordedBackup(candidates, wanted) : candidates.find(({ id }) => id === wanted)
   if (requested !== undefined) {
     refuseMissingKey(guest, requested, candidates)
     return { ...requested, config: await readBackupConfig(commands, requested.node, requested.id) }

@@ -35,6 +35,7 @@ import type { GuestConfigSetting } from '../../../../renderers/shared/formats/pa
 import { describeReplacedGuest, isRestoredGuest } from '../../proxmox/guests/identity.ts'
 import { isStartedByHa } from '../../proxmox/guests/guest-references.ts'
 import { restoreReferences, selectReferencesToRestore } from './destroyed-guest.ts'
+import { isRestored, isWritingDisks } from '../../hosts/state/guest-state.ts'
 
 export interface GuestRestoreOutcome {
   readonly guest: string
@@ -147,9 +148,9 @@ function describeBackup({ id, createdAt, sizeBytes }: ChosenBackup): GuestRestor
 
 /** Lets the same command run again after some of its guests have failed. */
 function isAlreadyRestored({ backup }: RestoreContext, found: GuestWhereabouts): boolean {
-  const { record } = found
+  const record = found.state?.recovery
   if (needsRestore(found) || found.replaced !== undefined || record === undefined) return false
-  return backup === undefined ? record.backup !== undefined || record.state === 'started' : backup === record.backup
+  return backup === undefined ? record.backup !== undefined || isRestored(found.state) : backup === record.backup
 }
 
 function refuseMissingDependencies(name: string, needed: readonly string[]): void {
@@ -180,19 +181,20 @@ export async function planGuestRestore(
   found: GuestWhereabouts,
   offline: readonly string[],
 ): Promise<GuestRestorePlan> {
-  const { record } = found
+  const { state } = found
   const guest = { ...found.guest, node: found.node ?? found.guest.node }
   refuseUnreachableNode(context, found, guest.node)
   if (found.node === null) return await planFromBackup(context, found, offline)
   if (found.replaced !== undefined) throw refused('guest-exists', guest.name, describeReplacedGuest(found.replaced))
 
   const current = await readGuestConfig(context.commands, guest)
-  if (current === null || (record?.state !== 'restoring' && record?.state !== 'stopped')) {
+  if (current === null || (state?.kind !== 'restoring' && state?.kind !== 'returning')) {
     const next = `to look into a backup, restore it under another VMID in the web interface; to check it, run "quorate restore-test ${guest.name}"`
     const what = `${guest.node} has a guest with VMID ${guest.vmid}, and a restore never overwrites one`
     throw refused('guest-exists', guest.name, { what, next })
   }
-  const isRestoring = record.state === 'restoring'
+  const record = state.recovery
+  const isRestoring = isWritingDisks(state)
   if (isRestoring && isPartialConfig(current)) return await planFromBackup(context, found, offline)
   refuseOpenWork(context.openWork, { ...context, hosts: [guest.node], guest: guest.name })
   const config =
@@ -217,7 +219,7 @@ function refuseOtherGuest(
 }
 
 function planStart(restore: GuestRestore, { destruction }: GuestWhereabouts): readonly RestoreOperation[] {
-  const references = destruction?.state === 'destroyed' ? [restoreReferences(restore, destruction)] : []
+  const references = destruction === undefined ? [] : [restoreReferences(restore, destruction)]
   return [...references, startGuest(restore)]
 }
 
@@ -235,10 +237,13 @@ async function planFromBackup(
   found: GuestWhereabouts,
   offline: readonly string[],
 ): Promise<GuestRestorePlan> {
-  const { guest: lost, record: earlier } = found
-  const destruction = found.destruction?.state === 'destroyed' ? found.destruction : undefined
+  const { guest: lost, state, destruction } = found
+  const earlier = state?.recovery
   const isChosen = context.backup !== undefined || context.beforeMs !== undefined
-  const search = isChosen || destruction?.backup === undefined ? context : { ...context, backup: destruction.backup }
+  // An attempt that was interrupted may have recorded the guest's references as restored.
+  const finalBackup = (state?.kind === 'returning' ? state.destruction.record : destruction)?.backup
+  const search =
+    isChosen || finalBackup === undefined ? context : { ...context, backup: finalBackup, onAnyStorage: true }
   const listLeftovers = async (candidate: OrderedGuest) =>
     (await listLeftoverVolumes(context, candidate)).filter((volume) => !isPartialVolume(earlier, volume))
   const backup = await chooseBackup(search, lost, offline).catch(async (error: unknown) => {

@@ -4,7 +4,7 @@ import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-gu
 import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path.ts'
 import { parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
 import { listMovedNics, normalizeGuestConfig } from '../../../../renderers/shared/guests/view.ts'
-import { listLabDiskKeys } from '../../bundle/guests/guest-disks.ts'
+import { keepLargerDisks, listLabDiskKeys } from '../../bundle/guests/guest-disks.ts'
 import { refused } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { markGuestsAsCreated, writeVendorFiles } from '../../hosts/client/proxmox-guests.ts'
@@ -129,8 +129,10 @@ async function applyLabSettings(context: RestoreContext, { guest, config }: Gues
   const { session, target } = context
   const { name, node, vmid } = guest
   const entries = findLabEntries(target, vmid)
-  const lines = Object.values(entries).map((line) => line.replace(/\n$/, ''))
   const view = normalizeGuestConfig(config.map(({ line }) => line).join('\n'))
+  // A disk that was grown by hand cannot shrink. The next deployment reports its size.
+  const settings = keepLargerDisks(new Map(Object.entries(entries)), view, '')
+  const lines = [...settings.values()].map((line) => line.replace(/\n$/, ''))
   if (lines.length > 0) await configureRestoredGuest(session, guest, lines, listMovedNics(view, Object.keys(entries)))
   const absentKeys = ['onboot', 'protection'].filter((key) => entries[key] === undefined)
   const unset = absentKeys.filter((key) => config.every((each) => each.key !== key))

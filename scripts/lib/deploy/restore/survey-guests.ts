@@ -3,11 +3,11 @@ import { runsProxmox } from '../../../../renderers/renderer.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { listClusterGuests, type GuestSummary } from '../../proxmox/guests.ts'
 import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
-import { adviseOnDownHosts, collectRecoveries, listOpenWork, unfinishedStates } from '../../hosts/open-work/list.ts'
+import { adviseOnDownHosts, listOpenWork } from '../../hosts/open-work/list.ts'
 import { inspectHostsConcurrently } from '../../hosts/state/survey.ts'
 import { refuseUnreachableHosts } from '../../hosts/state/readiness.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
-import type { RecoveryRecord } from '../../hosts/client/recovery.ts'
+import { indexGuestStates, isRestoreUnfinished, type GuestState } from '../../hosts/state/guest-state.ts'
 import type { RestoreContext } from './request.ts'
 import { findReplacedGuests, type ReplacedGuest } from '../../proxmox/guests/identity.ts'
 import type { DestructionRecord } from '../../hosts/client/destructions.ts'
@@ -17,10 +17,10 @@ export interface GuestWhereabouts {
   readonly guest: OrderedGuest
   /** The node that has a guest with its VMID, or null. */
   readonly node: string | null
-  readonly record: RecoveryRecord | undefined
+  readonly state: GuestState | undefined
   /** Set if the guest on `node` is another one. */
   readonly replaced?: ReplacedGuest | undefined
-  /** Set if quorate has destroyed the guest. */
+  /** Set if quorate has destroyed the guest, and has not given it back its pool, permissions and jobs. */
   readonly destruction?: DestructionRecord | undefined
 }
 
@@ -46,18 +46,20 @@ export async function surveyGuests(
   const oneNodePerCluster = new Map([...inspection.facts.values()].map((fact) => [pmxcfsInstanceId(fact), fact.host]))
   const clusters = await mapConcurrently([...oneNodePerCluster.values()], (node) => listClusterGuests(commands, node))
   const existing = clusters.flat()
-  const recoveries = collectRecoveries(inspection.facts)
+  const states = indexGuestStates(inspection.facts)
   const replaced = new Map(findReplacedGuests(inspection.facts, target).map((each) => [each.name, each]))
-  const destroyed = listFormerlyDestroyedGuests(inspection.facts, target)
+  const destroyed = listFormerlyDestroyedGuests(inspection.facts, target).filter(
+    ({ destruction }) => destruction.stage === 'destroyed',
+  )
   const guests = (target.guestOrder ?? []).map((guest) => {
-    const recovery = recoveries.get(guest.vmid)
-    const node = existing.find(({ vmid }) => vmid === guest.vmid)?.node ?? recovery?.node ?? null
+    const state = states.get(guest.vmid)
+    const node = existing.find(({ vmid }) => vmid === guest.vmid)?.node ?? state?.node ?? null
     const destruction = destroyed.find((each) => each.guest === guest)?.destruction.record
-    return { guest, node, record: recovery?.record, replaced: replaced.get(guest.name), destruction }
+    return { guest, node, state, replaced: replaced.get(guest.name), destruction }
   })
-  return { nodes, guests, foreign: existing.filter(({ vmid }) => recoveries.get(vmid)?.record.isRebuild !== true) }
+  return { nodes, guests, foreign: existing.filter(({ vmid }) => states.get(vmid)?.recovery?.isRebuild !== true) }
 }
 
-export function needsRestore({ node, record }: GuestWhereabouts): boolean {
-  return node === null || (record !== undefined && unfinishedStates.includes(record.state))
+export function needsRestore({ node, state }: GuestWhereabouts): boolean {
+  return node === null || isRestoreUnfinished(state)
 }

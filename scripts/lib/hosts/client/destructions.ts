@@ -31,6 +31,15 @@ export interface DestructionRecord {
   readonly risks?: readonly string[]
   /** The groups that counted on the guest for their minimum while it was in the lab. */
   readonly pools?: readonly string[]
+  /** How jobs pruned its backups while it was in the lab. Emptied once it is back. Absent if that is unknown. */
+  readonly pruning?: readonly FormerPruning[]
+}
+
+export interface FormerPruning {
+  /** See `describeBackupPlace`. */
+  readonly place: string
+  /** As in jobs.cfg. */
+  readonly retention: string
 }
 
 /** What the cluster's configuration says about a guest, besides the lab's entries. No backup has it. */
@@ -54,7 +63,7 @@ export interface ReportedDestruction {
   readonly node: string | null
   /** The name of that guest in Proxmox VE. */
   readonly currentName: string | null
-  /** Whether quorate has created, restored or taken over a guest with this VMID since. */
+  /** Whether quorate has finished creating, restoring or taking over a guest with this VMID since. */
   readonly isManagedAgain: boolean
   readonly record: DestructionRecord
 }

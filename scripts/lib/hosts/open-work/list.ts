@@ -1,6 +1,5 @@
 /** Finds in the hosts' facts the work that a command has begun and not finished. Pure. */
 import type { LabRendering } from '../../bundle/rendering.ts'
-import type { RecoveryRecord } from '../client/recovery.ts'
 import type { HostFacts, LabFacts } from '../state/facts.ts'
 import { collectStartedRelocations } from '../state/guest-edits.ts'
 import { unique, filterValues } from '../../../../renderers/shared/collections.ts'
@@ -10,10 +9,9 @@ import {
   DamagedMaintenanceError,
   maintenanceRecordPath,
   type FailedDeploymentRecord,
-  type GuestRecovery,
   type MaintenanceRecord,
 } from './records.ts'
-import { collectDestructions, isUnfinishedDestruction } from './destructions.ts'
+import { isBeingCreated, isRestoreUnfinished, listGuestStates, listGuestStatesOnHost } from '../state/guest-state.ts'
 
 export type OpenWorkKind =
   | 'shutdown'
@@ -152,14 +150,14 @@ function listWorkOfHost(fact: HostFacts, facts: LabFacts, target: LabRendering):
 
 /** No command finishes the creation of a guest that has left the lab, but its node may still be about to start it. */
 function listCreations(fact: HostFacts, facts: LabFacts, target: LabRendering): readonly OpenWork[] {
-  const { host, guests = [], runningCreations = [] } = fact
+  const { host, runningCreations = [] } = fact
   const createFor = (what: string) => createEntry('creation', [host], what, deployCommand)
   const list = runningCreations.map((vmid): OpenWork => {
     return { ...createFor(`the creation of ${nameGuest(target, vmid)} is running on ${host}`), isRunning: true }
   })
 
-  for (const { vmid, node, recordedState } of guests) {
-    if (node !== host || recordedState !== 'making') continue
+  for (const { vmid, node } of listGuestStatesOnHost(fact).filter(isBeingCreated)) {
+    if (node !== host) continue
     const name = nameGuest(target, vmid)
     const isRunning = [...facts.values()].some((each) => each.runningCreations?.includes(vmid))
     if (!isRunning && target.hosts[name] !== undefined)
@@ -171,18 +169,20 @@ function listCreations(fact: HostFacts, facts: LabFacts, target: LabRendering): 
 /** No command finishes the recovery of a guest that has left the lab. */
 function listWorkOfGuests(facts: LabFacts, target: LabRendering): readonly OpenWork[] {
   const list: OpenWork[] = []
-  for (const { vmid, record } of collectRecoveries(facts).values()) {
+  for (const state of listGuestStates(facts)) {
+    const isDown = isRestoreUnfinished(state)
+    if (!isDown && state.kind !== 'restored') continue
+    const { vmid, recovery } = state
     const name = nameGuest(target, vmid)
-    const isDown = unfinishedStates.includes(record.state)
-    if (target.hosts[name] === undefined || !(isDown || record.state === 'started')) continue
+    if (target.hosts[name] === undefined) continue
     const entry = isDown
       ? createEntry('recovery', [name], `the restore of ${name} is not finished`, `quorate restore ${name} --apply`)
       : createEntry('recovery', [name], `${name} is restored, but not up to date`, deployCommand)
     list.push({
       ...entry,
-      recordedOn: listHostsWhere(facts, ({ recoveries = [] }) => recoveries.some((each) => each.vmid === vmid)),
+      recordedOn: listHostsWithRecord(facts, vmid, 'recovery'),
       down: isDown ? [name] : [],
-      ignoredByHa: isDown && record.pausesHa === true ? [vmid] : [],
+      ignoredByHa: isDown && recovery?.pausesHa === true ? [vmid] : [],
     })
   }
   for (const vmid of collectStartedRelocations(facts).keys()) {
@@ -197,19 +197,23 @@ function listWorkOfGuests(facts: LabFacts, target: LabRendering): readonly OpenW
 
 /** The host is the guest's node, which a timer may tell to start the guest again. */
 function listDestructions(facts: LabFacts): readonly OpenWork[] {
-  return [...collectDestructions(facts).values()]
-    .filter(isUnfinishedDestruction)
-    .map(({ vmid, node, recordedOn, record }) => ({
-      ...createEntry(
-        'destruction',
-        [node ?? recordedOn],
-        `the destruction of ${record.name} is not finished`,
-        deployCommand,
-      ),
-      recordedOn: listHostsWhere(facts, ({ destructions = [] }) => destructions.some((each) => each.vmid === vmid)),
-      down: record.wasRunning === true && node !== null ? [record.name] : [],
-      ignoredByHa: record.references?.ha === undefined ? [] : [vmid],
-    }))
+  return listGuestStates(facts).flatMap(({ kind, vmid, node, destruction }) => {
+    if (kind !== 'destroying') return []
+    const { name, wasRunning, references } = destruction.record
+    const what = `the destruction of ${name} is not finished`
+    return {
+      ...createEntry('destruction', [node ?? destruction.recordedOn], what, deployCommand),
+      recordedOn: listHostsWithRecord(facts, vmid, 'destruction'),
+      down: wasRunning === true && node !== null ? [name] : [],
+      ignoredByHa: references?.ha === undefined ? [] : [vmid],
+    }
+  })
+}
+
+function listHostsWithRecord(facts: LabFacts, vmid: number, work: 'recovery' | 'destruction'): readonly string[] {
+  const hasRecord = (fact: HostFacts) =>
+    listGuestStatesOnHost(fact).some((state) => state.vmid === vmid && state[work] !== undefined)
+  return listHostsWhere(facts, hasRecord)
 }
 
 function listFailedRun(facts: LabFacts): readonly OpenWork[] {
@@ -267,19 +271,6 @@ export function listHostsDownForMaintenance(
   const onNode = filterValues(guests, (guest) => (currentNodes.get(guest.vmid) ?? guest.node) === node)
   return unique([node, ...down, ...Object.keys(onNode)]).filter((host) => Object.hasOwn(hosts, host))
 }
-
-/** By VMID. */
-export function collectRecoveries(facts: LabFacts): ReadonlyMap<number, GuestRecovery> {
-  return new Map([...facts.values()].flatMap(({ recoveries = [] }) => recoveries.map((each) => [each.vmid, each])))
-}
-
-export function listVmidsInState(facts: LabFacts, states: readonly RecoveryRecord['state'][]): readonly number[] {
-  const recoveries = [...collectRecoveries(facts).values()]
-  return recoveries.filter(({ record }) => states.includes(record.state)).map(({ vmid }) => vmid)
-}
-
-/** In these states, nothing may start the guest or back it up. */
-export const unfinishedStates: readonly RecoveryRecord['state'][] = ['missing', 'restoring', 'stopped']
 
 /** The record of the last failed run. Returns null if there is none, or if anything has been deployed since. */
 export function findLastFailedDeployment(facts: readonly HostFacts[]): FailedDeploymentRecord | null {

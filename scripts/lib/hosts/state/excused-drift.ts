@@ -11,7 +11,8 @@ import {
   removeGuestsFromEntries,
   filesThatNameGuests,
 } from '../../bundle/guests/withhold-guests.ts'
-import { listVmidsInState, unfinishedStates, listIgnoredHaGuests } from '../open-work/list.ts'
+import { listIgnoredHaGuests } from '../open-work/list.ts'
+import { isRestored, isRestoreUnfinished, listGuestStatesOnHost } from './guest-state.ts'
 import { listVolumeRecordPaths } from './volume-record.ts'
 import { findBundleFile, mapBundleFiles } from './bundle-lookup.ts'
 import { inspectFilesOnHost } from './inspect.ts'
@@ -111,9 +112,10 @@ export function releaseDepartedGuests(fact: HostFacts, { guestOrder }: Pick<LabR
  * run creates empty.
  */
 export function applyRecoveriesToFacts(fact: HostFacts, recreated: readonly number[] = []): HostFacts {
-  const own = new Map([[fact.host, fact]])
-  const unfinished = listVmidsInState(own, unfinishedStates)
-  const recovering = [...unfinished, ...listVmidsInState(own, ['started']), ...recreated]
+  const states = listGuestStatesOnHost(fact)
+  const unfinished = states.filter(isRestoreUnfinished).map(({ vmid }) => vmid)
+  const restored = states.filter(isRestored).map(({ vmid }) => vmid)
+  const recovering = [...unfinished, ...restored, ...recreated]
   if (recovering.length === 0) return fact
   const { manifest, texts } = fact
   const exemptPaths = filesThatNameGuests.filter((path) => {

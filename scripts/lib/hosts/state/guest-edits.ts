@@ -9,6 +9,7 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import type { StartedRelocation } from '../client/proxmox-guests.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
 import { parseGuestPartId } from '../../../../renderers/shared/guests/part-id.ts'
+import { indexGuestStates, isBeingCreated, type GuestState } from './guest-state.ts'
 
 export interface GuestRenameOrMove {
   readonly host: string
@@ -39,25 +40,23 @@ export function listDeployedGuests(facts: LabFacts): ReadonlyMap<number, readonl
   return found
 }
 
-/** By VMID, the guests that still have the name in their creation record. That record outlasts a removal from the lab. */
-function listCreatedNames(facts: LabFacts): ReadonlyMap<number, readonly { name: string }[]> {
-  const found = new Map<number, { name: string }[]>()
-  for (const { vmid, name, recordedName, recordedState } of [...facts.values()].flatMap(({ guests = [] }) => guests))
-    if ((recordedState === 'made' || recordedState === 'released') && name !== null && name === recordedName)
-      found.set(vmid, [{ name }])
-  return found
+/** The name of a guest that has left the lab, and still has the name that it had there. */
+function findNameOfRemovedGuest(state: GuestState | undefined): string | undefined {
+  if (state === undefined || state.kind === 'creating' || state.knownAs === null) return undefined
+  return state.report?.name === state.knownAs ? state.knownAs : undefined
 }
 
 /** The facts as if renamed guests had always had their new names. */
 export function applyGuestRenamesToFacts(facts: LabFacts, { guests = {}, hosts }: LabRendering): LabFacts {
   const deployed = listDeployedGuests(facts)
-  const created = listCreatedNames(facts)
+  const states = indexGuestStates(facts)
   const deployedNames = new Set([...deployed.values()].flat().map(({ name }) => name))
   const renames = new Map<string, string>()
-  for (const [host, { vmid }] of Object.entries(guests)) {
+  for (const [host, { vmid, existing }] of Object.entries(guests)) {
+    const removed = existing === true ? findNameOfRemovedGuest(states.get(vmid)) : undefined
     // Another guest may have been deployed under the name of a removed one.
-    const removed = created.get(vmid)?.filter(({ name }) => !deployedNames.has(name))
-    for (const { name } of deployed.get(vmid) ?? removed ?? []) if (!Object.hasOwn(hosts, name)) renames.set(name, host)
+    const takenOver = removed === undefined || deployedNames.has(removed) ? [] : [{ name: removed }]
+    for (const { name } of deployed.get(vmid) ?? takenOver) if (!Object.hasOwn(hosts, name)) renames.set(name, host)
   }
   for (const { host, manifest } of facts.values())
     if (manifest !== null && manifest.host !== host) renames.set(manifest.host, host)
@@ -65,6 +64,11 @@ export function applyGuestRenamesToFacts(facts: LabFacts, { guests = {}, hosts }
   const renamed = (fact: HostFacts): HostFacts =>
     fact.manifest === null ? fact : { ...fact, renames, manifest: renameGuestsInBundle(fact.manifest, renames) }
   return new Map([...facts].map(([host, fact]) => [host, renamed(fact)]))
+}
+
+/** A node's manifest has a group for each of its guests, with or without "create". */
+export function isInDeployedLab(facts: LabFacts, name: string): boolean {
+  return [...facts.values()].some(({ manifest }) => manifest?.groups.some(({ id }) => id === `guest@${name}`) === true)
 }
 
 export function collectGuestRenames(facts: LabFacts): GuestRenames {
@@ -81,15 +85,15 @@ export function findRenamedOrMovedGuests(facts: LabFacts, { guests = {} }: LabRe
   const deployed = listDeployedGuests(facts)
   const newNames = new Set(collectGuestRenames(facts).values())
   const started = collectStartedRelocations(facts)
-  const reported = [...facts.values()].flatMap((fact) => fact.guests ?? [])
-  const existing = reported.filter(({ node, recordedState }) => node !== null && recordedState !== 'making')
+  const states = indexGuestStates(facts)
   const edits: GuestRenameOrMove[] = []
   for (const [host, guest] of Object.entries(guests)) {
     const { isMove = false, names = [] } = started.get(guest.vmid) ?? {}
     const isMoved = isMove || deployed.get(guest.vmid)?.some(({ node }) => node !== guest.node) === true
     if (!isMoved && !newNames.has(host) && names.length === 0) continue
-    const fact = existing.find(({ vmid }) => vmid === guest.vmid)
-    if (fact?.node == null) continue
+    const state = states.get(guest.vmid)
+    const fact = state?.report
+    if (fact?.node == null || isBeingCreated(state)) continue
     const needsRename = (newNames.has(host) || names.includes(fact.name ?? '')) && fact.name !== host
     const needsMove = isMoved && fact.node !== guest.node
     if (needsMove || needsRename) edits.push({ host, guest, node: fact.node, needsRename, needsMove })

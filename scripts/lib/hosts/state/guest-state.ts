@@ -9,7 +9,7 @@ import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { isSameBackup, type DestructionRecord, type ReportedDestruction } from '../client/destructions.ts'
 import type { RecoveryRecord } from '../client/recovery.ts'
 import type { GuestRecovery } from '../open-work/records.ts'
-import type { GuestCreationStatus, HostFacts, LabFacts } from './facts.ts'
+import type { GuestCreationStatus, HostFacts } from './facts.ts'
 
 export type GuestState = KnownGuest & GuestPhase
 
@@ -72,10 +72,13 @@ export interface GuestDestruction {
   readonly record: DestructionRecord
 }
 
+type ReportingHost = Pick<HostFacts, 'host' | 'guests' | 'recoveries' | 'destructions'>
+type ReportingHosts = ReadonlyMap<string, ReportingHost>
+
 export type GuestStates = ReadonlyMap<number, GuestState>
 
 /** By VMID. Lacks the guests that no node has reported. */
-export function indexGuestStates(facts: LabFacts): GuestStates {
+export function indexGuestStates(facts: ReportingHosts): GuestStates {
   const hosts = [...facts.values()]
   const allReports = hosts.flatMap(({ guests = [] }) => guests)
   const reports = groupByKey(allReports, ({ vmid }) => vmid)
@@ -95,16 +98,16 @@ export function indexGuestStates(facts: LabFacts): GuestStates {
   return states
 }
 
-export function listGuestStates(facts: LabFacts): readonly GuestState[] {
+export function listGuestStates(facts: ReportingHosts): readonly GuestState[] {
   return [...indexGuestStates(facts).values()]
 }
 
 /** According to one node alone. Without a cluster, each node has its own records. */
-export function listGuestStatesOnHost(fact: HostFacts): readonly GuestState[] {
+export function listGuestStatesOnHost(fact: ReportingHost): readonly GuestState[] {
   return listGuestStates(new Map([[fact.host, fact]]))
 }
 
-export function listVmidsWhere(facts: LabFacts, matches: (state: GuestState) => boolean): readonly number[] {
+export function listVmidsWhere(facts: ReportingHosts, matches: (state: GuestState) => boolean): readonly number[] {
   return listGuestStates(facts)
     .filter(matches)
     .map(({ vmid }) => vmid)
@@ -204,6 +207,11 @@ export function isBeingCreated(state: GuestState | undefined): boolean {
 
 export function isRestoreUnfinished(state: GuestState | undefined): boolean {
   return state?.kind === 'restoring' || state?.kind === 'returning'
+}
+
+/** The first part of an unfinished restore, in which its disks and configuration may be incomplete. */
+export function isWritingDisks(state: GuestState): boolean {
+  return isRestoreUnfinished(state) && state.recovery?.state === 'restoring'
 }
 
 export function isRestored(state: GuestState | undefined): boolean {

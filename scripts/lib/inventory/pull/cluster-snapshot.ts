@@ -5,7 +5,7 @@ import { parsePveSectionsById } from '../../../../renderers/shared/formats/parse
 import { withWildcardNode } from '../../../../renderers/shared/guests/config-path.ts'
 import { normalizePendingGuestConfig } from '../../../../renderers/shared/guests/view.ts'
 import { restoreTestTagPrefix } from '../../procedures/restore-test/test-guest.ts'
-import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
+import { indexGuestStates, isBeingCreated, isRestored, isRestoreUnfinished } from '../../hosts/state/guest-state.ts'
 import { indexCoManagedFiles, listSettingDifferences, type SettingDifference } from '../../hosts/state/setting-drift.ts'
 import type { CoManagedFile } from '../../hosts/state/shared-entries.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
@@ -14,7 +14,7 @@ import type { GuestFact } from '../import-guests.ts'
 import { parseSharedEntries } from '../../bundle/entries/format.ts'
 import { isSameFieldValue } from '../../bundle/entries/merge.ts'
 import { selectEntryFormat } from '../../bundle/entries/pve-formats.ts'
-import { isRecordedGuest } from '../../proxmox/guests/identity.ts'
+import { isKnownGuest } from '../../proxmox/guests/identity.ts'
 
 export const userCfgPath = '/etc/pve/user.cfg'
 export const storageCfgPath = '/etc/pve/storage.cfg'
@@ -48,17 +48,17 @@ export interface ClusterSnapshot {
 
 export function takeClusterSnapshot({ reader, nodes, facts }: ClusterScan): ClusterSnapshot {
   const read = (host: string, path: string) => nodes.find(({ name }) => name === host)?.files[path]?.text ?? ''
-  const statuses = [...facts.values()].flatMap(({ guests = [] }) => guests)
-  const unfinished = new Set(listVmidsInState(facts, [...unfinishedStates, 'started']))
-  for (const { vmid, recordedState } of statuses) if (recordedState === 'making') unfinished.add(vmid)
+  const states = indexGuestStates(facts)
   const guestFacts = (reader.facts?.(nodes) ?? []).filter((fact) => fact.kind === 'guest')
   const guests = guestFacts.map((fact) => {
     const config = parseGuestConfig(read(fact.at.host, fact.at.path))
     const lock = config.values.get('lock')
+    const state = states.get(fact.vmid)
+    const isUnfinished = isBeingCreated(state) || isRestoreUnfinished(state) || isRestored(state)
     const reasons = [
       lock !== undefined && `it is locked (${lock})`,
       fact.tags?.some((tag) => tag.startsWith(restoreTestTagPrefix)) === true && 'it belongs to a restore test',
-      unfinished.has(fact.vmid) && 'its creation or restore is not finished',
+      isUnfinished && 'its creation or restore is not finished',
     ]
     return {
       fact,
@@ -66,7 +66,7 @@ export function takeClusterSnapshot({ reader, nodes, facts }: ClusterScan): Clus
       path: withWildcardNode(fact.at.path),
       whyTemporary: reasons.find((reason) => reason !== false) ?? null,
       isUnderHa: parsePveSectionsById(read(fact.at.host, '/etc/pve/ha/resources.cfg')).has(String(fact.vmid)),
-      wasManaged: statuses.some((status) => status.vmid === fact.vmid && isRecordedGuest(status)),
+      wasManaged: state !== undefined && isKnownGuest(state),
     }
   })
   const texts = new Map<string, string>()

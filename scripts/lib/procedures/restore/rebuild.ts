@@ -48,7 +48,7 @@ function refuseForeignGuests({ foreign }: GuestSurvey): void {
 }
 
 function hasBegun({ guests }: GuestSurvey): boolean {
-  return guests.some(({ record }) => record !== undefined)
+  return guests.some(({ state }) => state?.recovery !== undefined)
 }
 
 /** Returns what was restored from the nodes' backups, or would be. */
@@ -56,7 +56,7 @@ async function prepareNodes(context: RestoreContext, survey: GuestSurvey, reques
   // A guest that has appeared since the first survey would be recorded as lost.
   refuseForeignGuests(survey)
   const runner = createOperationRunner(({ title, subject }) => refuseIfStopped(context, `${title} (${subject})`))
-  const unrecorded = survey.guests.filter(({ record }) => record === undefined)
+  const unrecorded = survey.guests.filter(({ state }) => state?.recovery === undefined)
   const operations = [...unrecorded.map(recordAsLost), ...planNodeFiles(context.target, request.archives)]
   runner.setPlan(operations)
   if (context.apply) await runner.run(operations, context)

@@ -1,8 +1,8 @@
 /** Lists the backups that were made when guests were destroyed. No job prunes them. Changes nothing. */
 import { nullForFailure } from '../../failure.ts'
-import { collectDestructions, isDestroyed } from '../../hosts/open-work/destructions.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
-import type { StoredBackup } from '../../proxmox/backups.ts'
+import { isDestroyed, listGuestStates } from '../../hosts/state/guest-state.ts'
+import { findRecordedBackup, type StoredBackup } from '../../proxmox/backups.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 import { formatProtectCommand } from '../../proxmox/restore-command.ts'
 import { surveyBackups } from '../../proxmox/survey-backups.ts'
@@ -25,11 +25,12 @@ export async function queryFinalBackups(
   facts: LabFacts,
   nodes: readonly string[],
 ): Promise<readonly FinalBackup[]> {
-  const recorded = [...collectDestructions(facts).values()].flatMap((destruction) => {
-    const { name: guest, backup, earlierBackups = [] } = destruction.record
+  const recorded = listGuestStates(facts).flatMap((state) => {
+    if (state.destruction === undefined) return []
+    const { name: guest, backup, earlierBackups = [] } = state.destruction.record
     return [...earlierBackups, ...(backup === undefined ? [] : [backup])].map((volume) => {
-      const isNeededForRevert = volume === backup && isDestroyed(destruction) && destruction.node === null
-      return { guest, vmid: destruction.vmid, volume, isNeededForRevert }
+      const isNeededForRevert = volume === backup && isDestroyed(state)
+      return { guest, vmid: state.vmid, volume, isNeededForRevert }
     })
   })
   if (recorded.length === 0) return []
@@ -40,10 +41,12 @@ export async function queryFinalBackups(
     !catalog.unreadable.some((each) => each.storage === storage || each.storage === null)
 
   return recorded.flatMap((entry): readonly FinalBackup[] => {
-    const stored = catalog?.backups.find(({ id }) => id === entry.volume)
+    const stored = findRecordedBackup(catalog?.backups ?? [], entry.volume)
     if (stored === undefined)
       return entry.isNeededForRevert && !isListed(entry.volume.split(':')[0]) ? [{ ...entry, sizeBytes: null }] : []
-    return entry.isNeededForRevert || stored.isProtected ? [{ ...entry, ...describeStored(stored) }] : []
+    return entry.isNeededForRevert || stored.isProtected
+      ? [{ ...entry, volume: stored.id, ...describeStored(stored) }]
+      : []
   })
 }
 

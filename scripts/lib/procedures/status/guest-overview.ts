@@ -28,7 +28,7 @@ import {
   type RebuildReadiness,
   type SecretsReader,
 } from './rebuild-readiness.ts'
-import { collectRecoveries } from '../../hosts/open-work/list.ts'
+import { indexGuestStates } from '../../hosts/state/guest-state.ts'
 import type { ReplacedGuest } from '../../proxmox/guests/identity.ts'
 
 export interface GuestOverview extends GuestState {
@@ -84,16 +84,16 @@ export async function queryGuestsAndBackups(
   if (found.length === 0) return { guests: [], rebuild: null, live: [] }
   const absentNodes = [...inspection.unreachable.keys()].filter((host) => runsProxmox(target.hosts[host]))
   const evidence = await queryBackupEvidence({ commands, target, facts: nodes, absentNodes, readSecrets })
-  const recoveries = collectRecoveries(inspection.facts)
+  const states = indexGuestStates(inspection.facts)
 
   const rated = await mapConcurrently(found, async (guest) => {
     const { name, isInLab } = guest.row
     const sharesVmid = inspection.replaced?.some(({ vmid }) => vmid === guest.vmid) === true
     const owner = { ...guest, name: isInLab ? name : sharesVmid ? name.toLowerCase().replace(/\..*/, '') : null }
-    const recovery = isInLab ? recoveries.get(guest.vmid)?.record : undefined
-    const isHeld = recovery?.state === 'empty' && guest.backup !== undefined
+    const state = isInLab ? states.get(guest.vmid) : undefined
+    const isHeld = state?.areBackupsHeld === true && guest.backup !== undefined
     // Earlier releases did not record the time.
-    const since = recovery?.emptySince ?? (isHeld ? Infinity : 0)
+    const since = state?.recovery?.emptySince ?? (isHeld ? Infinity : 0)
     const backups = since === 0 ? evidence.backups : evidence.backups.filter(({ createdAt }) => createdAt >= since)
 
     // A node that stops answering now must not end the whole report.

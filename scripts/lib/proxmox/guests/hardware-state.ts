@@ -5,7 +5,7 @@ import { parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
 import type { GuestLines } from '../../../../renderers/shared/guests/kind.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { groupByKey } from '../../../../renderers/shared/collections.ts'
-import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
+import { indexGuestStates, isBeingCreated, isRestored, isRestoreUnfinished } from '../../hosts/state/guest-state.ts'
 import {
   emptyVolumeRecord,
   listVolumeRecordPaths,
@@ -25,6 +25,8 @@ export interface GuestHardwareState extends Pick<GuestCreationPlan, 'tool' | 'vm
   readonly node: string
   /** Its creation or restore may not have added its disks yet. */
   readonly isUnfinished: boolean
+  /** A revert takes it back into the lab, so its disks are the lab's, although none is deployed. */
+  readonly isComingBack?: boolean
   readonly actual: GuestLines
   readonly deployed: GuestLines
   readonly wanted: GuestLines
@@ -39,10 +41,7 @@ export function listGuestHardwareStates(
 ): readonly GuestHardwareState[] {
   const old = indexGuestFiles(before)
   const next = indexGuestFiles(Object.values(target.hosts))
-  const reported = [...facts.values()].flatMap(({ guests = [] }) => guests.filter(({ node }) => node !== null))
-  const statuses = new Map(reported.map((status) => [status.vmid, status]))
-  const restoring = listVmidsInState(facts, unfinishedStates)
-  const restored = listVmidsInState(facts, ['started'])
+  const states = indexGuestStates(facts)
   const leaving = [...old].flatMap(([vmid, [file]]) => {
     const tool = parseGuestConfigPath(file?.path ?? '')?.type === 'lxc' ? 'pct' : 'qm'
     return next.has(vmid) || file === undefined ? [] : [[String(vmid), { vmid, tool }] as const]
@@ -62,13 +61,15 @@ export function listGuestHardwareStates(
       deployed: parseGuestLines(deployed.map((each) => each.text).join('')),
       wanted: parseGuestLines(wanted.map((each) => each.text).join('')),
     }
-    const node = statuses.get(vmid)?.node ?? host
-    const isUnfinished = statuses.get(vmid)?.recordedState === 'making' || restoring.includes(vmid)
+    const state = states.get(vmid)
+    const node = state?.report?.node ?? host
+    const isUnfinished = isBeingCreated(state) || isRestoreUnfinished(state)
+    const isComingBack = deployed.length === 0 && state?.destruction?.record.name === name
     // A restored guest has new volumes, and those that have survived are detached on purpose.
-    const record = restored.includes(vmid)
+    const record = isRestored(state)
       ? emptyVolumeRecord
       : omitEarlierGuest({ ...lines, record: parseVolumeRecord(recordText ?? '') })
-    return { ...guest, name, host, path, node, isUnfinished, ...lines, record }
+    return { ...guest, name, host, path, node, isUnfinished, isComingBack, ...lines, record }
   })
 }
 

@@ -7,11 +7,16 @@
 import type { GuestConfigSetting } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { collectRecoveries } from '../../hosts/open-work/list.ts'
 import type { GuestCreationStatus, LabFacts } from '../../hosts/state/facts.ts'
 import { collectGuestRenames, collectStartedRelocations, listDeployedGuests } from '../../hosts/state/guest-edits.ts'
+import {
+  indexGuestStates,
+  isBeingCreated,
+  isWritingDisks,
+  listGuestStatesOnHost,
+  type GuestState,
+} from '../../hosts/state/guest-state.ts'
 import { haveCommonIdentifier, listIdentifiers } from '../../hosts/state/volume-record.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { formatGuestLabel, isNamedAs } from '../guest-kinds.ts'
 
 /** A guest as the lab names it, or has named it. */
@@ -26,8 +31,8 @@ export type ExistingGuestStatus = GuestCreationStatus & { readonly node: string;
  * - unknown: no node has reported the VMID. Nodes report those that the inspection asks about, and those with a record.
  */
 export type GuestIdentity =
-  | { readonly kind: 'own' | 'other'; readonly status: ExistingGuestStatus }
-  | { readonly kind: 'absent'; readonly status: GuestCreationStatus }
+  | { readonly kind: 'own' | 'other'; readonly status: ExistingGuestStatus; readonly state: GuestState }
+  | { readonly kind: 'absent'; readonly status: GuestCreationStatus; readonly state: GuestState }
   | { readonly kind: 'unknown' }
 
 /** A guest of the lab that is gone, and whose VMID another guest has. */
@@ -47,61 +52,46 @@ export function identifyGuest(facts: LabFacts, guest: NamedGuest): GuestIdentity
 }
 
 export function indexGuestIdentities(facts: LabFacts): GuestIdentities {
-  const reported = groupByKey(listReportedGuests(facts), ({ vmid }) => vmid)
+  const states = indexGuestStates(facts)
   const deployed = listDeployedGuests(facts)
   const renames = collectGuestRenames(facts)
   const relocations = collectStartedRelocations(facts)
-  const recoveries = collectRecoveries(facts)
 
   // A rename in the lab reaches the record, the manifests and Proxmox VE at different times.
-  const isRecordOf = ({ name, vmid }: NamedGuest, { recordedName }: GuestCreationStatus) =>
-    recordedName !== null &&
-    (recordedName === name ||
-      renames.get(recordedName) === name ||
+  const isRecordOf = ({ name, vmid }: NamedGuest, { knownAs }: GuestState) =>
+    knownAs !== null &&
+    (knownAs === name ||
+      renames.get(knownAs) === name ||
       deployed.get(vmid)?.some((each) => each.name === name) === true)
 
-  const isOwn = (guest: NamedGuest, status: ExistingGuestStatus): boolean => {
+  const isOwn = (guest: NamedGuest, status: ExistingGuestStatus, state: GuestState): boolean => {
     const { name, vmid, tool } = guest
     if (status.tool !== tool) return false
     // Identifiers can outlast the record that says whose they are, and a node that gets a guest by hand has no record.
-    if (status.recordedName === null) return isNamedAs(status.name, vmid, name)
-    if (!isRecordOf(guest, status)) return status.hasRecordedIdentifier !== true && isNamedAs(status.name, vmid, name)
+    if (state.knownAs === null) return isNamedAs(status.name, vmid, name)
+    if (!isRecordOf(guest, state)) return status.hasRecordedIdentifier !== true && isNamedAs(status.name, vmid, name)
 
     const oldNames = [...renames].flatMap(([old, next]) => (next === name ? [old] : []))
     const names = [name, ...oldNames, ...(relocations.get(vmid)?.names ?? [])]
-    // Until a restore has finished, the guest has no name, or the one in its backup.
-    const isBeingRestored = recoveries.get(vmid)?.record.state === 'restoring'
-    return isRecordedGuest(status) || isBeingRestored || names.some((each) => isNamedAs(status.name, vmid, each))
+    // Until its disks are restored, the guest has no name, or the one in its backup.
+    return isKnownGuest(state) || isWritingDisks(state) || names.some((each) => isNamedAs(status.name, vmid, each))
   }
 
   return {
     identify(guest) {
-      const status = selectReport(guest, reported.get(guest.vmid) ?? [])
-      if (status === undefined) return { kind: 'unknown' }
-      if (!isExisting(status)) return { kind: 'absent', status }
-      return { kind: isOwn(guest, status) ? 'own' : 'other', status }
+      const state = states.get(guest.vmid)
+      if (state?.report === undefined) return { kind: 'unknown' }
+
+      const status = state.report
+      if (!isExisting(status)) return { kind: 'absent', status, state }
+      return { kind: isOwn(guest, status, state) ? 'own' : 'other', status, state }
     },
 
     hasCurrentRecord(guest) {
-      const status = selectReport(guest, reported.get(guest.vmid) ?? [])
-      return status !== undefined && status.recordedState !== 'released' && isRecordOf(guest, status)
+      const state = states.get(guest.vmid)
+      return state !== undefined && (state.managedAs !== null || state.kind === 'creating') && isRecordOf(guest, state)
     },
   }
-}
-
-export function listReportedGuests(facts: LabFacts): readonly GuestCreationStatus[] {
-  return [...facts.values()].flatMap(({ guests = [] }) => guests)
-}
-
-/** Without a cluster, each node has its own VMIDs, and only the node that created a guest has its record. */
-function selectReport({ name }: NamedGuest, reports: readonly GuestCreationStatus[]): GuestCreationStatus | undefined {
-  return (
-    reports.find(({ isCreating }) => isCreating) ??
-    reports.find(({ node, recordedName }) => node !== null && recordedName !== null) ??
-    reports.find(({ node }) => node !== null) ??
-    reports.find(({ recordedName }) => recordedName === name) ??
-    reports[0]
-  )
 }
 
 function isExisting(status: GuestCreationStatus): status is ExistingGuestStatus {
@@ -109,13 +99,14 @@ function isExisting(status: GuestCreationStatus): status is ExistingGuestStatus 
 }
 
 /** Whether the guest that has the VMID is the one in the VMID's record, whatever the lab now says. */
-export function isRecordedGuest(status: GuestCreationStatus): boolean {
-  const { vmid, node, name, lock, recordedName, recordedState } = status
-  if (node === null || recordedName === null) return false
+export function isKnownGuest(state: GuestState): boolean {
+  const { vmid, report, knownAs } = state
+  if (report?.node == null || knownAs === null) return false
 
   // Proxmox VE writes the name only at the end of a creation.
-  const isBeingCreated = recordedState === 'making' && (status.isCreating || lock === 'create' || lock === 'clone')
-  return isBeingCreated || status.hasRecordedIdentifier === true || isNamedAs(name, vmid, recordedName)
+  const { name, lock, isCreating, hasRecordedIdentifier } = report
+  const isUnnamed = isBeingCreated(state) && (isCreating || lock === 'create' || lock === 'clone')
+  return isUnnamed || hasRecordedIdentifier === true || isNamedAs(name, vmid, knownAs)
 }
 
 /** Whether `current` is the configuration of the guest that was restored from a backup with the configuration `saved`. */
@@ -157,8 +148,8 @@ function selectReplaced(facts: LabFacts, guests: readonly NamedGuest[]): Replace
     if (identity.kind !== 'other' || !identities.hasCurrentRecord(guest)) return []
 
     // The recorded guest differs from the lab's only if the lab has changed its type.
-    const { status } = identity
-    if (status.recordedState !== 'made' || isRecordedGuest(status)) return []
+    const { status, state } = identity
+    if (state.managedAs === null || isKnownGuest(state)) return []
     return [{ ...guest, other: { name: status.name, node: status.node, tool: status.tool } }]
   })
 }
@@ -175,4 +166,9 @@ export function describeReplacedGuest({ name, other, ...guest }: ReplacedGuest):
     what: `${name} (${formatGuestLabel(guest)}) no longer exists, and its VMID belongs to ${otherName} on ${other.node}`,
     next: steps.join('; '),
   }
+}
+
+/** For a reader that has only a node's report. */
+export function isRecordedGuest(status: GuestCreationStatus): boolean {
+  return listGuestStatesOnHost({ host: '', guests: [status] }).some(isKnownGuest)
 }

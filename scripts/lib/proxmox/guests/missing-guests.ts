@@ -4,14 +4,23 @@ import { formatIncompleteGuestRemoval } from '../../../../renderers/shared/forma
 import type { LabRendering, SshRoute } from '../../bundle/rendering.ts'
 import { refused, type FailureError } from '../../failure.ts'
 import type { GuestCreationStatus, HostFacts, LabFacts } from '../../hosts/state/facts.ts'
-import { listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
+import {
+  indexGuestStates,
+  isBeingCreated,
+  isDestroyed,
+  isMissing,
+  isRestoreUnfinished,
+  listVmidsWhere,
+  type GuestState,
+  type GuestStates,
+} from '../../hosts/state/guest-state.ts'
 import type { LabInspection } from '../../hosts/state/survey.ts'
 import { unique, filterValues, mapValues } from '../../../../renderers/shared/collections.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { formatGuestLabel } from '../guest-kinds.ts'
 import { listDeployedGuests } from '../../hosts/state/guest-edits.ts'
-import { indexGuestIdentities, isRecordedGuest, listReportedGuests, type ReplacedGuest } from './identity.ts'
-import { collectDestructions } from '../../hosts/open-work/destructions.ts'
+import { indexGuestIdentities, isKnownGuest, type ReplacedGuest } from './identity.ts'
+import { refuseTakeovers } from './takeover.ts'
 
 /** A guest that the lab can create, with what the cluster reports about it. */
 interface DeclaredGuest {
@@ -19,6 +28,7 @@ interface DeclaredGuest {
   readonly guest: GuestCreationPlan
   /** The report of the guest's node or, if no node has the guest, of any node. Null if no node was queried. */
   readonly fact: GuestCreationStatus | null
+  readonly state: GuestState | undefined
   /** Another guest has its VMID. */
   readonly isOther: boolean
   /** The record in `fact` is its own, and it has not left the lab since. */
@@ -46,7 +56,7 @@ export interface ExistenceInput {
  * Returns the survey with each guest that is yet to be created listed as an empty host, instead of as unreachable.
  * Throws a FailureError (exit 4) if:
  * - a guest that once existed is gone
- * - a guest's VMID belongs to another guest
+ * - a guest's VMID belongs to another guest, or to one that has left the lab
  * - a guest is half created, or its existence is unknown
  */
 export function addUncreatedGuests(survey: LabInspection, input: ExistenceInput): LabInspection {
@@ -57,12 +67,14 @@ export function addUncreatedGuests(survey: LabInspection, input: ExistenceInput)
     ({ host, guest, fact }) => fact === null && survey.facts.has(guest.node) && !survey.facts.has(host),
   )
   if (undetermined.length > 0) throw existenceUnknownError(undetermined)
+  refuseTakeovers(survey.facts, input)
+
+  const states = indexGuestStates(survey.facts)
   const identities = findPreviousIdentities(survey.facts, input)
-  const changed = all.filter((each) => hasChangedIdentity(each, identities[each.host], survey.facts, input))
+  const changed = all.filter((each) => hasChangedIdentity(each, identities[each.host], states, survey.facts, input))
   if (changed.length > 0) throw identityChangedError(changed, identities)
-  const deployedVmids = listDeployedVmids(declared, input)
-  const existedBefore = new Set([...deployedVmids, ...listVmidsInState(survey.facts, unfinishedStates)])
-  const lost = declared.filter((each) => isLost(each, input, existedBefore))
+  const deployedVmids = new Set(listDeployedVmids(declared, input))
+  const lost = declared.filter((each) => isLost(each, input, deployedVmids))
   const uncreatable = lost.filter(({ guest }) => guest.existing === true)
   if (uncreatable.length > 0) throw missingExistingGuestsError(uncreatable)
   if (lost.length > 0) throw lostGuestsError(lost)
@@ -70,7 +82,7 @@ export function addUncreatedGuests(survey: LabInspection, input: ExistenceInput)
   if (conflicting.length > 0) throw vmidTakenError(conflicting)
   const halfCreated = declared.filter(isHalfCreated)
   if (halfCreated.length > 0) throw halfCreatedError(halfCreated)
-  const uncreated = declared.filter(({ fact }) => fact !== null && (fact.node === null || isCreationUnfinished(fact)))
+  const uncreated = declared.filter(({ fact, state }) => fact?.node === null || state?.kind === 'creating')
   if (uncreated.length + returning.length === 0) return survey
   refuseManualPackages(uncreated, input.target)
   const names = new Set([...uncreated.map(({ host }) => host), ...returning])
@@ -86,8 +98,7 @@ export function addUncreatedGuests(survey: LabInspection, input: ExistenceInput)
 
 /** The guests that need not be created or started, whether or not anything has been deployed to them. */
 export function listExistingGuests(facts: LabFacts, { guests = {} }: LabRendering): readonly string[] {
-  const existing = listReportedGuests(facts).filter((fact) => fact.node !== null && !isCreationUnfinished(fact))
-  const vmids = new Set(existing.map(({ vmid }) => vmid))
+  const vmids = new Set(listVmidsWhere(facts, ({ kind, report }) => report?.node != null && kind !== 'creating'))
   return Object.keys(filterValues(guests, ({ vmid }) => vmids.has(vmid)))
 }
 
@@ -99,13 +110,16 @@ function declaredGuests(facts: LabFacts, { target, without, replaced }: Existenc
   return included.map(([host, guest]) => {
     const named = { name: host, vmid: guest.vmid, tool: guest.tool }
     const identity = identities.identify(named)
-    const fact = identity.kind === 'unknown' ? null : identity.status
-    return { host, guest, fact, isOther: identity.kind === 'other', hasRecord: identities.hasCurrentRecord(named) }
+    const { status: fact = null, state } = identity.kind === 'unknown' ? {} : identity
+    return {
+      host,
+      guest,
+      fact,
+      state,
+      isOther: identity.kind === 'other',
+      hasRecord: identities.hasCurrentRecord(named),
+    }
   })
-}
-
-export function isCreationUnfinished({ recordedState }: GuestCreationStatus): boolean {
-  return recordedState === 'making' || recordedState === 'stopped'
 }
 
 /** A node reports no guests while its /etc/pve is not mounted. */
@@ -124,7 +138,7 @@ type VmidAndType = SshRoute['guest']
 function findPreviousIdentities(facts: LabFacts, { target, previousRoutes }: ExistenceInput): PerHost<VmidAndType> {
   const identities = { ...mapValues(previousRoutes, ({ guest }) => guest) }
   const inLab = new Set([...Object.values(target.guests ?? {}), ...(target.guestOrder ?? [])].map(({ vmid }) => vmid))
-  const existing = new Set(listReportedGuests(facts).flatMap(({ vmid, node }) => (node === null ? [] : [vmid])))
+  const existing = new Set(listVmidsWhere(facts, ({ report }) => report?.node != null))
 
   for (const [vmid, deployed] of listDeployedGuests(facts))
     if (existing.has(vmid) && !inLab.has(vmid)) for (const { name, tool } of deployed) identities[name] = { vmid, tool }
@@ -135,22 +149,26 @@ function findPreviousIdentities(facts: LabFacts, { target, previousRoutes }: Exi
 function hasChangedIdentity(
   declared: DeclaredGuest,
   previous: VmidAndType,
+  states: GuestStates,
   facts: LabFacts,
   input: ExistenceInput,
 ): boolean {
-  const { host, guest, fact } = declared
-  if (fact !== null && isRecordedGuest(fact) && fact.tool !== guest.tool) return true
+  const { host, guest, fact, state } = declared
+  if (state !== undefined && isKnownGuest(state) && fact?.tool !== guest.tool) return true
   if (previous === undefined || (previous.vmid === guest.vmid && previous.tool === guest.tool)) return false
-  if (collectDestructions(facts).get(previous.vmid)?.node === null) return false
+
+  const old = states.get(previous.vmid)
+  if (old !== undefined && (isDestroyed(old) || (old.kind === 'destroying' && old.node === null))) return false
   if (input.replaced?.departing.some(({ vmid }) => vmid === previous.vmid) === true)
     return facts.get(host)?.manifest != null
 
   // If an earlier run ended before it created the guest, the lab may still change the VMID and the type.
-  const isMissed = ({ node, recordedState }: GuestCreationStatus) =>
-    node === null && (recordedState === 'made' || recordedState === 'stopped')
-  const wasCreated = (status: GuestCreationStatus) =>
-    status.vmid === previous.vmid && (isRecordedGuest(status) || isMissed(status))
-  return input.without.length > 0 || facts.has(host) || listReportedGuests(facts).some(wasCreated)
+  return input.without.length > 0 || facts.has(host) || (old !== undefined && wasCreated(old))
+}
+
+function wasCreated(state: GuestState): boolean {
+  const isGoneAfterRollback = state.kind === 'creating' && state.isRolledBack && state.node === null
+  return isKnownGuest(state) || isMissing(state) || isGoneAfterRollback
 }
 
 function identityChangedError(changed: readonly DeclaredGuest[], identities: PerHost<VmidAndType>): FailureError {
@@ -181,13 +199,13 @@ function listDeployedVmids(declared: readonly DeclaredGuest[], input: ExistenceI
  * A missing guest is lost if it once existed. Either the cluster or git has a record of it, or its file says so. The
  * record of a guest that has left the lab does not count.
  */
-function isLost(declared: DeclaredGuest, input: ExistenceInput, existedBefore: ReadonlySet<number>): boolean {
-  const { host, guest, fact, hasRecord } = declared
-  if (fact === null || fact.node !== null) return false
+function isLost(declared: DeclaredGuest, input: ExistenceInput, deployedVmids: ReadonlySet<number>): boolean {
+  const { host, guest, fact, state, hasRecord } = declared
+  if (state === undefined || fact?.node !== null) return false
   if (guest.existing === true) return true
   if (input.createEmpty?.includes(host) === true) return false
-  if (hasRecord || isCreationUnfinished(fact)) return fact.recordedState === 'made'
-  return existedBefore.has(guest.vmid)
+  if (state.kind === 'creating') return false
+  return hasRecord || isRestoreUnfinished(state) || deployedVmids.has(guest.vmid)
 }
 
 function missingExistingGuestsError(missing: readonly DeclaredGuest[]): FailureError {
@@ -217,9 +235,9 @@ export function adviseOnLostGuests(names: readonly string[], { canCreate = true 
   return `${restore}; to start again without the data, run "quorate deploy --apply --create-empty ${guests}"`
 }
 
-/** A new file with the VMID of a recorded guest renames that guest. */
-function isVmidTaken({ fact, isOther }: DeclaredGuest): boolean {
-  return isOther && fact !== null && !isRecordedGuest(fact)
+/** A file with the VMID of a recorded guest renames that guest, as far as `refuseTakeovers` allows. */
+function isVmidTaken({ state, isOther }: DeclaredGuest): boolean {
+  return isOther && state !== undefined && !isKnownGuest(state)
 }
 
 function vmidTakenError(conflicting: readonly DeclaredGuest[]): FailureError {
@@ -234,8 +252,8 @@ function vmidTakenError(conflicting: readonly DeclaredGuest[]): FailureError {
   })
 }
 
-function isHalfCreated({ fact }: DeclaredGuest): boolean {
-  return (fact?.lock === 'create' || fact?.lock === 'clone') && fact.recordedState === 'making' && !fact.isCreating
+function isHalfCreated({ fact, state }: DeclaredGuest): boolean {
+  return (fact?.lock === 'create' || fact?.lock === 'clone') && isBeingCreated(state) && !fact.isCreating
 }
 
 function halfCreatedError(halfCreated: readonly DeclaredGuest[]): FailureError {

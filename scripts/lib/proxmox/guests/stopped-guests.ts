@@ -21,7 +21,7 @@ import { describeHaError, formatHaResourceId } from '../ha-states.ts'
 import { findClusterGuest, type GuestSummary } from '../guests.ts'
 import { kindOf } from '../guest-kinds.ts'
 import { cacheQueries, type PveQueryRunner } from '../pvesh.ts'
-import { findMaintenance, listVmidsInState, unfinishedStates } from '../../hosts/open-work/list.ts'
+import { findMaintenance } from '../../hosts/open-work/list.ts'
 import { findNodeWithGuestConfig, listGuestVmids } from '../../hosts/state/guest-files.ts'
 import type { LabInspection } from '../../hosts/state/survey.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
@@ -29,7 +29,7 @@ import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 import { createQueryRunner } from '../../hosts/command-runner.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { readStoppedDependants } from './dependants.ts'
-import { isCreationUnfinished } from './missing-guests.ts'
+import { indexGuestStates, isRestoreUnfinished } from '../../hosts/state/guest-state.ts'
 import { describeReplacedGuest, findReplacedGuests } from './identity.ts'
 
 export interface StoppedGuest {
@@ -181,10 +181,9 @@ async function findOwnReasonToStart(lab: InspectedLab, name: string, vmid: numbe
   const { commands, facts, target } = lab
   const object = (why: string, command: string) => ({ why, remedy: `run "quorate ${command}"` })
   const all = [...facts.values()]
-  if (all.some(({ guests }) => guests?.some((each) => each.vmid === vmid && isCreationUnfinished(each))))
-    return object(`the creation of ${name} is not finished`, 'deploy --apply')
-  if (listVmidsInState(facts, unfinishedStates).includes(vmid))
-    return object(`the restore of ${name} is not finished`, `restore ${name}`)
+  const state = indexGuestStates(facts).get(vmid)
+  if (state?.kind === 'creating') return object(`the creation of ${name} is not finished`, 'deploy --apply')
+  if (isRestoreUnfinished(state)) return object(`the restore of ${name} is not finished`, `restore ${name}`)
   const maintenance = findMaintenance(facts, target.hosts)
   if (maintenance?.down.includes(name) === true)
     return object(`${name} is down for maintenance`, `maintenance end ${maintenance.node} --apply`)

@@ -50,6 +50,7 @@ export interface FormerJob {
 export interface BackupRetentionChange {
   readonly vmid: string
   readonly storage: string
+  readonly place: string
   readonly job: string
   readonly retention: BackupRetention
   /** The retention rules that have applied to these backups until now. */
@@ -62,6 +63,8 @@ export interface BackupRetentionChange {
   readonly formerJob?: 'same-place' | 'other-server' | 'unreached-place' | undefined
   /** Unix time in seconds since which the job has backed up to this place without pruning. */
   readonly pausedAt?: number | undefined
+  /** Unix time in seconds at which "destroy" took the guest out of the lab. Set if it may have had this job until then. */
+  readonly leftAt?: number
   /** Replaces the usual advice. */
   readonly fix?: string
 }
@@ -152,7 +155,7 @@ export function findBackupRetentionChanges(
       const formerJob =
         jobRules.length > 0 ? undefined : classifyFormerJobs(former, { place, retention }, unreachedPlace)
       const pausedAt = selecting.find((old) => old.place === place && old.pausedAt !== null)?.pausedAt ?? undefined
-      const found = { vmid, storage, job: id, retention, rules, formerJob, pausedAt }
+      const found = { vmid, storage, place, job: id, retention, rules, formerJob, pausedAt }
       changes.push(managed.includes(id) ? found : { ...found, fix })
     }
   }
@@ -181,7 +184,7 @@ const recentSeconds = 8 * 86_400
  * Returns null if no backup is lost.
  */
 export function findBackupsLostToRetention(
-  { vmid, storage, job, retention, rules, formerJob, pausedAt = Infinity, fix }: BackupRetentionChange,
+  { vmid, storage, job, retention, rules, formerJob, pausedAt = Infinity, leftAt, fix }: BackupRetentionChange,
   backups: readonly ExistingBackup[] | null,
   now: number,
 ): PveConfigProblem | null {
@@ -198,6 +201,10 @@ export function findBackupsLostToRetention(
   const zones = listPossibleTimeZones(all ?? [])
   const fitsRetention = (zone: ToLocalTime) => predictPrunedBackups(times, retention, zone).length === 0
   if (mayBeOwn && backups !== null && zones.some(fitsRetention)) return null
+
+  // Such a job has left a recent backup. Those that were made by hand since its last run need not fit its counts.
+  const wasInUse = leftAt !== undefined && (times.at(-1) ?? 0) > leftAt - recentSeconds
+  if (wasInUse && (fitsPeriod || zones.some(fitsRetention))) return null
 
   // The job runs within a day. What an earlier job would prune by then is not lost to this one.
   const nextTimes = [...(all ?? []).map(({ time }) => time), Math.floor(now / 1000) + 86_400]
