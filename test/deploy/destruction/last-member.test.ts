@@ -36,7 +36,8 @@ test('the report names the destroyed guest, and the backup that is on the storag
   const { printed, ...outcome } = await bench.deploy()
   assertContract('outcome', outcome)
 
-  const [backup = ''] = /safe:backup\/\S+/.exec(bench.sh('pve1', 'pvesm list safe --vmid 122')) ?? []
+  const listed = bench.sh('pve1', 'pvesh get /nodes/pve1/storage/safe/content --vmid 122 --output-format json')
+  const [backup = ''] = /safe:backup\/[^"]+/.exec(listed) ?? []
   assert.equal([bench.isRunning('cache2'), bench.read('pve1', 'etc/pve/nodes/pve1/lxc/122.conf')], [false, ''])
   assert.equal(outcome.destroyed, { cache2: { vmid: 122, backup } })
   assert.is(outcome.operations?.find(({ id }) => id === 'destroy-guest:cache2')?.outcome, 'done')
