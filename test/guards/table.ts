@@ -46,7 +46,7 @@ const tested: GuardTable['tested'] = {
     ['confirmUnchanged: refuseIfStopped', 'a guest runs again if the run is interrupted'],
     ['recoverFromFailure: reasonOf(later)', 'a guest that has lost some of its disks is never started'],
     ['recoverFromFailure: outside the lab', 'a stopped guest stays stopped after a failure'],
-    ['createFinalBackup', 'a guest is not destroyed if its backup is missing'],
+    ['createFinalBackup: does not list it', 'a guest is not destroyed if its backup is missing'],
     ['secureFinalBackup: is not listed as protected', 'a guest is not destroyed if its backup is missing'],
     ['secureFinalBackup: is incomplete or damaged', 'a guest is not destroyed if its backup is missing'],
     ['secureFinalBackup: missing !== undefined', 'a guest is not destroyed if its backup is missing'],
@@ -54,6 +54,12 @@ const tested: GuardTable['tested'] = {
     ['destroyOrFinish: has just got another name', 'a guest is not shut down if it got another name'],
     ['destroyOrFinish: refuseUndestroyable', 'a guest is not shut down if it got another name'],
     ['removeReplicas', 'a guest runs again if the run is interrupted'],
+  ],
+  'deploy/destruction/final-backup': [
+    ['createFinalBackup: its log says', 'a backup is unusable if its log says that a file was skipped'],
+    ['secureFinalBackup: problem !== null', 'a backup is unusable if it cannot be written to the disk'],
+    ['runVzdump: command-failed', 'a failed backup names a full storage'],
+    ['protectBackup', 'protecting a backup waits while the server verifies it'],
   ],
   'deploy/destruction/revert': [
     ['findGuestsToBringBack', 'a revert is refused while the final backup is gone'],

@@ -26,6 +26,7 @@ export const oneNodeFiles: readonly string[] = [
   'backup-server',
   'broken-services',
   'ceph-storage',
+  'final-backup',
   'guest-access',
   'guest-changes',
   'guest-dependencies',
@@ -68,6 +69,8 @@ export const alwaysQuick: readonly string[] = [
   'deploy/without.test.ts',
   // The same gate for a destruction, and its report.
   'deploy/destruction/last-member.test.ts',
+  // No disk is deleted before the final backup is durable.
+  'deploy/destruction/durable-backup.test.ts',
   // Lockouts, and their rollback by the timer.
   'engine/verify-ssh-access.test.ts',
 ]

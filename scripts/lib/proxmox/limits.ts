@@ -6,7 +6,18 @@ import { queryPveObject, type PveQueryRunner } from './pvesh.ts'
  * The limit is the datacenter's default, or 10 MiB/s if none is set.
  */
 export async function queryPveBwlimitArgs(commands: PveQueryRunner, node: string): Promise<readonly string[]> {
-  return ['--bwlimit', /default\W+([1-9]\d*)/.exec(await queryBandwidthLimits(commands, node))?.[1] ?? '10240']
+  return ['--bwlimit', String(await queryTransferLimit(commands, node))]
+}
+
+/** The same limit, in KiB/s. */
+export async function queryTransferLimit(commands: PveQueryRunner, node: string): Promise<number> {
+  return parseDefaultLimit(await queryBandwidthLimits(commands, node)) ?? 10_240
+}
+
+/** `limits` is the datacenter's "bwlimit". Returns KiB/s. */
+export function parseDefaultLimit(limits: string): number | undefined {
+  const limit = /default\W+([1-9]\d*)/.exec(limits)?.[1]
+  return limit === undefined ? undefined : Number(limit)
 }
 
 /** HA's migrations obey only the datacenter's limit. */

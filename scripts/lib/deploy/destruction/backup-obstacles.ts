@@ -1,12 +1,27 @@
 /** Finds the reasons why a guest's final backup would fail, or would lack data. */
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { isSharedStorageSection } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
-import { formatTruncatedList } from '../../../../renderers/shared/words.ts'
+import { formatTruncatedList, pluralize } from '../../../../renderers/shared/words.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
-import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
-import { listDisks } from '../../proxmox/restore-command.ts'
+import { asFailure } from '../../failure.ts'
+import { formatGibibytes } from '../../format-bytes.ts'
+import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
+import { longJobHours } from '../../hosts/wait-for-job.ts'
+import type { BackupGap } from '../../proxmox/guests/backup/omitted-files.ts'
+import { parseDefaultLimit, queryTransferLimit } from '../../proxmox/limits.ts'
 import { findStorageProblem } from '../../proxmox/storage-problem.ts'
-import { isStorageOnRootFileSystem, type PveNodeStorage, type StorageConfig } from '../../proxmox/storages.ts'
-import { listOwnVolumes, type DoomedGuest, type Obstacle } from './doomed-guest.ts'
+import {
+  isStorageOnRootFileSystem,
+  listStorageVolumes,
+  type PveNodeStorage,
+  type StorageConfig,
+} from '../../proxmox/storages.ts'
+import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
+import { surveyBackupContents } from './backup-gaps.ts'
+import type { DoomedGuest, Obstacle } from './doomed-guest.ts'
+import { isBackupServer } from './final-backup.ts'
+import { findVmStartObstacles } from './vm-start-obstacles.ts'
 
 /** `storages` are those that the guest's node has by the time of the backup, and `sections` is storage.cfg. */
 export async function findBackupObstacles(
@@ -15,43 +30,48 @@ export async function findBackupObstacles(
   storages: readonly PveNodeStorage[],
   sections: StorageConfig,
 ): Promise<readonly Obstacle[]> {
-  return [...(await findDataWithoutBackup(run, guest)), ...(await findUnusableStorage(run, guest, storages, sections))]
-}
+  const { backupStorage: storage, finalBackup } = guest
+  if (storage === undefined) return []
 
-async function findDataWithoutBackup({ session }: DeploymentRun, guest: DoomedGuest): Promise<readonly Obstacle[]> {
-  const { backupStorage, node, tool, config } = guest
-  if (backupStorage === undefined) return []
-
-  const missing = [
-    ...listVolumesWithoutBackup(guest).map(({ key, source }) => `${key} (${source})`),
-    ...[...config.snapshots.keys()].map((snapshot) => `the snapshot "${snapshot}"`),
-    ...(config.values.has('vmstate') ? ['the memory of the hibernated VM'] : []),
-  ]
-  if (tool === 'pct') {
-    const path = '/etc/vzdump.conf'
-    const { texts } = await inspectFilesOnHost(node, session, [], [path])
-    if (/^exclude-path\s*:\s*\S/m.test(texts[path] ?? '')) missing.push(`the files that ${path} on ${node} excludes`)
+  const unusable = await findUnusableStorage(run, guest, storage, storages, sections)
+  const contents = await surveyBackupContents(run, guest, sections, isBackupServer(storages, storage)).catch(asFailure)
+  if (contents instanceof Error) {
+    if (contents.exit === 5 || contents.failure.code !== 'command-failed') throw contents
+    const what = `it is not known whether its final backup would be complete: ${contents.failure.what}`
+    return [...unusable, { what, next: `fix that error; ${ifOnlyTooSlow}; or ${formatWaiver(guest)}` }]
   }
 
-  if (missing.length === 0) return []
-  const next = `include that in the backups or delete it, or write  finalBackup: false  to destroy ${guest.name} without any backup`
-  return [{ what: `its final backup would lack ${formatTruncatedList(missing, 6)}`, next }]
+  const obstacles = [...describeGaps(guest, contents.gaps), ...unusable]
+  if (finalBackup !== undefined) return obstacles
+  return [
+    ...obstacles,
+    ...(unusable.length > 0 ? [] : await findProtectionLimit(run, guest, storage, sections)),
+    ...(await findLackOfTime(run, guest, contents.limitedBytes)),
+    ...(guest.tool === 'qm' ? await findVmStartObstacles(run.commands, guest) : []),
+  ]
 }
 
-/** The guest's own volumes that are excluded from backups, unused, or only part of a pending change. */
-function listVolumesWithoutBackup(guest: DoomedGuest): readonly { readonly key: string; readonly source: string }[] {
-  const included = listDisks(guest.config.current).filter(({ isInBackup }) => isInBackup)
-  return listOwnVolumes(guest).filter(({ source }) => !included.some((disk) => disk.source === source))
+function formatWaiver({ name }: DoomedGuest): string {
+  return `write  finalBackup: false  to destroy ${name} without any backup`
+}
+
+function describeGaps(guest: DoomedGuest, gaps: readonly BackupGap[]): readonly Obstacle[] {
+  if (gaps.length === 0) return []
+  const missing = formatTruncatedList(
+    gaps.map(({ what }) => what),
+    6,
+  )
+  const remedies = unique(gaps.map(({ next }) => next)).join('; ')
+  return [{ what: `its final backup would lack ${missing}`, next: `${remedies}, or ${formatWaiver(guest)}` }]
 }
 
 async function findUnusableStorage(
   { commands }: DeploymentRun,
-  { name, node, backupStorage: storage }: DoomedGuest,
+  { name, node }: DoomedGuest,
+  storage: string,
   storages: readonly PveNodeStorage[],
   sections: StorageConfig,
 ): Promise<readonly Obstacle[]> {
-  if (storage === undefined) return []
-
   const problem = findStorageProblem(storages, `the final backup of ${name}`, { node, storage, content: 'backup' })
   if (problem !== null) return [{ what: problem.what, next: problem.fix }]
 
@@ -61,4 +81,42 @@ async function findUnusableStorage(
   if (!(await isStorageOnRootFileSystem(commands, node, section))) return []
   const next = `mount it at ${section.value('path')}, and write  mountpoint: true  for it in services/proxmox.yaml`
   return [{ what: `the shared storage "${storage}" for its final backup is not mounted on ${node}`, next }]
+}
+
+/** A negative limit is none (pve-storage 9.1.7, update_volume_attribute). */
+async function findProtectionLimit(
+  { commands }: DeploymentRun,
+  { node, vmid }: DoomedGuest,
+  storage: string,
+  sections: StorageConfig,
+): Promise<readonly Obstacle[]> {
+  const limit = Number(sections.get(storage)?.get('max-protected-backups') ?? -1)
+  if (limit < 0) return []
+
+  const backups = await listStorageVolumes(commands, node, storage, { content: 'backup', vmid })
+  if (backups.filter(({ isProtected }) => isProtected).length < limit) return []
+  const what = `its final backup could not be protected: "${storage}" allows ${pluralize(limit, 'protected backup')} for each guest`
+  const next = `remove the protection from one of its backups, or raise max-protected-backups of "${storage}" in an earlier deployment`
+  return [{ what, next }]
+}
+
+/** Every attempt makes a new backup, so one that outlasts the run would never be of use. */
+async function findLackOfTime(run: DeploymentRun, { node }: DoomedGuest, bytes: number): Promise<readonly Obstacle[]> {
+  const { commands, clock, target, stopAt = Infinity } = run
+  if (bytes === 0) return []
+
+  // The steps come first, and may change the limit.
+  const planned = findBundleFile(target.hosts[node], '/etc/pve/datacenter.cfg')?.entries?.['bwlimit'] ?? ''
+  const kibPerSecond = parseDefaultLimit(planned) ?? (await queryTransferLimit(commands, node))
+  const neededMinutes = Math.floor(bytes / 1024 / kibPerSecond / 60)
+  const taskMinutes = longJobHours * 60 * timeoutFactor(commands, node)
+  const runMinutes = Math.max(0, Math.ceil((stopAt - clock.now()) / 60_000))
+  if (neededMinutes <= Math.min(taskMinutes, runMinutes)) return []
+
+  const duration = `${neededMinutes} minutes for ${formatGibibytes(bytes)} at ${formatGibibytes(kibPerSecond * 1024)}/s`
+  const isTaskLimit = neededMinutes > taskMinutes
+  const limit = isTaskLimit ? `a command may take ${taskMinutes}` : `the run's time limit leaves ${runMinutes}`
+  const raise = 'raise "bandwidth" under "datacenter" in services/proxmox.yaml'
+  const next = isTaskLimit ? raise : `${raise}, or deploy from a workstation, without --time-limit`
+  return [{ what: `its final backup would need ${duration}, but ${limit}`, next }]
 }

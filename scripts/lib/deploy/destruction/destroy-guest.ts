@@ -30,6 +30,7 @@ import { listNodeStorages } from '../../proxmox/storages.ts'
 import { createFinalBackup, findTimeAfterLastBackup, secureFinalBackup } from './final-backup.ts'
 import type { DoomedGuest } from './doomed-guest.ts'
 import { assertPoolsCanSpare, listFormerPools } from './former-groups.ts'
+import { warnAboutLeftVolumes } from './left-volumes.ts'
 import { refuseUndestroyable } from './obstacles.ts'
 import { findGuestNow, releaseBackup, settleDestruction } from './settle-destruction.ts'
 
@@ -72,6 +73,7 @@ export async function destroyGuest(
     await saveRecord(attempt, { state: 'removing' })
     await removeGuestReferences(run, guest, attempt.record.references ?? {})
     await destroyAndRecord(run.commands, guest, attempt.record)
+    await warnAboutLeftVolumes(run, guest.name, guest)
     return { ...attempt.record, state: 'destroyed' }
   } catch (error) {
     if (asFailure(error).exit === 5) throw error
@@ -211,7 +213,7 @@ async function confirmUnchanged(attempt: Attempt, lastStart: string | undefined)
   await refuseUndestroyable(
     run,
     facts,
-    { ...guest, config: current.config },
+    { ...guest, config: current.config, finalBackup: attempt.record.backup },
     await listNodeStorages(commands, guest.node),
   )
   await refuseUnreachableNodes(run, facts, guest.name)

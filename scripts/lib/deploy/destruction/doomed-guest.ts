@@ -10,6 +10,8 @@ import type { GuestDestructionPlan } from '../../bundle/guests/destruction-plans
 export interface DoomedGuest extends GuestDestructionPlan {
   readonly name: string
   readonly config: ParsedGuestConfig
+  /** The volume ID of its final backup, once this attempt has made that. */
+  readonly finalBackup?: string | undefined
 }
 
 /** A reason to refuse. `what` continues "… cannot be destroyed, because". */

@@ -1,14 +1,25 @@
 /** Makes the last backup of a stopped guest, and checks that a revert could restore it. */
 import { backupKeyPath } from '../../../../renderers/shared/model/backups.ts'
-import type { DeploymentRun } from '../../engine/run.ts'
+import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import type { DeploymentRun, LockedRun } from '../../engine/run.ts'
 import { refused, type FailureError } from '../../failure.ts'
-import { runOrFail } from '../../hosts/command-runner.ts'
+import { requireCommandSuccess } from '../../hosts/command-runner.ts'
+import { doublingPauses, pollUntil } from '../../hosts/poll-until.ts'
+import type { CommandResult } from '../../hosts/probe-failure.ts'
 import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
+import { refuseIfStopped } from '../../hosts/stop.ts'
+import { longJobHours } from '../../hosts/wait-for-job.ts'
 import { abbreviateFingerprint, fingerprintLabKey } from '../../proxmox/backup-keys.ts'
 import { readBackupConfig } from '../../proxmox/backups.ts'
 import { runVzdump } from '../../proxmox/guests/back-up-guest.ts'
+import { findArchiveProblem } from '../../proxmox/guests/backup/check-archive.ts'
 import { formatProtectCommand, listDisks } from '../../proxmox/restore-command.ts'
-import { listNodeStorages, listStorageVolumes, type PveStorageVolume } from '../../proxmox/storages.ts'
+import {
+  listNodeStorages,
+  listStorageVolumes,
+  type PveNodeStorage,
+  type PveStorageVolume,
+} from '../../proxmox/storages.ts'
 import { listOwnVolumes, type DoomedGuest } from './doomed-guest.ts'
 
 /** Unix time in seconds. Undefined if the guest gets no final backup. */
@@ -24,12 +35,13 @@ export async function createFinalBackup(run: DeploymentRun, guest: DoomedGuest, 
   const earlier = new Set((await listGuestBackups(run, guest, storage)).map(({ id }) => id))
 
   // Proxmox Backup Server compresses backups itself. By default, a container's backup leaves out /tmp and /var/tmp.
-  const isServer = (await listNodeStorages(commands, guest.node)).some(
-    ({ id, type }) => id === storage && type === 'pbs',
-  )
+  const isServer = isBackupServer(await listNodeStorages(commands, guest.node), storage)
   const notes = ['--notes-template', `Final backup of ${guest.name}, which quorate restores after a revert`]
   const options = ['--mode', 'stop', '--stdexcludes', '0', ...(isServer ? [] : ['--compress', 'zstd']), ...notes]
-  await runVzdump(commands, guest, storage, options)
+  const log = await runVzdump(commands, guest, storage, options)
+  // proxmox-backup-client skips such a file, and succeeds (proxmox-backup 3.2.4, pxar/create.rs).
+  const [skipped] = /failed to open file: .*access denied/.exec(log) ?? []
+  if (skipped !== undefined) throw unusableBackupError(guest, `its log says "${skipped}"`)
 
   const added = (await listGuestBackups(run, guest, storage)).filter(({ id }) => !earlier.has(id))
   const [newest] = added.toSorted((a, b) => b.createdAt - a.createdAt)
@@ -37,12 +49,19 @@ export async function createFinalBackup(run: DeploymentRun, guest: DoomedGuest, 
   return newest.id
 }
 
-/** Protects the backup from pruning, and reads it back. Throws a FailureError unless a revert could restore it. */
-export async function secureFinalBackup(run: DeploymentRun, guest: DoomedGuest, volume: string): Promise<void> {
+export function isBackupServer(storages: readonly PveNodeStorage[], storage: string): boolean {
+  return storages.some(({ id, type }) => id === storage && type === 'pbs')
+}
+
+/**
+ * Protects the backup from pruning, writes it to the disk, and reads it back. Throws a FailureError unless a revert could
+ * restore it, even after a power cut.
+ */
+export async function secureFinalBackup(run: LockedRun, guest: DoomedGuest, volume: string): Promise<void> {
   const { commands } = run
   const { node } = guest
   const storage = volume.split(':')[0]!
-  await runOrFail(commands, node, formatProtectCommand(node, storage, volume), `protecting ${volume}`)
+  await protectBackup(run, guest, storage, volume)
 
   const backup = (await listGuestBackups(run, guest, storage)).find(({ id }) => id === volume)
   if (backup?.isProtected !== true) throw unusableBackupError(guest, `${volume} is not listed as protected`)
@@ -54,6 +73,33 @@ export async function secureFinalBackup(run: DeploymentRun, guest: DoomedGuest, 
   const saved = listDisks(await readBackupConfig(commands, node, volume)).filter(({ isInBackup }) => isInBackup)
   const missing = listOwnVolumes(guest).find(({ source }) => !saved.some((disk) => disk.source === source))
   if (missing !== undefined) throw unusableBackupError(guest, `${volume} lacks ${missing.key}`)
+
+  const problem = await findArchiveProblem(commands, node, volume)
+  if (problem !== null) throw unusableBackupError(guest, problem)
+}
+
+/** A server that verifies new backups locks each one until it has read it (proxmox-backup 3.2.4, verify_after_complete). */
+async function protectBackup(
+  run: LockedRun,
+  { name, node }: DoomedGuest,
+  storage: string,
+  volume: string,
+): Promise<void> {
+  const { commands, clock } = run
+  const isLocked = ({ exit, stdout }: CommandResult) => exit !== 0 && /unable to acquire\b.*\block\b/.test(stdout)
+
+  const result = await pollUntil(clock, {
+    awaited: `the backup server to verify ${volume}`,
+    poll: () => commands.run(node, formatProtectCommand(node, storage, volume)),
+    isDone: (each) => !isLocked(each),
+    deadline: clock.now() + longJobHours * 3_600_000 * timeoutFactor(commands, node),
+    pauseMs: doublingPauses(2000, 30_000),
+    async beforePause() {
+      refuseIfStopped(run, name)
+      await run.keepLease()
+    },
+  })
+  requireCommandSuccess(node, `protecting ${volume}`, result)
 }
 
 /** The nodes' key may be lost with the nodes, so the backup must be readable with the key in git. */

@@ -13,8 +13,9 @@ import { isStartedByHa, restoreGuestReferences } from '../../proxmox/guests/gues
 import { destroyAndRecord, disarmStartTimer, recordAsDestroyed } from '../../proxmox/guests/remove-guest.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 import { formatProtectCommand } from '../../proxmox/restore-command.ts'
-import { listNodeStorages, listStorageVolumes } from '../../proxmox/storages.ts'
+import { listNodeStorages } from '../../proxmox/storages.ts'
 import { listOwnVolumes } from './doomed-guest.ts'
+import { listExistingVolumes, warnAboutLeftVolumes } from './left-volumes.ts'
 
 export interface PresentGuest {
   readonly node: string
@@ -74,15 +75,13 @@ async function lacksVolume(commands: PveQueryRunner, guest: PresentGuest): Promi
 
   const volumes = listOwnVolumes(guest)
   const storages = await listNodeStorages(commands, node)
-  const listed: string[] = []
   for (const storage of unique(volumes.flatMap((volume) => volume.storage ?? []))) {
     if (!storages.some(({ id, isActive }) => id === storage && isActive)) {
       const what = `"${storage}" is offline on ${node}, so quorate cannot tell whether guest ${vmid} still has its disks`
       throw refused('storage-unavailable', node, { what, next: 'bring the storage online, and deploy again' })
     }
-    listed.push(...(await listStorageVolumes(commands, node, storage, { vmid })).map(({ id }) => id))
   }
-  return volumes.some(({ source }) => !listed.includes(source))
+  return (await listExistingVolumes(commands, guest)).length < volumes.length
 }
 
 /** Removes what is left of a guest that cannot run any more, and records the result. */
@@ -100,6 +99,7 @@ export async function clearRemains(
     const { guest } = remains
     if (guest.config.values.get('lock') === 'destroyed') await new Cluster(run, guest.node).unlock(guest)
     await destroyAndRecord(run.commands, guest, record)
+    await warnAboutLeftVolumes(run, record.name, guest)
   }
   return { ...record, state: 'destroyed' }
 }

@@ -1,0 +1,89 @@
+/** Finds the data that would be deleted with a guest although its final backup lacks it. */
+import type { DeploymentRun } from '../../engine/run.ts'
+import type { HostCommands } from '../../hosts/hosts.ts'
+import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
+import { describeOmission, listContainerVolumes, type BackupGap } from '../../proxmox/guests/backup/omitted-files.ts'
+import { scanVolume } from '../../proxmox/guests/backup/scan-volume.ts'
+import { listZfsDescendants } from '../../proxmox/guests/backup/zfs-descendants.ts'
+import { listDisks } from '../../proxmox/restore-command.ts'
+import type { StorageConfig } from '../../proxmox/storages.ts'
+import { listOwnVolumes, type DoomedGuest } from './doomed-guest.ts'
+
+export interface BackupContents {
+  readonly gaps: readonly BackupGap[]
+  /** What the bandwidth limit applies to, at least. */
+  readonly limitedBytes: number
+}
+
+type Run = Pick<DeploymentRun, 'session'> & HostCommands
+
+const includeOrDelete = 'include that in the backups or delete it'
+
+/** `sections` is storage.cfg. Throws a FailureError if the node cannot tell. */
+export async function surveyBackupContents(
+  run: Run,
+  guest: DoomedGuest,
+  sections: StorageConfig,
+  isOnServer: boolean,
+): Promise<BackupContents> {
+  const gaps = [...listConfiguredGaps(guest), ...(await findZfsGaps(run, guest, sections))]
+  if (guest.tool === 'qm') return { gaps, limitedBytes: sumDiskSizes(guest) }
+
+  const files = await surveyContainerFiles(run, guest, isOnServer)
+  return { ...files, gaps: [...gaps, ...(await findExcludedPaths(run, guest)), ...files.gaps] }
+}
+
+/** A volume may be excluded from backups, unused, or only part of a pending change. */
+function listConfiguredGaps(guest: DoomedGuest): readonly BackupGap[] {
+  const { current, snapshots, values } = guest.config
+  const included = listDisks(current).filter(({ isInBackup }) => isInBackup)
+  const volumes = listOwnVolumes(guest).filter(({ source }) => !included.some((disk) => disk.source === source))
+
+  const missing = [
+    ...volumes.map(({ key, source }) => `${key} (${source})`),
+    ...[...snapshots.keys()].map((snapshot) => `the snapshot "${snapshot}"`),
+    ...(values.has('vmstate') ? ['the memory of the hibernated VM'] : []),
+  ]
+  return missing.map((what) => ({ what, next: includeOrDelete }))
+}
+
+async function findZfsGaps(
+  { commands }: Run,
+  guest: DoomedGuest,
+  sections: StorageConfig,
+): Promise<readonly BackupGap[]> {
+  const { node, config } = guest
+  const names = await listZfsDescendants(commands, node, listOwnVolumes(guest), sections, [...config.snapshots.keys()])
+
+  const next = `on ${node}, save what you need with "zfs send", delete it with "zfs destroy", and keep any snapshot tool away from those volumes`
+  return names.map((name) => ({ what: `the ZFS ${name.includes('@') ? 'snapshot' : 'dataset'} ${name}`, next }))
+}
+
+/** QEMU counts the blocks that were never written, too (block/block-copy.c). */
+function sumDiskSizes({ config }: DoomedGuest): number {
+  const included = listDisks(config.current).filter(({ isInBackup }) => isInBackup)
+  return included.reduce((sum, { sizeBytes }) => sum + (sizeBytes || 0), 0)
+}
+
+async function findExcludedPaths({ session }: Run, { node }: DoomedGuest): Promise<readonly BackupGap[]> {
+  const path = '/etc/vzdump.conf'
+  const { texts } = await inspectFilesOnHost(node, session, [], [path])
+  const hasExclusions = /^exclude-path\s*:\s*\S/m.test(texts[path] ?? '')
+  return hasExclusions ? [{ what: `the files that ${path} on ${node} excludes`, next: includeOrDelete }] : []
+}
+
+async function surveyContainerFiles(run: Run, guest: DoomedGuest, isOnServer: boolean): Promise<BackupContents> {
+  const { node, vmid, config } = guest
+  const own = listOwnVolumes(guest).map(({ source }) => source)
+
+  const gaps: BackupGap[] = []
+  let bytes = 0
+  for (const volume of listContainerVolumes(config).filter(({ source }) => own.includes(source))) {
+    await run.keepLease?.()
+    const { findings, minimumBytes } = await scanVolume(run.session, node, volume)
+    gaps.push(...findings.flatMap((finding) => describeOmission({ node, vmid, isOnServer }, volume, finding) ?? []))
+    bytes += minimumBytes
+  }
+  // vzdump passes no limit to proxmox-backup-client.
+  return { gaps, limitedBytes: isOnServer ? 0 : bytes }
+}

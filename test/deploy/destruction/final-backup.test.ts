@@ -1,0 +1,81 @@
+/** Making a backup, and securing it as the final one. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { createFinalBackup, secureFinalBackup } from '../../../scripts/lib/deploy/destruction/final-backup.ts'
+import { backUpGuest } from '../../../scripts/lib/proxmox/guests/back-up-guest.ts'
+import { assertRefused, expectFailure } from '../../tools/assert-refused.ts'
+import { container, withBackupNode, type BackupNode } from './backup-node.ts'
+
+async function backUp(node: BackupNode) {
+  const guest = node.createGuest(container)
+  const volume = await createFinalBackup(node.createRun(), guest, 'safe')
+  return (run: object = {}) => secureFinalBackup(node.createRun(run), guest, volume)
+}
+
+for (const [place, retain] of [
+  ['storage', String.raw`printf '\tprune-backups keep-last=1\n' >>etc/pve/storage.cfg`],
+  ['node', "echo 'maxfiles: 1' >etc/vzdump.conf"],
+] as const)
+  test(`the retention of the ${place} neither fails a backup nor prunes one`, () =>
+    withBackupNode(async (node) => {
+      node.createGuest(container)
+      node.write('etc/pve/jobs.cfg', 'vzdump: nightly\n\tvmid 130\n\tstorage safe\n')
+      node.sh(`${retain}; vzdump 130 --storage safe`)
+
+      await backUpGuest(node.createRun().commands, 'host', 130)
+      await backUp(node)
+      assert.is(node.sh('ls run/backups | wc -l'), '3')
+    }))
+
+test('vzdump is told not to prune, whatever it makes of the retention', () =>
+  withBackupNode(async (node) => {
+    node.write('bin/vzdump', '#!/bin/sh\necho "$*" >called; exit 1\n', 0o755)
+    await expectFailure(backUp(node))
+    assert.match(node.read('called') ?? '', ' --remove 0 ')
+  }))
+
+test('a secured backup and its protection survive a power cut', () =>
+  withBackupNode(async (node) => {
+    await (
+      await backUp(node)
+    )()
+    node.sh('sim-power-cut')
+    assert.is(node.sh('cat run/backups/*; ls run/protected | wc -l'), `${container}1`)
+  }))
+
+test('a backup is unusable if it cannot be written to the disk, or if its end is missing', () =>
+  withBackupNode(async (node) => {
+    const secure = await backUp(node)
+    node.write('run/sim/fails-to-sync', '')
+    await assertRefused(secure(), 'backup-unusable', ['could not be written to the disk', 'Input/output error'])
+    node.sh('rm run/sim/fails-to-sync; truncate -s -1 run/backups/*')
+    await assertRefused(secure(), 'backup-unusable', ['is damaged', 'premature end'])
+  }))
+
+test('a backup is unusable if its log says that a file was skipped', () =>
+  withBackupNode(async (node) => {
+    node.write('run/sim/backup-log', 'INFO: failed to open file: "ledger": access denied\n')
+    await assertRefused(backUp(node), 'backup-unusable', ['"ledger"'])
+  }))
+
+test('protecting a backup waits while the server verifies it, until the run is stopped', () =>
+  withBackupNode(async (node) => {
+    const secure = await backUp(node)
+    node.write('run/sim/verifying', '3\n')
+    await assertRefused(secure({ stopAt: 0 }), 'time-limit-reached', [])
+    await secure()
+    assert.is(node.sh('ls run/protected | wc -l'), '1')
+  }))
+
+test('a failed backup names a full storage, and otherwise the error without the command line', () =>
+  withBackupNode(async (node) => {
+    node.write('run/sim/backup-storage-full', '')
+    await assertRefused(backUp(node), 'command-failed', ['the storage "safe" is full'])
+
+    node.write('run/sim/fails-to-back-up', `command 'tar ${'--option '.repeat(80)}' failed: exit code 2`)
+    const { what, next } = (await expectFailure(backUp(node))).failure
+    assert.match(what, /failed: exit code 2$/)
+    assert.match(next, '/var/log/vzdump')
+  }))
+
+test.run()
