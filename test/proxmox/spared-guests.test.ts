@@ -68,7 +68,9 @@ test('a guest is spared while another one has a path into its volume, also throu
   const photos = `${await onNode('pvesm path local-zfs:subvol-122-disk-0')}/srv/photos`
   user.commit(destroyCache2)
 
-  await onNode(`pct set 121 --mp0 ${photos},mp=/photos`)
+  await onNode(`set -e; pct stop 121; pct set 121 --mp0 ${photos},mp=/photos; pct start 121`)
+  await waitForCache(121)
+  assert.is(await onNode('pct exec 121 -- cat /photos/note'), 'written')
   await assertSpared(/guest 121 \(cache1\) needs its volume local-zfs:subvol-122-disk-0/)
 
   const entry = 'lxc.mount.entry: /srv/link photos none bind,optional,create=dir 0 0'
