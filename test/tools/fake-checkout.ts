@@ -10,6 +10,7 @@ export function fakeCheckout(rendering: LabRendering | null = null): Checkout {
     relate: () => Promise.resolve('behind'),
     isCoveredByRef: () => Promise.resolve(false),
     hasChangedFile: () => Promise.resolve(false),
+    listChangedDestroyKeys: () => Promise.resolve([]),
     isShallow: () => Promise.resolve(false),
     render: () => Promise.resolve(rendering),
   }

@@ -4,7 +4,7 @@ import type { DeployRequest } from '../engine/request.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
 import { findLastFailedDeployment } from '../hosts/open-work/list.ts'
 import type { HostFacts, LabFacts, UndoneCommit } from '../hosts/state/facts.ts'
-import { readHostCommits } from '../hosts/state/host-commits.ts'
+import { readHostCommits, type HostCommits } from '../hosts/state/host-commits.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import { collectWrittenHosts } from './step-writes.ts'
@@ -22,7 +22,7 @@ export async function planCommitRecords(
   facts: readonly HostFacts[],
   { waves, byHand = [] }: Rollout,
 ): Promise<Pick<RolloutState, 'lastCommits' | 'undoneCommits' | 'staleRecords'>> {
-  const commits = readHostCommits(facts)
+  const commits = readHostCommits(facts, checkout)
   const written = collectWrittenHosts(waves.flat())
   const isComplete = commit !== null && only.length === 0 && byHand.length === 0
   const failed = findLastFailedDeployment(facts)?.commit ?? null
@@ -38,7 +38,8 @@ export async function planCommitRecords(
 
     const failedHere = fact.failedRunRecord === undefined ? null : failed
     undoneCommits[host] = await listUndoneCommits(fact, [last, failedHere], checkout)
-    if ((isForeign || failedHere !== null) && isComplete && !written.has(host)) staleRecords.add(host)
+    if (!isComplete || written.has(host)) return
+    if (isForeign || failedHere !== null || (await hasMissedDestroyKey(fact, commits, checkout))) staleRecords.add(host)
   })
   return { lastCommits, undoneCommits, staleRecords }
 }
@@ -48,6 +49,23 @@ async function hasRecordOfOtherBranch({ host, deployed }: HostFacts, checkout: C
   const relation = await readHostCommits([{ host, deployed }], checkout).relationTo(host)
   if (relation === 'unknown') return !(await checkout.isShallow())
   return relation === 'squashed' || relation === 'other-branch'
+}
+
+/**
+ * A commit that takes "destroy" back may change no file. The nodes record it all the same, because a clone with that key
+ * could not tell otherwise that it is outdated.
+ */
+async function hasMissedDestroyKey(
+  { host, pve, destructions = [] }: HostFacts,
+  commits: HostCommits,
+  checkout: Checkout | undefined,
+): Promise<boolean> {
+  const commit = commits.commitOf(host)
+  if (pve === null || commit === null || checkout === undefined) return false
+  if ((await commits.relationTo(host)) !== 'behind') return false
+
+  const gone = destructions.flatMap(({ node, record }) => (node === null ? [record.name] : []))
+  return (await checkout.listChangedDestroyKeys(commit)).some((guest) => !gone.includes(guest))
 }
 
 /**

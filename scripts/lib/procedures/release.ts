@@ -115,7 +115,7 @@ async function planRelease(session: Session, request: ReleaseRequest, unleased?:
  * lab's name was then. That allows a renamed lab to release its hosts and adopt them again.
  */
 async function refuseHostsOfOthers(request: ReleaseRequest, released: readonly HostFacts[]): Promise<void> {
-  const { checkout, rendering } = request
+  const { checkout, rendering, report = () => {} } = request
   const commits = readHostCommits(released, checkout)
   const facts = new Map<string, HostFacts>()
   for (const fact of released) {
@@ -125,7 +125,7 @@ async function refuseHostsOfOthers(request: ReleaseRequest, released: readonly H
     if (!isOwn) facts.set(fact.host, fact)
   }
 
-  const ownership = { ...request, target: rendering, report: () => {} }
+  const ownership = { ...request, target: rendering, report }
   const pullAdvice = 'run "git pull" and try again'
   try {
     await refuseIfPreflightCheckFails('ownership', { request: ownership, command: null, facts, pullAdvice })

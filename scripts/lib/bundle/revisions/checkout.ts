@@ -36,6 +36,8 @@ export interface Checkout extends DeploymentRefs {
   isCoveredByRef(commit: string): Promise<boolean>
   /** Whether the checkout has a commit that `since` lacks, and that touches this file of the lab. */
   hasChangedFile(path: string, since: string): Promise<boolean>
+  /** The guests whose file has gained or lost the key "destroy" in any commit that `since` lacks. */
+  listChangedDestroyKeys(since: string): Promise<readonly string[]>
   isShallow(): Promise<boolean>
   /**
    * Renders the lab at a commit with the running quorate release, so that two commits differ only in their labs. Returns
@@ -59,6 +61,10 @@ export function createCheckout(
     async hasChangedFile(path, since) {
       const commits = await git.commitsBetween(since, commit, posix.join(request.labPath, path))
       return commits.length > 0
+    },
+    async listChangedDestroyKeys(since) {
+      const files = await git.filesWithChangedLine(since, commit, 'destroy', posix.join(request.labPath, 'guests'))
+      return files.map((path) => posix.basename(path, '.yaml'))
     },
     isShallow: () => git.isShallow(),
     render: (revision) => tryRenderLabAtGitRevision({ ...request, revision }),

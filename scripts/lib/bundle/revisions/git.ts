@@ -73,6 +73,11 @@ export interface GitRepository {
    */
   commitsBetween(from: string, to: string, ...paths: readonly string[]): Promise<readonly CommitSummary[]>
   /**
+   * Lists the files below `path` in which a commit of `to` but not of `from` adds or removes a line that matches the
+   * extended regular expression. Paths are relative to the folder.
+   */
+  filesWithChangedLine(from: string, to: string, pattern: string, path: string): Promise<readonly string[]>
+  /**
    * Lists the files at or below the given paths that differ between the commit and the working tree, including
    * untracked files. Paths are relative to the folder.
    */
@@ -203,6 +208,10 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
       const literal = paths.map((path) => `:(literal)${path}`)
       const lines = await readRecords(git.raw('log', '-z', '--format=%H %s', `${from}..${to}`, '--', ...literal))
       return lines.map((line) => ({ commit: line.split(' ')[0]!, subject: line.slice(line.indexOf(' ') + 1) }))
+    },
+    filesWithChangedLine: (from, to, pattern, path) => {
+      const names = ['-z', '--format=', '--name-only', '--relative', '--no-renames', '--no-textconv']
+      return readRecords(git.raw('log', ...names, `-G${pattern}`, `${from}..${to}`, '--', `:(literal)${path}`))
     },
     changedPaths: (commit, paths) =>
       readRecords(

@@ -7,7 +7,12 @@ import { unshallowAdvice } from '../../bundle/revisions/git.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import { findLastFailedDeployment } from '../../hosts/open-work/list.ts'
 import type { LabFacts, UndoneCommit } from '../../hosts/state/facts.ts'
-import { collectGuestFilesHeaders, listGuestVmids, readGuestFiles } from '../../hosts/state/guest-files.ts'
+import {
+  collectGuestFilesHeaders,
+  listGuestsWithRecordedFiles,
+  listGuestVmids,
+  readGuestFiles,
+} from '../../hosts/state/guest-files.ts'
 import { describeNewerHosts, readHostCommits, type HostCommitRecords } from '../../hosts/state/host-commits.ts'
 import { listUndoneCommits } from '../commit-records.ts'
 
@@ -22,7 +27,12 @@ export interface ReasonToWait {
 /** Null if neither a host nor a git ref knows of a commit that may be newer than the run's. */
 export async function findNewerCommit(run: CommitRun, facts: LabFacts, guest: string): Promise<ReasonToWait | null> {
   const { checkout } = run
-  const records = [...facts.values(), ...(await readAbsentGuests(run, facts))]
+  const absent = await readAbsentGuests(run, facts)
+  const unknown = absent.find(({ deployed }) => deployed === null)?.host
+  if (unknown !== undefined)
+    return { why: `the nodes cannot tell the commit of ${unknown}`, next: `deploy again while ${unknown} answers` }
+
+  const records = [...facts.values(), ...absent]
   const newer = await readHostCommits(records, checkout).listNewerHosts()
   if (newer.length > 0) return { why: describeNewerHosts(newer), next: await adviseToUpdate(checkout) }
   if (checkout === undefined) return null
@@ -42,15 +52,18 @@ export async function findNewerCommit(run: CommitRun, facts: LabFacts, guest: st
   return null
 }
 
-/** The nodes know the commits of the guests that are stopped or left out of the run. */
+/** The nodes know the commits of the guests that are stopped or left out of the run. `deployed` is null if that record is unreadable. */
 async function readAbsentGuests({ session, target }: CommitRun, facts: LabFacts): Promise<HostCommitRecords[]> {
-  const vmids = listGuestVmids(target)
-  const absent = [...vmids.keys()].filter((name) => !facts.has(name))
+  const absent = listGuestsWithRecordedFiles(facts, target).filter((name) => !facts.has(name))
+  const files = await readGuestFiles(session, target, facts, absent)
   const headers = collectGuestFilesHeaders(facts)
+  const vmids = listGuestVmids(target)
 
-  return [...(await readGuestFiles(session, target, facts, absent))].map(([host, { commit }]) => {
+  return absent.map((host) => {
+    const record = files.get(host)
     const missed = headers.get(vmids.get(host) ?? 0)?.missed
-    return { host, deployed: { commit, at: '' }, ...(missed !== undefined && { missed }) }
+    const deployed = record === undefined ? null : { commit: record.commit, at: '' }
+    return { host, deployed, ...(missed !== undefined && { missed }) }
   })
 }
 

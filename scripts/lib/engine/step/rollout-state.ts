@@ -68,7 +68,7 @@ export interface RolloutState {
   readonly lastCommits?: PerHost<string>
   /** By host, the commits that it has had and that the history of this one lacks. */
   readonly undoneCommits?: PerHost<readonly UndoneCommit[]>
-  /** The hosts that no step writes to, but whose record of their commit or of a failure would refuse a later commit. */
+  /** The hosts that no step writes to, but whose record of their commit or of a failure would mislead a later run. */
   readonly staleRecords?: ReadonlySet<string>
   /** The parts whose step is confirmed, by host. */
   readonly confirmedParts: ReadonlyMap<string, ReadonlySet<string>>
