@@ -93,6 +93,20 @@ const tested: GuardTable['tested'] = {
     ['interruptsHealthyService: «isHealthy.includes(true)» → false', 'a changed item is held only if'],
     ['interruptsHealthyService: «step.layer > layers.access» → false', 'a new item is held only if'],
   ],
+  'deploy/cells-after-ref': [['selectCells: deployment-held #2', "a cell starts from the hosts' commit"]],
+  'deploy/release-ownership': [
+    ['refuseHostsOfOthers: refuseIfPreflightCheckFails', 'a half-deployed host is not released'],
+    ['refuseHostsOfOthers: reworded', 'a half-deployed host is not released'],
+  ],
+  'deploy/destruction/outdated-clone': [
+    ['refuseOtherBranch', 'neither another branch nor an outdated clone'],
+  ],
+  'deploy/destruction/newest-commit': [
+    ['findNewerCommit: «newer.length > 0» → false', 'a checkout of an older commit destroys nothing'],
+    ['findNewerCommit: «await isConfirmedSince(checkout, undone, file)» → true', 'an unknown commit keeps the guest'],
+    ['findNewerCommit: «unknown !== undefined» → false', 'the commit of a guest that is not part of the run'],
+    ['checkCommitSource: «!branch.isMain» → false', 'only an up-to-date main branch destroys'],
+  ],
   'deploy/recorded-lab': [
     ['withSelectedHosts: «throw new OutdatedSelectionError»', 'a removed node is found without the ref'],
     ['loadRecordedHosts: «git.isInHistory(revision, head)» → true', 'but not on another branch'],
@@ -889,7 +903,7 @@ const tested: GuardTable['tested'] = {
   ],
   'deploy/cells': [
     ['selectCells: deployed-commit-unknown', "a cell's run contacts no host if the deployed commit is unknown"],
-    ['selectCells: deployment-held', "a cell's run contacts no host if the deployed commit is unknown"],
+    ['selectCells: deployment-held #1', "a cell's run contacts no host if the deployed commit is unknown"],
     ['listCells', 'no cell is deployed if the whole lab'],
     ['selectCells: unknown-host', "a cell's run contacts no host if the deployed commit is unknown"],
   ],
@@ -1087,7 +1101,7 @@ const tested: GuardTable['tested'] = {
   ],
   'procedures/upkeep/with-deployments': [
     ['withInspectedHosts', 'are neither updated nor released'],
-    ['planRelease: refuseIfPreflightCheckFails', 'are neither updated nor released'],
+    ['planRelease: refuseHostsOfOthers', 'are neither updated nor released'],
     ['preflightChecks: «refuseStaleGitCheckout» → () => {}', 'are neither updated nor released'],
   ],
   'renderers/daemons/daemons': [

@@ -65,6 +65,8 @@ export const alwaysQuick: readonly string[] = [
   // How far the options reach that lift a guard.
   'guards/exceptions.test.ts',
   'guards/exceptions-on-hosts.test.ts',
+  // Outdated clones and other branches.
+  'deploy/destruction/outdated-clone.test.ts',
   // The quorum gate.
   'deploy/without.test.ts',
   // The same gate for a destruction, and its report.

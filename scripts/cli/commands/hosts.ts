@@ -21,7 +21,7 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
   add('deploy', 'deploy the lab to its hosts (a dry run without --apply)', 'deploy --apply', loadDeploy)
     .option('--apply', 'make the changes', false)
     .option('--verbose', 'in a dry run, list the steps wave by wave, with the reasons for their order', false)
-    .option('--at <rev>', 'deploy this commit; use an older commit to roll back')
+    .option('--at <rev>', 'deploy this commit: an older one to roll back, or that of another branch than the main one')
     .option('--only <host...>', 'limit to these hosts', [])
     .option(
       '--cells <host...>',
