@@ -15,6 +15,7 @@ import { formatTruncatedList } from '../../../../../renderers/shared/words.ts'
 import { backupJobStorage, coversGuest, mapGuestPools, parseBackupJobs, selectsGuest } from './backup-coverage.ts'
 import { listPossibleTimeZones, type ToLocalTime } from './backup-time-zones.ts'
 import type { PveConfigChange, PveConfigFiles, PveConfigProblem } from './config-files.ts'
+import { isLeavingJob } from './leaving-jobs.ts'
 import {
   estimateRetentionSeconds,
   predictPrunedBackups,
@@ -123,7 +124,7 @@ export function findBackupRetentionChanges(
 ): readonly BackupRetentionChange[] {
   const { before, after, managedEntries } = change
   const managed = managedEntries['jobs.cfg'] ?? []
-  const isLabJob = ({ id }: PruningJob) => managed.includes(id) || previousJobs.includes(id)
+  const isLabJob = ({ id }: PruningJob) => managed.includes(id) || previousJobs.includes(id) || isLeavingJob({ id })
   const oldPools = mapGuestPools(before)
   const pools = mapGuestPools(after)
   const oldJobs = listPruningJobs(before)
@@ -236,6 +237,7 @@ export function findBackupsLostToRetention(
     ...suggestRetentions(retention, longer, zoneWithLoss === undefined ? [] : times.map(zoneWithLoss)),
     'protect the backups that you want to keep (Backup, Change Protection)',
     'back up to another storage',
+    ...(rules[0]?.kind === 'lab' ? [] : ["write  backup: false  in the guest's file"]),
   ]
   return { what: what.join('; '), fix: fix ?? fixes.join(', or '), accept: `backups@${vmid}` }
 }
