@@ -13,10 +13,10 @@ import {
 import { formatDidYouMean } from '../../shared/did-you-mean.ts'
 import { findStorageServers, listHostIps, listUsedStorages } from '../../shared/guests/storage-servers.ts'
 import { unique, omitUndefined, unlessEmpty } from '../../shared/collections.ts'
-import { findBackupInterval } from '../../shared/model/backups.ts'
+import { findBackupSchedule, isBackedUpByDefault } from '../../shared/model/backups.ts'
 import type { OrderedGuest } from '../../shared/model/ordered-guest.ts'
 import { maxBackupAgeHours } from '../health-and-rescue.ts'
-import { listLabGuests, proxmoxService } from '../definition.ts'
+import { findStorageDefinition, listLabGuests, proxmoxService } from '../definition.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
 import { listGuestsWithCreateOptions } from './guest-spec.ts'
 
@@ -90,7 +90,6 @@ function findPath(needs: GuestDependencies['needs'], from: string, to: string): 
 /** Routers come first, then DNS servers, storage servers and the rest by name. Each follows the guests that it needs. */
 export function orderGuests(lab: Lab): readonly OrderedGuest[] {
   const { needs, servers, storageServersByGuest } = findGuestDependencies(lab)
-  const storage = proxmoxService(lab)?.backups?.storage
   const guests = listLabGuests(lab).filter(({ guest }) => runsProxmox(lab.hosts[guest.node]))
   const byName = new Map(guests.map((host) => [host.name, host]))
   const roles = findNetworkRoles(lab, guests)
@@ -100,7 +99,6 @@ export function orderGuests(lab: Lab): readonly OrderedGuest[] {
     if (host === undefined) return []
     if (ordered.has(name)) return [...(ordered.get(name)?.after ?? []), name]
     const after = unique((needs.get(name) ?? []).flatMap(visit))
-    const interval = findBackupInterval(lab, host)
     const { vmid, type, node } = host.guest
     const guest = omitUndefined({
       name,
@@ -112,13 +110,22 @@ export function orderGuests(lab: Lab): readonly OrderedGuest[] {
       serves: unlessEmpty([...servers.keys()].filter((id) => servers.get(id) === name)),
       uses: storageServersByGuest.get(name),
       role: roles.get(name),
-      backup: interval && storage !== undefined ? { storage, maxAgeHours: maxBackupAgeHours[interval] } : undefined,
+      backup: describeBackupJob(lab, host),
     })
     ordered.set(name, guest)
     return [...after, name]
   }
   for (const name of [...roles.keys(), ...servers.values(), ...byName.keys()]) visit(name)
   return [...ordered.values()]
+}
+
+function describeBackupJob(lab: Lab, host: Host): OrderedGuest['backup'] {
+  const schedule = findBackupSchedule(lab, host)
+  if (schedule === null) return undefined
+
+  const { storage, interval } = schedule
+  const isUnlessServer = findStorageDefinition(lab, storage)?.existing !== undefined && isBackedUpByDefault(lab, host)
+  return { storage, maxAgeHours: maxBackupAgeHours[interval], ...(isUnlessServer && { isUnlessServer }) }
 }
 
 function findNetworkRoles(lab: Lab, guests: readonly Host[]): ReadonlyMap<string, 'router' | 'dns'> {

@@ -18,5 +18,10 @@ export interface OrderedGuest {
   /** Set if hosts of the lab use it as their gateway or name server. */
   readonly role?: 'router' | 'dns'
   /** Absent if no job of the lab backs it up. A backup older than `maxAgeHours` is overdue. */
-  readonly backup?: { readonly storage: string; readonly maxAgeHours: number }
+  readonly backup?: {
+    readonly storage: string
+    readonly maxAgeHours: number
+    /** Set if only the default backs it up, and the lab cannot tell whether it serves that storage. */
+    readonly isUnlessServer?: true
+  }
 }

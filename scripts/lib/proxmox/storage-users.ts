@@ -251,6 +251,12 @@ export function findServerAddress(storage: PveSection | undefined): string {
   return address.toLowerCase().replace(/^(?:\[(.*)\]|([^:]*))(?::\d+)?$/, '$1$2')
 }
 
+/** A server may be named by its address, its host name, or a full name that starts with it. */
+export function isServerAmong(names: readonly string[], server: string): boolean {
+  const label = /^[\d.]+$/.test(server) ? server : server.split('.')[0]
+  return names.some((name) => name === server || name === label)
+}
+
 /** Keeps the order, except that a storage server moves ahead of the guests on its storage. */
 function sortByStart(guests: readonly LiveGuest[]): readonly LiveGuest[] {
   const unvisited = new Map(guests.map((guest) => [guest.name, guest]))

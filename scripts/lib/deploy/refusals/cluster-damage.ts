@@ -23,6 +23,7 @@ import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { findDeployedPveConfigConflicts, planPveConfigChanges, type PlannedConfigChange } from './config-changes.ts'
 import { checkBackupKeys } from './backup-keys.ts'
+import { findDefaultSelfBackups } from './self-backups.ts'
 import { checkBackups, isLossAccepted, warnAboutUnmountedFolders } from './backups.ts'
 
 interface ConfigCheckResult {
@@ -43,6 +44,7 @@ export async function refuseClusterDamage(run: DeploymentRun, state: RolloutStat
   const all = [
     ...checked.flatMap(({ objections }) => objections),
     ...backups.flatMap(({ losses }) => losses),
+    ...changes.flatMap(({ after }) => findDefaultSelfBackups(run.target, after['storage.cfg'])),
     ...keyLosses.flat(),
     ...(joins?.objections ?? []),
   ]
