@@ -21,7 +21,7 @@ import { formatDurationLines } from '../lib/review/text/duration-text.ts'
 import { addDurations, typicalTime, type DurationEstimate } from '../lib/rollout/typical-times.ts'
 import { formatFailureWithCause } from '../lib/review/text/error-text.ts'
 
-/** `positionals` names the guests, and defaults to all that have `backup:`. Returns 4 if any test fails. */
+/** `positionals` names the guests, and defaults to all that the lab backs up. Returns 4 if any test fails. */
 export async function runRestoreTestCommand(
   options: ProcedureOptions & TimeLimitOptions & { readonly positionals: readonly string[] },
   terminal: TerminalOutput,
@@ -36,7 +36,7 @@ export async function runRestoreTestCommand(
   )
   const node = hosts.find(({ guest }) => guest === null)
   if (hosts.length === 0 || node !== undefined) {
-    const what = node === undefined ? 'no guest has "backup" in its file' : `${node.name} is a node, not a guest`
+    const what = node === undefined ? 'the lab backs up no guest' : `${node.name} is a node, not a guest`
     throw failed('usage', 'quorate restore-test', { what, now: 'nothing was restored', next: 'name a guest', exit: 2 })
   }
   const guests: RestoreTestResult[] = []

@@ -72,6 +72,12 @@ test('backups show their schedule, storage and retention', () => {
   )
 })
 
+test('the backups of a guest name what they leave out', () => {
+  const create = { bindMounts: { '/music': { source: '/pool/music' } } }
+  assert.match(wikiPage({ create }), '4 weekly In no backup the bind mount at /music (/pool/music) Disks')
+  assert.match(wikiPage({ create: null, backup: 'daily' }), 'In no backup unknown')
+})
+
 test("a container's page lists its mounts, bind mounts and device nodes", () => {
   const create = {
     mounts: { '/srv': { disk: '50GiB', storage: 'nas', backup: false } },

@@ -10,7 +10,10 @@ import { defaultReplicationRateMBps, resolveHaDefinition, findReplicatedGuests, 
 import type { ProxmoxService } from '../schema.ts'
 import { pveStorageType, renderStorageCfgSection } from '../storage.ts'
 import { describeBackupPlace } from '../../shared/formats/parse-storage-cfg.ts'
-import { proxmoxService, type PveStorageDefinition } from '../definition.ts'
+import { proxmoxService, type PveStorageDefinition, type VmOrContainerHost } from '../definition.ts'
+import { getOwn } from '../../shared/collections.ts'
+import { listExcludedLabData } from '../../shared/guests/backup-contents.ts'
+import { joinWithAnd } from '../../shared/words.ts'
 import type { GuestBeforeAndAfter } from './guest-pairs.ts'
 
 const backupsMoved = defineEffect('backups-moved', 'info', 'Sends backups to', 'storage')
@@ -24,6 +27,7 @@ const keyDropped = defineEffect('backup-key-dropped', 'unprotected', 'Stops mana
 const backupStarted = defineEffect('backup-started', 'info', 'Starts backups of', 'guest')
 const backupStopped = defineEffect('backup-stopped', 'unprotected', 'Stops backups of', 'guest')
 const backupReduced = defineEffect('backup-reduced', 'unprotected', 'Reduces backups of', 'guest')
+const dataExcluded = defineEffect('data-not-backed-up', 'info', 'Adds data without backups to', 'guest')
 const replicationStarted = defineEffect('replication-started', 'info', 'Starts replication of', 'guest')
 const replicationStopped = defineEffect('replication-stopped', 'unprotected', 'Stops replication of', 'guest', false)
 const replicationReduced = defineEffect('replication-reduced', 'unprotected', 'Reduces replication of', 'guest')
@@ -171,15 +175,40 @@ function describeBackup(before: Protection, after: Protection, { name, old, next
   if (next === undefined && after.backups?.all === true) return []
   const previous = old && findBackupInterval(before.lab, old)
   const current = next && findBackupInterval(after.lab, next)
-  if (current === undefined)
+  if (next === undefined || current === undefined)
     return previous ? [backupStopped(name, `${name} is no longer backed up. Its existing backups are kept.`)] : []
   const effect = previous === 'daily' ? backupReduced : backupStarted
-  const speed = previous === undefined ? describeSpeed(after, next?.guest.type) : ''
-  const effects = previous === current ? [] : [effect(name, `${name} is backed up ${current}${speed}.`)]
-  for (const [folder, { backup }] of Object.entries(next?.guest.create?.mounts ?? {})) {
-    const mount = old?.guest.create?.mounts?.[folder]
-    if (backup === false && mount !== undefined && mount.backup !== false)
-      effects.push(backupReduced(name, `${folder} in ${name} is no longer backed up.`))
+  const speed = previous === undefined ? describeSpeed(after, next.guest.type) : ''
+  const effects =
+    previous === current ? [] : [effect(name, `${name} is backed up ${current}${speed}.${describeGaps(next)}`)]
+  return [...effects, ...describeNewGaps(name, old, next, previous === current)]
+}
+
+/** Follows every sentence that calls a guest backed up. */
+function describeGaps({ guest: { create } }: VmOrContainerHost): string {
+  const excluded = listExcludedLabData(create).map(({ label }) => label)
+  const known = excluded.length === 0 ? '' : ` No backup has ${joinWithAnd(excluded)}.`
+  const isDescribed = create !== undefined && create.existing !== true
+  return isDescribed ? known : `${known} "quorate status" names any disks and mounts that its backups lack.`
+}
+
+/** setting-effects.ts names the disks of a VM that leave its backups. */
+function describeNewGaps(
+  name: string,
+  old: VmOrContainerHost | undefined,
+  next: VmOrContainerHost,
+  isScheduleUnchanged: boolean,
+): readonly LabEffect[] {
+  const { disks, mounts, nodeDisks } = old?.guest.create ?? {}
+  const earlier = listExcludedLabData(old?.guest.create).map(({ label }) => label)
+  const effects: LabEffect[] = []
+  for (const { place, label } of listExcludedLabData(next.guest.create)) {
+    if (earlier.includes(label) || getOwn(disks ?? {}, place) !== undefined) continue
+
+    const wasBackedUp = getOwn(mounts ?? {}, place) !== undefined || nodeDisks?.[place]?.backup === true
+    if (wasBackedUp) effects.push(backupReduced(name, `${place} in ${name} is no longer backed up.`))
+    else if (isScheduleUnchanged)
+      effects.push({ ...dataExcluded(name, `No backup of ${name} has ${label}.`), secondary: true })
   }
   return effects
 }

@@ -79,7 +79,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isValid: (service:
   const jobsFile = readConfigFile(node, 'jobs.cfg')
   const jobs = importBackupJobs(jobsFile.text, lab, (backups) => render({ ...imported, backups }) !== undefined)
   for (const { line, message } of jobs.remarks) remark({ path: jobsFile.path, line }, message)
-  // Watching the backups would add a timer to the nodes.
+  // Watching the backups would add a timer to the nodes, so that waits for the first change to them.
   if (jobs.backups !== undefined)
     imported = { ...imported, backups: jobs.backups, watch: { importedGuests: jobs.vmids } }
   // Guests with `create` also need this service.

@@ -24,7 +24,13 @@ import { allOtherPortsLabel, diffAllowedTraffic, type TrafficRule } from './reac
 import { describeLeftoverFiles } from './leftover-effects.ts'
 import { describeHidingMounts } from './mount-effects.ts'
 import { describeIdleCommand, findIdleCommands } from '../rollout/idle-commands.ts'
+import {
+  listVmidsWithoutDefaultBackups,
+  warnAboutDefaultBackups,
+  withoutDefaultBackups,
+} from './default-backup-effects.ts'
 import { describeNewPrograms } from './program-effects.ts'
+import type { BackedUpVmids } from '../bundle/guests/backed-up-vmids.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 
 const nodeJoins = defineEffect('node-joins', 'info', 'Adds the node', 'node', false)
@@ -44,6 +50,7 @@ export interface EffectInputs {
   readonly before: Lab | null
   readonly after: Lab
   readonly renderings?: { readonly before: LabRendering; readonly after: LabRendering }
+  readonly backedUp?: BackedUpVmids | undefined
   readonly rollout: Rollout
   readonly renderers: readonly Renderer[]
   /**
@@ -61,7 +68,7 @@ export function listLabChangeEffects(inputs: EffectInputs): readonly LabEffect[]
   const idle = renderings === undefined ? [] : findIdleCommands(renderings.before.hosts, renderings.after.hosts, steps)
   const all = [
     ...(renderings === undefined ? [] : describeNewPrograms(renderings, abbreviate)),
-    ...(before === null ? [] : describeLabs(before, after, renderers)),
+    ...(before === null ? [] : describeLabsAsRendered(before, inputs)),
     ...idle.map((command) => describeIdleCommand(command, abbreviate)),
     ...describeReplacedBackupKeys(steps),
     ...describeReboots(steps),
@@ -73,6 +80,13 @@ export function listLabChangeEffects(inputs: EffectInputs): readonly LabEffect[]
   return addStorageEffects(after, renderers, all).toSorted(
     (a, b) => effectSeverities.indexOf(a.severity) - effectSeverities.indexOf(b.severity),
   )
+}
+
+/** The old lab may have been rendered by a version with other defaults. */
+function describeLabsAsRendered(before: Lab, { after, backedUp, renderers }: EffectInputs): readonly LabEffect[] {
+  const vmids = backedUp === undefined ? [] : listVmidsWithoutDefaultBackups(before, after, backedUp)
+  const effects = describeLabs(withoutDefaultBackups(before, vmids), after, renderers)
+  return warnAboutDefaultBackups(effects, after, vmids)
 }
 
 function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): readonly LabEffect[] {

@@ -10,6 +10,7 @@ import type { RisksFromOtherCommit } from '../bundle/revisions/undeployed-commit
 import { unique } from '../../../renderers/shared/collections.ts'
 import { listLabChangeEffects } from './effects.ts'
 import { listLabEdits } from './lab-edits.ts'
+import { listBackedUpVmids } from '../bundle/guests/backed-up-vmids.ts'
 import { omitRemovedGuests } from '../bundle/guests/removed-guests.ts'
 
 const recorded = defineEffect('settings-recorded', 'info', 'Records new settings for', 'host')
@@ -36,7 +37,11 @@ export function planWithEffects(sides: Omit<BaseRevisionComparison, 'base'>): {
   if (result.kind === 'refused') return { result, effects: [] }
   const labs = { before: baseLab, after: sides.labs.at(-1) as Lab }
   const { rollout } = result
-  const listed = listLabChangeEffects({ ...labs, renderings: sides, rollout, renderers, isReencrypted })
+  const backedUp = {
+    before: listBackedUpVmids(Object.values(before.hosts)),
+    after: listBackedUpVmids(Object.values(after.hosts)),
+  }
+  const listed = listLabChangeEffects({ ...labs, renderings: sides, backedUp, rollout, renderers, isReencrypted })
   const effects = listed.length === 0 && rollout.waves.length === 0 ? describeRecords(sides) : listed
   const secrets = [before.secrets, after.secrets] as const
   const edits = baseLab === null ? [] : listLabEdits({ ...labs, before: baseLab, secrets, rollout, effects, renderers })

@@ -17,6 +17,7 @@ import { readStoppedDependants } from '../proxmox/guests/dependants.ts'
 import { inspectAfterKilledRun } from '../engine/after-failure/killed-run.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import { refuseStartedGuests } from '../engine/stopped-guests.ts'
+import { listBackedUpVmids, type BackedUpVmids } from '../bundle/guests/backed-up-vmids.ts'
 import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import { watchForBreakages, type BreakageWatch } from './breakage/watch.ts'
@@ -154,9 +155,15 @@ async function resumeWithoutGuests(run: DeploymentRun): Promise<void> {
   await withLockedRun(run, (locked) => resumeEarlierRuns(locked))
 }
 
+function compareBackupJobs({ progress, target }: DeploymentRun): BackedUpVmids {
+  const deployed = [...progress.facts.values()].flatMap(({ manifest }) => manifest ?? [])
+  return { before: listBackedUpVmids(deployed), after: listBackedUpVmids(Object.values(target.hosts)) }
+}
+
 function reportPlan(run: DeploymentRun, rollout: Rollout): void {
   const estimate = estimateRemainingRun(run.progress, rollout)
-  run.report({ kind: 'planned', rollout, steps: rollout.waves.flat().length, estimate })
+  const preview = run.apply ? {} : { backedUp: compareBackupJobs(run) }
+  run.report({ kind: 'planned', rollout, steps: rollout.waves.flat().length, estimate, ...preview })
   warnIfRunAffectsItself(run, rollout)
   // A dry run prints these among the plan's effects.
   const nextBoot = run.apply ? listNextBootEffects(rollout).map(({ detail }) => detail) : []

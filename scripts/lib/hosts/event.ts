@@ -1,6 +1,7 @@
 /** The progress events of every command that changes hosts. Printing them is up to the caller. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import type { Rollout } from '../rollout/rollout.ts'
+import type { BackedUpVmids } from '../bundle/guests/backed-up-vmids.ts'
 import type { DurationEstimate } from '../rollout/typical-times.ts'
 
 export type RolloutStepPhase = 'staged' | 'validated' | 'gated' | 'armed' | 'activated' | 'probed' | 'confirmed'
@@ -37,6 +38,8 @@ export type DeployEvent =
       readonly rollout: Rollout
       readonly steps: number
       readonly estimate?: DurationEstimate
+      /** Only in a dry run. */
+      readonly backedUp?: BackedUpVmids
     }
   | (StepEvent & {
       readonly kind: 'phase'

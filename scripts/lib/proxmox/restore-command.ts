@@ -1,7 +1,6 @@
 /**
  * Writes the commands that restore a backup, and says which volumes the backup has and how much room they need. Pure.
- * Based on pve-container 6.1.10 (API2/LXC.pm; get_backup_volumes in LXC/Config.pm) and qemu-server 9.2.6 (QemuServer.pm;
- * get_backup_volumes in QemuConfig.pm).
+ * Based on pve-container 6.1.10 (API2/LXC.pm) and qemu-server 9.2.6 (QemuServer.pm).
  */
 import {
   findOtherOwner,
@@ -13,7 +12,7 @@ import { findDiskPlace, mountKind } from '../../../renderers/shared/guests/disks
 import { isProxmoxNicKey } from '../../../renderers/shared/guests/nics.ts'
 import { describeDiskPlace } from '../bundle/guests/guest-disks.ts'
 import { unique, sumBy, groupByKey } from '../../../renderers/shared/collections.ts'
-import { isPveTrue } from '../../../renderers/shared/formats/parse-property-string.ts'
+import { isBindMount, isInBackup } from '../../../renderers/shared/guests/backup-contents.ts'
 import { isProxmoxKeyOfKind } from '../../../renderers/shared/guests/keys.ts'
 
 type Config = readonly GuestConfigSetting[]
@@ -127,16 +126,6 @@ export function listDisks(config: Config): readonly GuestDisk[] {
 
 export function listBindMounts(config: Config): readonly Volume[] {
   return listConfiguredVolumes(config).filter(isBindMount)
-}
-
-function isBindMount({ key, storage }: Volume): boolean {
-  return isProxmoxKeyOfKind(mountKind, key) && storage === undefined
-}
-
-function isInBackup({ key, properties }: Volume, config: Config): boolean {
-  if (key === 'rootfs') return true
-  if (key.startsWith('efidisk')) return config.some((each) => each.key === 'bios' && each.value === 'ovmf')
-  return isPveTrue(properties.get('backup') ?? (isProxmoxKeyOfKind(mountKind, key) ? '0' : '1'))
 }
 
 /**

@@ -8,7 +8,8 @@ import {
 } from '../../../renderers/shared/model/backups.ts'
 import { defaultDiskGiB } from '../../../renderers/shared/model/guest-create-options.ts'
 import { deviceKinds, listGuestItems } from '../../../renderers/shared/guests/keys.ts'
-import { formatFlag } from '../../../renderers/shared/guests/properties.ts'
+import { listExcludedLabData } from '../../../renderers/shared/guests/backup-contents.ts'
+import { bootDiskSlot } from '../../../renderers/shared/guests/disks.ts'
 import type { GuestFailover } from '../analysis/guest-failover.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
 import { enabledRenderers } from '../definition/service-settings.ts'
@@ -33,7 +34,7 @@ export function createGuestSectionLookup(site: SiteData): (host: Host) => Markup
     return html`<h2>High availability</h2>
       ${haSection(name, guest, haGuests.get(name), restarts.get(name))}
       <h2>Backups</h2>
-      ${schedule === null ? html`<p>None. The lab has no backup job for ${name}.</p>` : backupSection(schedule)}
+      ${schedule === null ? html`<p>None. The lab has no backup job for ${name}.</p>` : backupSection(schedule, create)}
       ${
         create === undefined
           ? html`<h2>Disks and devices</h2>
@@ -75,11 +76,14 @@ function describeReplication({ lossMinutes, disks }: FailoverGuest, nodesWithDis
   return nodesWithDisks.length === 0 ? 'none' : 'not needed, because the disks are on shared storage'
 }
 
-function backupSection({ interval, at, storage, keep }: GuestBackupSchedule): Markup {
+function backupSection({ interval, at, storage, keep }: GuestBackupSchedule, create?: GuestCreateOptions): Markup {
+  const excluded = listExcludedLabData(create).map(({ label }) => label)
+  const unknown = create === undefined ? 'unknown, because the lab does not describe its disks and mounts' : null
   return htmlDefinitionList([
     ['Schedule', interval === 'daily' ? `daily at ${at}` : `weekly, on Sunday at ${at}`],
     ['Storage', storage],
     ['Retention', keep === null ? 'as set in the existing backup job' : describeRetention(keep)],
+    ['In no backup', excluded.length === 0 ? unknown : joinWithAnd(excluded)],
   ])
 }
 
@@ -95,15 +99,16 @@ function diskSection(create: GuestCreateOptions, plannedStorage: string | undefi
   const isExisting = create.existing === true
   const firstStorage = create.storage ?? (isExisting ? undefined : plannedStorage)
   const firstGiB = create.diskGiB ?? (isExisting || create.clone !== undefined ? undefined : defaultDiskGiB)
-  const row = (name: HtmlValue, diskGiB: number | undefined, storage = firstStorage, backup = true) => [
+  const excluded = listExcludedLabData(create).map(({ place }) => place)
+  const row = (name: HtmlValue, place: string, diskGiB: number | undefined, storage = firstStorage) => [
     name,
     diskGiB === undefined ? 'not in the lab' : formatMebibytes(diskGiB * 1024),
     storage ?? 'not in the lab',
-    hasBackups && backup ? 'yes' : 'no',
+    hasBackups && !excluded.includes(place) ? 'yes' : 'no',
   ]
-  const rows = [row('first disk', firstGiB, firstStorage, formatFlag(create.diskOptions?.['backup'] ?? true) !== '0')]
-  for (const [name, { diskGiB, storage, backup }] of Object.entries({ ...create.disks, ...create.mounts }))
-    rows.push(row(html`<code>${name}</code>`, diskGiB, storage, backup))
+  const rows = [row('first disk', bootDiskSlot(create), firstGiB)]
+  for (const [name, { diskGiB, storage }] of Object.entries({ ...create.disks, ...create.mounts }))
+    rows.push(row(html`<code>${name}</code>`, name, diskGiB, storage))
   return html`<h2>Disks</h2>
     ${htmlTable({ label: 'Disks' }, ['Disk', 'Size', 'Storage', 'Backed up'], rows)}`
 }

@@ -33,6 +33,8 @@ interface Cluster {
   /** What the node says about a container, whatever the cluster's list has. */
   readonly power?: string
   readonly storageCfg?: string
+  /** The guests' configurations, by path below nodes/pve1/. */
+  readonly configs?: Readonly<Record<string, string>>
   /** The enabled storages. Null fails to list, and "stale" is inactive and lists as empty. */
   readonly content?: Readonly<Record<string, readonly object[] | null | 'stale'>>
   readonly answering?: readonly string[]
@@ -44,6 +46,7 @@ function createCommands({
   guests = [wiki],
   power = 'running',
   storageCfg = pbs,
+  configs = { 'qemu-server/900.conf': 'name: base\ntemplate: 1\n' },
   content = { safe: [] },
 }: Cluster): PveQueryRunner {
   const answer = ([program, , path = '', ...rest]: readonly string[]): unknown => {
@@ -52,7 +55,10 @@ function createCommands({
     if (rest.includes('storage.cfg')) return `\n==> storage.cfg\n${storageCfg}`
     // The folder of "local" is either empty or not, and has no logs.
     if (rest.includes('/var/lib/vz/dump')) return content['local']?.length === 0 ? '' : null
-    if (program !== 'pvesh') return '\n==> nodes/pve1/qemu-server/900.conf\nname: base\ntemplate: 1\n'
+    if (program !== 'pvesh')
+      return Object.entries(configs)
+        .map(([file, text]) => `\n==> nodes/pve1/${file}\n${text}`)
+        .join('')
     if (path === '/cluster/resources') return guests
     const listed = content[path.split('/')[4] ?? '']
     if (listed !== undefined) return listed === 'stale' ? [] : listed
@@ -120,6 +126,48 @@ test('the backups of another guest with the same VMID do not count', async () =>
   const other = backup('safe', 3, { volid: 'safe:backup/ct/110/of-other' })
   assert.is((await queryStatus({ content: { safe: [other] } })).state, 'none')
   assert.match((await queryStatus({ content: { safe: [other, backup('safe', 5)] } })).text, 'backed up 5 h ago')
+})
+
+test('a guest counts as backed up only together with what its backups leave out', async () => {
+  const content = { safe: [backup('safe', 3), { ...backup('safe', 4), volid: 'safe:backup/vm/900/a', vmid: 900 }] }
+  const guests = [wiki, { vmid: 900, type: 'qemu', node: 'pve1', status: 'stopped' }]
+  const container = [
+    'rootfs: tank:subvol-110-disk-0,size=8G',
+    'mp0: tank:subvol-110-disk-1,mp=/kept,backup=1,size=1G',
+    'lxc.mount.entry: /dev/net/tun dev/net/tun none bind,create=file',
+  ]
+  const vm = ['name: nas', 'scsi0: tank:vm-900-disk-0,size=8G', 'scsi1: /dev/disk/by-id/a', 'ide2: none,media=cdrom']
+  const query = (ofContainer: readonly string[], ofVm: readonly string[]) => {
+    const configs = {
+      'lxc/110.conf': [...container, ...ofContainer].join('\n'),
+      'qemu-server/900.conf': [...vm, ...ofVm].join('\n'),
+    }
+    return queryStatus({ content, guests, configs })
+  }
+  assert.match((await query([], [])).text, /backed up 3 h ago\n.*backed up 4 h ago ·.*\nrebuild: every .* the lab\n$/)
+
+  const { text, rebuild } = await query(
+    [
+      'mp1: /pool/music,mp=/music',
+      'mp2: tank:subvol-110-disk-2,mp=/cache,size=1G',
+      'lxc.mount.entry: /pool/films srv/films none bind 0 0',
+      '[pve:pending]',
+      'mp2: tank:subvol-110-disk-2,mp=/cache,backup=1,size=1G',
+    ],
+    ['scsi2: tank:vm-900-disk-1,backup=0,size=1G', 'sata0: /dev/sdb,backup=no', 'unused0: tank:old', 'virtiofs0: docs'],
+  )
+  const mounts =
+    'the bind mount at /music (/pool/music), the disk at /cache and the bind mount at /srv/films (/pool/films)'
+  const disks =
+    'the disk scsi2, the physical disk sata0 (/dev/sdb), the detached disk unused0 (tank:old) and the shared folder virtiofs0'
+  for (const expected of [
+    `backed up 3 h ago, without ${mounts} ·`,
+    `backed up 4 h ago, without ${disks} ·`,
+    `outside the lab, but some data has none\n  ! no backup of wiki has ${mounts};`,
+    `  ! no backup of 900 nas has ${disks};`,
+  ])
+    assert.match(text, expected, text)
+  assert.equal(rebuild?.withExcludedData, ['wiki'])
 })
 
 test('backups are unknown if no node answers', async () => {

@@ -2,6 +2,7 @@
 import { runsProxmox } from '../../../../renderers/renderer.ts'
 import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
+import { listExcludedData } from '../../../../renderers/shared/guests/backup-contents.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import type { GuestNameHistory } from '../../bundle/guests/guest-renames.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
@@ -41,6 +42,8 @@ export interface GuestOverview extends GuestState {
   readonly backupState: BackupState
   /** Set if the lab's backup job leaves it out, because it was created empty. */
   readonly areBackupsHeld?: true
+  /** The mounts and disks in its configuration that backups leave out, in words. Absent if there are none. */
+  readonly excludedData?: readonly string[]
   /** The keys that change at the guest's next start. */
   readonly pending: readonly string[]
 }
@@ -163,7 +166,8 @@ async function listGuests(search: GuestSearch, node: string): Promise<readonly F
     return toGuestState(guest)
   }
   return byNode.flat().map((guest) => {
-    const { values, pendingKeys, bootedWith } = parseGuestConfig(texts.get(pmxcfsGuestPath(guest)) ?? '')
+    const { current, values, pendingKeys, bootedWith } = parseGuestConfig(texts.get(pmxcfsGuestPath(guest)) ?? '')
+    const excludedData = listExcludedData(current).map(({ label }) => label)
     const row: GuestRow = {
       name: values.get('hostname') ?? values.get('name') ?? '',
       vmid: guest.vmid,
@@ -171,6 +175,7 @@ async function listGuests(search: GuestSearch, node: string): Promise<readonly F
       node: guest.node,
       ...(values.get('template') === '1' ? { state: 'template' } : toState(guest)),
       ...(describeHaError(guest) !== null && { hasHaError: true }),
+      ...(excludedData.length > 0 && { excludedData }),
       pending: [...pendingKeys, ...[...bootedWith.keys()].filter((key) => key.startsWith('ipconfig'))],
     }
     return { vmid: guest.vmid, tool: kindOf(guest).tool, row, isListed: true } as const

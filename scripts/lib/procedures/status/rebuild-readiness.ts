@@ -24,6 +24,8 @@ export interface RebuildReadiness {
   readonly backedUpOnlyInLab: readonly string[]
   /** The guests whose backups may be on a storage in `unreadable`. Absent if there are none. */
   readonly withUnknownBackups?: readonly string[]
+  /** The guests that have backups, and also mounts or disks that those leave out. Absent if there are none. */
+  readonly withExcludedData?: readonly string[]
   /** The guests outside the lab that are not known to have a recent backup outside it. Absent if there are none. */
   readonly notInLab?: readonly { readonly name: string; readonly vmid: number; readonly backupState: BackupState }[]
   /** The storages whose encryption key is not known to be a secret of the lab. */
@@ -202,6 +204,7 @@ export function rateBackups(
 interface RatedGuest extends Pick<OrderedGuest, 'name' | 'vmid' | 'backup' | 'serves'> {
   readonly isInLab: boolean
   readonly rating: BackupRating
+  readonly excludedData?: readonly string[]
 }
 
 /** Summarizes the same ratings that the table of guests shows, so the two cannot disagree. */
@@ -214,6 +217,7 @@ export function assessRebuildReadiness(guests: readonly RatedGuest[], evidence: 
   // The server of the backups cannot back itself up, and the other guests already show what its loss would cost.
   const isExcused = ({ backup, serves = [] }: RatedGuest) =>
     backup === undefined && onlyInLab.some((other) => serves.includes(other.backup?.storage ?? ''))
+  const hasExcludedData = ({ rating, excludedData }: RatedGuest) => rating.own.length > 0 && excludedData !== undefined
   const notInLab = guests
     .filter(({ isInLab, rating }) => !isInLab && rating.state !== 'recent')
     .map(({ name, vmid, rating }) => ({ name, vmid, backupState: rating.state }))
@@ -223,6 +227,7 @@ export function assessRebuildReadiness(guests: readonly RatedGuest[], evidence: 
     withoutRecentBackup: toNames(select('none', 'not-recent').filter((each) => !isExcused(each))),
     backedUpOnlyInLab: toNames(onlyInLab),
     withUnknownBackups: unlessEmpty(toNames(select('unknown'))),
+    withExcludedData: unlessEmpty(toNames(labGuests.filter(hasExcludedData))),
     notInLab: unlessEmpty(notInLab),
     keysOnlyOnNodes,
     missingKeys: unlessEmpty(listMissingKeys(labGuests, hasKey)),

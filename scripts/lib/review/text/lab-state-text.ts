@@ -6,7 +6,7 @@ import type { LabDriftStatus } from '../../procedures/status/drift.ts'
 import type { OtherGuestStatus } from '../../proxmox/guests/other-guest-status.ts'
 import type { GuestGroupStatus } from '../../hosts/groups/endpoint-probe.ts'
 import { adviseOnUnitDrift, describeUnitDrift } from '../../hosts/state/boot-units.ts'
-import { pluralize } from '../../../../renderers/shared/words.ts'
+import { joinWithAnd, pluralize } from '../../../../renderers/shared/words.ts'
 import { isPullablePath } from '../../hosts/state/setting-drift.ts'
 import type { GuestOverview } from '../../procedures/status/guest-overview.ts'
 import type { BackupState } from '../../procedures/status/rebuild-readiness.ts'
@@ -148,7 +148,7 @@ export function formatLabStatus(status: LabDriftStatus, now: number): string {
     ...Object.entries(groups).flatMap(formatGroupStatus),
     ...(ceph === undefined ? [] : formatCephStatus(ceph)),
     ...(status.pausedPruning ?? []).map(formatPausedJob),
-    ...(rebuild === undefined ? [] : formatRebuildReadiness(rebuild)),
+    ...(rebuild === undefined ? [] : formatRebuildReadiness(rebuild, guests)),
     ...adviseOnStuckRollbacks(hosts),
     '',
   ].join('\n')
@@ -243,15 +243,20 @@ function formatFinalBackups(backups: readonly FinalBackup[]): readonly string[] 
   return lines.length === 0 ? [] : ['final backups of destroyed guests:', ...lines.map(sanitizeForDisplay)]
 }
 
-function formatLastBackup({ lastBackup, isLastBackupDamaged, backupState }: GuestOverview, now: number): string {
+function formatLastBackup(guest: GuestOverview, now: number): string {
+  const { lastBackup, isLastBackupDamaged, backupState, excludedData } = guest
   if (lastBackup === null) return backupState === 'unknown' ? 'backups unknown' : 'no backup found'
   const facts = [`backed up ${formatAge(now - Date.parse(lastBackup))} ago`]
+  if (excludedData !== undefined) facts.push(`without ${joinWithAnd(excludedData)}`)
   if (isLastBackupDamaged === true) facts.push('verification failed')
   if (backupState === 'unknown') facts.push('other backups unknown')
   return facts.join(', ')
 }
 
-function formatRebuildReadiness(readiness: NonNullable<LabDriftStatus['rebuild']>): readonly string[] {
+function formatRebuildReadiness(
+  readiness: NonNullable<LabDriftStatus['rebuild']>,
+  guests: readonly GuestOverview[],
+): readonly string[] {
   const line = (items: readonly string[], problem: string, help: string) =>
     items.length === 0 ? [] : [sanitizeForDisplay(`  ! ${problem}: ${items.join(', ')}; ${help}`)]
   const { missingKeys = [], withUnknownBackups = [], notInLab = [], unreadable } = readiness
@@ -262,7 +267,7 @@ function formatRebuildReadiness(readiness: NonNullable<LabDriftStatus['rebuild']
       : `see "Restore with an old key" in quorate's docs/guides/storage-and-backups.md`
   const describeKey = ({ fingerprint, storage }: (typeof missingKeys)[number]) =>
     `the key ${abbreviateFingerprint(fingerprint)} on ${storage}, which the lab does not install there`
-  const lacksKey = (name: string) => missingKeys.some(({ guests }) => guests.includes(name))
+  const lacksKey = (name: string) => missingKeys.some((key) => key.guests.includes(name))
   const withoutBackup = readiness.withoutRecentBackup.filter((name) => !lacksKey(name))
   const problems = [
     ...line(withoutBackup, 'no recent backup', 'set "backup", or check the job in the web interface'),
@@ -274,23 +279,35 @@ function formatRebuildReadiness(readiness: NonNullable<LabDriftStatus['rebuild']
     notInLab.filter(({ backupState }) => states.includes(backupState)).map(({ vmid, name }) => `${vmid} ${name}`.trim())
   const othersHelp = 'back them up to a storage outside the lab, with a job in the web interface'
   const unknownHelp = 'deploy or enable each storage below, or bring it and its node online'
+  const gaps = guests.flatMap(formatExcludedData)
   const findVerdict = () => {
     if (problems.length > 0) return 'data could be lost with the nodes'
     if (withUnknownBackups.length > 0) return 'unknown, because not all backups can be listed'
-    return notInLab.length > 0
-      ? "only the lab's own guests are known to have a recent backup outside the lab"
-      : 'every guest has a recent backup outside the lab'
+    const who = notInLab.length > 0 ? "only the lab's own guests are known to have" : 'every guest has'
+    return `${who} a recent backup outside the lab${gaps.length > 0 ? ', but some data has none' : ''}`
   }
   return [
     `rebuild: ${findVerdict()}`,
     ...problems,
+    ...gaps,
     ...line(selectOthers('none', 'not-recent'), 'not in the lab, and no recent backup', othersHelp),
     ...line(selectOthers('only-in-lab'), 'not in the lab, and backups only inside it', othersHelp),
     ...line([...withUnknownBackups, ...selectOthers('unknown')], 'backups unknown', unknownHelp),
     ...unreadable.map((why) => sanitizeForDisplay(`  ! not listed: ${why}`)),
     ...missingKeys
-      .filter(({ guests }) => guests.length === 0)
+      .filter((key) => key.guests.length === 0)
       .map((key) => sanitizeForDisplay(`  older backups need ${describeKey(key)}`)),
+  ]
+}
+
+/** A guest without any backup is listed as such. */
+function formatExcludedData({ name, vmid, isInLab, lastBackup, excludedData }: GuestOverview): readonly string[] {
+  if (lastBackup === null || excludedData === undefined) return []
+  const guest = isInLab ? name : `${vmid} ${name}`.trim()
+  return [
+    sanitizeForDisplay(
+      `  ! no backup of ${guest} has ${joinWithAnd(excludedData)}; keep a copy of that data elsewhere`,
+    ),
   ]
 }
 
