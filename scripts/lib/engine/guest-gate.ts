@@ -22,16 +22,21 @@ export interface GuestInterruption {
 }
 
 /** Does the planner's part: refuses what the groups could not spare even if all their members were healthy. Pure. */
-export function refuseOutage({ acceptOutage }: DeploymentRun, { guest, action, impact }: GuestInterruption): void {
-  const belowMinimum = impact.groups.filter(
-    ({ group, during, needs, external }) => during < needs && !isGroupOutageAccepted(acceptOutage, group, external),
-  )
+export function refuseOutage({ acceptOutage, without }: DeploymentRun, interruption: GuestInterruption): void {
+  const { guest, action, impact, groups } = interruption
+  const belowMinimum = impact.groups
+    .filter(
+      ({ group, during, needs, external }) => during < needs && !isGroupOutageAccepted(acceptOutage, group, external),
+    )
+    .map(({ group }) => group)
   if (belowMinimum.length === 0) return
 
-  const groups = belowMinimum.map(({ group }) => group).join(' ')
+  const members = groups.filter(({ id }) => belowMinimum.includes(id)).flatMap((group) => group.members)
+  const absent = without.filter((name) => members.some(({ host }) => host === name)).join(', ')
+  const accept = `to accept the outage, add --accept-outage ${belowMinimum.join(' ')}`
   throw refused('group-below-minimum', guest, {
-    what: `it is not safe to ${action}: that would take ${groups} below its minimum`,
-    next: `to accept the outage, add --accept-outage ${groups}`,
+    what: `it is not safe to ${action}: that would take ${belowMinimum.join(', ')} below its minimum${absent && `, without ${absent}`}`,
+    next: absent === '' ? accept : `bring ${absent} back online, and deploy again; or, ${accept}`,
   })
 }
 

@@ -13,7 +13,7 @@ test('a guest is not destroyed while the other member is stopped, unless the out
 
     for (const apply of [false, true]) {
       const { failure } = await bench.deploy({ apply })
-      assertFailure(failure, 'group-below-minimum', ['shut down cache2', 'custom.cache'])
+      assertFailure(failure, 'group-below-minimum', ['shut down cache2', 'custom.cache', 'without cache1'])
       assert.match(failure?.next ?? '', '--accept-outage custom.cache')
     }
     assert.ok(bench.isRunning('cache2'))
