@@ -105,7 +105,7 @@ test('one deployment creates a container with replication, HA and backups, and a
   assert.is((await jobsWhenHaGotIt).stdout, '2\n')
   await assertServed('pve2')
   await nodes.until('pve1', 'ha-manager status | grep "ct:110 (pve1, started)"', 120)
-  assert.match(await nodes.sh('pve1', 'pvesh get /cluster/backup --output-format json'), '"vmid":"110"')
+  assert.match(await nodes.sh('pve1', 'pvesh get /cluster/backup --output-format json'), '"vmid":"110,120"')
   // The network has an MTU of 1400, which ifupdown2 in the container would reset.
   assert.is(await nodes.sh('pve1', 'pct exec 110 -- cat /sys/class/net/eth0/mtu'), '1400')
   assert.is(await inApp('10.1.0.21', 'hostname'), 'app')

@@ -164,7 +164,7 @@ test('a new member of a group with a comment is not drift', async () => {
 
 test("a retention that would prune another job's backups is refused, and the suggested one is accepted", async () => {
   edit(proxmox, { backups: { storage: 'dump' }, watch: false })
-  edit('guests/wiki.yaml', { backup: 'daily' })
+  edit('guests/desk.yaml', { backup: false })
   const output = oneLine((await user.quorate('deploy --apply --at HEAD', 4)).output)
   assert.match(output, /the job monthly has keep-monthly=12,keep-yearly=3.*dump:backup\/vzdump-lxc-110-2024_06_01/)
   assert.match(output, 'keep: { days: 7, weeks: 4, months: 12, years: 3 }')
@@ -183,7 +183,7 @@ test('entries that stay for foreign members and options return with a revert, an
   await sh('ha-manager rules set node-affinity near --resources ct:110,vm:200')
   const managed = /anna@pve[^]*\b110\b[^]*default=20480/
   assert.match(await entries(), managed)
-  edit('guests/wiki.yaml', { backup: undefined })
+  edit('guests/wiki.yaml', { backup: false })
   edit(proxmox, {
     groups: undefined,
     access: undefined,

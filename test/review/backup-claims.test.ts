@@ -21,16 +21,23 @@ function planUpgrade(to: LabValues) {
 const listBackupEffects = ({ effects }: ReturnType<typeof planWithEffects>) =>
   effects.filter(({ kind }) => /back(?:up|ed-up)/.test(kind))
 
-test('the review of the upgrade warns about the existing guests that gain backups', () => {
-  const upgraded = withDocker({ backup: null })
-  const { result, effects } = planUpgrade(upgraded)
+test('the review of the upgrade warns about every existing guest that gains backups', () => {
+  const names = Array.from({ length: 30 }, (_, index) => `application-${index + 10}`)
+  const withGuests = (backup: Json) => {
+    const files = names.map((name, index) => {
+      const guest = { type: 'lxc', vmid: 200 + index, node: 'pve3', addresses: { lan: `192.0.2.${200 + index}` } }
+      return [`guests/${name}.yaml`, { ...guest, create: {}, backup }] as const
+    })
+    return edit(Object.fromEntries(files))
+  }
+  const [before, after] = [withGuests(false), withGuests(null)]
+  const { result, effects } = planWithEffects({ ...planEdit(before, after), baseLab: requireValidLabState(after).lab })
   assert.ok(result.kind === 'rollout')
 
-  const review = reviewEdit(withDocker({ backup: false }), upgraded)
-  const comment = reviewCommentBody({ ...review, plan: { ...result, effects } })
-  assert.match(comment, /⚠️ Starts backups of docker\./)
-  assert.match(comment, /docker is backed up daily.*by default.*backup: false/)
-  assert.not.match(comment, 'wiki is backed up')
+  const comment = reviewCommentBody({ ...reviewEdit(before, after), plan: { ...result, effects } })
+  assert.match(comment, '⚠️ Starts backups of 30 guests.')
+  const warnings = comment.match(/^- ⚠️ .*by default.*backup: false.*earlier backups\.$/gm)?.join('\n') ?? ''
+  assert.equal(warnings.match(/application\S+\d|wiki|docker/g), names)
 })
 
 test('an upgrade that says what each guest gets has no such warning', () => {

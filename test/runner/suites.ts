@@ -73,6 +73,8 @@ export const alwaysQuick: readonly string[] = [
   'deploy/destruction/last-member.test.ts',
   // No disk is deleted before the final backup is durable.
   'deploy/destruction/durable-backup.test.ts',
+  // A guest is backed up until it is destroyed.
+  'deploy/destruction/keeps-backups.test.ts',
   // Lockouts, and their rollback by the timer.
   'engine/verify-ssh-access.test.ts',
 ]

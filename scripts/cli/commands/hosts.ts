@@ -202,7 +202,7 @@ function addShutdownAndStartup(add: RegisterHostCliCommand): void {
 function addRestoreTest(add: RegisterHostCliCommand): void {
   const load = async () => (await import('../../commands/restore-test.ts')).runRestoreTestCommand
   add('restore-test', 'test guest backups (a dry run without --apply)', 'restore-test wiki --apply', load)
-    .argument('[guest...]', 'the guests to test (default: all that have "backup" in their file)')
+    .argument('[guest...]', 'the guests to test (default: all that the lab backs up)')
     .addOption(timeLimitOption('test no further guest after this time'))
     .option(
       '--apply',
@@ -232,7 +232,7 @@ function addUpkeep(add: RegisterHostCliCommand): void {
       false,
     )
     .option('--retry-kernel', 'retry a kernel that failed to boot', false)
-    .option('--backup-first', 'back up each guest that has "backup" in its file before updating it', false)
+    .option('--backup-first', 'before updating a guest that the lab backs up, back it up once more', false)
     .addOption(timeLimitOption('update no further host after this time'))
     .option('--unattended', 'follow the "upkeep" settings in lab.yaml, for scheduled runs', false)
 }

@@ -2,7 +2,7 @@
  * Describes the upgrade from a version that backed a guest up only if the lab asked for it. The running version reads the
  * old lab with its own default, so only the old jobs show which guests gain backups. Pure.
  */
-import { setDifference, type Host, type Lab, type LabEffect } from '../../../renderers/renderer.ts'
+import { defineEffect, setDifference, type Host, type Lab, type LabEffect } from '../../../renderers/renderer.ts'
 import { mapValues } from '../../../renderers/shared/collections.ts'
 import { isBackedUpByDefault } from '../../../renderers/shared/model/backups.ts'
 import type { BackedUpVmids } from '../bundle/guests/backed-up-vmids.ts'
@@ -40,11 +40,27 @@ export function warnAboutDefaultBackups(
     .filter((host) => vmids.includes(host.guest?.vmid ?? NaN) && isBackedUpByDefault(after, host))
     .map(({ name }) => name)
 
-  return effects.map((effect) => {
-    if (effect.kind !== 'backup-started' || !gaining.includes(effect.subject)) return effect
-    const cause = 'This version of quorate does that by default, which needs space on the storage.'
-    const pruning = 'The deployment stops if the job would prune backups that the guest already has.'
-    const detail = `${effect.detail} ${cause} ${pruning} To go without backups, write  backup: false  in its file.`
-    return { ...effect, severity: 'notice', detail }
-  })
+  const isGain = ({ kind, subject }: LabEffect) => kind === 'backup-started' && gaining.includes(subject)
+  const marked = effects.map((effect): LabEffect => (isGain(effect) ? { ...effect, severity: 'notice' } : effect))
+  return [...splitNames(gaining).map(describeDefault), ...marked]
+}
+
+const defaultApplied = defineEffect('backup-default-applied', 'notice', 'Applies the new default for', 'setting')
+
+function describeDefault(names: string): LabEffect {
+  const detail = `This version of quorate backs these existing guests up by default: ${names}. To go without backups, write  backup: false  in a guest's file. The deployment stops if the job would prune a guest's earlier backups.`
+  return { ...defaultApplied('"backup"', detail), secondary: true }
+}
+
+/** A review cuts long lines, and only counts the guests beyond the first dozen that share an effect. */
+const maxNamesLength = 200
+
+function splitNames(names: readonly string[]): readonly string[] {
+  const lines: string[] = []
+  for (const name of names) {
+    const longer = `${lines.at(-1)}, ${name}`
+    if (lines.length > 0 && longer.length <= maxNamesLength) lines[lines.length - 1] = longer
+    else lines.push(name)
+  }
+  return lines
 }

@@ -62,7 +62,9 @@ export function createTakeoverSuite(release: string, { hasMoreGuests = false } =
     await assertLabIsHealthy(user, nodes)
     assert.not.match((await user.quorate('status')).stdout, 'maintenance')
     assert.is(await readOtherUnits(), before)
-    assert.is(await readStored(nodes), storedBeforeMaintenance)
+    // The other guests now get backups by default.
+    const inJob = hasMoreGuests ? 'vmid 110,120,130' : 'vmid 110'
+    assert.is(await readStored(nodes), storedBeforeMaintenance.replace('vmid 110', inJob))
   })
 
   if (hasMoreGuests)
