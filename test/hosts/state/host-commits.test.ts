@@ -8,7 +8,7 @@ import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { readHostCommits } from '../../../scripts/lib/hosts/state/host-commits.ts'
 import { suiteWithRepository, type TemporaryRepository } from '../../bundle/temporary-repository.ts'
 import { renderSmallLab } from '../../deployment/labs/small-lab.ts'
-import { assertRefused } from '../../tools/assert-refused.ts'
+import { assertRefused, expectFailure } from '../../tools/assert-refused.ts'
 import { outdatedCheckout } from '../../tools/fake-checkout.ts'
 
 const test = suiteWithRepository("the hosts' commits")
@@ -85,6 +85,28 @@ test('a run that may roll back one host is still refused for another', async () 
 
   await assertRefused(refuseStaleGitCheckout(facts, { ...request, mayRollBack: ['n1'] }), 'hosts-ahead', ['n2 is at'])
   await refuseStaleGitCheckout(facts, { ...request, mayRollBack: ['n1', 'n2'] })
+})
+
+test('the advice is to merge if the hosts are at a branch, and to pull if the origin has their commit', async ({
+  repository,
+}) => {
+  const start = await repository.commit({ 'lab/a': '1' })
+  const later = await repository.commit({ 'lab/a': '2' })
+  repository.git('reset', '--hard', start)
+  const request = {
+    target: renderSmallLab({ body: 'one' }),
+    apply: true,
+    report: () => {},
+    checkout: await open(repository),
+  }
+  const advise = async (originCommit: string) => {
+    const commitSource = { isHead: true, branch: { name: 'main', main: 'main', isMain: true, originCommit } }
+    const facts = new Map([['n1', hostAt('n1', later)]])
+    return (await expectFailure(() => refuseStaleGitCheckout(facts, { ...request, commitSource }))).failure.next
+  }
+
+  assert.match(await advise(start), /^merge the branch/)
+  assert.match(await advise(later), /^run "git pull"/)
 })
 
 test.run()

@@ -1,5 +1,6 @@
 /** The commit that a command works with, and how other commits relate to it. */
 import { posix } from 'node:path'
+import { getOrCompute } from '../../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../rendering.ts'
 import type { GitRepository } from './git.ts'
 import { tryRenderLabAtGitRevision, type RevisionRenderRequest } from './render-revision.ts'
@@ -52,6 +53,13 @@ export function createCheckout(
   { deployed, unfinished = null }: DeploymentRefs,
   request: Omit<RevisionRenderRequest, 'revision'>,
 ): Checkout {
+  // Most nodes are at the same commit.
+  const changedKeys = new Map<string, Promise<readonly string[]>>()
+  const findChangedKeys = async (since: string) => {
+    const files = await git.filesWithChangedLine(since, commit, 'destroy', posix.join(request.labPath, 'guests'))
+    return files.map((path) => posix.basename(path, '.yaml'))
+  }
+
   return {
     commit,
     deployed,
@@ -62,10 +70,7 @@ export function createCheckout(
       const commits = await git.commitsBetween(since, commit, posix.join(request.labPath, path))
       return commits.length > 0
     },
-    async listChangedDestroyKeys(since) {
-      const files = await git.filesWithChangedLine(since, commit, 'destroy', posix.join(request.labPath, 'guests'))
-      return files.map((path) => posix.basename(path, '.yaml'))
-    },
+    listChangedDestroyKeys: (since) => getOrCompute(changedKeys, since, () => findChangedKeys(since)),
     isShallow: () => git.isShallow(),
     render: (revision) => tryRenderLabAtGitRevision({ ...request, revision }),
   }
