@@ -17,6 +17,7 @@ import { isProxmoxKeyOfKind, parseGuestLines } from '../../../renderers/shared/g
 import type { GuestLines } from '../../../renderers/shared/guests/kind.ts'
 import { normalizeGuestConfig } from '../../../renderers/shared/guests/view.ts'
 import { nicKind } from '../../../renderers/shared/guests/nics.ts'
+import { containerDeviceKind } from '../../../renderers/shared/guests/devices.ts'
 import type { LabRendering, LiveGuest } from '../bundle/rendering.ts'
 import { FailureError } from '../failure.ts'
 import { queryOrFail } from '../hosts/command-runner.ts'
@@ -142,7 +143,7 @@ function listSources({ key, value }: GuestConfigSetting, node: string, directory
   if (isGuestVolumeKey(key) || key === 'vmstate') return [parseGuestVolume(value).source]
   // As in fstab, a space is written in octal.
   if (key === 'lxc.mount.entry') return [value.split(/\s/, 1)[0]!.replaceAll('\\040', ' ')]
-  if (/^dev\d+$/.test(key)) return [parsePvePropertyString(value, 'path').get('path') ?? '']
+  if (isProxmoxKeyOfKind(containerDeviceKind, key)) return [parsePvePropertyString(value, 'path').get('path') ?? '']
   if (key === 'args') return value.match(/(?<=^|[\s='"])\/[^\s,'"]+/g) ?? []
   if (!/^virtiofs\d+$/.test(key)) return []
 

@@ -57,6 +57,7 @@ function stripFolder(folder: string, path: string): string {
 
 /** The device mapper joins the group and the volume with a hyphen, and doubles the hyphens in both. */
 function resolveDeviceMapperName(path: string): string {
-  const [, group, volume] = /^\/dev\/(?:mapper\/|disk\/by-id\/dm-name-)((?:[^-]|--)+)-([^-].*)$/.exec(path) ?? []
+  const name = stripFolder('/dev/mapper', path.replace('/disk/by-id/dm-name-', '/mapper/'))
+  const [, group, volume] = /^((?:[^-]|--)+)-([^-].*)$/.exec(name) ?? []
   return group === undefined ? path : `/dev/${group}/${volume}`.replaceAll('--', '-')
 }
