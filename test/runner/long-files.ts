@@ -27,6 +27,7 @@ export const longFiles: readonly string[] = [
   'deployment/faults/accidents',
   'deployment/faults/every-message',
   'deployment/guest-advice',
+  'deployment/histories/clones-and-backups',
   'deployment/histories/random',
   'deployment/histories/regressions',
   'procedures/maintenance/commands',

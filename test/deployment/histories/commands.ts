@@ -57,7 +57,7 @@ export function editLab(
   )
 }
 
-function editGuest(
+export function editGuest(
   name: string,
   args: readonly [ModelVmid, ...unknown[]],
   edit: (guest: ModelGuest) => Partial<ModelGuest>,
@@ -144,7 +144,7 @@ export const changePool = (changed: readonly ModelNode[], down: readonly ModelNo
       const pool = { pve1: 0, pve2: 0, ...model.lab.pool }
       if (model.commits.slice(model.deployed).some((lab) => lab.pool === undefined)) {
         model.lab = { ...model.lab, pool: { ...pool } }
-        await deploy({}, null, 'recover').run(model, system)
+        await deployPending(model, system)
       }
 
       await settleAndCheck(model, system)
@@ -195,7 +195,7 @@ export const editDiskByHand = (vmid: ModelVmid, change: (typeof diskChanges)[num
     async (model, system) => {
       if (!model.diskData.has(`${vmid} ${secondDiskKey(vmid)}`)) {
         await editGuest('changeGuest', [vmid, 'second disk'], () => ({ hasSecondDisk: true })).run(model, system)
-        await deploy({}, null, 'recover').run(model, system)
+        await deployPending(model, system)
       }
       await settleAndCheck(model, system)
       const { node = '', settings = {}, isRunning } = readClusterState(system.bench.hosts).guests.get(vmid) ?? {}
@@ -240,6 +240,10 @@ export const deploy = (flags: DeployerFlags, fault: RunFault | null, reaction: R
     },
   )
 
+/** Deploys the working tree until a run ends with 0. */
+export const deployPending = (model: HistoryModel, system: HistorySystem): Promise<void> =>
+  deploy({}, null, 'recover').run(model, system)
+
 /** Discards uncommitted edits, reverts the last commit and deploys that. */
 export const revertCommit = (): HistoryCommand =>
   command(
@@ -262,7 +266,7 @@ export const editAndPull = (...args: Parameters<typeof editGuestByHand>): Histor
     args,
     ({ lab }) => findModelGuest(lab, args[0]) !== undefined,
     async (model, system) => {
-      await deploy({}, null, 'recover').run(model, system)
+      await deployPending(model, system)
       await editGuestByHand(...args).run(model, system)
       await pullAndCheck(model, system)
     },

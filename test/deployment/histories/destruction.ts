@@ -4,13 +4,11 @@ import { dirname, join } from 'node:path'
 import fc from 'fast-check'
 import * as assert from 'uvu/assert'
 import { nameKey, readClusterState } from './cluster-state.ts'
-import { command, deploy, editLab, type HistoryCommand } from './commands.ts'
+import { command, deployPending, editLab, type HistoryCommand } from './commands.ts'
 import { writeDiskData } from './disk-data.ts'
-import { commitLab, settleAndCheck, type HistoryModel, type HistorySystem } from './history.ts'
+import { commitLab, settleAndCheck } from './history.ts'
 import { findDoomedGuest, findModelGuest, guestSlots, keepDoomedGuests, vmids, type ModelVmid } from './lab-model.ts'
 import { runDeployer } from './run-deployer.ts'
-
-const deployPending = (model: HistoryModel, system: HistorySystem) => deploy({}, null, 'recover').run(model, system)
 
 /** Deploys what is pending, lets the guest write to its disks, and adds the key to its file. */
 export const destroyGuest = (vmid: ModelVmid, finalBackup: boolean): HistoryCommand =>
@@ -33,7 +31,12 @@ export const destroyGuest = (vmid: ModelVmid, finalBackup: boolean): HistoryComm
   )
 
 export const keepGuests = (): HistoryCommand =>
-  editLab('keepGuests', [], keepDoomedGuests, ({ doomed = [] }) => doomed.length > 0)
+  editLab(
+    'keepGuests',
+    [],
+    (lab) => keepDoomedGuests(lab),
+    ({ doomed = [] }) => doomed.length > 0,
+  )
 
 /** A commit waives the guest's backup, and is reverted before any run. Then that commit is deployed with --at. */
 export const deployOlderDestruction = (vmid: ModelVmid): HistoryCommand =>

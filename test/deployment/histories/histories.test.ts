@@ -3,10 +3,12 @@ import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { ClusterState } from './cluster-state.ts'
-import { anyFault, removeGuest } from './commands.ts'
+import { anyFault, everydayArbitraries, removeGuest } from './commands.ts'
+import { destructionArbitraries } from './destruction.ts'
 import { findLosses, findViolations, type ObservedRun } from './invariants.ts'
 import { initialLab } from './lab-model.ts'
-import { commandArbitraries, runWrittenHistory, type HistoryCounts } from './run-histories.ts'
+import { findFalseReports, type ReportedRun } from './report.ts'
+import { listCommandNames, runWrittenHistory, type HistoryCounts } from './run-histories.ts'
 import { writtenHistories } from './written-histories.ts'
 
 const counts: HistoryCounts = new Map()
@@ -15,11 +17,10 @@ for (const [story, commands] of Object.entries(writtenHistories))
   test(`every run reports the true state, loses nothing, and gives advice that works, if ${story}`, () =>
     runWrittenHistory(commands, counts))
 
-test('the written histories reach every command and fault of the random ones, and the exit codes 0, 3 and 4', () => {
+test('the written histories reach every everyday command, every fault, and the exit codes 0, 3 and 4', () => {
   const reached = (group: string) => [...(counts.get(group)?.keys() ?? [])].toSorted()
   const distinct = (names: readonly string[]) => [...new Set(names)].toSorted()
-  const commands = commandArbitraries.flatMap((arbitrary) => fc.sample(arbitrary, 1))
-  assert.equal(reached('commands'), distinct(commands.map((command) => command.toString().replace(/\(.*/s, ''))))
+  assert.equal(reached('commands'), listCommandNames([...everydayArbitraries, ...destructionArbitraries]))
   assert.equal(reached('faults'), distinct(fc.sample(anyFault, 1000).flatMap((fault) => fault?.how ?? [])))
   assert.equal(reached('exit codes'), ['exit 0', 'exit 3', 'exit 4', 'killed'])
 })
@@ -57,6 +58,21 @@ test('a guest may disappear only with its key, and its data only into a protecte
   assert.is(countLosses([], [[110, false]]), 0)
   assert.is(countLosses(['#volume rootfs data\n'], []), 1)
   assert.is(countLosses(['#volume rootfs dat\n'], [[110, true]]), 1)
+})
+
+test('a report must name a guest that has been destroyed, and no other', () => {
+  const state = (vmids: number[]) => ({ guests: new Map(vmids.map((vmid) => [vmid, {}])) })
+  const result = 'destroyed; it has no final backup'
+  const operations = [{ kind: 'destroy-guest', subject: 'wiki', outcome: 'done', result }]
+  const reported = { operations, destroyed: { wiki: { vmid: 110 } } }
+  const countFaults = (remaining: number[], report: object) => {
+    const outcome = { exit: 0, failure: null, hosts: {}, steps: [], ...report }
+    const run = { outcome, before: state([110]), after: state(remaining), wasAlone: true, unreported: new Set() }
+    return findFalseReports(run as unknown as ReportedRun).length
+  }
+
+  assert.equal([countFaults([], reported), countFaults([110], {})], [0, 0])
+  assert.equal([countFaults([], {}), countFaults([110], reported), countFaults([], { operations })], [1, 1, 2])
 })
 
 test.run()

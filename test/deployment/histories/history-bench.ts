@@ -1,12 +1,12 @@
 /** A git repository and a simulated cluster on which the initial lab is deployed, and the means to work with both. */
 import { execFileSync, spawnSync } from 'node:child_process'
-import { cpSync, mkdirSync, readdirSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setTimeout as wall } from 'node:timers/promises'
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { SimulatedLab } from '../../../scripts/lib/simulator/lab.ts'
-import { createTemporaryRepository } from '../../bundle/temporary-repository.ts'
+import { createTemporaryRepository, type TemporaryRepository } from '../../bundle/temporary-repository.ts'
 import { startTestBench } from '../bench.ts'
 import { isLeased, pendingTimers } from '../host-inventory.ts'
 import { removeHostFolders } from '../remove-hosts.ts'
@@ -16,12 +16,17 @@ import { formatLabFiles, guestSlots, initialLab, newModelGuest, nodeNames, vmids
 import { installProxmoxFaultSwitch } from './proxmox-fault.ts'
 import { runDeployer } from './run-deployer.ts'
 
-export interface HistoryBench {
-  readonly hosts: SimulatedLab
+export interface HistoryClone extends Pick<TemporaryRepository, 'git'> {
   /** The lab's folder in the repository. */
   readonly lab: string
   /** Returns the commit's hash. */
   commit(lab: ModelLab): Promise<string>
+}
+
+export interface HistoryBench extends HistoryClone {
+  readonly hosts: SimulatedLab
+  /** Clones the repository as it is now. */
+  clone(options: { readonly isShallow: boolean }): Promise<HistoryClone>
   /** Runs a program on a node, as an administrator would. Returns whether it succeeded. */
   type(node: string, ...argv: readonly (string | number)[]): boolean
   /** Waits until no lease, rollback timer or background job is left, and the guests have booted. */
@@ -31,6 +36,16 @@ export interface HistoryBench {
 
 /** The guests of the initial lab have a backup from each of this many past days. */
 export const oldBackupDays = 2
+
+/** The date as it is in the name of a backup. */
+const formatDay = (time: Date) => time.toLocaleDateString('sv').replaceAll('-', '_')
+
+const oldBackupTimes = Array.from(
+  { length: oldBackupDays },
+  (_, index) => new Date(Date.now() - (oldBackupDays - index) * 86_400_000),
+)
+
+export const isOldBackup = (name: string): boolean => oldBackupTimes.some((time) => name.includes(formatDay(time)))
 
 const hostFolderNames = [...nodeNames, ...vmids.map((vmid) => guestSlots[vmid].names[0])]
 
@@ -61,21 +76,24 @@ async function deployInitialLab(): Promise<BenchFolders> {
     await bench.commit(initialLab)
     const { outcome, printed } = await runDeployer(bench, {}, null)
     if (outcome?.exit !== 0) throw new Error(`the initial lab cannot be deployed:\n${printed}`)
-    for (let days = oldBackupDays; days > 0; days -= 1) createOldBackups(bench, days)
+    for (const time of oldBackupTimes) createOldBackups(bench, time)
   } finally {
     await bench.hosts.close()
   }
   return folders
 }
 
-function createOldBackups(bench: HistoryBench, daysAgo: number): void {
-  const time = new Date(Date.now() - daysAgo * 86_400_000)
+function createOldBackups(bench: HistoryBench, time: Date): void {
   for (const { node, vmid } of initialLab.guests) {
     const folder = join(bench.hosts.folder(node), 'run/backups')
     mkdirSync(folder, { recursive: true })
     const earlier = readdirSync(folder)
     if (!bench.type(node, 'vzdump', vmid, '--storage', 'safe')) throw new Error(`${vmid} cannot be backed up`)
-    for (const name of readdirSync(folder)) if (!earlier.includes(name)) utimesSync(join(folder, name), time, time)
+    // The list of a storage has the time of the file, and vzdump prunes by the time in its name.
+    const name = readdirSync(folder).find((each) => !earlier.includes(each)) ?? ''
+    utimesSync(join(folder, name), time, time)
+    for (const parent of [folder, join(folder, '../sim/checksums')])
+      renameSync(join(parent, name), join(parent, name.replace(/\d{4}_\d\d_\d\d/, formatDay(time))))
   }
 }
 
@@ -91,14 +109,17 @@ async function startBench(copyFrom?: BenchFolders): Promise<HistoryBench> {
   const hosts = bench.lab
   installProxmoxFaultSwitch(hosts)
   for (const node of nodeNames) writeFileSync(join(hosts.folder(node), 'run/sim/bridges'), 'vmbr0\n')
-  const lab = join(repository.folder, 'lab')
+  const repositories = [repository]
   return {
+    ...openClone(repository),
     hosts,
-    lab,
-    async commit(model) {
-      rmSync(lab, { recursive: true, force: true })
-      const files = Object.entries(formatLabFiles(model)).map(([path, text]) => [`lab/${path}`, text] as const)
-      return await repository.commit({ '.gitignore': 'node_modules/\n', ...Object.fromEntries(files) })
+    async clone({ isShallow }) {
+      const clone = await createTemporaryRepository()
+      repositories.push(clone)
+      rmSync(join(clone.folder, '.git'), { recursive: true })
+      // With a plain path, git would copy all objects and ignore the depth.
+      clone.git('clone', '--quiet', ...(isShallow ? ['--depth', '1'] : []), `file://${repository.folder}`, '.')
+      return openClone(clone)
     },
     type(node, program = '', ...args) {
       const root = hosts.folder(node)
@@ -108,7 +129,20 @@ async function startBench(copyFrom?: BenchFolders): Promise<HistoryBench> {
     settle: () => waitUntilQuiet(hosts),
     async close() {
       await bench.close()
-      await repository.remove()
+      for (const each of repositories) await each.remove()
+    },
+  }
+}
+
+function openClone(repository: TemporaryRepository): HistoryClone {
+  const lab = join(repository.folder, 'lab')
+  return {
+    lab,
+    git: (...args) => repository.git(...args),
+    async commit(model) {
+      rmSync(lab, { recursive: true, force: true })
+      const files = Object.entries(formatLabFiles(model)).map(([path, text]) => [`lab/${path}`, text] as const)
+      return await repository.commit({ '.gitignore': 'node_modules/\n', ...Object.fromEntries(files) })
     },
   }
 }

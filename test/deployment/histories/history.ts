@@ -5,6 +5,7 @@ import type { HistoryBench } from './history-bench.ts'
 import { findLosses, findViolations, isMoveReportedAsPending } from './invariants.ts'
 import { findModelGuest, initialLab, type ModelLab, type ModelNode, type ModelVmid } from './lab-model.ts'
 import { findPoolOutages } from './pool.ts'
+import { findFalseReports, toBackupFileName } from './report.ts'
 import { runDeployer, type DeployerFlags, type DeployerRun, type RunFault } from './run-deployer.ts'
 
 export interface HistoryModel {
@@ -24,6 +25,12 @@ export interface HistoryModel {
   readonly diskData: DiskData
   /** The guests with "destroy" in the last run that ended with 0, and in all runs since. */
   readonly doomed: Map<ModelVmid, boolean>
+  /** The guests that a run was told to destroy, until one reports that it has. */
+  readonly unreported: Set<ModelVmid>
+  /** The file names of the manual backups that were made while no job covered their guest, unless their loss is accepted. */
+  readonly uncoveredBackups: Map<string, ModelVmid>
+  /** The file names of the backups that a report has named as final. */
+  readonly finalBackups: Set<string>
   /** The last run, if it did not end with 0. */
   failed: (DeployerRun & { readonly lab: ModelLab; readonly wasAlone: boolean }) | null
   /** The step that the hosts have recorded as failed met a fault, so a commit has nothing to correct in it. */
@@ -37,7 +44,7 @@ export interface HistoryModel {
 export interface HistorySystem {
   readonly bench: HistoryBench
   /** Counts an event for the summary. */
-  count(group: 'commands' | 'faults' | 'exit codes' | 'failure codes', name: string): void
+  count(group: 'commands' | 'faults' | 'exit codes' | 'failure codes' | 'backups', name: string): void
   /** Adds a line to the account that a failed test prints. */
   note(line: string): void
 }
@@ -51,6 +58,9 @@ export function createHistoryModel(): HistoryModel {
     mayKeepName: new Set(),
     diskData: new Map(),
     doomed: new Map(),
+    unreported: new Set(),
+    uncoveredBackups: new Map(),
+    finalBackups: new Set(),
     failed: null,
     hasFaultFailedStep: false,
     isQuiet: true,
@@ -79,7 +89,15 @@ export async function deployAndCheck(
   for (const { vmid, finalBackup } of model.lab.doomed ?? []) model.doomed.set(vmid, finalBackup)
   const run = await runDeployer(bench, flags, fault)
   const after = readClusterState(bench.hosts)
-  account(system, flags, fault, run)
+  noteRun(system, flags, fault, run)
+  const falseReports = findFalseReports({
+    ...run,
+    before,
+    after,
+    wasAlone: model.isQuiet,
+    unreported: model.unreported,
+  })
+  followBackups(model, flags, run)
   const { lab } = model
   const deployed = model.commits[model.deployed] ?? initialLab
   // "First deployments never migrate guests", which includes that of a guest that exists already.
@@ -106,8 +124,10 @@ export async function deployAndCheck(
     beforeKilledRun: model.lastQuietState ?? before,
     after,
     wasAlone: model.isQuiet,
-  }).concat(findEmptiedDisks(model.diskData, after), findPoolOutages(bench.hosts))
+  }).concat(findEmptiedDisks(model.diskData, after), findPoolOutages(bench.hosts), falseReports)
   if (violations.length > 0) throw new Error(`${violations.join('\n')}\n\nThe run printed:\n${run.printed}`)
+  for (const { vmid } of lab.doomed ?? []) if (before.guests.has(vmid)) model.unreported.add(vmid)
+  for (const { vmid } of Object.values(run.outcome?.destroyed ?? {})) model.unreported.delete(vmid as ModelVmid)
   model.failed = run.outcome?.exit === 0 ? null : { ...run, lab, wasAlone: model.isQuiet }
   if (run.outcome?.failedFiles !== undefined) model.hasFaultFailedStep = run.wasDisturbed || !model.isQuiet
   model.isQuiet &&= run.outcome !== null
@@ -135,7 +155,14 @@ export async function settleAndCheck(model: HistoryModel, { bench }: HistorySyst
   if (losses.length > 0) throw new Error(losses.join('\n'))
 }
 
-function account(system: HistorySystem, flags: DeployerFlags, fault: RunFault | null, run: DeployerRun): void {
+function followBackups(model: HistoryModel, { acceptLoss = [] }: DeployerFlags, { outcome }: DeployerRun): void {
+  for (const [name, vmid] of model.uncoveredBackups)
+    if (acceptLoss.includes(`backups@${vmid}`)) model.uncoveredBackups.delete(name)
+  for (const { backup } of Object.values(outcome?.destroyed ?? {}))
+    if (backup !== undefined) model.finalBackups.add(toBackupFileName(backup))
+}
+
+export function noteRun(system: HistorySystem, flags: DeployerFlags, fault: RunFault | null, run: DeployerRun): void {
   const { outcome, wasDisturbed } = run
   const ending = outcome === null ? 'killed' : `exit ${outcome.exit}`
   const { code, what, now, next } = outcome?.failure ?? {}

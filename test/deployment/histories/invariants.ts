@@ -50,8 +50,16 @@ export function findViolations(run: ObservedRun): readonly string[] {
     ...label('"nothing was changed" is not true', saysUnchanged || saysIdle ? listAnyChanges(run) : []),
     ...label('a refused run made a change that it does not list', isRefusedAtOnce(run) ? listAnyChanges(run) : []),
     ...label('a rollback failed although nothing disturbed it', listUndisturbedRollbackFailures(run)),
+    ...label('a guest that waits for its destruction has lost its backup job', listUncoveredGuests(run)),
     ...findLosses(run.before, run.after, run.doomed),
   ]
+}
+
+function listUncoveredGuests({ lab, before, after }: ObservedRun): readonly string[] {
+  const hasJob = (state: ClusterState, vmid: ModelVmid) =>
+    listBackupJobs(state).some(({ vmids }) => vmids.includes(vmid))
+  const waiting = (lab.doomed ?? []).filter(({ vmid }) => after.guests.has(vmid))
+  return waiting.filter(({ vmid }) => hasJob(before, vmid) && !hasJob(after, vmid)).map(({ name }) => name)
 }
 
 /** Refusals word the state of the hosts in several ways, such as "no step was started". */
@@ -74,7 +82,8 @@ function compareWithLab(run: ObservedRun): readonly string[] {
   const covered = listBackupJobs(after).flatMap(({ vmids }) => vmids)
   // The job of a guest that has come back empty would prune its earlier backups.
   const saved = lab.guests.filter(
-    ({ name }) => !run.printed.includes(`${name} is not backed up, because it was created empty`),
+    ({ name, backup }) =>
+      backup !== 'none' && !run.printed.includes(`${name} is not backed up, because it was created empty`),
   )
   return [
     ...lab.guests.flatMap((guest) => compareGuest(run, guest)),

@@ -24,6 +24,8 @@ export interface ModelGuest {
   readonly hasExtra: boolean
   /** An option that Proxmox VE rejects. */
   readonly hasBadOption: boolean
+  /** Absent means "daily". With "default", the file has no such key. */
+  readonly backup?: 'daily' | 'default' | 'none'
 }
 
 export interface DoomedModelGuest extends ModelGuest {
@@ -69,9 +71,13 @@ export const findModelGuest = ({ guests }: ModelLab, vmid: ModelVmid): ModelGues
 export const findDoomedGuest = ({ doomed }: ModelLab, vmid: ModelVmid): DoomedModelGuest | undefined =>
   doomed?.find((guest) => guest.vmid === vmid)
 
-/** Removes "destroy" from all files. */
-export function keepDoomedGuests({ guests, doomed = [] }: ModelLab): Partial<ModelLab> {
-  return { guests: [...guests, ...doomed.map(({ finalBackup: _finalBackup, ...guest }) => guest)], doomed: [] }
+/** Removes "destroy" from the file of one guest, or from all files. */
+export function keepDoomedGuests({ guests, doomed = [] }: ModelLab, only?: ModelVmid): Partial<ModelLab> {
+  const kept = doomed.filter(({ vmid }) => only === undefined || vmid === only)
+  return {
+    guests: [...guests, ...kept.map(({ finalBackup: _finalBackup, ...guest }) => guest)],
+    doomed: doomed.filter((guest) => !kept.includes(guest)),
+  }
 }
 
 export const otherNode = (node: string): ModelNode => (node === 'pve1' ? 'pve2' : 'pve1')
@@ -130,7 +136,10 @@ function describeDoomedGuest(guest: DoomedModelGuest): object {
   return { ...describeGuest(guest), destroy: guest.name, ...(!guest.finalBackup && { finalBackup: false }) }
 }
 
-function describeGuest({ vmid, node, memoryMiB, diskGiB, hasSecondDisk, hasExtra, hasBadOption }: ModelGuest): object {
+const backupKeys = { daily: { backup: 'daily' }, default: {}, none: { backup: false } }
+
+function describeGuest(guest: ModelGuest): object {
+  const { vmid, node, memoryMiB, diskGiB, hasSecondDisk, hasExtra, hasBadOption, backup = 'daily' } = guest
   const { type } = guestSlots[vmid]
   const second = { disk: '2GiB' }
   const hardware =
@@ -149,7 +158,7 @@ function describeGuest({ vmid, node, memoryMiB, diskGiB, hasSecondDisk, hasExtra
     vmid,
     node,
     memory: `${memoryMiB}MiB`,
-    backup: 'daily',
+    ...backupKeys[backup],
     addresses: { public: `192.0.2.${vmid}` },
     create: { disk: `${diskGiB}GiB`, ...hardware, ...(hasBadOption && { options: { bogus: 1 } }) },
   }

@@ -1,13 +1,26 @@
 /** Runs histories on fresh copies of the hosts, and counts what happened in them. */
 import fc from 'fast-check'
 import { useAndClose } from '../../tools/closing.ts'
-import { deploy, everydayArbitraries, type HistoryCommand } from './commands.ts'
+import { backupArbitraries, runJobsAndCheck } from './backups.ts'
+import { cloneArbitraries } from './clones.ts'
+import { deployPending, everydayArbitraries, type HistoryCommand } from './commands.ts'
 import { destructionArbitraries } from './destruction.ts'
 import { startHistoryBench } from './history-bench.ts'
 import { createHistoryModel, type HistorySystem } from './history.ts'
 
 /** fast-check chooses among these with equal chances. */
-export const commandArbitraries = [...everydayArbitraries, ...destructionArbitraries]
+const commandArbitraries = [
+  ...everydayArbitraries,
+  ...destructionArbitraries,
+  ...cloneArbitraries,
+  ...backupArbitraries,
+]
+
+/** Sorted, and each name once. */
+export function listCommandNames(arbitraries: readonly fc.Arbitrary<HistoryCommand>[]): readonly string[] {
+  const commands = arbitraries.flatMap((arbitrary) => fc.sample(arbitrary, 1))
+  return [...new Set(commands.map((command) => command.toString().replace(/\(.*/s, '')))].toSorted()
+}
 
 /** By group, such as "exit codes", and name. */
 export type HistoryCounts = Map<string, Map<string, number>>
@@ -27,8 +40,8 @@ export function runHistory(commands: Iterable<HistoryCommand>, counts: HistoryCo
     }
     try {
       await fc.asyncModelRun(() => ({ model, real }), commands)
-      if (model.failed !== null || model.lab !== model.commits.at(-1))
-        await deploy({}, null, 'recover').run(model, real)
+      if (model.failed !== null || model.lab !== model.commits.at(-1)) await deployPending(model, real)
+      if (model.uncoveredBackups.size > 0) await runJobsAndCheck(model, real)
     } catch (error) {
       const { message } = error as Error
       throw new Error(`${account.join('\n')}\n\n${message}`, { cause: error })

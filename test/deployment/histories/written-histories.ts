@@ -1,5 +1,5 @@
 /**
- * Short histories that together use every command and meet every kind of fault. `npm run test:release` runs them too,
+ * Short histories that together use every everyday command and meet every kind of fault. `npm run test:release` runs them too,
  * so each must send the same calls every time: kill the deployer only while it talks to a single host.
  */
 import {
