@@ -33,8 +33,8 @@ export async function runNextCommand(
 
 /** Only this question needs git, which takes time to load. */
 async function findFreeVmid(draft: LabDraft, folder: string): Promise<number> {
-  const { listDestroyedVmids } = await import('../lib/bundle/revisions/earlier-destructions.ts')
-  return nextFreeVmid(draft, await listDestroyedVmids(folder))
+  const { listEarlierVmids } = await import('../lib/bundle/revisions/earlier-destructions.ts')
+  return nextFreeVmid(draft, await listEarlierVmids(folder))
 }
 
 const finders = {

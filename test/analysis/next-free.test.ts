@@ -16,6 +16,7 @@ import { assertContract } from '../contracts/contract.ts'
 import { brokenLabSources } from '../definition/broken-lab.ts'
 import { type VariantEdits, renderVariant } from './variant.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
+import { createTemporaryRepository } from '../bundle/temporary-repository.ts'
 
 const draftOf = async (edits: VariantEdits = {}): Promise<LabDraft> => (await renderVariant(edits)).definition.draft
 
@@ -83,6 +84,35 @@ test('next prints the free value on one line, or as JSON that matches its contra
   }
   assert.equal(printed.slice(0, 2), ['10.0.0.14\n', '103\n'])
   for (const text of printed.slice(2)) assertContract('next', JSON.parse(text))
+})
+
+test('next vmid skips every VMID that the lab has had', async () => {
+  const repository = await createTemporaryRepository()
+  const commitGuest = (name: string, text: string) => repository.commit({ [`lab/guests/${name}.yaml`]: text })
+  const remove = (name: string) => repository.git('rm', '-q', `lab/guests/${name}.yaml`)
+  try {
+    await repository.commit({ 'lab/lab.yaml': 'name: home\nplatform: proxmox\n' })
+    await commitGuest('old', 'vmid: 100\n')
+    remove('old')
+    await commitGuest('mail', 'vmid: 101\ndestroy: mail\n')
+    await commitGuest('mail', '{ "type": "vm", "vmid": 102 }\n')
+    remove('mail')
+    await commitGuest('old', 'vmid: 103\n')
+
+    repository.git('switch', '-qc', 'trial')
+    await commitGuest('trial', 'vmid: 104\n')
+    remove('trial')
+    await repository.commit({})
+    repository.git('switch', '-q', 'main')
+    repository.git('merge', '-q', '--no-ff', '--no-edit', 'trial')
+    remove('old')
+
+    const { printed, terminal } = recordingTerminal()
+    await runNextCommand({ lab: join(repository.folder, 'lab'), json: false, positionals: ['vmid'] }, terminal)
+    assert.is(printed.out, '105\n')
+  } finally {
+    await repository.remove()
+  }
 })
 
 test.run()

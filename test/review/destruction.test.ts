@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Json } from '../../renderers/renderer.ts'
-import { addEarlierDestructions, listDestroyedVmids } from '../../scripts/lib/bundle/revisions/earlier-destructions.ts'
+import { addEarlierDestructions } from '../../scripts/lib/bundle/revisions/earlier-destructions.ts'
 import { reviewCommentBody } from '../../scripts/lib/review/markdown/review-comment.ts'
 import { createTemporaryRepository } from '../bundle/temporary-repository.ts'
 import { applyMergePatch, type LabValues } from '../settings/lab-files.ts'
@@ -90,12 +90,10 @@ test('git tells the review of a destruction whose file was deleted since', async
   try {
     assert.is((await findAfterDeleting('vmid: 110\ndestroy: wiki\n'))?.finalBackup, true)
     assert.is((await findAfterDeleting('vmid: 110\ndestroy: wiki\nfinalBackup: false\n'))?.finalBackup, false)
-    assert.equal(await listDestroyedVmids(join(repository.folder, 'lab')), [110])
     const blog = requireValidLabState({ ...deleted, 'guests/blog.yaml': everydayLab[wiki]! }).lab
     const { guestsToDestroy = {} } = await addEarlierDestructions(join(repository.folder, 'lab'), before, blog)
     assert.equal(Object.keys(guestsToDestroy), ['wiki'])
     assert.is(await findAfterDeleting('vmid: 110\n'), undefined)
-    assert.equal(await listDestroyedVmids(join(repository.folder, 'lab')), [])
     assert.is(await findAfterDeleting('vmid: 109\ndestroy: wiki\n'), undefined)
   } finally {
     await repository.remove()

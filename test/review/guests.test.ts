@@ -168,8 +168,12 @@ test('plan and diff agree on files that change without a step, and a plan knows 
     await rm(join(repository.folder, 'lab/guests/blog.yaml'))
     await repository.commit({})
     await repository.write({ 'lab/guests/wiki.yaml': guest })
-    assert.match(await run('plan'), /^Reuses or creates wiki\..* belonged to blog, .* it is renamed to wiki and keeps/)
-    assert.match(await run('comment --dry-run'), /### ✅ Reuses or creates wiki\..* belonged to blog/)
+    assert.match(await run('plan'), /May be unable to create wiki\..* belonged to blog, .* is refused.* existing: true/)
+    assert.match(await run('comment --dry-run'), /### ⚠️ May be unable to create wiki\..* belonged to blog/)
+
+    await rm(join(repository.folder, 'lab/guests/wiki.yaml'))
+    await repository.write({ 'lab/guests/blog.yaml': guest })
+    assert.match(await run('plan'), /^Reuses or creates blog\..* it is managed again and keeps its data/)
   } finally {
     await repository.remove()
   }

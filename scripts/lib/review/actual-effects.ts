@@ -64,9 +64,16 @@ export function qualifyReusedVmids(
     const vmid = isCreation(effect) ? guests[subject]?.vmid : undefined
     const owner = vmid === undefined ? undefined : abandoned.get(vmid)
     if (owner === undefined) return effect
-    const fate = owner === subject ? 'is managed again' : `is renamed to ${subject}`
-    const reuse = `VMID ${vmid} belonged to ${owner}, which left the lab. If that guest still exists, it ${fate} and keeps its data.`
-    return { ...effect, action: 'Reuses or creates', detail: `${reuse} Otherwise, ${detail}` }
+
+    const history = `VMID ${vmid} belonged to ${owner}, which left the lab. If that guest still exists,`
+    if (owner === subject) {
+      const reuse = `${history} it is managed again and keeps its data.`
+      return { ...effect, action: 'Reuses or creates', detail: `${reuse} Otherwise, ${detail}` }
+    }
+
+    const advice = `Write the VMID that "quorate next vmid" prints or, to take ${owner} over with its data, write  existing: true  under "create".`
+    const refusal = `${history} the deployment is refused. ${advice}`
+    return { ...effect, severity: 'notice', action: 'May be unable to create', detail: refusal }
   })
 }
 

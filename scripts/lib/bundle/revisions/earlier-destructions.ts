@@ -1,4 +1,4 @@
-/** Finds in git the guests whose files were deleted, and whether they had been destroyed. */
+/** Finds in git the guests that the lab has had, and whether they were destroyed. */
 import type { Lab } from '../../../../renderers/renderer.ts'
 import { asMap } from '../../../../renderers/shared/collections.ts'
 import { parseYaml } from '../../definition/yaml/parse-yaml.ts'
@@ -29,9 +29,13 @@ export async function addEarlierDestructions(folder: string, before: Lab, after:
   return Object.keys(guestsToDestroy).length === 0 ? before : { ...before, guestsToDestroy }
 }
 
-/** The VMIDs of destroyed guests whose files were deleted. They stay reserved for a revert. */
-export async function listDestroyedVmids(folder: string): Promise<readonly number[]> {
-  return (await listDeletedDestructions(folder)).map(({ vmid }) => vmid)
+/** Every VMID that a guest's file has had in a commit. That guest may still exist, or a revert may bring it back. */
+export async function listEarlierVmids(folder: string): Promise<readonly number[]> {
+  const git = await openGitRepository(folder)
+  if (git === null || (await git.head()) === null) return []
+
+  const lines = await git.addedLines('guests')
+  return [...lines.matchAll(/\bvmid["']?\s*:\s*(\d+)/g)].map(([, vmid]) => Number(vmid))
 }
 
 /** By VMID, the names of the guests whose files were deleted without "destroy". They may still exist. */

@@ -65,6 +65,8 @@ export interface GitRepository {
   isShallow(): Promise<boolean>
   /** The patches of the commits that added or deleted files below `path`, newest first. */
   addedAndDeletedFiles(path: string): Promise<readonly string[]>
+  /** The lines that any commit of the history has added below `path`, in one text. */
+  addedLines(path: string): Promise<string>
   /** The last 100 committed texts of a file, newest first. The path is relative to the folder. */
   fileVersions(path: string): Promise<readonly string[]>
   /**
@@ -140,6 +142,9 @@ const mainBranches = [
   'refs/heads/master',
 ]
 
+/** Options of "git log" that print every change in the same form, whatever the user's configuration is. */
+const plainPatches = ['-m', '--patch', '--no-renames', '--no-color', '--no-ext-diff', '--no-textconv']
+
 /**
  * Opens the repository that contains the folder. Returns null if there is none or git is not installed. Throws a
  * FailureError (exit 2) if git refuses the folder.
@@ -199,9 +204,12 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
       return await Promise.all(commits.map((commit) => git.raw('cat-file', 'blob', `${commit}:./${path}`)))
     },
     addedAndDeletedFiles: async (path) => {
-      const plain = ['--no-renames', '--no-color', '--no-ext-diff', '--no-textconv']
-      const patches = ['--first-parent', '-m', '--patch', ...plain]
+      const patches = ['--first-parent', ...plainPatches]
       return (await git.raw('log', ...patches, '--diff-filter=AD', '--format=%x00', '--', path)).split('\0')
+    },
+    addedLines: async (path) => {
+      const patches = await git.raw('log', '--full-history', ...plainPatches, '--unified=0', '--format=', '--', path)
+      return (patches.match(/(?<=^\+).*/gm) ?? []).join('\n')
     },
     commitsBetween: async (from, to, ...paths) => {
       if (paths.length === 0) return []
