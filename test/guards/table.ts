@@ -66,7 +66,14 @@ const tested: GuardTable['tested'] = {
     ['planReturn: explainRefusal', 'a revert is refused while the final backup is gone'],
     ['planReturn: reworded', 'a restore that has failed halfway'],
     ['refuseTakenAddress', 'a revert is refused while the final backup is gone'],
-    ['planReturningGuest', 'a revert is refused while the final backup is gone'],
+    ['checkReturn: refuseTakenAddress', 'a revert is refused while the final backup is gone'],
+  ],
+  'deploy/destruction/changed-revert': [
+    ['returningGuests', 'to a storage that the same commit adds'],
+  ],
+  'proxmox-api/guests/takeover': [
+    ['addUncreatedGuests: refuseTakeovers', 'takes over a guest that has left the lab'],
+    ['refuseTakeovers', 'takes over a guest that has left the lab'],
   ],
   'proxmox-api/ceph/deploy': [
     ['createCephStepGuard', 'a step is refused if Ceph has broken'],

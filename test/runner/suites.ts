@@ -47,6 +47,7 @@ export const oneNodeFiles: readonly string[] = [
   'published-guest',
   'realms',
   'restore-test',
+  'revert-destruction',
   'spared-guests',
   'status',
   'storage-options',
@@ -75,6 +76,8 @@ export const alwaysQuick: readonly string[] = [
   'deploy/destruction/durable-backup.test.ts',
   // A guest is backed up until it is destroyed.
   'deploy/destruction/keeps-backups.test.ts',
+  // A revert after the guest's disks and storages have changed.
+  'deploy/destruction/changed-revert.test.ts',
   // Lockouts, and their rollback by the timer.
   'engine/verify-ssh-access.test.ts',
 ]

@@ -8,6 +8,7 @@ import { readHostCommits, type HostCommits } from '../hosts/state/host-commits.t
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import { collectWrittenHosts } from './step-writes.ts'
+import { listGuestStatesOnHost } from '../hosts/state/guest-state.ts'
 
 /** A commit that is never merged would otherwise stay on record for good. */
 const maxUndoneCommits = 5
@@ -56,15 +57,18 @@ async function hasRecordOfOtherBranch({ host, deployed }: HostFacts, checkout: C
  * could not tell otherwise that it is outdated.
  */
 async function hasMissedDestroyKey(
-  { host, pve, destructions = [] }: HostFacts,
+  fact: HostFacts,
   commits: HostCommits,
   checkout: Checkout | undefined,
 ): Promise<boolean> {
+  const { host, pve } = fact
   const commit = commits.commitOf(host)
   if (pve === null || commit === null || checkout === undefined) return false
   if ((await commits.relationTo(host)) !== 'behind') return false
 
-  const gone = destructions.flatMap(({ node, record }) => (node === null ? [record.name] : []))
+  const gone = listGuestStatesOnHost(fact).flatMap(({ node, destruction }) =>
+    node === null && destruction !== undefined ? [destruction.record.name] : [],
+  )
   return (await checkout.listChangedDestroyKeys(commit)).some((guest) => !gone.includes(guest))
 }
 

@@ -30,6 +30,7 @@ import { tryPlanWithoutLease } from './plan-run.ts'
 import { warnAboutStepObstacles } from './step-obstacles.ts'
 import { warnAboutIdleCommands } from './idle-commands.ts'
 import { listGuestsToCreateEmpty } from '../hosts/open-work/destructions.ts'
+import { deployWithDeferredReturns } from './destruction/deferred-return.ts'
 
 const nothingToDo = 'nothing to do, so nothing was written'
 
@@ -37,7 +38,11 @@ const nothingToDo = 'nothing to do, so nothing was written'
  * Deploys, or only plans if `apply` is false, in which case nothing is written on any host. Host errors are never
  * thrown. They are reported in the outcome, per host, step and operation.
  */
-export async function runDeployment(request: DeployRequest): Promise<DeployOutcome> {
+export function runDeployment(request: DeployRequest): Promise<DeployOutcome> {
+  return deployWithDeferredReturns(request, deployOnce)
+}
+
+async function deployOnce(request: DeployRequest): Promise<DeployOutcome> {
   const timing = trackDeploymentTimeByActivity(request.clock, request.report)
   return await withDeploymentRun({ ...request, report: timing.report }, async (run) => {
     const watch = watchForBreakages(run)

@@ -62,6 +62,8 @@ export interface DeployRequest extends HostSelection, LeaseRequest {
   readonly deployedVmids?: readonly number[]
   /** The VMIDs of guests that have yet to be restored, besides those that the cluster has recorded. */
   readonly unrestoredVmids?: readonly number[]
+  /** Set if the caller deploys twice when a destroyed guest can only be restored after the steps. */
+  readonly canDeferReturns?: boolean
   /** Key pairs, generated on the hosts, that are allowed to differ from the ones last deployed. */
   readonly acceptKey: readonly Id[]
   /** After a failure, keep the earlier steps instead of rolling them back. */

@@ -25,6 +25,7 @@ import { describeStateAfterFailure } from '../hosts/operations/operation.ts'
 import { resumeEarlierRuns } from '../deploy/execute-run.ts'
 import { withDeploymentRun, type LockedRun } from '../engine/run.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
+import { isMissing, listGuestStates } from '../hosts/state/guest-state.ts'
 
 type SharedRequestKeys =
   'target' | 'renderers' | 'apply' | 'without' | 'connect' | 'clock' | 'report' | 'owner' | 'run' | 'token'
@@ -130,10 +131,7 @@ async function findUnreachableGuests(session: Session, request: ReplacementReque
   const nodes = bundles.filter(({ kind }) => kind === 'node').map(({ host }) => host)
   const peers = nodes.filter((host) => host !== node && !without.includes(host))
   const { facts } = await inspectHostsConcurrently(session, target, peers)
-  const statuses = [...facts.values()].flatMap(({ guests = [] }) => guests)
-  const stranded = statuses.filter(
-    (each) => each.node === node || (each.node === null && each.recordedState === 'made'),
-  )
+  const stranded = listGuestStates(facts).filter((state) => state.report?.node === node || isMissing(state))
   const isStranded = (vmid: number | undefined) => stranded.some((each) => each.vmid === vmid)
   const affected = bundles.filter(
     ({ kind, way }) => kind === 'guest' && (way.via[0] === node || isStranded(way.guest?.vmid)),
@@ -142,7 +140,7 @@ async function findUnreachableGuests(session: Session, request: ReplacementReque
   const { unreachable } = await inspectHostsConcurrently(session, target, withFiles)
   const hasJoined = (await inspectHost(node, session)).pve?.cluster != null
   const isOnNewServer = (vmid: number | undefined) =>
-    hasJoined && statuses.some((each) => each.vmid === vmid && each.node === node)
+    hasJoined && stranded.some((each) => each.vmid === vmid && each.node === node)
   const withoutFiles = affected.filter(
     ({ parts, way: { guest } }) => parts.length === 0 && isStranded(guest?.vmid) && !isOnNewServer(guest?.vmid),
   )

@@ -63,6 +63,10 @@ export class Cluster {
       await this.#run(guest.node, [kindOf(guest).tool, 'set', String(guest.vmid), ...options], what)
   }
 
+  async moveVmDisk({ node, vmid }: LocatedGuest, slot: string, storage: string): Promise<void> {
+    await this.#run(node, ['qm', 'disk', 'move', String(vmid), slot, storage, '--delete', '1'])
+  }
+
   async freeVolume(node: string, volume: string): Promise<void> {
     await this.#run(node, ['pvesm', 'free', volume])
   }

@@ -1,5 +1,7 @@
 /** Brings a destroyed guest back from its final backup, with the code of `restore`. */
 import { runsProxmox } from '../../../../renderers/renderer.ts'
+import { parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
+import { normalizeGuestConfig } from '../../../../renderers/shared/guests/view.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { asFailure, refused, reworded, type FailureError } from '../../failure.ts'
@@ -12,7 +14,7 @@ import { listOpenWork } from '../../hosts/open-work/list.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import type { GuestDestruction, GuestState } from '../../hosts/state/guest-state.ts'
 import { formatGuestLabel, isNamedAs } from '../../proxmox/guest-kinds.ts'
-import { findAnsweringAddresses } from '../../proxmox/guests/needs/addresses.ts'
+import { findAnsweringAddresses, listNicBridges } from '../../proxmox/guests/needs/addresses.ts'
 import type { RestoreContext } from '../restore/request.ts'
 import { planGuestRestore } from '../restore/restore-guests.ts'
 
@@ -34,8 +36,12 @@ export function findGuestsToBringBack(run: DeploymentRun, facts: LabFacts): read
 }
 
 export interface GuestReturn {
+  /** The ID that the final backup has now. */
+  readonly volume: string | undefined
   /** What the restored guest will lack. */
   readonly gaps: readonly string[]
+  /** Those of its NICs in the backup. Empty once its disks are restored. */
+  readonly bridges: readonly string[]
   /** With `start` false, the guest is left stopped. */
   run(options: { readonly start: boolean }): Promise<void>
 }
@@ -51,12 +57,15 @@ export async function planReturn(
   const { name } = guest
   const context = createRestoreContext(run, facts, name)
   const found = { guest, node: state.node, state, destruction: stage === 'destroyed' ? record : undefined }
-  const { gaps, operations } = await planGuestRestore(context, found, []).catch((error: unknown) => {
+  const { backup, gaps, operations } = await planGuestRestore(context, found, []).catch((error: unknown) => {
     throw explainRefusal(error, guest, record.backup)
   })
 
+  const view = normalizeGuestConfig(backup?.config.map(({ line }) => line).join('\n') ?? '')
   return {
+    volume: backup?.id ?? state.recovery?.backup,
     gaps,
+    bridges: listNicBridges(parseGuestLines(view)),
     async run({ start }) {
       for (const operation of operations) {
         if (operation.kind === 'start-restored-guest' && !start) continue
@@ -88,14 +97,16 @@ function createRestoreContext(run: DeploymentRun, facts: LabFacts, name: string)
 
 function explainRefusal(error: unknown, { name, node }: OrderedGuest, backup: string | undefined): unknown {
   const cause = asFailure(error)
-  const { code, next } = cause.failure
-  if (code === 'storage-unavailable')
-    return reworded(cause, { next: `${next}; if this commit adds the storage, first deploy it with --without ${name}` })
-  if (code !== 'backup-not-found') return cause
+  const { code } = cause.failure
+  const others = `run "quorate restore ${name} --backup VOLUME --apply"; to start again without the data, give ${name} a new VMID in guests/${name}.yaml`
+  const next = `make that backup available, and deploy again; to use another one, ${others}`
 
+  if (code === 'command-failed')
+    return reworded(cause, { next: `${cause.failure.next}; if its final backup is damaged, ${others}` })
+  if (code !== 'backup-not-found') return cause
   return refused(code, name, {
     what: `${name} was destroyed, and ${node} does not find its final backup ${backup}`,
-    next: `make that backup available, and deploy again; to use another one, run "quorate restore ${name} --backup VOLUME --apply"; to start again without the data, give ${name} a new VMID in guests/${name}.yaml`,
+    next,
   })
 }
 
@@ -107,7 +118,7 @@ export async function refuseTakenAddress({ commands }: DeploymentRun, guest: Ord
 
   throw refused('address-in-use', name, {
     what: `${name} would be restored with ${used.ip}, but another machine already answers ${node} at that address`,
-    next: `write another address in guests/${name}.yaml or, if this commit takes it away from that machine, first deploy it with --without ${name}`,
+    next: `write another address in guests/${name}.yaml, or give that machine another one, and deploy again`,
   })
 }
 

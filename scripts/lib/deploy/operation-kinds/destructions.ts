@@ -3,7 +3,7 @@ import { omitUndefined, unique, unlessEmpty } from '../../../../renderers/shared
 import { formatTruncatedList } from '../../../../renderers/shared/words.ts'
 import type { GuestDestructionPlan } from '../../bundle/guests/destruction-plans.ts'
 import type { DeployOperation, OperationKind, PlanInput } from '../../engine/operation-kind.ts'
-import { reportWarningsOnce, type DeploymentRun, type LockedRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type LockedRun } from '../../engine/run.ts'
 import { writeDestructionRecord, type DestructionRecord } from '../../hosts/client/destructions.ts'
 import { markGuestsAsCreated } from '../../hosts/client/proxmox-guests.ts'
 import { isSelectedByOnly } from '../../hosts/host-selection.ts'
@@ -27,6 +27,7 @@ import { listOwnVolumes } from '../destruction/doomed-guest.ts'
 import { cannotDestroyError, refuseUndestroyable } from '../destruction/obstacles.ts'
 import { assertPoolsWillSpare, listFormerPools } from '../destruction/former-groups.ts'
 import { findReasonToWait } from '../destruction/postponement.ts'
+import { DeferredReturnError, mayStepsResolve, needsStepsToStart } from '../destruction/deferred-return.ts'
 import { planReturn, refuseTakenAddress } from '../destruction/return-guest.ts'
 import { clearRemains, findGuestNow, findRemains, settleDestruction } from '../destruction/settle-destruction.ts'
 import { createRunOutlook } from '../guest-needs/run-outlook.ts'
@@ -40,18 +41,42 @@ type DestroyingGuest = Extract<GuestState, { kind: 'destroying' }>
 
 /** The plan counts such a guest as new. Once it runs, the hosts are inspected again, and its files are compared as usual. */
 export const returningGuests: OperationKind = {
-  plan({ run, facts }) {
+  plan(input) {
+    const { run, facts } = input
     const returning = listReturningGuests(facts, run)
     const selected = returning.filter(({ guest }) => facts.has(guest.name) && isSelectedByOnly(run, guest.name))
-    return selected.map((each) => planReturningGuest(run, facts, each))
+
+    return selected.map((each) => ({
+      ...planReturningGuest(facts, each),
+      async check() {
+        if (each.state.kind === 'destroying' || (await checkReturn(input, each)) === 'possible') return
+        // They may need each other.
+        throw new DeferredReturnError(selected.map(({ guest }) => guest))
+      },
+    }))
   },
 }
 
-function planReturningGuest(
-  planned: DeploymentRun,
-  facts: LabFacts,
-  returning: FormerlyDestroyedGuest,
-): DeployOperation {
+/** Throws a FailureError if the guest cannot be restored, and the steps will not change that. */
+async function checkReturn(
+  { run, facts, state: planned }: PlanInput,
+  { guest, state, destruction }: FormerlyDestroyedGuest,
+): Promise<'possible' | 'after-steps'> {
+  const rollout = run.canDeferReturns === true ? planned : null
+  try {
+    const { gaps, bridges } = await planReturn(run, facts, guest, state, destruction)
+    if (state.node === null) await refuseTakenAddress(run, guest)
+    if (rollout !== null && (await needsStepsToStart(run, rollout, guest, bridges))) return 'after-steps'
+
+    reportWarningsOnce(run, gaps.length === 0 ? [] : [`check ${guest.name} after its restore: ${gaps.join('; ')}`])
+    return 'possible'
+  } catch (error) {
+    if (rollout !== null && mayStepsResolve(rollout, guest, error)) return 'after-steps'
+    throw error
+  }
+}
+
+function planReturningGuest(facts: LabFacts, returning: FormerlyDestroyedGuest): DeployOperation {
   const { guest, state, destruction } = returning
   const { name, vmid } = guest
   const isUnfinished = state.kind === 'destroying'
@@ -68,13 +93,6 @@ function planReturningGuest(
     supersedesReview: true,
     duration: isUnfinished ? typicalTime('startGuests') : estimateReturn(name),
 
-    async check() {
-      if (isUnfinished) return
-      const { gaps } = await planReturn(planned, facts, guest, state, destruction)
-      reportWarningsOnce(planned, gaps.length === 0 ? [] : [`check ${name} after its restore: ${gaps.join('; ')}`])
-      if (state.node === null) await refuseTakenAddress(planned, guest)
-    },
-
     async run({ run }) {
       const unfinished = { node: destruction.recordedOn, vmid, record: destruction.record }
       const record = isUnfinished ? await settleDestruction(run, unfinished) : destruction.record
@@ -88,9 +106,10 @@ function planReturningGuest(
 
       const settled = isUnfinished ? { ...destruction, stage: 'destroyed' as const, record } : destruction
       const current = isUnfinished ? { ...state, node: null } : state
-      await (await planReturn(run, facts, guest, current, settled)).run({ start: true })
+      const restore = await planReturn(run, facts, guest, current, settled)
+      await restore.run({ start: true })
       if (run.target.hosts[name]?.parts.length !== 0) await run.raiseFence(name)
-      return { done: `restored from ${record.backup}` }
+      return { done: `restored from ${restore.volume}` }
     },
   })
 }
@@ -130,7 +149,7 @@ async function planGuestWithKey(
   const record = guest.kind === 'due' ? planEarlyRecords(guest, departure) : []
   if (reason === null && guest.kind === 'due') return [...record, await planDestruction(input, guest, departure)]
 
-  warn(`${name} is not destroyed yet, because ${reason}; the next "quorate deploy --apply" of the whole lab does that`)
+  warn(`${name} is not destroyed yet, because ${reason}`)
   const state = guest.kind === 'due' ? guest.state : undefined
   return isShutDownForBackup(state) && canSettle(input, state) ? [planCallingOff(state)] : record
 }

@@ -18,7 +18,7 @@ import { raiseFenceIfPossible } from '../../hosts/lease/with-lease.ts'
 import { listFullHosts } from '../../hosts/state/readiness.ts'
 import { listGuestVmids } from '../../hosts/state/guest-files.ts'
 import { pmxcfsInstanceId } from '../../hosts/state/pmxcfs-sharing.ts'
-import { indexGuestIdentities, isKnownGuest } from '../../proxmox/guests/identity.ts'
+import { indexGuestIdentities, isRecordedGuest } from '../../proxmox/guests/identity.ts'
 import { reasonOf } from '../../failure.ts'
 
 /**
@@ -45,7 +45,7 @@ function findUnrecordedGuests(facts: LabFacts, { guests = {} }: LabRendering): R
   for (const [name, { vmid, tool }] of Object.entries(guests)) {
     const identity = identities.identify({ name, vmid, tool })
     // A file with the VMID of a recorded guest renames that guest, unless `refuseTakeovers` has ended the run.
-    const isRenamed = identity.kind === 'other' && isKnownGuest(identity.state)
+    const isRenamed = identity.kind === 'other' && isRecordedGuest(identity.state)
     if (identity.kind !== 'own' && !isRenamed) continue
 
     const { node } = identity.status

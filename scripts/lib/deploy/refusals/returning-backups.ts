@@ -38,16 +38,18 @@ export function excuseReturn(
   const willBeEmpty = stage === 'recreated' || (guest.state.node === null && record.backup === undefined)
   if (willBeEmpty) return change
 
-  // The backups of failed attempts to destroy it may be pruned.
-  const withoutAttempts = { ...change, pausedAt: record.attemptsSince }
-  const unproven = { ...withoutAttempts, leftAt: Date.parse(record.at) / 1000 }
-  if (record.pruning === undefined) return isComingBack(guest, facts) ? unproven : change
-
-  const atPlace = record.pruning.filter(({ place }) => place === change.place)
   const keptMore = ({ retention }: FormerPruning) =>
     retentionKeepsMoreBackups(parseBackupRetention(retention), change.retention)
+  const atPlace = record.pruning?.filter(({ place }) => place === change.place) ?? []
   if (!atPlace.every(keptMore)) return null
+  if (change.rules[0]?.kind !== 'storage') return change
+
+  // The backups of failed attempts to destroy it may be pruned.
+  const withoutAttempts = { ...change, pausedAt: record.attemptsSince }
   if (atPlace.length > 0) return { ...withoutAttempts, formerJob: 'same-place' }
+
+  const unproven = { ...withoutAttempts, leftAt: Date.parse(record.at) / 1000 }
+  if (record.pruning === undefined) return isComingBack(guest, facts) ? unproven : change
 
   const mayHaveMoved = record.pruning.some((job) => isSamePlaceOnAnyServer(job.place, change.place) && !keptMore(job))
   return mayHaveMoved ? unproven : change

@@ -28,6 +28,8 @@ export interface GuestRestore {
   /** That of its backup. */
   readonly config: readonly GuestConfigSetting[]
   readonly record: RecoveryRecord
+  /** The storage for all its disks. Absent if each goes to the one that `config` names. */
+  readonly storage?: string | undefined
 }
 
 const progressIntervalMs = 20_000
@@ -121,7 +123,7 @@ export function restoreBackup(restore: GuestRestore, backup: ChosenBackup, space
         ? "as fast as the backup server's traffic control allows"
         : `at up to ${Math.round(Number(limit[1]) / 1024)} MB/s (datacenter.bandwidth)`
       context.reportProgress(name, `restoring ${backup.id} on ${node}, ${speed}`)
-      const args = [...formatRestoreCommand(guest, backup.id, backup.config, context.storage), ...limit]
+      const args = [...formatRestoreCommand(guest, backup.id, restore.config, restore.storage), ...limit]
       const result = await commands.run(node, args, createProgressReporter(context, guest, space))
       const isTaken = result.stdout.includes(`${vmid} already exists`)
       if (result.exit !== 0 && (isTaken || (await removePartialRestore(context, guest, record))))

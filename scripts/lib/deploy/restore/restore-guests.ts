@@ -36,6 +36,7 @@ import { describeReplacedGuest, isRestoredGuest } from '../../proxmox/guests/ide
 import { isStartedByHa } from '../../proxmox/guests/guest-references.ts'
 import { restoreReferences, selectReferencesToRestore } from './destroyed-guest.ts'
 import { isRestored, isWritingDisks } from '../../hosts/state/guest-state.ts'
+import { placeReturningDisks, spreadDisks } from './returning-disks.ts'
 
 export interface GuestRestoreOutcome {
   readonly guest: string
@@ -201,7 +202,9 @@ export async function planGuestRestore(
     record.backup === undefined ? current : await readBackupConfig(context.commands, guest.node, record.backup)
   refuseOtherGuest(guest, current, config)
   const restore = { guest, config, record }
-  const operations = [...(isRestoring ? [completeConfig(restore)] : []), ...planStart(restore, found)]
+  const operations = isRestoring ? [completeConfig(restore)] : []
+  if (state.kind === 'returning' && guest.tool === 'qm') operations.push(spreadDisks(guest))
+  operations.push(...planStart(restore, found))
   return { backup: null, space: [], gaps: await listGaps(context, restore), operations }
 }
 
@@ -254,8 +257,12 @@ async function planFromBackup(
   // Only the backup's node may be able to read it. The deployment then migrates the guest.
   const guest = { ...lost, node: backup.node }
   refuseOpenWork(context.openWork, { ...context, hosts: [guest.node], guest: guest.name })
+  const followsLab = finalBackup !== undefined && context.storage === undefined
+  const { config, storage } = followsLab
+    ? await placeReturningDisks(context, guest, backup.config)
+    : { config: backup.config, storage: context.storage }
   // The storages must be online before the survivors are listed, or those would later count as partial volumes.
-  const space = await checkRestoreStorages(context, guest, backup)
+  const space = await checkRestoreStorages({ commands: context.commands, storage }, guest, { ...backup, config })
   const leftovers = await listLeftovers(guest)
   if (!context.beside.includes(guest.name)) refuseSurvivingVolumes(guest, backup, leftovers)
   const others = leftovers.filter(({ node }) => node === guest.node).map(({ id }) => id)
@@ -266,12 +273,14 @@ async function planFromBackup(
     isRebuild: earlier?.isRebuild === true && earlier.state !== 'done',
     backup: backup.id,
     pausesHa: (resource?.ha ?? 'ignored') !== 'ignored' || earlier?.pausesHa === true || returnsToHa,
-    target: { node: guest.node, storages: space.map(({ storage }) => storage), others },
+    target: { node: guest.node, storages: space.map((each) => each.storage), others },
   }
-  const restore = { guest, config: backup.config, record }
+  const restore = { guest, config, record, storage }
   const operations = backup.isProtected ? [] : [protectBackup(guest, backup)]
   if (earlier?.state === 'restoring') operations.push(discardEarlierAttempt(guest, earlier))
   operations.push(...(await planRenamingReplicas(context, guest, leftovers)))
-  operations.push(restoreBackup(restore, backup, space), completeConfig(restore), ...planStart(restore, found))
+  operations.push(restoreBackup(restore, backup, space), completeConfig(restore))
+  if (followsLab && storage !== undefined) operations.push(spreadDisks(guest))
+  operations.push(...planStart(restore, found))
   return { backup, space, gaps: await listGaps(context, restore), operations }
 }

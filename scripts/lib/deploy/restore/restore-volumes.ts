@@ -31,7 +31,7 @@ export interface LeftoverVolume {
 }
 
 export async function checkRestoreStorages(
-  { commands, storage: chosen }: Pick<RestoreContext, 'commands' | 'storage'>,
+  { commands, storage: chosen }: Pick<RestoreContext, 'commands'> & { readonly storage: string | undefined },
   { name, node, tool, vmid }: OrderedGuest,
   backup: ChosenBackup,
 ): Promise<RestoreSpace[]> {

@@ -9,7 +9,7 @@ import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { isSameBackup, type DestructionRecord, type ReportedDestruction } from '../client/destructions.ts'
 import type { RecoveryRecord } from '../client/recovery.ts'
 import type { GuestRecovery } from '../open-work/records.ts'
-import type { GuestCreationStatus, HostFacts } from './facts.ts'
+import type { GuestCreationStatus, HostFacts, LabFacts } from './facts.ts'
 
 export type GuestState = KnownGuest & GuestPhase
 
@@ -72,13 +72,10 @@ export interface GuestDestruction {
   readonly record: DestructionRecord
 }
 
-type ReportingHost = Pick<HostFacts, 'host' | 'guests' | 'recoveries' | 'destructions'>
-type ReportingHosts = ReadonlyMap<string, ReportingHost>
-
 export type GuestStates = ReadonlyMap<number, GuestState>
 
 /** By VMID. Lacks the guests that no node has reported. */
-export function indexGuestStates(facts: ReportingHosts): GuestStates {
+export function indexGuestStates(facts: LabFacts): GuestStates {
   const hosts = [...facts.values()]
   const allReports = hosts.flatMap(({ guests = [] }) => guests)
   const reports = groupByKey(allReports, ({ vmid }) => vmid)
@@ -98,16 +95,16 @@ export function indexGuestStates(facts: ReportingHosts): GuestStates {
   return states
 }
 
-export function listGuestStates(facts: ReportingHosts): readonly GuestState[] {
+export function listGuestStates(facts: LabFacts): readonly GuestState[] {
   return [...indexGuestStates(facts).values()]
 }
 
 /** According to one node alone. Without a cluster, each node has its own records. */
-export function listGuestStatesOnHost(fact: ReportingHost): readonly GuestState[] {
+export function listGuestStatesOnHost(fact: HostFacts): readonly GuestState[] {
   return listGuestStates(new Map([[fact.host, fact]]))
 }
 
-export function listVmidsWhere(facts: ReportingHosts, matches: (state: GuestState) => boolean): readonly number[] {
+export function listVmidsWhere(facts: LabFacts, matches: (state: GuestState) => boolean): readonly number[] {
   return listGuestStates(facts)
     .filter(matches)
     .map(({ vmid }) => vmid)

@@ -14,7 +14,7 @@ import type { GuestFact } from '../import-guests.ts'
 import { parseSharedEntries } from '../../bundle/entries/format.ts'
 import { isSameFieldValue } from '../../bundle/entries/merge.ts'
 import { selectEntryFormat } from '../../bundle/entries/pve-formats.ts'
-import { isKnownGuest } from '../../proxmox/guests/identity.ts'
+import { isRecordedGuest } from '../../proxmox/guests/identity.ts'
 
 export const userCfgPath = '/etc/pve/user.cfg'
 export const storageCfgPath = '/etc/pve/storage.cfg'
@@ -66,7 +66,7 @@ export function takeClusterSnapshot({ reader, nodes, facts }: ClusterScan): Clus
       path: withWildcardNode(fact.at.path),
       whyTemporary: reasons.find((reason) => reason !== false) ?? null,
       isUnderHa: parsePveSectionsById(read(fact.at.host, '/etc/pve/ha/resources.cfg')).has(String(fact.vmid)),
-      wasManaged: state !== undefined && isKnownGuest(state),
+      wasManaged: state !== undefined && isRecordedGuest(state),
     }
   })
   const texts = new Map<string, string>()

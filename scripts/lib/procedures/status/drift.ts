@@ -60,6 +60,7 @@ import {
   type ReplacedGuest,
 } from '../../proxmox/guests/identity.ts'
 import { queryFinalBackups, type FinalBackup } from './final-backups.ts'
+import { isMissing } from '../../hosts/state/guest-state.ts'
 
 export interface LabDriftStatus extends DriftDetails {
   readonly format: 1
@@ -269,7 +270,7 @@ export function describeDrift(
   const missing = (lab.guestOrder ?? []).filter((guest) => {
     if (lab.guests?.[guest.name] === undefined) return false
     const identity = identities.identify(guest)
-    const isGone = identity.kind === 'absent' && identity.status.recordedState === 'made'
+    const isGone = identity.kind === 'absent' && isMissing(identity.state)
     return isGone && identities.hasCurrentRecord(guest) && !replaced.some(({ name }) => name === guest.name)
   })
 

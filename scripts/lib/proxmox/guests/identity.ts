@@ -9,13 +9,7 @@ import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-gu
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { GuestCreationStatus, LabFacts } from '../../hosts/state/facts.ts'
 import { collectGuestRenames, collectStartedRelocations, listDeployedGuests } from '../../hosts/state/guest-edits.ts'
-import {
-  indexGuestStates,
-  isBeingCreated,
-  isWritingDisks,
-  listGuestStatesOnHost,
-  type GuestState,
-} from '../../hosts/state/guest-state.ts'
+import { indexGuestStates, isBeingCreated, isWritingDisks, type GuestState } from '../../hosts/state/guest-state.ts'
 import { haveCommonIdentifier, listIdentifiers } from '../../hosts/state/volume-record.ts'
 import { formatGuestLabel, isNamedAs } from '../guest-kinds.ts'
 
@@ -74,7 +68,7 @@ export function indexGuestIdentities(facts: LabFacts): GuestIdentities {
     const oldNames = [...renames].flatMap(([old, next]) => (next === name ? [old] : []))
     const names = [name, ...oldNames, ...(relocations.get(vmid)?.names ?? [])]
     // Until its disks are restored, the guest has no name, or the one in its backup.
-    return isKnownGuest(state) || isWritingDisks(state) || names.some((each) => isNamedAs(status.name, vmid, each))
+    return isRecordedGuest(state) || isWritingDisks(state) || names.some((each) => isNamedAs(status.name, vmid, each))
   }
 
   return {
@@ -99,7 +93,7 @@ function isExisting(status: GuestCreationStatus): status is ExistingGuestStatus 
 }
 
 /** Whether the guest that has the VMID is the one in the VMID's record, whatever the lab now says. */
-export function isKnownGuest(state: GuestState): boolean {
+export function isRecordedGuest(state: GuestState): boolean {
   const { vmid, report, knownAs } = state
   if (report?.node == null || knownAs === null) return false
 
@@ -149,7 +143,7 @@ function selectReplaced(facts: LabFacts, guests: readonly NamedGuest[]): Replace
 
     // The recorded guest differs from the lab's only if the lab has changed its type.
     const { status, state } = identity
-    if (state.managedAs === null || isKnownGuest(state)) return []
+    if (state.managedAs === null || isRecordedGuest(state)) return []
     return [{ ...guest, other: { name: status.name, node: status.node, tool: status.tool } }]
   })
 }
@@ -166,9 +160,4 @@ export function describeReplacedGuest({ name, other, ...guest }: ReplacedGuest):
     what: `${name} (${formatGuestLabel(guest)}) no longer exists, and its VMID belongs to ${otherName} on ${other.node}`,
     next: steps.join('; '),
   }
-}
-
-/** For a reader that has only a node's report. */
-export function isRecordedGuest(status: GuestCreationStatus): boolean {
-  return listGuestStatesOnHost({ host: '', guests: [status] }).some(isKnownGuest)
 }

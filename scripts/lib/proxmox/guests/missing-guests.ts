@@ -19,7 +19,7 @@ import { unique, filterValues, mapValues } from '../../../../renderers/shared/co
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { formatGuestLabel } from '../guest-kinds.ts'
 import { listDeployedGuests } from '../../hosts/state/guest-edits.ts'
-import { indexGuestIdentities, isKnownGuest, type ReplacedGuest } from './identity.ts'
+import { indexGuestIdentities, isRecordedGuest, type ReplacedGuest } from './identity.ts'
 import { refuseTakeovers } from './takeover.ts'
 
 /** A guest that the lab can create, with what the cluster reports about it. */
@@ -154,7 +154,7 @@ function hasChangedIdentity(
   input: ExistenceInput,
 ): boolean {
   const { host, guest, fact, state } = declared
-  if (state !== undefined && isKnownGuest(state) && fact?.tool !== guest.tool) return true
+  if (state !== undefined && isRecordedGuest(state) && fact?.tool !== guest.tool) return true
   if (previous === undefined || (previous.vmid === guest.vmid && previous.tool === guest.tool)) return false
 
   const old = states.get(previous.vmid)
@@ -168,7 +168,7 @@ function hasChangedIdentity(
 
 function wasCreated(state: GuestState): boolean {
   const isGoneAfterRollback = state.kind === 'creating' && state.isRolledBack && state.node === null
-  return isKnownGuest(state) || isMissing(state) || isGoneAfterRollback
+  return isRecordedGuest(state) || isMissing(state) || isGoneAfterRollback
 }
 
 function identityChangedError(changed: readonly DeclaredGuest[], identities: PerHost<VmidAndType>): FailureError {
@@ -237,7 +237,7 @@ export function adviseOnLostGuests(names: readonly string[], { canCreate = true 
 
 /** A file with the VMID of a recorded guest renames that guest, as far as `refuseTakeovers` allows. */
 function isVmidTaken({ state, isOther }: DeclaredGuest): boolean {
-  return isOther && state !== undefined && !isKnownGuest(state)
+  return isOther && state !== undefined && !isRecordedGuest(state)
 }
 
 function vmidTakenError(conflicting: readonly DeclaredGuest[]): FailureError {

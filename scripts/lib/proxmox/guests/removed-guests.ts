@@ -7,6 +7,7 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import type { PveQueryRunner } from '../pvesh.ts'
 import { readGuestStorageUses, describeLentVolume, listLentVolumes, type ConfiguredGuest } from '../storage-users.ts'
 import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
+import { listGuestStatesOnHost } from '../../hosts/state/guest-state.ts'
 import { formatGuestLabel } from '../guest-kinds.ts'
 import { isRecordedGuest } from './identity.ts'
 import { nullForFailure } from '../../failure.ts'
@@ -35,19 +36,20 @@ export async function queryRemovedGuests(
 
 /** `configured` is absent if the guests' configurations are unknown. */
 function describeRemovedGuests(fact: HostFacts, lab: LabRendering, configured?: readonly ConfiguredGuest[]): string[] {
-  const { host, guests = [], managed, pve } = fact
+  const { host, managed, pve } = fact
   const notes: string[] = []
-  for (const status of guests) {
-    const { vmid, recordedName, node, tool, lock } = status
-    if (recordedName === null || tool === null || node !== host || Object.hasOwn(lab.hosts, recordedName)) continue
+  for (const state of listGuestStatesOnHost(fact)) {
+    const { vmid, node, knownAs, report } = state
+    const { tool = null, lock = null } = report ?? {}
+    if (knownAs === null || tool === null || node !== host || Object.hasOwn(lab.hosts, knownAs)) continue
     // A renamed guest is recorded under its old name until the next deployment.
     if (lab.guestOrder?.some((guest) => guest.vmid === vmid) === true) continue
-    if (!isRecordedGuest(status)) continue
+    if (!isRecordedGuest(state)) continue
     for (const { volume, user } of listLentVolumes(configured ?? [], vmid))
-      notes.push(describeLentVolume(`guest ${user}`, volume, recordedName))
+      notes.push(describeLentVolume(`guest ${user}`, volume, knownAs))
     // A deployment says what it does with such a guest.
-    if (getOwn(lab.guestsToDestroy ?? {}, recordedName)?.vmid === vmid) {
-      notes.push(`${recordedName} has "destroy", but still exists; see "quorate deploy"`)
+    if (getOwn(lab.guestsToDestroy ?? {}, knownAs)?.vmid === vmid) {
+      notes.push(`${knownAs} has "destroy", but still exists; see "quorate deploy"`)
       continue
     }
     const forgetCommand = `rm /etc/pve/quorate/guests/${vmid}`
@@ -63,8 +65,8 @@ function describeRemovedGuests(fact: HostFacts, lab: LabRendering, configured?: 
       `if it is protected, run "${tool} set ${vmid} --protection 0"`,
       `once it has stopped, run "${tool} destroy ${vmid} --purge && ${forgetCommand}"`,
     ].filter((step) => step !== false)
-    const what = `${recordedName} (${formatGuestLabel({ tool, vmid })}) is no longer in the lab but keeps running`
-    const byKey = `To destroy it after a backup, bring guests/${recordedName}.yaml back with  destroy: ${recordedName}`
+    const what = `${knownAs} (${formatGuestLabel({ tool, vmid })}) is no longer in the lab but keeps running`
+    const byKey = `To destroy it after a backup, bring guests/${knownAs}.yaml back with  destroy: ${knownAs}`
     const deletion = `${byKey}. To delete the guest and its disks: ${steps.join('; ')}`
     notes.push(`${what}. Run "${forgetCommand}" to dismiss this note. ${deletion}`)
   }

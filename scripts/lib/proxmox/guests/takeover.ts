@@ -6,7 +6,7 @@ import type { LabFacts } from '../../hosts/state/facts.ts'
 import { isInDeployedLab, listDeployedGuests } from '../../hosts/state/guest-edits.ts'
 import { indexGuestStates, type GuestState } from '../../hosts/state/guest-state.ts'
 import { isNamedAs } from '../guest-kinds.ts'
-import { isKnownGuest } from './identity.ts'
+import { isRecordedGuest } from './identity.ts'
 
 interface TakeoverInput {
   readonly target: LabRendering
@@ -61,5 +61,5 @@ function findTakeovers(facts: LabFacts, { target, deployedVmids = [] }: Takeover
 /** The guest whose data the VMID has, or would get from a final backup. One that is being created has none yet. */
 function findOwner(state: GuestState): string | null {
   if (state.kind === 'destroying') return state.destruction.record.name
-  return state.kind !== 'creating' && isKnownGuest(state) ? state.knownAs : null
+  return state.kind !== 'creating' && isRecordedGuest(state) ? state.knownAs : null
 }

@@ -143,6 +143,12 @@ export const guestDisks: ContractSection = {
       doubles: shippedDoubles,
     },
     {
+      title: 'qm disk move gives a disk a new volume, and deletes the old one',
+      call: 'qm disk move 242 scsi0 more --delete 1',
+      effect: ['conf 242 | grep -e ^scsi0 -e unused', /^scsi0: more:\S*\n$/],
+      doubles: shippedDoubles,
+    },
+    {
       title: 'pct move-volume gives a mount point a new volume',
       call: 'pct move-volume 141 mp3 more --delete 1',
       effect: ['conf 141 | grep -e ^mp -e unused', /^mp3: more:\S*,mp=\/srv,size=1G\n$/],
