@@ -45,8 +45,9 @@ test('a container has a disk image and a dataset, and its backup storage is at t
   writeLab(user.lab, { ...lanLab(1), 'services/proxmox.yaml': proxmox, 'guests/notes.yaml': notes() })
   nodes = await bootLab(user.lab, { preinstall: false })
   await user.trust(nodes)
+  // With this interval, only a sync commits the journal, however slow the deployment is.
   await sh(`truncate -s 2G /var/second.img; mkfs.ext4 -q -m 0 /var/second.img
-    mkdir /mnt/second; mount -o loop /var/second.img /mnt/second`)
+    mkdir /mnt/second; mount -o loop,commit=3600 /var/second.img /mnt/second`)
   user.commit()
   await user.deploy('--adopt')
 

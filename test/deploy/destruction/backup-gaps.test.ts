@@ -24,7 +24,7 @@ test('files that another volume covers are refused', () =>
   withBackupNode(async (node) => {
     node.sh(inVolume(0, "mkdir -p 'var/old mail/new'; echo text >'var/old mail/new/1'"))
     const found = await node.findObstacles(container + mount(0, 'var//old mail/'))
-    assert.match(found, 'lack the files of rootfs that another volume covers, such as /var/old mail/new/1')
+    assert.match(found, 'lack the files of rootfs that another volume covers (such as /var/old mail/new/1')
     assert.match(found, "umount -R '/var/lib/lxc/130/rootfs/var/old mail'")
   }))
 
@@ -59,7 +59,7 @@ test("a private file is refused unless the container's ID map has its owner and 
     const [uid, gid] = node.sh(inVolume(0, 'touch key; chmod 600 key; /usr/bin/stat -c "%u %g" key')).split(' ')
     const withMap = (...lines: string[]) => container + lines.map((line) => `lxc.idmap: ${line}\n`).join('')
     const ownUser = ['u 0 900000 5', 'g 0 900000 5', `u 5 ${uid} 1`]
-    assert.match(await node.findObstacles(withMap(...ownUser), onServer), 'root cannot read, such as /key')
+    assert.match(await node.findObstacles(withMap(...ownUser), onServer), 'root cannot read (such as /key')
     assert.is(await node.findObstacles(withMap(...ownUser, `g 5 ${gid} 1`)), '')
   }))
 
@@ -80,7 +80,7 @@ test('the scan reports the names of extended attributes', () =>
       findings.map(({ detail }) => detail),
       ['user.*', 'security.NTACL'],
     )
-    assert.match(await node.findObstacles(container), 'the extended attribute security.NTACL, which /b has')
+    assert.match(await node.findObstacles(container), 'the extended attribute security.NTACL (on /b)')
   }))
 
 test('an extended attribute is refused if the backup drops it, unless it is only a label', () => {

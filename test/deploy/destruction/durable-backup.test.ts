@@ -24,7 +24,7 @@ test('a guest keeps its disks until its backup would survive a power cut, on a s
     bench.sh('pve1', 'rm run/sim/fails-to-sync; touch run/sim/busy-fast.vm-110-disk-1')
     const { warnings = [] } = await bench.assertDeployed()
     const commands = warnings.flatMap((warning) => /(?<=run on pve1: ).*/.exec(warning) ?? [])
-    assert.equal([commands, bench.list('pve1', 'run/backups').length], [['pvesm free fast:vm-110-disk-1'], 3])
+    assert.equal([commands, bench.list('pve1', 'run/backups').length], [['pvesm free fast:vm-110-disk-1'], 2])
 
     bench.sh('pve1', `${commands[0]}; sim-power-cut`)
     assert.equal(bench.readVolumes(), [])

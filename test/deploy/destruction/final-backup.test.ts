@@ -43,13 +43,17 @@ test('a secured backup and its protection survive a power cut', () =>
     assert.is(node.sh('cat run/backups/*; ls run/protected | wc -l'), `${container}1`)
   }))
 
-test('a backup is unusable if it cannot be written to the disk, or if its end is missing', () =>
+test('a backup is unusable if it cannot be written to the disk, or if its end is missing, and is then deleted', () =>
   withBackupNode(async (node) => {
-    const secure = await backUp(node)
-    node.write('run/sim/fails-to-sync', '')
-    await assertRefused(secure(), 'backup-unusable', ['could not be written to the disk', 'Input/output error'])
-    node.sh('rm run/sim/fails-to-sync; truncate -s -1 run/backups/*')
-    await assertRefused(secure(), 'backup-unusable', ['is damaged', 'premature end'])
+    for (const [fault, named] of [
+      ['truncate -s -1 run/backups/*', 'is damaged'],
+      ['touch run/sim/fails-to-sync', 'could not be written to the disk'],
+    ] as const) {
+      const secure = await backUp(node)
+      node.sh(fault)
+      await assertRefused(secure(), 'backup-unusable', [named])
+      assert.is(node.sh('find run/backups run/protected -type f'), '')
+    }
   }))
 
 test('a backup is unusable if its log says that a file was skipped', () =>

@@ -75,7 +75,12 @@ export async function secureFinalBackup(run: LockedRun, guest: DoomedGuest, volu
   if (missing !== undefined) throw unusableBackupError(guest, `${volume} lacks ${missing.key}`)
 
   const problem = await findArchiveProblem(commands, node, volume)
-  if (problem !== null) throw unusableBackupError(guest, problem)
+  if (problem === null) return
+
+  // As the guest's newest backup, it would be chosen for a restore, and would displace a good one when a job prunes.
+  await commands.run(node, formatProtectCommand(node, storage, volume, { isProtected: false }))
+  await commands.run(node, ['pvesm', 'free', volume])
+  throw unusableBackupError(guest, problem)
 }
 
 /** A server that verifies new backups locks each one until it has read it (proxmox-backup 3.2.4, verify_after_complete). */
@@ -88,13 +93,15 @@ async function protectBackup(
   const { commands, clock } = run
   const isLocked = ({ exit, stdout }: CommandResult) => exit !== 0 && /unable to acquire\b.*\block\b/.test(stdout)
 
+  let awaited = `${volume} to be protected`
   const result = await pollUntil(clock, {
-    awaited: `the backup server to verify ${volume}`,
+    awaited: () => awaited,
     poll: () => commands.run(node, formatProtectCommand(node, storage, volume)),
     isDone: (each) => !isLocked(each),
     deadline: clock.now() + longJobHours * 3_600_000 * timeoutFactor(commands, node),
     pauseMs: doublingPauses(2000, 30_000),
     async beforePause() {
+      awaited = `the backup server to verify ${volume}`
       refuseIfStopped(run, name)
       await run.keepLease()
     },

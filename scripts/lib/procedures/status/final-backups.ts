@@ -11,12 +11,14 @@ export interface FinalBackup {
   readonly guest: string
   readonly vmid: number
   readonly volume: string
-  /** Whether a revert would restore it. Otherwise the guest has returned, or has a newer final backup. */
+  /** Whether a revert would restore it. Otherwise it is damaged, or the guest has returned or has a newer one. */
   readonly isNeededForRevert: boolean
   /** Null if its storage cannot be listed. */
   readonly sizeBytes: number | null
-  /** How to delete it. Absent if its storage cannot be listed. */
-  readonly release?: { readonly node: string; readonly command: string }
+  /** It is empty, or has failed its verification. */
+  readonly isDamaged?: true
+  /** How to delete it. Absent if its storage cannot be listed. A backup server may deny the node's request. */
+  readonly release?: { readonly node: string; readonly command: string; readonly isOnBackupServer?: true }
 }
 
 /** Leaves out those that were deleted, and those that are ordinary backups again. Asks nothing if there are no records. */
@@ -50,7 +52,16 @@ export async function queryFinalBackups(
   })
 }
 
-function describeStored({ id, node, storage, sizeBytes }: StoredBackup): Pick<FinalBackup, 'sizeBytes' | 'release'> {
-  const unprotect = formatProtectCommand(node, storage, id, { isProtected: false }).join(' ')
-  return { sizeBytes, release: { node, command: `${unprotect} && pvesm free ${id}` } }
+function describeStored(stored: StoredBackup): Partial<FinalBackup> & Pick<FinalBackup, 'sizeBytes'> {
+  const { sizeBytes, hasFailedVerification } = stored
+  const isDamaged = sizeBytes === 0 || hasFailedVerification
+  return { sizeBytes, ...(isDamaged && { isDamaged, isNeededForRevert: false }), release: describeRelease(stored) }
+}
+
+/** The role DatastoreBackup may remove the protection, but may not delete (proxmox-backup 3.2.4, delete_snapshot). */
+function describeRelease({ id, node, storage }: StoredBackup): NonNullable<FinalBackup['release']> {
+  const protect = (isProtected: boolean) => formatProtectCommand(node, storage, id, { isProtected }).join(' ')
+  const command = `${protect(false)} && pvesm free ${id}`
+  if (!/:backup\/(?:ct|vm)\//.test(id)) return { node, command }
+  return { node, command: `${command} || { ${protect(true)}; false; }`, isOnBackupServer: true }
 }

@@ -233,13 +233,18 @@ function formatGuests(guests: readonly GuestOverview[], otherGuests: object, now
   return lines.length === 0 ? [] : ['guests:', ...lines]
 }
 
-function formatFinalBackups(backups: readonly FinalBackup[]): readonly string[] {
-  const lines = backups.flatMap(({ guest, vmid, volume, isNeededForRevert, sizeBytes, release }) => {
+export function formatFinalBackups(backups: readonly FinalBackup[]): readonly string[] {
+  const lines: string[] = []
+  for (const { guest, vmid, volume, isNeededForRevert, isDamaged, sizeBytes, release } of backups) {
     const size = sizeBytes === null ? 'its storage cannot be listed' : formatGibibytes(sizeBytes)
-    const use = isNeededForRevert ? 'a revert restores it' : 'no revert needs it'
-    const deletion = release === undefined ? [] : [`    to delete it, run on ${release.node}: ${release.command}`]
-    return [`  ${vmid} ${guest}  ${volume} · ${size} · ${use}`, ...deletion]
-  })
+    const need = isNeededForRevert ? 'a revert restores it' : 'no revert needs it'
+    const use = isDamaged === true ? 'empty or damaged, so no revert can restore it' : need
+    lines.push(`  ${vmid} ${guest}  ${volume} · ${size} · ${use}`)
+
+    if (release !== undefined) lines.push(`    to delete it, run on ${release.node}: ${release.command}`)
+    if (release?.isOnBackupServer === true)
+      lines.push('    if the role is DatastoreBackup, unprotect and delete it on the backup server instead')
+  }
   return lines.length === 0 ? [] : ['final backups of destroyed guests:', ...lines.map(sanitizeForDisplay)]
 }
 

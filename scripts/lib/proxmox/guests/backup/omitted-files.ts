@@ -75,22 +75,22 @@ export function describeOmission(
   switch (kind) {
     case 'covered': {
       const uncover = `umount -R ${quoteShellWord(root + inContainer(detail))}`
-      const what = `the files of ${volume.key} that another volume covers, such as ${path}`
+      const what = `the files of ${volume.key} that another volume covers (such as ${path})`
       return { what, next: onNode(`uncover the files with "${uncover}", move or delete them`) }
     }
     case 'other-file-system':
       return {
-        what: `the files of a nested dataset or subvolume, such as ${path}`,
+        what: `the files of a nested dataset or subvolume (such as ${path})`,
         next: 'move those files to an ordinary folder',
       }
     case 'lost+found':
       return {
-        what: `the files in folders named lost+found, such as ${path}`,
+        what: `the files in folders named lost+found (such as ${path})`,
         next: onNode(`empty those folders below ${root}`),
       }
     case 'unreadable':
       return {
-        what: `the files that the container's root cannot read, such as ${path}`,
+        what: `the files that the container's root cannot read (such as ${path})`,
         next: onNode(`give those files below ${root} an owner and a group of the container`),
       }
     case 'pxarexclude':
@@ -98,7 +98,7 @@ export function describeOmission(
     case 'attribute':
       if (isAttributeKept(detail, backup, volume) || dispensableAttributes.test(detail)) return null
       return {
-        what: `the extended attribute ${detail}, which ${path} has`,
+        what: `the extended attribute ${detail} (on ${path})`,
         next: 'save such attributes in a file with "getfattr -R -h -d -m -", and remove them with "setfattr -h -x"',
       }
   }
