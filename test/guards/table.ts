@@ -57,7 +57,7 @@ const tested: GuardTable['tested'] = {
   ],
   'deploy/destruction/final-backup': [
     ['createFinalBackup: its log says', 'a backup is unusable if its log says that a file was skipped'],
-    ['secureFinalBackup: problem !== null', 'a backup is unusable if it cannot be written to the disk'],
+    ['secureFinalBackup: (guest, problem)', 'a backup is unusable if it cannot be written to the disk'],
     ['runVzdump: command-failed', 'a failed backup names a full storage'],
     ['protectBackup', 'protecting a backup waits while the server verifies it'],
   ],

@@ -12,7 +12,7 @@ import { longJobHours } from '../../hosts/wait-for-job.ts'
 import { abbreviateFingerprint, fingerprintLabKey } from '../../proxmox/backup-keys.ts'
 import { readBackupConfig } from '../../proxmox/backups.ts'
 import { runVzdump } from '../../proxmox/guests/back-up-guest.ts'
-import { findArchiveProblem } from '../../proxmox/guests/backup/check-archive.ts'
+import { discardArchive, findArchiveProblem } from '../../proxmox/guests/backup/check-archive.ts'
 import { formatProtectCommand, listDisks } from '../../proxmox/restore-command.ts'
 import {
   listNodeStorages,
@@ -78,8 +78,7 @@ export async function secureFinalBackup(run: LockedRun, guest: DoomedGuest, volu
   if (problem === null) return
 
   // As the guest's newest backup, it would be chosen for a restore, and would displace a good one when a job prunes.
-  await commands.run(node, formatProtectCommand(node, storage, volume, { isProtected: false }))
-  await commands.run(node, ['pvesm', 'free', volume])
+  await discardArchive(commands, node, volume)
   throw unusableBackupError(guest, problem)
 }
 

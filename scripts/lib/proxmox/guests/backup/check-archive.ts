@@ -1,6 +1,7 @@
 /** Writes a backup's archive to the disk, and tests all of it. vzdump leaves the archive in the page cache. */
 import type { HostCommandRunner } from '../../../hosts/command-runner.ts'
 import { truncateOutput } from '../../../hosts/truncate-output.ts'
+import { formatProtectCommand } from '../../restore-command.ts'
 
 /** The storage may have only just created the folder, so its parent is synced too. */
 const flushScript =
@@ -28,4 +29,10 @@ export async function findArchiveProblem(
     if (exit !== 0) return `${volume} ${problem} (${truncateOutput(stdout.trim().replaceAll('\n', ' | '), 300)})`
   }
   return null
+}
+
+/** Deletes a backup that has failed the check, as far as its storage still allows that. */
+export async function discardArchive(commands: HostCommandRunner, node: string, volume: string): Promise<void> {
+  await commands.run(node, formatProtectCommand(node, volume.split(':')[0]!, volume, { isProtected: false }))
+  await commands.run(node, ['pvesm', 'free', volume])
 }
