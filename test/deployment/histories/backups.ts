@@ -3,12 +3,20 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import * as assert from 'uvu/assert'
-import { listBackupJobs, readClusterState } from './cluster-state.ts'
+import { diskGiB, firstDiskKey, listBackupJobs, readClusterState } from './cluster-state.ts'
 import { command, deployPending, editGuest, type HistoryCommand } from './commands.ts'
 import { destroyGuest } from './destruction.ts'
 import { isOldBackup } from './history-bench.ts'
 import { deployAndCheck, settleAndCheck, type HistoryModel, type HistorySystem } from './history.ts'
-import { findModelGuest, keepDoomedGuests, nodeNames, vmids, type ModelGuest, type ModelVmid } from './lab-model.ts'
+import {
+  findModelGuest,
+  guestSlots,
+  keepDoomedGuests,
+  nodeNames,
+  vmids,
+  type ModelGuest,
+  type ModelVmid,
+} from './lab-model.ts'
 
 export const setBackup = (vmid: ModelVmid, backup: NonNullable<ModelGuest['backup']>): HistoryCommand =>
   editGuest('setBackup', [vmid, backup], () => ({ backup }))
@@ -73,21 +81,22 @@ export async function runJobsAndCheck(model: HistoryModel, system: HistorySystem
   assert.equal(pruned.filter(mustStay), [], `a job has pruned ${pruned.filter(mustStay).join(', ')}`)
 }
 
-const meanwhile = ['nothing', 'a manual backup', 'the jobs'] as const
+const complications = ['nothing', 'a manual backup', 'the jobs', 'a larger disk'] as const
 
 /** Destroys the guest with a final backup, and reverts that. The revert must deploy at once, and without an option. */
-export const destroyAndRevert = (vmid: ModelVmid, before: (typeof meanwhile)[number]): HistoryCommand =>
+export const destroyAndRevert = (vmid: ModelVmid, complication: (typeof complications)[number]): HistoryCommand =>
   command(
     'destroyAndRevert',
-    [vmid, before],
+    [vmid, complication],
     ({ lab }) => findModelGuest(lab, vmid) !== undefined,
     async (model, system) => {
-      if (before !== 'nothing') await runBackupJobs().run(model, system)
-      if (before === 'a manual backup') await backUpByHand(vmid).run(model, system)
+      if (complication === 'a manual backup' || complication === 'the jobs') await runBackupJobs().run(model, system)
+      if (complication === 'a manual backup') await backUpByHand(vmid).run(model, system)
       await destroyGuest(vmid, true).run(model, system)
+      if (complication === 'a larger disk') growFirstDisk(system, vmid)
       await deployPending(model, system)
       if (readClusterState(system.bench.hosts).guests.has(vmid)) return
-      if (before === 'the jobs') await runBackupJobs().run(model, system)
+      if (complication === 'the jobs') await runBackupJobs().run(model, system)
 
       model.lab = { ...model.lab, ...keepDoomedGuests(model.lab, vmid) }
       const { outcome, printed } = await deployAndCheck(model, system, {}, null)
@@ -95,6 +104,14 @@ export const destroyAndRevert = (vmid: ModelVmid, before: (typeof meanwhile)[num
       await settleAndCheck(model, system)
     },
   )
+
+function growFirstDisk({ bench }: HistorySystem, vmid: ModelVmid): void {
+  const { node, settings } = readClusterState(bench.hosts).guests.get(vmid)!
+  const key = firstDiskKey(vmid)
+  const size = `${diskGiB(settings[key]) + 1}G`
+  const resize = guestSlots[vmid].tool === 'pct' ? ['pct', 'resize'] : ['qm', 'disk', 'resize']
+  assert.ok(bench.type(node, ...resize, vmid, key, size), `the disk of guest ${vmid} cannot grow`)
+}
 
 const anyVmid = fc.constantFrom(...vmids)
 
@@ -106,5 +123,5 @@ export const backupArbitraries: fc.Arbitrary<HistoryCommand>[] = [
   fc.tuple(fc.constantFrom('storage', 'nodes'), fc.constantFrom(1, 2)).map((args) => setRetention(...args)),
   fc.constant(null).map(runBackupJobs),
   fc.constant(null).map(runBackupJobs),
-  fc.tuple(anyVmid, fc.constantFrom(...meanwhile)).map((args) => destroyAndRevert(...args)),
+  fc.tuple(anyVmid, fc.constantFrom(...complications)).map((args) => destroyAndRevert(...args)),
 ]

@@ -27,6 +27,7 @@ const histories: Readonly<Record<string, readonly HistoryCommand[]>> = {
     setRetention('nodes', 1),
     destroyAndRevert(110, 'a manual backup'),
   ],
+  'a revert starts a guest whose disk was enlarged by hand': [destroyAndRevert(110, 'a larger disk')],
   'a destruction that never happened does not let a new job prune manual backups': [
     addGuest(130, 'pve1'),
     setBackup(130, 'none'),
