@@ -66,13 +66,13 @@ test('a guest is restored after the step that adds its bridge', () => {
   const withBridge = {
     'networks.yaml': `${networks}back: { carrier: physical, subnets: [198.51.100.0/24], bridge: vmbr1 }\n`,
     'nodes/pve1.yaml': node.replace('{ public', '{ back: { port: vmbr1, address: 198.51.100.11 }, public'),
-    'services/interfaces.yaml': 'hosts: [nodes]\n',
     ...notes({ addresses: { public: '192.0.2.140', back: '198.51.100.140' } }),
   }
 
-  return useAndClose(deploySmallLab({ ...storages, ...notes() }), async (bench) => {
+  const interfaces = { 'services/interfaces.yaml': 'hosts: [nodes]\n' }
+  return useAndClose(deploySmallLab({ ...storages, ...interfaces, ...notes() }), async (bench) => {
     await bench.deployChange(notes({ destroy: 'notes' }))
-    const { operations = [] } = await bench.deployChange(withBridge, { adopt: true })
+    const { operations = [] } = await bench.deployChange(withBridge)
     const kinds = operations.map(({ kind }) => kind).filter((kind) => kind.includes('restore'))
     assert.equal([kinds, bench.isRunning(140)], [['prepare-restore', 'restore-guest'], true])
   })

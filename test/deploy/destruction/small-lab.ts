@@ -28,7 +28,7 @@ export async function deploySmallLab(files: Readonly<Record<string, string>>) {
     assert.is(outcome.exit, 0, outcome.printed + JSON.stringify(outcome.refusals ?? outcome.failure))
     return outcome
   }
-  await deployChange({})
+  await deployChange({}, { adopt: true })
   bench.sh('pve1', 'for volume in run/volumes/*; do printf "data of %s" "${volume##*-}" >>"$volume"; done')
 
   return { ...bench, deployChange, isRunning: (vmid: number) => bench.list('pve1', 'run/guests').includes(`${vmid}`) }

@@ -21,7 +21,7 @@ interface Advice {
   /** Runs the command that the advice names. */
   act?(next: string, bench: HistoryBench): void
   /** Makes the edit that the advice names. */
-  edit?(lab: ModelLab): Partial<ModelLab>
+  edit?(lab: ModelLab, next: string): Partial<ModelLab>
 }
 
 /** What only a person can decide, because it concerns their edits, their data, or a VM that they have stopped. */
@@ -29,7 +29,8 @@ const decisions: Readonly<Partial<Record<FailureCode, Advice>>> = {
   'files-drifted': { says: /--override/, flags: (next) => ({ override: next.match(/(?<=--override )\S+/g) ?? [] }) },
   'hardware-conflict': { says: /has its data, attach it on/, act: attachDisks },
   'guest-rename-refused': { says: /^start \S+ \("qm start \d+" on \w+\)/, act: startVm },
-  'guest-not-destroyable': { says: /remove "destroy"/, edit: keepDoomedGuests },
+  'guest-not-destroyable': { says: /remove "destroy"/, edit: (lab) => keepDoomedGuests(lab) },
+  'guest-conflict': { says: /rename that file to/, edit: useOldNames },
   'unmanaged-files': { says: /--adopt/, flags: () => ({ adopt: true }) },
   'backup-job-missing': { says: /omit --backup-first/, flags: () => ({ backupFirst: false }) },
   'cluster-config-unsafe': {
@@ -41,10 +42,17 @@ const decisions: Readonly<Partial<Record<FailureCode, Advice>>> = {
 /** A person also decides about an outage, if the commit does not change the member that is down. */
 function findDecision({ code, next }: Failure, { pool }: ModelLab, { hosts }: HistoryBench): Advice | undefined {
   const node = nodeNames.find((name) => code === 'group-unhealthy' && next.startsWith(`repair custom.pool@${name} `))
+  if (code === 'guest-conflict' && !next.includes('rename that file to')) return undefined
   if (node === undefined) return decisions[code]
 
   const isUnchanged = readClusterState(hosts).files[`${node}:/etc/pool.conf`] === `${pool?.[node]}\n`
   return isUnchanged ? { says: /on the host/, act: () => setMemberState(hosts, node, 'up') } : undefined
+}
+
+function useOldNames({ guests }: ModelLab, next: string): Partial<ModelLab> {
+  const renames = next.matchAll(/guests\/(\w+)\.yaml, or rename that file to (\w+)\.yaml/g)
+  const oldNames = new Map([...renames].map(([, name, old]) => [name, old]))
+  return { guests: guests.map((guest) => ({ ...guest, name: oldNames.get(guest.name) ?? guest.name })) }
 }
 
 function startVm(next: string, bench: HistoryBench): void {
@@ -145,7 +153,7 @@ export async function recover(model: HistoryModel, system: HistorySystem, chosen
         if (advice?.says.test(next) !== true) throw fail(`${code} has neither a mistake as its cause nor known advice`)
         flags = { ...flags, ...advice.flags?.(next) }
         advice.act?.(next, system.bench)
-        if (advice.edit !== undefined) model.lab = { ...model.lab, ...advice.edit(model.lab) }
+        if (advice.edit !== undefined) model.lab = { ...model.lab, ...advice.edit(model.lab, next) }
       }
     }
     await deployRepair(model, system, flags)

@@ -78,7 +78,7 @@ test('a stopped VM without managed files is started for its rename too', () =>
 test("a run that fails after a killed run's rollback leaves the hosts as they were before both", () =>
   runWrittenHistory([makeMistake('failing probe'), deploy({}, { how: 'killed', nth: 4, when: 'before' }, 'retry')]))
 
-test('a removed guest that is added again under another name is renamed, also after a wrong SSH port', () =>
+test('a removed guest that is added again under another name is refused until it has its old one, also after a wrong SSH port', () =>
   runWrittenHistory([
     changeService('hosts'),
     deploy({}, null, 'recover'),

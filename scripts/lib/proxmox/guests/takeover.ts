@@ -28,7 +28,7 @@ export function refuseTakeovers(facts: LabFacts, input: TakeoverInput): void {
   const describe = ({ guest, owner }: Takeover) =>
     `${guest.name} has VMID ${guest.vmid}, which still belongs to ${owner}, a guest that has left the lab with its data`
   const advise = ({ guest: { name }, owner }: Takeover) =>
-    `give ${name} the VMID that "quorate next vmid" prints or, to take ${owner} over with its data, write  existing: true  under "create" in guests/${name}.yaml`
+    `give ${name} the VMID that "quorate next vmid" prints; to take ${owner} over with its data, write  existing: true  under "create" in guests/${name}.yaml, or rename that file to ${owner}.yaml`
   throw refused('guest-conflict', takeovers.map(({ guest }) => guest.name).join(', '), {
     what: takeovers.map(describe).join('; '),
     next: takeovers.map(advise).join('; '),
