@@ -79,18 +79,21 @@ export function listVolumeRecordUpdates(
   })
 }
 
-/** A failure is only a warning, because /etc/pve may be read-only in a run without some nodes. */
-export async function writeGuestRecords(run: DeploymentRun, updates: readonly NodeUpdate[]): Promise<void> {
+/** Returns whether it has written all. A failure is only a warning, because /etc/pve may be read-only without some nodes. */
+export async function writeGuestRecords(run: DeploymentRun, updates: readonly NodeUpdate[]): Promise<boolean> {
+  let isComplete = true
   for (const [node, onNode] of groupByKey(updates, (update) => update.node)) {
     try {
       await writeGuestFiles(run.session, node, onNode)
     } catch (error) {
+      isComplete = false
       const vmids = abbreviateHostList(unique(onNode.map(({ vmid }) => String(vmid))))
       reportWarningsOnce(run, [
         `${node} could not record the files of guest ${vmids} (${reasonOf(error)}); until a later deployment does, the pending changes of a stopped guest may be wrong, and a detached disk must be attached by hand`,
       ])
     }
   }
+  return isComplete
 }
 
 /** `facts` have the manifests after the rollout. */

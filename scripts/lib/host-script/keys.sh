@@ -15,8 +15,10 @@ verb_keys() {
   while IFS=$TAB read -r asked_kind asked_key asked_path; do
     select_key "$asked_key"
     lock
+    key_is_imported=no
     [ -e "$key_file" ] || generate_key "$asked_path" || refuse key "the key $key_id cannot be generated: $(print_excerpt "$T/err")"
     unlock
+    [ "$key_is_imported" = no ] || record imported "$key_id"
     show_key
   done
 }
@@ -25,9 +27,9 @@ verb_keys() {
 generate_key() {
   [ -d "$S/keys" ] || { mkdir "$S/keys" && sync "$S"; } 2>"$T/err" || return 1
   if [ "$asked_kind" = x25519 ]; then
-    { [ -n "$1" ] && is_x25519 "$R$1" && cp "$R$1" "$key_file.tmp"; } || openssl rand -base64 -out "$key_file.tmp" 32
+    { [ -n "$1" ] && is_x25519 "$R$1" && cp "$R$1" "$key_file.tmp" && key_is_imported=yes; } || openssl rand -base64 -out "$key_file.tmp" 32
   else
-    { [ -n "$1" ] && import_rsa_key "$R$1"; } || openssl genrsa -traditional -out "$key_file.tmp" 2048
+    { [ -n "$1" ] && import_rsa_key "$R$1" && key_is_imported=yes; } || openssl genrsa -traditional -out "$key_file.tmp" 2048
   fi >/dev/null 2>"$T/err" </dev/null || return 1
   commit_temp_files "$key_file" 2>"$T/err"
 }

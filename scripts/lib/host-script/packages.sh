@@ -321,12 +321,14 @@ finish_installation() {
 verb_held() {
   check_fence
   while IFS=$TAB read -r _ off_unit; do
+    if systemctl is-active "$off_unit" >/dev/null 2>&1 </dev/null || systemctl is-enabled "$off_unit" >/dev/null 2>&1 </dev/null; then record changed; fi
     systemctl disable --now "$off_unit" >/dev/null 2>&1 </dev/null || refuse failed "$off_unit cannot be stopped and disabled"
   done
   [ -f "$packages/held" ] || return 0
   sort -u "$packages/held" | while IFS= read -r held_unit; do
     systemctl is-enabled "$held_unit" >/dev/null 2>&1 </dev/null || printf '%s\n' "$held_unit"
   done >"$packages/held.tmp"
+  [ "$(sort -u "$packages/held")" = "$(cat "$packages/held.tmp")" ] || record changed
   commit_temp_files "$packages/held" || refuse state 'cannot write to /var/lib/quorate/packages'
   [ -s "$packages/held" ] || rm -f "$packages/held"
 }

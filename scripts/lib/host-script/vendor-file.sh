@@ -14,6 +14,7 @@ verb_vendor() {
       if find_storage_folder "${vendor_volume%%:*}" snippets && [ -f "$storage_folder/${vendor_volume#*/}" ]; then continue; fi
     fi
     write_vendor_file 2>"$T/err" </dev/null || refuse guests "cannot write $vendor_volume: $(print_excerpt "$T/err")"
+    record written
   done
   record vendor
 }

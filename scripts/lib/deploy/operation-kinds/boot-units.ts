@@ -38,7 +38,8 @@ function planRepair(planned: DeploymentRun, fact: HostFacts): DeployOperation | 
     when: 'before-rollout',
     duration: typicalTime('hostCommands'),
     async run({ run }) {
-      const { repaired } = await repairUnits(run, fact)
+      const { repaired, hasFailed } = await repairUnits(run, fact)
+      if (hasFailed) return 'tolerated-failure'
       return repaired.length === 0 ? 'nothing-to-do' : { done: describeRepair(repaired) }
     },
   })
@@ -63,15 +64,18 @@ async function enableDeployedUnits({ run, state }: DeployContext): ReturnType<De
   const results = await mapConcurrently([...state.facts.values()], async (fact) => {
     // Without steps, the facts are still those from before the first repairs.
     const done = state.rollout.waves.length === 0 ? run.progress.repairedUnits?.get(fact.host) : []
-    const { repaired, untested } = await repairUnits(run, fact, done)
+    const { repaired, untested, hasFailed } = await repairUnits(run, fact, done)
     for (const unit of untested)
       reportWarningsOnce(run, [
         `${fact.host}: ${unit} was not enabled, because it is not running and its configuration could lock you out at the next boot; to test it with a rollback timer, add a comment to one of its files in the lab and deploy again`,
       ])
-    return repaired.length === 0 ? [] : [fact.host]
+    return { host: fact.host, isRepaired: repaired.length > 0, hasFailed }
   })
   warnAboutUnrepairableUnits(run, state.facts)
-  return results.flat().length === 0 ? 'nothing-to-do' : { hosts: results.flat() }
+
+  const hosts = results.filter(({ isRepaired }) => isRepaired).map(({ host }) => host)
+  if (hosts.length > 0) return { hosts }
+  return results.some(({ hasFailed }) => hasFailed) ? 'tolerated-failure' : 'nothing-to-do'
 }
 
 function describeRepair(units: readonly string[]): string {
@@ -93,7 +97,11 @@ async function repairUnits(
   run: DeploymentRun,
   fact: HostFacts,
   done: readonly string[] = [],
-): Promise<{ readonly repaired: readonly string[]; readonly untested: readonly string[] }> {
+): Promise<{
+  readonly repaired: readonly string[]
+  readonly untested: readonly string[]
+  readonly hasFailed: boolean
+}> {
   const { host } = fact
   const repairable = findRepairableProblems(run, fact).filter(({ unit }) => !done.includes(unit))
   const risky = repairable.filter(({ unit }) => mustBeRunning(run, host, unit))
@@ -101,7 +109,7 @@ async function repairUnits(
   const stopped = checks.length === 0 ? [] : (await repairUnitsOnHost(run.session, host, checks)).inactive
   const untested = stopped.map(({ unit }) => unit)
   const problems = repairable.filter(({ unit }) => !untested.includes(unit))
-  if (problems.length === 0) return { repaired: [], untested }
+  if (problems.length === 0) return { repaired: [], untested, hasFailed: false }
   const repairs = problems.flatMap((problem) => problem.repairs)
   const { repaired, unrepaired, inactive } = await repairUnitsOnHost(run.session, host, repairs)
   for (const { command } of repaired) run.report({ kind: 'waiting', detail: `${host}: ran "${command}"` })
@@ -111,10 +119,10 @@ async function repairUnits(
     ),
     ...inactive.map(({ unit }) => `${host}: ${unit} is not running; to start it now, run "systemctl start ${unit}"`),
   ])
-  if (unrepaired.length > 0) return { repaired: [], untested }
+  if (unrepaired.length > 0) return { repaired: [], untested, hasFailed: true }
   const units = problems.map(({ unit }) => unit)
   recordRepairedUnits(run, host, units)
-  return { repaired: units, untested }
+  return { repaired: units, untested, hasFailed: false }
 }
 
 /**

@@ -28,7 +28,7 @@ export const dependants: OperationKind = {
         run: (context) =>
           startLeftGuests(context, node, { storageSeconds: 120 }).catch((error: unknown) => {
             context.run.report({ kind: 'waiting', detail: `${reasonOf(error)}; trying again after the steps` })
-            return 'nothing-to-do' as const
+            return 'tolerated-failure' as const
           }),
       }),
     ),

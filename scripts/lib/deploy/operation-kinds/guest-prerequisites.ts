@@ -66,7 +66,10 @@ export const vendorFiles: OperationKind = {
       title: 'copy missing cloud-init vendor files',
       done: 'copied missing cloud-init vendor files',
       when: 'after-rollout',
-      run: (context) => writeMissingVendorFiles(context.run.session, context.state.facts, guests),
+      async run(context) {
+        const nodes = await writeMissingVendorFiles(context.run.session, context.state.facts, guests)
+        return nodes.length === 0 ? 'nothing-to-do' : { done: `copied cloud-init vendor files to ${nodes.join(', ')}` }
+      },
     })
     return [copy]
   },

@@ -9,14 +9,24 @@ import { defineOperation } from './define.ts'
 export const hostKeys: OperationKind = {
   plan: ({ run, facts }) =>
     [...groupByKey(listMissingKeyPairs(run, facts), ({ host }) => host)].map(([host, pairs]) => {
-      const keys = `the ${inflect(pairs, 'key')} ${pairs.map(({ id }) => id).join(', ')}`
+      const ids = pairs.map(({ id }) => id)
       return defineOperation('host-keys', host, {
-        title: `generate ${keys}`,
-        done: `generated ${keys}`,
+        title: `generate ${nameKeys(ids)}`,
+        done: `generated ${nameKeys(ids)}`,
         when: 'before-rollout',
         needsFreshFacts: true,
         duration: typicalTime('hostCommands'),
-        run: (context) => generateMissingKeys(context.run, host, pairs, facts),
+        async run(context) {
+          const { importedIds } = await generateMissingKeys(context.run, host, pairs, facts)
+          const generatedIds = ids.filter((id) => !importedIds.includes(id))
+          const results = generatedIds.length === 0 ? [] : [`generated ${nameKeys(generatedIds)}`]
+          if (importedIds.length > 0) results.push(`adopted ${nameKeys(importedIds)}, which it already had`)
+          return { done: results.join('; ') }
+        },
       })
     }),
+}
+
+function nameKeys(ids: readonly string[]): string {
+  return `the ${inflect(ids, 'key')} ${ids.join(', ')}`
 }

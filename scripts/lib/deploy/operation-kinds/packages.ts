@@ -307,17 +307,21 @@ export const heldBackUnits: OperationKind = {
  * Stops and disables newly installed units again if their steps were rolled back, because a rollback may leave a unit
  * running. An unreachable host keeps its list of held-back units for the next run.
  */
-async function reconcileNewlyInstalledUnits(run: DeploymentRun, state: RolloutState): Promise<'nothing-to-do' | void> {
+async function reconcileNewlyInstalledUnits(
+  run: DeploymentRun,
+  state: RolloutState,
+): ReturnType<DeployOperation['run']> {
   const warnings = run.progress.installed.flatMap(({ warning }) => warning ?? [])
   reportWarningsOnce(run, warnings)
 
   const hosts = listHostsWithHeldBackUnits(run, state)
-  if (hosts.length === 0) return 'nothing-to-do'
-  await mapConcurrently(hosts, async (host) => {
+  const haveChanged = await mapConcurrently(hosts, async (host) => {
     const units = run.progress.installed.filter((entry) => entry.host === host).flatMap(({ heldBack }) => heldBack)
     const disable = findUnstartedUnits(run.progress, host, units)
-    await updateUnitsDisabledUntilDeployed(run.session, host, { disable }).catch(nullForFailure)
+    return await updateUnitsDisabledUntilDeployed(run.session, host, { disable }).catch(nullForFailure)
   })
+  if (haveChanged.includes(null)) return 'tolerated-failure'
+  return haveChanged.includes(true) ? {} : 'nothing-to-do'
 }
 
 /** Includes `progress.installed`, because guests created by this run did not exist at the inspection. */

@@ -44,6 +44,7 @@ function pauseMovingJobs({ state: planned }: PlanInput, plan: PruningPlan): read
       const { 'jobs.cfg': jobs } = await readPveConfigFiles(session, node)
       const paused = pauseNewJobs(jobs, plan, state.deployedAt)
       if (paused !== jobs) await replaceJobsFile(session, node, jobs, paused)
+      return paused === jobs && leaving.length === 0 ? 'nothing-to-do' : {}
     },
   })
   return [pause]

@@ -24,7 +24,7 @@ export const realmSync: OperationKind = {
           const warning = await syncRealm(run.commands, host, job)
           if (warning === null) return
           reportWarningsOnce(run, [warning])
-          return { done: 'tried to synchronise the realm' }
+          return 'tolerated-failure'
         },
       }),
     ),

@@ -67,9 +67,10 @@ export const releasedGuests: OperationKind = {
         when: 'after-rollout',
         // /etc/pve may be read-only in a run without some nodes.
         run: ({ run }) =>
-          markGuestsAsReleased(run.session, node, guests).catch((error: unknown) =>
-            reportWarningsOnce(run, [`${node} could not record which guests have left the lab (${reasonOf(error)})`]),
-          ),
+          markGuestsAsReleased(run.session, node, guests).catch((error: unknown) => {
+            reportWarningsOnce(run, [`${node} could not record which guests have left the lab (${reasonOf(error)})`])
+            return 'tolerated-failure' as const
+          }),
       }),
     )
   },
@@ -104,7 +105,7 @@ export const hostRecords: OperationKind = {
       title: "record the guests' volumes",
       done: "recorded the guests' volumes",
       when: 'before-rollout',
-      run: ({ run }) => writeGuestRecords(run, urgent),
+      run: async ({ run }) => ((await writeGuestRecords(run, urgent)) ? {} : 'tolerated-failure'),
     })
     const recordState = defineBookkeeping('record-state', 'all hosts', {
       title: 'record what is deployed',
@@ -115,8 +116,15 @@ export const hostRecords: OperationKind = {
         const facts = await updateHostManifests(run, state)
         warnAboutFullDisks(run, facts)
         const updated = listVolumeRecordUpdates(run, { ...state, facts })
-        await writeGuestRecords(run, [...stoppedGuests, ...updated, ...listUpdatesOfInspectedGuests(run, facts)])
-        return { update: (context) => ({ ...context, state: { ...context.state, facts } }) }
+        const records = [...stoppedGuests, ...updated, ...listUpdatesOfInspectedGuests(run, facts)]
+        const isComplete = await writeGuestRecords(run, records)
+
+        const hasWritten = run.progress.recorded.size + records.length > 0
+        return {
+          ...(!hasWritten && { status: 'nothing-to-do' }),
+          ...(!isComplete && { status: 'tolerated-failure' }),
+          update: (context) => ({ ...context, state: { ...context.state, facts } }),
+        }
       },
     })
     return urgent.length === 0 ? [recordState] : [recordVolumes, recordState]

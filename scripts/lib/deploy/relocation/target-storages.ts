@@ -76,9 +76,9 @@ export async function restoreCloudInitDrive(
   via: string,
   vmid: number,
   slot: string,
-): Promise<void> {
+): Promise<'nothing-to-do' | void> {
   const missing = await findMissingCloudInitDrive(run.commands, via, vmid, slot)
-  if (missing === null) return
+  if (missing === null) return 'nothing-to-do'
 
   const { node, storage, boot } = missing
   const options = [`--${slot}`, `${storage}:cloudinit`, ...(boot === undefined ? [] : ['--boot', boot])]

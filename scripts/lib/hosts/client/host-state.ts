@@ -19,12 +19,13 @@ export async function generateKeyPairsOnHost(
   session: Session,
   host: string,
   keys: readonly KeyPairGenerationRequest[],
-): Promise<HostGeneratedKeyPairs> {
+): Promise<{ readonly pairs: HostGeneratedKeyPairs; readonly importedIds: readonly string[] }> {
   const input = keys.map(({ id, algorithm, adoptFrom }) => {
     const kind = algorithm === 'x25519' ? 'x25519' : 'key'
     return adoptFrom === null ? [kind, id] : [kind, id, adoptFrom]
   })
-  return (await callVerb(session, host, 'keys', { input, timeoutMs: 30_000 * keys.length })).key
+  const { key, imported } = await callVerb(session, host, 'keys', { input, timeoutMs: 30_000 * keys.length })
+  return { pairs: key, importedIds: imported.map(({ id }) => id) }
 }
 
 /** Stores a description of a failed run. The next successful run deletes it. */

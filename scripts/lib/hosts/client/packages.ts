@@ -58,14 +58,15 @@ export async function queryAptJob(
 
 /**
  * Stops and disables the units in `disable`. The host keeps a list of units that stay disabled until their files are
- * deployed, and units that are now enabled are removed from that list.
+ * deployed, and units that are now enabled are removed from that list. Returns whether a unit or the list has changed.
  */
 export async function updateUnitsDisabledUntilDeployed(
   session: Session,
   host: string,
   { disable }: { readonly disable: readonly string[] },
-): Promise<void> {
-  await callVerb(session, host, 'held', { input: disable.map((unit) => ['off', unit]), timeoutMs: 60_000 })
+): Promise<boolean> {
+  const input = disable.map((unit) => ['off', unit])
+  return (await callVerb(session, host, 'held', { input, timeoutMs: 60_000 })).changed.length > 0
 }
 
 /** Switches apt to Proxmox's "enterprise" or "no-subscription" repositories. */

@@ -33,15 +33,16 @@ function formatDownloadLine({ content, storage, algorithm, checksum, url, diskGi
   return ['download', content, storage, algorithm, checksum, url, String(diskGiB)]
 }
 
-/** Files of `known` VMs are written only if the VM refers to its file and the node lacks it. */
+/** Files of `known` VMs are written only if the VM refers to its file and the node lacks it. Returns whether any was. */
 export async function writeVendorFiles(
   session: Session,
   node: string,
   kind: 'new' | 'known',
   files: readonly { readonly vmid: number; readonly volume: string; readonly text: string }[],
-): Promise<void> {
+): Promise<boolean> {
   const input = files.map(({ vmid, volume, text }) => [kind, String(vmid), volume, encodeBase64(text)])
-  await callVerb(session, node, 'vendor', { input, timeoutMs: 30_000 * (files.length + 1) })
+  const { written } = await callVerb(session, node, 'vendor', { input, timeoutMs: 30_000 * (files.length + 1) })
+  return written.length > 0
 }
 
 /**

@@ -66,10 +66,15 @@ export interface Operation<Context> extends OperationDescription {
   verify?(context: Context): Promise<void>
 }
 
+/** After "tolerated-failure", the operation is reported as failed, but the run continues. */
+type UnfinishedStatus = 'nothing-to-do' | 'tolerated-failure'
+
 /** What only the run of an operation can tell. `done` and `hosts` replace those of the plan. */
 export type OperationEffect<Context> =
-  | 'nothing-to-do'
+  | UnfinishedStatus
   | (Partial<Pick<OperationRecord, 'done' | 'hosts' | 'destroyed'>> & {
+      /** For an operation that is not done, but has an `update`. */
+      readonly status?: UnfinishedStatus
       /** Passes what the operation has learnt to the operations and steps that follow it. */
       update?(context: Context): Context
     })
@@ -78,6 +83,8 @@ export interface OperationRecord extends OperationDescription {
   readonly status: 'not-started' | 'nothing-to-do' | 'done' | 'failed'
   /** What a failed operation has left, if it ran before a step. The failure itself then describes only that step. */
   readonly leftState?: string
+  /** Set if the operation has failed without ending the run. */
+  readonly isTolerated?: true
   /** Set if the operation has destroyed its subject. */
   readonly destroyed?: DestroyedGuest
 }
@@ -123,7 +130,7 @@ export function describeStateAfterFailure(
 
 function describeProgress(records: readonly OperationRecord[], hasConfirmedSteps: boolean): string {
   const steps = hasConfirmedSteps ? 'the confirmed steps remain applied' : 'no step was started'
-  const failed = records.find(({ status }) => status === 'failed')
+  const failed = records.find(({ status, isTolerated }) => status === 'failed' && isTolerated !== true)
   if (failed !== undefined) return `${steps}, and this did not finish: ${failed.title} (${failed.subject})`
   return hasConfirmedSteps || records.some(({ status }) => status === 'done') ? steps : nothingChangedMessage
 }

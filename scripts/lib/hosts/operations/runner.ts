@@ -42,12 +42,13 @@ export function createOperationRunner(beforeStart?: (operation: OperationDescrip
     const id = operationId(operation)
     try {
       const effect = (await operation.run(context, () => void (blocker ??= operation.pointOfNoReturn ?? null))) ?? {}
-      if (effect === 'nothing-to-do') {
-        records.set(id, { ...operation, status: effect })
-        return effect
+      const { status, ...details } = typeof effect === 'string' ? { status: effect } : effect
+      if (status === 'nothing-to-do') records.set(id, { ...operation, status })
+      else if (status === 'tolerated-failure') records.set(id, { ...operation, status: 'failed', isTolerated: true })
+      else {
+        await operation.verify?.(context)
+        records.set(id, { ...operation, ...details, status: 'done' })
       }
-      await operation.verify?.(context)
-      records.set(id, { ...operation, ...effect, status: 'done' })
       return effect
     } catch (error) {
       errors.push(error)
@@ -81,7 +82,7 @@ export function createOperationRunner(beforeStart?: (operation: OperationDescrip
       for (const batch of groupByKey(operations, ({ kind }) => kind).values()) {
         const before = current
         for (const effect of await mapConcurrently(batch, (operation) => start(operation, before)))
-          if (effect !== 'nothing-to-do') current = effect.update?.(current) ?? current
+          if (typeof effect !== 'string') current = effect.update?.(current) ?? current
       }
       return current
     },

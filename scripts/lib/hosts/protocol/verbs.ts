@@ -300,7 +300,7 @@ export const hostScriptVerbs = {
   record: fenced({ confirmed: done }),
   prune: fenced({ pruned: done }),
   failed: fenced({ kept: done }),
-  keys: fenced({ key: keyPairs }),
+  keys: fenced({ key: keyPairs, imported: repeatedRecord({ id: nonEmptyField }) }),
   release: fenced({
     state: flag,
     // A full disk may have joined two lines of the host's list.
@@ -322,7 +322,7 @@ export const hostScriptVerbs = {
     running: repeatedRecord({ name: nonEmptyField }),
     held: heldUnits,
   }),
-  held: fenced({}),
+  held: fenced({ changed: repeatedRecord({}) }),
   enable: fenced({
     repaired: repeatedRecord({ command: nonEmptyField }),
     unrepaired: repeatedRecord({ command: nonEmptyField, error: base64TextField }),
@@ -347,7 +347,7 @@ export const hostScriptVerbs = {
   unarchive: fenced({ added: repeatedRecord({ kind: enumField('file', 'storage'), name: nonEmptyField }) }),
   jobs: fenced({ jobs: done }),
   stop: fenced({ stopped: done }),
-  vendor: fenced({ vendor: done }),
+  vendor: fenced({ written: repeatedRecord({}), vendor: done }),
 
   // Proxmox VE: the cluster
   parse: unfenced("run Proxmox VE's parsers", {

@@ -8,9 +8,9 @@ import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import { listGuestsToDrain, listMigrationCandidates, mergeDrainedGuests } from '../upkeep/drain-node.ts'
 import { findMigrationTarget, startTargetSearch, listHaTargets, type PlannedMove } from '../upkeep/migration-targets.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
-import type { GuestList } from '../upkeep/guest-operations.ts'
+import { nameGuest, type GuestList } from '../upkeep/guest-operations.ts'
 import { refuseLackOfMemory } from './refusals.ts'
-import { nameGuest, type MaintenanceRequest } from './plan.ts'
+import type { MaintenanceRequest } from './plan.ts'
 
 export interface GuestPlacement extends Pick<
   MaintenanceRecord,

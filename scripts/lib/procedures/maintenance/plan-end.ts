@@ -5,7 +5,13 @@ import { doesHaKeepStopped } from '../../proxmox/ha-states.ts'
 import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import { requireCephDaemonsUp, waitForCephDaemons } from '../upkeep/ceph-waits.ts'
 import { listMigrationDependants, planDependantStart } from '../upkeep/drain-dependants.ts'
-import { needsHaMaintenance, waitForKnownGuestStatus, toVmids, type GuestList } from '../upkeep/guest-operations.ts'
+import {
+  nameGuest,
+  needsHaMaintenance,
+  waitForKnownGuestStatus,
+  toVmids,
+  type GuestList,
+} from '../upkeep/guest-operations.ts'
 import {
   requireHostAndGroupsHealthy,
   waitUntilHostIsReady,
@@ -21,7 +27,6 @@ import {
   listOtherNodes,
   runMaintenanceAction,
   saveMaintenanceRecord,
-  nameGuest,
   NodeOperations,
   type MaintenancePlan,
   type MaintenanceRequest,

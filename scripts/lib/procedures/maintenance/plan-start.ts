@@ -17,6 +17,7 @@ import {
 } from '../upkeep/drain-dependants.ts'
 import { planHaMaintenance, planDrain } from '../upkeep/drain-node.ts'
 import {
+  nameGuest,
   needsHaMaintenance,
   waitForNoGuest,
   toVmids,
@@ -34,7 +35,6 @@ import {
   changeMaintenanceNoout,
   runMaintenanceAction,
   saveMaintenanceRecord,
-  nameGuest,
   NodeOperations,
   type MaintenancePlan,
   type MaintenanceRequest,

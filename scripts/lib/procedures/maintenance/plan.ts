@@ -100,8 +100,3 @@ export async function changeMaintenanceNoout(
   const own = names.filter((name) => report?.osds.some((osd) => nameOsd(osd) === name && osd.node === node) ?? true)
   await runUpkeepAction(request, report?.queriedNode ?? node, 'change_noout', `${action}-group`, ...own)
 }
-
-/** The lab's name for the guest, or else its VMID. */
-export function nameGuest({ lab }: MaintenanceRequest, vmid: number): string {
-  return Object.values(lab.hosts).find(({ guest }) => guest?.vmid === vmid)?.name ?? String(vmid)
-}

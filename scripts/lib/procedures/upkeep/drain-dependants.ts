@@ -110,15 +110,22 @@ export async function migrateDrainedGuest(
   node: string,
   guest: GuestSummary,
   to: string,
-): Promise<void> {
+): Promise<{ readonly done: string }> {
   const migrate = () => {
     request.reportProgress(guest.node, `migrating ${guest.vmid} to ${to}`)
     return migrateGuest(request, { guest, name: `guest ${guest.vmid}`, to })
   }
   const server = listStorageUsers(request.target).find(({ vmid }) => vmid === guest.vmid)
-  if (server === undefined || listMigrationDependants(request, guest).length === 0) return await migrate()
+  const restart = guest.type === 'lxc' && guest.isRunning ? ', with a restart' : ''
+  const done = `migrated ${to === node ? 'back ' : ''}to ${to}${restart}`
+  if (server === undefined || listMigrationDependants(request, guest).length === 0) {
+    await migrate()
+    return { done }
+  }
+
   const started = await withDependantsStopped(toContext(request), node, server.name, migrate)
   await waitUntilListed(request, node, started)
+  return { done: started.length === 0 ? done : `${done}; shut down ${joinNames(started)} meanwhile` }
 }
 
 /** Returns `migration` with the guests that it shuts down in its description. */

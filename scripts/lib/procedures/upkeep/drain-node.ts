@@ -32,6 +32,7 @@ import {
   toVmids,
   type GuestOperation,
   type GuestList,
+  formatGuestNames,
 } from './guest-operations.ts'
 import { findMigrationTarget, findUnmovableHaGuests } from './migration-targets.ts'
 import type { DrainedGuests } from './update-progress-record.ts'
@@ -154,18 +155,21 @@ function evacuateHaGuests(node: string, vmids: readonly number[], title?: string
     // HA tries again, which succeeds once the replication job has ended.
     return error == null || lockedByReplication.test(error) ? describeHaError(guest) : error
   }
+  const done = "put it into HA's maintenance mode"
   return {
     kind: 'enter-ha-maintenance',
     subject: node,
     title: title ?? 'let HA migrate its guests to other nodes',
-    done: 'let HA migrate its guests to other nodes',
+    done,
     when: 'before-rollout',
     duration: addDurations([typicalTime('haRequest'), transferTime('migration', ...vmids.map(String))]),
     async run(request) {
-      for (const guest of (await listClusterGuests(request.commands, node)).filter(isStillOnNode))
-        if (guest.node === node) taskWatchers.set(guest.vmid, await watchMigrationTasks(request.commands, guest))
+      const all = await listClusterGuests(request.commands, node)
+      const leaving = all.filter((guest) => isStillOnNode(guest) && guest.node === node)
+      for (const guest of leaving) taskWatchers.set(guest.vmid, await watchMigrationTasks(request.commands, guest))
       if (vmids.length > 0) request.reportProgress(node, `HA is migrating ${vmids.join(', ')} to other nodes`)
       await new Cluster(request, node).enterHaMaintenance(node)
+      return leaving.length === 0 ? {} : { done: `${done}, which migrated ${formatGuestNames(request, leaving)}` }
     },
     verify: (request) => waitForNoGuest(request, node, problem, migrationTimeoutSeconds, isStillOnNode, findFailure),
   }
@@ -250,10 +254,10 @@ function migrateAway(guest: GuestSummary, staying: Set<number>): GuestOperation 
       // The migrations before this one may have taken hours.
       const now = (await listGuestsOnNode(request.commands, guest.node)).find(({ vmid }) => vmid === guest.vmid)
       const to = now === undefined || isStopped(now) ? null : await findMigrationTarget(request, guest)
-      if (to !== null) await migrateDrainedGuest(request, guest.node, guest, to)
+      const effect = to === null ? 'nothing-to-do' : await migrateDrainedGuest(request, guest.node, guest, to)
       if (now === undefined || to !== null) staying.delete(guest.vmid)
       else staying.add(guest.vmid)
-      return to === null ? 'nothing-to-do' : { done: `migrated to ${to}` }
+      return effect
     },
   }
 }
@@ -274,7 +278,8 @@ function shutDownGuests(node: string, vmids: ReadonlySet<number>): GuestOperatio
       const guests = [...vmids].flatMap((vmid) => found.filter((guest) => guest.vmid === vmid && guest.ha === ''))
       if (guests.length === 0) return 'nothing-to-do'
       request.reportProgress(node, `shutting down ${toVmids(guests).join(', ')}`)
-      return await new Cluster(request, node).shutDown(node, guests)
+      await new Cluster(request, node).shutDown(node, guests)
+      return { done: `shut down ${formatGuestNames(request, guests)}` }
     },
   }
 }

@@ -32,6 +32,15 @@ export function toVmids(guests: readonly { readonly vmid: number }[]): number[] 
   return guests.map(({ vmid }) => vmid)
 }
 
+/** A guest outside the lab is named by its VMID. */
+export function nameGuest({ lab }: DowntimeRequest, vmid: number): string {
+  return Object.values(lab.hosts).find(({ guest }) => guest?.vmid === vmid)?.name ?? String(vmid)
+}
+
+export function formatGuestNames(request: DowntimeRequest, guests: GuestList): string {
+  return guests.map(({ vmid }) => nameGuest(request, vmid)).join(', ')
+}
+
 export function needsHaMaintenance({ managed, unmovable = [], usesHaMaintenance = false }: DrainedGuests): boolean {
   return usesHaMaintenance || managed.length + unmovable.length > 0
 }

@@ -18,6 +18,7 @@ import {
   toVmids,
   type GuestOperation,
   type GuestList,
+  formatGuestNames,
 } from './guest-operations.ts'
 import { planDependantStart, addDependantsToMigration, migrateDrainedGuest } from './drain-dependants.ts'
 import { releaseFromHa } from './drain-node.ts'
@@ -110,6 +111,7 @@ function startGuests(node: string, vmids: readonly number[]): GuestOperation {
       const guests = all.filter((guest) => vmids.includes(guest.vmid) && !doesHaKeepStopped(guest))
       for (const [host, guestsOnHost] of groupByKey(guests, (guest) => guest.node))
         await new Cluster(request, node).startInOrder(host, toVmids(guestsOnHost))
+      return guests.length === 0 ? 'nothing-to-do' : { done: `started ${formatGuestNames(request, guests)}` }
     },
   }
 }

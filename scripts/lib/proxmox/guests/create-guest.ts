@@ -165,15 +165,16 @@ async function writeNewVendorFile(session: Session, { vmid, vendorData }: GuestC
   await mapConcurrently(vendorData.nodes, (node) => writeVendorFiles(session, node, 'new', [{ vmid, ...vendorData }]))
 }
 
-/** Gives the files of existing VMs to the nodes that lack them, such as a node that has just joined. */
+/** Gives the files of existing VMs to the nodes that lack them, such as a node that has just joined. Returns those nodes. */
 export async function writeMissingVendorFiles(
   session: Session,
   hosts: RunHosts,
   guests: PerHost<GuestCreationPlan>,
-): Promise<void> {
+): Promise<readonly string[]> {
   const files = Object.values(guests).flatMap(({ vmid, vendorData }) => (vendorData ? { vmid, ...vendorData } : []))
   const nodes = unique(files.flatMap((file) => file.nodes)).filter((node) => hosts.has(node))
-  await mapConcurrently(nodes, (node) => writeVendorFiles(session, node, 'known', files))
+  const written = await mapConcurrently(nodes, (node) => writeVendorFiles(session, node, 'known', files))
+  return nodes.filter((_node, index) => written[index])
 }
 
 /** Stops a new guest to which the run has deployed nothing. The guest is not deleted. */

@@ -23,9 +23,9 @@ const outcomeLabels = { 'not-started': 'not started', 'nothing-to-do': 'nothing 
 export function formatMaintenanceReport(report: MaintenanceReport): string {
   const { action, apply, refusals, failure, alertsHeldUntil } = report
   const rows: [string, string][] = []
-  for (const { subject, title, routine, outcome } of report.operations) {
+  for (const { subject, title, routine, outcome, result } of report.operations) {
     if (routine === true && outcome !== 'done' && outcome !== 'failed') continue
-    rows.push([subject, apply ? `${title}: ${outcomeLabels[outcome]}` : title])
+    rows.push([subject, apply ? `${result ?? title}: ${outcomeLabels[outcome]}` : title])
   }
   const lines = alignPairs(rows)
   if (action === 'start' && alertsHeldUntil !== null) lines.push(...formatConsequences(report, alertsHeldUntil))

@@ -107,18 +107,20 @@ export async function generateMissingKeys(
   host: string,
   missing: readonly RequiredKeyPair[],
   facts: LabFacts,
-): Promise<void> {
+): Promise<{ readonly importedIds: readonly Id[] }> {
   const requests = missing.map(({ id }): KeyPairGenerationRequest => ({
     id,
     algorithm: target.secrets[id]?.kind === 'x25519-key-pair' ? 'x25519' : 'rsa',
     adoptFrom: findAdoptableKeyFile(id, facts.get(host), target),
   }))
-  const generated = parseHostKeyPairRecords(host, await generateKeyPairsOnHost(session, host, requests))
+  const { pairs, importedIds } = await generateKeyPairsOnHost(session, host, requests)
+  const generated = parseHostKeyPairRecords(host, pairs)
   for (const { id } of missing) {
     const key = generated[id]
     if (key === undefined) throw new Error(`${host} did not report the generated key "${id}"`)
     report({ kind: 'key-generated', host, key: id, fingerprint: publicKeyFingerprint(key.publicHalf) })
   }
+  return { importedIds }
 }
 
 /**
