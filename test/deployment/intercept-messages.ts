@@ -40,6 +40,14 @@ export function interceptMessages(connect: SshHostConnector, interceptor: Messag
   }
 }
 
+/** Simulated nodes lack Proxmox VE's parsers, so this test double answers for them. */
+export function answerParsers(connect: SshHostConnector): SshHostConnector {
+  const reply = { exit: 0, stdout: 'parsed\nend\n', stderr: '' }
+  return interceptMessages(connect, <T>({ verb }: HostMessage, send: () => Promise<T>) =>
+    verb === 'parse' ? Promise.resolve(reply as T) : send(),
+  )
+}
+
 /** Awaiting this suspends the caller forever. */
 export const neverSettles = new Promise<never>(() => {})
 

@@ -6,16 +6,16 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { DeployRequest } from '../../scripts/lib/engine/request.ts'
-import type { SshHostConnector } from '../../scripts/lib/ssh/remote.ts'
 import { useAndClose } from '../tools/closing.ts'
 import { assertGolden } from '../tools/golden.ts'
 import { expectSuccess } from '../tools/succeeded.ts'
 import { hostFilePath, startTestBench, type TestBench } from '../deployment/bench.ts'
+import { answerParsers } from '../deployment/intercept-messages.ts'
 import { renderGuestLab, formatContainer, storageLabFiles } from '../deployment/labs/guest-lab.ts'
 import { startPairWithDevice, renderPair } from '../deployment/labs/quorum-device-lab.ts'
 import { renderSmallLab, webRenderer } from '../deployment/labs/small-lab.ts'
 import { uninstallSimulatedPackage } from '../deployment/without-package.ts'
-import { parseHostCall, recordChangingCalls, type ChangingCall } from './changing-calls.ts'
+import { recordChangingCalls, type ChangingCall } from './changing-calls.ts'
 
 /** recorded-calls.test.ts has the details of steps, so only their activation is listed. */
 const stepVerbs = new Set(['open', 'stage', 'discard', 'arm', 'confirm', 'settle', 'prune'])
@@ -80,21 +80,6 @@ test('apt sources, packages, unit repairs and tasks send the recorded calls', ()
 test('setting up the quorum device and forming the cluster send the recorded calls', () =>
   useAndClose(startPairWithDevice('proxmox'), (bench) => assertRecorded('cluster', bench, renderPair('proxmox'))))
 
-/** Simulated nodes lack Proxmox VE's parsers, so this test double answers for them. */
-function addParsers(connect: SshHostConnector): SshHostConnector {
-  return async (host, ...route) => {
-    const remote = await connect(host, ...route)
-    return {
-      ...remote,
-      exec(command, stdin, ...rest) {
-        const { verb } = parseHostCall(host, stdin)
-        if (verb === 'parse') return Promise.resolve({ exit: 0, stdout: 'parsed\nend\n', stderr: '' })
-        return remote.exec(command, stdin, ...rest)
-      },
-    }
-  }
-}
-
 test('creating a guest sends the recorded calls', () =>
   useAndClose(
     startTestBench(renderGuestLab(), 20, renderers, { proxmox: 'clustered', uncreatedGuests: ['wiki'] }),
@@ -116,7 +101,7 @@ test('renaming, backing up and migrating a guest, and a realm sync, send the rec
     await assertRecorded('rename-guest', bench, labWith('docs', 'pve1', 8), { relocatesGuests: true })
 
     writeHostFile(bench, 'pve1', 'run/sim/api/cluster/backup.json', '[{"vmid":"110","storage":"local"}]')
-    const connect = addParsers(bench.connect)
+    const connect = answerParsers(bench.connect)
     await assertRecorded('back-up-guest', bench, labWith('docs', 'pve1', 9), { backupFirst: true, connect })
 
     const realm = 'realms: { people: { servers: [192.0.2.55], baseDn: "dc=lab", userAttribute: uid, sync: {} } }\n'

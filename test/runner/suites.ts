@@ -78,6 +78,8 @@ export const alwaysQuick: readonly string[] = [
   'deploy/destruction/keeps-backups.test.ts',
   // A revert after the guest's disks and storages have changed.
   'deploy/destruction/changed-revert.test.ts',
+  // The reports of operations are true.
+  'deploy/operation-reports/one-host.test.ts',
   // Lockouts, and their rollback by the timer.
   'engine/verify-ssh-access.test.ts',
 ]
