@@ -1,6 +1,6 @@
 # A server with certificates from a private ACME authority: by file.
 lab.yaml: { name: certificates, platform: proxmox, debian: 13, management: { network: lan } }
-networks.yaml: { lan: { carrier: physical, subnets: [192.0.2.0/24] } }
+networks.yaml: { lan: { carrier: physical, subnets: [192.0.2.0/24], bridge: vmbr0 } }
 nodes/n1.yaml:
   id: 1
   addresses: { lan: { port: eno1, address: 192.0.2.11, gateway: 192.0.2.1 } }
