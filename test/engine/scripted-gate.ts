@@ -71,7 +71,7 @@ export async function runGates(scene: GateScene) {
       const steps = mergeSameHostStepsInWave(wave)
       for (const step of steps) {
         const job = { step, gateHealthChecks: buildGateSpecs(state, step), lost: state.lost, acceptOutage, nodes: [] }
-        await assertStepSafeToStart(run as never, job as never)
+        await assertStepSafeToStart(run as never, job)
       }
       course.push(steps.map(({ writes }) => writes[0]?.host).join('+'))
       scene.onWave?.(steps)
