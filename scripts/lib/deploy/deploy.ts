@@ -165,9 +165,14 @@ function compareBackupJobs({ progress, target }: DeploymentRun): BackedUpVmids {
   return { before: listBackedUpVmids(deployed), after: listBackedUpVmids(Object.values(target.hosts)) }
 }
 
+function listSparedGuests({ target, progress }: DeploymentRun): readonly string[] {
+  const planned = progress.operations.listRecords().filter(({ kind }) => kind === 'destroy-guest')
+  return Object.keys(target.guestsToDestroy ?? {}).filter((name) => !planned.some(({ subject }) => subject === name))
+}
+
 function reportPlan(run: DeploymentRun, rollout: Rollout): void {
   const estimate = estimateRemainingRun(run.progress, rollout)
-  const preview = run.apply ? {} : { backedUp: compareBackupJobs(run) }
+  const preview = run.apply ? {} : { backedUp: compareBackupJobs(run), spared: listSparedGuests(run) }
   run.report({ kind: 'planned', rollout, steps: rollout.waves.flat().length, estimate, ...preview })
   warnIfRunAffectsItself(run, rollout)
   // A dry run prints these among the plan's effects.

@@ -38,6 +38,8 @@ export type DeployEvent =
       readonly rollout: Rollout
       readonly steps: number
       readonly estimate?: DurationEstimate
+      /** In a dry run, the guests with "destroy" that the run would not destroy. */
+      readonly spared?: readonly string[]
       /** Only in a dry run. */
       readonly backedUp?: BackedUpVmids
     }

@@ -50,6 +50,13 @@ export function selectActualEffects(effects: readonly LabEffect[], rollout: Roll
   })
 }
 
+/** The lab's files cannot tell that a destruction is postponed, or that its guest is gone already. */
+export function omitDestructions(effects: readonly LabEffect[], spared: readonly string[]): readonly LabEffect[] {
+  return effects.filter(
+    ({ kind, severity, subject }) => !(kind === 'guest-destroyed' && severity === 'loss' && spared.includes(subject)),
+  )
+}
+
 /**
  * A guest is not created if an earlier one still has its VMID. `abandoned` has the guests that left the lab without being
  * destroyed, by VMID.

@@ -23,7 +23,14 @@ test('the last healthy member of a group is not destroyed', async () => {
   await assertSpared()
 })
 
-test('--without spares the guest that it names', async () => {
+test('--without spares the guest that it names, and the dry run says so', async () => {
+  const isAnnounced = async (flags: object) =>
+    (await bench.deploy({ apply: false, ...flags })).effects?.some(({ kind }) => kind === 'guest-destroyed') === true
+  assert.equal(
+    [await isAnnounced({ acceptOutage: ['custom.cache'] }), await isAnnounced({ without: ['cache2'] })],
+    [true, false],
+  )
+
   const { exit, warnings, destroyed } = await bench.deploy({ without: ['cache2'] })
   assert.equal([exit, destroyed, bench.isRunning('cache2')], [0, undefined, true])
   assert.match(warnings?.join() ?? '', 'cache2 is not destroyed yet')

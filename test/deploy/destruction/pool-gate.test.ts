@@ -65,6 +65,22 @@ test('a guest is started again if the other member fails during the final backup
     assert.equal([destroyed, bench.isRunning('cache2')], [undefined, true])
   }))
 
+test("a commit that also removes the other guest's bind mount deploys as the refusal advises", () =>
+  useAndClose(startPoolLab(), async (bench) => {
+    const source = '/mnt/fast/images/122/subvol-122-disk-0.subvol/photos'
+    bench.write('pve1', `${source}/one`, 'data')
+    await bench.commit(memberFile('cache1', { create: { bindMounts: { '/photos': { source } } } }))
+    assert.is((await bench.deploy()).failure, null)
+
+    await bench.commit({ ...destroyCache2, ...memberFile('cache1') })
+    const { failure } = await bench.deploy({ acceptOutage: ['custom.cache'] })
+    assertFailure(failure, 'guest-not-destroyable', [source])
+    assert.match(failure?.next ?? '', 'first deploy it with --without cache2')
+
+    assert.is((await bench.deploy({ without: ['cache2'], acceptOutage: ['custom.cache'] })).failure, null)
+    assert.equal(Object.keys((await bench.deploy()).destroyed ?? {}), ['cache2'])
+  }))
+
 test('the last healthy member is not migrated, and the advice leads out', () =>
   useAndClose(startPoolLab(), async (bench) => {
     bench.breakMember('cache1')

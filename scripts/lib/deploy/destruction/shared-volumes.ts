@@ -22,7 +22,7 @@ export function findSharedVolumes(guest: VolumeOwner, { guests, storages }: Clus
   const obstacles: Obstacle[] = []
   for (const other of guests.filter((each) => each.vmid !== vmid)) {
     const used = other.uses.find(({ source }) => isDeletedWith(vmid, source))
-    if (used !== undefined) obstacles.push(describeUse(other, used.source, used.path))
+    if (used !== undefined) obstacles.push(describeUse(name, other, used.source, used.path))
   }
 
   for (const storage of storages.values()) {
@@ -43,7 +43,7 @@ export function findSharedVolumes(guest: VolumeOwner, { guests, storages }: Clus
 /** Asks `nodes` where the other guests' paths lead, because a link or a mount may end in one of the guest's volumes. */
 export async function findIndirectUses(
   commands: PveQueryRunner,
-  { vmid }: VolumeOwner,
+  { name, vmid }: VolumeOwner,
   { guests, storages }: ClusterStorageUses,
   nodes: readonly string[],
 ): Promise<readonly Obstacle[]> {
@@ -60,7 +60,7 @@ export async function findIndirectUses(
       const volume = paths
         .flatMap((each) => findVolumeAtPath(storages, each) ?? [])
         .find((id) => isDeletedWith(vmid, id))
-      return volume === undefined ? [] : [describeUse(user, volume, path)]
+      return volume === undefined ? [] : [describeUse(name, user, volume, path)]
     })
   })
   return found.flat()
@@ -76,10 +76,15 @@ function findStoragePath({ type, value }: PveSection): string {
   return type === 'zfspool' ? formatDatasetPath(value('pool')) : value('path')
 }
 
-function describeUse({ vmid, names: [name] }: ConfiguredGuest, volume: string, path: string | undefined): Obstacle {
+function describeUse(
+  owner: string,
+  { vmid, names: [name] }: ConfiguredGuest,
+  volume: string,
+  path: string | undefined,
+): Obstacle {
   const user = name === undefined ? `guest ${vmid}` : `guest ${vmid} (${name})`
   return {
     what: `${user} needs its volume ${volume}${path === undefined ? '' : ` for ${path}`}`,
-    next: `move that data to a volume of guest ${vmid} alone, or remove it from that guest's configuration`,
+    next: `move that data to a volume of guest ${vmid} alone, or remove it from that guest's configuration; if this commit does that, first deploy it with --without ${owner}`,
   }
 }
