@@ -12,6 +12,7 @@ import {
   type GuestRecovery,
 } from '../../../scripts/lib/hosts/open-work/records.ts'
 import { refuseOpenWork, type ChangingCommand } from '../../../scripts/lib/hosts/open-work/rules.ts'
+import { indexGuestStates } from '../../../scripts/lib/hosts/state/guest-state.ts'
 import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { runRestoreTest } from '../../../scripts/lib/procedures/restore-test/restore-test.ts'
 import { planGuestRestore } from '../../../scripts/lib/deploy/restore/restore-guests.ts'
@@ -111,7 +112,8 @@ const procedures = {
     cluster.recoveries = [{ vmid, node, record }]
     const context = { ...cluster.request, nodes: cluster.nodes, command: 'restore', openWork: listWork(cluster) }
     const guest = target.guestOrder!.find((each) => each.vmid === vmid)!
-    await planGuestRestore(context as unknown as RestoreContext, { guest, node, record }, [])
+    const state = indexGuestStates(inspect(cluster)).get(vmid)
+    await planGuestRestore(context as unknown as RestoreContext, { guest, node, state }, [])
     cluster.byName(name).status = 'running'
     cluster.recoveries = [{ vmid, node, record: { state: 'started' } }]
   },
