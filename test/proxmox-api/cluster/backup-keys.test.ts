@@ -104,6 +104,7 @@ test("a final backup must be encrypted with the lab's key", async ({ bench }) =>
   const run = {
     target,
     secrets,
+    clock: bench.lab.clock,
     commands: { ...commands, run: () => Promise.resolve({ exit: 0, stdout: '', stderr: '' }) },
   }
   const guest = { name: 'wiki', vmid: 110, node: 'pve1' }
