@@ -41,7 +41,7 @@ test('a new guest that does not answer stops the run', () => {
 
 async function checkAndCreateGuests(run: object, withoutSteps: RolloutState): Promise<void> {
   const context = {
-    run: { ...run, progress: {} },
+    run: { target: withoutSteps.target, ...run, progress: {} },
     checks: collectChecks(),
     earlier: [],
     state: { ...withoutSteps, before: {}, rollout: { waves: [] } },
