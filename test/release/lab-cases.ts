@@ -8,6 +8,7 @@ import { brokenLabNames, brokenLabSources } from '../definition/broken-lab.ts'
 import { listMistakeLabs } from '../renderers/mistakes/index.ts'
 import { labValuesToSources } from '../settings/lab-files.ts'
 import { buildSettingCase, listSettingCommits, locateAllSettings } from '../settings/setting-cases.ts'
+import { writeOutDefaultBackups } from './default-backups.ts'
 import { newCases, newLabFiles, newLabKeys } from './intended-differences.ts'
 
 /** File contents by path relative to the lab's folder. */
@@ -58,7 +59,10 @@ export function listLabCases(isWanted: CaseFilter, everyCommand: boolean): reado
   // Many settings share a lab or a change. Such a case is listed once, under its first name.
   const add = (name: string, files: LabFiles, lines: readonly string[], before?: LabFiles) => {
     const key = JSON.stringify([name.split('/')[0], before, files])
-    if (!cases.has(key)) cases.set(key, { kind: 'lab', name, files, lines, ...(before && { before }) })
+    if (cases.has(key)) return
+
+    const committed = before && { before: writeOutDefaultBackups(before) }
+    cases.set(key, { kind: 'lab', name, files: writeOutDefaultBackups(files), lines, ...committed })
   }
   const isSampled = (name: string, oneIn: number) => isWanted(name, pickByName(name, oneIn) === 0)
   // Each line runs in one of `turns` cases.

@@ -34,7 +34,14 @@ export interface HistoryCase {
 }
 
 /** One export from each file of the harness. */
-export const harnessExports = ['renameGuest', 'runHistory', 'createTransport', 'readClusterState', 'runCommandLine']
+export const harnessExports = [
+  'renameGuest',
+  'deployOlderDestruction',
+  'runHistory',
+  'createTransport',
+  'readClusterState',
+  'runCommandLine',
+]
 
 export async function loadHarness(root: string): Promise<Harness> {
   // The copy keeps the original runDeployer.
@@ -165,6 +172,7 @@ async function withRedirectedNodes({ hosts }: HistoryBench, use: () => Promise<v
 const masks: readonly (readonly [RegExp, string])[] = [
   [/\d{4}[-_]\d\d[-_]\d\d[T -]\d\d[:_]\d\d[:_]\d\d(\.\d+)?/g, '<time>'],
   [/--since \S+/g, '--since <time>'],
+  [/(?<="(?:attempts|empty)Since":)\d+/g, '0'],
   [/\d+ (s|min|h) ago/g, '<age> ago'],
   [/\b[0-9a-f]{16}\b/g, '<token>'],
   [/\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g, '<uuid>'],

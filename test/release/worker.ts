@@ -3,8 +3,10 @@ import { createHash } from 'node:crypto'
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
+import { mapValues } from '../../renderers/shared/collections.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { compareObservations, type Difference, type Observations } from './differences.ts'
+import { newHistoryTexts } from './intended-differences.ts'
 import type { LabCase } from './lab-cases.ts'
 import { assertExampleTakeover, assertTakeover, type ExampleTakeoverCase, type TakeoverCase } from './takeover.ts'
 import { loadCommandLine } from './versions.ts'
@@ -52,12 +54,18 @@ async function observeOld(each: ObservedCase): Promise<Observations> {
   return seen
 }
 
+async function observeNow(each: ObservedCase): Promise<Observations> {
+  const seen = await observe(now, each)
+  if (each.kind !== 'history') return seen
+  return mapValues(seen, (text) => newHistoryTexts.reduce((rest, pattern) => rest.replace(pattern, ''), text))
+}
+
 async function runCase(each: ReleaseCase): Promise<CaseResult> {
   if (each.kind === 'takeover') await assertTakeover(await old.harness(), await takeoverHarness(), each)
   else if (each.kind === 'example takeover') await assertExampleTakeover(await old.harness(), await now.harness(), each)
   else {
     const before = await observeOld(each)
-    const { error, ...after } = await observe(now, each)
+    const { error, ...after } = await observeNow(each)
     if (error === undefined) return { differences: compareObservations(each.name, before, after) }
     // What the history did not reach is not a difference.
     const reached = Object.fromEntries(Object.entries(before).filter(([label]) => label in after))
