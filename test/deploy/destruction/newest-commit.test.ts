@@ -1,4 +1,5 @@
 /** Which checkouts may destroy a guest. Uses the real git, and facts instead of hosts. */
+import { utimes } from 'node:fs/promises'
 import * as assert from 'uvu/assert'
 import type { RenderedRevisionToDeploy } from '../../../scripts/lib/bundle/revisions/deploy-target.ts'
 import { openGitRepository } from '../../../scripts/lib/bundle/revisions/git.ts'
@@ -38,10 +39,10 @@ const nodeAt = (commit: string, more: object = {}) =>
   ({ host: 'pve1', pve: {}, generations: [], deployed: { commit, at: '' }, ...more }) as unknown as HostFacts
 
 /** pve2 has no commit, so only pve1 can object. */
-async function askToDestroy(run: object, node: HostFacts): Promise<string> {
+async function askToDestroy(run: object, node: HostFacts, guest: object = {}): Promise<string> {
   const facts = new Map([node, { ...node, host: 'pve2', deployed: null }].map((fact) => [fact.host, fact]))
   const input = { run, facts, state: null } as unknown as PlanInput
-  return (await findReasonToWait(input, 'mail', { node: 'pve1', kind: 'due' })) ?? 'destroyed'
+  return (await findReasonToWait(input, 'mail', { node: 'pve1', kind: 'due', ...guest })) ?? 'destroyed'
 }
 
 /** The node after a run that has recorded its commit there. */
@@ -132,6 +133,49 @@ test('the nodes record a commit that changes no file if it takes "destroy" back'
   await repository.commit(withoutKey)
   assert.is(await isRecorded(nodeAt(start)), true)
   assert.is(await isRecorded(nodeAt(start, { destructions: [{ node: null, record: { name: 'mail' } }] })), false)
+})
+
+/** A clone at the commit that destroys the guest. */
+async function cloneToLaptop(repository: TemporaryRepository) {
+  const node = nodeAt(await repository.commit({ ...withKey, '.gitignore': 'laptop\n' }))
+  const folder = `${repository.folder}/laptop`
+  repository.git('clone', '.', folder)
+  return {
+    folder,
+    git: (...args: readonly string[]) => repository.git('-C', folder, ...args),
+    ask: async (guest?: object) => askToDestroy(await openRun({ ...repository, folder }), node, guest),
+  }
+}
+
+test('a revert that is pushed keeps the guest, although it is neither fetched nor deployed', async ({ repository }) => {
+  const laptop = await cloneToLaptop(repository)
+  assert.is(await laptop.ask(), 'destroyed')
+
+  await repository.commit(withoutKey)
+  assert.match(await laptop.ask(), /origin\/main has commits that this checkout lacks.*git pull/)
+  assert.match(await laptop.ask({ backupStorage: 'nas' }), 'origin/main has commits')
+
+  await repository.commit(withKey)
+  laptop.git('pull', '--ff-only')
+  laptop.git('commit', '--allow-empty', '-m', 'not pushed')
+  assert.is(await laptop.ask(), 'destroyed')
+})
+
+test('if the origin does not answer, a guest without a final backup needs a recent fetch', async ({ repository }) => {
+  const laptop = await cloneToLaptop(repository)
+  const disconnect = () => laptop.git('remote', 'set-url', 'origin', `${laptop.folder}/missing`)
+  disconnect()
+  assert.match(await laptop.ask(), /cannot ask the origin.*git pull/)
+  assert.is(await laptop.ask({ backupStorage: 'nas' }), 'destroyed')
+  assert.throws(() => laptop.git('fetch'))
+  assert.match(await laptop.ask(), 'cannot ask the origin')
+
+  laptop.git('remote', 'set-url', 'origin', repository.folder)
+  laptop.git('pull', '--ff-only')
+  disconnect()
+  assert.is(await laptop.ask(), 'destroyed')
+  await utimes(`${laptop.folder}/.git/FETCH_HEAD`, 0, 0)
+  assert.match(await laptop.ask(), 'cannot ask the origin')
 })
 
 test.run()

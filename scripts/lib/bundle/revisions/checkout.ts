@@ -3,6 +3,7 @@ import { posix } from 'node:path'
 import { getOrCompute } from '../../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../rendering.ts'
 import type { GitRepository } from './git.ts'
+import type { OriginAnswer } from './origin.ts'
 import { tryRenderLabAtGitRevision, type RevisionRenderRequest } from './render-revision.ts'
 
 /**
@@ -40,6 +41,8 @@ export interface Checkout extends DeploymentRefs {
   /** The guests whose file has gained or lost the key "destroy" in any commit that `since` lacks. */
   listChangedDestroyKeys(since: string): Promise<readonly string[]>
   isShallow(): Promise<boolean>
+  /** The only question that needs the network. */
+  askOrigin(branch: string): Promise<OriginAnswer>
   /**
    * Renders the lab at a commit with the running quorate release, so that two commits differ only in their labs. Returns
    * null if this clone cannot render it.
@@ -55,6 +58,7 @@ export function createCheckout(
 ): Checkout {
   // Most nodes are at the same commit.
   const changedKeys = new Map<string, Promise<readonly string[]>>()
+  const originAnswers = new Map<string, Promise<OriginAnswer>>()
   const findChangedKeys = async (since: string) => {
     const files = await git.filesWithChangedLine(since, commit, 'destroy', posix.join(request.labPath, 'guests'))
     return files.map((path) => posix.basename(path, '.yaml'))
@@ -72,6 +76,7 @@ export function createCheckout(
     },
     listChangedDestroyKeys: (since) => getOrCompute(changedKeys, since, () => findChangedKeys(since)),
     isShallow: () => git.isShallow(),
+    askOrigin: (branch) => getOrCompute(originAnswers, branch, () => git.askOrigin(branch)),
     render: (revision) => tryRenderLabAtGitRevision({ ...request, revision }),
   }
 }

@@ -1,10 +1,12 @@
 /** Access to the git repository. This is the only file that imports simple-git. */
 import { realpath } from 'node:fs/promises'
 import { createRequire } from 'node:module'
+import { resolve } from 'node:path'
 import type { SimpleGit } from 'simple-git'
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { getOrCompute } from '../../../../renderers/shared/collections.ts'
+import { askOrigin, type OriginAnswer } from './origin.ts'
 
 export interface GitRepository {
   /** The opened folder relative to the root of the working tree, with "/". Empty at the root. */
@@ -55,6 +57,8 @@ export interface GitRepository {
   hasCommit(commit: string): Promise<boolean>
   /** Lists the refs with these full names, and those below them. */
   branches(...patterns: readonly string[]): Promise<readonly BranchRef[]>
+  /** Asks the remote "origin" for the commit of this branch. */
+  askOrigin(branch: string): Promise<OriginAnswer>
   /** Whether a commit, given by its full hash, is `to` or one of its ancestors. False if the repository lacks either. */
   isAncestor(commit: string, to: string): Promise<boolean>
   /**
@@ -193,6 +197,12 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
     },
     hasCommit: (commit) => getOrCompute(knownCommits, commit, () => hasCommit(git, commit)),
     branches: (...patterns) => listBranches(git, patterns),
+    askOrigin: async (branch) => {
+      const remotes = (await git.raw('remote')).split('\n')
+      if (!remotes.includes('origin')) return { kind: 'answered', commit: null }
+      const fetchHead = (await git.raw('rev-parse', '--git-path', 'FETCH_HEAD')).trim()
+      return await askOrigin(folder, branch, resolve(await realpath(folder), fetchHead))
+    },
     isAncestor: isCachedAncestor,
     isInHistory: cacheHistoryQuery(
       async (commit, to) => (await isCachedAncestor(commit, to)) || (await isSquashed(git, commit, to)),
