@@ -114,7 +114,7 @@ export interface DeployRequest extends HostSelection, LeaseRequest {
   readonly hold?: Omit<UnfinishedDeployment, 'unfinished'> & { readonly rendering: LabRendering }
   /** Relates the hosts' commits to `commit`. Absent outside a repository. */
   readonly checkout?: Checkout
-  /** The hosts that may be taken back from a newer commit, as --at allows. By default, there are none. */
+  /** The hosts that may be rolled back from a newer commit, as --at allows. By default, there are none. */
   readonly mayRollBack?: readonly string[] | 'all'
   /** Called before the first write to a host. Not called if nothing has to be written. */
   onFirstWrite?(): Promise<void>

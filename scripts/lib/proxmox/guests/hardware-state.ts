@@ -25,7 +25,7 @@ export interface GuestHardwareState extends Pick<GuestCreationPlan, 'tool' | 'vm
   readonly node: string
   /** Its creation or restore may not have added its disks yet. */
   readonly isUnfinished: boolean
-  /** A revert takes it back into the lab, so its disks are the lab's, although none is deployed. */
+  /** A revert returns it to the lab, so its disks are the lab's, although none is deployed. */
   readonly isComingBack?: boolean
   readonly actual: GuestLines
   readonly deployed: GuestLines
