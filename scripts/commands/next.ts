@@ -24,21 +24,35 @@ export async function runNextCommand(
   const path = relative(repoRoot, folder).split(sep).join('/')
   const { draft } = parseAndValidateLab(readLabSourceFiles(folder), path, renderers)
   // The argument parser has already rejected any other value.
-  const [what, scope] = positionals as [keyof typeof finders | 'vmid', string?]
-  const free = what === 'vmid' ? [await findFreeVmid(draft, folder)] : finders[what](draft, scope)
+  const [what, scope] = positionals as [keyof typeof finders, string?]
+  const free = await finders[what]({ draft, folder, scope, terminal })
   if (json) printJsonLine(terminal, { format: 1, what, of: scope ?? null, free })
   else terminal.out(`${free.join('\n')}\n`)
   return 0
 }
 
-/** Only this question needs git, which takes time to load. */
-async function findFreeVmid(draft: LabDraft, folder: string): Promise<number> {
-  const { listEarlierVmids } = await import('../lib/bundle/revisions/earlier-destructions.ts')
-  return nextFreeVmid(draft, await listEarlierVmids(folder))
+interface Search {
+  readonly draft: LabDraft
+  readonly folder: string
+  readonly scope: string | undefined
+  readonly terminal: TerminalOutput
 }
 
+/** Not every question needs git, which takes time to load. */
+const loadHistory = () => import('../lib/bundle/revisions/earlier-destructions.ts')
+
 const finders = {
-  address: nextFreeIpPerSubnet,
-  vrid: (draft: LabDraft) => [nextFreeVrrpRouterId(draft)],
-  port: (draft: LabDraft, scope?: string) => [nextFreePort(draft, scope)],
+  async address({ draft, folder, scope, terminal }: Search) {
+    const earlier = await (await loadHistory()).listEarlierAddresses(folder)
+    const free = nextFreeIpPerSubnet(draft, scope, earlier)
+    for (const ip of free.filter((each) => earlier.includes(each)))
+      terminal.note(`warning: only addresses of earlier guests are left; check that none still runs with ${ip}\n`)
+    return free
+  },
+  async vmid({ draft, folder }: Search) {
+    const earlier = await (await loadHistory()).listEarlierVmids(folder)
+    return [nextFreeVmid(draft, earlier)]
+  },
+  vrid: ({ draft }: Search) => [nextFreeVrrpRouterId(draft)],
+  port: ({ draft, scope }: Search) => [nextFreePort(draft, scope)],
 }

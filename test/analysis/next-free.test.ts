@@ -115,4 +115,27 @@ test('next vmid skips every VMID that the lab has had', async () => {
   }
 })
 
+test('next address skips those of earlier guests, unless the subnet has no other', async () => {
+  const repository = await createTemporaryRepository()
+  const lab = join(repository.folder, 'lab')
+  const askAfterRemoving = async (text: string) => {
+    await repository.commit({ 'lab/guests/old.yaml': text })
+    repository.git('rm', '-q', 'lab/guests/old.yaml')
+    const { printed, terminal } = recordingTerminal()
+    await runNextCommand({ lab, json: false, positionals: ['address', 'lan'] }, terminal)
+    return [printed.out, printed.note.includes('none still runs with 192.0.2.1')]
+  }
+  try {
+    await repository.commit({
+      'lab/lab.yaml': 'name: home\nplatform: proxmox\n',
+      'lab/networks.yaml': 'lan: { carrier: physical, subnets: [192.0.2.0/30, "fd00:1::/64"] }\n',
+    })
+    const first = await askAfterRemoving('addresses: { lan: [192.0.2.1/30, "FD00:1:0::5"] }\n')
+    assert.equal(first, ['192.0.2.2\nfd00:1::6\n', false])
+    assert.equal(await askAfterRemoving('{"addresses":{"lan":"192.0.2.2"}}\n'), ['192.0.2.1\nfd00:1::6\n', true])
+  } finally {
+    await repository.remove()
+  }
+})
+
 test.run()

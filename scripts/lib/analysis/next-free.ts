@@ -8,10 +8,14 @@ import type { FailureCode } from '../failure-codes.ts'
 import { filterValues } from '../../../renderers/shared/collections.ts'
 
 /**
- * Returns one free address per subnet of the network, in subnet order and outside reserved ranges. Throws a
- * FailureError if there is none.
+ * Returns one free address per subnet of the network, in subnet order and outside reserved ranges. One of the
+ * `earlier` addresses is returned only if its subnet has no other. Throws a FailureError if there is none.
  */
-export function nextFreeIpPerSubnet(resolved: LabDraft, name: string | undefined): readonly string[] {
+export function nextFreeIpPerSubnet(
+  resolved: LabDraft,
+  name: string | undefined,
+  earlier: readonly string[] = [],
+): readonly string[] {
   const { lab, mentionedAddresses, mentionedRanges } = resolved
   if (name === undefined || !Object.hasOwn(lab.networks, name)) {
     const candidates = Object.keys(filterValues(lab.networks, ({ subnets }) => subnets.length > 0))
@@ -24,7 +28,9 @@ export function nextFreeIpPerSubnet(resolved: LabDraft, name: string | undefined
     const next = 'use the address that your provider assigned to the host, or add "subnets:" in networks.yaml'
     throw nextFreeError('usage', `"${name}" has no subnets, because each of its hosts is in its own subnet`, next)
   }
-  const free = subnets.flatMap((subnet) => nextFreeIpInSubnet(subnet, mentionedAddresses, mentionedRanges) ?? [])
+  const everUsed = new Set([...mentionedAddresses, ...earlier])
+  const findFree = (subnet: string, taken: ReadonlySet<string>) => nextFreeIpInSubnet(subnet, taken, mentionedRanges)
+  const free = subnets.flatMap((subnet) => findFree(subnet, everUsed) ?? findFree(subnet, mentionedAddresses) ?? [])
   if (free.length > 0) return free
   const what = `"${name}" has no free address (${subnets.join(', ')})`
   throw nextFreeError('range-exhausted', what, 'add a subnet to it in networks.yaml')

@@ -1,6 +1,7 @@
 /** Finds in git the guests that the lab has had, and whether they were destroyed. */
 import type { Lab } from '../../../../renderers/renderer.ts'
 import { asMap } from '../../../../renderers/shared/collections.ts'
+import { parseIpAddress } from '../../../../renderers/shared/network/subnet.ts'
 import { parseYaml } from '../../definition/yaml/parse-yaml.ts'
 import { openGitRepository } from './git.ts'
 
@@ -31,11 +32,19 @@ export async function addEarlierDestructions(folder: string, before: Lab, after:
 
 /** Every VMID that a guest's file has had in a commit. That guest may still exist, or a revert may bring it back. */
 export async function listEarlierVmids(folder: string): Promise<readonly number[]> {
-  const git = await openGitRepository(folder)
-  if (git === null || (await git.head()) === null) return []
-
-  const lines = await git.addedLines('guests')
+  const lines = await readEarlierGuestLines(folder)
   return [...lines.matchAll(/\bvmid["']?\s*:\s*(\d+)/g)].map(([, vmid]) => Number(vmid))
+}
+
+/** The same for addresses. */
+export async function listEarlierAddresses(folder: string): Promise<readonly string[]> {
+  const words = (await readEarlierGuestLines(folder)).match(/[\w.:]+/g) ?? []
+  return words.flatMap((word) => parseIpAddress(word)?.ip ?? [])
+}
+
+async function readEarlierGuestLines(folder: string): Promise<string> {
+  const git = await openGitRepository(folder)
+  return git === null || (await git.head()) === null ? '' : await git.addedLines('guests')
 }
 
 /** By VMID, the names of the guests whose files were deleted without "destroy". They may still exist. */
