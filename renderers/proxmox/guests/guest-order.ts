@@ -111,6 +111,7 @@ export function orderGuests(lab: Lab): readonly OrderedGuest[] {
       uses: storageServersByGuest.get(name),
       role: roles.get(name),
       backup: describeBackupJob(lab, host),
+      isBackupOff: host.guest.backup === false || undefined,
     })
     ordered.set(name, guest)
     return [...after, name]

@@ -17,6 +17,8 @@ export interface OrderedGuest {
   readonly uses?: Readonly<Record<string, string>>
   /** Set if hosts of the lab use it as their gateway or name server. */
   readonly role?: 'router' | 'dns'
+  /** Set if it has `backup: false`. */
+  readonly isBackupOff?: true
   /** Absent if no job of the lab backs it up. A backup older than `maxAgeHours` is overdue. */
   readonly backup?: {
     readonly storage: string

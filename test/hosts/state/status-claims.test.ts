@@ -40,12 +40,15 @@ interface Cluster {
   readonly answering?: readonly string[]
   readonly unreachable?: readonly string[]
   readonly more?: Partial<LabDriftStatus>
+  readonly jobsCfg?: string
+  readonly target?: typeof rendering
 }
 
 function createCommands({
   guests = [wiki],
   power = 'running',
   storageCfg = pbs,
+  jobsCfg = '',
   configs = { 'qemu-server/900.conf': 'name: base\ntemplate: 1\n' },
   content = { safe: [] },
 }: Cluster): PveQueryRunner {
@@ -58,6 +61,7 @@ function createCommands({
     if (program !== 'pvesh')
       return Object.entries(configs)
         .map(([file, text]) => `\n==> nodes/pve1/${file}\n${text}`)
+        .concat(`\n==> jobs.cfg\n${jobsCfg}`)
         .join('')
     if (path === '/cluster/resources') return guests
     const listed = content[path.split('/')[4] ?? '']
@@ -89,7 +93,7 @@ async function queryStatus(cluster: Cluster) {
   const nodes = facts.filter(({ host }) => host !== 'wiki')
   const { guests, rebuild, live } = await queryGuestsAndBackups(
     createCommands(cluster),
-    rendering,
+    cluster.target ?? rendering,
     inspection,
     nodes,
     now,
@@ -203,6 +207,22 @@ test('the verdict covers templates and guests outside the lab', async () => {
   assert.match(text, /template on pve1 · no backup found.*\nrebuild: only the lab's own guests/)
   assert.match(text, /no recent backup: 900 base;.*\n.*only inside it: 300;/)
   assert.equal([rebuild?.withoutRecentBackup, rebuild?.backedUpOnlyInLab], [[], []])
+})
+
+test('a guest with "backup: false" is an exception to the verdict, and not a problem', async () => {
+  const file = 'type: lxc\nvmid: 110\nnode: pve1\naddresses: { public: 192.0.2.110 }\ncreate: {}\nbackup: false\n'
+  const { text } = await queryStatus({ target: renderBackupLab({ files: { 'guests/wiki.yaml': file } }).rendering })
+  assert.match(text, /no backup found\nrebuild: every guest has .*, except for those with "backup: false" \(wiki\)\n$/)
+})
+
+test('no job is advised for a guest that has one until it is destroyed', async () => {
+  const cluster = { guests: [wiki, { ...wiki, vmid: 900, type: 'qemu' }], content: { safe: [backup('safe', 3)] } }
+  const jobsCfg = 'vzdump: quorate-leaving-900\n\tstorage safe\n\tvmid 900\n'
+  const { text } = await queryStatus({ ...cluster, jobsCfg })
+  assert.match(text, /lab\n {2}! the job quorate-leaving-900 backs up 900 base until .* no recent backup\n$/)
+
+  const disabled = await queryStatus({ ...cluster, jobsCfg: `${jobsCfg}\tenabled 0\n` })
+  assert.match(disabled.text, 'no recent backup: 900 base; back them up')
 })
 
 test("a stored finding about a late backup is confirmed only by a listing of the job's storage", async () => {

@@ -8,6 +8,7 @@ import type { GuestNameHistory } from '../../bundle/guests/guest-renames.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { kindOf, pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
+import { findActiveLeavingJob } from '../../proxmox/cluster/config/leaving-jobs.ts'
 import { refreshGuestPower } from '../../proxmox/guest-power.ts'
 import { listClusterGuests, type GuestSummary } from '../../proxmox/guests.ts'
 import { describeHaError } from '../../proxmox/ha-states.ts'
@@ -42,6 +43,10 @@ export interface GuestOverview extends GuestState {
   readonly backupState: BackupState
   /** Set if the lab's backup job leaves it out, because it was created empty. */
   readonly areBackupsHeld?: true
+  /** Set if it has `backup: false`. */
+  readonly isBackupOff?: true
+  /** The job that backs it up until it is destroyed. */
+  readonly leavingJob?: string
   /** The mounts and disks in its configuration that backups leave out, in words. Absent if there are none. */
   readonly excludedData?: readonly string[]
   /** The keys that change at the guest's next start. */
@@ -134,14 +139,23 @@ async function findGuests(search: GuestSearch, nodes: readonly HostFacts[]): Pro
   const labGuests = search.guestOrder
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
     .map((guest) => {
-      const { name, vmid, node } = guest
+      const { name, vmid, node, isBackupOff } = guest
       // Standalone nodes can use the same VMID.
       const isReplaced = search.replaced?.some((each) => each.name === name) === true
       const candidates = isReplaced ? [] : listed.filter((each) => each.vmid === vmid)
       const entry = candidates.find(({ row }) => row.node === node) ?? candidates[0]
       const isMissing = nodes.some(({ host }) => host === node) && !clusters.includes(null)
       const state = isMissing ? ('missing' as const) : ('unknown' as const)
-      const row = { vmid, node, state, pending: [], ...entry?.row, name, isInLab: true }
+      const row = {
+        vmid,
+        node,
+        state,
+        pending: [],
+        ...entry?.row,
+        name,
+        isInLab: true,
+        ...(isBackupOff && { isBackupOff }),
+      }
       return { ...guest, row, entry, isListed: entry !== undefined }
     })
   const others = listed.filter((each) => !labGuests.some(({ entry }) => entry === each))
@@ -153,7 +167,7 @@ async function listGuests(search: GuestSearch, node: string): Promise<readonly F
   const listed = await listClusterGuests(commands, node)
   if (listed.length === 0) return []
   const [texts, byNode] = await Promise.all([
-    readPmxcfsFiles(commands, node, listed.map(pmxcfsGuestPath)),
+    readPmxcfsFiles(commands, node, [...listed.map(pmxcfsGuestPath), 'jobs.cfg']),
     mapConcurrently([...groupByKey(listed, (guest) => guest.node)], async ([home, guests]) =>
       facts.has(home) ? await refreshGuestPower(commands, home, guests) : guests,
     ),
@@ -168,6 +182,7 @@ async function listGuests(search: GuestSearch, node: string): Promise<readonly F
   return byNode.flat().map((guest) => {
     const { current, values, pendingKeys, bootedWith } = parseGuestConfig(texts.get(pmxcfsGuestPath(guest)) ?? '')
     const excludedData = listExcludedData(current).map(({ label }) => label)
+    const leavingJob = findActiveLeavingJob(texts.get('jobs.cfg') ?? '', guest.vmid)
     const row: GuestRow = {
       name: values.get('hostname') ?? values.get('name') ?? '',
       vmid: guest.vmid,
@@ -175,6 +190,7 @@ async function listGuests(search: GuestSearch, node: string): Promise<readonly F
       node: guest.node,
       ...(values.get('template') === '1' ? { state: 'template' } : toState(guest)),
       ...(describeHaError(guest) !== null && { hasHaError: true }),
+      ...(leavingJob !== undefined && { leavingJob }),
       ...(excludedData.length > 0 && { excludedData }),
       pending: [...pendingKeys, ...[...bootedWith.keys()].filter((key) => key.startsWith('ipconfig'))],
     }

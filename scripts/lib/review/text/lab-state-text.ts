@@ -273,15 +273,22 @@ function formatRebuildReadiness(
   const describeKey = ({ fingerprint, storage }: (typeof missingKeys)[number]) =>
     `the key ${abbreviateFingerprint(fingerprint)} on ${storage}, which the lab does not install there`
   const lacksKey = (name: string) => missingKeys.some((key) => key.guests.includes(name))
-  const withoutBackup = readiness.withoutRecentBackup.filter((name) => !lacksKey(name))
+  const isOff = (name: string) => guests.some((each) => each.isInLab && each.name === name && each.isBackupOff === true)
+  const lacking = readiness.withoutRecentBackup.filter((name) => !lacksKey(name))
+  const withoutBackup = lacking.filter((name) => !isOff(name))
+  const optedOut = lacking.filter(isOff)
   const problems = [
     ...line(withoutBackup, 'no recent backup', 'set "backup", or check the job in the web interface'),
     ...missingKeys.flatMap((key) => line(key.guests, `the newest backup needs ${describeKey(key)}`, keyHelp(key))),
     ...line(readiness.backedUpOnlyInLab, 'backups only inside the lab', 'keep a copy elsewhere'),
     ...line(readiness.keysOnlyOnNodes, 'backup key not enabled in the lab or not in the repository', installHelp),
   ]
+  const leaving = guests.filter(({ isInLab, leavingJob }) => !isInLab && leavingJob !== undefined)
+  const others = notInLab.filter(
+    ({ vmid, backupState }) => backupState === 'unknown' || !leaving.some((each) => each.vmid === vmid),
+  )
   const selectOthers = (...states: readonly BackupState[]) =>
-    notInLab.filter(({ backupState }) => states.includes(backupState)).map(({ vmid, name }) => `${vmid} ${name}`.trim())
+    others.filter(({ backupState }) => states.includes(backupState)).map(({ vmid, name }) => `${vmid} ${name}`.trim())
   const othersHelp = 'back them up to a storage outside the lab, with a job in the web interface'
   const unknownHelp = 'deploy or enable each storage below, or bring it and its node online'
   const gaps = guests.flatMap(formatExcludedData)
@@ -289,12 +296,14 @@ function formatRebuildReadiness(
     if (problems.length > 0) return 'data could be lost with the nodes'
     if (withUnknownBackups.length > 0) return 'unknown, because not all backups can be listed'
     const who = notInLab.length > 0 ? "only the lab's own guests are known to have" : 'every guest has'
-    return `${who} a recent backup outside the lab${gaps.length > 0 ? ', but some data has none' : ''}`
+    const exception = optedOut.length > 0 ? `, except for those with "backup: false" (${optedOut.join(', ')})` : ''
+    return `${who} a recent backup outside the lab${exception}${gaps.length > 0 ? ', but some data has none' : ''}`
   }
   return [
     `rebuild: ${findVerdict()}`,
     ...problems,
     ...gaps,
+    ...leaving.flatMap(formatLeavingGuest),
     ...line(selectOthers('none', 'not-recent'), 'not in the lab, and no recent backup', othersHelp),
     ...line(selectOthers('only-in-lab'), 'not in the lab, and backups only inside it', othersHelp),
     ...line([...withUnknownBackups, ...selectOthers('unknown')], 'backups unknown', unknownHelp),
@@ -303,6 +312,12 @@ function formatRebuildReadiness(
       .filter((key) => key.guests.length === 0)
       .map((key) => sanitizeForDisplay(`  older backups need ${describeKey(key)}`)),
   ]
+}
+
+function formatLeavingGuest({ name, vmid, backupState, leavingJob }: GuestOverview): readonly string[] {
+  if (backupState === 'recent' || backupState === 'unknown') return []
+  const lack = backupState === 'only-in-lab' ? 'only inside the lab' : 'but it has no recent backup'
+  return [sanitizeForDisplay(`  ! the job ${leavingJob} backs up ${vmid} ${name} until it is destroyed, ${lack}`)]
 }
 
 /** A guest without any backup is listed as such. */

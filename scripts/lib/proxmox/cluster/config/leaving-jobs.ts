@@ -5,7 +5,7 @@
  */
 import { splitPveSectionConfig, type PveSection } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { pveSectionConfigFormat } from '../../../bundle/entries/pve-formats.ts'
-import { parseBackupJobs } from './backup-coverage.ts'
+import { coversGuest, parseBackupJobs } from './backup-coverage.ts'
 
 const idPrefix = 'quorate-leaving-'
 
@@ -17,6 +17,11 @@ export function isLeavingJob({ id }: Pick<PveSection, 'id'>): boolean {
 export function listVmidsWithLeavingJob(jobsCfg: string): readonly number[] {
   const jobs = parseBackupJobs(jobsCfg).filter(isLeavingJob)
   return jobs.map(({ id }) => Number(id.slice(idPrefix.length)))
+}
+
+/** Returns the ID of the guest's job, unless that is missing or disabled. */
+export function findActiveLeavingJob(jobsCfg: string, vmid: number): string | undefined {
+  return parseBackupJobs(jobsCfg).find((job) => job.id === `${idPrefix}${vmid}` && coversGuest(job, { vmid }))?.id
 }
 
 /** Returns jobs.cfg with a copy of `job` for this guest alone, which replaces an earlier copy. */
