@@ -44,6 +44,13 @@ test('a new container joins the daily job', async () => {
   assert.equal(await listJobs(), ['quorate-daily 110'])
 })
 
+test('the job still has it after a reboot of the node', async () => {
+  await nodes.twin.powerOff('pve1')
+  await nodes.twin.powerOn('pve1')
+  await nodes.until('pve1', 'pct exec 110 -- true', 180)
+  assert.equal(await listJobs(), ['quorate-daily 110'])
+})
+
 test('status names the mounts that vzdump has left out', async () => {
   await sh('pct stop 110; pct set 110 --mp5 local-zfs:1,mp=/cache; pct start 110')
   const log = await sh('vzdump 110 --storage safe --mode stop --compress zstd --bwlimit 0 2>&1')
