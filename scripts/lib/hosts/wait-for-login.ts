@@ -19,6 +19,8 @@ interface LoginWait {
   readonly seconds: number
   /** Set for a new VM, because cloud-init may install the keys after sshd has started. */
   readonly awaitsKeys?: boolean
+  /** Runs each time that the guest refuses the deployer's keys. */
+  readonly onRefusal?: () => Promise<void>
 }
 
 export interface LoginProblem {
@@ -43,7 +45,7 @@ const graceSeconds = 20
 /** Returns null once the login works. Gives up early on an error that more time cannot fix. */
 export async function waitForLogin(context: LoginContext, host: string, wait: LoginWait): Promise<LoginProblem | null> {
   const { session, clock, keepLease } = context
-  const { seconds, awaitsKeys = false } = wait
+  const { seconds, awaitsKeys = false, onRefusal } = wait
   const deadlineIn = (duration: number) => clock.now() + duration * 1000 * timeoutFactor(session, host)
   const end = deadlineIn(seconds)
   let deadline = end
@@ -58,6 +60,7 @@ export async function waitForLogin(context: LoginContext, host: string, wait: Lo
       // sshd throttles a client whose logins have failed (PerSourcePenalties), which would hide the cause.
       if (last !== null && error.failure.code === 'ssh-throttled' && lastingCodes.includes(last.failure.code))
         return last
+      if (['ssh-login-refused', 'ssh-too-many-keys'].includes(error.failure.code)) await onRefusal?.()
       const isLasting = !awaitsKeys && lastingCodes.includes(error.failure.code)
       deadline = isLasting ? Math.min(deadline, deadlineIn(graceSeconds)) : end
       return (last = error)

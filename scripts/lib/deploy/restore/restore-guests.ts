@@ -221,9 +221,9 @@ function refuseOtherGuest(
   })
 }
 
-function planStart(restore: GuestRestore, { destruction }: GuestWhereabouts): readonly RestoreOperation[] {
+function planStart(restore: GuestRestore, { destruction, state }: GuestWhereabouts): readonly RestoreOperation[] {
   const references = destruction === undefined ? [] : [restoreReferences(restore, destruction)]
-  return [...references, startGuest(restore)]
+  return [...references, startGuest(restore, destruction !== undefined || state?.kind === 'returning')]
 }
 
 function refuseUnreachableNode({ nodes }: RestoreContext, found: GuestWhereabouts, node: string): void {

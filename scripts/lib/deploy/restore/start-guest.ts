@@ -9,7 +9,7 @@ import { refused } from '../../failure.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import { markGuestsAsCreated, writeVendorFiles } from '../../hosts/client/proxmox-guests.ts'
 import { configureRestoredGuest, writeRecoveryRecords } from '../../hosts/client/recovery.ts'
-import { waitForLogin } from '../../hosts/wait-for-login.ts'
+import { waitForLogin, type LoginProblem } from '../../hosts/wait-for-login.ts'
 import { describeMissingDisks, listBindMounts } from '../../proxmox/restore-command.ts'
 import { kindOf, isNamedAs } from '../../proxmox/guest-kinds.ts'
 import { queryGuestPower } from '../../proxmox/guest-power.ts'
@@ -19,6 +19,7 @@ import { readPveConfigFiles } from '../../proxmox/cluster/config/config-files.ts
 import { listNodeStorages } from '../../proxmox/storages.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { refuseUnavailableDevices } from '../refusals/node-resources.ts'
+import { authorizeNodeKeys } from '../../proxmox/guests/authorize-keys.ts'
 import { findAnsweringAddresses } from '../../proxmox/guests/needs/addresses.ts'
 import { queryNodeDevices } from '../../proxmox/guests/passthrough/node-devices.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
@@ -28,6 +29,7 @@ import type { RestoreContext } from './request.ts'
 import { listSurvivingSharedDisks } from './restore-volumes.ts'
 
 const bootSeconds = 300
+const agentSeconds = 120
 const pingSeconds = 2
 const hasDataScript = 'path=${QUORATE_ROOT-}$1; [ -e "$path" ] && [ -n "$(ls -A "$path" | head -n 1)" ]'
 
@@ -79,7 +81,8 @@ export function completeConfig({ guest, config, record }: GuestRestore): Restore
   }
 }
 
-export function startGuest(restore: GuestRestore): RestoreOperation {
+/** `isReturning` is set for a guest that quorate has destroyed. */
+export function startGuest(restore: GuestRestore, isReturning: boolean): RestoreOperation {
   const { guest, config, record } = restore
   const { name, node, vmid } = guest
   return {
@@ -100,6 +103,7 @@ export function startGuest(restore: GuestRestore): RestoreOperation {
       context.reportProgress(name, `starting on ${node}`)
       if (!isRunning && !isTemplate) await new Cluster(context, node).start(guest, `starting ${name}`)
       await waitUntilUsable(context, guest)
+      if (isReturning && !isTemplate) await renewKeysOfCreatedGuest(context, restore)
       if (record.pausesHa === true) await new Cluster(context, node).setHaState(vmid, 'started', { isRestore: true })
       await writeRecoveryRecords(session, node, [[vmid, { ...record, state: 'started' }]])
     },
@@ -148,10 +152,11 @@ function formatOptions(config: readonly GuestConfigSetting[], keys: readonly str
 }
 
 /** Logs in only if the lab has files for the guest. A storage that stays offline stops only the guests that use it. */
-async function waitUntilUsable(context: RestoreContext, { name, node, serves = [] }: OrderedGuest): Promise<void> {
-  const { session, commands, clock, target } = context
+async function waitUntilUsable(context: RestoreContext, guest: OrderedGuest): Promise<void> {
+  const { commands, clock, target } = context
+  const { name, node, serves = [] } = guest
   const hasFiles = target.hosts[name]?.parts.length !== 0
-  const problem = hasFiles ? await waitForLogin({ session, clock }, name, { seconds: bootSeconds }) : null
+  const problem = hasFiles ? await logInOrAuthorize(context, guest) : null
   if (problem !== null) {
     const next =
       problem.next === null
@@ -163,4 +168,40 @@ async function waitUntilUsable(context: RestoreContext, { name, node, serves = [
   const findInactive = async () =>
     (await listNodeStorages(commands, node)).find(({ id, isActive }) => serves.includes(id) && !isActive)?.id ?? null
   await waitUntilClear({ commands, clock }, `the storages that ${name} serves`, bootSeconds, findInactive, [name])
+}
+
+async function logInOrAuthorize(context: RestoreContext, guest: OrderedGuest): Promise<LoginProblem | null> {
+  const { session, clock, target } = context
+  const { name, node } = guest
+  // Undefined until the first attempt. A VM's agent may start after its sshd.
+  let keyError: string | null | undefined
+  const onRefusal = async () => {
+    if (keyError !== null) keyError = await authorizeNodeKeys(context, target, guest)
+  }
+
+  const problem = await waitForLogin({ session, clock }, name, { seconds: bootSeconds, onRefusal })
+  if (problem === null || typeof keyError !== 'string') return problem
+  return {
+    what: `${problem.what}; it has the SSH keys of its backup, and ${node} cannot add its own: ${keyError}`,
+    next: `log in with an earlier key or on its console, and authorize the deployer's key`,
+  }
+}
+
+/** A login shows only that this run's key works, and a guest without files has none. A later run may use another key. */
+async function renewKeysOfCreatedGuest(context: RestoreContext, { guest, config }: GuestRestore): Promise<void> {
+  const { target, report } = context
+  const { name, node, tool } = guest
+  const plan = target.guests?.[name]
+  if (plan === undefined || plan.unmanaged === true || plan.existing === true) return
+  if (tool === 'qm' && !config.some(({ key, value }) => key === 'agent' && /(?:^|enabled=)1/.test(value))) return
+
+  const isBooting = tool === 'qm' && target.hosts[name]?.parts.length === 0
+  const authorize = () => authorizeNodeKeys(context, target, guest)
+  const error = isBooting
+    ? await waitUntilClear(context, `the guest agent of ${name}`, agentSeconds, authorize, [name])
+    : await authorize()
+  if (error === null) return
+
+  const detail = `${name} accepts only the SSH keys in its backup, because ${node} cannot add its own: ${error}`
+  report({ kind: 'warning', detail })
 }
