@@ -1,4 +1,6 @@
 /** A revert brings a container and a VM back, although their disks and their storages have changed. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
@@ -85,6 +87,32 @@ test('a container returns with an address on a bridge that the same commit adds'
   await user.quorate('deploy --apply --adopt')
   assert.is(await onNode('pct exec 110 -- cat /srv/note'), 'written')
   await nodes.until('pve1', 'ping -c 1 -W 1 198.51.100.110', 60)
+})
+
+test('a container returns after the deployer has got a new key, and into a job that keeps less', async () => {
+  const addresses = { lan: '192.0.2.110', back: '198.51.100.110' }
+  await onNode('vzdump 110 --storage vault --remove 0')
+  user.commit({ 'guests/db.yaml': db({ addresses, destroy: 'db' }) })
+  await user.quorate('deploy --apply')
+
+  user.shell('rm ~/identity; ssh-keygen -q -t ed25519 -N "" -f ~/identity')
+  const key = readFileSync(join(user.lab, '../../identity.pub'), 'utf8').trim()
+  await onNode(`echo '${key}' >>/root/.ssh/authorized_keys`)
+  const service = JSON.parse(storagesFile('vault', 'fresh', 'bulk')['services/proxmox.yaml']) as object
+  user.commit({
+    'services/proxmox.yaml': JSON.stringify({ ...service, backups: { storage: 'vault', keep: { days: 1 } } }),
+    'services/hosts.yaml': 'network: lan\nhosts: [db]\n',
+    'guests/db.yaml': db({ addresses }),
+  })
+  await user.deploy('--adopt')
+
+  await onNode(`pct exec 110 -- grep -qxF '${key}' /root/.ssh/authorized_keys`)
+  const listing = 'pvesh get /nodes/pve1/storage/vault/content --vmid 110 --output-format json'
+  const backups = JSON.parse(await onNode(listing)) as { readonly protected?: number }[]
+  assert.equal(
+    backups.map((each) => Number(each.protected)),
+    [1, 1, 1, 1, 1, 1],
+  )
 })
 
 test.after(() => nodes.twin.close())

@@ -1,4 +1,4 @@
-/** Whether a guest with a record of "destroy" may join a backup job that would prune its backups. */
+/** Whether a guest with a record of "destroy" may join a backup job that would prune its unprotected backups. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { excuseReturn } from '../../../scripts/lib/deploy/refusals/returning-backups.ts'

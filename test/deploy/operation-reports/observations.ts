@@ -190,8 +190,10 @@ export const observations: Readonly<Record<string, Observation>> = {
       ofGuest(({ name }) => [name])(root, guest).length > 0 ? [] : ['destroyed', ...listFinalBackups(root, guest)],
     names: 'added',
   },
+  'protect-backups': { observe: (root) => onEachHost(root, (folder) => list(folder, 'run/protected')) },
   'restore-guest': {
-    observe: (root, guest) => ofGuest(() => listFinalBackups(root, guest))(root, guest),
+    // Its earlier backups may be protected too.
+    observe: (root, guest) => ofGuest(() => listFinalBackups(root, guest).toSorted().slice(-1))(root, guest),
     names: 'added',
   },
 }

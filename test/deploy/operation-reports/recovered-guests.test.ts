@@ -56,8 +56,14 @@ test('a destruction and its revert are reported with the final backup', () =>
     const record = bench.readRecord()
     assert.equal(destroyed, { wiki: { vmid: 110, backup: record?.backup } })
 
+    // As if it had had no job, so that its earlier backup is a manual one.
+    bench.write('pve1', 'etc/pve/quorate/destroyed/110', `${JSON.stringify({ ...record, pruning: [] })}\n`)
     await bench.commit(withWiki())
-    await checkReports(deployCommand(bench), { 'restore-guest:wiki': 'done', 'finish-recovery:wiki': 'done' })
+    await checkReports(deployCommand(bench), {
+      'protect-backups:wiki on safe': 'done',
+      'restore-guest:wiki': 'done',
+      'finish-recovery:wiki': 'done',
+    })
 
     // As after a restore by hand.
     bench.write('pve1', 'etc/pve/quorate/destroyed/110', `${JSON.stringify(record)}\n`)

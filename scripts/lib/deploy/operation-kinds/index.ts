@@ -17,6 +17,7 @@ import { finishedRelocations, relocations } from './relocations.ts'
 import { subordinateIds, vendorFiles } from './guest-prerequisites.ts'
 import { guestSpace } from './guest-space.ts'
 import { destructions, returningGuests } from './destructions.ts'
+import { earlierBackups } from './earlier-backups.ts'
 import { leavingJobs } from './leaving-jobs.ts'
 
 /** Every kind of change that `deploy` makes outside a step. Operations with the same timing run in this order. */
@@ -25,6 +26,7 @@ export const operationKinds: readonly OperationKind[] = [
   aptSources,
   packages,
   subordinateIds,
+  earlierBackups,
   returningGuests,
   detachedDisks,
   relocations,

@@ -55,6 +55,12 @@ export function excuseReturn(
   return mayHaveMoved ? unproven : change
 }
 
+/** Whether it comes back from its final backup, which no backup job may stand in the way of. Pure. */
+export function isReturningWithData(guest: FormerlyDestroyedGuest, facts: LabFacts): boolean {
+  const { stage, record } = guest.destruction
+  return record.backup !== undefined && stage !== 'recreated' && isComingBack(guest, facts)
+}
+
 /** A record stays when its guest is back in the lab. */
 function isComingBack({ guest, state, destruction: { stage, record } }: FormerlyDestroyedGuest, facts: LabFacts) {
   if (stage === 'not-begun' || stage === 'called-off') return !isInDeployedLab(facts, guest.name)

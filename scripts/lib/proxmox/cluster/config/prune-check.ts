@@ -26,10 +26,21 @@ export interface PruningPlan {
   /** The nodes that share its /etc/pve. */
   readonly nodes: readonly string[]
   readonly checks: readonly PruneCheck[]
+  readonly protections: readonly BackupProtection[]
   /** The lab's jobs that this run takes away from their place. */
   readonly leaving: readonly FormerJob[]
   /** What the nodes have stored about the jobs that did so earlier. */
   readonly formerJobs: readonly FormerJob[]
+}
+
+/** The earlier backups of a returning guest that its job would prune. They are protected, so that it can join that job. */
+export interface BackupProtection {
+  readonly vmid: string
+  readonly job: string
+  /** As the nodes have it before the run. */
+  readonly storage: PveSection
+  readonly nodes: readonly string[]
+  readonly volumes: readonly string[]
 }
 
 export interface PruneCheck {
