@@ -54,7 +54,7 @@ async function queryJson(commands: PveQueryRunner, node: string, path: string, a
   return parseJson(node, await queryOrFail(commands, node, argv, `pvesh get ${path}`))
 }
 
-function parseJson(node: string, json: string): unknown {
+export function parseJson(node: string, json: string): unknown {
   try {
     return JSON.parse(json)
   } catch (error) {

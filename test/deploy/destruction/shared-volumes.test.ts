@@ -73,7 +73,7 @@ test('a path in a snapshot or in a pending change counts too', () => {
     assert.is(listReasons(`\n${section}\nmp0: /srv/hdd/subvol-210-disk-1,mp=/a`).length, 1, section)
 })
 
-test('a path beside or above the volumes, or in a copy of one, is no use of them', () => {
+test('a path beside or above the volumes, or in a copy of one, does not count as using them', () => {
   const paths = ['/rpool/data', '/srv/hdd/subvol-2100-disk-0', '/hdd/subvol-210-disk-0', '/copy/subvol-210-disk-0']
   for (const path of [...paths, '/var/lib/files/images/21/a', '/mnt/pve/share/210/a'])
     assert.equal(listReasons(`mp0: ${path},mp=/a`), [], path)

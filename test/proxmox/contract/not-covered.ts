@@ -23,6 +23,7 @@ export const filesNotCovered: Readonly<Record<string, string>> = {
   'priv/ceph/*.*': 'ceph-storage.test.ts compares the key files with those of Proxmox VE',
   'priv/storage': 'backup-server.test.ts lets the real storage plugin use the passwords and keys',
   'priv/storage/*': 'backup-server.test.ts lets the real storage plugin use the passwords and keys',
+  'priv/zfs/*_id_rsa': 'the nodes have no server for ZFS over iSCSI',
   'ha/groups.cfg': 'only Proxmox VE 8 writes it',
   'ha/crm_commands': inDowntimeStory,
   'priv/known_hosts': 'only Proxmox VE before 8.2 writes it',

@@ -2,9 +2,9 @@
 import type { DeploymentRun } from '../../engine/run.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
+import { findDependentSnapshots } from '../../proxmox/guests/backup/dependent-snapshots.ts'
 import { describeOmission, listContainerVolumes, type BackupGap } from '../../proxmox/guests/backup/omitted-files.ts'
 import { scanVolume } from '../../proxmox/guests/backup/scan-volume.ts'
-import { listZfsDescendants } from '../../proxmox/guests/backup/zfs-descendants.ts'
 import { listDisks } from '../../proxmox/restore-command.ts'
 import type { StorageConfig } from '../../proxmox/storages.ts'
 import { listOwnVolumes, type DoomedGuest } from './doomed-guest.ts'
@@ -26,7 +26,9 @@ export async function surveyBackupContents(
   sections: StorageConfig,
   isOnServer: boolean,
 ): Promise<BackupContents> {
-  const gaps = [...listConfiguredGaps(guest), ...(await findZfsGaps(run, guest, sections))]
+  const known = [...guest.config.snapshots.keys()]
+  const snapshots = await findDependentSnapshots(run.commands, guest.node, listOwnVolumes(guest), sections, known)
+  const gaps = [...listConfiguredGaps(guest), ...snapshots]
   if (guest.tool === 'qm') return { gaps, limitedBytes: sumDiskSizes(guest) }
 
   const files = await surveyContainerFiles(run, guest, isOnServer)
@@ -45,18 +47,6 @@ function listConfiguredGaps(guest: DoomedGuest): readonly BackupGap[] {
     ...(values.has('vmstate') ? ['the memory of the hibernated VM'] : []),
   ]
   return missing.map((what) => ({ what, next: includeOrDelete }))
-}
-
-async function findZfsGaps(
-  { commands }: Run,
-  guest: DoomedGuest,
-  sections: StorageConfig,
-): Promise<readonly BackupGap[]> {
-  const { node, config } = guest
-  const names = await listZfsDescendants(commands, node, listOwnVolumes(guest), sections, [...config.snapshots.keys()])
-
-  const next = `on ${node}, save what you need with "zfs send", delete it with "zfs destroy", and keep any snapshot tool away from those volumes`
-  return names.map((name) => ({ what: `the ZFS ${name.includes('@') ? 'snapshot' : 'dataset'} ${name}`, next }))
 }
 
 /** QEMU counts the blocks that were never written, too (block/block-copy.c). */

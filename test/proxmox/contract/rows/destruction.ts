@@ -2,6 +2,7 @@ import { shippedDoubles, type ContractSection } from '../row.ts'
 
 const json = '--output-format json'
 const users = 'cat "$pve/user.cfg"'
+const qcow2 = 'disks:803/vm-803-disk-0.qcow2'
 const grant = 'pvesh set /access/acl --path /vms/801'
 
 export const destruction: ContractSection = {
@@ -71,6 +72,17 @@ export const destruction: ContractSection = {
         'for flag in 1 0; do pvesh set "/nodes/pve1/storage/local/content/$(backup_of 801)" --protected $flag; done',
       call: 'pvesm free "$(backup_of 801)"',
       effect: ['backup_of 801; echo listed', /^listed$/m],
+      doubles: ['simulated'],
+    },
+    {
+      title: 'pvesm path names a qcow2 image, and qemu-img lists the snapshots in it',
+      given: `file=$(pvesm path ${qcow2}); mkdir -p "\${file%/*}"
+        qemu-img create -q -f qcow2 "$file" 1M; qemu-img snapshot -c by-hand "$file"`,
+      call: `pvesm path ${qcow2}`,
+      effect: [
+        `file=$(pvesm path ${qcow2}); qemu-img info -U -f qcow2 --output json "$file"; rm "$file"`,
+        /"snapshots": \[[^\]]*"name": "by-hand"/,
+      ],
       doubles: ['simulated'],
     },
     {

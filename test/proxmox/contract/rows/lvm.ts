@@ -1,4 +1,4 @@
-/** The calls of LVM's programs that quorate makes or advises. No test double implements them, so they run only in test:vm. */
+/** The calls of LVM's programs that quorate makes or advises. They run only in test:vm. */
 import type { ContractSection } from '../row.ts'
 
 const thinPools =
@@ -45,6 +45,21 @@ export const lvm: ContractSection = {
       title: 'lvchange -ay activates a thin pool, also after lvconvert --repair',
       call: 'lvconvert --repair pve/data && lvchange -ay pve/data',
       effect: [thinPools, /^ {2}pve\/data:0\.\d\d:/],
+      doubles: [],
+    },
+    {
+      title: 'lvs names the origin of a snapshot, and the pool of a thin one',
+      given: `lvchange -ay pve/disk; lvcreate --snapshot --name thin pve/disk
+        lvcreate --snapshot --size 4M --name thick pve/disk`,
+      call: 'lvm lvs --noheadings --separator : -o lv_name,lv_attr,origin,pool_lv pve',
+      stdout: /^ {2}disk:[^:]+::data\n {2}thick:s[^:]+:disk:.*\n {2}thin:V[^:]+:disk:data$/m,
+      doubles: [],
+    },
+    {
+      title: 'lvremove -f removes the snapshots of a volume, except the thin ones',
+      given: 'udevadm settle',
+      call: 'lvremove -f pve/disk',
+      effect: ["lvs --noheadings -o lv_name pve | grep -o 'thi.*[kn]'", /^thin\n$/],
       doubles: [],
     },
   ],
