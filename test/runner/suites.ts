@@ -27,6 +27,7 @@ export const oneNodeFiles: readonly string[] = [
   'broken-services',
   'ceph-storage',
   'final-backup',
+  'final-backup-server',
   'guest-access',
   'guest-changes',
   'guest-dependencies',

@@ -16,6 +16,8 @@ const storageCfg = `zfspool: tank
 \tpool tank/guests
 
 pbs: vault
+\tserver backup.example.com
+\tdatastore main
 \tcontent backup
 
 dir: fast
@@ -43,6 +45,7 @@ async function startNode() {
   symlinkSync(host.root, join(host.root, 'lab/host'))
   host.write('etc/pve/.version', '')
   host.write('etc/pve/storage.cfg', storageCfg)
+  host.write('etc/pve/priv/storage/vault.pw', 'the password\n')
 
   const execute = ([program = '', ...args]: readonly string[]) => {
     const env = { PATH: `${host.root}/bin:${simulatedProgramsFolder}:/usr/bin:/bin`, QUORATE_ROOT: host.root }
@@ -66,6 +69,7 @@ async function startNode() {
       clock,
       target: { hosts: {} },
       keepLease: async () => {},
+      report: () => {},
       ...more,
     }) as unknown as LockedRun
 

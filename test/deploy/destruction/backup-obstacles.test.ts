@@ -5,6 +5,7 @@ import { renderGuestLab } from '../../deployment/labs/guest-lab.ts'
 import { container, vm, withBackupNode } from './backup-node.ts'
 
 const largeVm = (size: string) => vm.replace('1G', size)
+const onServer = { backupStorage: 'vault' }
 const minutes = (count: number) => ({ stopAt: count * 60_000 })
 
 test('a backup that would outlast a command or the run is refused, unless the limit is or will be high enough', () =>
@@ -23,6 +24,16 @@ test('a backup that would outlast a command or the run is refused, unless the li
     assert.is(await node.findObstacles(largeVm('500G'), {}, minutes(285)), '')
   }))
 
+test('a backup on a server also needs the time to read it back, which is a command of its own', () =>
+  withBackupNode(async (node) => {
+    assert.is(await node.findObstacles(largeVm('100G'), {}, minutes(285)), '')
+    assert.match(
+      await node.findObstacles(largeVm('100G'), onServer, minutes(285)),
+      'reading it back would need 340 minutes',
+    )
+    assert.is(await node.findObstacles(largeVm('400G'), onServer), '')
+  }))
+
 test("a container's duration depends on its files, and not on the size of its disk", () =>
   withBackupNode(async (node) => {
     const config = container.replace('1G', '2T')
@@ -30,6 +41,7 @@ test("a container's duration depends on its files, and not on the size of its di
     assert.is(await node.findObstacles(config, {}, minutes(1)), '')
     node.sh('head -c 300000 /dev/urandom >"$(pvesm path fast:vm-130-disk-0)/data"')
     assert.match(await node.findObstacles(config, {}, minutes(1)), 'would need 4 minutes')
+    assert.match(await node.findObstacles(config, onServer, minutes(1)), 'reading it back would need 4 minutes')
   }))
 
 test('a guest that has as many protected backups as its storage allows is refused', () =>

@@ -3,12 +3,13 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { createFinalBackup, secureFinalBackup } from '../../../scripts/lib/deploy/destruction/final-backup.ts'
 import { backUpGuest } from '../../../scripts/lib/proxmox/guests/back-up-guest.ts'
+import { simulatedProgramsFolder } from '../../../scripts/lib/simulator/lab.ts'
 import { assertRefused, expectFailure } from '../../tools/assert-refused.ts'
-import { container, withBackupNode, type BackupNode } from './backup-node.ts'
+import { container, vm, withBackupNode, type BackupNode } from './backup-node.ts'
 
-async function backUp(node: BackupNode) {
-  const guest = node.createGuest(container)
-  const volume = await createFinalBackup(node.createRun(), guest, 'safe')
+async function backUp(node: BackupNode, storage = 'safe', config = container) {
+  const guest = node.createGuest(config)
+  const volume = await createFinalBackup(node.createRun(), guest, storage)
   return (run: object = {}) => secureFinalBackup(node.createRun(run), guest, volume)
 }
 
@@ -27,7 +28,7 @@ for (const [place, retain] of [
       assert.is(node.sh('ls run/backups | wc -l'), '3')
     }))
 
-test('vzdump is told not to prune, whatever it makes of the retention', () =>
+test('vzdump runs with pruning turned off, regardless of the retention settings', () =>
   withBackupNode(async (node) => {
     node.write('bin/vzdump', '#!/bin/sh\necho "$*" >called; exit 1\n', 0o755)
     await expectFailure(backUp(node))
@@ -54,6 +55,44 @@ test('a backup is unusable if it cannot be written to the disk, or if its end is
       await assertRefused(secure(), 'backup-unusable', [named])
       assert.is(node.sh('find run/backups run/protected -type f'), '')
     }
+  }))
+
+test('a backup on a server is unusable if its data cannot be read back, and stays there without protection', () =>
+  withBackupNode(async (node) => {
+    for (const [config, archive] of [
+      [container, 'root.pxar.didx'],
+      [vm, 'drive-scsi0.img.fidx'],
+    ] as const) {
+      const secure = await backUp(node, 'vault', config)
+      node.sh('truncate -s -1 run/backups/*')
+      await assertRefused(secure(), 'backup-unusable', [`${archive} of vault:`, 'wrong CRC checksum'])
+      assert.is(node.sh('ls run/backups | wc -l; ls run/protected'), '1')
+      node.sh('rm run/backups/* etc/pve/nodes/host/*/130.conf')
+    }
+  }))
+
+test("every archive is read back with the storage's settings, key and limit, even if the node would split archives", () =>
+  withBackupNode(async (node) => {
+    const settings =
+      'server 2001:db8::1\nport 8008\ndatastore main\nnamespace lab/a\nusername pve@pbs!nodes\nfingerprint ab:cd'
+    node.write('etc/pve/storage.cfg', `pbs: vault\n${settings.replaceAll(/^/gm, '\t')}\n`)
+    node.write('etc/pve/priv/storage/vault.enc', '{}')
+    node.write('etc/vzdump.conf', 'pbs-change-detection-mode: metadata\n')
+    const record = 'echo "$PBS_PASSWORD $PBS_FINGERPRINT $*" | cut -d " " -f 1-4,6- >>calls'
+    const client = `#!/bin/sh\n${record}; exec '${simulatedProgramsFolder}/proxmox-backup-client' "$@"\n`
+    node.write('bin/proxmox-backup-client', client, 0o755)
+    const secure = await backUp(node, 'vault')
+    await secure()
+
+    const key = `--crypt-mode encrypt --keyfile ${node.root}/etc/pve/priv/storage/vault.enc`
+    const options = `--repository pve@pbs!nodes@[2001:db8::1]:8008:main --ns lab/a --rate 10485760 ${key}`
+    assert.equal(
+      node.sh('cat calls').split('\n'),
+      ['index.json', 'pct.conf.blob', 'root.pxar.didx'].map(
+        (name) => `the password ab:cd restore ${name} - ${options}`,
+      ),
+    )
+    assert.is(node.sh('ls run/protected | wc -l'), '1')
   }))
 
 test('a backup is unusable if its log says that a file was skipped', () =>

@@ -10,6 +10,7 @@ export const callsNotCovered: Readonly<Record<string, string>> = {
   'proxmox-boot-tool kernel unpin': noBootLoader,
   'proxmox-boot-tool refresh': noBootLoader,
   'pvesh get /cluster/ha/groups': 'only Proxmox VE 8 answers it',
+  'proxmox-backup-client restore': 'the nodes have only a test double of it; see backup-server.test.ts',
   'lxc-stop': inDowntimeStory,
   'pvesr run': 'downtime.test.ts and destroy-guests.test.ts run it on jobs that have replicas',
 }

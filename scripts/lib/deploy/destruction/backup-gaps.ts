@@ -11,8 +11,8 @@ import { listOwnVolumes, type DoomedGuest } from './doomed-guest.ts'
 
 export interface BackupContents {
   readonly gaps: readonly BackupGap[]
-  /** What the bandwidth limit applies to, at least. */
-  readonly limitedBytes: number
+  /** Before compression: the size of a VM's disks, or the minimum size of a container's files. */
+  readonly bytes: number
 }
 
 type Run = Pick<DeploymentRun, 'session'> & HostCommands
@@ -29,7 +29,7 @@ export async function surveyBackupContents(
   const known = [...guest.config.snapshots.keys()]
   const snapshots = await findDependentSnapshots(run.commands, guest.node, listOwnVolumes(guest), sections, known)
   const gaps = [...listConfiguredGaps(guest), ...snapshots]
-  if (guest.tool === 'qm') return { gaps, limitedBytes: sumDiskSizes(guest) }
+  if (guest.tool === 'qm') return { gaps, bytes: sumDiskSizes(guest) }
 
   const files = await surveyContainerFiles(run, guest, isOnServer)
   return { ...files, gaps: [...gaps, ...(await findExcludedPaths(run, guest)), ...files.gaps] }
@@ -74,6 +74,5 @@ async function surveyContainerFiles(run: Run, guest: DoomedGuest, isOnServer: bo
     gaps.push(...findings.flatMap((finding) => describeOmission({ node, vmid, isOnServer }, volume, finding) ?? []))
     bytes += minimumBytes
   }
-  // vzdump passes no limit to proxmox-backup-client.
-  return { gaps, limitedBytes: isOnServer ? 0 : bytes }
+  return { gaps, bytes }
 }

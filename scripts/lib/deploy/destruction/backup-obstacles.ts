@@ -34,7 +34,8 @@ export async function findBackupObstacles(
   if (storage === undefined) return []
 
   const unusable = await findUnusableStorage(run, guest, storage, storages, sections)
-  const contents = await surveyBackupContents(run, guest, sections, isBackupServer(storages, storage)).catch(asFailure)
+  const isOnServer = isBackupServer(storages, storage)
+  const contents = await surveyBackupContents(run, guest, sections, isOnServer).catch(asFailure)
   if (contents instanceof Error) {
     if (contents.exit === 5 || contents.failure.code !== 'command-failed') throw contents
     const what = `it is not known whether its final backup would be complete: ${contents.failure.what}`
@@ -46,7 +47,7 @@ export async function findBackupObstacles(
   return [
     ...obstacles,
     ...(unusable.length > 0 ? [] : await findProtectionLimit(run, guest, storage, sections)),
-    ...(await findLackOfTime(run, guest, contents.limitedBytes)),
+    ...(await findLackOfTime(run, guest, contents.bytes, isOnServer)),
     ...(guest.tool === 'qm' ? await findVmStartObstacles(run.commands, guest) : []),
   ]
 }
@@ -101,22 +102,31 @@ async function findProtectionLimit(
 }
 
 /** Every attempt makes a new backup, so one that outlasts the run would never be of use. */
-async function findLackOfTime(run: DeploymentRun, { node }: DoomedGuest, bytes: number): Promise<readonly Obstacle[]> {
+async function findLackOfTime(
+  run: DeploymentRun,
+  { node, tool }: DoomedGuest,
+  bytes: number,
+  isOnServer: boolean,
+): Promise<readonly Obstacle[]> {
   const { commands, clock, target, stopAt = Infinity } = run
   if (bytes === 0) return []
 
   // The steps come first, and may change the limit.
   const planned = findBundleFile(target.hosts[node], '/etc/pve/datacenter.cfg')?.entries?.['bwlimit'] ?? ''
   const kibPerSecond = parseDefaultLimit(planned) ?? (await queryTransferLimit(commands, node))
-  const neededMinutes = Math.floor(bytes / 1024 / kibPerSecond / 60)
+  // A backup on a server is read back by another command. vzdump does not limit the upload of a container to it.
+  const transfers = isOnServer && tool === 'qm' ? 2 : 1
+  const transferMinutes = Math.floor(bytes / 1024 / kibPerSecond / 60)
   const taskMinutes = longJobHours * 60 * timeoutFactor(commands, node)
   const runMinutes = Math.max(0, Math.ceil((stopAt - clock.now()) / 60_000))
-  if (neededMinutes <= Math.min(taskMinutes, runMinutes)) return []
+  if (transferMinutes <= taskMinutes && transfers * transferMinutes <= runMinutes) return []
 
+  const isTaskLimit = transferMinutes > taskMinutes
+  const neededMinutes = isTaskLimit ? transferMinutes : transfers * transferMinutes
+  const subject = isOnServer && !isTaskLimit ? 'making its final backup and reading it back' : 'its final backup'
   const duration = `${neededMinutes} minutes for ${formatGibibytes(bytes)} at ${formatGibibytes(kibPerSecond * 1024)}/s`
-  const isTaskLimit = neededMinutes > taskMinutes
   const limit = isTaskLimit ? `a command may take ${taskMinutes}` : `the run's time limit leaves ${runMinutes}`
   const raise = 'raise "bandwidth" under "datacenter" in services/proxmox.yaml'
   const next = isTaskLimit ? raise : `${raise}, or deploy from a workstation, without --time-limit`
-  return [{ what: `its final backup would need ${duration}, but ${limit}`, next }]
+  return [{ what: `${subject} would need ${duration}, but ${limit}`, next }]
 }

@@ -1,4 +1,5 @@
 /** Makes the last backup of a stopped guest, and checks that a revert could restore it. */
+import type { PveSection } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { backupKeyPath } from '../../../../renderers/shared/model/backups.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import type { DeploymentRun, LockedRun } from '../../engine/run.ts'
@@ -13,10 +14,12 @@ import { abbreviateFingerprint, fingerprintLabKey } from '../../proxmox/backup-k
 import { readBackupConfig } from '../../proxmox/backups.ts'
 import { runVzdump } from '../../proxmox/guests/back-up-guest.ts'
 import { discardArchive, findArchiveProblem } from '../../proxmox/guests/backup/check-archive.ts'
+import { findServerBackupProblem, queryReadableFormatArgs } from '../../proxmox/guests/backup/check-server-backup.ts'
 import { formatProtectCommand, listDisks } from '../../proxmox/restore-command.ts'
 import {
   listNodeStorages,
   listStorageVolumes,
+  readStorageConfig,
   type PveNodeStorage,
   type PveStorageVolume,
 } from '../../proxmox/storages.ts'
@@ -36,8 +39,9 @@ export async function createFinalBackup(run: DeploymentRun, guest: DoomedGuest, 
 
   // Proxmox Backup Server compresses backups itself. By default, a container's backup leaves out /tmp and /var/tmp.
   const isServer = isBackupServer(await listNodeStorages(commands, guest.node), storage)
+  const format = isServer ? await queryReadableFormatArgs(commands, guest.node) : ['--compress', 'zstd']
   const notes = ['--notes-template', `Final backup of ${guest.name}, which quorate restores after a revert`]
-  const options = ['--mode', 'stop', '--stdexcludes', '0', ...(isServer ? [] : ['--compress', 'zstd']), ...notes]
+  const options = ['--mode', 'stop', '--stdexcludes', '0', ...format, ...notes]
   const log = await runVzdump(commands, guest, storage, options)
   // proxmox-backup-client skips such a file, and succeeds (proxmox-backup 3.2.4, pxar/create.rs).
   const [skipped] = /failed to open file: .*access denied/.exec(log) ?? []
@@ -74,12 +78,33 @@ export async function secureFinalBackup(run: LockedRun, guest: DoomedGuest, volu
   const missing = listOwnVolumes(guest).find(({ source }) => !saved.some((disk) => disk.source === source))
   if (missing !== undefined) throw unusableBackupError(guest, `${volume} lacks ${missing.key}`)
 
+  const section = (await readStorageConfig(commands, node)).get(storage)
+  if (section?.type === 'pbs') return await readBackFromServer(run, guest, section, volume)
+
   const problem = await findArchiveProblem(commands, node, volume)
   if (problem === null) return
 
   // As the guest's newest backup, it would be chosen for a restore, and would displace a good one when a job prunes.
   await discardArchive(commands, node, volume)
   throw unusableBackupError(guest, problem)
+}
+
+/** A damaged backup stays, because later ones reuse its chunks until a verification has found the damage. */
+async function readBackFromServer(
+  run: LockedRun,
+  guest: DoomedGuest,
+  storage: PveSection,
+  volume: string,
+): Promise<void> {
+  const { commands } = run
+  const { name, node } = guest
+  run.report({ kind: 'guest', host: name, detail: `reading its final backup back from ${storage.id}` })
+  const problem = await findServerBackupProblem(commands, node, storage, volume)
+  if (problem === null) return
+
+  await commands.run(node, formatProtectCommand(node, storage.id, volume, { isProtected: false }))
+  const next = `check the connection from ${node} to the backup server, verify that backup on the server so that no later one reuses damaged data, and deploy again`
+  throw unusableBackupError(guest, problem, next)
 }
 
 /** A server that verifies new backups locks each one until it has read it (proxmox-backup 3.2.4, verify_after_complete). */
@@ -122,7 +147,10 @@ function listGuestBackups({ commands }: DeploymentRun, { node, vmid }: DoomedGue
   return listStorageVolumes(commands, node, storage, { content: 'backup', vmid })
 }
 
-function unusableBackupError({ name, node }: DoomedGuest, why: string): FailureError {
-  const next = `check the storage, its permissions and its key on ${node}, and deploy again`
+function unusableBackupError(
+  { name, node }: DoomedGuest,
+  why: string,
+  next = `check the storage, its permissions and its key on ${node}, and deploy again`,
+): FailureError {
   return refused('backup-unusable', name, { what: `the final backup of ${name} cannot be relied on: ${why}`, next })
 }

@@ -137,6 +137,8 @@ def parse_backup_name(name: str) -> Options:
 
 
 def stored_name(archive: str) -> str:
+    if archive.endswith((".didx", ".blob")):
+        return archive
     return archive + (".didx" if archive.endswith(".pxar") else ".blob")
 
 
@@ -165,6 +167,9 @@ def back_up(sources: list[str], options: Options) -> None:
 
 
 def restore(snapshot: str, archive: str, target: str, options: Options) -> None:
+    if archive == "index.json" and target == "-":
+        print(json.dumps({"files": Repository(options).call("GET", "files", parse_backup_name(snapshot))}))
+        return
     params = {**parse_backup_name(snapshot), "file": stored_name(archive), "fingerprint": read_key_fingerprint(options)}
     data = Repository(options).transfer("GET", "download", params)
     if target == "-":
@@ -211,7 +216,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(allow_abbrev=False)
     parser.add_argument("words", nargs="+")
     used = ["repository", "ns", "keyfd", "keyfile", "kdf", "backup-type", "backup-id", "backup-time", *KEEP_OPTIONS]
-    ignored = ["crypt-mode", "output-format", "master-pubkey-fd", "change-detection-mode", "entries-max"]
+    ignored = ["crypt-mode", "output-format", "master-pubkey-fd", "change-detection-mode", "entries-max", "rate"]
     for name in (*used, *ignored):
         parser.add_argument(f"--{name}", dest=name)
     for name in ("include-dev", "exclude"):

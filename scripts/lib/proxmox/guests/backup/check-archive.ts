@@ -10,17 +10,12 @@ const flushScript =
 /** dd drops the archive from the page cache, so that zstd reads what the disk has. */
 const testScript = 'file=$(pvesm path "$1") && { dd if="$file" iflag=nocache count=0 status=none; zstd -t -q "$file"; }'
 
-/**
- * The backup must be protected, and compressed with zstd unless it is on a backup server. Such a server has no archive,
- * and has stored a backup when it confirms it. Returns null if the backup is durable and whole.
- */
+/** The backup must be protected, and compressed with zstd. Returns null if it is durable and whole. */
 export async function findArchiveProblem(
   commands: HostCommandRunner,
   node: string,
   volume: string,
 ): Promise<string | null> {
-  if (!volume.includes(':backup/vzdump-')) return null
-
   for (const [script, problem] of [
     [flushScript, 'could not be written to the disk'],
     [testScript, 'is damaged'],
