@@ -1,12 +1,15 @@
 /** Applies the gate of a step to an operation that interrupts a guest, such as a migration or a destruction. */
 import type { Group, Id } from '../../../renderers/renderer.ts'
-import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
+import { findStorageDependants, listStorageUsers } from '../bundle/guests/storage-dependants.ts'
+import { listRenderedGroups } from '../bundle/list-groups.ts'
 import { asFailure, nothingChangedMessage, refused, reworded } from '../failure.ts'
 import { describeDownMembers, excuseMembers, findDownMembers } from '../hosts/groups/find-down-members.ts'
 import type { HealthCheckSpec } from '../hosts/groups/group-health.ts'
+import { rebuildDeployedState } from '../hosts/state/deployed-rendering.ts'
+import type { LabFacts } from '../hosts/state/facts.ts'
 import { isGroupOutageAccepted } from '../rollout/groups.ts'
 import { needsAllMembers } from '../rollout/safety/down-members.ts'
-import type { HostDowntimeImpact } from '../rollout/safety/host-downtime.ts'
+import { createHostDowntimeModel, type HostDowntimeImpact } from '../rollout/safety/host-downtime.ts'
 import { reportWarningsOnce, type DeploymentRun } from './run.ts'
 import { omitAbsentGroupMembers } from './step/group-specs.ts'
 import { assertStepSafeToStart } from './step/quorum-gate.ts'
@@ -19,6 +22,26 @@ export interface GuestInterruption {
   readonly impact: HostDowntimeImpact
   /** The groups of `impact`, with the probes that apply now. */
   readonly groups: readonly Group[]
+}
+
+interface InterruptedGuest extends Pick<GuestInterruption, 'guest' | 'action'> {
+  readonly node: string
+  /** Whether the guests that use its storage are interrupted too. */
+  readonly affectsDependants: boolean
+}
+
+/** Goes by the groups that the hosts have, not by those of the commit. Pure. */
+export function describeGuestInterruption(
+  { target, without }: DeploymentRun,
+  facts: LabFacts,
+  { guest, action, node, affectsDependants }: InterruptedGuest,
+): GuestInterruption {
+  const guestOrder = affectsDependants ? listStorageUsers(target) : []
+  const deployed = listRenderedGroups({ ...rebuildDeployedState(target.lab, facts.values()), guestOrder })
+
+  const impact = createHostDowntimeModel(deployed, { [guest]: node }, without)(guest)
+  const groups = deployed.filter(({ id }) => impact.groups.some(({ group }) => group === id))
+  return { guest, action, impact, groups }
 }
 
 /** Does the planner's part: refuses what the groups could not spare even if all their members were healthy. Pure. */

@@ -50,6 +50,22 @@ test('an unhealthy pool stops the update of its node, and the suggested option c
   assert.is((await run({ acceptOutage: ['pve3'] })).failure, null)
 })
 
+test('--backup-first does not start the backup of the last healthy member', async () => {
+  const { lab, rendering: target } = await renderVariant({
+    'services/proxmox.yaml':
+      'version: 9\nstorage: { safe: { dir: /mnt/safe, content: [backup] } }\nbackups: { storage: safe }\n',
+    'guests/dns1.yaml': [[/^type:/m, 'backup: daily\ntype:']],
+  })
+  const { run, setup, byName, changes } = createFakeUpkeepHosts({})
+  setup.needsReboot = 'dns1'
+  setup.files['jobs.cfg'] = 'vzdump: nightly\n\tstorage safe\n\tvmid 101\n'
+  byName('dns2').status = 'stopped'
+
+  const { failure } = await run({ lab, target, backupFirst: true, only: ['dns1'] })
+  assertFailure(failure, 'group-unhealthy', ['dns2'])
+  assert.not.match(changes.join(), 'vzdump')
+})
+
 test("accepting a node's pools does not skip the wait for its boot", async () => {
   const { run, hosts } = createFakeUpkeepHosts(everything)
   hosts['pve3']!.says['look'] = 'busy the host is still booting'

@@ -12,6 +12,10 @@ import { isConfigOfGuest } from '../../../../renderers/shared/guests/config-path
 import { isDiskKey } from '../../../../renderers/shared/guests/keys.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { backUpGuest, findBackupJob } from '../../proxmox/guests/back-up-guest.ts'
+import { isSuspendedByBackup } from '../../proxmox/guests/backup-suspends.ts'
+import { assertGuestSafeToInterrupt, describeGuestInterruption, refuseOutage } from '../../engine/guest-gate.ts'
+import type { DeploymentRun } from '../../engine/run.ts'
+import type { LabFacts } from '../../hosts/state/facts.ts'
 import { listPlannedChanges } from '../step-writes.ts'
 import { filterValues } from '../../../../renderers/shared/collections.ts'
 import { defineOperation } from './define.ts'
@@ -71,14 +75,33 @@ export const backUpFirst: OperationKind = {
         when: 'before-rollout',
         queue: 'backups',
         duration: transferTime('backup', host),
-        check: async () => void (await findBackupJob(run.commands, backupNode, vmid)),
-        async run({ run: { report, commands } }) {
-          report({ kind: 'guest', host, detail: 'backing up before its disks are changed' })
-          await backUpGuest(commands, backupNode, vmid)
+        async check() {
+          const suspension = await findSuspension(run, facts, { host, node: backupNode, vmid })
+          if (suspension !== null) refuseOutage(run, suspension)
+        },
+        async run({ run: locked }) {
+          const suspension = await findSuspension(locked, facts, { host, node: backupNode, vmid })
+          if (suspension !== null) await assertGuestSafeToInterrupt(locked, suspension)
+
+          locked.report({ kind: 'guest', host, detail: 'backing up before its disks are changed' })
+          await backUpGuest(locked.commands, backupNode, vmid)
         },
       })
     })
   },
+}
+
+/** Null if the backup does not interrupt the guest. Throws a FailureError if no job covers the guest. */
+async function findSuspension(
+  run: DeploymentRun,
+  facts: LabFacts,
+  { host, node, vmid }: { readonly host: string; readonly node: string; readonly vmid: number },
+) {
+  const { guest } = await findBackupJob(run.commands, node, vmid)
+  if (!(await isSuspendedByBackup(run.commands, guest))) return null
+
+  const action = `back up ${host}, which vzdump suspends because a storage of its disks has no snapshots`
+  return describeGuestInterruption(run, facts, { guest: host, action, node: guest.node, affectsDependants: true })
 }
 
 /** Looks on every node, because the same commit may move the guest. */

@@ -1,16 +1,17 @@
 /** Renames and migrates guests. These changes run without a rollback timer and are never rolled back. */
-import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
-import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import { failed, nullForFailure, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
 import { kindOf, pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
 import type { GuestSummary } from '../../proxmox/guests.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { migrateGuest } from '../../proxmox/migrate-guest.ts'
 import { disableHostKeyRegeneration } from '../../proxmox/guests/prepare-system.ts'
 import { waitForLogin } from '../../hosts/wait-for-login.ts'
-import { assertGuestSafeToInterrupt, type GuestInterruption } from '../../engine/guest-gate.ts'
+import {
+  assertGuestSafeToInterrupt,
+  describeGuestInterruption,
+  type GuestInterruption,
+} from '../../engine/guest-gate.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import type { GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
 import { rebuildDeployedState } from '../../hosts/state/deployed-rendering.ts'
@@ -91,13 +92,9 @@ export function deployedLab({ target }: DeploymentRun, facts: LabFacts) {
 
 export function describeInterruption(run: DeploymentRun, facts: LabFacts, relocation: Relocation): GuestInterruption {
   const { host, node, restarts } = relocation
+  const action = `${restarts ? 'restart' : 'migrate or rename'} ${host}`
   // The guests that use its storage do not notice a live migration.
-  const guestOrder = restarts ? listStorageUsers(run.target) : []
-  const deployed = listRenderedGroups({ ...deployedLab(run, facts), guestOrder })
-
-  const impact = createHostDowntimeModel(deployed, { [host]: node }, run.without)(host)
-  const groups = deployed.filter(({ id }) => impact.groups.some(({ group }) => group === id))
-  return { guest: host, action: `${restarts ? 'restart' : 'migrate or rename'} ${host}`, impact, groups }
+  return describeGuestInterruption(run, facts, { guest: host, action, node, affectsDependants: restarts })
 }
 
 /** `rename` and `migrate` are the verbs, in the tense that the message needs. */

@@ -78,6 +78,8 @@ export async function beginHostUpdate(
   const definition = request.lab.hosts[host]
   if (request.backupFirst && definition?.guest != null && findBackupInterval(request.lab, definition) !== undefined) {
     const { guest } = definition
+    // vzdump suspends a container whose storage has no snapshots.
+    await requireHostCanGoDown(request, host)
     request.reportProgress(host, 'backing up')
     await backUpGuest(request.commands, (await locateLabGuests(request))[host] ?? guest.node, guest.vmid)
   }
