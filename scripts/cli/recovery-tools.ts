@@ -4,6 +4,8 @@ import { formatDidYouMean } from '../../renderers/shared/did-you-mean.ts'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
+import { checkOutageNames } from '../lib/deploy/outage-names.ts'
+import { listOutageNames } from '../lib/rollout/outage-names.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import {
   estimateRecovery,
@@ -59,8 +61,13 @@ export async function loadRecoveryTools(
   // The error of a deployment is printed last, with the exit code of the whole command.
   let printFailure: ((exit: ExitCode) => void) | null = null
   const fromBackups = new Set<string>()
+  let uncheckedOutages = options.acceptOutage
   const onNodes: RecoveryTools['onNodes'] = (work, { apply } = options) => {
     const surveyAndWork = async (hosts: InspectedHosts) => {
+      // Only the first survey checks them, because a deployment may remove a group.
+      checkOutageNames(uncheckedOutages, listOutageNames(Object.values(target.hosts)), hosts.facts)
+      uncheckedOutages = []
+
       const context = { ...choices, ...hosts, target, apply, command }
       const survey = await surveyGuests(context, without, command)
       for (const { name } of listUnrestored(survey)) fromBackups.add(name)

@@ -5,6 +5,7 @@ import { openLab, type ProcedureOptions } from '../cli/open-lab.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { analyzeSecondFailures } from '../lib/analysis/second-failures.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
+import { refuseUnknownDowntimeOutages } from '../lib/rollout/outage-names.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import {
   runMaintenance,
@@ -46,6 +47,7 @@ export async function runMaintenanceCommand(
   const { lab, target, renderers, onHosts } = await openLab(`maintenance ${action}`, options, terminal, transport)
   refuseUnknownHostNames(target, [node], `quorate maintenance ${action}`)
   refuseUnknownHostNames(target, without, '--without')
+  refuseUnknownDowntimeOutages(acceptOutage, target)
   const refuse = (what: string, next: string) => usageError('usage', `quorate maintenance ${action}`, { what, next })
   if (target.hosts[node]?.kind !== 'node') throw refuse(`${node} is a guest`, 'name a node')
   if (without.includes(node)) throw refuse(`${node} is also listed in --without`, `omit ${node} from --without`)

@@ -29,6 +29,7 @@ import type { TerminalOutput } from '../cli/terminal.ts'
 import { compareLabForReview } from '../cli/review-comparison.ts'
 import { formatJson, printResult } from '../cli/print-result.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
+import { listOutageNames, refuseUnknownOutages } from '../lib/rollout/outage-names.ts'
 import { whileWaiting } from '../lib/waits.ts'
 import type { RehearsalSubprocessMessage } from '../cli/rehearse-process.ts'
 
@@ -66,6 +67,8 @@ export async function runRehearseCommand(options: RehearseCommandOptions, termin
   const { sides, undeployed, note } = await whileWaiting('condition', 'the base revision to be rendered', () =>
     compareLabForReview(options, terminal),
   )
+  const bundles = [sides.before, sides.after].flatMap(({ hosts }) => Object.values(hosts))
+  refuseUnknownOutages(options.acceptOutage, listOutageNames(bundles), 'no rehearsal host was started')
   if (sides.base.note !== null) terminal.note(`${sides.base.note}\n`)
   if (undeployed !== undefined) terminal.note(note)
   const onImageBuild = (packages: readonly string[], suite: string) =>

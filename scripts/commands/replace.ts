@@ -3,6 +3,8 @@ import { resolve } from 'node:path'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import { loadRevisionToDeploy } from '../lib/bundle/revisions/deploy-target.ts'
 import { planNodeReplacement, prepareNodeReplacement, type ReplacementPlan } from '../lib/procedures/replace-node.ts'
+import { checkOutageNames } from '../lib/deploy/outage-names.ts'
+import { listOutageNames } from '../lib/rollout/outage-names.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { buildNodeReplacementJsonOutput, formatNodeReplacementReport } from '../lib/review/text/replacement-text.ts'
@@ -56,6 +58,7 @@ export async function runReplaceCommand(
     run: 'quorate replace',
   }
   const replacement = await planNodeReplacement(request)
+  checkOutageNames(options.acceptOutage, listOutageNames(Object.values(target.hosts)), replacement.facts)
   const deployOptions = toDeployOptions(options, replacement)
   const { membership, guests } = replacement
   const estimates = [estimateRunDuration(planReplacementOperations(membership, guests))]

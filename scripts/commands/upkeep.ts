@@ -1,5 +1,6 @@
 /** `quorate upkeep`: shows pending updates and reboots, and performs them with --apply. */
 import { openLab, type ProcedureOptions } from '../cli/open-lab.ts'
+import { refuseUnknownDowntimeOutages } from '../lib/rollout/outage-names.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import { compareCephWithLab } from '../lib/proxmox/ceph/lab-file.ts'
 import { detectCephForUpdate } from '../lib/procedures/upkeep/ceph-waits.ts'
@@ -37,6 +38,7 @@ export async function runUpkeepCommand(
   const { lab, target, renderers, onHosts } = await openLab('upkeep', options, terminal, transport)
   refuseUnknownHostNames(target, options.only, '--only')
   refuseUnknownHostNames(target, options.without, '--without')
+  refuseUnknownDowntimeOutages(options.acceptOutage, target)
   const window = lab.upkeep?.window
   if (options.unattended && window === undefined) {
     const what = '--unattended needs a maintenance window, but the lab has none'

@@ -29,6 +29,7 @@ import { nameCommand } from './holds.ts'
 import { tryPlanWithoutLease } from './plan-run.ts'
 import { warnAboutStepObstacles } from './step-obstacles.ts'
 import { warnAboutIdleCommands } from './idle-commands.ts'
+import { checkOutageNames } from './outage-names.ts'
 import { listGuestsToCreateEmpty } from '../hosts/open-work/destructions.ts'
 import { deployWithDeferredReturns } from './destruction/deferred-return.ts'
 
@@ -65,6 +66,8 @@ async function deployRun(
 ): Promise<DeployOutcome> {
   const { checks } = requested.progress
   const facts = await checks.require(() => inspectAfterKilledRun(requested, () => inspectOrStartDependants(requested)))
+  if (requested.outageNames !== undefined) checkOutageNames(requested.acceptOutage, requested.outageNames, facts)
+
   const run = {
     ...requested,
     without: listSkippedHosts(requested),

@@ -17,6 +17,7 @@ import { filterValues, mapValues, unique } from '../../../renderers/shared/colle
 import { refused, usageError } from '../failure.ts'
 import type { DeploymentGitRefs } from './git-refs.ts'
 import type { LabInspection } from '../hosts/state/survey.ts'
+import { listOutageNames } from '../rollout/outage-names.ts'
 import { mergeSshRoutes } from '../ssh/routes.ts'
 import { applyRecordedCommits, listRemovedHosts, type PreviousLab } from './recorded-lab.ts'
 
@@ -30,6 +31,8 @@ interface SelectedHosts extends Required<
   readonly wholeLab: LabRendering
   /** The old names of nodes that were only renamed. --without may name them, to no effect. */
   readonly oldNodeNames: readonly string[]
+  /** What --accept-outage may name in the whole lab, before or after the change. */
+  readonly listOutageNames: () => readonly string[]
 }
 
 /** Ends an attempt right after its first inspection, before anything is checked or written. */
@@ -123,6 +126,7 @@ async function selectHosts(
   return {
     wholeLab,
     oldNodeNames,
+    listOutageNames: () => listOutageNames([wholeLab.hosts, previous.hosts].flatMap((hosts) => Object.values(hosts))),
     target: cells.length === 0 ? wholeLab : await selectCells(refs, previous, wholeLab, cells),
     previousRoutes: mapValues(previous.hosts, ({ way }) => way),
     previousPools: mapValues(rendering.guestsToDestroy ?? {}, (_, name) => listPoolsOfHost(previousGroups, name)),

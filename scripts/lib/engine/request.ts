@@ -28,6 +28,8 @@ export interface DeployRequest extends HostSelection, LeaseRequest {
   /** Manually edited files that may be overwritten, as "host:path". */
   readonly override: readonly string[]
   readonly acceptOutage: readonly Id[]
+  /** What `acceptOutage` may name besides the groups that the hosts report. Absent if its values are not checked. */
+  readonly outageNames?: readonly Id[]
   /** The names of Ceph's health checks that do not stop this run. */
   readonly acceptCephCheck?: readonly string[]
   /**

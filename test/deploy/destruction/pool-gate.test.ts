@@ -1,4 +1,4 @@
-/** The gate that a destruction and a migration share with a step, on simulated hosts. */
+/** The gate that a destruction, a migration and a backup share with a step, on simulated hosts. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertFailure } from '../../tools/assert-refused.ts'
@@ -23,6 +23,24 @@ test('a guest is not destroyed while the other member is stopped, unless the out
       [exit, Object.keys(destroyed ?? {}), left, bench.isRunning('cache2')],
       [0, ['cache2'], undefined, false],
     )
+  }))
+
+test('--backup-first does not suspend the last healthy member, and a misspelled outage changes nothing', () =>
+  useAndClose(startPoolLab(), async (bench) => {
+    const deploy = (flags: object) => bench.deploy({ backupFirst: true, ...flags })
+    await bench.commit(memberFile('cache2', { create: { disk: '20GiB' } }))
+
+    const planned = await deploy({ apply: false, without: ['cache1'] })
+    assertFailure(planned.failure, 'group-below-minimum', ['back up cache2', 'custom.cache'])
+    bench.breakMember('cache1')
+    assertFailure((await deploy({})).failure, 'group-unhealthy', ['back up cache2'])
+
+    const misspelled = await deploy({ acceptOutage: ['custom.cahce'] })
+    assert.equal([misspelled.exit, misspelled.failure?.next], [2, 'did you mean "custom.cache"?'])
+    assert.equal(bench.list('pve1', 'run/backups'), [])
+
+    const { failure } = await deploy({ acceptOutage: ['custom.cache'] })
+    assert.equal([failure, bench.list('pve1', 'run/backups').length], [null, 1])
   }))
 
 test('the commit that destroys a member may also repair the other one', () =>

@@ -91,6 +91,11 @@ test('a node in maintenance hands over its router, is skipped by deployments eve
       'n2',
     ])
 
+    const acceptOutage = ['keepalived.publik']
+    await assertRefused(maintain(lab, 'end', { acceptOutage }), 'usage', acceptOutage, 2)
+    const misspelled = { ...plainDeployOptions, lab: lab.lab, acceptOutage } as never
+    await assertRefused(runUpkeepCommand(misspelled, recordingTerminal().terminal, lab.reach), 'usage', acceptOutage, 2)
+
     const ended = maintain(lab, 'end')
     await lab.hosts.clock.sleep(40_000)
     await lab.hosts.node('n2').boot()
