@@ -2,7 +2,7 @@
  * A guest is restored before the steps, because its files can only be compared once it runs. If it needs a storage, a
  * bridge, a folder or an address that the steps provide, the lab is deployed without it first, and then again.
  */
-import { unlessEmpty, omitUndefined, unique } from '../../../../renderers/shared/collections.ts'
+import { mapValues, unlessEmpty, omitUndefined, unique } from '../../../../renderers/shared/collections.ts'
 import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
@@ -46,8 +46,9 @@ export async function deployWithDeferredReturns(
   const note = `the restore of ${names.join(', ')}, which comes after the other changes because it needs them`
   request.report({ kind: 'waiting', detail: `postponing ${note}` })
 
-  // The first attempt has compared the whole rollout with the review.
-  const unreviewed = { ...request, reviewed: null }
+  // The first attempt has compared the whole rollout with the review, and has checked the names of the outages.
+  const { outageNames: _outageNames, ...checked } = request
+  const unreviewed = { ...checked, reviewed: null }
   const first = await deploy({
     ...unreviewed,
     without: [...request.without, ...names],
@@ -98,15 +99,15 @@ export async function needsStepsToStart(
 
 /** The IDs of steps are those of one rollout, so the first one appears as an operation. Pure. */
 function joinOutcomes(first: DeployOutcome, second: DeployOutcome): DeployOutcome {
-  const done = `${pluralize(first.steps.length, 'step')} confirmed before the restore`
+  const confirmed = first.steps.filter(({ outcome }) => outcome === 'confirmed')
+  const done = `${pluralize(confirmed.length, 'step')} confirmed before the restore`
   const subject = { kind: 'prepare-restore', subject: 'all hosts' }
   const rollout: OperationOutcome = {
     ...subject,
     id: operationId(subject),
     title: 'deploy what the restore needs',
     when: 'before-rollout',
-    outcome: 'done',
-    result: done,
+    ...(confirmed.length === 0 ? { outcome: 'nothing-to-do' } : { outcome: 'done', result: done }),
   }
   const earlier = (first.operations ?? [])
     .filter(({ id, routine }) => routine !== true || !second.operations?.some((each) => each.id === id))
@@ -122,15 +123,23 @@ function joinOutcomes(first: DeployOutcome, second: DeployOutcome): DeployOutcom
   })
   const join = <Item>(select: (outcome: DeployOutcome) => readonly Item[] | undefined) =>
     unlessEmpty(unique([first, second].flatMap((outcome) => select(outcome) ?? [])))
+  const destroyed = { ...first.destroyed, ...second.destroyed }
+  const repairedUnits = mapValues(
+    { ...first.repairedUnits, ...second.repairedUnits },
+    (_, host) => join(({ repairedUnits: units }) => units?.[host]) ?? [],
+  )
 
   return omitUndefined({
     ...first,
     ...second,
     hosts,
     operations: [rollout, ...earlier, ...(second.operations ?? [])],
+    ...(Object.keys(destroyed).length > 0 && { destroyed }),
+    ...(Object.keys(repairedUnits).length > 0 && { repairedUnits }),
     failure: second.failure && addState(second.failure),
     refusals: second.refusals?.map(addState),
     warnings: join(({ warnings }) => warnings),
+    adopted: join(({ adopted }) => adopted),
     packages: join(({ packages }) => packages),
     left: join(({ left }) => left),
     broken: join(({ broken }) => broken),
