@@ -1,6 +1,7 @@
 /** What `shutdown` and `startup` share: ask the nodes, show the plan, start their units, and follow them. */
 import { findSwitchOnText } from '../../renderers/shared/power/power-settings.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
+import type { OperationRecord } from '../lib/hosts/operations/operation.ts'
 import { createOperationRunner } from '../lib/hosts/operations/runner.ts'
 import { followNodes, type FollowedNode, type PowerResult } from '../lib/procedures/power/follow-nodes.ts'
 import type { PowerPlan } from '../lib/procedures/power/plan-power.ts'
@@ -81,7 +82,7 @@ export async function runPowerCommand(
       format: 1,
       lab: lab.name,
       applied: options.apply,
-      operations: runner.listRecords().map(({ kind, subject, title, status }) => ({ kind, subject, title, status })),
+      operations: runner.listRecords().map(describeOperation),
       ...(estimate !== undefined && { estimate }),
       guests: plans.flatMap(([node, plan]) => plan.guests.map((guest) => ({ ...guest, node }))),
       switchOn: Object.fromEntries(plans.map(([node]) => [node, findSwitchOnText(lab, node) ?? null])),
@@ -92,4 +93,9 @@ export async function runPowerCommand(
   }
   if (error !== undefined) throw error
   return 0
+}
+
+/** The title says what the node is asked to do. The operation is done once the node has begun, as its result says. */
+function describeOperation({ kind, subject, title, status, done }: OperationRecord) {
+  return { kind, subject, title, status, ...(status === 'done' && { result: done }) }
 }

@@ -16,6 +16,7 @@ import { recordingTerminal } from '../../tools/recording-terminal.ts'
 import { buildGitLabFiles, plainDeployOptions, startGitLab, type GitLab } from '../../deployment/labs/git-lab.ts'
 import { maintenanceRecord } from '../maintenance/record.ts'
 import { overtake } from '../../deployment/overtake.ts'
+import { runCheckedPowerCommand } from '../reports/power.ts'
 import double from './program-double.sh'
 
 const nodes = ['n1', 'n2', 'n3']
@@ -77,21 +78,25 @@ async function shutDown(
   options: object = {},
   ending: Partial<NodePowerPlan> = { phase: 'off', isRunning: true },
 ) {
-  const { printed, terminal } = recordingTerminal()
-  const note = (text: string) => {
+  const onNote = (text: string) => {
     const [, node = '', activity] = /^\S+ +(n\d) +(waiting|powering)/.exec(text) ?? []
     if (activity === 'waiting') report(lab, node, ending)
     if (activity === 'powering') void lab.hosts.node(node).kill()
   }
   const given = { ...plainDeployOptions, lab: lab.lab, apply: true, confirm: 'small', ...options }
-  await runShutdownCommand(given, { ...terminal, note }, lab.reach)
-  return printed.out
+  return await runCheckedPowerCommand(
+    lab,
+    given,
+    (terminal) => runShutdownCommand({ ...given, json: true }, terminal, lab.reach),
+    onNote,
+  )
 }
 
 async function startUp(lab: GitLab, options: object = {}) {
-  const { printed, terminal } = recordingTerminal()
-  await runStartupCommand({ ...plainDeployOptions, lab: lab.lab, apply: true, ...options }, terminal, lab.reach)
-  return printed.out
+  const given = { ...plainDeployOptions, lab: lab.lab, apply: true, ...options }
+  return await runCheckedPowerCommand(lab, given, (terminal) =>
+    runStartupCommand({ ...given, json: true }, terminal, lab.reach),
+  )
 }
 
 const listRequests = (lab: GitLab) => nodes.map((node) => lab.read(node, 'power-requests')?.trim() ?? '')
