@@ -7,7 +7,11 @@ import { checkOutageNames } from '../lib/deploy/outage-names.ts'
 import { listOutageNames } from '../lib/rollout/outage-names.ts'
 import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import type { ExitCode } from '../lib/failure.ts'
-import { buildNodeReplacementJsonOutput, formatNodeReplacementReport } from '../lib/review/text/replacement-text.ts'
+import {
+  buildNodeReplacementJsonOutput,
+  formatNodeReplacementReport,
+  type ReplacementResult,
+} from '../lib/review/text/replacement-text.ts'
 import { openCheckout, openGuestNameHistory } from '../cli/git-history.ts'
 import {
   createLockHolderIdentity,
@@ -75,17 +79,17 @@ export async function runReplaceCommand(
       return dryRunExit
     }
   }
-  const print = (exit: ExitCode | null, estimate?: DurationEstimate) => {
-    const document = buildNodeReplacementJsonOutput(target.lab, replacement, exit, estimate)
+  const print = (result: ReplacementResult) => {
+    const document = buildNodeReplacementJsonOutput(target.lab, replacement, result)
     printResult(terminal, options.json && sortKeysDeep(document), () => formatNodeReplacementReport(document))
   }
   if (!options.apply) {
-    print(null, addDurations(estimates))
+    print({ deployment: null, estimate: addDurations(estimates) })
     return 0
   }
-  await prepareNodeReplacement(request, replacement)
+  const operations = await prepareNodeReplacement(request, replacement)
   const deployExit = await deployLab(deployOptions, stderr, transport)
-  print(deployExit)
+  print({ deployment: deployExit, operations })
   return deployExit
 }
 

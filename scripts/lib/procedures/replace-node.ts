@@ -21,7 +21,7 @@ import { queryHostStatus } from '../hosts/client/inspection.ts'
 import { refuseIfPreflightCheckFails } from '../deploy/preflight.ts'
 import { killedRun } from '../deploy/operation-kinds/killed-run.ts'
 import { planReplacementOperations } from '../deploy/operation-kinds/node-replacement.ts'
-import { describeStateAfterFailure } from '../hosts/operations/operation.ts'
+import { describeStateAfterFailure, type OperationRecord } from '../hosts/operations/operation.ts'
 import { resumeEarlierRuns } from '../deploy/execute-run.ts'
 import { withDeploymentRun, type LockedRun } from '../engine/run.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
@@ -72,26 +72,34 @@ export async function planNodeReplacement(request: ReplacementRequest): Promise<
 
 /**
  * Prepares the cluster for the new server. An ordinary deployment then joins the server and deploys its services.
- * Throws a FailureError if the replacement is refused. Safe to run again after an interruption.
+ * Throws a FailureError if the replacement is refused. Safe to run again after an interruption. Returns the
+ * records of its operations.
  */
-export async function prepareNodeReplacement(request: ReplacementRequest, plan: ReplacementPlan): Promise<void> {
-  if (plan.membership.state === 'joined') return
+export async function prepareNodeReplacement(
+  request: ReplacementRequest,
+  plan: ReplacementPlan,
+): Promise<readonly OperationRecord[]> {
+  if (plan.membership.state === 'joined') return []
   const prepare = async (run: LockedRun) => {
     const facts = await resumeEarlierRuns(run, [killedRun])
     // Inspect again, because another run may have made changes before the lease was taken.
     const { membership, guests } = await inspectReplacement(run.session, facts, request)
     await run.progress.operations.run(planReplacementOperations(membership, guests), { run })
   }
-  await withDeploymentRun(toDeployRequest(request, [...plan.without, ...(plan.stoppedGuests ?? [])]), async (run) => {
-    run.progress.facts = plan.facts
-    try {
-      await withLockedRun(run, prepare)
-    } catch (thrown) {
-      const error = asFailure(thrown)
-      const now = describeStateAfterFailure(error.failure.now, run.progress.operations.listRecords(), false)
-      throw reworded(error, { now })
-    }
-  })
+  return await withDeploymentRun(
+    toDeployRequest(request, [...plan.without, ...(plan.stoppedGuests ?? [])]),
+    async (run) => {
+      run.progress.facts = plan.facts
+      try {
+        await withLockedRun(run, prepare)
+        return run.progress.operations.listRecords()
+      } catch (thrown) {
+        const error = asFailure(thrown)
+        const now = describeStateAfterFailure(error.failure.now, run.progress.operations.listRecords(), false)
+        throw reworded(error, { now })
+      }
+    },
+  )
 }
 
 function toDeployRequest(request: ReplacementRequest, without: readonly string[]): DeployRequest {

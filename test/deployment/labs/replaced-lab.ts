@@ -14,6 +14,7 @@ import {
   type ReplacementRequest,
 } from '../../../scripts/lib/procedures/replace-node.ts'
 import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
+import type { OperationRecord } from '../../../scripts/lib/hosts/operations/operation.ts'
 import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
 import type { SshHostConnector } from '../../../scripts/lib/ssh/remote.ts'
 import { createMemoryFolder } from '../../memory-folder.ts'
@@ -97,7 +98,7 @@ let runs = 0
 export async function runReplacePreparation(
   { bench, target }: NodeReplacementLab,
   more: Partial<ReplacementRequest> = {},
-): Promise<ReplacementPlan> {
+): Promise<ReplacementPlan & { readonly operations: readonly OperationRecord[] }> {
   const request = {
     node: 'pve2',
     isOldServerOff: true,
@@ -114,8 +115,7 @@ export async function runReplacePreparation(
     ...more,
   }
   const found = await planNodeReplacement(request)
-  if (request.apply) await prepareNodeReplacement(request, found)
-  return found
+  return { ...found, operations: request.apply ? await prepareNodeReplacement(request, found) : [] }
 }
 
 /** Runs all of `quorate replace`. */

@@ -1,9 +1,11 @@
 /** A new server replaces one that has failed permanently, and nothing that the old one left behind is lost. */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { FailureError } from '../../../scripts/lib/failure.ts'
+import { writeWithFolders } from '../../../scripts/lib/simulator/host-folder.ts'
+import { checkReplacementReport } from '../../procedures/reports/replacement.ts'
 import { fullQuorumVotes, queryQuorumVotes } from '../../deployment/labs/fresh-cluster.ts'
 import {
   reviveOldNode,
@@ -19,7 +21,7 @@ test("a server with a new address replaces a dead node, and each guest's configu
   useAndClose(startNodeReplacementLab(20), async (lab) => {
     const { bench, target } = lab
     const pve = (path: string) => join(bench.lab.folder('pve1'), 'etc/pve', path)
-    const plan = await runReplacePreparation(lab, { apply: false, isOldServerOff: false })
+    const plan = await checkReplacementReport(lab, { apply: false, isOldServerOff: false })
     assert.is(plan.membership.state, 'taken')
     assert.equal(
       plan.guests.map(({ id, recoverability, backup }) => [id, recoverability.kind, backup?.volume ?? null]),
@@ -43,7 +45,14 @@ test("a server with a new address replaces a dead node, and each guest's configu
     assertFailure((alive as FailureError).failure, 'node-still-running', ['pve2', 'pve1', ' 10.'])
     assert.ok(existsSync(pve('nodes/pve2/lxc/110.conf')), 'a refused run changes nothing')
 
-    const { without, replacedKeyIds } = await runReplacePreparation(lab)
+    const certificates = join(bench.lab.folder('pve1'), 'etc/corosync/qdevice/net/nssdb/cert9.db')
+    writeWithFolders(certificates, 'certificates')
+    const { without, replacedKeyIds, done } = await checkReplacementReport(lab)
+    assert.equal(done, ['copy-device-certificates', 'rescue-guests', 'remove-node'])
+    assert.equal((await checkReplacementReport(lab)).done, [], 'a resumed run')
+    for (const node of ['pve1', 'pve2'])
+      rmSync(join(bench.lab.folder(node), 'etc/corosync/qdevice'), { recursive: true })
+
     const outcome = await bench.deploy(target, { without, acceptKey: replacedKeyIds })
     assert.is(outcome.exit, 0, JSON.stringify(outcome.failure, null, 2))
     assert.equal(await queryQuorumVotes(bench, target), fullQuorumVotes)

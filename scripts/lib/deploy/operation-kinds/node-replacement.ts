@@ -31,7 +31,13 @@ export function planReplacementOperations(
     duration: typicalTime('hostCommands'),
     async run({ run: { session } }) {
       const archive = await exportQdeviceCertificates(session, peer)
-      return archive === null ? 'nothing-to-do' : await importQdeviceCertificates(session, node, archive)
+      if (archive === null) return 'nothing-to-do'
+
+      // The new server keeps the certificates that an earlier run has copied.
+      const before = await exportQdeviceCertificates(session, node)
+      await importQdeviceCertificates(session, node, archive)
+      const after = before && (await exportQdeviceCertificates(session, node))
+      return after !== null && before?.equals(after) === true ? 'nothing-to-do' : {}
     },
   }
   const rescueGuests: Operation<LockedContext> = {
@@ -39,7 +45,8 @@ export function planReplacementOperations(
     kind: 'rescue-guests',
     title: "rescue the old server's guests",
     done: "rescued the old server's guests",
-    isRoutine: guests.length === 0,
+    // Without a configuration to move, it only records the replacement and revokes the old server's key.
+    isRoutine: guests.every(({ from, to }) => from === to),
     duration: typicalTime('hostCommands'),
     run: ({ run }) => rescueGuestsFromDeadNode(run.session, membership, guests),
   }

@@ -6,18 +6,27 @@ import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { ReplacementPlan } from '../../procedures/replace-node.ts'
 import type { StrandedGuest } from '../../proxmox/cluster/rescue-guests.ts'
 import type { ExitCode } from '../../failure.ts'
+import type { OperationRecord } from '../../hosts/operations/operation.ts'
 import type { DurationEstimate } from '../../rollout/typical-times.ts'
 import { formatDurationLines } from './duration-text.ts'
 
-/** Builds the --json output. `deployment` is the exit code of the subsequent deployment, or null for a dry run. */
+export interface ReplacementResult {
+  /** The exit code of the subsequent deployment, or null for a dry run. */
+  readonly deployment: ExitCode | null
+  /** What has run before that deployment. */
+  readonly operations?: readonly OperationRecord[]
+  readonly estimate?: DurationEstimate
+}
+
+/** Builds the --json output. */
 export function buildNodeReplacementJsonOutput(
   lab: string,
   { membership, guests, queryErrors, without, labGuests }: ReplacementPlan,
-  deployment: ExitCode | null,
-  estimate?: DurationEstimate,
+  { deployment, operations = [], estimate }: ReplacementResult,
 ) {
   const { node, state, onlineNodes } = membership
   const restorable = guests.flatMap(({ id, backup }) => (backup === null ? [] : (labGuests.get(id) ?? [])))
+  const done = operations.filter(({ status, isRoutine }) => status === 'done' && isRoutine !== true)
   return {
     format: 1,
     lab,
@@ -36,13 +45,14 @@ export function buildNodeReplacementJsonOutput(
       next: recoveryInstructions(guest, node, labGuests.get(guest.id), queryErrors.length > 0),
     })),
     silent: queryErrors,
+    ...(done.length > 0 && { done: done.map(({ kind, done: result }) => ({ kind, result })) }),
     ...(estimate !== undefined && { estimate }),
     ...(restorable.length > 0 && { restore: restorable }),
   } as const
 }
 
 export function formatNodeReplacementReport(document: ReturnType<typeof buildNodeReplacementJsonOutput>): string {
-  const { node, place, living, without, guests, silent, deployment, restore } = document
+  const { node, place, living, without, guests, silent, deployment, restore, done = [] } = document
   const others = living.join(', ')
   const steps = {
     taken: [
@@ -52,7 +62,7 @@ export function formatNodeReplacementReport(document: ReturnType<typeof buildNod
     free: [`a deployment will join the new ${node} to ${others} and configure its services`],
     joined: [`the new ${node} is already in the cluster; a deployment will apply what is missing`],
   }[place]
-  const lines = deployment === null ? steps : []
+  const lines = deployment === null ? steps : done.map(({ result }) => result)
   if (deployment === null && without.length > 0) lines.push(`the deployment will skip ${without.join(', ')}`)
   lines.push(guests.length === 0 ? `no guests of the old ${node} are missing` : `guests of the old ${node}:`)
   for (const { id, kind, name, definition, next } of guests)
