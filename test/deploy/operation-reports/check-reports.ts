@@ -192,7 +192,7 @@ function compareText(outcome: DeployOutcome, text: string, effects: ReadonlyMap<
 }
 
 /** Runs `script` before the test double of a program, on every host. `$QUORATE_ROOT` is the host's folder. */
-export function wrapProgram({ root }: Deployment, name: string, script: string): void {
+export function wrapProgram({ root }: Pick<Deployment, 'root'>, name: string, script: string): void {
   const path = join(root, '.lab/bin', name)
   if (!existsSync(`${path}-wrapped`)) renameSync(path, `${path}-wrapped`)
   writeFileSync(path, `#!/bin/sh\n${script}\nexec "${path}-wrapped" "$@"\n`, { mode: 0o755 })

@@ -21,6 +21,7 @@ import { startTestBench } from '../../deployment/bench.ts'
 import { plainDeployOptions } from '../../deployment/labs/git-lab.ts'
 import { guestLabFiles, renderGuestLab } from '../../deployment/labs/guest-lab.ts'
 import { removeHostFolders } from '../../deployment/remove-hosts.ts'
+import { watchRecovery } from '../reports/recovery.ts'
 import type { DeployCommandOptions } from '../../../scripts/cli/deploy-lab.ts'
 
 export const proxmoxFile = (more: object = {}) =>
@@ -151,6 +152,7 @@ async function startBench(copyFrom: Partial<Folders>, labFiles: Readonly<Record<
     return { exit, document: JSON.parse(printed.out) as Document, printed: printed.note }
   }
   const recover = async <Options>(...[command, given]: Parameters<typeof run<Options, never>>) => {
+    const compareWithHosts = watchRecovery(dirname(hosts.folder('pve1')))
     const { document, printed } = await run<Options, RecoveryOutcome & { exit: number }>(command, {
       beside: [],
       acceptIncomplete: [],
@@ -158,6 +160,7 @@ async function startBench(copyFrom: Partial<Folders>, labFiles: Readonly<Record<
       ...given,
     })
     assertContract('recovery', document)
+    compareWithHosts(document, { apply: true, ...given })
     const results = document.guests.map(({ guest, outcome, failure }) => `${guest} ${failure?.code ?? outcome}`)
     return { ...document, results, printed: printed + JSON.stringify(document.guests) }
   }

@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert'
 import { formatDurationEstimate } from '../../../scripts/lib/review/text/duration-text.ts'
 import type { RestoreTestResult } from '../../../scripts/lib/procedures/restore-test/restore-test.ts'
 import { runRestoreTestCommand } from '../../../scripts/commands/restore-test.ts'
+import { wrapProgram } from '../../deploy/operation-reports/check-reports.ts'
 import { assertFailure, assertRefused } from '../../tools/assert-refused.ts'
 import { assertRecovered, shopFile, wikiConfig, wikiFile, withBackedUpLab } from './recovery-bench.ts'
 
@@ -50,6 +51,16 @@ test("a lost guest is restored with its data and its pool, and with the lab's cu
     const override = [/--override (\S+)/.exec((await bench.deploy()).failure!.next)![1]!]
     assertRecovered(await bench.restore({ positionals, override }), ['docs already-restored'])
     assert.match(bench.read('pve1', wikiConfig), 'memory: 2048')
+  }))
+
+test('a backup that cannot be protected is restored, and its protection is not reported as done', () =>
+  withBackedUpLab(async (bench) => {
+    await bench.loseWiki()
+    wrapProgram({ root: bench.folders.hosts }, 'pvesh', 'case $* in *--protected*) echo read-only; exit 1; esac')
+    const restored = await bench.restore()
+    assertRecovered(restored, ['wiki restored'])
+    assert.is(restored.guests[0]?.operations.find(({ kind }) => kind === 'protect-backup')?.outcome, 'failed')
+    assert.match(restored.printed, 'could not be protected from pruning: read-only')
   }))
 
 test('no restore starts after an interruption', () =>
@@ -193,11 +204,12 @@ test('a restored guest that refuses the login is not backed up, and the next run
   withBackedUpLab(async (bench) => {
     await bench.loseWiki()
     bench.sh('wiki', 'mv root/.ssh/authorized_keys keys; touch root/.ssh/authorized_keys')
+    wrapProgram({ root: bench.folders.hosts }, 'pct', 'case $* in *authorized_keys*) echo read-only >&2; exit 1; esac')
     const { results, guests } = await bench.restore()
     assert.equal([results, bench.listJobVmids()], [['wiki guest-unreachable'], '120'])
     assert.match(
       guests[0]?.failure?.next ?? '',
-      /^add the public key to ~root\/.ssh\/authorized_keys on wiki.*--identity/,
+      /^log in with an earlier key or on its console, and authorize the deployer's key/,
     )
     bench.sh('wiki', 'mv keys root/.ssh/authorized_keys')
     assertRecovered(await bench.restore(), ['wiki restored'])

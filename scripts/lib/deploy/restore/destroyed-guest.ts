@@ -50,9 +50,10 @@ export function restoreReferences({ guest, config }: GuestRestore, record: Destr
     async run(context) {
       const references = selectReferencesToRestore(context.target, guest, record)
       await reattachNodeDisks(context, guest, config)
-      for (const detail of await restoreGuestReferences(context, guest, references))
-        context.report({ kind: 'warning', detail })
+      const warnings = await restoreGuestReferences(context, guest, references)
+      for (const detail of warnings) context.report({ kind: 'warning', detail })
       await writeDestructionRecord(context.session, guest.node, guest.vmid, { ...record, state: 'returned' })
+      return warnings.length === 0 ? {} : { done: 'gave it only a part of the pool, permissions and jobs that it had' }
     },
   }
 }

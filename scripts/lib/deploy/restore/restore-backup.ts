@@ -41,10 +41,14 @@ export function protectBackup({ name }: OrderedGuest, { id, node, storage }: Cho
     title: 'protect the backup from pruning',
     done: 'protected the backup from pruning',
     duration: typicalTime('hostCommands'),
-    async run({ commands, reportProgress }) {
+    async run({ commands, report, reportProgress }) {
       const { exit, stdout } = await commands.run(node, formatProtectCommand(node, storage, id))
-      if (exit !== 0)
-        return { done: `could not protect the backup from pruning (${truncateOutput(stdout.trim(), 200)})` }
+      if (exit !== 0) {
+        const reason = truncateOutput(stdout.trim(), 200)
+        report({ kind: 'warning', detail: `${id} could not be protected from pruning: ${reason}` })
+        return 'tolerated-failure'
+      }
+
       reportProgress(name, `${id} is now protected from pruning`)
       return {}
     },

@@ -106,6 +106,7 @@ export function startGuest(restore: GuestRestore, isReturning: boolean): Restore
       if (isReturning && !isTemplate) await renewKeysOfCreatedGuest(context, restore)
       if (record.pausesHa === true) await new Cluster(context, node).setHaState(vmid, 'started', { isRestore: true })
       await writeRecoveryRecords(session, node, [[vmid, { ...record, state: 'started' }]])
+      return isRunning || isTemplate ? { done: "applied the lab's settings" } : {}
     },
   }
 }

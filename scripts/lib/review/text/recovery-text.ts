@@ -52,6 +52,8 @@ function formatGuest(restore: GuestRestoreOutcome, { apply, now }: RecoveryTextO
   if (failure === null) for (const gap of lacks) add('lacks', gap)
   const shown = operations.filter((operation) => !apply || operation.outcome === 'done').map(({ title }) => title)
   if (shown.length > 0) add(apply ? 'done' : 'plan', shown.join('; '))
+  const tolerated = operations.filter((operation) => failure === null && operation.outcome === 'failed')
+  for (const { title } of tolerated) add('failed', title)
   if (!apply && lacks.length > 0) add('note', `it starts only with --accept-incomplete ${guest}`)
   if (failure !== null) for (const line of formatFailureWithCause('error: ', failure)) lines.push(`  ${line}`)
   return lines
