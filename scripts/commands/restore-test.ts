@@ -19,7 +19,7 @@ import { parseTimeLimit, type TimeLimitOptions } from '../cli/options.ts'
 import { estimateRestoreAndStart } from '../lib/procedures/restore/recovery.ts'
 import { formatDurationLines } from '../lib/review/text/duration-text.ts'
 import { addDurations, typicalTime, type DurationEstimate } from '../lib/rollout/typical-times.ts'
-import { formatFailureWithCause } from '../lib/review/text/error-text.ts'
+import { formatRestoreResult } from '../lib/review/text/restore-test-text.ts'
 
 /** `positionals` names the guests, and defaults to all that the lab backs up. Returns 4 if any test fails. */
 export async function runRestoreTestCommand(
@@ -64,17 +64,4 @@ function untestedResult(guest: string, reason: StopReason): RestoreTestResult {
   const next = `run "quorate restore-test ${guest} --apply"`
   const failure = { ...reason, where: guest, now: 'its backup was not tested', next }
   return { guest, backup: null, passed: [], failure }
-}
-
-function formatRestoreResult(result: RestoreTestResult): readonly string[] {
-  const { guest, backup, passed, skipped, otherSystem, failure } = result
-  if (failure !== null) return formatFailureWithCause(`${guest}  failed: `, failure)
-  if (passed.length === 0)
-    return [`${guest}  there is enough space to restore ${backup}; add --apply to restore and test it`]
-  const line = `${guest}  ${backup} was restored and tested, and the restored guest was removed: ${passed.join(' · ')}`
-  if (otherSystem === true)
-    return [line, '  note  The guest has "os: other", so quorate did not check that its system boots.']
-  if (skipped === undefined) return [line]
-  const names = skipped.length === 0 ? '' : ` (${skipped.join(' · ')})`
-  return [line, `  note  The guest's services were not probed${names}, because that needs qemu-guest-agent in the VM.`]
 }

@@ -3,7 +3,7 @@ import { readdirSync, utimesSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { backUpGuest } from '../../../scripts/lib/proxmox/guests/back-up-guest.ts'
-import { runRestoreTest, type RestoreTestRequest } from '../../../scripts/lib/procedures/restore-test/restore-test.ts'
+import type { RestoreTestRequest } from '../../../scripts/lib/procedures/restore-test/restore-test.ts'
 import { renderVariant } from '../../analysis/variant.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import {
@@ -12,6 +12,7 @@ import {
   tankAndSafeStorages,
   type FakeProxmoxCluster,
 } from '../../deployment/labs/fake-cluster.ts'
+import { runCheckedRestoreTest } from '../../procedures/reports/restore-test.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
 const { lab, rendering } = await renderVariant()
@@ -48,11 +49,12 @@ function watchStarts({ commands, read }: FakeProxmoxCluster, folder = 'lxc') {
   return { started, commands: { ...commands, run } }
 }
 
-function runTest({ commands }: FakeProxmoxCluster, more: Partial<RestoreTestRequest> = {}, program = 'true') {
+function runTest({ commands, root }: FakeProxmoxCluster, more: Partial<RestoreTestRequest> = {}, program = 'true') {
   const bundle = rendering.hosts['dns1']!
   const parts = [{ ...bundle.parts[0]!, probe: [{ title: 'it serves', run: [program], exit: [0], withinSeconds: 1 }] }]
   const target = { ...rendering, hosts: { ...rendering.hosts, dns1: { ...bundle, parts } } }
-  return runRestoreTest(
+  return runCheckedRestoreTest(
+    root,
     {
       commands,
       clock: instantClock(300_000),
@@ -114,7 +116,7 @@ testWithFakeCluster('a guest with "os: other" is only started, and no command is
       reportProgress() {},
     }
     const host = { ...dns1, guest: { ...dns1.guest!, os: 'other' as const } }
-    return runRestoreTest({ ...request, commands: { ...cluster.commands, query } }, host)
+    return runCheckedRestoreTest(cluster.root, { ...request, commands: { ...cluster.commands, query } }, host)
   }
   const result = await restore('running')
   assert.equal([result.passed, result.otherSystem, result.failure], [['it starts and keeps running'], true, null])
