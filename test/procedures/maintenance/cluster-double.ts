@@ -7,7 +7,6 @@ import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { parseMaintenanceRecord } from '../../../scripts/lib/hosts/open-work/records.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import type { UpkeepRequest } from '../../../scripts/lib/procedures/upkeep/request.ts'
-import { runUpkeep } from '../../../scripts/lib/procedures/upkeep/rolling-update.ts'
 import { renderVariant } from '../../analysis/variant.ts'
 import {
   createGuest,
@@ -15,6 +14,7 @@ import {
   SimulatedKillError,
   sundayNightMs,
 } from '../../deployment/labs/memory-cluster.ts'
+import { runCheckedUpkeep } from '../reports/upkeep.ts'
 
 /** web is under HA, cache has a replica on pve2, and gpu is under HA but has a device. app and shop have disks on nas. */
 export const createGuests = () => [
@@ -80,7 +80,7 @@ export function createFakeUpkeepHosts(archive: Record<string, string>) {
   const checkGroupHealth: UpkeepRequest['checkGroupHealth'] = (_groups, lost) =>
     Promise.resolve(Object.keys(hosts).find((name) => isDown(name) && !lost.includes(name)) ?? null)
   const run = (more: Partial<UpkeepRequest> = {}) =>
-    runUpkeep({ ...plainRequest, lab, target, clock, commands, checkGroupHealth, ...more })
+    runCheckedUpkeep(cluster, { ...plainRequest, lab, target, clock, commands, checkGroupHealth, ...more })
   return { ...cluster, run }
 }
 
@@ -121,7 +121,7 @@ export function createClusterDouble() {
     return runMaintenance({ ...request, node: 'pve1', command: `maintenance ${action} pve1`, facts, ...more }, action)
   }
   const update = (more: Partial<UpkeepRequest> = {}) =>
-    runUpkeep({ ...request, target: managedTarget, only: [setup.needsReboot], ...more })
+    runCheckedUpkeep(cluster, { ...request, target: managedTarget, only: [setup.needsReboot], ...more })
   /** Returns false if the command made no more than `writes` changes. */
   const killAfter = async (writes: number, command: () => Promise<unknown>) => {
     setup.writesLeft = writes

@@ -125,8 +125,12 @@ export function planHostUpdate(planning: Planning, found: UpdateSurvey): HostUpd
 
 function listProgramUpdates({ programs }: Planning, { versions }: UpdateSurvey): readonly PackageUpdate[] {
   return programs
-    .map(({ name, version: to }) => ({ name, from: versions[name] ?? to, to, origin: 'the lab', security: false }))
+    .map(({ name, version }) => describeProgramUpdate(name, versions[name] ?? version, version))
     .filter(({ from, to }) => from !== to)
+}
+
+export function describeProgramUpdate(name: string, from: string, to: string): PackageUpdate {
+  return { name, from, to, origin: 'the lab', security: false }
 }
 
 function expectNewKernel(survey: UpdateSurvey): UpdateSurvey {

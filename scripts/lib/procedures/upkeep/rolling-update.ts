@@ -27,7 +27,7 @@ import { refreshStorageUsers, planLeftDependantStart } from './drain-dependants.
 import { runGuestOperations } from './guest-operations.ts'
 import { requireHostCanGoDown, locateLabGuests } from './health-gates.ts'
 import { findLastWindow, type PastWindow } from './maintenance-window.ts'
-import { noAptUpdates } from './pending-updates.ts'
+import { noAptUpdates, type AptUpdates } from './pending-updates.ts'
 import {
   orderHostsForUpdate,
   planRollingUpdate,
@@ -89,8 +89,10 @@ export async function runUpkeep(request: UpkeepRequest): Promise<RollingUpdateOu
   const emptyPlan = { ...noAptUpdates, restart: [], notes: [], interrupts: [], groups: [], seconds: 0 }
   for (const host of orderHostsForUpdate(run, hosts)) run.plans.set(host, { ...emptyPlan, host, state: 'unknown' })
   let error: FailureError | undefined
+  let resumed: readonly HostUpdatePlan[] = []
   try {
     await resumeUnfinishedUpdates(run)
+    resumed = [...run.plans.values()].filter(({ state }) => state === 'updated')
     if (apply) await removeLeftoverNoout(run)
     await updateHosts(run)
     refuseIfInterrupted(run)
@@ -98,6 +100,8 @@ export async function runUpkeep(request: UpkeepRequest): Promise<RollingUpdateOu
     error = asFailure(thrown)
     if (apply && error.exit !== 5) await cleanUpCephAfterFailure(run)
   }
+  for (const plan of resumed) run.plans.set(plan.host, addResumedUpdate(plan, run.plans.get(plan.host)!))
+
   const failure = error === undefined ? null : addUnfinishedUpdate(run, keepSelection(run, error.failure))
   const missed = omitUndefined({ missedWindow: apply ? undefined : findUnusedWindow(run) })
   return { format: 1, lab: target.lab, hosts: [...run.plans.values()], ...missed, failure, exit: error?.exit ?? 0 }
@@ -197,10 +201,18 @@ async function updateHostIfDue(run: UpkeepRun, survey: UpdateSurvey): Promise<vo
   run.surveys.set(host, { ...survey, ...status, versions: await queryProgramVersions(run, host) })
 }
 
-async function completeAndRecordUpdate(run: UpkeepRun, plan: HostUpdatePlan): Promise<UpdateStatus> {
-  const { host } = plan
+async function completeAndRecordUpdate(run: UpkeepRun, planned: HostUpdatePlan): Promise<UpdateStatus> {
+  const { host } = planned
+  let plan = planned
   run.plans.set(host, { ...plan, state: 'unfinished' })
-  const after = await completeHostUpdate(run, host).catch((error: unknown) => {
+  const onInstalled = ({ packages, removed }: AptUpdates) => {
+    // Only a resumed update has no plan that lists its packages.
+    if (planned.state !== 'unknown') return
+    plan = { ...plan, packages: [...plan.packages, ...packages], removed: [...plan.removed, ...removed] }
+    run.plans.set(host, { ...plan, state: 'unfinished' })
+  }
+
+  const after = await completeHostUpdate(run, host, onInstalled).catch((error: unknown) => {
     if (error instanceof KernelBootFailedError)
       run.plans.set(host, { ...plan, state: 'updated', restart: [], notes: [], failedKernel: error.kernel })
     throw error
@@ -240,6 +252,18 @@ async function restartCephAndRebootNodes(run: UpkeepRun): Promise<void> {
         plans.set(host, mergePlans(before, plans.get(host)!, restarted.has(host))),
       )
     plans.set(host, addCephNotesToPlan(run, plans.get(host)!, surveys.get(host)!))
+  }
+}
+
+/** A host is planned again after its resumed update, and that plan lacks what the update has installed. */
+function addResumedUpdate(resumed: HostUpdatePlan, later: HostUpdatePlan): HostUpdatePlan {
+  if (later.packages === resumed.packages) return later
+  if (later.packages.length === 0) return mergePlans(resumed, later, false)
+  if (later.state !== 'updated') return later
+  return {
+    ...later,
+    packages: [...resumed.packages, ...later.packages],
+    removed: [...resumed.removed, ...later.removed],
   }
 }
 

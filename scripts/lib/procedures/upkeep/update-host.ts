@@ -50,11 +50,13 @@ import {
   updatesMayRenameNics,
   findPackageUpgradeRisks,
   packagesToUpgradeFirst,
+  type AptUpdates,
+  type PackageUpdate,
 } from './pending-updates.ts'
 import { hostRunsProxmox, type UpkeepRequest } from './request.ts'
 import { lacksImportantUpdates, queryProgramVersions } from './survey-updates.ts'
 import { isInMaintenanceWindow } from './maintenance-window.ts'
-import { willReboot } from './plan-updates.ts'
+import { willReboot, describeProgramUpdate } from './plan-updates.ts'
 
 /** The update of one host. `turn` gains the guests that a reboot stops. */
 interface HostUpdate {
@@ -115,7 +117,11 @@ function hasRebootedForUpdate(turn: UnfinishedUpdate, boot: string): boolean {
  * Returns the host's status after the update. Throws a FailureError if the host is not healthy; the update then stays
  * marked as unfinished.
  */
-export async function completeHostUpdate(request: UpkeepRequest, host: string): Promise<UpdateStatus> {
+export async function completeHostUpdate(
+  request: UpkeepRequest,
+  host: string,
+  onInstalled: (installed: AptUpdates) => void,
+): Promise<UpdateStatus> {
   const { progress, boot } = await queryUpdateStatus(request, host)
   if (progress.turn === undefined)
     throw upkeepError('upkeep-state-lost', `/var/lib/quorate/upkeep/note is missing on ${host}`)
@@ -124,8 +130,8 @@ export async function completeHostUpdate(request: UpkeepRequest, host: string): 
   const hasRestarted = hasRebootedForUpdate(turn, boot)
   const update = { request, host, turn }
   if (!hasRestarted) await runGuestOperations(request, planHaMaintenance(host, turn))
-  if (progress.kept !== undefined) await installUpdates(update)
-  await updatePrograms(update)
+  if (progress.kept !== undefined) onInstalled(await installUpdates(update))
+  onInstalled({ packages: await updatePrograms(update), removed: [] })
   await requireHealthyAfterChange(update, 'after its update')
   if (!hasRestarted) await rebootIfDue(update)
   // Guests may need the node's OSDs, but a failed disk must not keep them shut down.
@@ -142,7 +148,7 @@ export async function completeHostUpdate(request: UpkeepRequest, host: string): 
   return await recordUpdateResult(request, host)
 }
 
-async function installUpdates(update: HostUpdate): Promise<void> {
+async function installUpdates(update: HostUpdate): Promise<AptUpdates> {
   const { request, host, turn } = update
   const bundle = request.target.hosts[host]!
   const pending = await queryAptUpdates(request, host, 'kept')
@@ -162,15 +168,20 @@ async function installUpdates(update: HostUpdate): Promise<void> {
   }
   request.reportProgress(host, 'updating packages')
   await runUpkeepAction(request, host, 'install')
+  return pending
 }
 
-async function updatePrograms({ request, host, turn }: HostUpdate): Promise<void> {
+async function updatePrograms({ request, host, turn }: HostUpdate): Promise<readonly PackageUpdate[]> {
   const versions = await queryProgramVersions(request, host)
+  const updated: PackageUpdate[] = []
   for (const { name, version, install } of request.programs) {
-    if ((versions[name] ?? version) === version || turn.programs?.[name] !== version) continue
+    const from = versions[name] ?? version
+    if (from === version || turn.programs?.[name] !== version) continue
     request.reportProgress(host, `updating ${name} to ${version}`)
     await runOrFail(request.commands, host, install(host), `the update of ${name} on ${host}`)
+    updated.push(describeProgramUpdate(name, from, version))
   }
+  return updated
 }
 
 async function rebootIfDue(update: HostUpdate): Promise<void> {
