@@ -3,32 +3,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { MaintenanceAction } from '../../../scripts/lib/procedures/maintenance/run-maintenance.ts'
 import { formatMaintenanceReport } from '../../../scripts/lib/review/text/maintenance-text.ts'
+import { downtimeClaims } from '../reports/downtime.ts'
 import { createClusterDouble } from './cluster-double.ts'
 
 type Cluster = ReturnType<typeof createClusterDouble>
-
-/** The kinds whose result names guests, or has one as its subject, and what they claim about those. */
-const claims: Readonly<Record<string, 'moved' | 'stopped' | 'started'>> = {
-  'enter-ha-maintenance': 'moved',
-  'drain-guest': 'moved',
-  'return-guest': 'moved',
-  'return-ha-guest': 'moved',
-  'stop-dependants': 'stopped',
-  'shut-down-guests': 'stopped',
-  'start-dependants': 'started',
-  'start-guests': 'started',
-}
-
-/** The kinds that change a line of the cluster's other state. */
-const stateLines: Readonly<Record<string, string>> = {
-  'hold-guests': 'holds',
-  'release-guests': 'holds',
-  'hand-over-router': 'routers',
-  'return-router': 'routers',
-  'enter-ha-maintenance': 'haMaintenance',
-  'leave-ha-maintenance': 'haMaintenance',
-  'forget-maintenance': 'records',
-}
 
 async function checkReport(cluster: Cluster, action: MaintenanceAction): Promise<void> {
   const [guestsBefore, stateBefore] = [structuredClone(cluster.guests), cluster.describe()]
@@ -50,10 +28,19 @@ async function checkReport(cluster: Cluster, action: MaintenanceAction): Promise
       text,
     )
 
-    const line = stateBefore.find((each) => each.startsWith(`${stateLines[kind]}:`))
+    const row = downtimeClaims[kind]
+    assert.ok(row, `reports/downtime.ts has no row for ${kind}`)
+    const { guests: claim, stateLine, haState } = row
+    if (haState !== undefined && action === 'start') {
+      const named = cluster.guests.filter(({ name, vmid }) =>
+        result.split(/[\s,:]+/).some((word) => word === name || word === String(vmid)),
+      )
+      assert.ok(named.length > 0 && named.every(({ hastate }) => hastate === haState), result)
+    }
+
+    const line = stateBefore.find((each) => each.startsWith(`${stateLine}:`))
     assert.not(line !== undefined && cluster.describe().includes(line), `${kind} has not changed "${line}"`)
 
-    const claim = claims[kind]
     const isOfGuest = names.includes(subject)
     const guests = isOfGuest ? [subject] : result.split(/[\s,]+/).filter((word) => names.includes(word))
     if (claim !== undefined) for (const guest of guests) reported[claim].add(guest)
