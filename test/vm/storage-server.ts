@@ -1,4 +1,4 @@
-/** A Debian server with OpenZFS, LVM and empty disks, but without Proxmox VE. */
+/** A Debian server with LVM, empty disks and by default OpenZFS, but without Proxmox VE. */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -34,7 +34,6 @@ ExecStart=
 ExecStart=/bin/sh -c 'until ip address add ${serverAddress}/24 dev ${nics.connected}; do sleep 3; done; ip link set ${nics.connected} up'
 ExecStop=
 `,
-  '/etc/modules-load.d/storage.conf': 'zfs\ndm-thin-pool\n',
 }
 
 export async function startStorageServer(preinstalled: Preinstalled): Promise<StorageServer> {
@@ -46,8 +45,10 @@ export async function startStorageServer(preinstalled: Preinstalled): Promise<St
     await rm(folder, { recursive: true, force: true })
   }
   try {
-    const files = { ...storageFiles, ...preinstalled.files }
-    await server.install('/srv', { ...preinstalled, system: 'storage', files })
+    const { system = 'storage' } = preinstalled
+    const modules = system === 'storage' ? 'zfs\ndm-thin-pool\n' : 'dm-thin-pool\n'
+    const files = { ...storageFiles, '/etc/modules-load.d/storage.conf': modules, ...preinstalled.files }
+    await server.install('/srv', { ...preinstalled, system, files })
     for (let count = 0; count < spareDisks.length; count += 1) await server.addDisk(512)
     await server.boot()
     return { server, close }

@@ -122,6 +122,7 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'guest-needs/check-needs.ts': ['pvesm status'],
   'deploy/offline-storages.ts': ['pvesm list', 'pvesm status'],
   'destruction/destroy-guest.ts': ['tool unlock'],
+  'backup/scan-volume.sh': ['pct fsck'],
   'guests/guest-references.ts': ['pvesr status'],
   'deploy/step-obstacles.ts': ['tool unlock'],
   'proxmox/guests/removed-guests.ts': ['pvesr delete', 'pvesr list', 'tool unlock'],

@@ -46,11 +46,17 @@ const storageRecipe = [
   '--customize-hook=rm -rf "$1"/etc/modprobe.d/no-zfs.conf "$1"/usr/src "$1"/usr/lib/gcc "$1"/usr/libexec/gcc',
 ]
 
-/** `storage` has OpenZFS and LVM as well. */
-export type SystemKind = 'plain' | 'storage'
+const additionalRecipes = {
+  plain: [],
+  lvm: ['--include=lvm2,thin-provisioning-tools,attr'],
+  storage: storageRecipe,
+}
+
+/** `storage` has OpenZFS and LVM. */
+export type SystemKind = keyof typeof additionalRecipes
 
 export function debianSystem(kind: SystemKind): Promise<string> {
-  return installSystem(kind === 'storage' ? [...plainRecipe, ...storageRecipe] : plainRecipe)
+  return installSystem([...plainRecipe, ...additionalRecipes[kind]])
 }
 
 /** Returns the folder of the system, which must not be changed. The first call installs it, in a few minutes. */

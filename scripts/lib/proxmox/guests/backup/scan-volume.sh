@@ -75,17 +75,42 @@ visit(".", "");
 print "bytes\t$bytes\n"'
 
 # Arguments: "activate" or "deactivate", and the volume ID. No command does this without locking the container. Prints the device or the image.
+# The client of an external Ceph cluster needs the environment that pvesm sets up, and "rbd map" prints a line of its own.
 # shellcheck disable=SC2016
 switch_volume='my ($verb, $volume) = @ARGV;
+open my $result, ">&", STDOUT and open STDOUT, ">&", STDERR or die "$!\n";
+PVE::RPCEnvironment->setup_default_cli_env();
 my $config = PVE::Storage::config();
 if ($verb eq "deactivate") { PVE::Storage::deactivate_volumes($config, [$volume]); exit }
 PVE::Storage::activate_volumes($config, [$volume]);
-print PVE::Storage::map_volume($config, $volume) // scalar PVE::Storage::path($config, $volume)'
+print $result PVE::Storage::map_volume($config, $volume) // scalar PVE::Storage::path($config, $volume)'
 
-# Arguments: the mount options, the device, and a command. Only that command sees the mount, and it ends with the command.
+# A second mount of a device shares the running container's view, and has none of the container's other mounts. The kernel refuses it unless
+# both are writable or both are read-only, and mount prints that refusal on stdout.
+# shellcheck disable=SC2016 # the variables of the shell in with_mount
+mount_shared='mount "$1" /mnt >/dev/null 2>&1 || mount -o ro "$1" /mnt'
+
+# Through a loop device of its own, this mount does not keep the container from starting. Proxmox VE would reuse any loop device of an image,
+# and so start the container read-only. It does not recognise the image behind an overlay, which most file systems support.
+# shellcheck disable=SC2016
+mount_separately='source=$(realpath "$1")
+if [ -f "$source" ] && cd "${source%/*}" && mount -t tmpfs none /mnt; then
+  if mount -t overlay -o ro,xino=off,lowerdir=.:/mnt none /mnt 2>/dev/null; then source=/mnt/${source##*/}; else umount /mnt; fi
+fi
+mount -o loop,ro,norecovery "$source" /mnt'
+
+# Arguments: a script that mounts $1 on /mnt, the device, and a command. Only that command sees the mount, and it ends with the command.
 with_mount() {
-  # shellcheck disable=SC2016 # that shell's own
-  unshare --mount --propagation slave sh -ec 'mount -o "$1" "$2" /mnt; mount -o remount,bind,ro /mnt; shift 2; "$@"' sh "$@"
+  mount_script=$1
+  shift
+  unshare --mount --propagation slave sh -ec "$mount_script"'; mount -o remount,bind,ro /mnt; shift; "$@"' sh "$@"
+}
+
+# $1 a device or an image that is not mounted. vzdump replays the journal, and so finds files that a scan without writing cannot see.
+require_clean() {
+  dumpe2fs -h "$1" 2>/dev/null | grep -q '^Filesystem features:.* needs_recovery' || return 0
+  echo 'the volume was not unmounted cleanly. Start the container, or run "pct fsck VMID --device KEY" for this volume' >&2
+  return 1
 }
 
 # $1 a block device or an image. Prints the device through which its file system is mounted in any namespace.
@@ -109,15 +134,13 @@ if [ ! -e "$path" ]; then
 fi
 [ ! -d "$path" ] || exec perl -e "$scan" "$path" "$@"
 
-# A second mount of a device shares the running container's view, if it is not read-only. It has none of the container's other mounts.
 mounted=$(find_mounted_device "$path") || exit
 if [ -n "$mounted" ]; then
-  with_mount defaults "$mounted" perl -e "$scan" /mnt "$@"
+  with_mount "$mount_shared" "$mounted" perl -e "$scan" /mnt "$@"
   exit
 fi
 
-# Through a loop device of its own, this mount does not keep the container from starting.
-with_mount loop,ro,norecovery "$path" perl -e "$scan" /mnt "$@"
+require_clean "$path" && with_mount "$mount_separately" "$path" perl -e "$scan" /mnt "$@"
 status=$?
 [ -z "$is_activated" ] || perl -MPVE::Storage -e "$switch_volume" deactivate "$volume"
 exit "$status"
