@@ -62,6 +62,10 @@ const tested: GuardTable['tested'] = {
     ['secureFinalBackup: (guest, problem)', 'a backup is unusable if it cannot be written to the disk'],
     ['runVzdump: command-failed', 'a failed backup names a full storage'],
     ['protectBackup', 'protecting a backup waits while the server verifies it'],
+    ['readBackFromServer', 'a backup on a server is unusable if its data cannot be read back'],
+  ],
+  'deploy/destruction/late-revert': [
+    ['planProtection', 'a guest joins no job while its earlier backups cannot be protected'],
   ],
   'deploy/destruction/revert': [
     ['findGuestsToBringBack', 'a revert is refused while the final backup is gone'],

@@ -48,8 +48,19 @@ test.before(async () => {
 })
 test.after(() => bench.close())
 
-test('a VM that refuses the deployer and has no guest agent stops the revert with advice', async () => {
+test('a guest joins no job while its earlier backups cannot be protected', async () => {
+  const storagesPath = 'etc/pve/storage.cfg'
+  const storages = bench.read('pve1', storagesPath)
   await bench.commit(guests())
+  bench.write('pve1', storagesPath, storages.replace(/^\w+: safe\n/m, '$&\tmax-protected-backups 1\n'))
+  const { failure } = await bench.deploy()
+  bench.write('pve1', storagesPath, storages)
+
+  assert.match(failure?.now ?? '', 'notes has not joined the job')
+  assert.is(bench.listJobVmids(), undefined)
+})
+
+test('a VM that refuses the deployer and has no guest agent stops the revert with advice', async () => {
   bench.write('pve1', 'run/sim/no-agent', '')
   const { failure } = await bench.deploy()
   bench.sh('pve1', 'rm run/sim/no-agent')
