@@ -15,7 +15,7 @@ import {
 import { findClosestName, formatDidYouMean } from '../shared/did-you-mean.ts'
 import { unknownHostErrors } from '../shared/unknown-name.ts'
 import { TemplateError } from '../shared/templates/template.ts'
-import { collectFindings, type Reporter } from '../shared/model/findings.ts'
+import { acceptableErrorFinding, collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { unique } from '../shared/collections.ts'
 import {
   destinationPath,
@@ -125,7 +125,7 @@ function scanSource(lab: Lab, item: string, source: string, path: string, at: La
       key === null
         ? `declare it here as { path: ${path}, secrets: [password] }, write {{ secrets.password }} in ${template}, and set its value: quorate secrets set custom.ITEM.password`
         : formatKeyFileHelp(item, path, template)
-    return warningFinding('secret-in-file', at, message, help)
+    return acceptableErrorFinding('secret-in-file', at, message, help)
   }
   if (!/^<{7} [^]*^>{7} /m.test(text)) return null
   const help = 'keep one side, and remove the three marker lines'

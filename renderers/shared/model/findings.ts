@@ -14,6 +14,8 @@ export interface Finding {
   readonly onKey?: boolean
   /** What the lab can accept this warning for, besides its location. For a warning whose location may change. */
   readonly subject?: string
+  /** This warning is reported as an error until the lab accepts it. */
+  readonly needsAcceptance?: true
   /** Set if a guest can do without the value. If it comes from guest-defaults.yaml, the help then says how. */
   readonly canBeUnset?: true
   /** Set if the problem is that this host has no address in this network. */
@@ -34,6 +36,8 @@ export interface Reporter {
   keyError(rule: string, message: string, help: string): void
   warning(rule: string, message: string, help: string): void
   keyWarning(rule: string, message: string, help: string): void
+  /** See `acceptableErrorFinding`. */
+  acceptableError(rule: string, message: string, help: string): void
   add(findings: readonly Finding[]): void
 }
 
@@ -49,6 +53,7 @@ export function collectFindings(root: LabPath, check: (report: Reporter) => void
     keyError: (rule, message, help) => findings.push({ ...keyErrorFinding(rule, location, message, help), ...cause }),
     warning: (rule, message, help) => findings.push(warningFinding(rule, location, message, help)),
     keyWarning: (rule, message, help) => findings.push(keyWarningFinding(rule, location, message, help)),
+    acceptableError: (rule, message, help) => findings.push(acceptableErrorFinding(rule, location, message, help)),
     add: (more) => more.forEach((finding) => findings.push(finding)),
   })
   check(about(root))
@@ -72,4 +77,12 @@ export function warningFinding(rule: string, at: LabPath, message: string, help:
 
 export function keyWarningFinding(rule: string, at: LabPath, message: string, help: string): Finding {
   return { ...warningFinding(rule, at, message, help), onKey: true }
+}
+
+/**
+ * Creates an error that `acceptWarnings` can lift, because a user may have a reason for it. The lab must still render,
+ * because earlier commits are read without these errors.
+ */
+export function acceptableErrorFinding(rule: string, at: LabPath, message: string, help: string): Finding {
+  return { ...warningFinding(rule, at, message, help), needsAcceptance: true }
 }

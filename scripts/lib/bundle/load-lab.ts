@@ -1,7 +1,7 @@
 /** Reads, validates and renders a lab folder, and collects all problems. Every command starts here. */
 import { relative, sep } from 'node:path'
 import type { Lab, Renderer } from '../../../renderers/renderer.ts'
-import { parseAndValidateLab, type LabDefinition } from '../definition/definition.ts'
+import { parseAndValidateLab, type LabDefinition, type ValidationOptions } from '../definition/definition.ts'
 import {
   formatErrorAndWarningCounts,
   formatLabProblems,
@@ -37,21 +37,27 @@ export interface ValidLab extends LoadedLab {
   readonly rendering: LabRendering
 }
 
+export interface LoadOptions extends ValidationOptions {
+  /** See `renderLab`. */
+  readonly before?: LabWithRendering
+}
+
 /**
- * Reads, validates and renders the lab in a folder. File names in problems are relative to `repoRoot`. For `before`,
- * see `renderLab`. Throws a FailureError if there is no lab.
+ * Reads, validates and renders the lab in a folder. File names in problems are relative to `repoRoot`. Throws a
+ * FailureError if there is no lab.
  */
 export async function renderLabFolder(
   labFolder: string,
   repoRoot: string,
   renderers: readonly Renderer[],
-  before?: LabWithRendering,
+  options: LoadOptions = {},
 ): Promise<LoadedLab> {
   const sources = readLabSourceFiles(labFolder)
-  const parsed = parseAndValidateLab(sources, relative(repoRoot, labFolder).split(sep).join('/'), renderers)
+  const labPath = relative(repoRoot, labFolder).split(sep).join('/')
+  const parsed = parseAndValidateLab(sources, labPath, renderers, options)
   const { lab } = parsed
   if (lab === null) return { sources, definition: parsed, rendering: null }
-  const { rendering, findings } = renderLab(lab, renderers, parsed.secrets.fingerprints, before)
+  const { rendering, findings } = renderLab(lab, renderers, parsed.secrets.fingerprints, options.before)
   const groups = listRenderedGroups(rendering)
   const definition = parsed.withFindings([
     ...findings,
@@ -76,9 +82,9 @@ export async function loadValidLabOrThrow(
   repoRoot: string,
   renderers: readonly Renderer[],
   report: LabProblemReporter,
-  before?: LabWithRendering,
+  options: LoadOptions = {},
 ): Promise<ValidLab> {
-  const { sources, definition, rendering } = await renderLabFolder(labFolder, repoRoot, renderers, before)
+  const { sources, definition, rendering } = await renderLabFolder(labFolder, repoRoot, renderers, options)
   const silent = definition.problems.length === 0 || (rendering !== null && report.warnings === false)
   if (!silent) report.note(formatLabProblems(definition, report))
   if (rendering !== null && definition.lab !== null) return { sources, lab: definition.lab, rendering, definition }

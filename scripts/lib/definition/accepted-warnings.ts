@@ -28,10 +28,21 @@ function suggestSubject({ subject, at: { file, path } }: Finding): string {
   return subject ?? [toFileSubject(file), ...path.slice(0, end === -1 ? undefined : end).slice(0, 2)].join('.')
 }
 
+function formatSubject(warning: Finding): string {
+  return sanitizeForDisplay(JSON.stringify(suggestSubject(warning)).replace(/^"([a-z][\w.-]*)"$/, '$1'))
+}
+
 /** The YAML that accepts a warning. */
 export function formatAcceptance(warning: Finding): string {
-  const subject = JSON.stringify(suggestSubject(warning)).replace(/^"([a-z][\w.-]*)"$/, '$1')
-  return `acceptWarnings:\n  - rule: ${warning.rule}\n    subject: ${sanitizeForDisplay(subject)}\n    reason: WHY\n`
+  return `acceptWarnings:\n  - rule: ${warning.rule}\n    subject: ${formatSubject(warning)}\n    reason: WHY\n`
+}
+
+/** Turns a warning that needs to be accepted into an error, unless it is. Returns any other finding unchanged. */
+export function enforceAcceptance(finding: Finding, acceptances: readonly WarningAcceptance[]): Finding {
+  if (finding.needsAcceptance !== true || acceptances.some((each) => acceptsWarning(each, finding))) return finding
+  const entry = `{ rule: ${finding.rule}, subject: ${formatSubject(finding)}, reason: WHY }`
+  const help = `${finding.help}. If this is intended, add  ${entry}  to the list "acceptWarnings" in lab.yaml`
+  return { ...finding, severity: 'error', help }
 }
 
 /** `warnings` must be all that `check` finds, including the accepted ones. */

@@ -21,7 +21,7 @@ import type { LabSourceFile } from './read-sources.ts'
 import { tryFindServicesOnOtherGuests } from './services-on-other-guests.ts'
 import { findUnusedDefaults, traceInheritedFindings } from './guest-defaults/default-findings.ts'
 import { valueAtPath } from './value-at-path.ts'
-import { acceptsWarning, type WarningAcceptance } from './accepted-warnings.ts'
+import { acceptsWarning, enforceAcceptance, type WarningAcceptance } from './accepted-warnings.ts'
 import { explainBooleanDestroy, explainReferencesToDestroyedGuests } from './guests-to-destroy.ts'
 
 export interface LabDefinition {
@@ -50,6 +50,14 @@ export interface LabDefinition {
   locate(finding: Finding): Problem
 }
 
+export interface ValidationOptions {
+  /**
+   * The errors that a lab can accept stay warnings. For earlier commits, which may predate the rule, and for the
+   * commands that help to fix such an error.
+   */
+  readonly isLenient?: boolean
+}
+
 /**
  * Parses, validates and resolves the sources. `labPath` is the lab's folder relative to the repository root, or "" for
  * the root itself. All files are checked in one pass, so an error in one file does not hide errors in others. Never
@@ -59,6 +67,7 @@ export function parseAndValidateLab(
   allSources: readonly LabSourceFile[],
   labPath: string,
   renderers: readonly Renderer[],
+  { isLenient = false }: ValidationOptions = {},
 ): LabDefinition {
   const sizeError = checkLabSizeLimits(allSources.map(({ path }) => path))
   const sources = sizeError === null ? allSources : allSources.filter(({ path }) => path === labFile)
@@ -82,7 +91,8 @@ export function parseAndValidateLab(
   const isOpen = (finding: Finding) => !acceptances.some((each) => acceptsWarning(each, finding))
   const withFindings = (all: readonly Finding[]): LabDefinition => {
     const explained = explainReferencesToDestroyedGuests(explainBooleanDestroy(all, valueAt), draft.lab, valueAt)
-    const reported = unreadable ? all : reportJoinedEntries(explained, files, () => getSchemaDefinitions(renderers))
+    const joined = unreadable ? all : reportJoinedEntries(explained, files, () => getSchemaDefinitions(renderers))
+    const reported = isLenient ? joined : joined.map((finding) => enforceAcceptance(finding, acceptances))
     return {
       title,
       lab: reported.some(isError) ? null : lab,

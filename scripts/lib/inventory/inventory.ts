@@ -179,7 +179,7 @@ function addServices(context: ImportContext, lab: Lab, read: readonly ReadServic
 /** Serializes the draft to YAML, then loads and renders it as if it had been read from disk. */
 function loadDraft({ renderers, location }: ImportContext, lab: Lab): LoadedDraft {
   const sources = keepEarlierSettings(serializeLab(lab, location.schema), location.earlierSettings)
-  const parsed = parseAndValidateLab(sources, location.labPath, renderers)
+  const parsed = parseAndValidateLab(sources, location.labPath, renderers, { isLenient: true })
   if (parsed.lab === null) return { sources, definition: parsed, rendering: emptyLabDesiredState(lab.name) }
   const { rendering, findings } = renderLab(parsed.lab, renderers, {})
   const definition = parsed.withFindings(findings)

@@ -38,7 +38,7 @@ export async function inspectLabSecrets(labFolder: string): Promise<LabSecretsRe
   const renderers = await loadServiceRenderers(repoRoot)
   // The secrets file is left out, so that an error in it does not hide which secrets the lab needs.
   const otherSources = sources.filter(({ path }) => path !== secretsFileName)
-  const withoutSecrets = parseAndValidateLab(otherSources, labPath, renderers)
+  const withoutSecrets = parseAndValidateLab(otherSources, labPath, renderers, { isLenient: true })
   if (withoutSecrets.lab === null)
     throw failed('lab-invalid', labFolder, {
       what: 'the lab has errors, so quorate cannot tell which secrets it needs',
@@ -48,7 +48,7 @@ export async function inspectLabSecrets(labFolder: string): Promise<LabSecretsRe
     })
   const { rendering } = renderLab(withoutSecrets.lab, renderers, {})
   const declared = addSecretGeneration(rendering.secrets, withoutSecrets.lab, renderers)
-  const parsed = parseAndValidateLab(sources, labPath, renderers)
+  const parsed = parseAndValidateLab(sources, labPath, renderers, { isLenient: true })
   const text = sources.find(({ path }) => path === secretsFileName)?.text ?? null
   const file = join(labFolder, secretsFileName)
   const found = { text, metadata: parsed.secrets, rule: await findSopsCreationRule(file, repoRoot) }

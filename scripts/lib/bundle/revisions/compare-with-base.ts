@@ -85,7 +85,8 @@ export async function compareLoadedLab(
   const { rendering, ...base } = await renderLabAtGitRevision({
     ...request,
     render: async (folder) => {
-      const loaded = await loadValidLabOrThrow(folder, findRepoRoot(folder), renderers, baseReporter(report), current)
+      const options = { before: current, isLenient: true }
+      const loaded = await loadValidLabOrThrow(folder, findRepoRoot(folder), renderers, baseReporter(report), options)
       oldLabs.push(loaded)
       const fingerprints = fingerprintsAfterSopsKeyRotation(loaded.definition.secrets, current.definition.secrets)
       isReencrypted = fingerprints !== null
@@ -117,7 +118,7 @@ async function loadLabAtRevision(
   let lab: ValidLab | null = null
   const render = async (folder: string) => {
     const repoRoot = resolve(folder, relative(request.labPath, '.'))
-    lab = await loadValidLabOrThrow(folder, repoRoot, renderers, { note: () => {}, colour: false })
+    lab = await loadValidLabOrThrow(folder, repoRoot, renderers, { note: () => {}, colour: false }, { isLenient: true })
     return lab.rendering
   }
   await tryRenderLabAtGitRevision({ ...request, render })

@@ -53,16 +53,17 @@ export async function loadRevisionToDeploy(
   const labPath = relative(repoRoot, lab).split(sep).join('/')
   const { colour, wrapColumns } = out
   const report = { note: (text: string) => out.note(text), colour, wrapColumns, warnings: false }
-  const createRender = (to: LabProblemReporter) => (folder: string) =>
-    renderLabOrThrow(folder, resolve(folder, relative(labPath, '.')), renderers, to)
+  const createRender = (to: LabProblemReporter, isLenient: boolean) => (folder: string) =>
+    renderLabOrThrow(folder, resolve(folder, relative(labPath, '.')), renderers, to, { isLenient })
   const place = { repoRoot, git, labPath, packageRoot: quoratePackageRoot }
   const toTarget = (rendering: LabRendering, commit: string | null, uncommitted: boolean) => {
-    const revisionRequest = { ...place, lab: rendering.lab, render: createRender({ ...report, note: () => {} }) }
+    const revisionRequest = { ...place, lab: rendering.lab, render: createRender({ ...report, note: () => {} }, true) }
     return { rendering, git, commit, uncommitted, renderers, revisionRequest }
   }
   if (options.at !== undefined) {
     // The working tree is not rendered, because it may contain the very error that is being rolled back.
-    const old = await renderLabAtGitRevision({ ...place, lab: '', revision: options.at, render: createRender(report) })
+    const render = createRender(report, await isEarlierCommit(git, options.at))
+    const old = await renderLabAtGitRevision({ ...place, lab: '', revision: options.at, render })
     // Throws if git could not read the checkout.
     await checkoutState
     if (old.note === null) return toTarget(old.rendering, old.commit, false)
@@ -85,6 +86,13 @@ export async function loadRevisionToDeploy(
     (!hasCode || (await git.changedPaths(commit, codePathsAffectingRendering)).length === 0)
   if (!isSame) await refuseUncommittedChanges(target, commit)
   return { ...target, uncommitted: false }
+}
+
+/** A rollback to such a commit must not fail for an error that only that commit could have accepted. */
+async function isEarlierCommit(git: GitRepository | null, revision: string): Promise<boolean> {
+  if (git === null) return false
+  const [commit, head] = [await git.resolve(revision), await git.head()]
+  return head !== null && commit !== head && (await git.isAncestor(commit, head))
 }
 
 /**

@@ -87,7 +87,7 @@ function tryEdits(state: PullState, edits: readonly LabEdit[]): string | null {
   }
   if (applied.length === 0) return null
   const sources = [...files.values()].toSorted((a, b) => (a.path < b.path ? -1 : 1))
-  const { lab, errors, secrets } = parseAndValidateLab(sources, '', state.renderers)
+  const { lab, errors, secrets } = parseAndValidateLab(sources, '', state.renderers, { isLenient: true })
   if (lab === null) return errors[0]?.message ?? ''
   const { rendering, findings } = renderLab(lab, state.renderers, secrets.fingerprints)
   const tree = { sources, lab, rendering }
