@@ -87,6 +87,7 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
   'node-image/image.ts': { 'pvecm sshd': none, 'pct pveam': none, 'pveam pvesh': none, 'pvesh qm *': none },
   'protocol/verbs.ts': { 'pct qm': none, 'pve-firewall': none },
   'state/inspect.ts': { 'pve-firewall': none },
+  'rollout/outage-names.ts': { 'pve-firewall address': none },
   'upkeep/kernel-trial-boot.sh': { 'proxmox-boot-tool': none },
   'boot-checks/boot-checks.ts': { 'proxmox-boot-tool': none },
   'boot/essential-units.ts': { 'pve-firewall': none },
@@ -146,7 +147,6 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'rehearsal/limitations.ts': ['pvecm on'],
   'proxmox/migrate-guest.ts': ['pvesr status'],
   'upkeep/guest-operations.ts': ['pvestatd'],
-  'rollout/outage-names.ts': ['pve-firewall address'],
   'upkeep/drain-node.ts': ['ha-manager set', 'pvesr status'],
   'upkeep/return-guests.ts': ['pvesr status'],
 }
