@@ -273,6 +273,8 @@ const tested: GuardTable['tested'] = {
   ],
   'host-script/refusals/cluster-settings': [
     ['keep_saved_backup_keys', 'backup key cannot be kept'],
+    ['delete_secrets', 'a secret that cannot be deleted'],
+    ['list_saved_files', 'a saved cluster that cannot be listed'],
     ['cluster_leave: cannot save /etc/pve', 'does not leave if it cannot save'],
     ['cluster_leave: HA has not released', 'while HA holds its watchdog'],
     ['cluster_save: cannot save', 'if /etc/pve cannot be saved'],
@@ -1137,6 +1139,7 @@ const untested: GuardTable['untested'] = [
   ['planDependantsStop', 'the step itself is refused next, and only the needless shutdown shows the difference'],
   ['resumeWithoutGuests', 'needs stopped guests on hosts of another lab; deploy.ts repeats this check before any file changes'],
   ['verb_activate: remove_undone_ceph_keys', 'needs a pmxcfs that writes storage.cfg and then refuses to remove a file'],
+  ['findRemainingCopies', 'needs a pmxcfs that stops after the last step; without it the node keeps its secrets, with a warning'],
   ['cluster_tell', 'needs a host without a root folder'],
   ['setUpQuorumDevice', 'repeats checkSetup, because installing packages may have taken minutes'],
   ['create_sudo_upload_folder', 'a failed write to /run, only on a real host that is reached with sudo'],

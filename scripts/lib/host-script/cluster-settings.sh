@@ -94,6 +94,7 @@ restore_before_join() {
 
 # $1 the cluster's saved /etc/pve, $2 this node, which has left, $3 all nodes, separated by commas. Restores this node's storages and all SSH keys except those
 # of cluster nodes. A shared storage that other nodes use is left out, because two clusters would overwrite each other's disks there.
+# The storages' passwords and keys stay with the cluster.
 restore_after_leave() {
   if [ -f "$1/storage.cfg" ]; then
     awk -v "node=$2" '
@@ -107,7 +108,6 @@ restore_after_leave() {
       $1 == "nodes" { nodes = $2; next }
       NF > 0 && !/^#/ { text = text $0 "\n" }
       END { end_section() }' "$1/storage.cfg" >"$T/storage.cfg" || refuse state "cannot read $1/storage.cfg"
-    for restore_id in $(list_storage_ids "$T/storage.cfg"); do copy_credentials "$1" "$restore_id"; done
     change_pmxcfs cp "$T/storage.cfg" "$R/etc/pve/storage.cfg"
   fi
   [ -f "$1/priv/authorized_keys" ] || return 0

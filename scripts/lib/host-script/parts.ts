@@ -20,6 +20,7 @@ import confirm from './confirm.sh'
 import containerMtu from './container-mtu.sh'
 import createGuest from './create-guest.sh'
 import creationSettings from './creation-settings.sh'
+import deleteSecrets from './delete-secrets.sh'
 import downloadImage from './download-image.sh'
 import enableUnits from './enable-units.sh'
 import fileOrigins from './file-origins.sh'
@@ -184,10 +185,11 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'container-mtu': { file: containerMtu, requires: ['guest-config'] },
   // Parts that manage the Proxmox VE cluster.
   'high-availability': { file: highAvailability, verbs: ['note-ha', 'disarm-ha', 'arm-ha', 'drop-ha', 'forget-ha', 'timer-ha'], requires: ['boot-guard', 'ha-status', 'lease', 'rollback-timer'] },
-  cluster: { file: cluster, verbs: ['moving', 'cluster-*'], requires: ['boot-guard', 'cluster-leave', 'cluster-replace-node', 'cluster-settings', 'cluster-ssh-keys', 'cluster-status', 'job', 'lease', 'quorum-device'] },
+  cluster: { file: cluster, verbs: ['moving', 'cluster-*'], requires: ['boot-guard', 'cluster-leave', 'cluster-replace-node', 'cluster-settings', 'cluster-ssh-keys', 'cluster-status', 'delete-secrets', 'job', 'lease', 'quorum-device'] },
   'cluster-ssh-keys': { file: clusterSshKeys, requires: ['pmxcfs-locks'] },
   'cluster-settings': { file: clusterSettings, requires: ['backup-keys', 'lease', 'pmxcfs-locks'] },
   'cluster-leave': { file: clusterLeave, requires: ['cluster-settings', 'cluster-status', 'lease'] },
+  'delete-secrets': { file: deleteSecrets, requires: ['file-status'] },
   'cluster-replace-node': { file: clusterReplaceNode, requires: ['cluster-ssh-keys', 'pmxcfs-locks'] },
   'quorum-device': { file: quorumDevice, requires: ['managed-files', 'serials'] },
   // Parts that change a host outside of a rollout step.

@@ -134,6 +134,7 @@ export const observations: Readonly<Record<string, Observation>> = {
     observe: (root) => listHosts(root).filter((host) => existsSync(join(root, host, 'etc/pve/corosync.conf'))),
     names: 'added',
   },
+  'delete-secrets': { observe: (root, host) => list(root, host, 'var/lib/quorate/generations') },
   'realm-sync': { observe: (root) => match(read(pve(root, 'user.cfg')), /^user:([^:]+)/gm) },
 
   'pause-pruning': retention,

@@ -17,6 +17,18 @@ const mounted = [givenFile('/etc/pve/.version'), storage]
 const stopped = givenProgram('systemctl', '[ "$1" != is-active ]')
 const leave = ['cluster-leave', 'node n1']
 
+refuses('a secret that cannot be deleted is not reported as deleted', {
+  given: [givenFile(`${hostStateFolder}/keys/a.pem`), givenFailingProgram('rm', '*/keys*')],
+  call: 'cluster-forget',
+  says: 'state: cannot delete /var/lib/quorate/keys: broken',
+})
+
+refuses('a saved cluster that cannot be listed is not reported as deleted', {
+  given: [givenFile(`${hostStateFolder}/adopted/left-cluster.1/config.db`), givenFailingProgram('find')],
+  call: ['cluster-forget', 'member'],
+  says: 'state: cannot list /var/lib/quorate/adopted/left-cluster.1',
+})
+
 refuses('a join does not start if /etc/pve cannot be saved', {
   given: [storage, givenFailingProgram('cp')],
   call: 'cluster-save',

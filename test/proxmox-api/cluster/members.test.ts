@@ -1,9 +1,12 @@
 /** Proxmox VE nodes join and leave a running cluster, in one deployment each. */
+import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { addRemovedNodes } from '../../../scripts/lib/hosts/state/removals.ts'
+import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/outcome-text.ts'
+import { writeWithFolders } from '../../../scripts/lib/simulator/host-folder.ts'
 import { startTestBench, type TestBench } from '../../deployment/bench.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
@@ -29,7 +32,7 @@ async function runOnNode({ connect }: TestBench, node: string, command: string):
   if (said.exit !== 0) throw new Error(`${node}: ${said.stderr}`)
 }
 
-test('a fourth node joins a cluster and leaves it again, and is still reachable after a reboot', () =>
+test('a fourth node joins a cluster and leaves it again without its secrets, and is still reachable after a reboot', () =>
   useAndClose(startTestBench(four, 20, renderers), async (bench) => {
     await expectSuccess(bench.deploy(three))
     assert.equal(membersIn(bench, 'pve1'), ['pve1', 'pve2', 'pve3'])
@@ -38,7 +41,18 @@ test('a fourth node joins a cluster and leaves it again, and is still reachable 
     const same = await bench.deploy(four)
     assert.equal([same.exit, same.steps], [0, []])
 
-    await expectSuccess(bench.deploy(leaving))
+    const holdsPassword = (node: string) =>
+      spawnSync('grep', ['-rq', 'backup-password', bench.lab.folder(node)]).status === 0
+    writeWithFolders(join(bench.lab.folder('pve4'), 'etc/pve/priv/storage/safe.pw'), 'backup-password\n')
+    const keyFolder = join(bench.lab.folder('pve4'), 'var/lib/quorate/keys')
+    writeWithFolders(join(keyFolder, 'tinc.cluster.pve4.pem'), 'key\n')
+    const outcome = await expectSuccess(bench.deploy(leaving))
+    assert.match(formatDeploymentOutcome(outcome, true), "deleted its copy of the cluster's configuration")
+    assert.equal([holdsPassword('pve4'), existsSync(keyFolder)], [false, false])
+    assert.match(
+      readFileSync(join(bench.lab.folder('pve1'), 'etc/pve/priv/storage/safe.pw'), 'utf8'),
+      'backup-password',
+    )
     assert.equal(membersIn(bench, 'pve1'), ['pve1', 'pve2', 'pve3'])
     assert.equal(membersIn(bench, 'pve4'), [], 'its old corosync configuration must not return')
     await bench.lab.node('pve4').kill()

@@ -19,6 +19,7 @@ import { guestSpace } from './guest-space.ts'
 import { destructions, returningGuests } from './destructions.ts'
 import { earlierBackups } from './earlier-backups.ts'
 import { leavingJobs } from './leaving-jobs.ts'
+import { leavingNodes } from './leaving-nodes.ts'
 
 /** Every kind of change that `deploy` makes outside a step. Operations with the same timing run in this order. */
 export const operationKinds: readonly OperationKind[] = [
@@ -44,6 +45,7 @@ export const operationKinds: readonly OperationKind[] = [
   dependants,
   vendorFiles,
   hostRecords,
+  leavingNodes,
   releasedGuests,
   finishedRelocations,
   finishedRecoveries,

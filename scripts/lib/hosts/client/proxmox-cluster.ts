@@ -106,6 +106,28 @@ export async function revokeNodeRootSshKey(
   await callVerb(session, member, 'cluster-revoke', { input, timeoutMs: 120_000 })
 }
 
+/** What the nodes that remain in the lab are known to have. */
+export interface RemainingCopies {
+  /** Whether one of them is in a Proxmox VE cluster that no longer lists the leaving node. */
+  readonly hasMember: boolean
+  /** The SHA-256 of its corosync key and of its backup keys. */
+  readonly keyHashes: readonly string[]
+}
+
+/** `secretPaths` are the files in which the lab has secrets. Their archived versions are deleted too. */
+export function deleteSecretsOnLeavingNode(
+  session: Session,
+  node: string,
+  { hasMember, keyHashes, secretPaths }: RemainingCopies & { readonly secretPaths: readonly string[] },
+): Promise<VerbReply<'cluster-forget'>> {
+  const input = [
+    ...(hasMember ? [['member']] : []),
+    ...keyHashes.map((hash) => ['held', hash]),
+    ...secretPaths.map((path) => ['secret', path]),
+  ]
+  return callVerb(session, node, 'cluster-forget', { input, timeoutMs: 120_000 })
+}
+
 interface GuestRescue {
   /** The node that is lost. */
   readonly node: string

@@ -366,6 +366,10 @@ export const hostScriptVerbs = {
   'cluster-save': fenced({}),
   'cluster-leave': fenced({ left: done }),
   'cluster-revoke': fenced({}),
+  'cluster-forget': fenced({
+    deleted: repeatedRecord({ kind: enumField('cluster', 'vpn', 'certificates', 'copies') }),
+    kept: repeatedRecord({ path: nonEmptyField }),
+  }),
   'cluster-rescue': fenced({ rescued: done }),
   'cluster-certificates': fenced({ certificates: optionalRecord({ archive: base64BytesField }) }),
   'cluster-certify': fenced({}),
