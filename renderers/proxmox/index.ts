@@ -23,6 +23,7 @@ import { refuseRenamingRealmUsers, refuseUnsafePveStorageChange } from './refusa
 import schema from './schema.json' with { type: 'json' }
 import { proxmoxSettingsByHost, type ProxmoxSettings } from './settings.ts'
 import { httpChallengeFlows } from './web-certificate/certificate.ts'
+import { listRevokedPveAccess } from './users/revoked-access.ts'
 import { renderProxmoxParts } from './parts.ts'
 
 /** The requirement that Proxmox VE gets its user accounts from an external directory. */
@@ -63,6 +64,7 @@ export const proxmox: Renderer<ProxmoxSettings> = {
     ...describePveVersionChange(before, after),
     ...describeProxmoxChangeImpact(before, after),
   ],
+  revokedAccess: listRevokedPveAccess,
   secretRecipes: listBackupKeyRecipes,
   secretProblems: validateBackupEncryptionKeys,
   failover: haFailoverPolicy,

@@ -13,6 +13,7 @@ import {
 } from '../renderer.ts'
 import { interfaceAddressProbe } from '../shared/network/probes.ts'
 import { unitActiveProbe, stopAndDisableActions } from '../shared/units/systemd.ts'
+import { describeVpnMemberChanges, listRevokedVpnMembers } from '../shared/network/vpn-access.ts'
 import { findVpnPortConflicts } from '../shared/network/vpn-problems.ts'
 import { definePart, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
@@ -38,6 +39,8 @@ export const tinc: Renderer<TincSettings> = {
   groups: (all) => buildVpnAvailabilityGroups('tinc', all, daemonProbes),
   transition: tincRolloutStrategy,
   rollback: () => ({ state: ['network'] }),
+  effects: (before, after) => describeVpnMemberChanges('tinc', before, after),
+  revokedAccess: listRevokedVpnMembers,
   carried: listTincVpnReroutingSupport,
   carrying(network, over, more = [], detours = false) {
     const vpn = (index: number) => ({ port: 655 + index, keys: 'on-host', ...(detours && { detours }) })

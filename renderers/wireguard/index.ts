@@ -14,10 +14,12 @@ import {
   type Traffic,
 } from '../renderer.ts'
 import { buildVpnPeerFirewallFlow, buildVpnAvailabilityGroups } from '../shared/network/vpn.ts'
+import { describeVpnMemberChanges, listRevokedVpnMembers } from '../shared/network/vpn-access.ts'
 import { findVpnPortConflicts } from '../shared/network/vpn-problems.ts'
 import { wireguardAddressProbes, renderWireguardServiceParts } from './parts.ts'
 import { detourInterfaceName, maxDetourNodeId, wireguardSettingsByHost, type WireguardSettings } from './settings.ts'
-import { describePeerChanges, renderPeerProfiles } from './peers/profiles.ts'
+import { describePeerChanges, listRevokedPeers } from './peers/effects.ts'
+import { renderPeerProfiles } from './peers/profiles.ts'
 import { peerFlows } from './peers/flows.ts'
 import { isPeerFile, renderPeerPart } from './peers/part.ts'
 import { peerInterfaceSettingsByHost } from './peers/settings.ts'
@@ -41,7 +43,14 @@ export const wireguard: Renderer<WireguardSettings> = {
   groups: (byHost) => buildVpnAvailabilityGroups('wireguard', byHost, (vpn) => wireguardAddressProbes(vpn)),
   transition: wireguardRolloutStrategy,
   rollback,
-  effects: describePeerChanges,
+  effects: (before, after) => [
+    ...describePeerChanges(before, after),
+    ...describeVpnMemberChanges('wireguard', before, after),
+  ],
+  revokedAccess: (before, after) => [
+    ...listRevokedPeers(before?.remoteAccess, after?.remoteAccess),
+    ...listRevokedVpnMembers(before, after),
+  ],
   clientProfiles: renderPeerProfiles,
   carried: reroutingSupport,
   carrying: (network, over, _more, detours = false) => ({

@@ -40,6 +40,7 @@ import schema from './schema.json' with { type: 'json' }
 import { zerotierInterfaceName } from './naming.ts'
 import unitFile from './unit.njk'
 import visitors from './visitors.njk'
+import { compareVisitors, describeVisitorChanges } from './visitors.ts'
 
 export const zerotier: Renderer<ZerotierSettings> = {
   service: 'zerotier',
@@ -54,14 +55,23 @@ export const zerotier: Renderer<ZerotierSettings> = {
   transition,
   rollback,
   reloadCheck,
-  revokedAccess: (before, after) =>
-    setDifference(before?.accepts ?? [], after?.accepts ?? []).map((rule) => `visitors still have the rule: ${rule}`),
+  effects: describeVisitorChanges,
+  revokedAccess,
   reader: createReportOnlyReader('/var/lib/zerotier-one/local.conf'),
 }
 
 const unit = 'zerotier-one.service'
 const homeDirectory = '/var/lib/zerotier-one'
 const rulesPath = '/etc/quorate/visitors.nft'
+
+function revokedAccess(before?: ZerotierSettings, after?: ZerotierSettings): readonly string[] {
+  if (before?.visitors !== undefined)
+    return compareVisitors(before.visitors, after?.visitors ?? []).map(
+      ({ user, what }) => `${user} can still reach ${what}`,
+    )
+  const rules = setDifference(before?.accepts ?? [], after?.accepts ?? [])
+  return rules.map((rule) => `visitors still have the rule: ${rule}`)
+}
 
 function parts(host: string, settings: ZerotierSettings): readonly Part[] {
   const { id, router } = settings
@@ -76,7 +86,8 @@ function zerotierPart(host: string, settings: ZerotierSettings): Part {
     id: 'zerotier',
     layer: layers.access,
     files: renderFiles(host, settings, fingerprint),
-    onRemove: { ...restartEffect(host), acts: stopAndDisableActions(unit) },
+    // If it were started again, the daemon would rejoin the network without the table that filters its users.
+    onRemove: { ...restartEffect(host), acts: [...stopAndDisableActions(unit), leaveNetworkAction(id)] },
     needs: zerotierPrerequisites(settings),
     check: [nftSyntaxCheck(rulesPath)],
     probe: [unitActiveProbe(unit, 30), loadedRulesProbe(fingerprint), joinedProbe(id)],
@@ -153,6 +164,10 @@ function membershipPath(id: string): string {
   return `${homeDirectory}/networks.d/${id}.conf`
 }
 
+function leaveNetworkAction(id: string): HostAction {
+  return { run: ['sh', '-c', `rm -f "\${QUORATE_ROOT-}${membershipPath(id)}"`] }
+}
+
 /** Authorization on the controller is a manual step, and rollouts do not wait for it. */
 function joinedProbe(id: string): Probe {
   const run = ['zerotier-cli', 'listnetworks']
@@ -191,7 +206,7 @@ function transition(before: PerHost<ZerotierSettings>, after: PerHost<ZerotierSe
   const effects: Record<string, Record<string, HostEffect>> = {}
   for (const [host, { id }] of Object.entries(after)) {
     const previousId = before[host]?.id ?? id
-    const leave: readonly HostAction[] = [{ unit, do: 'stop' }, { run: ['rm', '-f', membershipPath(previousId)] }]
+    const leave: readonly HostAction[] = [{ unit, do: 'stop' }, leaveNetworkAction(previousId)]
     if (previousId !== id) effects[host] = { zerotier: restartEffect(host, leave) }
   }
   return Object.keys(effects).length === 0 ? { kind: 'rolling' } : { kind: 'rolling', effects }

@@ -20,6 +20,7 @@ import type { ZerotierService } from './schema.ts'
 import { zerotierMacAddress } from './naming.ts'
 import { canInstallZerotier, type ZerotierInstallation } from './installation.ts'
 import { resolveZerotierRouter, suggestZerotierFailover, type ZerotierRouter } from './router.ts'
+import { listVisitors, type Visitor } from './visitors.ts'
 
 export type ZerotierAccessRule = NonNullable<ZerotierService['access']>[string]
 
@@ -34,6 +35,8 @@ export type ZerotierSettings = ZerotierInstallation & {
   readonly avoided: { readonly subnets: readonly string[]; readonly interfaces: readonly string[] }
   /** The nftables statements that accept visitors' traffic. */
   readonly accepts: readonly string[]
+  /** The same access, by name. Absent in settings that predate this field. */
+  readonly visitors?: readonly Visitor[]
   /** The IPv4 subnets that need a route at the controller. Absent in settings that predate this field. */
   readonly routed?: readonly string[]
   readonly router?: ZerotierRouter
@@ -47,7 +50,8 @@ export function zerotierSettingsByHost(lab: Lab): PerHost<ZerotierSettings> {
   if (service === null) return {}
   const { id, subnets } = service
   const accepts = visitorAcceptStatements(lab, service)
-  const routing = omitUndefined({
+  const shared = omitUndefined({
+    visitors: listVisitors(lab),
     routed: listRoutedSubnets(lab, service),
     router: resolveZerotierRouter(lab, service),
     failoverHelp: suggestZerotierFailover(lab, service),
@@ -58,7 +62,7 @@ export function zerotierSettingsByHost(lab: Lab): PerHost<ZerotierSettings> {
     const over = uplinkNetworks(host)
     const container = isProxmoxContainer(lab, host) ? (host.guest?.vmid ?? null) : null
     const avoided = vpnBlacklist(lab, host, over)
-    const settings: ZerotierSettings = { kind: host.kind, container, id, subnets, over, avoided, accepts, ...routing }
+    const settings: ZerotierSettings = { kind: host.kind, container, id, subnets, over, avoided, accepts, ...shared }
     byHost[host.name] = canInstallZerotier(lab, host) ? { ...settings, isPackaged: true } : settings
   }
   return byHost

@@ -8,18 +8,22 @@ import {
   pveRootUser,
   type PveUserDefinition,
 } from '../users/accounts.ts'
-import { unique, mapValues } from '../../shared/collections.ts'
+import { getOwn, unique, mapValues } from '../../shared/collections.ts'
+import { listChangedKeys } from '../../shared/model/compare-entries.ts'
 
 const accessGranted = defineEffect('access-granted', 'info', 'Grants access to', 'account')
+const nodeAccessGranted = defineEffect('access-granted', 'notice', 'Grants access to', 'account')
 const accessRevoked = defineEffect('access-revoked', 'notice', 'Revokes access for', 'account')
 const accountAdded = defineEffect('account-added', 'info', 'Adds', 'account')
+const accountKept = defineEffect('account-kept', 'notice', 'Does not remove', 'account')
 const accountRemoved = defineEffect('account-removed', 'notice', 'Removes', 'account')
 const userDisabled = defineEffect('user-disabled', 'notice', 'Disables', 'user')
 const userEnabled = defineEffect('user-enabled', 'info', 'Enables', 'user')
 const expiryChanged = defineEffect('expiry-changed', 'info', 'Changes the expiry of', 'account')
 const tokenLimited = defineEffect('token-limit-changed', 'info', 'Changes the limits of', 'token')
 const roleChanged = defineEffect('role-changed', 'info', 'Changes the role', 'role')
-const realmAdded = defineEffect('realm-added', 'info', 'Adds the realm', 'realm')
+const realmAdded = defineEffect('realm-added', 'notice', 'Adds the realm', 'realm')
+const realmChanged = defineEffect('realm-changed', 'notice', 'Changes the logins of', 'realm')
 const realmRemoved = defineEffect('realm-removed', 'notice', 'Removes the realm', 'realm')
 const syncChanged = defineEffect('realm-sync-changed', 'info', 'Changes the sync of', 'realm')
 const syncRemoves = defineEffect('realm-sync-removes', 'notice', 'Removes vanished entries from', 'realm', false)
@@ -29,11 +33,18 @@ type Permission = NonNullable<LabEffect['permissions']>[number]
 /** By account, and then by the text that describes the permission. */
 type Grants = ReadonlyMap<string, ReadonlyMap<string, Permission>>
 
-export function describeAccessChanges(old: Service, next: Service): readonly LabEffect[] {
+/** Says which hosts a path of Proxmox VE's permissions covers. Empty if it covers none, or the path says it all. */
+export type PathDescriber = (path: string) => string
+
+export function describeAccessChanges(
+  old: Service,
+  next: Service,
+  describePath: PathDescriber = () => '',
+): readonly LabEffect[] {
   const before = listGrants(old, [])
-  const after = listGrants(next, listRemovedAccounts(old, next))
+  const after = listGrants(withKeptTokens(old, next), listRemovedAccounts(old, next))
   const accounts = unique([...after.keys(), ...before.keys()])
-  const permissions = accounts.flatMap((account) => describePermissions(account, before, after))
+  const permissions = accounts.flatMap((account) => describePermissions(account, before, after, describePath))
   const changed = new Set(permissions.map(({ subject }) => subject))
   const limited = listPveTokens(next)
     .filter(({ id, user }) => changed.has(user) && !changed.has(id) && after.has(id))
@@ -42,7 +53,15 @@ export function describeAccessChanges(old: Service, next: Service): readonly Lab
   return [...permissions, ...limited, ...others]
 }
 
-function describePermissions(account: string, before: Grants, after: Grants): readonly LabEffect[] {
+/** Whoever can change /access can get any other permission. */
+const nodePathPattern = /^\/(?:$|(?:nodes|access)(?:\/|$))/
+
+function describePermissions(
+  account: string,
+  before: Grants,
+  after: Grants,
+  describePath: PathDescriber,
+): readonly LabEffect[] {
   const subtract = (one: Grants, other: Grants) =>
     [...(one.get(account) ?? [])].filter(([text]) => other.get(account)?.has(text) !== true)
   const added = subtract(after, before)
@@ -50,14 +69,32 @@ function describePermissions(account: string, before: Grants, after: Grants): re
   const effects: LabEffect[] = []
   const describe = (create: typeof accessGranted, verb: string, changed: typeof added, kind: 'rights' | 'blocks') => {
     const entries = new Map(changed.filter(([, { right }]) => kind === (right === 'NoAccess' ? 'blocks' : 'rights')))
-    const detail = `${account} ${verb} ${[...entries.keys()].join(', ')}.`
-    if (entries.size > 0) effects.push({ ...create(account, detail), permissions: [...entries.values()] })
+    if (entries.size === 0) return
+    const permissions = [...entries.values()]
+    const texts = [...entries].map(([text, { path }], index) => {
+      const hosts = permissions[index + 1]?.path === path ? '' : describePath(path)
+      return hosts === '' ? text : `${text} (${hosts})`
+    })
+    const isOnNode = create === accessGranted && permissions.some(({ path }) => nodePathPattern.test(path))
+    const detail = `${account} ${verb} ${texts.join(', ')}.`
+    effects.push({ ...(isOnNode ? nodeAccessGranted : create)(account, detail), permissions })
   }
   describe(accessGranted, 'gets', added, 'rights')
   describe(accessGranted, 'is no longer blocked by', removed, 'blocks')
   describe(accessRevoked, 'loses', removed, 'rights')
   describe(accessRevoked, 'is blocked by', added, 'blocks')
   return effects
+}
+
+/** A token that was created outside the lab stays. Without privilege separation, it keeps its user's permissions. */
+function withKeptTokens(old: Service, next: Service): Service {
+  const users = { ...next.users }
+  for (const { user, name, definition } of listPveTokens(old)) {
+    if (definition.existing !== true) continue
+    const owner = users[user] ?? { existing: true }
+    users[user] = { ...owner, tokens: { [name]: definition, ...owner.tokens } }
+  }
+  return { ...next, users }
 }
 
 /** Groups are expanded to their members, and the lab's roles to their privileges. */
@@ -103,6 +140,11 @@ function describeAccounts(old: Service, next: Service): readonly LabEffect[] {
   const label = (id: string) => `The ${id.includes('!') ? 'API token' : 'user'} ${id}`
   const removed = listRemovedAccounts(old, next)
   const effects = removed.map((id) => accountRemoved(id, `${label(id)} is removed, with its permissions.`))
+  for (const id of setDifference(before.keys(), [...listAccounts(next).keys(), ...removed, pveRootUser])) {
+    const command = id.includes('!') ? `pveum user token remove ${id.replace('!', ' ')}` : `pveum user delete ${id}`
+    const detail = `${label(id)} still works, because the lab did not create it. To remove it, log in to a node and run: ${command}`
+    effects.push(accountKept(id, detail))
+  }
   for (const [id, { existing, expires }] of listAccounts(next)) {
     const expiry = expires === undefined || expires === 'never' ? 'no longer expires' : `expires on ${expires}`
     if (!before.has(id) && !existing) effects.push(accountAdded(id, `${label(id)} is created.`))
@@ -133,6 +175,12 @@ function describeRealms({ realms: before = {} }: Service, { realms: after = {} }
     effects.push(realmAdded(name, `Users of the realm ${name} can log in.`))
   for (const name of setDifference(Object.keys(before), Object.keys(after)))
     effects.push(realmRemoved(name, `Users of the realm ${name} cannot log in.`))
+  for (const [name, realm] of Object.entries(after)) {
+    const old = getOwn(before, name)
+    const keys = old === undefined ? [] : setDifference(listChangedKeys(old, realm), ['sync', 'comment', 'default'])
+    const detail = `The realm ${name} may let other users log in, because its settings change (${keys.join(', ')}).`
+    if (keys.length > 0) effects.push(realmChanged(name, detail))
+  }
   for (const [name, { sync }] of Object.entries(after)) {
     const old = before[name]?.sync
     if (JSON.stringify(old) === JSON.stringify(sync)) continue

@@ -2,7 +2,7 @@
 import { defineEffect, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { doClaimsOverlap, listGuestClaims, type GuestClaim } from '../../shared/guests/node-ties.ts'
-import { proxmoxService, type VmOrContainerHost } from '../definition.ts'
+import { proxmoxNodes, proxmoxService, selectGuestsByNameOrTag, type VmOrContainerHost } from '../definition.ts'
 import { filterValues, getOwn, unique } from '../../shared/collections.ts'
 import { formatStorageOptions } from '../storage.ts'
 import { describeAccessChanges } from './access-effects.ts'
@@ -35,11 +35,22 @@ export function describeProxmoxChangeImpact(before: Lab, after: Lab): readonly L
     ...setDifference(storages, oldStorages).map((id) => storageAdded(id, `The storage ${id} is added.`)),
     ...removedStorages.map((id) => storageRemoved(id, `The storage ${id} is removed. Its data is not deleted.`)),
     ...storages.flatMap((id) => describeStorageOptions(old, next, id)),
-    ...describeAccessChanges(old, next),
+    ...describeAccessChanges(old, next, (path) => describeAclPath(after, path) || describeAclPath(before, path)),
   ]
   if (next.repository !== undefined && next.repository !== old.repository)
     effects.push(repositoryChanged(next.repository, `The nodes use the ${next.repository} repositories.`))
   return effects
+}
+
+function describeAclPath(lab: Lab, path: string): string {
+  const [, kind = '', id] = path.split('/')
+  const join = (hosts: readonly { readonly name: string }[]) => hosts.map(({ name }) => name).join(', ')
+  if (kind === '') return `${join(proxmoxNodes(lab))} and all guests`
+  if (id === undefined) return kind === 'nodes' ? join(proxmoxNodes(lab)) : kind === 'vms' ? 'all guests' : ''
+  if (kind === 'vms') return join(Object.values(lab.hosts).filter(({ guest }) => String(guest?.vmid) === id))
+
+  const pool = kind === 'pool' ? getOwn(proxmoxService(lab)?.pools ?? {}, path.slice('/pool/'.length)) : undefined
+  return join(selectGuestsByNameOrTag(lab, pool?.guests ?? []))
 }
 
 const optionsChanged = defineEffect('storage-options-changed', 'info', 'Changes the options of', 'storage')

@@ -34,6 +34,32 @@ export interface LabEffect {
   readonly permissions?: readonly { readonly path: string; readonly right: string; readonly propagate: boolean }[]
 }
 
+const accessKinds = new Set([
+  'access-granted',
+  'access-revoked',
+  'account-added',
+  'account-kept',
+  'account-removed',
+  'expiry-changed',
+  'firewall-removed',
+  'passwords-allowed',
+  'peer-access-granted',
+  'peer-access-revoked',
+  'peer-key-replaced',
+  'realm-added',
+  'realm-changed',
+  'realm-removed',
+  'role-changed',
+  'token-limit-changed',
+  'user-disabled',
+  'user-enabled',
+])
+
+/** Whether the effect says who gains or loses access. A review shows every such effect in full. */
+export function isAccessEffect({ kind, severity }: LabEffect): boolean {
+  return accessKinds.has(kind) || (kind === 'port-opened' && severity !== 'info')
+}
+
 /** Separates an effect's detail from the command with which it ends. */
 export function splitEffectCommand(detail: string): { readonly text: string; readonly command: string | null } {
   const [text = '', command = null] = detail.split(/(?<=\b[Rr]un:) (.*)/s)

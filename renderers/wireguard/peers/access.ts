@@ -105,7 +105,7 @@ function parsePorts({ tcp, udp }: Exclude<PeerDefinition['reach'][number], strin
   return { tcp: (tcp ?? []).map(parsePortOrRange), udp: (udp ?? []).map(parsePortOrRange) }
 }
 
-function listHostAddresses(host: Host): readonly string[] {
+export function listHostAddresses(host: Host): readonly string[] {
   return Object.values(host.addresses).flatMap(({ addresses }) => addresses.map(({ ip }) => ip))
 }
 

@@ -20,7 +20,7 @@ import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
 import { typicalSeconds } from '../rollout/typical-times.ts'
 import { cachedServiceSettings, enabledRenderers } from '../definition/service-settings.ts'
 import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
-import { allOtherPortsLabel, diffAllowedTraffic, type TrafficRule } from './reachability.ts'
+import { describePorts } from './port-effects.ts'
 import { describeLeftoverFiles } from './leftover-effects.ts'
 import { describeHidingMounts } from './mount-effects.ts'
 import { describeIdleCommand, findIdleCommands } from '../rollout/idle-commands.ts'
@@ -37,9 +37,6 @@ const nodeJoins = defineEffect('node-joins', 'info', 'Adds the node', 'node', fa
 const nodeLeaves = defineEffect('node-leaves', 'notice', 'Removes the node', 'node', false)
 const rebooted = defineEffect('guest-rebooted', 'outage', 'Reboots', 'guest')
 const interrupted = defineEffect('service-interrupted', 'info', 'Interrupts', 'service')
-const portOpened = defineEffect('port-opened', 'info', 'Opens', 'port')
-const portClosed = defineEffect('port-closed', 'info', 'Closes', 'port')
-const firewallRemoved = defineEffect('firewall-removed', 'unprotected', 'Removes the firewall of', 'host')
 const reencrypted = defineEffect('secrets-reencrypted', 'info', 'Re-encrypts', 'file')
 const backupKeyReplaced = defineEffect('backup-key-replaced', 'loss', 'Replaces the backup key of', 'storage')
 const labRenamed = defineEffect('lab-renamed', 'notice', 'Renames the', 'lab')
@@ -95,14 +92,20 @@ function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): 
   return [
     ...(before.name === after.name ? [] : [labRenamed('lab', release)]),
     ...setDifference(nodes, oldNodes).map((node) => nodeJoins(node, `${node} joins the lab.`)),
-    ...setDifference(oldNodes, nodes).map((node) => nodeLeaves(node, `${node} leaves the lab, and its services stop.`)),
+    ...setDifference(oldNodes, nodes).map((node) => nodeLeaves(node, describeDeparture(before, node))),
     ...renderers.flatMap((renderer) => renderer.effects?.(before, after) ?? []),
     ...describeGuestSystemChanges(before, after, renderers),
     ...describeLeftServices(before, after, renderers),
     ...describeHidingMounts(before, after, renderers),
-    ...describePorts(before, after, renderers),
+    ...describePorts(before, after, renderers, abbreviate),
     ...(oldNodes.length === 0 ? [] : describePolicies(before, after, renderers)),
   ]
+}
+
+function describeDeparture(before: Lab, node: string): string {
+  const cluster = Object.hasOwn(before.services, 'corosync') ? "the cluster's passwords and keys, " : ''
+  const secrets = `${cluster}its VPN keys, its certificates and the saved versions of its files`
+  return `${node} leaves the lab, and its services stop. The deployment then deletes the secrets on it: ${secrets}.`
 }
 
 function describePolicies(before: Lab, after: Lab, renderers: readonly Renderer[]): readonly LabEffect[] {
@@ -130,36 +133,6 @@ function statedTimeoutFactors({ timeoutFactor, hosts }: Lab, other: Lab): readon
 
 function installCommands(program: UpgradableProgram | null): readonly string[] | undefined {
   return program?.install(program.hosts[0] ?? '')
-}
-
-/** Skips hosts that are added or removed, because those have effects of their own, unless a port is forwarded to them. */
-function describePorts(before: Lab, after: Lab, renderers: readonly Renderer[]): readonly LabEffect[] {
-  const isInBothLabs = (name: string) => Object.hasOwn(before.hosts, name) === Object.hasOwn(after.hosts, name)
-  // Skip the reachability comparison if its inputs are unchanged, because it takes a tenth of a large lab's planning
-  // time.
-  const [old, next] = [before, after].map(({ management, networks, services, hosts }) => {
-    const commonHosts = Object.values(hosts).filter(({ name }) => isInBothLabs(name))
-    return JSON.stringify([management, networks, services, commonHosts.map(({ addresses, tags }) => [addresses, tags])])
-  })
-  if (old === next) return []
-  const { opens, closes } = diffAllowedTraffic(before, after, renderers)
-  // A service that connects the nodes exposes nothing to guests or to the outside.
-  const hasSameRules = renderers.every((each) => isDeepStrictEqual(each.filtering?.(before), each.filtering?.(after)))
-  const isNode = (name: string) => Object.hasOwn(after.hosts, name) && after.hosts[name]?.kind === 'node'
-  const describe = ({ from, to, at }: TrafficRule, isOpened: boolean) => {
-    const sources = from.filter(isInBothLabs)
-    const targets = to.filter(isInBothLabs)
-    return at.flatMap((port) => {
-      const hosts = port.includes(' via ') ? to : targets
-      if (sources.length === 0 || hosts.length === 0) return []
-      if (isOpened && port === allOtherPortsLabel)
-        return hosts.map((host) => firewallRemoved(host, `${host} no longer filters any traffic.`))
-      const detail = `${isOpened ? 'Opens' : 'Closes'} ${port} on ${abbreviate(hosts)} for ${abbreviate(sources)}.`
-      const effect = (isOpened ? portOpened : portClosed)(port, detail)
-      return [hasSameRules && [...sources, ...hosts].every(isNode) ? { ...effect, secondary: true as const } : effect]
-    })
-  }
-  return [...opens.flatMap((rule) => describe(rule, true)), ...closes.flatMap((rule) => describe(rule, false))]
 }
 
 /** Only the steps show that a secret has changed. */

@@ -52,6 +52,11 @@ export const allOtherPortsLabel = 'all other ports'
  */
 const ignoredSource = ''
 
+/** The VPN's gateways filter the traffic of their clients. */
+export function isVpnClient(source: string): boolean {
+  return source.startsWith('peer ')
+}
+
 function packetFilters(lab: Lab, renderers: readonly Renderer[]) {
   return renderers.flatMap((renderer) => renderer.filtering?.(lab) ?? [])
 }

@@ -3,7 +3,7 @@
  * hosts that filter nothing, and a guest as created even if the hosts already have it.
  */
 import type { LabEffect } from '../../../renderers/renderer.ts'
-import { allOtherPortsLabel, type AllowedTrafficDiff, type TrafficRule } from '../analysis/reachability.ts'
+import { allOtherPortsLabel, isVpnClient, type AllowedTrafficDiff, type TrafficRule } from '../analysis/reachability.ts'
 import type { FileChange } from '../bundle/compare.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
@@ -34,18 +34,13 @@ function isFilteredOnTheWay(port: string): boolean {
   return port.includes(' via ') || port === allOtherPortsLabel
 }
 
-/** The VPN's gateways filter the traffic of their clients. */
-function isVpnClient(source: string): boolean {
-  return source.startsWith('peer ')
-}
-
 /** The effects that `rollout` really has. */
 export function selectActualEffects(effects: readonly LabEffect[], rollout: Rollout): readonly LabEffect[] {
   const writes = rollout.waves.flat().flatMap((step) => step.writes)
   const firewalls = findChangedFirewalls(writes.flatMap(({ changes }) => changes))
   const created = new Set(rollout.makes?.map(({ host }) => host))
   return effects.flatMap((effect) => {
-    if (effect.kind.startsWith('port-')) return narrowPortEffect(effect, firewalls)
+    if (effect.kind.startsWith('port-') && effect.severity === 'info') return narrowPortEffect(effect, firewalls)
     return isCreation(effect) && !created.has(effect.subject) ? [] : [effect]
   })
 }

@@ -6,7 +6,7 @@ import { pluralize } from '../../../renderers/shared/words.ts'
 import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { limitList } from './lists.ts'
-import { findGuestPlacement, splitEffectCommand } from '../../../renderers/shared/model/lab-effect.ts'
+import { findGuestPlacement, isAccessEffect, splitEffectCommand } from '../../../renderers/shared/model/lab-effect.ts'
 import { selectActualEffects } from './actual-effects.ts'
 
 const maxSentences = 4
@@ -117,13 +117,20 @@ const maxSubjects = 12
 export function mergeSimilarEffects(effects: readonly LabEffect[]): readonly LabEffect[] {
   return [...groupByKey(effects, describeShape).values()].flatMap(([first, ...rest]) => {
     if (first === undefined || rest.length === 0) return first ?? []
-    const others = rest.slice(0, maxSubjects).map((effect) => {
+    const limit = isAccessEffect(first) ? rest.length : maxSubjects
+    const others = rest.slice(0, limit).map((effect) => {
       const placement = findGuestPlacement(effect)
       return placement === undefined ? effect.subject : `${effect.subject} (${placement})`
     })
-    const more = rest.length > maxSubjects ? ` and ${rest.length - maxSubjects} more` : ''
+    const more = rest.length > limit ? ` and ${rest.length - limit} more` : ''
     return { ...first, detail: `${first.detail} The same applies to ${others.join(', ')}${more}.` }
   })
+}
+
+/** Keeps all effects on access, and the first `limit` of the others. */
+export function limitEffects(effects: readonly LabEffect[], limit: number): readonly LabEffect[] {
+  const omitted = new Set(effects.filter((effect) => !isAccessEffect(effect)).slice(limit))
+  return effects.filter((effect) => !omitted.has(effect))
 }
 
 /** An effect that loses data or ends in a command keeps its own line. */

@@ -9,6 +9,7 @@ import * as assert from 'uvu/assert'
 import { slapd } from '../../../renderers/slapd/index.ts'
 import { withFilledFiles } from '../filled-files.ts'
 import { loadTestLab } from '../lab-folder.ts'
+import { withLabValue } from '../with-lab-value.ts'
 import { inNamespace, daemonSkipReason } from './namespace.ts'
 
 const visited = await loadTestLab('visited')
@@ -79,7 +80,7 @@ function realmIn(folder: string) {
 }
 
 const why = daemonSkipReason('slapd', 'ldapsearch', 'ip')
-const it = (title: string, run: (folder: string) => void) =>
+const it = (title: string, run: (folder: string) => Promise<void> | void) =>
   why === null
     ? test(title, () => withFilledFiles(visited, (folder) => Promise.resolve(run(folder))))
     : test.skip(`${title} (skipped: ${why})`, () => {})
@@ -146,6 +147,24 @@ ${probes.map(({ title, run }) => `say '${title}' ${run.map((word) => `'${word}'`
     const { output, exit: status } = said.get(title) ?? { output: '', exit: -1 }
     assert.ok(exit.includes(status) && new RegExp(stdout, 'm').test(output), `${title}: ${output}`)
   }
+})
+
+it('a reader that is removed cannot bind after the restart, and the others still can', async (folder) => {
+  const { value, password, url } = realmIn(folder)
+  const readers = { wiki: 'wiki.directory.password' }
+  const conf = readFileSync(join(folder, 'people1/etc/ldap/slapd.conf'), 'utf8')
+  const [, wikiPassword = ''] = /^rootdn "?cn=wiki,[^]*?^rootpw "?([^"\n]+)/m.exec(conf) ?? []
+  const questions = `
+say before ldapwhoami -x -H "$1" -D "$2" -w "$3"
+cp "$5/etc/ldap/slapd.conf" /etc/ldap/slapd.conf; /etc/init.d/slapd stop >&2; start
+say removed ldapwhoami -x -H "$1" -D "$2" -w "$3"
+say other ldapwhoami -x -H "$1" -D cn=wiki,dc=visited,dc=example -w "$4"
+`
+  await withFilledFiles(withLabValue(visited, ['services', 'slapd', 'readers'], readers), (next) => {
+    const asked = [url, value('bind_dn'), password, wikiPassword, join(next, 'people1')]
+    const exits = [...answers(join(folder, 'people1'), questions, ...asked).values()].map(({ exit }) => exit)
+    return Promise.resolve(assert.equal(exits, [0, 49, 0]))
+  })
 })
 
 it('a new directory gets its base entries even if slapd starts listening late', (folder) => {

@@ -37,15 +37,18 @@ test("ZeroTier avoids the lab's VPNs, but never its host's uplink", () => {
   assert.equal(avoided(longer)[0]?.interfaces, ['cluster', 'services'])
 })
 
+const stopsAndLeaves = /"stop".*"rm -f [^ ]*\/var\/lib\/zerotier-one\/networks\.d\/8056c2e21c84a027\.conf/
+
 test('changing the network ID leaves the old network', () => {
   const after = withLabValue(visited, ['services', 'zerotier', 'id'], '8056c2e21c000001')
   const transition = zerotier.transition(zerotier.settings(visited), zerotier.settings(after))
   if (transition.kind !== 'rolling') throw new Error(transition.kind)
-  const left = '/var/lib/zerotier-one/networks.d/8056c2e21c84a027.conf'
-  assert.match(
-    JSON.stringify(transition.effects?.['home1']?.['zerotier']?.acts),
-    `"stop"},{"run":["rm","-f","${left}"]}`,
-  )
+  assert.match(JSON.stringify(transition.effects?.['home1']?.['zerotier']?.acts), stopsAndLeaves)
+})
+
+test('a host that is no gateway any more leaves the network', () => {
+  const [daemon] = zerotier.parts('home1', zerotier.settings(visited)['home1']!)
+  assert.match(JSON.stringify(daemon?.onRemove.acts), stopsAndLeaves)
 })
 
 test.run()

@@ -117,6 +117,31 @@ awk -F 'icmp_seq=' 'NF > 1 { count++; last = $2 + 0 } END { print (count > 50 &&
   ])
 })
 
+it('a peer whose key is replaced, or that is removed, gets no handshake, also after the unit has started again', async () => {
+  const script = `
+knock() {
+  at laptop wg-quick down /run/laptop.conf >&2; at laptop wg-quick up /run/laptop.conf >&2
+  echo "$1:" $(traffic laptop try 10.3.0.53/80) $(at laptop wg show laptop latest-handshakes | cut -f 2 | sed 's/^[1-9].*/handshake/')
+}
+restart() { run_lines $unit ExecStopPost; eventually test ! -e /run/wireguard/wg-peers.sock; run_lines $unit ExecStart; }
+cp -r $revisions/first $revisions/rekeyed
+sed -i 's|${devices.laptop.publicKey}|${generateDeviceKeys().publicKey}|' $revisions/rekeyed/gate1/etc/wireguard/wg-peers.conf
+for revision in rekeyed removed; do cp $revisions/first/gate1/etc/wireguard/wg-peers.d/key $revisions/$revision/gate1/etc/wireguard/wg-peers.d; done
+deploy first; connect first laptop; restart; knock listed
+for revision in rekeyed removed; do deploy first; deploy $revision; knock $revision; restart; knock restarted; done
+deploy first; knock 'listed again'
+rm -r /etc/wireguard/*; run_lines $unit ExecStopPost; knock reverted`
+  assert.equal(await run({ first: { laptop: '[names1]' }, removed: { phone: '[names1]' } }, script), [
+    'listed: 10.3.0.53/80 handshake',
+    'rekeyed: 0',
+    'restarted: 0',
+    'removed: 0',
+    'restarted: 0',
+    'listed again: 10.3.0.53/80 handshake',
+    'reverted: 0',
+  ])
+})
+
 it('without its table the node accepts nothing from peers, and nftables.service and a rollback can load it again', async () => {
   const script = `
 echo 1 >/proc/sys/net/ipv4/ip_forward; echo 1 >/proc/sys/net/ipv6/conf/all/forwarding

@@ -185,7 +185,7 @@ export async function queryLabDriftStatus(
 
     const driftedFiles = groupByKey(findDriftedFiles(facts), ({ host }) => host)
     const problems = [...tasks, ...storageProblems.flat()]
-    const findings = { ...inspected, rendering, commits, hold, driftedFiles, removedGuests, problems, live }
+    const findings = { ...inspected, rendering, renderers, commits, hold, driftedFiles, removedGuests, problems, live }
     const states: Record<string, HostDriftStatus> = {}
     for (const host of hosts)
       states[host] = { ...toHostStatus(findings, host), ...omitUndefined({ behind: outdatedHosts?.get(host) }) }

@@ -1,4 +1,5 @@
 /** Describes the state of one host for `status` and `drift`. Pure. */
+import type { Renderer } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { describeHeldHaFiles, type HaFileHold } from '../../proxmox/cluster/major-upgrade-hold.ts'
 import { abbreviateHostList } from '../../hosts/host-selection.ts'
@@ -19,6 +20,7 @@ import {
   type HealthCheckStatus,
   type LiveGuest,
 } from '../../hosts/state/host-problems.ts'
+import { describeUnrevokedAccess } from '../../hosts/state/unrevoked-access.ts'
 import type { HostCommits } from '../../hosts/state/host-commits.ts'
 import { omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 
@@ -37,8 +39,8 @@ export interface HostDriftStatus {
   /** The commit whose files the host lacks. Absent if the host is not behind. */
   readonly behind?: string
   /**
-   * Unfinished work: leftovers of a killed run, files written by an unfinished step, and options that take effect when
-   * a guest next starts.
+   * Unfinished work: leftovers of a killed run, files written by an unfinished step, options that take effect when a
+   * guest next starts, and access that the lab has revoked.
    */
   readonly pending: readonly string[]
   /**
@@ -63,6 +65,7 @@ export interface HostDriftStatus {
 /** What was found out about all hosts. */
 interface LabFindings extends InspectionWithStoppedGuests {
   readonly rendering: LabRendering
+  readonly renderers: readonly Renderer[]
   readonly commits: HostCommits
   readonly hold: HaFileHold
   readonly driftedFiles: ReadonlyMap<string, readonly FileDrift[]>
@@ -96,6 +99,7 @@ export function toHostStatus(findings: LabFindings, host: string): HostDriftStat
       ...describePendingGuestChanges([...facts.values()], host),
       ...(findings.removedGuests.get(host) ?? []),
       ...describeHeldHaFiles(findings.hold, fact),
+      ...describeUnrevokedAccess(fact.manifest, bundle, facts, findings.renderers),
     ],
     troubles: unlessEmpty(listTroubles(findings, fact, unitProblems.map(describeUnitBootProblem))),
     stuckRollback: findStuckRollbackProblem(fact) ?? undefined,

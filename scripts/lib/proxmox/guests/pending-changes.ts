@@ -6,24 +6,14 @@ import type { GuestFiles } from '../../hosts/client/guest-files.ts'
 import type { Session } from '../../hosts/session.ts'
 import { readHostCommits } from '../../hosts/state/host-commits.ts'
 import { listGuestVmids, readGuestFiles, summarizeGuestFiles } from '../../hosts/state/guest-files.ts'
-import { sortedEntries, groupByKey } from '../../../../renderers/shared/collections.ts'
+import { comparePendingFiles, type PendingWork } from '../../hosts/state/unrevoked-access.ts'
 import type { InspectionWithStoppedGuests, StoppedGuest } from './stopped-guests.ts'
 
 /** An entry of `stoppedGuests` in the JSON documents. */
-export interface StoppedGuestStatus {
+export interface StoppedGuestStatus extends PendingWork {
   readonly node: string
   /** The commit that was last deployed to the guest, or null if there is none or it is unknown. */
   readonly commit: string | null
-  /** Sorted by path. */
-  readonly pendingChanges: readonly PendingChange[]
-  /** The access that the guest still grants although the lab has revoked it, one sentence each. */
-  readonly pendingRevocations: readonly string[]
-}
-
-export interface PendingChange {
-  readonly path: string
-  readonly service: string
-  readonly kind: 'new' | 'changed' | 'removed'
 }
 
 export interface StoppedGuestWithChanges extends StoppedGuest {
@@ -40,10 +30,6 @@ export interface PendingChangesInput {
   readonly deployedCommit?: string | null | undefined
   readonly checkout?: Checkout | undefined
 }
-
-/** The user's own files that say who may log in or connect. quorate cannot tell what a change to one of them means. */
-const accessFilePattern =
-  /authorized_keys|htpasswd|^\/etc\/(?:ssh\/|sudoers|passwd$|shadow$|group$|pam\.d\/|security\/|hosts\.(?:allow|deny)$|wireguard\/|openvpn\/|nftables|iptables\/|ufw\/|exports)/
 
 /**
  * Compares the lab with the nodes' record of each stopped guest. A guest that an earlier release deployed has no record
@@ -64,7 +50,7 @@ export async function listPendingChanges(
     const old = last?.lab.hosts[lastNames.get(guest.vmid) ?? '']
     const deployed = records.get(name) ?? summarizeGuestFiles(old, (old && last?.commit) ?? null, renderers)
     const wanted = summarizeGuestFiles(target.hosts[name], null, renderers)
-    const status = { node: guest.node, commit: deployed.commit, ...compareFiles(deployed, wanted, renderers) }
+    const status = { node: guest.node, commit: deployed.commit, ...comparePendingFiles(deployed, wanted, renderers) }
     guests.set(name, { ...guest, status, deployed, isRecorded: records.has(name) })
   }
   return guests
@@ -84,27 +70,4 @@ async function renderFirstCommit(input: PendingChangesInput, commits: readonly (
     if (lab != null) return { commit, lab }
   }
   return null
-}
-
-type PendingWork = Pick<StoppedGuestStatus, 'pendingChanges' | 'pendingRevocations'>
-
-function compareFiles(deployed: GuestFiles, wanted: GuestFiles, renderers: readonly Renderer[]): PendingWork {
-  const pendingChanges: PendingChange[] = []
-  for (const [path, { service }] of sortedEntries({ ...deployed.files, ...wanted.files })) {
-    const old = deployed.files[path]
-    const next = wanted.files[path]
-    const kind = old === undefined ? 'new' : next === undefined ? 'removed' : 'changed'
-    if (old?.hash !== next?.hash) pendingChanges.push({ path, service, kind })
-  }
-  const pendingRevocations = [...groupByKey(pendingChanges, ({ service }) => service)].flatMap(([service, changes]) => {
-    const renderer = renderers.find((each) => each.service === service)
-    const old = deployed.services[service]
-    // Settings of another version may have another form.
-    if (renderer?.revokedAccess !== undefined && (old ?? renderer).version === renderer.version)
-      return renderer.revokedAccess(old?.settings, wanted.services[service]?.settings)
-    return changes
-      .filter(({ path, kind }) => kind !== 'new' && (old !== undefined || accessFilePattern.test(path)))
-      .map(({ path, kind }) => `${path} ${kind === 'removed' ? 'is removed' : 'changes'}, which may revoke access`)
-  })
-  return { pendingChanges, pendingRevocations }
 }

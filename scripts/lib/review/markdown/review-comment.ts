@@ -14,7 +14,6 @@ import { formatReviewVerdict } from '../verdict.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 import { splitProblemsByAge, getUndeployedBase, type ReviewData } from '../review-data.ts'
 import { unique, sumBy } from '../../../../renderers/shared/collections.ts'
-import { describeLabChangeEffect, mergeSimilarEffects } from '../headline.ts'
 import { isKnownHostsOrSopsConfig } from '../../bundle/revisions/code-changes.ts'
 import type { Problem } from '../../definition/problem.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
@@ -38,8 +37,8 @@ import { labMermaidDiagram } from './mermaid.ts'
 import { truncatedSpan, trustedMarkdown, collapsedSection, joinBlocks, withHeading } from './markdown.ts'
 import { rehearsalReportMarkdownBlocks } from './rehearsal-markdown.ts'
 import { formatRolloutAsMarkdown } from './rollout-markdown.ts'
-import { splitEffectCommand } from '../../../../renderers/shared/model/lab-effect.ts'
-import { selectActualEffects, selectFilteredTraffic } from '../actual-effects.ts'
+import { effectsSection } from './effects-markdown.ts'
+import { selectFilteredTraffic } from '../actual-effects.ts'
 import { markDestroyedGuests } from '../guest-diffs.ts'
 
 /** GitHub's limit is 65,536 characters. This leaves a margin. */
@@ -61,7 +60,7 @@ const maxSectionChars = {
   unsetSecrets: 1500,
 }
 
-const maxEffects = 8
+const minChangesChars = 2000
 
 const maxPathChars = 200
 
@@ -72,17 +71,15 @@ export function reviewCommentBody(review: ReviewData, before: string | null): st
   const diffs = markDestroyedGuests(changes?.diffs ?? [], listDestroyedGuests(review))
   const lookUpRisk = createFileDiffRiskLookup(plan)
   const lineCounts = createLineCountLookup(diffs)
-  const above = [
-    formatHead(review, before),
-    codeChangeWarning(review, artifactHint),
-    effectsSection(review, artifactHint),
+  const steps = plan === null ? '' : formatRolloutAsMarkdown(plan, lineCounts, maxSectionChars.rollout, artifactHint)
+  const sections = [
     unsetSecretsSection(changes?.unsetSecrets ?? [], maxSectionChars.unsetSecrets, artifactHint),
     problemsSection(review, artifactHint),
     reachabilitySection(review, artifactHint),
     requirementsSection(review, artifactHint),
     undeployedSection(review, artifactHint),
     changedSecretsSection(diffs, maxSectionChars.secrets, artifactHint),
-    plan === null ? '' : formatRolloutAsMarkdown(plan, lineCounts, maxSectionChars.rollout, artifactHint),
+    steps,
     rehearsalSection(review),
     failedRehearsalJobNote(review),
     labDiagramSection(changes?.marks, artifactHint),
@@ -93,11 +90,27 @@ export function reviewCommentBody(review: ReviewData, before: string | null): st
     removedFilesSection(shown, lookUpRisk, maxSectionChars.removed, artifactHint),
     quorateFilesSection(merged.filter(isQuorateOwnFile), artifactHint),
   ]
-  const used = sumBy([...above, ...below], (text) => text.length + 2)
+  const top = [
+    formatHead(review, before),
+    codeChangeWarning(review, artifactHint),
+    effectsSection(review, artifactHint),
+  ]
+  // Only a very long list of changes to access leaves too little room for the sections.
+  const room = maxGitHubCommentChars - countChars([...top, ...below]) - minChangesChars
+  const present = sections.filter((section) => section !== '')
+  const above = [
+    ...top,
+    joinWithinLimit(present, room, (from) => truncationNote(present.length - from, 'section', artifactHint)),
+  ]
+  const used = countChars([...above, ...below])
   const maxChangesChars = Math.min(maxSectionChars.changes, maxGitHubCommentChars - used - maxTruncationNoteChars)
   const files = joinBlocks([changedFilesSection(shown, lookUpRisk, maxChangesChars, artifactHint), ...below])
   const filesSection = collapsedSection(summarizeFileChangeCounts(diffs), files)
   return `${joinBlocks([...above, filesSection, footer(review, artifactHint)])}\n`
+}
+
+function countChars(blocks: readonly string[]): number {
+  return sumBy(blocks, (text) => text.length + 2)
 }
 
 function listDestroyedGuests({ plan }: ReviewData): readonly string[] {
@@ -162,23 +175,6 @@ function warningBlock(warning: string, paths: readonly string[], maxChars: numbe
   const omitted = paths.length - names.length
   const more = omitted === 0 ? '' : ` ${truncationNote(omitted, 'file', artifactHint)}`
   return `> ⚠️ ${warning}\n> ${names.join(' · ')}${more}`
-}
-
-/** Always visible, so it is short enough for a phone: at most 6,000 characters. */
-function effectsSection({ plan, changes }: ReviewData, artifactHint: string): string {
-  const all = plan?.kind === 'rollout' ? selectActualEffects(plan.effects ?? [], plan.rollout) : []
-  // Ports have their own section.
-  const effects = mergeSimilarEffects(
-    all.filter(({ kind }) => changes?.reach === undefined || !kind.startsWith('port-')),
-  )
-  const lines = effects.slice(0, maxEffects).map((effect) => {
-    const { text, command } = splitEffectCommand(describeLabChangeEffect(effect))
-    const line = `- ${effect.severity === 'info' ? '' : '⚠️ '}${trustedMarkdown(text, 450)}`
-    return command === null ? line : `${line} ${truncatedSpan(command, 200)}`
-  })
-  const more = effects.length - maxEffects
-  if (more > 0) lines.push(`- ${truncationNote(more, 'effect', artifactHint)}`)
-  return lines.join('\n')
 }
 
 /** Older warnings are folded. Each problem also appears as an annotation on its line. */

@@ -2,13 +2,14 @@
  * Formats a rollout for a pull request: a short list of steps, then a collapsed section with the table, the reasons for
  * the order, and a diagram.
  */
-import type { RolloutPlan, Rollout } from '../../rollout/rollout.ts'
+import type { RolloutPlan, Rollout, Step } from '../../rollout/rollout.ts'
 import { hasManualTask } from '../headline.ts'
 import { formatRolloutRefusals } from '../text/safety-text.ts'
 import {
   nonBreakingSpace,
   formatHostList,
   buildRolloutTableRows,
+  isClusterQuorum,
   quorumsLosingVotes,
   formatExternalGroupCounts,
   type LineCountLookup,
@@ -107,12 +108,16 @@ function diagramSection(rollout: Rollout, artifactHint: string): string {
 /** The list of steps is always visible, and has to fit on a phone. */
 const maxSteps = 6
 
-/** Steps that do the same thing on their hosts share one line. At most 5,000 characters. */
+/** Steps that do the same thing on their hosts share one line. Those that leave a cluster no vote to spare always have one. */
 function rolloutStepSummaryMarkdown(rollout: Rollout): string {
   const rows = foldGuestRows(buildRolloutTableRows(rollout, () => null))
   const groups = [...groupByKey(rows, ({ part, actions }) => JSON.stringify([part, actions])).values()]
-  const more = groups.slice(maxSteps).flatMap((group) => group.flatMap(({ steps }) => steps)).length
-  return [...groups.slice(0, maxSteps).map(describeSteps), ...(more === 0 ? [] : [`- … and ${more} more`])].join('\n')
+  const listSteps = (group: readonly RolloutTableRow[]) => group.flatMap(({ steps }) => steps)
+  const hasNoSpareVote = (step: Step) =>
+    quorumsLosingVotes(step).some((each) => isClusterQuorum(each) && each.margin <= 0)
+  const shown = groups.filter((group, index) => index < maxSteps || listSteps(group).some(hasNoSpareVote))
+  const more = groups.filter((group) => !shown.includes(group)).flatMap(listSteps).length
+  return [...shown.map(describeSteps), ...(more === 0 ? [] : [`- … and ${more} more`])].join('\n')
 }
 
 function describeSteps(rows: readonly RolloutTableRow[]): string {

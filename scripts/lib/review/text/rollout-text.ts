@@ -6,7 +6,7 @@ import { estimateRunDuration } from '../../hosts/operations/durations.ts'
 import { groupByKey, sumBy } from '../../../../renderers/shared/collections.ts'
 import type { GuestToCreate, RolloutPlan, Rollout } from '../../rollout/rollout.ts'
 import { formatHostList, type LineCountLookup } from '../rollout-rows.ts'
-import { describeLabChangeEffect, formatLabChangeHeadline, mergeSimilarEffects } from '../headline.ts'
+import { describeLabChangeEffect, formatLabChangeHeadline, limitEffects, mergeSimilarEffects } from '../headline.ts'
 import { wrapLines } from '../../wrap-lines.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 import type { DurationEstimate } from '../../rollout/typical-times.ts'
@@ -154,8 +154,8 @@ function formatChangeEffects(rollout: Rollout, options: RolloutTextOptions, pain
   if (all.length === 0) return ''
   const effects = mergeSimilarEffects(mergeInterruptions(selectActualEffects(all, rollout)))
   const headline = wrapLines(paint('bold', formatLabChangeHeadline(all, rollout, edits)), columns)
-  const lines = effects.slice(0, maxEffectLines).map((effect) => formatEffect(effect, columns, paint))
-  const more = effects.length > maxEffectLines ? [`  … and ${effects.length - maxEffectLines} more (see --json)`] : []
+  const lines = limitEffects(effects, maxEffectLines).map((effect) => formatEffect(effect, columns, paint))
+  const more = effects.length > lines.length ? [`  … and ${effects.length - lines.length} more (see --json)`] : []
   return [headline, ...lines, ...more.map((line) => wrapLines(line, columns)), '', ''].join('\n')
 }
 

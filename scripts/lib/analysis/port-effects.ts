@@ -1,0 +1,77 @@
+/** Describes the ports that a change opens and closes. Pure. */
+import { isDeepStrictEqual } from 'node:util'
+import { anySourceLabel, defineEffect, type Lab, type LabEffect, type Renderer } from '../../../renderers/renderer.ts'
+import { getOwn } from '../../../renderers/shared/collections.ts'
+import { findContainingSubnet, isIpAddressOrCidr, isPrivateAddress } from '../../../renderers/shared/network/subnet.ts'
+import { allOtherPortsLabel, diffAllowedTraffic, isVpnClient, type TrafficRule } from './reachability.ts'
+
+const portOpened = defineEffect('port-opened', 'info', 'Opens', 'port')
+const portExposed = defineEffect('port-opened', 'notice', 'Opens', 'port')
+const portClosed = defineEffect('port-closed', 'info', 'Closes', 'port')
+const firewallRemoved = defineEffect('firewall-removed', 'unprotected', 'Removes the firewall of', 'host')
+
+/** Skips hosts that are added or removed, because those have effects of their own, unless a port is forwarded to them. */
+export function describePorts(
+  before: Lab,
+  after: Lab,
+  renderers: readonly Renderer[],
+  abbreviate: (names: readonly string[]) => string,
+): readonly LabEffect[] {
+  const isInBothLabs = (name: string) => Object.hasOwn(before.hosts, name) === Object.hasOwn(after.hosts, name)
+  // Skip the reachability comparison if its inputs are unchanged, because it takes a tenth of a large lab's planning
+  // time.
+  const [old, next] = [before, after].map(({ management, networks, services, hosts }) => {
+    const commonHosts = Object.values(hosts).filter(({ name }) => isInBothLabs(name))
+    return JSON.stringify([management, networks, services, commonHosts.map(({ addresses, tags }) => [addresses, tags])])
+  })
+  if (old === next) return []
+
+  const { opens, closes } = diffAllowedTraffic(before, after, renderers)
+  // A service that connects the nodes exposes nothing to guests or to the outside.
+  const hasSameRules = renderers.every((each) => isDeepStrictEqual(each.filtering?.(before), each.filtering?.(after)))
+  const isNode = (name: string) => getOwn(after.hosts, name)?.kind === 'node'
+  const listExposedHosts = createExposureLookup(before, after, renderers)
+
+  const describe = ({ from, to, at }: TrafficRule, isOpened: boolean) => {
+    const sources = from.filter(isInBothLabs)
+    const targets = to.filter(isInBothLabs)
+    return at.flatMap((port) => {
+      const hosts = port.includes(' via ') ? to : targets
+      if (sources.length === 0 || hosts.length === 0) return []
+      if (isOpened && port === allOtherPortsLabel)
+        return hosts.map((host) => firewallRemoved(host, `${host} no longer filters any traffic.`))
+
+      const exposed = isOpened ? listExposedHosts(sources, hosts, port) : []
+      const others = hosts.filter((host) => !exposed.includes(host))
+      const effects: LabEffect[] = []
+      if (exposed.length > 0)
+        effects.push(portExposed(port, `Opens ${port} on ${exposed.join(', ')} for ${sources.join(', ')}.`))
+      if (others.length === 0) return effects
+
+      const detail = `${isOpened ? 'Opens' : 'Closes'} ${port} on ${abbreviate(others)} for ${abbreviate(sources)}.`
+      const effect = (isOpened ? portOpened : portClosed)(port, detail)
+      const isSecondary = hasSameRules && [...sources, ...hosts].every(isNode)
+      return [...effects, isSecondary ? { ...effect, secondary: true as const } : effect]
+    })
+  }
+  return [...opens.flatMap((rule) => describe(rule, true)), ...closes.flatMap((rule) => describe(rule, false))]
+}
+
+/**
+ * Returns a function that selects the hosts on which an opened port is new access from outside, or to a node. Nodes
+ * already trust each other, a VPN's clients have effects of their own, and a host without a firewall was open before.
+ */
+function createExposureLookup(before: Lab, after: Lab, renderers: readonly Renderer[]) {
+  const filtered = new Set(renderers.flatMap((renderer) => renderer.filtering?.(before)?.hosts ?? []))
+  const subnets = Object.values(after.networks).flatMap((network) => network.subnets)
+  const isNode = (name: string) => getOwn(after.hosts, name)?.kind === 'node'
+  const isOutside = (source: string) =>
+    source === anySourceLabel ||
+    (isIpAddressOrCidr(source) && (!isPrivateAddress(source) || findContainingSubnet(source, subnets) === null))
+
+  return (sources: readonly string[], hosts: readonly string[], port: string): readonly string[] => {
+    const closed = port.includes(' via ') ? hosts : hosts.filter((host) => filtered.has(host))
+    if (sources.some(isOutside)) return closed
+    return sources.every((source) => isNode(source) || isVpnClient(source)) ? [] : closed.filter(isNode)
+  }
+}

@@ -1,0 +1,108 @@
+/** The review names who gains or loses which access, and on which hosts. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Json } from '../../renderers/renderer.ts'
+import { maxGitHubCommentChars, reviewCommentBody } from '../../scripts/lib/review/markdown/review-comment.ts'
+import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
+import { generateDeviceKeys } from '../renderers/wireguard-peers/device-keys.ts'
+import { applyMergePatch, type LabValues } from '../settings/lab-files.ts'
+import { docker, everydayLab, proxmox, reviewEdit, wiki } from './everyday-lab.ts'
+
+/** The part of the comment that is visible without a click, without the markup of code. */
+function review(edit: LabValues, base: LabValues = {}): string {
+  const before = applyMergePatch(everydayLab, base)
+  const body = reviewCommentBody(reviewEdit(before, applyMergePatch(before, edit)), null)
+  assert.ok(body.length <= maxGitHubCommentChars)
+  return body.split('<details>')[0]!.replaceAll('`', '')
+}
+
+const zerotier = (keys: Json) => ({ 'services/zerotier.yaml': keys })
+const visitors = zerotier({
+  id: '8056c2e21c84a027',
+  subnets: ['10.147.17.0/24'],
+  hosts: ['pve1'],
+  users: { anna: ['aaaaaaaaaa'] },
+  access: { web: { users: ['anna'], network: 'lan', hosts: ['nodes'], tcp: [8006] } },
+})
+
+test('ZeroTier users and devices', () => {
+  const access = 'pve1, pve2, pve3 (tcp 8006) over ZeroTier, with the device'
+  const user = zerotier({ users: { cleo: ['cccccccccc'] }, access: { web: { users: ['anna', 'cleo'] } } })
+  const added = review(user, visitors)
+  assert.match(added, '### ⚠️ Grants ZeroTier access to cleo.')
+  assert.match(added, `⚠️ cleo can reach ${access} cccccccccc.`)
+  assert.not.match(added, 'anna')
+
+  const replaced = review(zerotier({ users: { anna: ['bbbbbbbbbb'] } }), visitors)
+  assert.match(replaced, `anna can reach ${access} bbbbbbbbbb.`)
+  assert.match(replaced, `anna can no longer reach ${access} aaaaaaaaaa.`)
+  assert.match(review(zerotier(null), visitors), `anna can no longer reach ${access} aaaaaaaaaa.`)
+})
+
+test('a WireGuard peer, also if a host gets or loses a tag that it can reach', () => {
+  const laptop = { publicKey: generateDeviceKeys().publicKey, reach: ['web'] }
+  const tagged = { [wiki]: { tags: ['web'] } }
+  const peers = { 'services/wireguard.yaml': { peers: { laptop } } }
+  assert.match(review(peers, tagged), '⚠️ laptop can reach web, which has wiki.')
+
+  const moved = review({ [wiki]: { tags: null }, [docker]: { tags: ['web'] } }, { ...tagged, ...peers })
+  assert.match(moved, '⚠️ laptop can reach docker.')
+  assert.match(moved, 'laptop loses its access to wiki,')
+})
+
+test('a permission names its hosts, and is a warning only on a node', () => {
+  const grant = (path: string) => {
+    const access = [{ path, users: ['ben@pve'], roles: ['PVEAuditor'] }]
+    return review({ [proxmox]: { access } }, { [proxmox]: { access: null } })
+  }
+  assert.match(grant('/vms/110'), /### ✅[^]*- ben@pve gets PVEAuditor on \/vms\/110 \(wiki\)\./)
+  assert.match(grant('/'), /### ⚠️[^]*⚠️ ben@pve gets PVEAuditor on \/ \(pve1, pve2, pve3 and all guests\)\./)
+  assert.match(grant('/nodes/pve2'), '⚠️ ben@pve gets')
+})
+
+test('a token that was created outside the lab is not said to lose what it keeps', () => {
+  const tokens = { old: { existing: true, privilegeSeparation: false } }
+  const users = (each: Json) => ({ [proxmox]: { users: { 'anna@pve': { existing: true, tokens: each } } } })
+  const text = review(users(null), users(tokens))
+  assert.match(text, /⚠️ The API token anna@pve!old still works.*pveum user token remove anna@pve old/)
+  assert.not.match(text, 'loses')
+})
+
+test('a port is a warning if it opens to the outside or on a node', () => {
+  const filtered = { 'services/firewall.yaml': { hosts: ['nodes', 'wiki'] } }
+  const open = (from: string, to: string) =>
+    review({ 'services/firewall.yaml': { flows: { web: { from: [from], to: [to], tcp: [8080] } } } }, filtered)
+  assert.match(open('203.0.113.0/24', 'wiki'), '⚠️ Opens tcp 8080 on wiki for 203.0.113.0/24.')
+  assert.match(open('docker', 'nodes'), /### ⚠️[^]*⚠️ Opens tcp 8080 on pve1, pve2, pve3 for docker\./)
+  assert.match(open('docker', 'wiki'), '### ✅')
+  assert.match(open('nodes', 'nodes'), '### ✅')
+})
+
+test('the comment and the plan name every account, however many there are', () => {
+  const ids = Array.from({ length: 60 }, (_, index) => `user${index}@pve`)
+  const access = ids.map((id, index) => ({
+    path: `/vms/${index < 30 ? 110 : 200 + index}`,
+    users: [id],
+    roles: ['PVEVMUser'],
+  }))
+  const edit = { [proxmox]: { access } }
+  const { plan } = reviewEdit(everydayLab, applyMergePatch(everydayLab, edit))
+  const effects = plan?.kind === 'rollout' ? (plan.effects ?? []) : []
+  const printed = formatRolloutPlan(plan!, { effects, columns: 200, from: null, to: null, lines: () => null })
+  for (const text of [review(edit), printed])
+    assert.equal(
+      ids.filter((id) => !text.includes(id)),
+      [],
+    )
+})
+
+test('a change that no comment can hold says so', () => {
+  const access = Array.from({ length: 1200 }, (_, index) => ({
+    path: `/vms/${200 + index}`,
+    users: [`user${index}@pve`],
+    roles: ['PVEVMUser'],
+  }))
+  assert.match(review({ [proxmox]: { access } }), 'More access changes than a comment can hold')
+})
+
+test.run()
