@@ -54,6 +54,7 @@ login:
   packages: [nslcd, libnss-ldapd, libpam-ldapd]
   files:
     - { path: /etc/nslcd.conf, owner: 'root:nslcd', mode: '0640', secrets: [password] }
+    - /etc/ldap/servers.crt
     - /etc/nsswitch.conf
   onChange:
     # Creates the home folder at the first login.

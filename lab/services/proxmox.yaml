@@ -14,8 +14,6 @@ backups: { storage: offsite }
 realms:
   people:
     servers: [10.0.1.55, 10.0.1.56]
-    # The nodes do not trust the LDAP server's private certificate.
-    verify: false
     baseDn: ou=people,dc=example,dc=lab
     userAttribute: uid
     bindDn: cn=proxmox,dc=example,dc=lab

@@ -3,6 +3,7 @@
 hosts: [ldap1, ldap2]
 network: services
 base: dc=example,dc=lab
+verify: true
 readers:
   # The bind account of the realm "people" in proxmox.yaml.
   proxmox: proxmox.people.password

@@ -12,6 +12,7 @@ import {
   type SecretPlaceholder,
   type ManagedFile,
 } from '../renderer.ts'
+import { slapdCertificate } from '../shared/certificates.ts'
 import { normalizePath } from '../shared/formats/normalize-path.ts'
 import { markAsPlainData } from '../shared/templates/placeholder.ts'
 import { dpkgRequirement, layers } from '../shared/model/part.ts'
@@ -147,7 +148,13 @@ export function renderCustomFile(lab: Lab, host: Host, item: string, entry: Cust
   const names = secretNames(entry)
   const secrets: Record<string, SecretPlaceholder> = {}
   for (const name of names) secrets[name] = { secret: `custom.${item}.${name}`, kind: 'text', half: 'whole' }
-  const values = { ...markAsPlainData({ lab: labForTemplates(lab), host }), ...(names.length > 0 && { secrets }) }
+  // A template must print every secret that it gets.
+  const hasCertificate = Object.hasOwn(lab.services, 'slapd') && /\{\{-?\s*certificates\b/.test(text)
+  const values = {
+    ...markAsPlainData({ lab: labForTemplates(lab), host }),
+    ...(names.length > 0 && { secrets }),
+    ...(hasCertificate && { certificates: { slapd: slapdCertificate('public') } }),
+  }
   return template({ name: `files/${source}`, text }, values) as RenderedText
 }
 

@@ -11,6 +11,7 @@ import {
   type FileContent,
   type Part,
 } from '../renderer.ts'
+import { slapdCertificate } from '../shared/certificates.ts'
 import { pveUserRecords } from '../shared/formats/pve-user-records.ts'
 import { listRemovedKeyPrefixes } from '../shared/guests/keys.ts'
 import { isRestartOptional } from '../shared/guests/changes.ts'
@@ -29,6 +30,7 @@ import type { PveConfigSection } from './config-format.ts'
 import sections from './sections.njk'
 import type { ProxmoxSettings } from './settings.ts'
 import type { PveTokenSecret } from './users/accounts.ts'
+import { realmCertificateFile } from './users/realms.ts'
 import { haWatchdogRisk } from './ha/watchdog.ts'
 import { renderHealthCheckAndRescueUnits } from './health-and-rescue.ts'
 import { renderWebCertificatePart } from './web-certificate/certificate.ts'
@@ -59,13 +61,14 @@ function describeDhcpClient(guest: ManagedPveGuestConfig): Pick<Part, 'dhcpClien
 
 /** Renders the datacenter options, realms, backup jobs, storage, permissions and the secrets that they need. */
 function renderClusterWidePveFiles(settings: ProxmoxSettings): readonly ManagedFile[] {
-  const { datacenter, storage, realms, passwords, backups, syncJobs = [], tokens = [] } = settings
+  const { datacenter, storage, realms, passwords, slapdRealms = [], backups, syncJobs = [], tokens = [] } = settings
   const jobKeys = Object.keys(filterValues({ backups, realms: syncJobs }, (jobs) => jobs.length > 0))
   return [
     ...lineFile('datacenter.cfg', { by: 'keys' }, datacenter, ['datacenter']),
     ...sectionFile('domains.cfg', realms, ['realms']).flatMap((file) => addClientSecrets(file, realms)),
     ...sectionFile('jobs.cfg', [...backups, ...syncJobs], jobKeys),
     ...passwords.map((realm) => secretFile(`priv/realm/${realm}.pw`, `${realm}.password`, ['realms', realm])),
+    ...slapdRealms.map(renderRealmCertificate),
     ...storageSecretFiles(settings),
     ...sectionFile('storage.cfg', storage, ['storage']),
     ...renderPveTokenFiles(tokens),
@@ -91,6 +94,11 @@ function addClientSecrets(file: ManagedFile, realms: readonly PveConfigSection[]
     { ...file, text, own: { by: 'sections', deployedCopy } },
     { ...whole, text, path: deployedCopy, mode: '0600' },
   ]
+}
+
+function renderRealmCertificate(realm: string): ManagedFile {
+  const from = [serviceLabPath('proxmox', 'realms', realm)]
+  return { ...pveFile(realmCertificateFile(realm), []), from, mode: '0600', text: [slapdCertificate('public'), '\n'] }
 }
 
 function storageSecretFiles(settings: ProxmoxSettings): readonly ManagedFile[] {

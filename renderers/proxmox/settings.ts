@@ -15,7 +15,7 @@ import {
 } from './ha/ha-guests.ts'
 import { pveStorageType, renderStorageCfgSection } from './storage.ts'
 import { listSetProperties, type PveConfigSection } from './config-format.ts'
-import { renderRealmSection, renderRealmSyncJobs } from './users/realms.ts'
+import { renderRealmSection, renderRealmSyncJobs, trustsOwnLdapServers } from './users/realms.ts'
 import { listBackupAndReplicationTargets } from './health-and-rescue.ts'
 
 /** The cluster-wide configuration, in the format of its files. Identical on every node. */
@@ -26,6 +26,8 @@ export type ProxmoxSettings = {
   readonly realms: readonly PveConfigSection[]
   /** The realms that bind to their server with a password. */
   readonly passwords: readonly string[]
+  /** The realms that trust the certificate of the lab's slapd. Absent if there are none. */
+  readonly slapdRealms?: readonly string[]
   /** The Proxmox Backup Server storages, which need a password. */
   readonly locked: readonly string[]
   readonly backups: readonly PveConfigSection[]
@@ -69,8 +71,9 @@ export function proxmoxSettingsByHost(lab: Lab): PerHost<ProxmoxSettings> {
   const shared: ProxmoxSettings = omitUndefined({
     datacenter: datacenterLines(lab, service.datacenter ?? {}),
     storage: storages.flatMap(([id, storage]) => renderStorageCfgSection(lab, id, storage) ?? []),
-    realms: realms.map(([name, realm]) => renderRealmSection(name, realm)),
+    realms: realms.map(([name, realm]) => renderRealmSection(lab, name, realm)),
     passwords: realms.filter(([, { bindDn }]) => bindDn !== undefined).map(([name]) => name),
+    slapdRealms: unlessEmpty(realms.filter(([, realm]) => trustsOwnLdapServers(lab, realm)).map(([name]) => name)),
     locked: storageIds(({ pbs }) => pbs !== undefined),
     backups: renderVzdumpJobs(lab, service),
     users: renderUserCfgLines(lab, service),

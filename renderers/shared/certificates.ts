@@ -53,6 +53,11 @@ export function acmeAccountKey(half: 'private' | 'thumbprint'): SecretPlaceholde
   return { secret: 'acme.account', kind: 'rsa-key-pair', half, format: 'acme-account-key' }
 }
 
+/** The certificate that all of the lab's LDAP servers present. The "public" half, without the key, is for their clients. */
+export function slapdCertificate(half: 'whole' | 'public'): SecretPlaceholder {
+  return { secret: 'slapd.certificate', kind: 'certificate-and-key', half }
+}
+
 /** A wildcard matches exactly one label, so only one wildcard can cover a name. */
 export function coveringWildcard(dnsName: string): string {
   return dnsName.replace(/^[^.]+/, '*')

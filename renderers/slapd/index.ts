@@ -21,11 +21,11 @@ import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.t
 import { firstIpInNetwork, nodeInterfaceName, listIpsInNetwork } from '../shared/network/attachments.ts'
 import { selectHostsInOrder, defineMember, definePool } from '../shared/service-members.ts'
 import { collectFindings } from '../shared/model/findings.ts'
+import { slapdCertificate } from '../shared/certificates.ts'
 import { sortedEntries } from '../shared/collections.ts'
 import type { GroupMember, ClientFacingService } from '../shared/model/group.ts'
 import type { SecretRecipe } from '../shared/model/secret-recipe.ts'
 import {
-  certificateSecretId,
   ldapsPort,
   replicationSecretId,
   slapdBaseEntryProbe,
@@ -94,7 +94,7 @@ function secretRecipes(lab: Lab): Readonly<Record<string, SecretRecipe>> {
     if (lab.domain !== null) names.push(`${host.name}.${lab.domain}`)
   }
 
-  const recipes: Record<string, SecretRecipe> = { [certificateSecretId]: { type: 'certificate', names } }
+  const recipes: Record<string, SecretRecipe> = { [slapdCertificate('whole').secret]: { type: 'certificate', names } }
   for (const id of [replicationSecretId, ...Object.values(service.readers ?? {})]) recipes[id] = { type: 'token' }
   return recipes
 }
@@ -123,7 +123,15 @@ function slapdSettingsByHost(lab: Lab): PerHost<SlapdSettings> {
   for (const host of servers) {
     const addresses = listIpsInNetwork(host, network)
     const own = { kind: host.kind, interface: nodeInterfaceName(lab, host, network), addresses }
-    byHost[host.name] = { network, base, readers, main: main.name, source, ...own }
+    byHost[host.name] = {
+      network,
+      base,
+      readers,
+      main: main.name,
+      source,
+      ...own,
+      ...(service.verify && { verify: true }),
+    }
   }
   return byHost
 }

@@ -17,7 +17,9 @@ import {
   stopAndDisableActions,
   enableAndRestartActions,
 } from '../shared/units/systemd.ts'
+import { slapdCertificate } from '../shared/certificates.ts'
 import { tcpListenProbe } from '../shared/network/probes.ts'
+import { ipFamily } from '../shared/network/subnet.ts'
 import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import { formatHostAndPort } from '../shared/service-members.ts'
@@ -42,12 +44,13 @@ export type SlapdSettings = {
   readonly main: string
   /** The address at which replicas reach the primary. Null if there are no replicas. */
   readonly source: string | null
+  /** Set if replicas verify the primary's certificate. */
+  readonly verify?: true
 }
 
 /** slapd is reachable over TLS only. */
 export const ldapsPort = 636
 
-export const certificateSecretId = 'slapd.certificate'
 export const replicationSecretId = 'slapd.copies.password'
 
 const configPath = '/etc/ldap/slapd.conf'
@@ -87,8 +90,22 @@ export function renderSlapdServicePart(host: string, settings: SlapdSettings): P
       unitActiveProbe(unit, 10),
       slapdNamingContextProbe(settings),
       ...settings.addresses.map((ip) => tcpListenProbe(`slapd listens at ${ip}`, formatHostAndPort(ip, ldapsPort))),
+      ...certificateProbes(settings),
     ],
   })
+}
+
+/**
+ * A replica that rejects the certificate would keep answering with outdated accounts. Each server is asked itself,
+ * because the primary gets a new certificate last, and any replica may become the primary.
+ */
+function certificateProbes({ addresses, verify }: SlapdSettings): readonly Probe[] {
+  const ip = addresses.find((address) => ipFamily(address) === 4)
+  if (verify !== true || ip === undefined) return []
+
+  const trust = [`LDAPTLS_CACERT=${slapdCertificatePath}`, 'LDAPTLS_REQCERT=demand']
+  const run = ['env', ...trust, 'ldapwhoami', '-x', '-H', `ldaps://${ip}:${ldapsPort}`]
+  return [defineProbe({ title: `the secret slapd.certificate is valid for ${ip}`, run, withinSeconds: 10 })]
 }
 
 export function slapdPoolMemberId(host: string): string {
@@ -100,7 +117,6 @@ function renderFiles(host: string, settings: SlapdSettings, onChange: HostEffect
   const from = [serviceLabPath('slapd'), hostLabPath({ name: host, kind: settings.kind }, 'addresses', network)]
   const file = (path: string, text: FileContent) => defineFile({ path, text, from, onChange })
   const restricted = { mode: '0640', owner: 'root:openldap' } as const
-  const placeholder = { secret: certificateSecretId, kind: 'certificate-and-key', half: 'whole' } as const
   const urls = [...addresses.map((ip) => `ldaps://${formatHostAndPort(ip, ldapsPort)}/`), 'ldapi:///']
   const names = base.split(',').map((part) => part.slice('dc='.length))
   // slapd 2.5 can report that it has started before it listens, especially on a busy machine.
@@ -117,7 +133,7 @@ function renderFiles(host: string, settings: SlapdSettings, onChange: HostEffect
   }
   return [
     { ...file(configPath, renderSlapdConf(host, settings)), ...restricted },
-    { ...file(slapdCertificatePath, [placeholder, '\n']), ...restricted },
+    { ...file(slapdCertificatePath, [slapdCertificate('whole'), '\n']), ...restricted },
     ...(host === main
       ? [file(baseEntriesPath, template(frame, { base, name: names[0] ?? '', domain: names.join('.') }))]
       : []),
@@ -132,16 +148,17 @@ const modules = ['back_mdb', 'back_null', 'dynlist', 'refint', 'ppolicy', 'syncp
  * Renders slapd's configuration as a single file. Debian's cn=config database is not used, because it can be changed at
  * runtime. A file can be compared, checked before it takes effect, and rolled back.
  */
-function renderSlapdConf(host: string, { base, readers, main, source }: SlapdSettings): FileContent {
+function renderSlapdConf(host: string, { base, readers, main, source, verify }: SlapdSettings): FileContent {
   const replication = source === null ? null : account(`ou=copies,${base}`, replicationSecretId)
   const accounts = readers.map(({ name, secret }) => account(`cn=${name},${base}`, secret))
   if (replication !== null) accounts.push(replication)
   const isMain = host === main
   const isReplica = !isMain && replication !== null
   const copies = replication?.dn ?? null
+  const tls = verify === true ? `tls_cacert=${slapdCertificatePath} tls_reqcert=demand` : 'tls_reqcert=never'
   return [
     ...template(conf, { base, certificate: slapdCertificatePath, pidFile: slapdPidFile, modules, accounts, copies }),
-    ...(isReplica ? template(copy, { ...replication, base, source: `ldaps://${source}:${ldapsPort}` }) : []),
+    ...(isReplica ? template(copy, { ...replication, base, tls, source: `ldaps://${source}:${ldapsPort}` }) : []),
     ...template(overlays, { base, isMain }),
   ]
 }

@@ -3,5 +3,6 @@ export type SlapdService = {
   readonly hosts: readonly string[]
   readonly network: string
   readonly base: string
+  readonly verify?: boolean
   readonly readers?: { readonly [name: string]: string }
 }

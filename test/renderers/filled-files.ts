@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { generateFakeCertificate, createFakeSecrets } from '../../scripts/lib/secrets/fake-secrets.ts'
+import { createFakeSecrets } from '../../scripts/lib/secrets/fake-secrets.ts'
 import { fillPlaceholders, type SecretValueProvider } from '../../scripts/lib/bundle/fill-placeholders.ts'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
@@ -43,7 +43,7 @@ function createTestSecrets(): SecretValueProvider {
       if (kind === 'x25519-key-pair' || id === 'acme.account') return fakeValues.value(id, kind, half)
       if (id.startsWith('ups.')) return `${id}'$(x);`
       if (kind === 'text') return 'a line'
-      if (kind === 'certificate-and-key') return generateFakeCertificate()
+      if (kind === 'certificate-and-key') return fakeValues.value(id, kind, half)
       const pair = pairs.get(id) ?? generateRsaPair()
       pairs.set(id, pair)
       return half === 'public' ? pair.publicKey : pair.privateKey

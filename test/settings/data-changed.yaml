@@ -20,4 +20,10 @@ services/k3s.yaml:
   podInterface: eno2
   release: { version: v1.34.1+k3s1, sha256: [bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb] }
 services/slapd.yaml:
-  { hosts: [n2, n1], network: rack, base: 'dc=others,dc=example', readers: { wiki: wiki.other.password } }
+  {
+    hosts: [n2, n1],
+    network: rack,
+    base: 'dc=others,dc=example',
+    verify: false,
+    readers: { wiki: wiki.other.password },
+  }

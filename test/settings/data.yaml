@@ -35,4 +35,10 @@ services/k3s.yaml:
   podInterface: eno1
   release: { version: v1.33.5+k3s1, sha256: [aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa] }
 services/slapd.yaml:
-  { hosts: [n1, n2], network: lan, base: 'dc=data,dc=example', readers: { wiki: wiki.directory.password } }
+  {
+    hosts: [n1, n2],
+    network: lan,
+    base: 'dc=data,dc=example',
+    verify: true,
+    readers: { wiki: wiki.directory.password },
+  }

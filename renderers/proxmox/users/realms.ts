@@ -6,7 +6,7 @@ import { selectServiceHosts, serviceDefinition, setDifference, type Lab } from '
 import type { Reporter } from '../../shared/model/findings.ts'
 import { listIpsInNetwork } from '../../shared/network/attachments.ts'
 
-export function renderRealmSection(name: string, realm: PveRealmDefinition): PveConfigSection {
+export function renderRealmSection(lab: Lab, name: string, realm: PveRealmDefinition): PveConfigSection {
   const { openid, servers = [], mode = 'ldaps', verify = true } = realm
   const comment = realm.comment === undefined ? null : encodePveText(realm.comment)
   if (openid === undefined) {
@@ -16,6 +16,7 @@ export function renderRealmSection(name: string, realm: PveRealmDefinition): Pve
       server1: servers[0] ?? '',
       user_attr: realm.userAttribute ?? '',
       bind_dn: realm.bindDn,
+      capath: trustsOwnLdapServers(lab, realm) ? `/etc/pve/${realmCertificateFile(name)}` : undefined,
       default: realm.default,
       filter: realm.filter,
       group_dn: realm.groupDn,
@@ -44,6 +45,31 @@ export function renderRealmSection(name: string, realm: PveRealmDefinition): Pve
   return openid.clientSecret === false
     ? section
     : { ...section, secrets: { 'client-key': `proxmox.${name}.client-secret` } }
+}
+
+/**
+ * Whether the realm verifies its servers against the certificate of the lab's slapd, instead of the nodes' certificate
+ * authorities. That also works for a certificate that an authority has issued, because IO::Socket::SSL accepts a
+ * partial chain.
+ */
+export function trustsOwnLdapServers(lab: Lab, { servers = [], verify = true }: PveRealmDefinition): boolean {
+  const ownServers = listOwnLdapServers(lab)
+  return verify && servers.length > 0 && servers.every((server) => ownServers.includes(server))
+}
+
+/** Relative to /etc/pve. */
+export function realmCertificateFile(name: string): string {
+  return `priv/realm/${name}.crt`
+}
+
+/** Returns the names and addresses of the lab's slapd servers. */
+function listOwnLdapServers(lab: Lab): readonly string[] {
+  const slapd = serviceDefinition<{ readonly hosts: readonly string[]; readonly network: string }>(lab, 'slapd')
+  if (slapd === null) return []
+  return selectServiceHosts(lab, slapd.hosts).flatMap((host) => {
+    const ips = listIpsInNetwork(host, slapd.network)
+    return [host.name, `${host.name}.${lab.domain}`, ...ips]
+  })
 }
 
 function realmSyncJobId(name: string, { sync }: PveRealmDefinition): string {
@@ -162,12 +188,7 @@ function checkProviderGroups(report: Reporter, { access = [], groups = {}, realm
 
 /** Finds realms that cannot connect to the lab's own LDAP servers, which accept only LDAPS. */
 export function checkOwnLdapServers(report: Reporter, { realms = {} }: ProxmoxService, lab: Lab): void {
-  const slapd = serviceDefinition<{ readonly hosts: readonly string[]; readonly network: string }>(lab, 'slapd')
-  if (slapd === null) return
-  const ownServers = selectServiceHosts(lab, slapd.hosts).flatMap((host) => {
-    const ips = listIpsInNetwork(host, slapd.network)
-    return [host.name, `${host.name}.${lab.domain}`, ...ips]
-  })
+  const ownServers = listOwnLdapServers(lab)
   for (const [name, { servers = [], mode = 'ldaps', port = 636 }] of Object.entries(realms)) {
     const server = servers.find((each) => ownServers.includes(each))
     if (server === undefined || (mode === 'ldaps' && port === 636)) continue

@@ -100,7 +100,8 @@ function secretValueProblem(placeholder: SecretPlaceholder, value: string): stri
   if (placeholder.kind === 'rsa-key-pair')
     return rsaKeyProblem(placeholder.half === 'public' ? 'public' : 'private', value)
   if (placeholder.kind === 'x25519-key-pair') return isX25519Key(value) ? null : 'is not 32 bytes in base64'
-  if (placeholder.kind === 'certificate-and-key') return certificateProblem(value)
+  if (placeholder.kind === 'certificate-and-key')
+    return placeholder.half === 'public' ? publicCertificateProblem(value) : certificateProblem(value)
   if (/[\p{Cc}\p{Zl}\p{Zp}]/u.test(value)) return 'contains a newline or another control character'
   const forbidden = (placeholder.without ?? '').split('')
   if (forbidden.some((character) => value.includes(character)))
@@ -118,6 +119,16 @@ const certificatePattern = new RegExp(`-----BEGIN CERTIFICATE-----\\n${base64Lin
 const privateKeyPattern = new RegExp(
   `^-----BEGIN ((?:RSA |EC )?PRIVATE KEY)-----\\n${base64Lines}-----END \\1-----\\n$`,
 )
+
+/** Returns the certificates in a PEM text, without its key. Empty if there are none. */
+export function extractCertificates(pem: string): string {
+  const text = `${pem.replaceAll('\r\n', '\n')}\n`
+  return text.match(certificatePattern)?.join('') ?? ''
+}
+
+function publicCertificateProblem(value: string): string | null {
+  return extractCertificates(value) === value ? null : 'contains no certificate in PEM format'
+}
 
 /** Describes why the certificates and key are invalid. Returns null if the key belongs to the first certificate. */
 function certificateProblem(value: string): string | null {

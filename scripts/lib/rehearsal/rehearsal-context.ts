@@ -8,7 +8,7 @@ import { listRenderedGroups } from '../bundle/list-groups.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { DeployEvent } from '../hosts/event.ts'
 import { failed, type FailureError } from '../failure.ts'
-import { createFakeSecrets } from '../secrets/fake-secrets.ts'
+import { createFakeSecrets, generateFakeCertificate } from '../secrets/fake-secrets.ts'
 import { filterValues } from '../../../renderers/shared/collections.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
 import type { DeployOutcome } from '../engine/outcome.ts'
@@ -121,6 +121,9 @@ export function generateRehearsalSecrets(
     const generated = new Map(inherited)
     const secrets = createFakeSecrets(generated)
     for (const [id, { kind, madeOn }] of Object.entries(rendering.secrets)) {
+      // LDAP clients and replicas verify the addresses in a certificate.
+      if (kind === 'certificate-and-key' && !generated.has(`${kind} ${id}`))
+        generated.set(`${kind} ${id}`, generateFakeCertificate(rendering.traffic?.addresses.map(({ ip }) => ip)))
       if (madeOn === undefined) secrets.value(id, kind, kind === 'rsa-key-pair' ? 'private' : 'whole')
     }
     return { rendering, secrets, generated }

@@ -41,7 +41,7 @@ const fakeGenerators: Readonly<Record<SecretKind, () => string>> = {
   'certificate-and-key': generateFakeCertificate,
 }
 
-/** Returns a certificate with its key, in PEM. */
-export function generateFakeCertificate(): string {
-  return generateSelfSignedCertificate(['quorate.invalid'])
+/** Returns a certificate with its key, in PEM. It is also valid for `addresses`. */
+export function generateFakeCertificate(addresses: readonly string[] = []): string {
+  return generateSelfSignedCertificate(['quorate.invalid', ...addresses])
 }

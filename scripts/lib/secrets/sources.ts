@@ -3,7 +3,7 @@ import { createHash, createPrivateKey, createPublicKey, type KeyObject } from 'n
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Id, SecretPlaceholder, SecretKind } from '../../../renderers/renderer.ts'
-import type { SecretValueProvider } from '../bundle/fill-placeholders.ts'
+import { extractCertificates, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import { secretsFileName } from '../definition/secrets-file.ts'
 import { isX25519Key } from '../bundle/text.ts'
 import { failed, type FailureError } from '../failure.ts'
@@ -67,6 +67,7 @@ export function createSecretSource(stored: (id: Id, kind: SecretKind) => string)
       let value = stored(id, kind)
       if (kind === 'rsa-key-pair') value = exportRsaKey(id, value, half)
       if (kind === 'x25519-key-pair' && half === 'public') value = publicX25519(value)
+      if (kind === 'certificate-and-key' && half === 'public') value = extractCertificates(value)
       seen.add(value)
       return value
     },
