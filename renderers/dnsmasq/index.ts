@@ -42,6 +42,7 @@ import names from './names.njk'
 import ownConf from './own.conf.njk'
 import { validateDnsmasqService } from './problems.ts'
 import reservations from './reservations.njk'
+import { listResolverListeners } from './listeners.ts'
 import schema from './schema.json' with { type: 'json' }
 import { dnsmasqConfPath, dnsmasqSettingsByHost, type DnsmasqSettings } from './settings.ts'
 import type { DnsmasqService } from './schema.ts'
@@ -53,6 +54,7 @@ export const dnsmasq: Renderer<DnsmasqSettings> = {
   schema,
   problems: validateDnsmasqService,
   flows: dnsmasqNetworkFlows,
+  unauthenticatedListeners: listResolverListeners,
   settings: dnsmasqSettingsByHost,
   parts: (host, settings) => [renderPart(host, settings)],
   groups,

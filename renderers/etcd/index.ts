@@ -46,6 +46,7 @@ import {
   type EtcdSettings,
 } from './settings.ts'
 import { findEtcdPortConflicts, validateEtcdService } from './problems.ts'
+import { listEtcdListeners } from './listeners.ts'
 import schema from './schema.json' with { type: 'json' }
 import { etcdRolloutStrategy } from './transition.ts'
 import type { EtcdService } from './schema.ts'
@@ -61,6 +62,7 @@ export const etcd: Renderer<EtcdSettings> = {
   groups: etcdQuorumGroups,
   flowProblems: findEtcdPortConflicts,
   flows: etcdNetworkFlows,
+  unauthenticatedListeners: listEtcdListeners,
   transition: etcdRolloutStrategy,
   rollback: ({ before }) => ({ irreversible: before === null ? ['the data directory of a new etcd member'] : [] }),
   reader: createReportOnlyReader('/etc/default/etcd'),

@@ -23,6 +23,7 @@ import type { Traffic } from '../shared/model/flow.ts'
 import { haproxyMemberId, haproxyStatusCommand, haproxyUnit, renderHaproxyPart, haproxyReloadCheck } from './part.ts'
 import { buildBackendQuery } from './backend-query.ts'
 import { validateHaproxyService } from './problems.ts'
+import { listFrontendRelays, listMetricsListeners } from './listeners.ts'
 import schema from './schema.json' with { type: 'json' }
 import {
   haproxySettingsByHost,
@@ -41,6 +42,8 @@ export const haproxy: Renderer<HaproxySettings> = {
   problems: validateHaproxyService,
   flowProblems: findHaproxyPortConflicts,
   flows: haproxyNetworkFlows,
+  unauthenticatedListeners: listMetricsListeners,
+  relays: listFrontendRelays,
   settings: haproxySettingsByHost,
   parts: (host, settings) => [renderHaproxyPart(host, settings)],
   groups: haproxyAvailabilityGroups,

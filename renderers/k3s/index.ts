@@ -6,6 +6,7 @@ import {
   fullMeshFlow,
   selectServiceHosts,
   serviceDefinition,
+  serviceLabPath,
   type PartActivation,
   type Renderer,
   type RollbackScope,
@@ -16,6 +17,7 @@ import {
   type PerHost,
   type Probe,
 } from '../renderer.ts'
+import type { Listener } from '../shared/model/listener.ts'
 import { unitActiveProbe } from '../shared/units/systemd.ts'
 import { defineProbe } from '../shared/model/defaults.ts'
 import { unique } from '../shared/collections.ts'
@@ -35,6 +37,7 @@ export const k3s: Renderer<K3sSettings> = {
   schema,
   problems: validateK3sService,
   flows: k3sNetworkFlows,
+  unauthenticatedListeners: listVxlanListeners,
   settings: k3sSettingsByHost,
   parts: k3sParts,
   secretRecipes: () => ({ [k3sTokenSecretId]: { type: 'token' }, [k3sAgentTokenSecretId]: { type: 'token' } }),
@@ -74,6 +77,13 @@ function k3sNetworkFlows(lab: Lab): readonly Flow[] {
   ]
   if (datastore.length > 0) return flows
   return [...flows, fullMeshFlow(lab, 'k3s etcd', servers, network, [{ protocol: 'tcp', ports: ports.etcd }])]
+}
+
+/** The kernel accepts VXLAN packets at every address, from anyone, and delivers them to the pods. */
+function listVxlanListeners(lab: Lab): readonly Listener[] {
+  const socket = { title: "the pods' VXLAN", addresses: ['0.0.0.0'], protocol: 'udp', port: ports.vxlan } as const
+  const at = serviceLabPath('k3s', 'network')
+  return Object.keys(k3sSettingsByHost(lab)).map((host) => ({ ...socket, host, at }))
 }
 
 /**

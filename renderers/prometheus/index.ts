@@ -30,6 +30,7 @@ import {
   type PrometheusDaemon,
 } from './parts.ts'
 import { validatePrometheusService } from './problems.ts'
+import { listPrometheusListeners } from './listeners.ts'
 import schema from './schema.json' with { type: 'json' }
 import {
   prometheusPorts,
@@ -46,6 +47,7 @@ export const prometheus: Renderer<PrometheusSettings> = {
   schema,
   problems: validatePrometheusService,
   flows: prometheusNetworkFlows,
+  unauthenticatedListeners: listPrometheusListeners,
   settings: prometheusSettingsByHost,
   parts: prometheusParts,
   groups: prometheusAvailabilityGroups,

@@ -11,6 +11,7 @@ import {
 } from '../renderer.ts'
 import { findBatteryTimeProblems, validateUpsService } from './problems.ts'
 import { renderUpsParts } from './parts.ts'
+import { listNutListeners } from './listeners.ts'
 import schema from './schema.json' with { type: 'json' }
 import {
   upsSettingsByHost,
@@ -32,6 +33,7 @@ export const ups: Renderer<UpsSettings> = {
   problems: validateUpsService,
   flowProblems: findBatteryTimeProblems,
   flows: upsNetworkFlows,
+  unauthenticatedListeners: listNutListeners,
   settings: upsSettingsByHost,
   parts: renderUpsParts,
   groups: () => [],

@@ -166,7 +166,7 @@ function renderNutServerFiles(server: UpsServerSettings): readonly ManagedFile[]
   ]
 }
 
-function nutListenAddress({ clients }: UpsServerSettings): string {
+export function nutListenAddress({ clients }: UpsServerSettings): string {
   return clients.length === 0 ? '127.0.0.1' : '0.0.0.0'
 }
 

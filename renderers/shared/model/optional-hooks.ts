@@ -5,6 +5,7 @@ import type { Flow } from './flow.ts'
 import type { PciDevice, UsbDevice } from './guest-create-options.ts'
 import type { GuestSourcePlan } from './guest-source-plan.ts'
 import type { DebianRelease, Json, Lab, Id, PerHost, LabPath, Platform } from './lab.ts'
+import type { Listener, Relay } from './listener.ts'
 import type { FileContent, SecretPlaceholder } from './managed-file.ts'
 import type { FlowSnippet, PacketFilter, SuggestedFlow } from './packet-filter.ts'
 import type { Finding } from './findings.ts'
@@ -38,6 +39,14 @@ export interface OptionalRendererHooks<S extends Json>
   secretRecipes?(lab: Lab): Readonly<Record<Id, SecretRecipe>>
   /** Returns the problems that depend on `lab.flows`. Only called with a lab without other errors. */
   flowProblems?(lab: Lab): readonly Finding[]
+  /**
+   * Returns the sockets at which the service gives data or control to clients without authentication, unless it is meant
+   * for the public, as a web site is. One that the internet can reach is an error. Only called with a lab without other
+   * errors.
+   */
+  unauthenticatedListeners?(lab: Lab): readonly Listener[]
+  /** For a proxy: returns its sockets, each of which exposes the servers behind it. Called like the above. */
+  relays?(lab: Lab): readonly Relay[]
   /**
    * Called if the lab does not run this service. Returns warnings about lab settings that have no effect without it.
    */

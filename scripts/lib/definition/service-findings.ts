@@ -14,6 +14,7 @@ import { hasUnknownAddress } from '../../../renderers/shared/network/attachments
 import { filterValues, unique } from '../../../renderers/shared/collections.ts'
 import { collectFindings, type Reporter } from '../../../renderers/shared/model/findings.ts'
 import { networksFile } from '../../../renderers/shared/model/lab.ts'
+import { findExposedServices } from './exposure/exposed-services.ts'
 import type { LabDraft, UnresolvedItems } from './resolve/draft.ts'
 import { cachedServiceGroups, enabledRenderers } from './service-settings.ts'
 import { findServicesOnOtherGuests } from './services-on-other-guests.ts'
@@ -99,6 +100,7 @@ export function findLateServiceProblems(lab: Lab, renderers: readonly Renderer[]
     checkCarriers(report, lab, enabledRenderers(lab, renderers))
     for (const renderer of renderers) report.add(renderer.flowProblems?.(lab) ?? [])
     report.add(findServicesOnOtherGuests(lab, renderers))
+    report.add(findExposedServices(lab, enabledRenderers(lab, renderers)))
   })
 }
 

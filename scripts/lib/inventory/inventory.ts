@@ -25,6 +25,7 @@ import {
   keepRemainingFiles,
   type UnmanagedHostFile,
 } from './as-found-files.ts'
+import { acceptExposedServices } from './accept-exposed-services.ts'
 import { importCephService } from './import-ceph.ts'
 import { compareFiles, type ImportFileComparison } from './compare-files.ts'
 import { removeSettingsThatChangeGuests } from './reconcile-guests.ts'
@@ -116,6 +117,7 @@ export function buildLabFromScannedHosts(
   const unmanaged = hosts.flatMap((host) => listUnmanagedFiles(host, rendering, represented, plain))
   return {
     ...draft,
+    sources: acceptExposedServices(draft.sources, draft.definition),
     lan: merged.lan,
     files: compared.map((file) => {
       const notes = permissions.has(`${file.host}${file.path}`) ? [] : file.notes

@@ -55,7 +55,11 @@ export function renderAllServicesLab(nodes: readonly number[] = [1, 2], files: L
     return [`nodes/n${id}.yaml`, `id: ${id}\naddresses: { ${address}, services: 10.0.1.${10 + id} }\n`] as const
   })
   const texts = {
-    'lab.yaml': 'name: small\nplatform: debian\nmanagement: { network: public, port: 2222 }\n',
+    'lab.yaml': `name: small
+platform: debian
+management: { network: public, port: 2222 }
+acceptWarnings: [{ rule: service-exposed, subject: k3s, reason: Some tests leave the firewall out. }]
+`,
     'networks.yaml': networks,
     ...Object.fromEntries(nodeFiles),
     ...Object.fromEntries(Object.entries(removableServiceFiles).map(([name, text]) => [`services/${name}.yaml`, text])),

@@ -45,6 +45,10 @@ export function createTakeoverSuite(release: string, { hasMoreGuests = false } =
   })
 
   test('this version takes over without restarting the guest or a VPN, and the maintenance continues', async () => {
+    // The changelog's step for a service without a password on a public address.
+    const acceptance = 'acceptWarnings: [{ rule: service-exposed, subject: ups.host, reason: The provider filters. }]'
+    lab.user.shell(`echo '${acceptance}' >>lab/lab.yaml`)
+    lab.user.commit()
     await takeOver(lab)
     assert.match((await lab.user.quorate('status')).stdout, 'maintenance end pve2')
     await assertUpsIsMonitored(lab)

@@ -112,6 +112,13 @@ options:
     'host: n1\ndriver: dummy-ups\nport: /dev/null\noptions: { mode: dummy-once }\nfeeds: [n1, n2]\nbatteryTime: 1h\n',
     'dummy-once',
     'dummy-loop',
+    [
+      [
+        'lab.yaml',
+        'platform:',
+        'acceptWarnings: [{ rule: service-exposed, subject: ups, reason: A test. }]\nplatform:',
+      ],
+    ],
   ),
   wireguard: {
     ...serviceCase('wireguard', 'over: public\nnetworks: { fast: { port: 51820 } }\n', '51820', '51830', tunnel),

@@ -1,0 +1,30 @@
+/** An import describes the hosts as they are, and does not know the firewalls that they already have. Pure. */
+import { labFile } from '../../../renderers/renderer.ts'
+import { acceptsWarning, type WarningAcceptance } from '../definition/accepted-warnings.ts'
+import type { LabDefinition } from '../definition/definition.ts'
+import { exposedServiceRule } from '../definition/exposure/exposed-services.ts'
+import type { LabSourceFile } from '../definition/read-sources.ts'
+import { parseYaml } from '../definition/yaml/parse-yaml.ts'
+import { patchYaml } from '../definition/yaml/patch-yaml.ts'
+
+const reason = 'Found by the import. Check that a firewall closes the port.'
+
+/** Accepts the exposed services in lab.yaml, so that the lab passes `check`. The import's report still warns of them. */
+export function acceptExposedServices(
+  sources: readonly LabSourceFile[],
+  { warnings, acceptances }: LabDefinition,
+): readonly LabSourceFile[] {
+  const accepted: WarningAcceptance[] = [...acceptances]
+  for (const warning of warnings) {
+    if (warning.rule !== exposedServiceRule || accepted.some((each) => acceptsWarning(each, warning))) continue
+    const service = warning.at.file.replaceAll(/^services\/|\.yaml$/g, '')
+    accepted.push({ rule: warning.rule, subject: [service, ...warning.at.path].join('.'), reason })
+  }
+  if (accepted.length === acceptances.length) return sources
+
+  return sources.map((source) => {
+    if (source.path !== labFile) return source
+    const settings = { ...(parseYaml(source.text).value as object), acceptWarnings: accepted }
+    return { ...source, text: patchYaml(source.text, settings) ?? source.text }
+  })
+}
