@@ -1,12 +1,8 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/firewall
+# Only SSH and the VPNs are open to the internet. Reach the web interface through ZeroTier or an SSH tunnel.
 hosts: [all]
 docker: true
 flows:
-  # The Proxmox VE web interface and its SPICE proxy are reachable from anywhere.
-  web-interface:
-    from: [anywhere]
-    to: [nodes]
-    tcp: [8006, 3128]
   # Anyone on the guest network can view metrics and alerts.
   dashboards:
     from: [services]

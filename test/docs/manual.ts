@@ -38,6 +38,7 @@ export const testedElsewhere: Readonly<Record<string, string>> = {
   'quorate demo --lab lab': 'test/demo/own-lab.test.ts',
   'quorate restore wiki': 'test/procedures/restore/restore.test.ts',
   'quorate restore wiki --apply': 'test/proxmox/guest-changes.test.ts',
+  'ssh -N -L 8006:localhost:8006 -L 3128:localhost:3128 root@198.51.100.11': 'test/proxmox/first-day-rented.test.ts',
   'ssh -L 9090:192.168.1.13:9090 root@192.168.1.13': 'test/docs/examples.test.ts',
 }
 

@@ -5,12 +5,14 @@ import { request } from 'node:https'
 import type { Duplex } from 'node:stream'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
+import { generateSelfSignedCertificate } from '../../scripts/lib/secrets/self-signed-certificate.ts'
 import type { LabValues } from '../settings/lab-files.ts'
 import {
   addPeople,
   bootExampleServers,
   deployByPage,
   patchLabFiles,
+  testPassword,
   type ExampleServers,
 } from './example-lab/set-up.ts'
 import { callApi, logIn, webInterface } from './example-lab/web-interface.ts'
@@ -151,6 +153,21 @@ test("an LDAP user opens the console of their own desktop, and gets no ticket fo
   await addPeople(nodes)
   await assertConsolesArePrivate()
   await assertNothingToDo(user)
+})
+
+test('the nodes send no password to an LDAP server that has the right address and another certificate', async () => {
+  const { node, vmid } = guests.ldap1
+  await runIn('ldap1', 'cp -p /etc/ldap/slapd.pem /root/')
+  const replace = `lxc-attach -n ${vmid} -- sh -ec 'cat >/etc/ldap/slapd.pem; systemctl restart slapd'`
+  assert.is((await nodes.run(node, replace, generateSelfSignedCertificate(['ldap1', '10.0.1.55']))).exit, 0)
+
+  const account = { username: 'anna@people', password: testPassword('anna') }
+  assert.is((await callApi('POST', '/access/ticket', account)).status, 401)
+  const { stderr } = await nodes.run('pve3', 'pveum realm sync people --scope both --dry-run 1 >&2')
+  assert.match(stderr, /certificate verify failed|SSL connect attempt failed/)
+
+  await runIn('ldap1', 'cp -p /root/slapd.pem /etc/ldap/; systemctl restart slapd')
+  await logIn('anna')
 })
 
 test('the node with the router, the first DNS server, the active HAProxy and a desktop loses power', async () => {

@@ -67,7 +67,7 @@ test("the manual's container serves a file that was written in it", async () => 
     'guests/wiki.yaml': wiki,
     'services/proxmox.yaml': proxmox,
     'services/haproxy.yaml': haproxy,
-    'services/firewall.yaml': forward,
+    'services/firewall.yaml': `${readLabFile('services/firewall.yaml')}${forward}`,
     'services/custom.yaml': `${readLabFile('services/custom.yaml')}${web.service}`,
     ...web.files,
   })

@@ -2,7 +2,7 @@
  * The administrator's workstation, with a lab repository and quorate's command line, which runs in the VM's network
  * namespace.
  */
-import { mkdir, writeFile } from 'node:fs/promises'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { runProcess } from '../../scripts/lib/rehearsal/run-process.ts'
 import { execute } from './harness/execute.ts'
@@ -26,6 +26,8 @@ export class Workstation {
 
   async init(...options: readonly string[]): Promise<void> {
     await execute(this.#commandLine(this.#home, [process.execPath, launcher, 'init', this.#repository, ...options]))
+    // A test that needs a firewall writes its own.
+    await rm(join(this.#repository, 'lab/services/firewall.yaml'), { force: true })
     await this.git('config', 'user.name', 'Administrator')
     await this.git('config', 'user.email', 'administrator@example.org')
   }

@@ -1,7 +1,12 @@
 /** The summary that `quorate init` prints for a lab of new servers. */
 import { pluralize } from '../../../renderers/shared/words.ts'
 import { isOnPrivateLan } from '../../lib/inventory/networks/lan.ts'
-import { isProxmoxPlatform, type InitAnswers, type InitWizardNode } from '../../lib/repository/answers.ts'
+import {
+  isProxmoxPlatform,
+  needsFirewall,
+  type InitAnswers,
+  type InitWizardNode,
+} from '../../lib/repository/answers.ts'
 import {
   chooseExampleGuestAddress,
   exampleGuestPath,
@@ -25,6 +30,7 @@ export function describeNewLab(answers: InitAnswers, isPortGuessed: boolean): st
   if (nodes.length === 2 && witness === null)
     lines.push('The two nodes are not clustered, because they have no quorum device (--witness).')
   if (isProxmoxPlatform(answers.platform)) lines.push(describeGuests(answers))
+  if (needsFirewall(answers)) lines.push(...describeFirewall(answers))
   if (shape === undefined && isOnPrivateLan(nodes))
     lines.push(
       '\nThe nodes are on one LAN, but this lab has the private networks that rented servers need.',
@@ -42,6 +48,15 @@ function describeGuessedRelease({ platform }: InitAnswers): string {
   return isProxmoxPlatform(platform)
     ? 'The lab assumes Proxmox VE 9. For 8, set "debian: 12" in lab/lab.yaml and "version: 8" in lab/services/proxmox.yaml.'
     : 'The lab assumes Debian 13. For 12, set "debian: 12" in lab/lab.yaml.'
+}
+
+function describeFirewall({ platform, nodes, installed }: InitAnswers): readonly string[] {
+  const closed = 'lab/services/firewall.yaml closes every port to the internet except SSH.'
+  if (!isProxmoxPlatform(platform)) return [closed]
+
+  const { sshUser = 'root', sshPort = 22 } = installed ?? {}
+  const login = `${sshPort === 22 ? '' : `-p ${sshPort} `}${sshUser}@${nodes[0]?.addresses[0]?.split('/')[0]}`
+  return [closed, `For the web interface, run "ssh -L 8006:localhost:8006 ${login}", and open https://localhost:8006.`]
 }
 
 function describeGuests(answers: InitAnswers): string {

@@ -3,7 +3,7 @@ import { newestDebianRelease, type DebianRelease } from '../../../renderers/shar
 import { subnetsOverlap } from '../../../renderers/shared/network/subnet.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
 import { failed, type FailureError } from '../failure.ts'
-import { listNodeSubnets } from '../inventory/networks/lan.ts'
+import { isOnPrivateLan, listNodeSubnets } from '../inventory/networks/lan.ts'
 
 export interface InitAnswers {
   readonly name: string
@@ -18,6 +18,8 @@ export interface InitAnswers {
   readonly installed?: InstalledSettings
   /** "lan": nodes and guests share one subnet and its gateway. Absent for rented servers, whose guests need a VPN. */
   readonly shape?: 'lan'
+  /** Set if the user calls the servers rented although they share a private subnet, as behind a provider's NAT. */
+  readonly isBehindNat?: true
   /** The storage for guests on every node. If absent, guests use the default of the lab's schema. */
   readonly storage?: InitWizardStorage
   /** The subnet of a VPN between the nodes, in CIDR notation; null for no VPN. */
@@ -74,6 +76,11 @@ export interface InitWizardStorage {
 
 export function isProxmoxPlatform(platform: string): boolean {
   return platform !== 'debian'
+}
+
+/** Rented servers need one. Servers on a LAN do not, even if other options have given their lab VPNs. */
+export function needsFirewall({ shape, nodes, isBehindNat }: InitAnswers): boolean {
+  return shape !== 'lan' && (isBehindNat === true || !isOnPrivateLan(nodes))
 }
 
 /** The oldest release among the nodes, because a mixed cluster has only the features of its oldest Proxmox VE. */

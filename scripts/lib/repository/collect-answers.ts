@@ -53,6 +53,8 @@ export async function collectInitAnswers(
     const applyAnswer: Question['applyAnswer'] = (before, text) =>
       requireValid(option, question.applyAnswer(before, text), renderers)
     const values = [given[option] ?? (option === 'shape' ? impliedShape(given, answers) : [])].flat()
+    // The answers already have that shape, and the user has not said that the servers are rented.
+    if (option === 'shape' && given.shape === undefined && values[0] === 'rented') continue
     if (values.length > 0) answers = values.reduce(applyAnswer, answers)
     else if (isInteractive && ask !== null && question.isAsked?.(answers) !== false)
       answers = await promptUntilValid({ ...question, applyAnswer }, answers, ask)

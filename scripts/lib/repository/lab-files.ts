@@ -9,7 +9,14 @@ import { currentLabFormatVersion } from '../definition/format-migrations.ts'
 import { formatYamlWithSchemaHeader } from '../definition/yaml/format-yaml.ts'
 import { chooseLanGateways, lanNetworkName, listNodeSubnets } from '../inventory/networks/lan.ts'
 import { mapValues, unique, filterValues } from '../../../renderers/shared/collections.ts'
-import { chooseLabDebianRelease, type InitAnswers, type InitWizardNode, type InitWizardStorage } from './answers.ts'
+import {
+  chooseLabDebianRelease,
+  isProxmoxPlatform,
+  needsFirewall,
+  type InitAnswers,
+  type InitWizardNode,
+  type InitWizardStorage,
+} from './answers.ts'
 import { exampleGuestFiles, exampleGuestPath, locateExampleGuests } from './example-guests.ts'
 
 /** Keyed by path relative to the lab's folder. */
@@ -36,6 +43,7 @@ export function generateNewLabYamlFiles(answers: InitAnswers, renderers: readonl
   return {
     ...mapValues(all, (value, path) => toYaml(path, value)),
     ...(isRouted ? routerFiles(answers, renderers) : {}),
+    ...firewallFile(answers, renderers),
     ...exampleGuestFiles(locateExampleGuests(answers), network, relativeSchemaPath(exampleGuestPath)),
   }
 }
@@ -157,6 +165,24 @@ function routerFiles(answers: InitAnswers, renderers: readonly Renderer[]): File
     for (const [name, text] of Object.entries(content.files ?? {})) files[`files/${name}`] = text
   }
   return files
+}
+
+const firewallNotes = `# The nodes accept only SSH from the internet. The lab's services, such as VPNs and HAProxy, open their own ports.
+# To reach the web interface, run "ssh -L 8006:localhost:8006 root@NODE", and open https://localhost:8006.
+`
+
+/** Guests are left out, because they are in a private network. */
+function firewallFile(answers: InitAnswers, renderers: readonly Renderer[]): Files<string> {
+  const firewall = renderers.find(({ filtering }) => filtering !== undefined)
+  if (firewall === undefined || !needsFirewall(answers)) return {}
+
+  // The nodes may already have a VPN, whose ports the lab does not know.
+  const everything = { from: ['nodes'], to: ['nodes'], tcp: ['1-65535'], udp: ['1-65535'], protocols: ['esp', 'gre'] }
+  const hasOtherVpn = answers.vpn === null && answers.nodes.length > 1
+  const definition = { hosts: ['nodes'], docker: true, ...(hasOtherVpn && { flows: { 'between-nodes': everything } }) }
+  const path = `services/${firewall.service}.yaml`
+  const notes = isProxmoxPlatform(answers.platform) ? firewallNotes : firewallNotes.replace(/# To reach.*\n/, '')
+  return { [path]: toYaml(path, definition).replace('\n', `\n${notes}`) }
 }
 
 /** The service files that are needed to create guests and to select the nodes' package repository. */

@@ -192,7 +192,7 @@ export function parseShape(text: string): 'lan' | 'rented' {
 }
 
 function applyShape(answers: InitAnswers, text: string): InitAnswers {
-  if (parseShape(text) === 'rented') return answers
+  if (parseShape(text) === 'rented') return isOnPrivateLan(answers.nodes) ? { ...answers, isBehindNat: true } : answers
   const subnet = findSharedSubnet(answers.nodes)
   if (subnet === null) {
     const next = 'correct their addresses and prefix lengths, or use rented'

@@ -10,6 +10,7 @@ import { applyMergePatch, type LabValues } from '../../settings/lab-files.ts'
 import { createWorkstation } from '../harness/first-day.ts'
 import { startNfsServer } from '../harness/nfs.ts'
 import { bootLab, type ProxmoxNodes } from '../harness/nodes.ts'
+import { listAnsweringPorts, openWebInterfaceTunnel, type SshTunnel } from '../harness/outside.ts'
 import { startPackageMirror } from '../harness/package-mirror.ts'
 import { readTestBedSettings } from '../harness/settings.ts'
 import { createLabUser, type LabUser } from '../harness/user.ts'
@@ -18,6 +19,7 @@ import { exampleLabChanges, type ExampleScenario } from './changes.ts'
 export interface ExampleServers {
   readonly user: LabUser
   readonly nodes: ProxmoxNodes
+  tunnel?: SshTunnel
   close(): Promise<void>
 }
 
@@ -34,6 +36,7 @@ export async function bootExampleServers(scenario: ExampleScenario): Promise<Exa
     user,
     nodes,
     async close() {
+      await this.tunnel?.close()
       mirror.close()
       await nodes.twin.close()
     },
@@ -53,9 +56,14 @@ export function patchLabFiles(lab: string, files: LabValues): void {
   }
 }
 
-export async function deployByPage({ user, nodes }: ExampleServers): Promise<void> {
+export async function deployByPage(servers: ExampleServers): Promise<void> {
+  const { user, nodes } = servers
   await typeSteps(readSection(rentedLabPage, 'Deploy'), createWorkstation(user, nodes))
   assert.match((await user.quorate('deploy --apply')).output, 'nothing to do, so nothing was written')
+
+  const pve3 = '192.0.2.13'
+  assert.equal(await listAnsweringPorts(nodes, 'pve3', pve3), ['tcp 22'])
+  servers.tunnel = await openWebInterfaceTunnel(nodes, pve3)
 }
 
 export const testPassword = (name: string): string => `of-${name}`

@@ -1,4 +1,4 @@
-/** The web interface of pve3, as a user on the internet reaches it. */
+/** The web interface of pve3, through the SSH tunnel that `deployByPage` opens. ZeroTier cannot run here. */
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { request } from 'node:https'
@@ -6,7 +6,7 @@ import { json } from 'node:stream/consumers'
 import * as assert from 'uvu/assert'
 import { testPassword } from './set-up.ts'
 
-export const webInterface = { host: '192.0.2.13', port: 8006, rejectUnauthorized: false } as const
+export const webInterface = { host: '127.0.0.1', port: 8006, rejectUnauthorized: false } as const
 
 export interface ApiAnswer {
   readonly status: number | undefined

@@ -1,6 +1,6 @@
 /** The repositories that `init` writes, with their packages installed. They are prepared once for all test files. */
 import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { repositoryRoot } from '../../../conventions/source-tree.ts'
@@ -30,6 +30,8 @@ export function installLab(folder: string, version: QuorateVersion): void {
   }
   const nodes = ['--node', 'n1=192.0.2.11/24', 'n2=192.0.2.12/24', '--platform', 'debian', '--vpn', 'none']
   execFileSync(process.execPath, [join(sources, 'scripts/launcher.js'), 'init', target, '--name', 'small', ...nodes])
+  // Earlier releases write no firewall, and the tests need the same lab from every version.
+  rmSync(join(target, 'lab/services/firewall.yaml'), { force: true })
   execFileSync('npm', ['install', '--prefer-offline', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: target })
 }
 
