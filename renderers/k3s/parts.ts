@@ -19,6 +19,7 @@ import { defineFile, definePart } from '../shared/model/defaults.ts'
 import type { FileContent } from '../shared/model/managed-file.ts'
 import { formatHostAndPort } from '../shared/service-members.ts'
 import type { K3sSettings } from './settings.ts'
+import flannelScript from './flannel.sh'
 import installScript from './install.sh'
 import rejoinScript from './rejoin.sh'
 
@@ -28,6 +29,8 @@ export const k3sAgentTokenPath = '/etc/rancher/k3s/agent-token'
 export const k3sAgentTokenSecretId = 'k3s.agent-token'
 /** Written on the host by rejoin.sh. Its options override those in config.yaml. */
 export const k3sRejoinConfigPath = '/etc/rancher/k3s/config.yaml.d/quorate-rejoin.yaml'
+/** Written on the host by flannel.sh. Its name sorts first, so that an administrator's own file overrides it. */
+export const k3sFlannelConfigPath = '/etc/rancher/k3s/config.yaml.d/00-quorate-flannel.yaml'
 
 export function k3sParts(host: string, settings: K3sSettings): readonly Part[] {
   const { kind, network, role, rejoinAddresses, release, cluster } = settings
@@ -52,6 +55,7 @@ export function k3sParts(host: string, settings: K3sSettings): readonly Part[] {
   })
   const hooks = rejoinAddresses === undefined ? [] : [rejoinHook(rejoinAddresses)]
   if (acceptsAgentToken) hooks.push(passwdHook())
+  if (findsInterfaceAtStart(settings)) hooks.push(flannelHook(unit))
   return [main, ...hooks.map((hook) => definePart({ ...hook, layer: layers.applications, needs }))]
 }
 
@@ -80,10 +84,17 @@ export function renderK3sConfig(settings: K3sSettings): string {
     'node-name': name,
     'node-ip': address,
     'token-file': k3sTokenPath,
-    'flannel-iface': cluster.podInterface,
+    'flannel-iface': cluster.podInterface ?? settings.flannelInterface?.name,
     ...(role === 'server' ? serverFlags(settings) : { server: apiUrl(cluster.api[0] ?? cluster.servers[0]?.address) }),
   }
-  return `# Written by quorate: edit the lab, not this file.\n${JSON.stringify(flags, null, 2)}\n`
+  // flannel.sh reads this line.
+  const lookup = `# flannel-iface: the interface that has ${address}, which ${flannelScriptPath} finds at each start.\n`
+  const header = `# Written by quorate: edit the lab, not this file.\n${findsInterfaceAtStart(settings) ? lookup : ''}`
+  return `${header}${JSON.stringify(flags, null, 2)}\n`
+}
+
+function findsInterfaceAtStart({ flannelInterface }: K3sSettings): boolean {
+  return flannelInterface !== undefined && flannelInterface.name === undefined
 }
 
 function serverFlags({ name, address, cluster }: K3sSettings): object {
@@ -140,8 +151,8 @@ function installCommand({ role, release }: K3sSettings): string {
 }
 
 /**
- * A command that systemd runs before a k3s server starts. It is a part of its own in an earlier layer, so it is in
- * place before the server's step and during its rollback, and deploying it restarts nothing.
+ * A command that systemd runs before k3s starts. It is a part of its own in an earlier layer, so it is in
+ * place before the step of k3s and during its rollback, and deploying it restarts nothing.
  */
 type StartHook = Pick<Part, 'id' | 'files' | 'onRemove'>
 
@@ -167,9 +178,20 @@ function passwdHook(): StartHook {
   return { id: 'k3s.passwd', files: [{ ...file, stays: true }], onRemove: daemonReloadEffect }
 }
 
-function dropIn(name: string, command: string): ManagedFile {
+const flannelScriptPath = '/etc/rancher/k3s/quorate-flannel.sh'
+
+/** The hook stays on the host, because it also removes its option once config.yaml no longer asks for it. */
+function flannelHook(unit: string): StartHook {
+  const files = [
+    hookFile(flannelScriptPath, flannelScript.text),
+    dropIn('flannel', `/bin/sh ${flannelScriptPath}`, unit),
+  ]
+  return { id: 'k3s.flannel', files: files.map((file) => ({ ...file, stays: true })), onRemove: daemonReloadEffect }
+}
+
+function dropIn(name: string, command: string, unit = 'k3s.service'): ManagedFile {
   const text = `# Written by quorate: edit the lab, not this file.\n[Service]\nExecStartPre=${command}\n`
-  return hookFile(`/etc/systemd/system/k3s.service.d/quorate-${name}.conf`, text)
+  return hookFile(`/etc/systemd/system/${unit}.d/quorate-${name}.conf`, text)
 }
 
 function hookFile(path: string, text: string): ManagedFile {

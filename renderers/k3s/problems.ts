@@ -61,9 +61,9 @@ function checkAgents(report: Reporter, service: K3sService, servers: readonly Ho
     report.error('server-and-agent', message, `remove ${name} from "servers" or "agents"`)
   }
   if (service.agents !== undefined && service.agentToken === undefined) {
-    const message = 'the agents get the server token, which gives full access to the cluster'
-    const help = `add "agentToken: true", and run: npx --no-install quorate secrets generate ${k3sAgentTokenSecretId}`
-    report.warning('k3s-agents-have-server-token', message, help)
+    const message = 'without "agentToken", the agents get the server token, which gives full access to the cluster'
+    const help = `add "agentToken: true", and run: npx --no-install quorate secrets generate ${k3sAgentTokenSecretId}. A running cluster then restarts its members one at a time. To keep the server token on the agents, add "agentToken: false"`
+    report.acceptableError('k3s-agents-have-server-token', message, help)
   }
 }
 

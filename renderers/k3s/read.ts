@@ -14,6 +14,7 @@ import { omitUndefined, unlessEmpty } from '../shared/collections.ts'
 import {
   k3sAgentTokenPath,
   k3sAgentTokenSecretId,
+  k3sFlannelConfigPath,
   k3sRejoinConfigPath,
   k3sTokenPath,
   k3sTokenSecretId,
@@ -60,11 +61,13 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isLegal: (service:
   }
   const network = findNetwork(lab, first)
   const virtual = Object.entries(lab.networks[network ?? '']?.virtual ?? {})
+  const agents = unlessEmpty(members.filter((host) => !servers.includes(host)).map(({ name }) => name))
+  const hasAgentToken = first.flags.has('agent-token') || first.flags.has('agent-token-file')
   const service = omitUndefined({
     network,
     servers: servers.map(({ name }) => name),
-    agents: unlessEmpty(members.filter((host) => !servers.includes(host)).map(({ name }) => name)),
-    agentToken: first.flags.has('agent-token') || first.flags.has('agent-token-file') ? true : undefined,
+    agents,
+    agentToken: hasAgentToken || agents !== undefined ? hasAgentToken : undefined,
     api: virtual.find(([, ips]) => ips.some((ip) => first.flags.get('tls-san')?.includes(ip)))?.[0],
     pods: sharedFlag('cluster-cidr'),
     services: sharedFlag('service-cidr'),
@@ -77,7 +80,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isLegal: (service:
     return { service: null, remarks: [{ at: first.at, message }] }
   }
   const secrets = readToken(first, k3sTokenSecretId, k3sTokenPath, 'token')
-  if (service.agentToken) secrets.push(...readToken(first, k3sAgentTokenSecretId, k3sAgentTokenPath, 'agent-token'))
+  if (hasAgentToken) secrets.push(...readToken(first, k3sAgentTokenSecretId, k3sAgentTokenPath, 'agent-token'))
   return { service, disagreements, secrets }
 }
 
@@ -96,7 +99,7 @@ function readToken({ files, flags, at }: RunningMember, id: Id, path: string, fl
 
 function unsupportedReason({ name, files }: RunningHost, flags: Flags): string | null {
   const hasOptionsElsewhere = ([file, { text }]: readonly [string, { readonly text: string }]) =>
-    (file.startsWith(`${configPath}.d/`) && file !== k3sRejoinConfigPath) ||
+    (file.startsWith(`${configPath}.d/`) && ![k3sRejoinConfigPath, k3sFlannelConfigPath].includes(file)) ||
     (file.startsWith('/etc/systemd/system/k3s') && /^K3S_|^ExecStart=(?:.*\\\n)*.*--/m.test(text))
   if (Object.entries(files).some(hasOptionsElsewhere))
     return 'it has options in its unit or in config.yaml.d; move them to config.yaml'

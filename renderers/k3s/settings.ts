@@ -10,6 +10,7 @@ import {
   type PerHost,
 } from '../renderer.ts'
 import { firstIpInNetwork } from '../shared/network/attachments.ts'
+import { listArrivalInterfaces } from '../shared/network/node-links.ts'
 import { selectHostsInOrder } from '../shared/service-members.ts'
 import { omitUndefined } from '../shared/collections.ts'
 import type { K3sService } from './schema.ts'
@@ -21,6 +22,11 @@ export type K3sSettings = {
   readonly network: string
   /** The host's address in the network that k3s uses. */
   readonly address: string
+  /**
+   * Set if the default route may be in another network, whose interface flannel would take. The name is absent for a
+   * guest, which chooses it itself.
+   */
+  readonly flannelInterface?: { readonly name?: string }
   /** The release for a new installation. Absent if the lab sets none. */
   readonly release?: NonNullable<K3sService['release']>
   /** Only on the first of several servers with embedded etcd: the addresses of the others. */
@@ -54,7 +60,9 @@ export function k3sSettingsByHost(lab: Lab): PerHost<K3sSettings> {
   const withAddresses = (hosts: readonly Host[]) =>
     hosts.flatMap((host) => {
       const address = firstIpInNetwork(host, network)
-      return address === null ? [] : [{ name: host.name, kind: host.kind, address }]
+      return address === null
+        ? []
+        : [{ name: host.name, kind: host.kind, address, ...findFlannelInterface(lab, host, service) }]
     })
   const servers = withAddresses(selectHostsInOrder(lab, service.servers))
   const cluster: K3sCluster = {
@@ -77,6 +85,20 @@ export function k3sSettingsByHost(lab: Lab): PerHost<K3sSettings> {
     byHost[host.name] = { ...host, role: 'server', ...common, ...(canRejoin && { rejoinAddresses }), cluster }
   }
   return byHost
+}
+
+/** flannel binds to one interface, so it cannot use a mesh or a routed network. */
+function findFlannelInterface(lab: Lab, host: Host, service: K3sService): Pick<K3sSettings, 'flannelInterface'> {
+  const { network, podInterface } = service
+  const attachments = Object.values(host.addresses)
+  const routed = attachments.filter(
+    ({ gateways, byDhcp }) => byDhcp === true || gateways.some((ip) => !ip.includes(':')),
+  )
+  const hasDefaultRoute = (routed.length > 0 ? routed : attachments).every((each) => each.network === network)
+  if (podInterface !== undefined || hasDefaultRoute) return {}
+  if (host.kind === 'guest') return { flannelInterface: {} }
+  const [name = null, ...others] = listArrivalInterfaces(lab, host, network)
+  return name === null || others.length > 0 ? {} : { flannelInterface: { name } }
 }
 
 function datastoreDependencies(lab: Lab, urls: readonly string[]): Pick<K3sCluster, 'stores'> {

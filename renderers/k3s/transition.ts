@@ -26,7 +26,18 @@ export function k3sRolloutStrategy(
     return refuse(why, 'Restore the old token (quorate secrets set k3s.token), and run quorate deploy --apply.')
   }
   const refusals = Object.values(before).flatMap(({ cluster }) => refuseUnsafeChange(cluster, next) ?? [])
-  return refusals[0] ?? rejoinFirstServer(before, after, next) ?? { kind: 'rolling' }
+  return refusals[0] ?? rejoinFirstServer(before, after, next) ?? rollOut(before, after)
+}
+
+/** Two members cannot reach each other's pods while only one of them has changed to the other network. */
+function rollOut(before: PerHost<K3sSettings>, after: PerHost<K3sSettings>): RolloutTransition {
+  const podPath = ({ cluster, flannelInterface, network }: K3sSettings) =>
+    cluster.podInterface ?? (flannelInterface === undefined ? null : `network ${network}`)
+  const moved = Object.values(after).filter((next) => podPath(before[next.name] ?? next) !== podPath(next))
+  if (moved.length === 0) return { kind: 'rolling' }
+  const hosts = moved.map(({ name }) => name).join(', ')
+  const caution = `flannel changes its interface on ${hosts}: pods may not reach those on other hosts until these have restarted k3s, and need a restart if the MTU is smaller`
+  return { kind: 'rolling', caution }
 }
 
 /** Agents have no database and no access to the API, so they pass. */

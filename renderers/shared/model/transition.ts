@@ -9,11 +9,13 @@ export type RolloutTransition =
    * `effects`: replaces the actions that the files declare, per host and part.
    * `first`: a note for reviewers. It says what the deployment does before the cluster-wide change, or what takes
    * effect only later.
+   * `caution`: a note for reviewers on each step that interrupts the service. It says what else they will notice.
    */
   | {
       readonly kind: 'rolling'
       readonly effects?: PerHost<Readonly<Record<string, HostEffect>>>
       readonly first?: string
+      readonly caution?: string
     }
   /**
    * Old and new settings are incompatible. Each entry of `moves` lists hosts that change together in one step, and all

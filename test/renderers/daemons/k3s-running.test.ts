@@ -56,6 +56,24 @@ test('hand-written files are imported with the cluster-init server first, unless
   assert.not.match(JSON.stringify(read((host) => `datastore-endpoint: mysql://a:secret@${host}`)), 'secret')
 })
 
+test('agents that have the server token are imported with that choice, so that the lab passes the check', () => {
+  const host = (name: string, unit: string, text: string) => ({
+    name,
+    platform: 'debian' as const,
+    debian: '13',
+    enabled: [unit],
+    files: { '/etc/rancher/k3s/config.yaml': { mode: '0600', owner: 'root:root', text } },
+  })
+  const hosts = [host('kube1', 'k3s.service', 'cluster-init: true'), host('kube2', 'k3s-agent.service', 'server: x')]
+  const { service } = k3sImportReader.service(
+    hosts,
+    lab,
+    () => true,
+    () => false,
+  )
+  assert.equal(service, { network: 'services', servers: ['kube1'], agents: ['kube2'], agentToken: false })
+})
+
 test('an agent token is imported as its own secret', () => {
   const { service, secrets } = read(() => 'cluster-init: true\ntoken: abc\nagent-token: def\n')
   assert.equal(service, { network: 'services', servers, agentToken: true })

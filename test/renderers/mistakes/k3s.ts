@@ -14,13 +14,14 @@ export const k3sMistakes: readonly Mistake[] = [
     k3s('servers: [nodes]'),
     k3s('servers: [n1], agents: [n2], agentToken: true'),
   ],
-  ['warning k3s-agents-have-server-token', [trinity, k3s('agentToken: null')], /agents get the server token/],
-  ['warning k3s-agents-have-server-token', [trinity, k3s('agentToken: null')], 'secrets generate k3s.agent-token'],
+  ['error k3s-agents-have-server-token', [trinity, k3s('agentToken: null')], /agents get the server token/],
+  ['error k3s-agents-have-server-token', [trinity, k3s('agentToken: null')], 'secrets generate k3s.agent-token'],
   [
-    'warning k3s-agents-have-server-token',
+    'error k3s-agents-have-server-token',
     [k3sCluster, k3s('agents: [n2]')],
     'agentToken: true',
     k3s('agentToken: true'),
+    k3s('agentToken: false'),
   ],
   [
     'warning k3s-datastore-unprotected',

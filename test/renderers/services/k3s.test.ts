@@ -215,4 +215,32 @@ test('flows connect the hosts and the pods, and open the etcd ports only for an 
   assert.equal(flowsOf(withLabValue(trinity, own('datastore'), ['http://10.0.1.41:2379'])), [members, pods])
 })
 
+const inLan = (lab: Lab, host: string): Lab =>
+  withLabValue(lab, ['hosts', host, 'addresses', 'outside'], {
+    ...lab.hosts[host]!.addresses['apps']!,
+    network: 'outside',
+    addresses: [],
+    byDhcp: true,
+  })
+
+test('flannel gets the interface of the k3s network, unless the default route is there or the lab names one', () => {
+  const partsOf = (lab: Lab) => k3s.parts('w1', k3s.settings(lab)['w1']!).map(({ id }) => id)
+  assert.equal(partsOf(trinity), ['k3s.agent'])
+  assert.equal(partsOf(inLan(trinity, 'w1')), ['k3s.agent', 'k3s.flannel'])
+  assert.equal(partsOf(withLabValue(inLan(trinity, 'w1'), own('podInterface'), 'eth1')), ['k3s.agent'])
+
+  const onNodes = withLabValue(trinity, own('servers'), ['s1'])
+  assert.is(configs(onNodes)['s1']?.['flannel-iface'], trinity.networks['apps']?.bridge)
+})
+
+test('only the members whose interface changes restart, after their start hook, and the plan says what pods notice', () => {
+  const { waves } = expectRollout(rendered(trinity), rendered(inLan(trinity, 'w1')), {}, [k3s])
+  assert.equal(hostsByWave(waves), [['w1']])
+  assert.equal(
+    waves.flat().map(({ part }) => part),
+    ['k3s.flannel', 'k3s.agent'],
+  )
+  assert.match(JSON.stringify(waves.at(-1)), 'flannel changes its interface on w1: pods may not reach')
+})
+
 test.run()

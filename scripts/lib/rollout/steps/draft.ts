@@ -131,6 +131,7 @@ function buildDraft(context: ServiceContext, changes: readonly FileChange[]): Dr
   const removals = hostChanges.filter((each) => each.kind === 'removed' && !removalLeavesAllFilesOnHost(each.changes))
   const kinds = unique(hostChanges.map(({ kind }) => kind))
   const { layer, reach } = requireServicePartManifest(model, first.host, part)
+  const notes: { first?: string; caution?: string } = transition.kind === 'rolling' ? transition : {}
   return {
     service,
     part,
@@ -143,7 +144,7 @@ function buildDraft(context: ServiceContext, changes: readonly FileChange[]): Dr
     maxSeconds: Math.max(...hostChanges.map((change) => totalInterruptionSeconds(change.effects))),
     unknownTransition: transition.kind === 'unexplained' ? transition.reason : null,
     lockstep,
-    preparation: reach === 'cluster' && transition.kind === 'rolling' ? (transition.first ?? null) : null,
+    preparation: (reach === 'cluster' ? notes.first : interrupts.length > 0 ? notes.caution : null) ?? null,
     restarts,
     readdresses,
   }
