@@ -31,7 +31,8 @@ export function listClosedOpenings(before?: FirewallSettings, after?: FirewallSe
     const rule = parseStatement(statement)
     return rule === null ? [`the firewall still has the rule: ${statement}`] : describeClosedPorts(rule, remaining)
   })
-  if (!before.docker && after.docker) closed.push("the firewall does not filter Docker's published ports yet")
+  if (before.published === undefined && after.published !== undefined)
+    closed.push('the firewall does not filter all ports that Docker or k3s publish yet')
   return unique(closed)
 }
 

@@ -20,12 +20,7 @@ import { unitActiveProbe, stopAndDisableActions } from '../shared/units/systemd.
 import { unique } from '../shared/collections.ts'
 import { layers } from '../shared/model/part.ts'
 import { defineProbe, defineFile, definePart } from '../shared/model/defaults.ts'
-import {
-  buildNftOriginalPortMatches,
-  reloadNftUnit,
-  nftFingerprint,
-  nftSyntaxCheck,
-} from '../shared/network/nftables.ts'
+import { reloadNftUnit, nftFingerprint, nftSyntaxCheck } from '../shared/network/nftables.ts'
 import { parseNftAcceptRules, listClosedOpenings } from './accept-rules.ts'
 import { findPortForwardConflicts } from './forwards/problems.ts'
 import { portForwardFlows } from './forwards/routes.ts'
@@ -34,6 +29,12 @@ import { sshdExemptionPart } from './forwards/sshd-exemption.ts'
 import open from './firewall.njk'
 import { formatFirewallFlowsAsYaml } from './flow-snippet.ts'
 import { validateFirewallService } from './problems.ts'
+import {
+  describeContainers,
+  describePublishedPortFilter,
+  publishedPortStatements,
+  publishedRulesPath,
+} from './published-ports.ts'
 import schema from './schema.json' with { type: 'json' }
 import {
   firewallHostsAndOwnFlows,
@@ -90,13 +91,12 @@ function parts(host: string, settings: FirewallSettings): readonly Part[] {
  * - The second file is deployed at the end, replaces the old rules and blocks all other traffic.
  * In between, every host accepts both the old and the new traffic.
  */
-function filterParts(host: string, { kind, accepts, docker, neededFlows = {} }: FirewallSettings): Part[] {
+function filterParts(host: string, settings: FirewallSettings): Part[] {
+  const { kind, accepts, neededFlows = {} } = settings
   const from = [serviceLabPath('firewall'), hostLabPath({ name: host, kind }, 'addresses')]
   const file = (path: string, text: FileContent, onChange = reloadRules) => defineFile({ path, text, from, onChange })
-  const published = docker === undefined ? [] : accepts.flatMap(publishedPortStatements)
-  const lookalikes = docker?.lookalikes ?? []
-  const notFromLab = lookalikes.map((name) => `iifname != "${name}" `).join('')
-  const dockerValues = { docker: docker !== undefined, published, lookalikes, notFromLab }
+  const published = settings.published === undefined ? [] : publishedPortStatements(accepts, settings.published)
+  const containers = settings.published === undefined ? null : describeContainers(settings.published)
   const fingerprint = nftFingerprint([...accepts, ...published])
   const needs = { packages: { nftables: '/usr/sbin/nft' }, directories: [] }
   const check = [nftSyntaxCheck(openPath)]
@@ -104,7 +104,7 @@ function filterParts(host: string, { kind, accepts, docker, neededFlows = {} }: 
     id: 'firewall.open',
     layer: layers.allowing,
     files: [
-      file(openPath, template(open, { accepts, fingerprint, shutPattern, ...dockerValues })),
+      file(openPath, template(open, { accepts, fingerprint, shutPattern, published, containers })),
       file(`/etc/systemd/system/${unit}`, template(unitFile, { openPath })),
       file('/etc/systemd/system/nftables.service.d/quorate-firewall.conf', template(flushed, { rules: openPath })),
     ],
@@ -116,7 +116,10 @@ function filterParts(host: string, { kind, accepts, docker, neededFlows = {} }: 
   })
   const interrupts = unique(Object.values(neededFlows)).map((service) => filteredFlowId(service, host))
   const files = [file(shutPath, template(shut, { accepts, fingerprint, openPath }), { ...reloadRules, interrupts })]
-  if (docker !== undefined) files.push(file(dockerPath, template(shut, { accepts: published, fingerprint, openPath })))
+  if (containers !== null) {
+    files.push(file(publishedRulesPath, template(shut, { accepts: published, fingerprint, openPath })))
+    files.push(file(dockerPath, template(shut, { accepts: [], fingerprint, openPath })))
+  }
   const probe = [loadedTableProbe(`shuts out ${fingerprint}`)]
   // Removal needs no action, because the part "firewall.open" is removed first, which deletes the nftables table.
   const closing = definePart({
@@ -131,17 +134,6 @@ function filterParts(host: string, { kind, accepts, docker, neededFlows = {} }: 
   return [opening, closing]
 }
 
-/**
- * The ports that Docker publishes pass the forward hook and not the input hook. Docker has already replaced the
- * destination port, so the statements must match the original one.
- */
-function publishedPortStatements(statement: string): readonly string[] {
-  const [portMatch, protocol = '', ports = ''] = /\b(tcp|udp) dport \{ ([^}]+) \}/.exec(statement) ?? []
-  if (portMatch === undefined) return []
-  const matches = buildNftOriginalPortMatches(protocol, ports.split(', '))
-  return matches.map((match) => statement.replace(portMatch, `ct status dnat ${match}`))
-}
-
 function loadedTableProbe(comment: string): Probe {
   return defineProbe({
     title: `the table that is loaded ${comment}`,
@@ -151,7 +143,10 @@ function loadedTableProbe(comment: string): Probe {
   })
 }
 
-/** A service is not interrupted if only the rules for its own flows change, because those follow its definition. */
+/**
+ * A service is not interrupted if only the rules for its own flows change, because those follow its definition, or only
+ * those for published ports.
+ */
 function transition(before: PerHost<FirewallSettings>, after: PerHost<FirewallSettings>): RolloutTransition {
   const effects: Record<string, Record<string, HostEffect>> = {}
   for (const [host, next] of Object.entries(after)) {
@@ -160,11 +155,17 @@ function transition(before: PerHost<FirewallSettings>, after: PerHost<FirewallSe
     const titles = Object.keys({ ...old.neededFlows, ...next.neededFlows })
     const isOwnRule = (rule: string) => titles.some((title) => rule.endsWith(`comment "${title}"`))
     const changed = [...setDifference(old.accepts, next.accepts), ...setDifference(next.accepts, old.accepts)]
-    if (changed.length > 0 && changed.every(isOwnRule)) effects[host] = { [closingPart]: reloadRules }
+    const isChanged = changed.length > 0 || JSON.stringify(old.published) !== JSON.stringify(next.published)
+    if (isChanged && changed.every(isOwnRule)) effects[host] = { [closingPart]: reloadRules }
   }
   return Object.keys(effects).length === 0 ? { kind: 'rolling' } : { kind: 'rolling', effects }
 }
 
-function packetFilter({ accepts }: FirewallSettings): PacketFilter {
-  return { closingPart, isEnforced: loadedTableProbe('shuts out [0-9a-f]+'), rules: parseNftAcceptRules(accepts) }
+function packetFilter({ accepts, published, docker }: FirewallSettings): PacketFilter {
+  return {
+    closingPart,
+    isEnforced: loadedTableProbe('shuts out [0-9a-f]+'),
+    rules: parseNftAcceptRules(accepts),
+    ...describePublishedPortFilter(published, docker),
+  }
 }

@@ -37,6 +37,7 @@ export function validateFirewallService(lab: Lab): readonly Finding[] {
       checkPortRanges(entry, forward.definition)
     }
     checkCoverage(report, service)
+    checkOpenK3sPorts(report.at('hosts'), lab, service)
   })
 }
 
@@ -120,13 +121,18 @@ function checkTargets(report: Reporter, lab: Lab, entries: readonly string[], fi
 }
 
 function checkCoverage(report: Reporter, { hosts, forwards, management, docker }: FirewallService): void {
-  if (hosts === undefined) {
-    if (forwards !== undefined && management === undefined && docker !== true) return
-    const message = '"hosts" is missing, so no host would run the firewall'
-    report.error('firewall-without-hosts', message, 'add "hosts: [all]"')
-  } else if (docker === undefined) {
-    const message = 'ports that Docker publishes on these hosts bypass the firewall'
-    const help = 'add "docker: true" and a flow for each published port, or "docker: false" to leave them open'
-    report.at('hosts').warning('docker-unfiltered', message, help)
-  }
+  if (hosts !== undefined || (forwards !== undefined && management === undefined && docker !== true)) return
+  const message = '"hosts" is missing, so no host would run the firewall'
+  report.error('firewall-without-hosts', message, 'add "hosts: [all]"')
+}
+
+/** The key's name does not suggest that it applies to k3s too. */
+function checkOpenK3sPorts(report: Reporter, lab: Lab, { hosts = [], docker }: FirewallService): void {
+  const k3s = serviceDefinition<{ servers: readonly string[]; agents?: readonly string[] }>(lab, 'k3s')
+  if (docker !== false || k3s === null) return
+  const members = [...k3s.servers, ...(k3s.agents ?? [])]
+  const member = selectServiceHosts(lab, hosts).find((host) => isHostSelected(host, members))
+  if (member === undefined) return
+  const message = `with "docker: false", the ports that k3s publishes on ${member.name} bypass the firewall`
+  report.warning('docker-unfiltered', message, 'remove "docker: false", and add a flow for each published port')
 }

@@ -24,6 +24,7 @@ import { parsePortLists } from '../shared/network/ports.ts'
 import { listPortForwards } from './forwards/routes.ts'
 import { portForwardSettings, type PortForwardSettings } from './forwards/part.ts'
 import { listSshForwardSources } from './forwards/sshd-exemption.ts'
+import { publishedPortSettings, type PublishedPortSettings } from './published-ports.ts'
 import { hostAddressesInAllNetworks, resolveFlowSource } from './sources.ts'
 import type { FirewallService } from './schema.ts'
 
@@ -33,10 +34,9 @@ export type FirewallSettings = {
   readonly accepts: readonly string[]
   /** The titles of the flows that have `neededBy`, mapped to that service. Absent if there are none. */
   readonly neededFlows?: Readonly<Record<string, string>>
-  /**
-   * Set if the accept statements also apply to the ports that Docker publishes. `lookalikes` are the interfaces of the lab
-   * that are named like Docker's bridges.
-   */
+  /** Set if the accept statements also apply to published ports. */
+  readonly published?: PublishedPortSettings
+  /** Only in the settings that release 0.3.0 stored for "docker: true". */
   readonly docker?: { readonly lookalikes: readonly string[] }
   readonly forwards?: PortForwardSettings
   /** For a guest, the node addresses from which forwarded SSH connections come. */
@@ -58,12 +58,13 @@ export function firewallSettingsByHost(lab: Lab): PerHost<FirewallSettings> {
   const byHost = new Map(selectServiceHosts(lab, service.hosts ?? []).map((host) => [host.name, [] as Flow[]]))
   for (const flow of flows) for (const host of new Set(flow.to)) byHost.get(host)?.push(flow)
   const settings: Record<string, FirewallSettings> = {}
+  const forwards = listPortForwards(lab)
+  const bridges = service.docker === true && { coversNamedBridges: true as const }
   for (const [name, hostFlows] of byHost) {
     const host = lab.hosts[name] as Host
-    const docker = service.docker === true && { docker: { lookalikes: listDockerLookalikes(lab, host) } }
-    settings[name] = { ...hostSettings(lab, host, hostFlows), ...docker }
+    const published = { ...publishedPortSettings(lab, host, forwards), ...bridges }
+    settings[name] = { ...hostSettings(lab, host, hostFlows), ...(service.docker !== false && { published }) }
   }
-  const forwards = listPortForwards(lab)
   for (const node of new Set(forwards.flatMap(({ nodes }) => nodes))) {
     const filter = settings[node.name] ?? { kind: node.kind, accepts: [], isUnfiltered: true }
     settings[node.name] = { ...filter, forwards: portForwardSettings(lab, node, forwards) }
@@ -176,12 +177,4 @@ function nftAcceptStatements({ title, from, traffic }: Flow, interfaceName: stri
   const sources = from === null ? [''] : buildNftAddressMatches('saddr', from).map(({ text }) => `${text} `)
   const matches = traffic.map(buildNftProtocolAndPortMatch)
   return sources.flatMap((source) => matches.map((match) => `${arrival}${source}${match} accept comment "${title}"`))
-}
-
-/** Returns the lab's interfaces that are named like Docker's bridges. */
-function listDockerLookalikes(lab: Lab, host: Host): readonly string[] {
-  if (host.kind !== 'node') return []
-  const networks = Object.values(lab.networks)
-  const names = networks.flatMap(({ name, bridge }) => [bridge, nodeInterfaceName(lab, host, name)])
-  return unique(names.filter((name) => name !== null)).filter((name) => /^(?:br-|docker)/.test(name))
 }

@@ -9,6 +9,13 @@ export interface PacketFilter {
   /** Succeeds while the host drops traffic. An administrator may have stopped the filter. */
   readonly isEnforced: Probe
   readonly rules: readonly AcceptRule[]
+  /** Set if the rules also apply to connections that DNAT redirects, by their original port. */
+  readonly publishedPorts?: {
+    /** The file of `closingPart` that makes the host drop them. */
+    readonly closingFile: string
+    /** The outgoing interfaces for which they apply; a trailing "*" matches any suffix. Null: all interfaces. */
+    readonly interfaces: readonly string[] | null
+  }
 }
 
 export interface AcceptRule {

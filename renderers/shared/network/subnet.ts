@@ -74,7 +74,7 @@ export function subnetsOverlap(a: string, b: string): boolean {
 }
 
 /** Ranges that are not routed on the internet: RFC 1918, RFC 6598 (carrier-grade NAT), link-local and RFC 4193. */
-const privateSubnets = [
+export const privateSubnets = [
   '10.0.0.0/8',
   '172.16.0.0/12',
   '192.168.0.0/16',

@@ -1,10 +1,11 @@
-# What a firewall could cut off: this host's sockets, and the configuration of Proxmox VE's own firewall.
+# What a firewall could cut off: this host's sockets and published ports, and the configuration of Proxmox VE's own firewall.
 
 verb_sockets() {
   ensure_temp_dir
   record_output sockets ss -Htuna
   record_output addresses ip -o addr show
   record_output routes list_host_routes
+  record_nat_rules
   # sudo does not pass this variable on.
   record client "${SSH_CONNECTION:--}"
   [ -f "$R/etc/pve/ceph.conf" ] || return 0
@@ -28,6 +29,36 @@ verb_pvefirewall() {
       record_output "nics-$firewall_name" sed -n '/^\[/q; /^net[0-9]*:/p' "$guest_at"
     fi
   done
+}
+
+# A port that DNAT publishes has no socket. k3s brings its own iptables to a host that has none.
+record_nat_rules() {
+  ! command -v nft >/dev/null || record_output nft list_nat_tables
+  for nat_backend in nft legacy; do
+    nat_program=$(command -v "xtables-$nat_backend-multi") || nat_program=$R/var/lib/rancher/k3s/data/current/bin/aux/xtables-$nat_backend-multi
+    [ -x "$nat_program" ] || continue
+    for nat_family in ip ip6; do
+      # Asking for a legacy table would create it.
+      [ "$nat_backend" = nft ] || grep -qsx nat "/proc/net/${nat_family}_tables_names" || continue
+      record_output "${nat_family}tables-$nat_backend-save" save_nat_table "$nat_program" "${nat_family}tables-save"
+    done
+  done
+}
+
+# Prints the tables that translate addresses before routing, one on each line.
+list_nat_tables() {
+  nat_chains=$(nft list chains) || return
+  printf '%s\n' "$nat_chains" |
+    awk '$1 == "table" { table = $2 " " $3 } /type nat hook prerouting/ && table != "inet quorate_forward" && !seen[table]++ { print table }' |
+    while read -r nat_table_family nat_table; do nft -j list table "$nat_table_family" "$nat_table" || exit; done
+}
+
+# iptables cannot print a table that was written with nft, which list_nat_tables has read.
+save_nat_table() {
+  "$@" -t nat 2>"$T/nat-errors" && return
+  grep -q incompatible "$T/nat-errors" && return
+  cat "$T/nat-errors" >&2
+  return 1
 }
 
 # A router may have a million other routes. IPv6 may be disabled.

@@ -56,6 +56,32 @@ test('closing a port in use is refused before anything changes, and the suggeste
     assert.match(lab.read('n1', 'run/sim/nft') ?? '', 'ip saddr { 192.0.2.12 } tcp dport { 2049 } accept')
   }))
 
+test('closing a published port is refused until it has a flow, and removing that flow only warns', () =>
+  useAndClose(startGitLab(withFirewall()), async (lab) => {
+    await lab.commit(withFirewall('docker: false\n'))
+    write(
+      lab,
+      'n1',
+      'run/sim/iptables-save',
+      '-A PREROUTING -p tcp --dport 8080 -j DNAT --to-destination 172.17.0.2:80',
+    )
+    assert.is((await lab.deploy()).exit, 0)
+
+    await lab.commit(withFirewall())
+    const refused = await lab.deploy({ apply: false })
+    assert.is(refused.exit, 4)
+    assert.match(refused.note, /n1 closes TCP 8080, published by[^]*--accept-outage ports@n1/)
+
+    await lab.commit(withFirewall(snippetIn(refused.note + refused.out)))
+    const passed = await lab.deploy()
+    assert.is(passed.exit, 0, passed.note)
+
+    await lab.commit(withFirewall())
+    const reverted = await lab.deploy({ apply: false })
+    assert.is(reverted.exit, 0, reverted.note)
+    assert.match(reverted.note, /n1 closes TCP 8080, .*no longer has that flow/)
+  }))
+
 test('a connection that appears during the run stops the closing step, and the earlier steps are rolled back', () =>
   useAndClose(startGitLab(withFirewall()), async (lab) => {
     await lab.commit(withFirewall())

@@ -45,7 +45,8 @@ test('a firewall can be added to a host, changed and removed', () =>
       const { exit, failure } = await bench.deploy(renderDebianLab(1, firewall(port)))
       assert.is(exit, 0, JSON.stringify(failure))
       const rule = `tcp dport { ${port} } accept comment "web"`
-      assert.equal(rules(), [`    ${rule}`, rule])
+      const published = `meta l4proto tcp ct original proto-dst ${port} accept comment "web"`
+      assert.equal(rules(), [`    ${rule}`, rule, `    ${published}`, published])
     }
     const { exit, failure } = await bench.deploy(renderDebianLab(1, {}))
     assert.is(exit, 0, JSON.stringify(failure))

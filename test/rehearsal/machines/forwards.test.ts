@@ -22,7 +22,7 @@ twinTest(
   },
 )
 
-twinTest('with "docker: true", a port that the real Docker publishes needs a flow', async () => {
+twinTest('a port that the real Docker publishes is closed until it has a flow', async () => {
   const edits = ['nodes/n2', 'nodes/n3', 'services/haproxy', 'services/keepalived'].map((name): LabEdit => [
     `${name}.yaml`,
     '',
@@ -31,7 +31,7 @@ twinTest('with "docker: true", a port that the real Docker publishes needs a flo
   const result = await runTwinProgram(
     'test/rehearsal/machines/acme/lab',
     'docker.ts',
-    edits,
+    [...edits, ['services/firewall.yaml', 'hosts:', 'docker: false\nhosts:']],
     [],
     async (_sides, cache) => {
       const packages = [

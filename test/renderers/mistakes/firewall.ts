@@ -1,7 +1,7 @@
 import { patchWebGuest } from '../small-lab-patches.ts'
 import { example, walled } from './labs.ts'
 import type { Mistake } from './mistake.ts'
-import { dhcp, firewall, guarded, guest, network, node, reserved } from './patches.ts'
+import { dhcp, firewall, guarded, guest, k3sWithAgent, network, node, reserved } from './patches.ts'
 
 const webFlow = (keys: string) => firewall(`flows: { web: { ${keys} } }`)
 const flow = (from: string, to: string) => firewall(`flows: { app: { from: [${from}], to: [${to}], tcp: [3000] } }`)
@@ -15,8 +15,8 @@ const forwardGit = (keys: string) => [
 const forward = (keys: string) => firewall(`forwards: { app: { guest: web, hosts: [nodes], ${keys} } }`)
 
 export const firewallMistakes: readonly Mistake[] = [
-  ['warning docker-unfiltered', [walled, firewall('docker: null')], /bypass the firewall/],
-  ['warning docker-unfiltered', [firewall('hosts: [nodes]')], 'docker: true', firewall('docker: true'), guarded],
+  ['warning docker-unfiltered', [guarded, k3sWithAgent], /k3s publishes on n1 bypass the firewall/],
+  ['warning docker-unfiltered', [guarded, k3sWithAgent], 'remove "docker: false"', firewall('docker: null')],
   ['error firewall-without-hosts', [walled, firewall('hosts: null')], /"hosts" is missing/],
   ['error flow-of-nothing', [walled, webFlow('tcp: null')], /"web" allows no traffic/],
   ['warning flow-to-unguarded', [walled, firewall('hosts: [gate1, names1]')], /"gate2" has no firewall/],

@@ -1,6 +1,6 @@
-/** Finds connections that could not reconnect after a rollout's firewall steps. */
+/** Finds the connections that could not reconnect after a rollout's firewall steps, and the published ports that close. */
 import pLimit from 'p-limit'
-import type { Renderer, FlowSnippet, SuggestedFlow } from '../../../../renderers/renderer.ts'
+import { anySourceLabel, type Renderer, type FlowSnippet, type SuggestedFlow } from '../../../../renderers/renderer.ts'
 import type { HostWrite } from '../../rollout/rollout.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { listProbeFailures } from '../../hosts/probe.ts'
@@ -13,7 +13,8 @@ import { collectWrittenHosts } from '../step-writes.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
 import { buildAddressBook } from './address-book.ts'
 import { findClosedConnections, type ClosingHost, type ClosedConnection } from './closed-connections.ts'
-import { findPacketFilterChanges, isPacketFilterStricter } from './packet-filter.ts'
+import { findClosedPublishedPorts, type ClosedPublishedPorts } from './published-ports.ts'
+import { filtersMorePublishedPorts, findPacketFilterChanges, isPacketFilterStricter } from './packet-filter.ts'
 import {
   noTrafficFindings,
   formatSortedShortList,
@@ -23,7 +24,7 @@ import {
   type TrafficRun,
 } from './traffic-check.ts'
 import { readHostNetworks, type HostNetwork, type HostQueryResults } from './read-network.ts'
-import { containsPorts } from './ranges.ts'
+import { containsPorts, toPortRange } from './ranges.ts'
 import { cephPorts } from './connections.ts'
 
 export interface PortCheck {
@@ -56,8 +57,13 @@ export async function checkClosedPorts(
   // Query all hosts, because the others report their own addresses and their outgoing UDP connections.
   const initial = await readHostNetworks(run.session, existing)
   const context = { run, state, renderer }
+  // Not repeated, because nobody depends yet on a port that this run publishes.
+  const published = closingHosts.flatMap((closing) => {
+    const network = initial.answers.get(closing.host)
+    return network === undefined ? [] : findClosedPublishedPorts(closing, network, listOwnFlowTitles(context))
+  })
   return {
-    findings: await buildFindings(context, closingHosts, initial),
+    findings: await buildFindings(context, closingHosts, initial, published),
     async repeat(writes) {
       const due = closingHosts.filter((closing) => writes.some((write) => closesPorts(write, closing)))
       if (due.length === 0) return noTrafficFindings
@@ -94,18 +100,24 @@ async function findClosingHosts(
     const deployerHosts = [...(run.deployerHosts ?? []), ...routes.flatMap(({ via }) => via)]
     return { ...change, isEnforced, movesAddresses: readdressed.has(host), sshPorts, deployerHosts, isCephDescribed }
   })
-  return all.filter((each) => !each.isEnforced || isPacketFilterStricter(each.before?.rules ?? [], each.after.rules))
+  return all.filter(
+    (each) =>
+      !each.isEnforced ||
+      filtersMorePublishedPorts(each) ||
+      isPacketFilterStricter(each.before?.rules ?? [], each.after.rules),
+  )
 }
 
 async function buildFindings(
   context: CheckContext,
   closingHosts: readonly ClosingHost[],
   { answers, unreadable }: HostQueryResults<HostNetwork>,
+  published: readonly ClosedPublishedPorts[] = [],
 ): Promise<TrafficFindings> {
   const { target, acceptOutage } = context.run
   const book = buildAddressBook(target, answers)
   const closed = closingHosts.flatMap((host) => findClosedConnections(host, answers, book))
-  const found = judgeConnections(context, await excuseRetiredPorts(context, closed))
+  const found = judgeConnections(context, await excuseRetiredPorts(context, closed), published)
   const blockers = [...found.blockers]
   const warnings = [...found.warnings]
   for (const [host, reason] of unreadable) {
@@ -156,9 +168,13 @@ function outageId(host: string): string {
   return `ports@${host}`
 }
 
-function judgeConnections(context: CheckContext, closed: readonly ClosedConnection[]): TrafficFindings {
+function judgeConnections(
+  context: CheckContext,
+  closed: readonly ClosedConnection[],
+  published: readonly ClosedPublishedPorts[],
+): TrafficFindings {
   const inLab = closed.filter(({ client, isIntended }) => client !== null && !isIntended)
-  const isAccepted = ({ host }: ClosedConnection) => context.run.acceptOutage.includes(outageId(host))
+  const isAccepted = ({ host }: { readonly host: string }) => context.run.acceptOutage.includes(outageId(host))
   const blocking = inLab.filter((connection) => !isAccepted(connection))
   const intended = closed.filter((each) => each.client !== null && each.isIntended && each.isEstablished)
   const external = closed.filter(({ client }) => client === null)
@@ -169,12 +185,43 @@ function judgeConnections(context: CheckContext, closed: readonly ClosedConnecti
     warnings.push(`${text}: the lab no longer has that flow, so they cannot reconnect`)
   for (const text of describeConnections(external))
     warnings.push(`${text}: clients outside the lab cannot reconnect, unless you add a flow for them`)
-  if (blocking.length === 0) return { blockers: [], warnings, snippets: [] }
-  const { snippet, oneLine } = suggestFlows(context, blocking)
-  const hosts = unique(blocking.map(({ host }) => host)).toSorted()
-  const what = `${describeConnections(blocking).join('; ')}; open connections would continue, but the next reconnect would fail`
+  const excused = published.filter((ports) => ports.change !== 'unasked' || isAccepted(ports))
+  for (const ports of excused) warnings.push(`${describePublishedPorts([ports])}${publishedPortNotes[ports.change]}`)
+  const unasked = published.filter((ports) => !excused.includes(ports))
+  if (blocking.length + unasked.length === 0) return { blockers: [], warnings, snippets: [] }
+
+  const { snippet, oneLine } = formatFlows(context, [...suggestFlows(blocking), ...suggestPublishedFlows(unasked)])
+  const hosts = unique([...blocking, ...unasked].map(({ host }) => host)).toSorted()
+  const reasons = [...groupByKey(unasked, ({ host }) => host).values()].map(describePublishedPorts)
+  if (blocking.length > 0)
+    reasons.push(...describeConnections(blocking), 'open connections would continue, but the next reconnect would fail')
+  const what = reasons.join('; ')
   const fix = `${blocking.some(({ isCeph }) => isCeph) ? 'list the nodes and clients of Ceph in services/ceph.yaml, or ' : ''}add to the lab's ${snippet.file}: ${oneLine}`
   return { blockers: [{ hosts, what, fix, ids: hosts.map(outageId) }], warnings, snippets: [snippet] }
+}
+
+const publishedPortNotes = {
+  unasked: ' (accepted with --accept-outage)',
+  narrowed: ', to all but the sources of its flows',
+  removed: ': the lab no longer has that flow',
+} as const
+
+/** All entries must be of one host. */
+function describePublishedPorts(closed: readonly ClosedPublishedPorts[]): string {
+  const labels = closed.map((each) => `${each.protocol.toUpperCase()} ${formatPorts(each)}`)
+  return `${closed[0]!.host} closes ${formatSortedShortList(labels)}, published by Docker, k3s or another DNAT rule`
+}
+
+function formatPorts({ ports }: ClosedPublishedPorts): string {
+  return unique(toPortRange(ports)).join('-')
+}
+
+/** The flows keep the ports open to everyone, as they are now. */
+function suggestPublishedFlows(closed: readonly ClosedPublishedPorts[]): readonly SuggestedFlow[] {
+  return [...groupByKey(closed, (each) => `published-${each.protocol}-${formatPorts(each)}`)].map(([name, group]) => {
+    const { protocol, ports } = group[0]!
+    return { name, from: [anySourceLabel], to: group.map(({ host }) => host).toSorted(), protocol, ports: [ports] }
+  })
 }
 
 /** Returns one sentence per host and port. All Ceph ports share one sentence. */
@@ -189,18 +236,25 @@ function describeConnections(closed: readonly ClosedConnection[]): readonly stri
 }
 
 /** A Ceph flow gets the whole port range, because a daemon may listen on another port after its next start. */
-function suggestFlows({ run, renderer }: CheckContext, closed: readonly ClosedConnection[]): FlowSnippet {
-  if (renderer.flowSnippet === undefined)
-    throw new Error(`the renderer "${renderer.service}" has a packet filter, but no flowSnippet`)
-  const flows = [...groupByKey(closed, flowName)].map(([name, group]): SuggestedFlow => {
+function suggestFlows(closed: readonly ClosedConnection[]): readonly SuggestedFlow[] {
+  return [...groupByKey(closed, flowName)].map(([name, group]): SuggestedFlow => {
     const { protocol, isCeph, port } = group[0]!
     const from = unique(group.flatMap(({ client }) => client?.sources ?? [])).toSorted()
     const to = unique(group.map(({ host }) => host)).toSorted()
     return { name, from, to, protocol, ports: isCeph ? cephPorts : [port] }
   })
+}
+
+function formatFlows(context: CheckContext, flows: readonly SuggestedFlow[]): FlowSnippet {
+  const { renderer } = context
+  if (renderer.flowSnippet === undefined)
+    throw new Error(`the renderer "${renderer.service}" has a packet filter, but no flowSnippet`)
+  return renderer.flowSnippet(flows, listOwnFlowTitles(context))
+}
+
+function listOwnFlowTitles({ run, renderer }: CheckContext): readonly string[] {
   const listed = (run.target.traffic?.flows ?? []).filter(({ service }) => service === renderer.service)
-  const titles = listed.map(({ title }) => title)
-  return renderer.flowSnippet(flows, titles)
+  return listed.map(({ title }) => title)
 }
 
 function flowName({ isCeph, protocol, port }: ClosedConnection): string {

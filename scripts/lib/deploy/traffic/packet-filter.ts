@@ -27,7 +27,10 @@ export function findPacketFilterChanges(state: RolloutState, renderer: Renderer)
 export function readPacketFilter(bundle: HostConfigBundle | undefined, renderer: Renderer): PacketFilter | null {
   const settings = bundle?.services[renderer.service]?.settings
   const filter = settings === undefined ? undefined : renderer.packetFilter?.(settings)
-  return filter !== undefined && bundle?.parts.some(({ id }) => id === filter.closingPart) === true ? filter : null
+  const closing = bundle?.parts.find(({ id }) => id === filter?.closingPart)
+  if (filter === undefined || closing === undefined) return null
+  const { publishedPorts, ...inputFilter } = filter
+  return closing.files.some(({ path }) => path === publishedPorts?.closingFile) ? filter : inputFilter
 }
 
 export interface InboundTraffic {
@@ -51,6 +54,11 @@ export function matchingAcceptRules(rules: readonly AcceptRule[], inbound: Inbou
   )
 }
 
+/** Whether `after` applies its rules to published ports that `before` has left open. */
+export function filtersMorePublishedPorts({ before, after }: PacketFilterChange): boolean {
+  return after.publishedPorts !== undefined && before?.publishedPorts?.interfaces !== null
+}
+
 /** Whether `after` may drop something that `before` accepts. */
 export function isPacketFilterStricter(before: readonly AcceptRule[], after: readonly AcceptRule[]): boolean {
   const unchanged = new Set(after.map((rule) => JSON.stringify(rule)))
@@ -62,6 +70,6 @@ export function isPacketFilterStricter(before: readonly AcceptRule[], after: rea
   return false
 }
 
-function matchesInterface(pattern: string | null, name: string): boolean {
+export function matchesInterface(pattern: string | null, name: string): boolean {
   return pattern === null || pattern === name || (pattern.endsWith('*') && name.startsWith(pattern.slice(0, -1)))
 }

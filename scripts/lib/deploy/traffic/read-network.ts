@@ -1,4 +1,4 @@
-/** Queries hosts for their sockets, addresses and routes, and parses the replies of host-script/traffic.sh. */
+/** Queries hosts for their sockets, addresses, routes and NAT rules, and parses the replies of host-script/traffic.sh. */
 import pLimit from 'p-limit'
 import { reasonOf } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
@@ -11,11 +11,15 @@ import {
 } from '../../hosts/client/inspection.ts'
 import { HostRefusedCallError } from '../../hosts/call-errors.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
+import { parseIptablesRedirects, type NatRedirect } from './nat-rules.ts'
+import { parseNftRedirects } from './nft-redirects.ts'
 import { parseIpOrSubnet } from './ranges.ts'
 
 export interface HostNetwork extends HostSocketTable {
   readonly addresses: readonly LiveInterfaceAddress[]
   readonly hostRoutes?: readonly LiveHostRoute[]
+  /** The DNAT rules, except those of the lab's port forwards. */
+  readonly redirects?: readonly NatRedirect[]
   /** The source address of this run's SSH connection. Null if the host does not know it. */
   readonly deployer: string | null
   /** The public and cluster networks in /etc/pve/ceph.conf; null if the host has no such file. */
@@ -102,9 +106,17 @@ function parseNetwork({ output: outputs, client: { connection } }: HostSocketLis
     ...parseSsSocketTable(requiredCommandOutput(outputs, 'sockets', '"ss -Htuna"')),
     addresses: parseInterfaceAddresses(outputs),
     hostRoutes: parseHostRoutes(optionalCommandOutput(outputs, 'routes', '"ip route show"') ?? ''),
+    redirects: parseRedirects(outputs),
     deployer: parseIpOrSubnet(client) === null ? null : client,
     cephNetworks: ceph?.split(/[\s,=]+/).filter((word) => parseIpOrSubnet(word) !== null) ?? null,
   }
+}
+
+function parseRedirects(outputs: NamedCommandOutputs): readonly NatRedirect[] {
+  const names = outputs.map(({ name }) => name).filter((name) => name.endsWith('-save'))
+  const saved = names.map((name) => requiredCommandOutput(outputs, name, `"${name} -t nat"`))
+  const tables = optionalCommandOutput(outputs, 'nft', '"nft -j list table"') ?? ''
+  return [...saved.flatMap(parseIptablesRedirects), ...parseNftRedirects(tables)]
 }
 
 const transientStates = /^(?:SYN-(?:SENT|RECV)|FIN-WAIT-[12]|TIME-WAIT|CLOSE-WAIT|LAST-ACK|CLOSING|UNCONN|UNKNOWN)$/
