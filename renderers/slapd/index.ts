@@ -34,6 +34,7 @@ import {
   slapdNamingContextProbe,
   type SlapdSettings,
 } from './part.ts'
+import { describeReaderChanges } from './effects.ts'
 import schema from './schema.json' with { type: 'json' }
 import type { SlapdService } from './schema.ts'
 
@@ -44,6 +45,7 @@ export const slapd: Renderer<SlapdSettings> = {
   problems: validateSlapdService,
   flows: slapdNetworkFlows,
   settings: slapdSettingsByHost,
+  effects: describeReaderChanges,
   revokedAccess: (before, after) =>
     (before?.readers ?? [])
       .filter(({ name }) => after?.readers.some((reader) => reader.name === name) !== true)

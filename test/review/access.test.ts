@@ -68,6 +68,27 @@ test('a token that was created outside the lab is not said to lose what it keeps
   assert.not.match(text, 'loses')
 })
 
+test("the directory's readers", () => {
+  const slapd = (keys: Json) => ({ 'services/slapd.yaml': keys })
+  const directory = slapd({ hosts: ['wiki'], network: 'lan', base: 'dc=lab', readers: { mail: 'mail.password' } })
+  const text = review(slapd({ readers: { mail: null, shop: 'shop.password' } }), directory)
+  assert.match(text, '- shop can read the directory on wiki.')
+  assert.match(text, '⚠️ mail can no longer read the directory on wiki.')
+})
+
+test('a node that joins or leaves a VPN', () => {
+  const vpn = (last: number) => ({ addresses: { mesh: `10.9.0.${last}` } })
+  const mesh = {
+    'networks.yaml': { mesh: { carrier: 'tinc', subnets: ['10.9.0.0/24'] } },
+    'services/tinc.yaml': { over: 'lan', networks: { mesh: { port: 655 } } },
+    'nodes/pve1.yaml': vpn(1),
+    'nodes/pve2.yaml': vpn(2),
+  }
+  assert.match(review({ 'nodes/pve3.yaml': vpn(3) }, mesh), '⚠️ pve3 can reach pve1, pve2 over the VPN mesh.')
+  const left = review({ 'nodes/pve3.yaml': { addresses: { mesh: null } } }, { ...mesh, 'nodes/pve3.yaml': vpn(3) })
+  assert.match(left, 'pve3 can no longer reach pve1, pve2 over the VPN mesh.')
+})
+
 test('a port is a warning if it opens to the outside or on a node', () => {
   const filtered = { 'services/firewall.yaml': { hosts: ['nodes', 'wiki'] } }
   const open = (from: string, to: string) =>

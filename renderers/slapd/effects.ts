@@ -1,0 +1,34 @@
+/** Describes which accounts gain or lose access to the directory. The lab does not manage its people and groups. */
+import { defineEffect, serviceDefinition, setDifference, type Lab, type LabEffect } from '../renderer.ts'
+import { selectHostsInOrder } from '../shared/service-members.ts'
+import type { SlapdService } from './schema.ts'
+
+const granted = defineEffect('access-granted', 'info', 'Grants LDAP access to', 'account')
+const grantedOnNode = defineEffect('access-granted', 'notice', 'Grants LDAP access to', 'account')
+const revoked = defineEffect('access-revoked', 'notice', 'Revokes LDAP access for', 'account')
+
+export function describeReaderChanges(before: Lab, after: Lab): readonly LabEffect[] {
+  const [old, next] = [readDirectory(before), readDirectory(after)]
+  const grant = next.isOnNode ? grantedOnNode : granted
+  const effects = [
+    ...setDifference(Object.keys(next.readers), Object.keys(old.readers)).map((name) =>
+      grant(name, `${name} can read the directory on ${next.servers}.`),
+    ),
+    ...setDifference(Object.keys(old.readers), Object.keys(next.readers)).map((name) =>
+      revoked(name, `${name} can no longer read the directory on ${old.servers}.`),
+    ),
+  ]
+
+  for (const [name, secret] of Object.entries(next.readers)) {
+    if (!Object.hasOwn(old.readers, name) || old.readers[name] === secret) continue
+    effects.push(grant(name, `${name} reads the directory on ${next.servers} with the password ${secret} instead.`))
+  }
+  return effects
+}
+
+function readDirectory(lab: Lab) {
+  const { hosts = [], readers = {} } = serviceDefinition<SlapdService>(lab, 'slapd') ?? {}
+  const servers = selectHostsInOrder(lab, hosts)
+  const isOnNode = servers.some(({ kind }) => kind === 'node')
+  return { readers, isOnNode, servers: servers.map(({ name }) => name).join(', ') }
+}
