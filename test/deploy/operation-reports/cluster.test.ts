@@ -4,6 +4,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { tinc } from '../../../renderers/tinc/index.ts'
+import { addRemovedNodes } from '../../../scripts/lib/hosts/state/removals.ts'
 import { writeWithFolders } from '../../../scripts/lib/simulator/host-folder.ts'
 import { hostFilePath, startTestBench } from '../../deployment/bench.ts'
 import { answerParsers } from '../../deployment/intercept-messages.ts'
@@ -39,6 +40,15 @@ withOpenssl('a key that a host already had is not reported as generated', () => 
     const { operations = [] } = await checkReports(onBench(bench, lab, { adopt: true }), expected)
     const verbs = operations.filter(({ kind }) => kind === 'host-keys').map(({ result }) => result?.split(' ')[0])
     assert.equal(verbs, ['generated', 'adopted'])
+  })
+})
+
+test('the deletion of the secrets on a leaving node is reported', () => {
+  const both = renderMeshLab(['n1', 'n2'])
+  return useAndClose(startTestBench(both, 40, [tinc]), async (bench) => {
+    await expectSuccess(bench.deployOnce(both, {}))
+    const leaving = addRemovedNodes(renderMeshLab(['n1']), both.hosts)
+    await checkReports(onBench(bench, leaving), { 'delete-secrets:n2': 'done' })
   })
 })
 

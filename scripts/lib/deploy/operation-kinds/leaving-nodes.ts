@@ -15,7 +15,7 @@ import { listPlannedChanges } from '../step-writes.ts'
 import { defineOperation } from './define.ts'
 
 const labels = {
-  cluster: "its copy of the cluster's configuration, passwords and keys",
+  cluster: "its copy of the cluster's configuration (with passwords and keys)",
   vpn: 'its VPN keys',
   certificates: 'its certificates',
   copies: 'the saved versions of its files',
