@@ -160,5 +160,23 @@ test('hand-made users and tokens are unchanged, and no value has leaked', async 
   assert.is(await sh(`{ journalctl; cat /var/log/pveproxy/*; } | grep -c ${patterns} || true`), '0')
 })
 
+test('a token is rejected after a revert of the commit that added services/proxmox.yaml, and after a reboot', async () => {
+  user.commit({ 'services/proxmox.yaml': null })
+  await quorate('deploy --apply')
+  commitService({ users: { 'tofu@pve': { tokens: { ci: {} } } }, access: [grant('/vms', 'tofu@pve!ci')] })
+  await quorate('deploy --apply')
+  assert.equal(await listGuests('ci'), [110, 111])
+
+  user.shell('git revert --no-edit HEAD')
+  await quorate('deploy --apply')
+  assert.is(await sh(status('ci')), '401')
+
+  await nodes.twin.powerOff('pve1')
+  await nodes.twin.powerOn('pve1')
+  await nodes.until('pve1', `systemctl start pvedaemon pveproxy && ${status('ci')}`, 120)
+  assert.equal([await sh(status('ci')), await login('ben@pve')], ['401', '200'])
+  assert.is(await sh(printHandMade), handMade)
+})
+
 test.after(() => nodes.twin.close())
 test.run()

@@ -11,7 +11,7 @@ import { expectSuccess } from '../../tools/succeeded.ts'
 import { startTestBench, type TestBench } from '../../deployment/bench.ts'
 import { renderGuestLab } from '../../deployment/labs/guest-lab.ts'
 
-const labOf = (keys: object, files: Readonly<Record<string, string>> = {}) =>
+const labOf = (keys: object, files: Readonly<Record<string, string | null>> = {}) =>
   renderGuestLab({
     'services/hosts.yaml': null,
     'guests/wiki.yaml': null,
@@ -132,6 +132,31 @@ test('a removed user leaves nothing behind, and existing accounts stay', async (
     JSON.stringify({ ...secondFactors, users: { 'ben@pve': { totp: [1] } } }),
   ])
   assert.match(warnings(bench), 'the user ben@pve stays in Proxmox VE')
+})
+
+test('removing services/proxmox.yaml revokes what it granted, and leaves the storage', async ({ bench }) => {
+  const before = snapshot(bench)
+  const realms = {
+    office: {
+      servers: ['192.0.2.55'],
+      baseDn: 'dc=lab',
+      userAttribute: 'uid',
+      bindDn: 'cn=pve',
+      sync: { enabled: false },
+    },
+  }
+  const storage = { spare: { dir: '/srv/spare', content: ['iso'] } }
+  await expectSuccess(bench.deploy(labOf({ users, access, realms, storage })))
+  assert.match(read(bench, 'priv/token.cfg'), 'anna@pve!ci')
+
+  await expectSuccess(bench.deploy(labOf({}, { 'services/proxmox.yaml': null })))
+  assert.equal(snapshot(bench), before)
+  const others = ['domains.cfg', 'jobs.cfg', 'priv/realm/office.pw', 'priv/quorate-tokens.cfg']
+  assert.equal(
+    others.filter((name) => read(bench, name).trim() !== ''),
+    [],
+  )
+  assert.match(read(bench, 'storage.cfg'), 'dir: spare')
 })
 
 test("a token's secret can also be used in a custom file", async ({ bench }) => {
