@@ -196,8 +196,8 @@ function pveFile(name: string, from: readonly string[]): Omit<ManagedFile, 'text
     store: 'pmxcfs',
     from: from.map((key) => serviceLabPath('proxmox', key)),
     onChange: noEffect,
-    // The files stay if the whole service is removed, because users need them to log in, and guests need them to find
-    // their disks at startup.
+    // The files stay if the whole service is removed, because guests need them to find their disks at startup. Those
+    // that grant access are an exception, see `isPveAccessFile`.
     stays: 'unless-taken-out',
   }
 }

@@ -169,12 +169,14 @@ function describeRoles({ roles: before = {} }: Service, { roles: after = {} }: S
   })
 }
 
+const realmLeftovers = 'Their API tokens and open sessions keep any permissions that remain.'
+
 function describeRealms({ realms: before = {} }: Service, { realms: after = {} }: Service): readonly LabEffect[] {
   const effects: LabEffect[] = []
   for (const name of setDifference(Object.keys(after), Object.keys(before)))
     effects.push(realmAdded(name, `Users of the realm ${name} can log in.`))
   for (const name of setDifference(Object.keys(before), Object.keys(after)))
-    effects.push(realmRemoved(name, `Users of the realm ${name} cannot log in.`))
+    effects.push(realmRemoved(name, `Users of the realm ${name} cannot log in. ${realmLeftovers}`))
   for (const [name, realm] of Object.entries(after)) {
     const old = getOwn(before, name)
     const keys = old === undefined ? [] : setDifference(listChangedKeys(old, realm), ['sync', 'comment', 'default'])

@@ -111,7 +111,17 @@ function staysOnHost(entry: BundleFile, after: HostConfigBundle | undefined, ser
   // If the service part still exists, the service itself is not being removed. Only one of its items is, such as a key
   // or an address.
   if (file.stays === undefined || after?.parts.some(({ id }) => id === part) === true) return false
-  return file.stays === true || after === undefined || after.leaves === true || !services.has(service)
+  if (file.stays === true || after === undefined || after.leaves === true) return true
+  return !services.has(service) && !isPveAccessFile(file)
+}
+
+const pveAccessFilePattern =
+  /^\/etc\/pve\/(?:(?:user|domains|priv\/token|priv\/quorate-tokens|priv\/quorate-domains)\.cfg$|priv\/realm\/)/
+
+/** Whether the file is only about who can log in to Proxmox VE. root@pam needs none of the lab's entries. */
+function isPveAccessFile({ path, from }: FileManifest): boolean {
+  if (path === '/etc/pve/jobs.cfg') return from.every((origin) => origin.path[0] === 'realms')
+  return pveAccessFilePattern.test(path)
 }
 
 /** A storage needs its key or password for as long as it is defined, and backups need their encryption key for longer. */
