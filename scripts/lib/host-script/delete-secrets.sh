@@ -1,12 +1,14 @@
-# Deletes the secrets on a node that has left the lab. It runs after the rollout, because a rollback needs the saved files.
+# Deletes the secrets on a node that has left the cluster or the lab.
 
-# Input: member, if a remaining node is known to be in the cluster without this one; held HASH, for each corosync key and backup key that it has; secret PATH,
+# Input: stays, if the node has only left the cluster, and still needs its own keys and saved files;
+# member, if a remaining node is known to be in the cluster without this one; held HASH, for each corosync key and backup key that it has; secret PATH,
 # for each file in which the lab has a secret. The generations go last, because the next run takes them as the sign that this one did not finish.
 cluster_forget() {
   ensure_temp_dir
-  has_member=no held_hashes=$NL secret_paths=$NL
+  is_staying=no has_member=no held_hashes=$NL secret_paths=$NL
   while IFS=$TAB read -r forget_what forget_value; do
     case $forget_what in
+    stays) is_staying=yes ;;
     member) has_member=yes ;;
     held) held_hashes=$held_hashes$forget_value$NL ;;
     secret) secret_paths=$secret_paths$forget_value$NL ;;
@@ -15,12 +17,16 @@ cluster_forget() {
 
   lock
   [ -e "$R/etc/corosync/corosync.conf" ] || delete_cluster_secrets
+  [ "$is_staying" = yes ] || delete_node_secrets
+  sync -f "$S"
+  unlock
+}
+
+delete_node_secrets() {
   delete_secrets vpn "$S/keys"
   is_zerotier_used || delete_secrets vpn "$R/var/lib/zerotier-one/identity.secret" "$R/var/lib/zerotier-one/identity.public"
   delete_secrets certificates "$S/acme"
   delete_secrets copies "$R/run/quorate-state" "$S/generations"
-  sync -f "$S"
-  unlock
 }
 
 # $1 what the paths contain, for the report. Paths that do not exist are skipped.

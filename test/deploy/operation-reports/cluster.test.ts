@@ -44,10 +44,10 @@ withOpenssl('a key that a host already had is not reported as generated', () => 
 })
 
 test('the deletion of the secrets on a leaving node is reported', () => {
-  const both = renderMeshLab(['n1', 'n2'])
+  const both = renderMeshLab(['n1', 'n2'], {})
   return useAndClose(startTestBench(both, 40, [tinc]), async (bench) => {
     await expectSuccess(bench.deployOnce(both, {}))
-    const leaving = addRemovedNodes(renderMeshLab(['n1']), both.hosts)
+    const leaving = addRemovedNodes(renderMeshLab(['n1'], {}), both.hosts)
     await checkReports(onBench(bench, leaving), { 'delete-secrets:n2': 'done' })
   })
 })

@@ -19,6 +19,11 @@ const three = await lab.rendered()
 lab.addFourthNode()
 const four = await lab.rendered()
 const leaving = addRemovedNodes(three, four.hosts)
+lab.edit('nodes/pve4.yaml', / {2}cluster: .*\n/, '')
+const standalone = await lab.rendered()
+
+const holdsPassword = ({ lab: hosts }: TestBench, node: string) =>
+  spawnSync('grep', ['-rq', 'backup-password', hosts.folder(node)]).status === 0
 
 const membersIn = ({ lab: hosts }: TestBench, node: string) => {
   const conf = join(hosts.folder(node), 'etc/corosync/corosync.conf')
@@ -41,14 +46,12 @@ test('a fourth node joins a cluster and leaves it again without its secrets, and
     const same = await bench.deploy(four)
     assert.equal([same.exit, same.steps], [0, []])
 
-    const holdsPassword = (node: string) =>
-      spawnSync('grep', ['-rq', 'backup-password', bench.lab.folder(node)]).status === 0
     writeWithFolders(join(bench.lab.folder('pve4'), 'etc/pve/priv/storage/safe.pw'), 'backup-password\n')
     const keyFolder = join(bench.lab.folder('pve4'), 'var/lib/quorate/keys')
     writeWithFolders(join(keyFolder, 'tinc.cluster.pve4.pem'), 'key\n')
     const outcome = await expectSuccess(bench.deploy(leaving))
     assert.match(formatDeploymentOutcome(outcome, true), "deleted its copy of the cluster's configuration")
-    assert.equal([holdsPassword('pve4'), existsSync(keyFolder)], [false, false])
+    assert.equal([holdsPassword(bench, 'pve4'), existsSync(keyFolder)], [false, false])
     assert.match(
       readFileSync(join(bench.lab.folder('pve1'), 'etc/pve/priv/storage/safe.pw'), 'utf8'),
       'backup-password',
@@ -59,6 +62,19 @@ test('a fourth node joins a cluster and leaves it again without its secrets, and
     await bench.lab.node('pve4').boot()
     await runOnNode(bench, 'pve4', 'true')
     assert.equal(membersIn(bench, 'pve4'), [])
+  }))
+
+test("a node that leaves the cluster but stays in the lab loses only the cluster's secrets", () =>
+  useAndClose(startTestBench(four, 20, renderers, { configured: true }), async (bench) => {
+    await expectSuccess(bench.deploy(four, { adopt: true }))
+    const folder = bench.lab.folder('pve4')
+    const key = join(folder, 'var/lib/quorate/keys/own.pem')
+    writeWithFolders(join(folder, 'etc/pve/priv/storage/safe.pw'), 'backup-password\n')
+    writeWithFolders(key, 'key\n')
+
+    await expectSuccess(bench.deploy(standalone))
+    assert.equal(membersIn(bench, 'pve1'), ['pve1', 'pve2', 'pve3'])
+    assert.equal([holdsPassword(bench, 'pve4'), existsSync(key)], [false, true])
   }))
 
 test('a dead node can be removed from the lab after the suggested pvecm delnode has been run', () =>

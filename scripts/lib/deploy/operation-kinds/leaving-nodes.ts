@@ -1,11 +1,11 @@
-/** Deletes the secrets on the nodes that have left the lab, once no rollback can need them. */
+/** Deletes the secrets on the nodes that have left the lab or its cluster, once no rollback can need them. */
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { joinWithAnd } from '../../../../renderers/shared/words.ts'
 import type { HostBundles, HostConfigBundle } from '../../bundle/rendering.ts'
 import type { DeployContext, OperationKind } from '../../engine/operation-kind.ts'
 import { reportWarningsOnce } from '../../engine/run.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
-import { failed } from '../../failure.ts'
+import { failed, reasonOf } from '../../failure.ts'
 import { runReadOnlyHostCommand } from '../../hosts/client/commands.ts'
 import { deleteSecretsOnLeavingNode, type RemainingCopies } from '../../hosts/client/proxmox-cluster.ts'
 import { inspectHost } from '../../hosts/state/inspect.ts'
@@ -54,11 +54,12 @@ async function deleteSecrets(context: DeployContext, node: string) {
   const secretPaths = unique([state.before, state.target.hosts].flatMap(listAllSecretPaths))
   const { deleted, kept } = await deleteSecretsOnLeavingNode(run.session, node, { ...copies, secretPaths })
 
+  // A node that has left a cluster has a new /etc/pve.
+  const hasLeftCluster = kept.length > 0 || deleted.some(({ kind }) => kind === 'cluster')
+  const staying = listStayingSecretFiles(state, node).filter((path) => !hasLeftCluster || !isPmxcfsPath(path))
   reportWarningsOnce(run, [
-    ...kept.map(({ path }) => `${node} keeps ${path}, because the remaining nodes may have no copy of it`),
-    ...listStayingSecretFiles(state, node).map(
-      (path) => `${node} keeps ${path}, which contains a secret, because it may need that file to stay reachable`,
-    ),
+    ...kept.map(({ path }) => describeOnlyCopy(node, path)),
+    ...staying.map((path) => `${node} keeps ${path}, which contains a secret, because it may still need that file`),
   ])
 
   const parts = Object.entries(labels).flatMap(([kind, label]) =>
@@ -67,13 +68,37 @@ async function deleteSecrets(context: DeployContext, node: string) {
   return parts.length === 0 ? ('nothing-to-do' as const) : { done: `deleted ${joinWithAnd(parts)}` }
 }
 
+/**
+ * For a node that has just left the cluster, but stays in the lab. It cannot wait for the end of the rollout, because a
+ * later run would not know that the node was a member.
+ */
+export async function deleteClusterSecrets(context: DeployContext, node: string): Promise<void> {
+  const { run } = context
+  try {
+    const copies = await findRemainingCopies(context, node)
+    const { kept } = await deleteSecretsOnLeavingNode(run.session, node, { ...copies, staysInLab: true })
+    reportWarningsOnce(
+      run,
+      kept.map(({ path }) => describeOnlyCopy(node, path)),
+    )
+  } catch (error) {
+    reportWarningsOnce(run, [
+      `${node} still has the cluster's secrets (${reasonOf(error)}); delete /var/lib/quorate/adopted/left-cluster.* on it`,
+    ])
+  }
+}
+
+function describeOnlyCopy(node: string, path: string): string {
+  return `${node} keeps ${path}, because the remaining nodes may have no copy of it`
+}
+
 const hashKeys = 'cd "${QUORATE_ROOT-}/" && sha256sum etc/corosync/authkey etc/pve/priv/storage/*.enc'
 
 /** Asks one remaining node, because all members of a cluster have the same. */
 async function findRemainingCopies({ run, state }: DeployContext, node: string): Promise<RemainingCopies> {
   const remaining = [...state.facts.values()].filter(({ host }) => {
     const bundle = state.target.hosts[host]
-    return bundle?.kind === 'node' && bundle.leaves !== true
+    return bundle?.kind === 'node' && bundle.leaves !== true && host !== node
   })
   const peer = remaining.find(({ pve }) => pve?.cluster != null) ?? remaining[0]
   if (peer === undefined) return { hasMember: false, keyHashes: [] }
@@ -104,6 +129,5 @@ function listSecretPaths(bundle: HostConfigBundle | undefined): readonly string[
 
 function listStayingSecretFiles({ rollout, before }: RolloutState, node: string): readonly string[] {
   const staying = listPlannedChanges(rollout).filter(({ host, stays }) => host === node && stays === true)
-  const onDisk = listSecretPaths(before[node]).filter((path) => !isPmxcfsPath(path))
-  return onDisk.filter((path) => staying.some((change) => change.path === path))
+  return listSecretPaths(before[node]).filter((path) => staying.some((change) => change.path === path))
 }

@@ -114,13 +114,20 @@ export interface RemainingCopies {
   readonly keyHashes: readonly string[]
 }
 
-/** `secretPaths` are the files in which the lab has secrets. Their archived versions are deleted too. */
+interface SecretDeletion extends RemainingCopies {
+  /** The files in which the lab has secrets. Their archived versions are deleted too. */
+  readonly secretPaths?: readonly string[]
+  /** Limits the deletion to the cluster's secrets. */
+  readonly staysInLab?: boolean
+}
+
 export function deleteSecretsOnLeavingNode(
   session: Session,
   node: string,
-  { hasMember, keyHashes, secretPaths }: RemainingCopies & { readonly secretPaths: readonly string[] },
+  { hasMember, keyHashes, secretPaths = [], staysInLab = false }: SecretDeletion,
 ): Promise<VerbReply<'cluster-forget'>> {
   const input = [
+    ...(staysInLab ? [['stays']] : []),
     ...(hasMember ? [['member']] : []),
     ...keyHashes.map((hash) => ['held', hash]),
     ...secretPaths.map((path) => ['secret', path]),
