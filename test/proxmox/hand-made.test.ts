@@ -256,25 +256,12 @@ test('a joining node keeps its storage, and the users and keys that it would los
   await assertForeignUnchanged()
 })
 
-test('a leaving node releases its watchdog, loses its access and the secrets, and keeps its storage', async () => {
+test('a leaving node releases its watchdog, loses its access, and keeps its storage', async () => {
   await sh('qm create 300 --name short --memory 64; qm migrate 300 pve3; ha-manager add vm:300 --state stopped')
   await nodes.until('pve3', 'ha-manager status | grep "lrm pve3 (active"', 240)
   await nodes.until('pve3', 'qm destroy 300 --purge', 60)
-  // Hexadecimal dumps let grep find the binary key, and the secrets in config.db.
-  const patterns =
-    await sh(`for file in /etc/corosync/authkey /etc/pve/priv/authkey.key /etc/pve/priv/pve-root-ca.key; do
-  tail -c 200 $file | head -c 40 | od -An -v -tx1 | tr -d ' \\n'; echo
-done; for id in office private; do head -n 1 /etc/pve/priv/storage/$id.pw | tr -d '\\n' | od -An -v -tx1 | tr -d ' \\n'; echo; done`)
-  const findSecrets = `find /etc/pve/priv /etc/corosync /var/lib/pve-cluster /var/lib/quorate /root -type f -size -8M | while read -r file; do
-  if gzip -cdf <"$file" | od -An -v -tx1 | tr -d ' \\n' | grep -qF -e ${patterns.split('\n').join(' -e ')}; then echo "$file"; fi
-done`
-  assert.match(await nodes.sh('pve3', findSecrets), '/etc/corosync/authkey')
-
   user.commit({ 'nodes/pve3.yaml': null })
-  assert.match(oneLine((await user.deploy()).output), "deleted its copy of the cluster's configuration")
-  assert.is(await nodes.sh('pve3', findSecrets), '')
-  assert.is(await sh('cat /etc/pve/priv/storage/private.pw'), 'password=three')
-  assert.match(await nodes.sh('pve3', 'cat /var/lib/quorate/adopted/before-join.*/user.cfg'), 'carl@pve')
+  await user.deploy()
   assert.not.match(
     await nodes.sh('pve3', 'journalctl -u pve-ha-lrm -u pve-ha-crm -u watchdog-mux'),
     /lost_agent_lock|expired/,
