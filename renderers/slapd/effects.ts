@@ -1,6 +1,7 @@
 /** Describes which accounts gain or lose access to the directory. The lab does not manage its people and groups. */
 import { defineEffect, serviceDefinition, setDifference, type Lab, type LabEffect } from '../renderer.ts'
 import { selectHostsInOrder } from '../shared/service-members.ts'
+import type { SlapdSettings } from './part.ts'
 import type { SlapdService } from './schema.ts'
 
 const granted = defineEffect('access-granted', 'info', 'Grants LDAP access to', 'account')
@@ -31,4 +32,15 @@ function readDirectory(lab: Lab) {
   const servers = selectHostsInOrder(lab, hosts)
   const isOnNode = servers.some(({ kind }) => kind === 'node')
   return { readers, isOnNode, servers: servers.map(({ name }) => name).join(', ') }
+}
+
+/** For `Renderer.revokedAccess`. */
+export function listRevokedReaders(before?: SlapdSettings, after?: SlapdSettings): readonly string[] {
+  if (before === undefined) return []
+  const clauses = before.readers.flatMap(({ name, secret }) => {
+    const next = after?.readers.find((reader) => reader.name === name)
+    if (next?.secret === secret) return []
+    return [`${name} can still read the directory${next === undefined ? '' : ` with the password ${secret}`}`]
+  })
+  return after === undefined ? ['the people in the directory can still log in', ...clauses] : clauses
 }

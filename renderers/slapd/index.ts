@@ -34,7 +34,7 @@ import {
   slapdNamingContextProbe,
   type SlapdSettings,
 } from './part.ts'
-import { describeReaderChanges } from './effects.ts'
+import { describeReaderChanges, listRevokedReaders } from './effects.ts'
 import schema from './schema.json' with { type: 'json' }
 import type { SlapdService } from './schema.ts'
 
@@ -46,10 +46,7 @@ export const slapd: Renderer<SlapdSettings> = {
   flows: slapdNetworkFlows,
   settings: slapdSettingsByHost,
   effects: describeReaderChanges,
-  revokedAccess: (before, after) =>
-    (before?.readers ?? [])
-      .filter(({ name }) => after?.readers.some((reader) => reader.name === name) !== true)
-      .map(({ name }) => `${name} can still read the directory`),
+  revokedAccess: listRevokedReaders,
   parts: (host, settings) => [renderSlapdServicePart(host, settings)],
   secretRecipes,
   groups,

@@ -150,6 +150,20 @@ test('removed SSH keys and users are pointed out, and added ones are not', async
   assert.equal(await listRevocations('services/sshd.yaml', one, two), [])
 })
 
+test("the directory's removed readers and replaced passwords are pointed out", async () => {
+  const slapd = (readers: string, host = 'wiki') =>
+    `hosts: [${host}]\nnetwork: public\nbase: dc=lab\nreaders: { ${readers} }\n`
+  const both = slapd('mail: mail.password, shop: shop.password')
+  assert.equal(await listRevocations('services/slapd.yaml', both, slapd('shop: shop.next')), [
+    'mail can still read the directory',
+    'shop can still read the directory with the password shop.password',
+  ])
+  assert.equal(
+    await listRevocations('services/slapd.yaml', slapd('mail: mail.password'), slapd('mail: mail.password', 'pve1')),
+    ['the people in the directory can still log in', 'mail can still read the directory'],
+  )
+})
+
 test('closed firewall openings are pointed out, and widened ones are not', async () => {
   const firewall = (from: string, ports: string) =>
     `hosts: [wiki]\nflows: { web: { from: [${from}], to: [wiki], tcp: [${ports}] } }\n`

@@ -5,12 +5,13 @@ import * as assert from 'uvu/assert'
 import { zerotierMacAddress, zerotierInterfaceName } from '../../../renderers/zerotier/naming.ts'
 import { withFilledFiles } from '../filled-files.ts'
 import { loadTestLab } from '../lab-folder.ts'
+import { withLabValue } from '../with-lab-value.ts'
 import { inNamespace, daemonSkipReason } from './namespace.ts'
 
 const id = '8056c2e21c84a027'
 
 /**
- * $1: the rules of the host that visitors connect to; $2: one visitor per line (name, MAC address, IP address).
+ * $1: the files with the host's rules, in the order of their loading; $2: one visitor per line (name, MAC address, IP address).
  * No port is open, so an allowed connection is refused at once and a blocked one times out.
  */
 const script = `set -e
@@ -32,7 +33,7 @@ ip addr add 10.4.0.11/24 dev vmbr1; ip addr add 10.4.0.80/24 dev vmbr1
 echo 1 >/proc/sys/net/ipv4/ip_forward
 nsenter --net=/mnt/people1 ip addr add 10.4.0.54/24 dev eth0
 nsenter --net=/mnt/people1 ip route add default via 10.4.0.11
-[ "$1" = none ] || nft -f "$1"
+[ "$1" = none ] || for rules in $1; do nft -f "$rules"; done
 printf '%s\\n' "$2" | while read -r name hardware address; do
   ip neigh flush dev ${zerotierInterfaceName(id)}
   nsenter --net=/mnt/outside sh -c "$3" sh "$name" "$hardware" "$address"
@@ -63,15 +64,21 @@ function reached(rules: string): readonly string[] {
 }
 
 const why = daemonSkipReason('nft', 'ip', 'nsenter', 'bash')
-const title = 'listed visitors reach only the services allowed for them, and strangers reach nothing'
+const title =
+  'listed visitors reach only the services allowed for them, and strangers and removed devices reach nothing'
 if (why !== null) test.skip(`${title} (skipped: ${why})`, () => {})
 else
   test(title, async () => {
-    await withFilledFiles(await loadTestLab('visited'), (folder) => {
+    const lab = await loadTestLab('visited')
+    await withFilledFiles(lab, (folder) => {
       const rules = join(folder, 'home1/etc/quorate/visitors.nft')
       assert.equal(reached(rules), ['anna 10.4.0.54/636', 'anna 10.4.0.80/443', 'ben 10.4.0.80/443'])
       assert.is(reached('none').length, 18, 'without the rules, every visitor reaches every port')
-      return Promise.resolve()
+
+      return withFilledFiles(withLabValue(lab, ['services', 'zerotier', 'users', 'anna'], ['aaaaaaaaaa']), (next) => {
+        const reloaded = `${rules} ${join(next, 'home1/etc/quorate/visitors.nft')}`
+        return Promise.resolve(assert.equal(reached(reloaded), ['ben 10.4.0.80/443']))
+      })
     })
   })
 
