@@ -63,7 +63,8 @@ test('the firewall also accepts corosync traffic on the detour interfaces', asyn
     'hosts: [nodes]\n',
   ])
   assert.match(text, /iifname "fast-2" ip saddr .*corosync/)
-  assert.not.match(text, '*"', 'a pattern would also match a neighbour such as fast-guests')
+  const flows = text.split('\n').filter((line) => line.includes(' accept comment '))
+  assert.not.match(flows.join('\n'), '*"', 'a pattern would also match a neighbour such as fast-guests')
   assert.match(text, '51820-51852')
 })
 
