@@ -22,6 +22,7 @@ import { layers } from '../shared/model/part.ts'
 import { defineProbe, defineFile, definePart } from '../shared/model/defaults.ts'
 import { reloadNftUnit, nftFingerprint, nftSyntaxCheck } from '../shared/network/nftables.ts'
 import { parseNftAcceptRules, listClosedOpenings } from './accept-rules.ts'
+import { dockerPortsUnit, listDockerPortsFiles } from './docker-proxy/files.ts'
 import { findPortForwardConflicts } from './forwards/problems.ts'
 import { portForwardFlows } from './forwards/routes.ts'
 import { forwardRulesPath, portForwardPart } from './forwards/part.ts'
@@ -98,6 +99,7 @@ function filterParts(host: string, settings: FirewallSettings): Part[] {
   const published = settings.published === undefined ? [] : publishedPortStatements(accepts, settings.published)
   const containers = settings.published === undefined ? null : describeContainers(settings.published)
   const fingerprint = nftFingerprint([...accepts, ...published])
+  const dockerUnit = containers === null ? null : dockerPortsUnit
   const needs = { packages: { nftables: '/usr/sbin/nft' }, directories: [] }
   const check = [nftSyntaxCheck(openPath)]
   const opening = definePart({
@@ -105,8 +107,9 @@ function filterParts(host: string, settings: FirewallSettings): Part[] {
     layer: layers.allowing,
     files: [
       file(openPath, template(open, { accepts, fingerprint, shutPattern, published, containers })),
-      file(`/etc/systemd/system/${unit}`, template(unitFile, { openPath })),
+      file(`/etc/systemd/system/${unit}`, template(unitFile, { openPath, dockerUnit })),
       file('/etc/systemd/system/nftables.service.d/quorate-firewall.conf', template(flushed, { rules: openPath })),
+      ...(dockerUnit === null ? [] : listDockerPortsFiles(unit).map(([path, text]) => file(path, text))),
     ],
     onRemove: { ...noEffect, acts: stopAndDisableActions(unit) },
     afterwards: 'this host accepts every connection again',

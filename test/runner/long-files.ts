@@ -61,6 +61,7 @@ export const longFiles: readonly string[] = [
   'rehearsal/machines/alerts',
   'rehearsal/machines/compose',
   'rehearsal/machines/forwards',
+  'rehearsal/machines/published-ports',
   'rehearsal/machines/k3s-install',
   'rehearsal/machines/link-cut',
   'rehearsal/machines/ceph',

@@ -37,8 +37,12 @@ for name in container compose pod routed; do
   at "$name" socat udp6-recvfrom:7,fork SYSTEM:'read line; echo yes' &
   until [ "$(at "$name" ss -Hlntu | wc -l)" = 2 ]; do sleep 0.05; done
 done
-socat tcp6-listen:7,fork SYSTEM:'read line; echo yes' &
-until ss -Hlnt | grep -q :7; do sleep 0.05; done
+
+listen_on_host() {
+  socat "tcp6-listen:$1,fork" SYSTEM:'read line; echo yes' &
+  until ss -Hlnt | grep -q ":$1 "; do sleep 0.05; done
+}
+listen_on_host 7
 
 iptables-nft-restore <<'RULES'
 *nat
@@ -99,6 +103,27 @@ ask_all() {
   ask 'pod address' routed tcp:10.42.0.2:7 &
   ask routed client tcp:10.7.0.2:7 &
   wait
+}
+
+ask_host() {
+  for name in client container; do
+    for address in 192.0.2.11 '[2001:db8::11]'; do
+      for port in 7 8 9 10; do ask "$name $address:$port" "$name" "tcp:$address:$port" & done
+    done
+  done
+  wait
+}
+
+# $1 a folder with the firewall's files, $2 the ports that a test double of docker lists after its only event.
+report_docker_ports() {
+  mkdir /run/bin /run/quorate-docker-ports
+  : >/run/ports
+  cat >/run/bin/docker <<'SCRIPT'
+#!/bin/sh
+if [ "$1" = ps ]; then cat /run/ports; else echo "$PORTS" >/run/ports && echo start; fi
+SCRIPT
+  chmod +x /run/bin/docker
+  PORTS=$2 PATH=/run/bin:$PATH sh "$1/docker-ports.sh" watch
 }
 
 # $1 a folder with the firewall's files. The rules are loaded from their own listing, as after a rollback.

@@ -72,6 +72,17 @@ it("published ports are closed to all but the host's containers, and the contain
   assert.equal(await runOnNode(askAll, withFlows(flow)), withoutFlow)
 })
 
+it("containers reach docker-proxy's ports, also after a reload, and no other port of the host", async () => {
+  const script = `load "$1/rules"
+    for port in 8 9 10; do listen_on_host $port; done
+    report_docker_ports "$1/rules" '0.0.0.0:6-7->6-7/tcp, :::8->80/tcp, 9/tcp
+      192.0.2.11:9->80/tcp, [2001:db8::11]:10->80/tcp, 127.0.0.1:10->80/tcp, 0.0.0.0:8->8/udp'
+    nft -f /etc/quorate/firewall.nft
+    ask_host | sort`
+  const open = ['container 192.0.2.11:7', 'container 192.0.2.11:9', 'container [2001:db8::11]:10']
+  assert.equal(await runOnNode(script, withFlows()), [...open, 'container [2001:db8::11]:8'])
+})
+
 it('a deployment finds the published ports, and the flows that it prints keep them open', async () => {
   const lines = await runOnNode('QUORATE_ROOT=/run/root sh -s <"$1/call"', withFlows())
   const records = lines.map((line) => line.split('\t'))

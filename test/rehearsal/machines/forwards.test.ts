@@ -1,6 +1,5 @@
-/** Port forwards and Docker's published ports on real machines. The test programs make their own assertions. */
+/** Port forwards on real machines. The test program makes its own assertions. */
 import * as assert from 'uvu/assert'
-import { ensureRootfsImage, rehearsalImageAptPackages } from '../../../scripts/lib/rehearsal/machines/image.ts'
 import type { LabEdit } from '../edited-lab.ts'
 import { runTwinProgram, twinTest } from './rehearse.ts'
 
@@ -21,31 +20,5 @@ twinTest(
     assert.is(await runTwinProgram('docs/examples/demo', 'forwards.ts', withWiki, [change]), 'passed')
   },
 )
-
-twinTest('a port that the real Docker publishes is closed until it has a flow', async () => {
-  const edits = ['nodes/n2', 'nodes/n3', 'services/haproxy', 'services/keepalived'].map((name): LabEdit => [
-    `${name}.yaml`,
-    '',
-    null,
-  ])
-  const result = await runTwinProgram(
-    'test/rehearsal/machines/acme/lab',
-    'docker.ts',
-    [...edits, ['services/firewall.yaml', 'hosts:', 'docker: false\nhosts:']],
-    [],
-    async (_sides, cache) => {
-      const packages = [
-        ...rehearsalImageAptPackages([]),
-        'busybox-static',
-        'crun',
-        'docker-cli',
-        'docker.io',
-        'nftables',
-      ]
-      return { n1: { packages, folder: await ensureRootfsImage({ packages, debian: 13 }, cache) } }
-    },
-  )
-  assert.is(result, 'passed')
-})
 
 twinTest.run()

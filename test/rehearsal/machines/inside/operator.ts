@@ -78,6 +78,7 @@ export async function startOperatedTwin(prepare?: (stage: TestTwin) => Promise<v
       const outcome = await context.deploy(stage.sideOf(target), options, context.reportEvent).outcome
       assert.is(outcome?.exit, exit, JSON.stringify(outcome?.failure))
       if (exit === 0) previous = target
+      return outcome
     },
     /** Deploys these edits with a failing probe in one service or part, and expects a complete rollback. */
     async rollBack(edits: readonly LabEdit[], failing: string) {
