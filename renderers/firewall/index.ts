@@ -23,6 +23,7 @@ import { defineProbe, defineFile, definePart } from '../shared/model/defaults.ts
 import { reloadNftUnit, nftFingerprint, nftSyntaxCheck } from '../shared/network/nftables.ts'
 import { parseNftAcceptRules, listClosedOpenings } from './accept-rules.ts'
 import { dockerPortsUnit, listDockerPortsFiles } from './docker-proxy/files.ts'
+import { describeOpenedPublishedPorts } from './effects.ts'
 import { findPortForwardConflicts } from './forwards/problems.ts'
 import { portForwardFlows } from './forwards/routes.ts'
 import { forwardRulesPath, portForwardPart } from './forwards/part.ts'
@@ -57,6 +58,7 @@ export const firewall: Renderer<FirewallSettings> = {
   listedFlows: userDefinedFirewallFlows,
   packetFilter,
   revokedAccess: listClosedOpenings,
+  effects: describeOpenedPublishedPorts,
   flowSnippet: formatFirewallFlowsAsYaml,
   settings: firewallSettingsByHost,
   parts,

@@ -99,6 +99,14 @@ test('a port is a warning if it opens to the outside or on a node', () => {
   assert.match(open('nodes', 'nodes'), '### ✅')
 })
 
+test('"docker: false" is a warning, because it opens every published port', () => {
+  const firewall = (keys: Json) => ({ 'services/firewall.yaml': keys })
+  const opened = review(firewall({ docker: false }), firewall({ docker: null }))
+  assert.match(opened, /### ⚠️[^]*Every port that Docker or k3s publishes on pve1 is open to everyone.*pve2, pve3/)
+  assert.not.match(review(firewall({ docker: null })), 'open to everyone')
+  assert.not.match(review(firewall({ hosts: ['nodes', 'wiki'] })), 'open to everyone')
+})
+
 test('the comment and the plan name every account, however many there are', () => {
   const ids = Array.from({ length: 60 }, (_, index) => `user${index}@pve`)
   const access = ids.map((id, index) => ({
