@@ -1,57 +1,171 @@
-/** Describes which accounts gain or lose SSH access. */
+/** Describes who gains or loses which SSH login, and on which hosts. */
+import { defineEffect, runsProxmox, setDifference, type Host, type Lab, type LabEffect } from '../renderer.ts'
+import { getOwn, groupByKey, unique, unlessEmpty } from '../shared/collections.ts'
+import { findLoginUser } from '../shared/model/login-user.ts'
 import {
-  defineEffect,
-  selectServiceHosts,
-  serviceDefinition,
-  setDifference,
-  type Lab,
-  type LabEffect,
-} from '../renderer.ts'
-import { unlessEmpty } from '../shared/collections.ts'
-import type { SshdService } from './schema.ts'
-import type { SshdSettings } from './settings.ts'
+  describeSshKey,
+  identifySshKey,
+  listFormerSshKeys,
+  listSshKeyLogins,
+  subtractSshKeys,
+  type SshKeyHost,
+} from '../shared/ssh-keys.ts'
+import { inflect, joinWithAnd } from '../shared/words.ts'
+import { sshdSettingsByHost, type SshdSettings } from './settings.ts'
 
 const granted = defineEffect('access-granted', 'info', 'Grants SSH access to', 'account')
 const revoked = defineEffect('access-revoked', 'notice', 'Revokes SSH access for', 'account')
+const kept = defineEffect('access-kept', 'notice', 'Leaves SSH keys on', 'host')
 const passwords = defineEffect('passwords-allowed', 'unprotected', 'Allows SSH password login on', 'host')
+const opened = defineEffect('port-opened', 'notice', 'Opens SSH to more networks on', 'host')
+
+type SettingsByHost = Readonly<Record<string, SshdSettings>>
+
+interface Login {
+  readonly user: string
+  /** Such as "with the key anna@laptop". */
+  readonly method: string
+  /** Tells apart two keys with the same comment. */
+  readonly id: string
+}
+
+type HostLogin = Login & { readonly host: string }
 
 export function describeSshAccessChanges(before: Lab, after: Lab): readonly LabEffect[] {
-  const [old, next] = [before, after].map((lab) => serviceDefinition<SshdService>(lab, 'sshd') ?? undefined)
-  const hosts = old?.passwords !== true && next?.passwords === true ? selectServiceHosts(after, next.hosts) : []
+  const [old, next] = [sshdSettingsByHost(before), sshdSettingsByHost(after)]
+  if (Object.keys(old).length + Object.keys(next).length === 0) return []
   return [
-    ...compareLogins(next, old).map(([user, method]) => granted(user, `${user} may log in ${method}.`)),
-    ...compareLogins(old, next).map(([user, method]) => revoked(user, `${user} may no longer log in ${method}.`)),
-    ...hosts.map(({ name }) => passwords(name, `${name} accepts passwords over SSH.`)),
+    ...describeGrants(before, after, old, next),
+    ...describeRevocations(after, old, next),
+    ...describeKeptKeys(before, after, old),
+    ...Object.entries(next).flatMap(([host, settings]) => describeOpenings(host, getOwn(old, host), settings)),
   ]
 }
 
-interface Logins {
-  readonly users?: readonly string[]
-  readonly keys?: Readonly<Record<string, readonly string[]>>
+function describeGrants(before: Lab, after: Lab, old: SettingsByHost, next: SettingsByHost): readonly LabEffect[] {
+  const logins = Object.entries(next).flatMap(([host, settings]) =>
+    compareLogins(settings, getOwn(old, host)).map((login): HostLogin => ({ ...login, host })),
+  )
+  return [...groupByKey(logins, ({ id }) => id).values()].map((same) => {
+    const { user, method } = same[0]!
+    const hosts = unique(same.map(({ host }) => host))
+    const effect = granted(user, `${user} may log in to ${formatHosts(after, hosts)} ${method}.`)
+    if (hosts.some((host) => after.hosts[host]?.kind === 'node')) return { ...effect, severity: 'notice' }
+    const isForNewGuests = hosts.every((host) => !Object.hasOwn(before.hosts, host))
+    return isForNewGuests ? { ...effect, secondary: true } : effect
+  })
 }
 
-/** Returns the logins that `one` allows and `other` does not. Without a list of users, all users may log in. */
-function compareLogins(one?: Logins, other?: Logins): readonly (readonly [who: string, what: string])[] {
-  const users = other?.users === undefined ? [] : setDifference(one?.users ?? ['any other user'], other.users)
-  const logins = users.map((user): [string, string] => [user, 'over SSH'])
-  for (const [user, keys] of Object.entries(one?.keys ?? {}))
-    for (const key of setDifference(keys, other?.keys?.[user] ?? []))
-      logins.push([user, `with the key ${describeKey(key)}`])
-  return logins
+function describeRevocations(after: Lab, old: SettingsByHost, next: SettingsByHost): readonly LabEffect[] {
+  // The drop-in stays on a host that leaves the service, so only its keys change.
+  const logins = Object.entries(next).flatMap(([host, settings]) =>
+    compareAccounts(getOwn(old, host), settings).map((login): HostLogin => ({ ...login, host })),
+  )
+  const effects = [...groupByKey(logins, ({ id }) => id).values()].map((same) => {
+    const { user, method } = same[0]!
+    const hosts = same.map(({ host }) => host)
+    return revoked(user, `${user} may no longer log in to ${formatHosts(after, hosts)} ${method}.`)
+  })
+
+  const hosts = indexKeyHosts(after, next)
+  const listed = Object.entries(old).map(([host, { keys }]) => [host, keys] as const)
+  for (const former of listFormerSshKeys(listed, hosts)) {
+    const { user, key } = former
+    const inherited = listSshKeyLogins(former, hosts).filter((each) => each.isInherited && each.state === 'revoked')
+    const heirs = inherited.map(({ host }) => host)
+    const lost = `${user} may no longer log in to ${formatHosts(after, former.hosts)} with the key ${describeSshKey(key)}.`
+    const copies = heirs.length === 0 ? '' : ` Inherited copies on ${formatHosts(after, heirs)} are removed too.`
+    effects.push(revoked(user, lost + copies))
+  }
+  return effects
 }
 
-/** Identifies a key by its comment, or else by its last characters. */
-function describeKey(key: string): string {
-  return /\bAAAA\S+ (\S+)/.exec(key)?.[1] ?? `…${key.slice(-8)}`
+/** The hosts that quorate logs in to. A deployment asks the nodes instead which of them form a cluster. */
+function indexKeyHosts(lab: Lab, settings: SettingsByHost): ReadonlyMap<string, SshKeyHost> {
+  const all = Object.values(lab.hosts).filter(({ guest }) => guest?.os !== 'other')
+  const pveNodes = all.filter((host) => host.kind === 'node' && runsProxmox(host)).map(({ name }) => name)
+  const listSources = ({ name, guest }: Host): readonly string[] => {
+    const node = guest?.node ?? name
+    const isHandMade = guest !== null && (guest.create === undefined || guest.create.existing === true)
+    if (isHandMade || !pveNodes.includes(node)) return []
+    return Object.hasOwn(lab.services, 'corosync') ? pveNodes : [node]
+  }
+  return new Map(
+    all.map((host) => {
+      const { name, kind } = host
+      const keys = getOwn(settings, name)?.keys ?? {}
+      return [name, { name, kind, keys, loginUser: findLoginUser(lab, host), inheritsFrom: listSources(host) }]
+    }),
+  )
 }
 
-/** The files stay on a host that leaves the service, so that revokes nothing. */
+/** quorate no longer changes a host that has left the lab. */
+function describeKeptKeys(before: Lab, after: Lab, old: SettingsByHost): readonly LabEffect[] {
+  const vmids = new Set(Object.values(after.hosts).flatMap(({ guest }) => guest?.vmid ?? []))
+  const effects: LabEffect[] = []
+  for (const [host, { keys }] of Object.entries(old)) {
+    const isRenamed = !Object.hasOwn(after.hosts, host) && vmids.has(before.hosts[host]?.guest?.vmid ?? 0)
+    const isManaged = Object.hasOwn(after.hosts, host) && after.hosts[host]?.guest?.os !== 'other'
+    if (isManaged || isRenamed || Object.hasOwn(after.guestsToDestroy ?? {}, host)) continue
+    const names = unique(Object.values(keys).flat().map(describeSshKey))
+    if (names.length === 0) continue
+    const detail = `${host} is no longer managed, and still accepts the ${inflect(names, 'key')} ${joinWithAnd(names)}.`
+    effects.push(kept(host, detail))
+  }
+  return effects
+}
+
+function describeOpenings(host: string, old: SshdSettings | undefined, next: SshdSettings): readonly LabEffect[] {
+  const effects: LabEffect[] = []
+  if (next.passwords && old?.passwords !== true) effects.push(passwords(host, `${host} accepts passwords over SSH.`))
+  if (old === undefined || old.listen.length === 0) return effects
+
+  if (next.listen.length === 0) effects.push(opened(host, `sshd on ${host} listens on all addresses.`))
+  else if (next.listen.length > old.listen.length) {
+    const added = joinWithAnd(setDifference(next.listen, old.listen))
+    effects.push(opened(host, `sshd on ${host} also listens on ${added}.`))
+  }
+  return effects
+}
+
+/** For example "the nodes pve1 and pve2 and all 30 guests". No host is left unnamed. */
+function formatHosts(lab: Lab, names: readonly string[]): string {
+  const phrases: string[] = []
+  for (const kind of ['node', 'guest']) {
+    const ofKind = names.filter((name) => lab.hosts[name]?.kind === kind)
+    if (ofKind.length === 0) continue
+    const isAll = ofKind.length === Object.values(lab.hosts).filter((host) => host.kind === kind).length
+    if (isAll && ofKind.length > maxNamedHosts) phrases.push(`all ${ofKind.length} ${kind}s`)
+    else phrases.push(`the ${inflect(ofKind, kind)} ${joinWithAnd(ofKind)}`)
+  }
+  return phrases.join(' and ')
+}
+
+const maxNamedHosts = 8
+
+/** Returns the logins that `one` allows and `other` does not. */
+function compareLogins(one: SshdSettings | undefined, other: SshdSettings | undefined): readonly Login[] {
+  const keys = subtractSshKeys(one?.keys ?? {}, other?.keys ?? {}).map((each): Login => {
+    return { user: each.user, method: `with the key ${describeSshKey(each.key)}`, id: identifySshKey(each) }
+  })
+  return [...compareAccounts(one, other), ...keys]
+}
+
+/** The same for whole accounts. Without settings, or without a list of users, all users may log in. */
+function compareAccounts(one: SshdSettings | undefined, other: SshdSettings | undefined): readonly Login[] {
+  if (other === undefined) return []
+  const allowsRoot = ({ rootLogin, users }: SshdSettings) => rootLogin && (users.length === 0 || users.includes('root'))
+  const root = (one === undefined || allowsRoot(one)) && !allowsRoot(other) ? ['root'] : []
+  const users =
+    other.users.length === 0 ? [] : setDifference(unlessEmpty(one?.users) ?? ['any other user'], other.users)
+  return [...root, ...users.filter((user) => user !== 'root')].map((user) => ({ user, method: 'over SSH', id: user }))
+}
+
+/** The drop-in stays on a host that leaves the service, so that revokes only its keys. */
 export function listRevokedSshAccess(before?: SshdSettings, after?: SshdSettings): readonly string[] {
-  if (after === undefined) return []
-  const toLogins = ({ keys, users }: SshdSettings) => (users.length === 0 ? { keys } : { keys, users })
-  const logins = compareLogins(before && toLogins(before), toLogins(after))
-  const clauses = logins.map(([user, method]) => `${user} can still log in ${method}`)
-  if (before?.rootLogin !== false && !after.rootLogin) clauses.push('root can still log in over SSH')
+  const logins = compareLogins(before, after)
+  const clauses = logins.map(({ user, method }) => `${user} can still log in ${method}`)
+  if (after === undefined) return clauses
   if (before?.passwords !== false && !after.passwords) clauses.push('sshd still accepts passwords')
   if (after.listen.length === 0) return clauses
   const closed = setDifference(unlessEmpty(before?.listen) ?? ['all addresses'], after.listen)

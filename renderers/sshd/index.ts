@@ -15,14 +15,9 @@ import { template } from '../shared/templates/template.ts'
 import { unitActiveProbe, renderSystemdDropIn, daemonReloadEffect } from '../shared/units/systemd.ts'
 import { definePart, defineProbe, defineFile } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
+import { authorizedKeysFolder } from '../shared/ssh-keys.ts'
 import authorizedKeys from './authorized_keys.njk'
-import {
-  sshdDropInPath,
-  renderSshdConfig,
-  authorizedKeysFolder,
-  sshdSettingsByHost,
-  type SshdSettings,
-} from './settings.ts'
+import { sshdDropInPath, renderSshdConfig, sshdSettingsByHost, type SshdSettings } from './settings.ts'
 import { describeSshAccessChanges, listRevokedSshAccess } from './effects.ts'
 import { validateSshdService } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
@@ -67,19 +62,21 @@ const reloadOnUbuntu = { ...reload, acts: [{ run: ['sh', '-c', restartSocket] },
 function sshdPart(host: string, hostSettings: SshdSettings): Part {
   const from = [serviceLabPath('sshd'), hostLabPath({ name: host, kind: hostSettings.kind }, 'addresses')]
   const onChange = hostSettings.isUbuntu === true ? reloadOnUbuntu : reload
-  const files = [defineFile({ path: sshdDropInPath, text: renderSshdConfig(hostSettings), from, onChange })]
-  if (hostSettings.listen.length > 0) files.push(lateAddressDropIn(hostSettings.listen, from))
+  const dropIns = [defineFile({ path: sshdDropInPath, text: renderSshdConfig(hostSettings), from, onChange })]
+  if (hostSettings.listen.length > 0) dropIns.push(lateAddressDropIn(hostSettings.listen, from))
+  // Removing these files could change the SSH port and users, either immediately or at the next boot.
+  const files = dropIns.map((file): ManagedFile => ({ ...file, stays: true }))
   for (const [user, keys] of Object.entries(hostSettings.keys)) {
     const path = `${authorizedKeysFolder}/${user}`
     const text = template(authorizedKeys, { keys })
     // sshd reads the keys at every login.
-    files.push(defineFile({ path, text, from: [serviceLabPath('sshd', 'keys', user)], onChange: noEffect }))
+    const file = defineFile({ path, text, from: [serviceLabPath('sshd', 'keys', user)], onChange: noEffect })
+    files.push({ ...file, stays: 'if-host-leaves' })
   }
   return definePart({
     id: 'sshd',
     layer: layers.access,
-    // Removing these files could change the SSH port, users and keys, either immediately or at the next boot.
-    files: files.map((file) => ({ ...file, stays: true })),
+    files,
     onRemove: noEffect,
     needs: { packages: { 'openssh-server': '/usr/sbin/sshd' }, directories: ['/etc/ssh/sshd_config.d'] },
     check: [

@@ -1,5 +1,6 @@
 /** Reports settings that `sshd -t` accepts but that would prevent logins. */
 import {
+  isServiceHost,
   selectServiceHosts,
   serviceDefinition,
   serviceLabPath,
@@ -25,7 +26,7 @@ export function validateSshdService(lab: Lab): readonly Finding[] {
     report.add(unknownHostErrors(lab, service.hosts, report.at('hosts').location))
     report.add(unknown.map(([index, name]) => unknownNetworkError(lab, name, report.at('listen', index).location)))
     if (unknown.length === 0) report.add(findHostProblems(lab, service))
-    checkKeys(report.at('keys'), service)
+    checkKeys(report.at('keys'), lab, service)
   })
 }
 
@@ -74,19 +75,38 @@ function checkRootBetweenNodes(report: Reporter, { rootLogin, users }: SshdServi
   else if (users?.includes('root') === false) report.at('users').error('root-between-nodes', message, 'add root')
 }
 
-function checkKeys(report: Reporter, { users, keys = {} }: SshdService): void {
+function checkKeys(report: Reporter, lab: Lab, { hosts, users, keys = {} }: SshdService): void {
   for (const user of Object.keys(keys)) {
     if (users === undefined || users.includes(user)) continue
     const message = `${user} has keys but is not allowed to log in`
     report.at(user).error('keys-of-nobody', message, `add ${user} to "users", or remove the keys`)
   }
-  // sshd skips a key that it cannot parse, and does not tell the client.
-  for (const [user, userKeys] of Object.entries(keys))
-    for (const [index, key] of userKeys.entries()) {
-      if (isWellFormedKey(key)) continue
-      const message = `"${key.slice(0, 40)}…" is not a valid public key, because it is truncated or corrupted`
-      report.at(user, index).error('broken-key', message, 'copy the whole line from the .pub file again')
+  for (const [user, entries] of Object.entries(keys))
+    for (const [index, entry] of entries.entries()) {
+      if (typeof entry === 'string') {
+        checkKeyData(report.at(user, index), entry)
+        continue
+      }
+      checkKeyData(report.at(user, index, 'key'), entry.key)
+      checkKeyHosts(report.at(user, index, 'hosts'), lab, hosts, entry.hosts)
     }
+}
+
+/** sshd skips a key that it cannot parse, and does not tell the client. */
+function checkKeyData(report: Reporter, key: string): void {
+  if (isWellFormedKey(key)) return
+  const message = `"${key.slice(0, 40)}…" is not a valid public key, because it is truncated or corrupted`
+  report.error('broken-key', message, 'copy the whole line from the .pub file again')
+}
+
+function checkKeyHosts(report: Reporter, lab: Lab, serviceHosts: readonly string[], names: readonly string[]): void {
+  report.add(unknownHostErrors(lab, names, report.location))
+  for (const [index, name] of names.entries()) {
+    const selected = selectServiceHosts(lab, [name])
+    if (selected.length === 0 || selected.some((host) => isServiceHost(host, serviceHosts))) continue
+    const message = `the key would not reach ${name}, which is not among the hosts of sshd`
+    report.at(index).error('key-outside-service', message, `add ${name} to "hosts" at the top of this file`)
+  }
 }
 
 /**

@@ -5,5 +5,7 @@ export type SshdService = {
   readonly users?: readonly string[]
   readonly rootLogin?: boolean
   readonly passwords?: boolean
-  readonly keys?: { readonly [name: string]: readonly string[] }
+  readonly keys?: {
+    readonly [name: string]: readonly (string | { readonly key: string; readonly hosts: readonly string[] })[]
+  }
 }

@@ -1,5 +1,6 @@
 /** Derives each host's settings from the lab, and renders them as a drop-in for sshd_config. */
 import {
+  isServiceHost,
   selectServiceHosts,
   serviceDefinition,
   runsProxmox,
@@ -11,6 +12,7 @@ import {
 import { unique } from '../shared/collections.ts'
 import { template } from '../shared/templates/template.ts'
 import { listIpsInNetwork } from '../shared/network/attachments.ts'
+import { authorizedKeysFolder, type SshKeysByUser } from '../shared/ssh-keys.ts'
 import type { SshdService } from './schema.ts'
 import conf from './sshd.conf.njk'
 
@@ -23,7 +25,8 @@ export type SshdSettings = {
   readonly users: readonly string[]
   readonly rootLogin: boolean
   readonly passwords: boolean
-  readonly keys: Readonly<Record<string, readonly string[]>>
+  /** The keys that this host accepts. Every user has at least one. */
+  readonly keys: SshKeysByUser
   /** Absent for Debian. */
   readonly isUbuntu?: true
 }
@@ -45,15 +48,25 @@ export function buildSshdSettingsForHost(lab: Lab, service: SshdService, host: H
     users: service.users ?? [],
     rootLogin: service.rootLogin ?? true,
     passwords: service.passwords ?? false,
-    keys: service.keys ?? {},
+    keys: selectKeys(service, host),
     ...(host.guest?.os === 'ubuntu' ? { isUbuntu: true } : {}),
   }
 }
 
+function selectKeys({ keys = {} }: SshdService, host: Host): SshKeysByUser {
+  const selected: [string, readonly string[]][] = []
+  for (const [user, entries] of Object.entries(keys)) {
+    const lines = entries.flatMap((entry) => {
+      if (typeof entry === 'string') return [entry]
+      return isServiceHost(host, entry.hosts) ? [entry.key] : []
+    })
+    if (lines.length > 0) selected.push([user, unique(lines)])
+  }
+  return Object.fromEntries(selected)
+}
+
 /** Sorts before the files of cloud-init and others, because sshd uses the first value it reads (sshd_config(5)). */
 export const sshdDropInPath = '/etc/ssh/sshd_config.d/00-quorate.conf'
-/** Contains one file per user. The folder and all its parents are owned by root, as sshd requires. */
-export const authorizedKeysFolder = '/etc/ssh/authorized_keys'
 
 /** Renders the sshd drop-in for one host. */
 export function renderSshdConfig({ ports, listen, users, rootLogin, passwords, keys }: SshdSettings): FileContent {

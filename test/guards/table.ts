@@ -1058,6 +1058,26 @@ const tested: GuardTable['tested'] = {
     ['prepareStep', 'a step does not start if the rearm timer could fire before it ends'],
     ['prepareStep: if (ha.isOpen()) «await assertStepSafeToStart»', 'a step does not start if a member fails while HA is being disarmed'],
   ],
+  'deploy/ssh-keys/lockout': [
+    ['sshKeys', "the deployer's key cannot be revoked"],
+    ['refuseKeyLockouts: refuseLosingDeployerKey', "the deployer's key cannot be revoked"],
+    ['refuseLosingDeployerKey', "the deployer's key cannot be revoked"],
+    ['refuseKeyLockouts: refuseLosingNodeKey', "a node's own key cannot be revoked"],
+    ['refuseLosingNodeKey', "a node's own key cannot be revoked"],
+    ['refuseKeyLockouts: refuseLosingLastPerson', "a person's last key is revoked only if the lab accepts that"],
+    ['refuseLosingLastPerson', "a person's last key is revoked only if the lab accepts that"],
+  ],
+  'deploy/ssh-keys/faults': [
+    ['updateCopies: refuseKeyLockouts', "has become a person's last key during the run"],
+    ['updateCopies: reworded', "has become a person's last key during the run"],
+    ['updateCopies: task-failed', 'the key is back in the shared file'],
+    ['verifyRemoval', 'the key is back in the shared file'],
+    ['parseSshKeyRecord: what, error', 'a damaged record is not taken for an empty one'],
+    ['parseSshKeyRecord: what, undefined', 'a damaged record is not taken for an empty one'],
+  ],
+  'ssh/key-files': [
+    ['readKeyFiles', 'a list of key files that breaks off'],
+  ],
   'engine/last-key': [
     ['preflightChecks: «refuseSshKeyLockout» → () => {}', "the deployer's SSH key can be removed only if another authorized_keys file has it"],
     ['refuseSshKeyLockout', "the deployer's SSH key can be removed only if another authorized_keys file has it"],

@@ -40,7 +40,10 @@ services/sshd.yaml:
   hosts: [n1]
   listen: [lan, rack]
   users: [root, anna, ben]
-  keys: { anna: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIBB8XXMGExSDaB8RFVdGnbqkmRTaITqRuYqjnPELUWvI home] }
+  keys:
+    anna:
+      - ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIBB8XXMGExSDaB8RFVdGnbqkmRTaITqRuYqjnPELUWvI home
+      - { key: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIEVWnaV/S3v0cteoZO9HgUUcrmOD/un7CuQMWaoc5HW3 phone, hosts: [n2] }
 services/firewall.yaml:
   hosts: [n1]
   management: [192.0.2.0/24, 198.51.100.0/24]

@@ -79,7 +79,10 @@ services/sshd.yaml:
   users: [root, anna]
   rootLogin: true
   passwords: true
-  keys: { anna: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIBB8XXMGExSDaB8RFVdGnbqkmRTaITqRuYqjnPELUWvI anna] }
+  keys:
+    anna:
+      - ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIBB8XXMGExSDaB8RFVdGnbqkmRTaITqRuYqjnPELUWvI anna
+      - { key: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIEm+QXrXQICgAxtja0TPwm/dAGVJLWzTsDOWDEQUlVz3 desk, hosts: [n1] }
 services/firewall.yaml:
   hosts: [nodes]
   management: [192.0.2.0/24]

@@ -36,6 +36,7 @@ export interface LabEffect {
 
 const accessKinds = new Set([
   'access-granted',
+  'access-kept',
   'access-revoked',
   'account-added',
   'account-kept',

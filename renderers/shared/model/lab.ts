@@ -51,6 +51,8 @@ export interface Lab {
   /** Multiplies the time limits of deployments. Absent if the lab does not set it. */
   readonly timeoutFactor?: number
   readonly upkeep?: UpkeepPolicy
+  /** Set if `acceptWarnings` lets a deployment remove the last SSH key of a person from a node. */
+  readonly acceptsLastSshKey?: true
   readonly networks: Readonly<Record<string, Network>>
   /** Nodes and guests, keyed and sorted by name. */
   readonly hosts: Readonly<Record<string, Host>>

@@ -68,8 +68,9 @@ export interface ManagedFile {
    * true: when its part is removed, the file remains on the host, unmanaged.
    * "unless-taken-out": the file remains if the whole service or the host leaves the lab. It is deleted if only the
    * file is removed from the service.
+   * "if-host-leaves": the file remains only if the host leaves the lab.
    */
-  readonly stays?: true | 'unless-taken-out'
+  readonly stays?: true | 'unless-taken-out' | 'if-host-leaves'
   /**
    * Set together with `stays` for a file that the user wrote. If it remains, it is reported as still in effect.
    * "manual": `stays: true` also applies if only this file leaves its part.

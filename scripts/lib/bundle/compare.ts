@@ -112,7 +112,7 @@ function staysOnHost(entry: BundleFile, after: HostConfigBundle | undefined, ser
   // or an address.
   if (file.stays === undefined || after?.parts.some(({ id }) => id === part) === true) return false
   if (file.stays === true || after === undefined || after.leaves === true) return true
-  return !services.has(service) && !isPveAccessFile(file)
+  return file.stays === 'unless-taken-out' && !services.has(service) && !isPveAccessFile(file)
 }
 
 const pveAccessFilePattern =

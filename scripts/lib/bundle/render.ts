@@ -91,6 +91,7 @@ export function renderLab(
     format: 1,
     lab: lab.name,
     packages: lab.packages,
+    acceptsLastSshKey: lab.acceptsLastSshKey,
     repositories: mergeHookResults(running, (renderer) => renderer.repositories?.(lab)),
     hosts,
     contents,

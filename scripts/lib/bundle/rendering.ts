@@ -60,6 +60,8 @@ export interface LabRendering {
   readonly isRehearsal?: true
   /** Absent if the lab has neither a firewall nor a flow, and in renderings by older releases. */
   readonly traffic?: LabTraffic
+  /** See `Lab`. */
+  readonly acceptsLastSshKey?: true
   /** Absent if every factor is 1. */
   readonly timeoutFactors?: TimeoutFactors
 }

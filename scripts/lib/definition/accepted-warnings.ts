@@ -1,6 +1,7 @@
 /** Matches `acceptWarnings` in lab.yaml against the lab's warnings. Pure. */
 import { labFile, type Finding } from '../../../renderers/renderer.ts'
 import { findClosestName } from '../../../renderers/shared/did-you-mean.ts'
+import { lastSshKeyAcceptance } from '../../../renderers/shared/ssh-keys.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import { collectFindings } from '../../../renderers/shared/model/findings.ts'
 import { showValue, sanitizeForDisplay } from './display-value.ts'
@@ -16,6 +17,11 @@ export function acceptsWarning({ rule, subject }: WarningAcceptance, finding: Fi
   const { file, path } = finding.at
   const location = [toFileSubject(file), ...path].join('.')
   return subject === finding.subject || subject === file || `${location}.`.startsWith(`${subject}.`)
+}
+
+/** Only a deployment can tell whether this entry is needed. */
+export function acceptsLastSshKey({ rule, subject }: WarningAcceptance): boolean {
+  return rule === lastSshKeyAcceptance.rule && subject === lastSshKeyAcceptance.subject
 }
 
 function toFileSubject(file: string): string {
@@ -53,6 +59,7 @@ export function findUnusedAcceptances(
   return collectFindings({ file: labFile, path: ['acceptWarnings'] }, (report) => {
     for (const [index, acceptance] of acceptances.entries()) {
       const { rule, subject } = acceptance
+      if (acceptsLastSshKey(acceptance)) continue
       // Only --daemons runs the checkers.
       if (rule.startsWith('checker-') || warnings.some((each) => acceptsWarning(acceptance, each))) continue
       const open = warnings.filter((each) => !acceptances.some((other) => acceptsWarning(other, each)))

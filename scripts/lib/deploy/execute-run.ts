@@ -17,6 +17,7 @@ import { refuseStepClosingUsedPorts } from './refusals/blocked-traffic.ts'
 import { refuseStepWithMissingPaths } from './refusals/node-resources.ts'
 import { warnAboutIdleCommands } from './idle-commands.ts'
 import { operationKinds } from './operation-kinds/index.ts'
+import { warnAboutMissingAccounts } from './operation-kinds/ssh-keys.ts'
 
 /** Finishes or rolls back what earlier runs left behind. Returns the hosts' facts after that. */
 export async function resumeEarlierRuns(run: LockedRun, kinds = operationKinds): Promise<LabFacts> {
@@ -87,6 +88,7 @@ export async function executePlan(run: LockedRun, { state, operations }: RunPlan
   const optional = last.filter(({ isOptional }) => isOptional === true)
   const final = await runner.run(required, { run, state })
   const failure = await runner.run(optional, final).then(() => null, toRunFailure)
+  warnAboutMissingAccounts(run, final.state.facts)
   await warnAboutOfflineStorages(run, state)
   await warnAboutIdleCommands(run, state)
   return { runFailure: exitInfoForPendingManualSteps(state.rollout) ?? failure, hasRolloutFailed: false }

@@ -6,10 +6,7 @@ import { predictFactsAfterNodeRemoval } from '../proxmox/cluster/check-node-repl
 import { dedupeFilesSharedByPmxcfs } from '../hosts/state/pmxcfs-sharing.ts'
 import { describePendingGuestChanges } from '../hosts/state/guest-options.ts'
 import { findSelectedUnitBootProblems } from '../hosts/state/boot-units.ts'
-import { reportWarningsOnce, type LockedRun, type DeploymentRun } from '../engine/run.ts'
-import { isSelectedByOnly } from '../hosts/host-selection.ts'
-import { readHostCommits } from '../hosts/state/host-commits.ts'
-import { describeUnrevokedAccess } from '../hosts/state/unrevoked-access.ts'
+import type { LockedRun, DeploymentRun } from '../engine/run.ts'
 import {
   hostReadinessChecks,
   listFullHosts,
@@ -33,6 +30,7 @@ import {
   refuseNewMaintenance,
   skipHostsInMaintenance,
 } from './holds.ts'
+import { warnAboutUnrevokedAccess } from './left-out-hosts.ts'
 import { listHostsNeededToStart } from './refusals/full-disks.ts'
 import { skipReplacedGuests } from './replaced-guests.ts'
 import { listGuestsToCreateEmpty } from '../hosts/open-work/destructions.ts'
@@ -45,23 +43,6 @@ export async function inspectHostsBeforeLocking(run: DeploymentRun, checks = unc
   reportHostStates(run, [...facts.values()])
   await warnAboutUnrevokedAccess(run, facts)
   return facts
-}
-
-/** A host that is not contacted is assumed to have the last deployment. Stopped guests have their own report. */
-async function warnAboutUnrevokedAccess(run: DeploymentRun, facts: LabFacts): Promise<void> {
-  const { target, without, progress, checkout, renderers } = run
-  const skipped = [...without, ...(progress.maintenance?.skipped ?? [])]
-  const leftOut = Object.keys(target.hosts).filter(
-    (host) => (skipped.includes(host) || !isSelectedByOnly(run, host)) && progress.stoppedGuests?.has(host) !== true,
-  )
-  if (leftOut.length === 0) return
-
-  const commit = run.deployedCommit ?? readHostCommits(facts.values()).newest
-  const last = commit === null || leftOut.every((host) => facts.has(host)) ? null : await checkout?.render(commit)
-  for (const host of leftOut) {
-    const deployed = facts.has(host) ? facts.get(host)?.manifest : last?.hosts[host]
-    reportWarningsOnce(run, describeUnrevokedAccess(deployed, target.hosts[host], facts, renderers))
-  }
 }
 
 function reportHostStates({ apply, report, target }: DeploymentRun, hosts: readonly HostFacts[]): void {

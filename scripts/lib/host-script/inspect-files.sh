@@ -137,6 +137,7 @@ answer_query() {
     select_key "$2"
     show_key
     ;;
+  account) getent passwd "$2" >/dev/null 2>&1 </dev/null || record no-account "$2" ;;
   unit) show_boot_unit "$2" ;;
   text) show_text "$2" ;;
   guest) show_guest "$2" ;;

@@ -1,6 +1,6 @@
 # Reports the state of this host.
 
-# Input: path PATH | text PATH | need PATH [PACKAGE] | serial PATH PREFIX | key ID | guest VMID | repository KIND | unit NAME.
+# Input: path PATH | text PATH | need PATH [PACKAGE] | serial PATH PREFIX | key ID | guest VMID | repository KIND | unit NAME | account USER.
 verb_inspect() {
   record root "${R:-/}"
   record user "$own_uid"
@@ -49,6 +49,8 @@ verb_inspect() {
   show_recoveries
   show_destructions
   show_guest_files
+  show_left_ssh_keys
+  [ ! -f "$S/ssh-keys.json" ] || show_ssh_key_record
   [ ! -s "$S/stopped-guests" ] || record stopped-guests "$(base64 -w0 <"$S/stopped-guests" | grep . || echo -)"
   answer_queries
 }
@@ -65,6 +67,34 @@ show_file_origins() {
     "$S"/left:/*) ! has_hash "$R$origin_path" "$origin_hash" || record leftover "$origin_path" ;;
     esac
   done
+}
+
+# Reports the keys in the files that quorate has written and no longer manages. A file that is older than quorate's state was left by "quorate release", and
+# belongs to the administrator.
+show_left_ssh_keys() {
+  [ -f "$S/format" ] || return 0
+  set +f
+  set -- "$R"/etc/ssh/authorized_keys/*
+  set -f
+  for left_file; do
+    case $NL$managed_files$NL$pending_files in *"$NL${left_file#"$R"}$TAB"*) continue ;; esac
+    { [ -f "$left_file" ] && IFS= read -r line <"$left_file"; } || continue
+    case $line in '# Written by quorate'*) ;; *) continue ;; esac
+    [ -z "$(find "$S/format" -newer "$left_file")" ] || continue
+    while IFS= read -r line || [ -n "$line" ]; do
+      case $line in '' | '#'*) ;; *) record left-ssh-key "${left_file##*/}" "$(printf '%s' "$line" | base64 -w0)" ;; esac
+    done <"$left_file"
+  done
+}
+
+# Also reports the guests that were restored or rolled back since. The fields of a task's ID are UPID, node, PID, process start, start time, type and VMID.
+show_ssh_key_record() {
+  record ssh-keys "$(base64 -w0 <"$S/ssh-keys.json" | grep . || echo -)"
+  [ -d "$R/var/log/pve/tasks" ] || return 0
+  cat "$R/var/log/pve/tasks/index" "$R/var/log/pve/tasks/active" 2>/dev/null |
+    awk -F : -v "since=$(printf 'x%08X' "$(date -r "$S/ssh-keys.json" +%s)")" \
+      '$6 ~ /^(vz|qm)(restore|rollback)$/ && $7 ~ /^[0-9]+$/ && ("x" $5) > since { print $7 }' |
+    while read -r restored_id; do record restored-guest "$restored_id"; done
 }
 
 # Whether Proxmox VE's own firewall may be enabled. Its rules are requested only then. A file that cannot be read may enable it.

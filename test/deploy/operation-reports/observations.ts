@@ -135,6 +135,10 @@ export const observations: Readonly<Record<string, Observation>> = {
     names: 'added',
   },
   'delete-secrets': { observe: (root, host) => list(root, host, 'var/lib/quorate/generations') },
+  'record-ssh-keys': {
+    observe: (root) => onEachHost(root, (folder) => [read(folder, 'var/lib/quorate/ssh-keys.json')]),
+  },
+  'ssh-keys': { observe: (root) => onEachHost(root, (folder) => [read(folder, 'root/.ssh/authorized_keys')]) },
   'realm-sync': { observe: (root) => match(read(pve(root, 'user.cfg')), /^user:([^:]+)/gm) },
 
   'pause-pruning': retention,

@@ -18,6 +18,17 @@ export const sshdMistakes: readonly Mistake[] = [
     [basics, sshd('keys: { alice: [ssh-rsa AAAAC3NzaC1lZDI1NTE5AAAAAUE=] }')],
     /not a valid public key/,
   ],
+  [
+    'error broken-key',
+    [basics, sshd('keys: { alice: [{ key: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIEHm, hosts: [box] }] }')],
+    /not a valid public key/,
+  ],
+  [
+    'error key-outside-service',
+    [sshd(`hosts: [n1], keys: { root: [{ key: ${publicKey}, hosts: [n2] }] }`)],
+    'add n2 to "hosts"',
+    sshd('hosts: [n1, n2]'),
+  ],
   ['error keys-of-nobody', [basics, sshd('users: [root]')], /alice has keys/],
   [
     'error keys-of-nobody',
@@ -56,5 +67,6 @@ export const sshdMistakes: readonly Mistake[] = [
   ['error sshd-user', [basics, sshd('rootLogin: false')], /box does not let root log in/],
   ['error sshd-user', [sshd('hosts: [n1], rootLogin: false')], 'remove "rootLogin"', sshd('rootLogin: null')],
   ['error unknown-host', [basics, sshd('hosts: [al]')], /no host and no group "al"/],
+  ['error unknown-host', [basics, sshd(`keys: { alice: [{ key: ${publicKey}, hosts: [bx] }] }`)], /no group "bx"/],
   ['error unknown-network', [basics, sshd('listen: [publik, inner]')], /no network "publik"/],
 ]

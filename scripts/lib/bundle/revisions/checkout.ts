@@ -59,6 +59,7 @@ export function createCheckout(
   // Most nodes are at the same commit.
   const changedKeys = new Map<string, Promise<readonly string[]>>()
   const originAnswers = new Map<string, Promise<OriginAnswer>>()
+  const renderings = new Map<string, Promise<LabRendering | null>>()
   const findChangedKeys = async (since: string) => {
     const files = await git.filesWithChangedLine(since, commit, 'destroy', posix.join(request.labPath, 'guests'))
     return files.map((path) => posix.basename(path, '.yaml'))
@@ -77,7 +78,7 @@ export function createCheckout(
     listChangedDestroyKeys: (since) => getOrCompute(changedKeys, since, () => findChangedKeys(since)),
     isShallow: () => git.isShallow(),
     askOrigin: (branch) => getOrCompute(originAnswers, branch, () => git.askOrigin(branch)),
-    render: (revision) => tryRenderLabAtGitRevision({ ...request, revision }),
+    render: (revision) => getOrCompute(renderings, revision, () => tryRenderLabAtGitRevision({ ...request, revision })),
   }
 }
 

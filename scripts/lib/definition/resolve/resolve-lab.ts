@@ -3,6 +3,7 @@ import type { Lab, ManagementAccess } from '../../../../renderers/shared/model/l
 import type { Finding, Renderer } from '../../../../renderers/renderer.ts'
 import { parseIpAddress, parseIpRange } from '../../../../renderers/shared/network/subnet.ts'
 import { nameFromYamlPath, hasNoErrors, errorFreeEntries, listWrittenTags, type DefinitionFile } from '../file-kind.ts'
+import { acceptsLastSshKey } from '../accepted-warnings.ts'
 import { sortKeysDeep } from '../sort-keys.ts'
 import { omitUndefined, filterValues } from '../../../../renderers/shared/collections.ts'
 import type { RawLab } from '../schema/raw-types.ts'
@@ -29,6 +30,7 @@ export function resolveLabFilesToDraft(
     domain,
     management: resolveManagement(management),
     ...omitUndefined({ upkeep, packages, timeoutFactor, guestsToDestroy }),
+    ...(settings.acceptWarnings?.some(acceptsLastSshKey) === true && { acceptsLastSshKey: true }),
     networks: networks.networks,
     hosts: Object.fromEntries(hosts.valid.map(({ host }) => [host.name, host])),
     services: collectServices(files, settings, renderers),

@@ -18,6 +18,7 @@ import { subordinateIds, vendorFiles } from './guest-prerequisites.ts'
 import { guestSpace } from './guest-space.ts'
 import { destructions, returningGuests } from './destructions.ts'
 import { earlierBackups } from './earlier-backups.ts'
+import { sshKeys } from './ssh-keys.ts'
 import { leavingJobs } from './leaving-jobs.ts'
 import { leavingNodes } from './leaving-nodes.ts'
 
@@ -45,6 +46,7 @@ export const operationKinds: readonly OperationKind[] = [
   dependants,
   vendorFiles,
   hostRecords,
+  sshKeys,
   leavingNodes,
   releasedGuests,
   finishedRelocations,

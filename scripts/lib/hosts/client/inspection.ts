@@ -29,6 +29,8 @@ export interface HostStatusQuery extends HostFileStatusQuery {
   readonly repository?: string
   /** Units for which the host reports what starts them at boot. */
   readonly units?: readonly string[]
+  /** Accounts that should exist. */
+  readonly accounts?: readonly string[]
 }
 
 const timeoutMs = 30_000
@@ -58,7 +60,7 @@ export function readLiveAndDeployedFiles(
 
 function queryLines(query: HostStatusQuery): readonly (readonly string[])[] {
   const { paths = [], texts = [], requiredPaths = [], packages = {} } = query
-  const { serials = [], keys = [], units = [], guests = [], repository } = query
+  const { serials = [], keys = [], units = [], guests = [], accounts = [], repository } = query
   return [
     ...paths.map((path) => ['path', path]),
     ...texts.map((path) => ['text', path]),
@@ -66,6 +68,7 @@ function queryLines(query: HostStatusQuery): readonly (readonly string[])[] {
     ...serials.map(({ path, prefix }) => ['serial', path, prefix]),
     ...keys.map((id) => ['key', id]),
     ...units.map((unit) => ['unit', unit]),
+    ...accounts.map((user) => ['account', user]),
     ...guests.map((vmid) => ['guest', String(vmid)]),
     ...(repository === undefined ? [] : [['repository', repository]]),
   ]

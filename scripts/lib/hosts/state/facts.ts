@@ -9,6 +9,7 @@ import type { HostStatusReply } from '../client/inspection.ts'
 import type { MaintenanceRecord, GuestRecovery, RecordedGuests } from '../open-work/records.ts'
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { HealthCheckStatus } from './host-problems.ts'
+import type { SshKeyFacts } from './ssh-key-record.ts'
 import type { ReportedDestruction } from '../client/destructions.ts'
 
 /** The facts of the hosts that answered an inspection, by host. */
@@ -118,6 +119,8 @@ export interface HostFacts {
   readonly destructions?: readonly ReportedDestruction[]
   /** Absent if there are none in the node's cluster. */
   readonly guestFiles?: readonly GuestFilesHeader[]
+  /** Absent if no SSH key has been revoked, and every account with keys exists. */
+  readonly sshKeys?: SshKeyFacts
   /** Set if a run has shut down guests for the restart of their storage server, and has not started them again. */
   readonly hasStoppedGuests?: true
   /**

@@ -27,6 +27,7 @@ import type {
   GuestCreationStatus,
 } from './facts.ts'
 import { parseHealthCheck, describeHostProblems } from './host-problems.ts'
+import { toSshKeyFacts } from './ssh-key-record.ts'
 import { haveCommonIdentifier } from './volume-record.ts'
 import { toReportedDestruction } from '../open-work/destructions.ts'
 
@@ -89,6 +90,7 @@ export async function inspectHost(
     serials: Object.fromEntries(status.serial.map(({ path, number }) => [path, number])),
     keys: parseHostKeyPairRecords(host, status.key),
     ...toOptionalFacts(status),
+    ...omitUndefined({ sshKeys: toSshKeyFacts(host, status) }),
     ...(status.maintenance !== undefined && { maintenance: parseMaintenanceRecord(host, status.maintenance.json) }),
   }
 }

@@ -6,6 +6,7 @@ import { UnusableHostError } from '../../ssh/remote.ts'
 import type { Session } from '../session.ts'
 import { unique, omitUndefined } from '../../../../renderers/shared/collections.ts'
 import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints } from '../../bundle/ssh-route.ts'
+import { readListedSshKeys } from '../../bundle/listed-ssh-keys.ts'
 import { hostsToInspect } from '../../bundle/select-hosts.ts'
 import {
   excuseIgnoredHaGuests,
@@ -79,6 +80,7 @@ function buildInspectionQuery(target: LabRendering, host: string): HostInspectio
   const secretIds = unique(files.flatMap((file) => Object.keys(file.secrets)))
   return omitUndefined({
     ...buildUnitInspectionQuery(target, host),
+    ...buildAccountInspectionQuery(target, host),
     paths: unique(files.map(({ path }) => path)).toSorted(),
     texts: files.filter(isCoManagedFile).flatMap(({ path }) => [path, ...listVolumeRecordPaths(path)]),
     requiredPaths: unique([...Object.keys(packagesByPath), ...otherPaths]).toSorted(),
@@ -94,6 +96,12 @@ function buildInspectionQuery(target: LabRendering, host: string): HostInspectio
 export function buildUnitInspectionQuery(target: LabRendering, host: string): HostInspectionQuery {
   const units = [...listLabUnits(target.hosts[host])].filter(([, intent]) => intent !== 'disabled')
   return { units: units.map(([unit]) => unit) }
+}
+
+/** Asks for the accounts that the lab gives SSH keys. */
+export function buildAccountInspectionQuery(target: LabRendering, host: string): HostInspectionQuery {
+  const accounts = Object.keys(readListedSshKeys(target.hosts[host])).filter((user) => user !== 'root')
+  return accounts.length === 0 ? {} : { accounts }
 }
 
 /** The files that contain a serial number, which may only increase. */

@@ -33,7 +33,11 @@ export function describeUnrevokedAccess(
     return summarizeGuestFiles(isMember ? { ...bundle, parts } : bundle, null, renderers)
   }
   const { pendingRevocations } = comparePendingFiles(summarize(deployed), summarize(wanted), renderers)
-  return pendingRevocations.map((text) => `access is not revoked yet on ${wanted.host}: ${text}`)
+  return pendingRevocations.map((text) => formatUnrevokedAccess(wanted.host, text))
+}
+
+export function formatUnrevokedAccess(host: string, text: string): string {
+  return `access is not revoked yet on ${host}: ${text}`
 }
 
 /** The user's own files that say who may log in or connect. quorate cannot tell what a change to one of them means. */

@@ -19,7 +19,13 @@ import type { LabFacts } from '../../hosts/state/facts.ts'
 import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import type { SshHostConnector } from '../../ssh/remote.ts'
 import type { Session } from '../../hosts/session.ts'
-import { buildUnitInspectionQuery, inspectHostsConcurrently, inspectLabHosts } from '../../hosts/state/survey.ts'
+import { listSshKeyProblems } from '../../deploy/ssh-keys/report.ts'
+import {
+  buildAccountInspectionQuery,
+  buildUnitInspectionQuery,
+  inspectHostsConcurrently,
+  inspectLabHosts,
+} from '../../hosts/state/survey.ts'
 import { queryPartTasks } from '../../hosts/task-status.ts'
 import { queryOtherGuestStatus, type OtherGuestStatus } from '../../proxmox/guests/other-guest-status.ts'
 import { mergeSshRoutes } from '../../ssh/routes.ts'
@@ -184,7 +190,8 @@ export async function queryLabDriftStatus(
     ])
 
     const driftedFiles = groupByKey(findDriftedFiles(facts), ({ host }) => host)
-    const problems = [...tasks, ...storageProblems.flat()]
+    const keyProblems = listSshKeyProblems(rendering, all.facts, stoppedGuests)
+    const problems = [...tasks, ...storageProblems.flat(), ...keyProblems]
     const findings = { ...inspected, rendering, renderers, commits, hold, driftedFiles, removedGuests, problems, live }
     const states: Record<string, HostDriftStatus> = {}
     for (const host of hosts)
@@ -228,6 +235,7 @@ async function inspectSelectedHosts(
   const inspect = (hosts: readonly string[]) =>
     inspectHostsConcurrently(session, { ...rendering, hosts: {} }, hosts, (host) => ({
       ...buildUnitInspectionQuery(rendering, host),
+      ...buildAccountInspectionQuery(rendering, host),
       ...(hasJobs(rendering.hosts[host]) && { texts: [backupJobsPath] }),
       ...(vmids.length > 0 && rendering.hosts[host]?.kind === 'node' && { guests: vmids }),
     }))
