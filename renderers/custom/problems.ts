@@ -9,13 +9,12 @@ import {
   type Finding,
   type Host,
   type Lab,
-  type LabPath,
   type Group,
 } from '../renderer.ts'
 import { findClosestName, formatDidYouMean } from '../shared/did-you-mean.ts'
 import { unknownHostErrors } from '../shared/unknown-name.ts'
 import { TemplateError } from '../shared/templates/template.ts'
-import { acceptableErrorFinding, collectFindings, type Reporter } from '../shared/model/findings.ts'
+import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { unique } from '../shared/collections.ts'
 import {
   destinationPath,
@@ -28,6 +27,7 @@ import {
 import { findCustomFileSource, listFilesForCustomService } from './source-lookup.ts'
 import { checkCommands } from './command-problems.ts'
 import { checkSshLockouts, checkFileLoaded } from './lockout-problems.ts'
+import { checkPlaintextSecrets } from './secret-problems.ts'
 
 /**
  * Reports unknown hosts, missing or unused sources, templates that fail to render, and paths that are written twice.
@@ -52,6 +52,7 @@ function checkItem(report: Reporter, lab: Lab, name: string, item: CustomItem): 
   }
 
   checkCommands(report, item)
+  checkPlaintextSecrets(report, lab, name, item)
   for (const [index, entry] of item.files.entries()) checkFile(file(index), lab, hosts, name, entry)
   for (const [index, path] of paths.entries()) checkReadByDebian(file(index), hosts, path)
   for (const [index, path] of paths.entries()) checkReadByUbuntu(file(index), hosts, path)
@@ -91,8 +92,7 @@ function checkFile(report: Reporter, lab: Lab, hosts: readonly Host[], item: str
     scanned.add(source)
     checkLineEndings(report, source, lab.files[source] ?? '')
     checkTemplateExtension(report, source, lab.files[source] ?? '')
-    const finding = scanSource(lab, item, source, path, report.location)
-    if (finding !== null) return report.add([finding])
+    checkMergeConflict(report, source, lab.files[source] ?? '')
   }
 }
 
@@ -103,44 +103,10 @@ function reportMissingSource(report: Reporter, lab: Lab, host: Host, path: strin
   report.error('source-missing', `lab/files/ has no source file for ${path} on ${host.name}`, help)
 }
 
-const privateKeyPattern = /^-----BEGIN [A-Z ]*PRIVATE KEY-----/im
-
-/**
- * Matches lines that assign a password, token or similar. Ignores values that are paths, variables, placeholders,
- * booleans or sources in nsswitch.conf.
- */
-const plaintextSecretPattern =
-  /^[ \t]*(?:export[ \t]+)?[\w.-]*(?:password|passwd|secret|token|api[_-]?key)["']?[ \t]*[=:][ \t]*["']?(?!(?:yes|no|true|false|none|null|on|off|files|compat)\b)[^\s"'{}<>$/%*][^\s"']{3,}/im
-
-/** Finds a plaintext secret, which would end up in git, pull request comments and every diff, or a merge conflict. */
-function scanSource(lab: Lab, item: string, source: string, path: string, at: LabPath): Finding | null {
-  const text = lab.files[source] ?? ''
-  const key = privateKeyPattern.exec(text)
-  const secret = key ?? plaintextSecretPattern.exec(text)
-  if (secret !== null) {
-    const line = text.slice(0, secret.index).split('\n').length
-    const message = `line ${line} of lab/files/${source} looks like a plaintext secret, which would be stored in git and shown in diffs`
-    const template = `${source.replace(/\.njk$/, '')}.njk`
-    const help =
-      key === null
-        ? `declare it here as { path: ${path}, secrets: [password] }, write {{ secrets.password }} in ${template}, and set its value: quorate secrets set custom.ITEM.password`
-        : formatKeyFileHelp(item, path, template)
-    return acceptableErrorFinding('secret-in-file', at, message, help)
-  }
-  if (!/^<{7} [^]*^>{7} /m.test(text)) return null
+function checkMergeConflict(report: Reporter, source: string, text: string): void {
+  if (!/^<{7} [^]*^>{7} /m.test(text)) return
   const help = 'keep one side, and remove the three marker lines'
-  return warningFinding('merge-conflict', at, `lab/files/${source} contains an unresolved merge conflict`, help)
-}
-
-/** A key has several lines, so the whole file must become the secret. It gets the file's name, as an item may have two. */
-function formatKeyFileHelp(item: string, path: string, template: string): string {
-  const fileName = path.slice(path.lastIndexOf('/') + 1).toLowerCase()
-  const name =
-    fileName
-      .replace(/^[^a-z]+/, '')
-      .replaceAll(/[^a-z\d]+/g, '_')
-      .slice(0, 30) || 'key'
-  return `move the file out of the repository, declare it here as { path: ${path}, secrets: [${name}] }, write only {{ secrets.${name} }} in lab/files/${template}, and store the whole file: quorate secrets set custom.${item}.${name} <FILE`
+  report.warning('merge-conflict', `lab/files/${source} contains an unresolved merge conflict`, help)
 }
 
 /** The bytes are deployed as they are, because a lab may rely on them. */

@@ -4,6 +4,7 @@
  */
 import type { ExitCode } from '../lib/failure.ts'
 import type { TerminalOutput } from './terminal.ts'
+import { hideSecretsInCommand } from '../../renderers/shared/plaintext-secrets/hide-secrets.ts'
 
 /**
  * Prints a command's result, and returns `exit`. `document` is false if none was asked for. A document often goes to a
@@ -27,7 +28,7 @@ export function printJson(terminal: TerminalOutput, document: object): void {
 
 /** For the documents that have always been printed on one line. */
 export function printJsonLine(terminal: TerminalOutput, document: object): void {
-  terminal.out(`${JSON.stringify(document)}\n`)
+  terminal.out(`${JSON.stringify(document, hideCommandSecrets)}\n`)
 }
 
 /** For a deployment within another command, whose standard output is reserved for its own result. */
@@ -36,5 +37,11 @@ export function redirectToStderr(terminal: TerminalOutput): TerminalOutput {
 }
 
 export function formatJson(document: object): string {
-  return `${JSON.stringify(document, null, 2)}\n`
+  return `${JSON.stringify(document, hideCommandSecrets, 2)}\n`
+}
+
+/** In every document, a command is a list under the key "run". */
+function hideCommandSecrets(key: string, value: unknown): unknown {
+  const isCommand = key === 'run' && Array.isArray(value) && value.every((word) => typeof word === 'string')
+  return isCommand ? hideSecretsInCommand(value) : value
 }

@@ -2,6 +2,7 @@
 import { createSecretMasker, type SecretValueToMask } from '../lib/secrets/mask.ts'
 import type { ScannedOutput } from '../lib/secrets/leaks.ts'
 import type { TerminalOutput } from './terminal.ts'
+import { createValueHider } from '../../renderers/shared/plaintext-secrets/hide-secrets.ts'
 
 export interface RedactingTerminal extends TerminalOutput {
   /** Masks these secrets, in all their encodings, in any further output. */
@@ -18,13 +19,19 @@ export function createRedactingTerminal(terminal: TerminalOutput): RedactingTerm
   const maskedSecrets: SecretValueToMask[] = []
   const pathsToScan: string[] = []
   let matcher = createSecretMasker(maskedSecrets)
+  const plaintextValues: string[] = []
+  let hide = createValueHider(plaintextValues)
   return {
     colour: terminal.colour,
     wrapColumns: terminal.wrapColumns,
     columns: terminal.columns,
     live: terminal.live,
-    out: (text) => terminal.out(matcher.mask(text)),
-    note: (text) => terminal.note(matcher.mask(text)),
+    out: (text) => terminal.out(hide(matcher.mask(text))),
+    note: (text) => terminal.note(hide(matcher.mask(text))),
+    hideValues(values) {
+      plaintextValues.push(...values)
+      hide = createValueHider(plaintextValues)
+    },
     maskSecrets(secrets) {
       maskedSecrets.push(...secrets)
       matcher = createSecretMasker(maskedSecrets)

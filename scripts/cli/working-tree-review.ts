@@ -22,9 +22,16 @@ export async function buildWorkingTreeReview(
   const options = { lab, format: 'json', json: true, ...(base !== undefined && { base }) } as const
   const capture = async (name: string, command: CliCommandHandler<typeof options>) => {
     const chunks: string[] = []
-    const { colour, columns, live } = terminal
+    const { colour, columns, live, hideValues } = terminal
     const note = (text: string) => terminal.note(text)
-    const exit = await command(options, { colour, columns, live, note, out: (text) => void chunks.push(text) })
+    const exit = await command(options, {
+      colour,
+      columns,
+      live,
+      hideValues,
+      note,
+      out: (text) => void chunks.push(text),
+    })
     await writeFile(join(folder, `${name}.json`), chunks.join(''))
     return exit
   }

@@ -8,6 +8,8 @@ import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { printJsonLine } from '../cli/print-result.ts'
 import { loadLab } from '../cli/load-lab.ts'
+import { hideSecretsInRendering } from '../lib/bundle/hide-secrets.ts'
+import { isRenderingForOtherVersion } from '../lib/bundle/revisions/render-with-own-version.ts'
 
 export interface RenderCommandOptions extends LabCommandOptions {
   /** Output folder. */
@@ -23,12 +25,22 @@ export async function runRenderCommand(options: RenderCommandOptions, terminal: 
     const next = 'add --out DIR, or --json to print one document on standard output'
     throw failed('usage', 'command line', { what, now: 'nothing was written', next, exit: 2 })
   }
+  if (options.json && isRenderingForOtherVersion(process.env)) return await printExactRendering(options.lab, terminal)
+
   const loaded = await loadLab(options.lab, terminal)
-  const rendering = restrictRenderingToHosts(loaded.rendering, options.host)
+  const rendering = restrictRenderingToHosts(hideSecretsInRendering(loaded.rendering), options.host)
   if (options.out !== undefined) {
     const files = await writeHostBundlesToFolder(rendering, resolve(options.out))
     terminal.note(`wrote ${files} files for ${Object.keys(rendering.hosts).length} hosts to ${options.out}\n`)
   }
   if (options.json) printJsonLine(terminal, sortKeysDeep(rendering))
+  return 0
+}
+
+/** The other version may deploy this rendering, so nothing in it is hidden. It reads an earlier commit, as a rollback does. */
+async function printExactRendering(lab: string, terminal: TerminalOutput): Promise<ExitCode> {
+  const report = { colour: false, note: (text: string) => terminal.note(text) }
+  const { rendering } = await loadLab(lab, report, { isLenient: true })
+  terminal.out(`${JSON.stringify(sortKeysDeep(rendering))}\n`)
   return 0
 }

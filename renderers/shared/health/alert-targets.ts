@@ -56,6 +56,9 @@ type TargetDefinition = {
   readonly webhook?: HttpDefinition
 }
 
+/** The services whose files have the URLs of the targets. */
+export const alertingServices: readonly string[] = ['notify', 'prometheus']
+
 /** The folder on each node with the program that sends alerts. */
 export const notifyFolder = '/etc/quorate/notify'
 

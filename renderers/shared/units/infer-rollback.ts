@@ -4,6 +4,7 @@
 import { findNextBootChanges } from '../boot/next-boot-changes.ts'
 import type { PartActivation, RollbackScope, ChangedFile } from '../model/rollback.ts'
 import { layers } from '../model/part.ts'
+import { displayCommand } from '../plaintext-secrets/hide-secrets.ts'
 
 /** Services in a layer below this one are not expected to change kernel state. */
 const routerLayer = layers.infrastructure
@@ -17,7 +18,7 @@ export function inferRollbackScope(activation: PartActivation): RollbackScope {
 }
 
 function inferRunningState({ layer, files, acts }: PartActivation): RollbackScope {
-  const commands = acts.flatMap((act) => ('run' in act ? [act.run.join(' ')] : []))
+  const commands = acts.flatMap((act) => ('run' in act ? [displayCommand(act.run)] : []))
   const programs = commands.filter((command) => command !== 'systemctl daemon-reload')
   const units = acts.flatMap((act) => ('unit' in act ? [act.unit] : []))
   if (programs.length === 0 && units.length === 0) return {}

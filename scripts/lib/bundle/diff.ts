@@ -1,10 +1,12 @@
-/** Turns file changes into line diffs for review. Secrets appear as placeholders, so a diff never contains a value. */
+/** Turns file changes into line diffs for review. Secrets appear as placeholders or asterisks, never as values. */
 import { createRequire } from 'node:module'
 import type { Id } from '../../../renderers/renderer.ts'
 import { compareStrings, unique, getOrCompute, getOwn } from '../../../renderers/shared/collections.ts'
 import { findFileInHostBundle, type FileChange, type BundleFile } from './compare.ts'
 import type { LabRendering } from './rendering.ts'
 import { listSecretPlaceholders, formatWithPlaceholders } from './text.ts'
+import { createValueHider, hidePlaintextSecrets } from '../../../renderers/shared/plaintext-secrets/hide-secrets.ts'
+import { hideMovedValues, listValuesToHide } from './hide-secrets.ts'
 
 /** The diff of one path, shared by one or more hosts. */
 export interface FileDiff {
@@ -42,7 +44,8 @@ export function buildFileDiffs(
 ): readonly FileDiff[] {
   const merged = new Map<string, FileDiff & { readonly hosts: string[] }>()
   const byHunks = new Map<string, LineDiff>()
-  const lines = cacheByContents(before, after, (old, next) => diffLines(old, next, byHunks))
+  const hideValues = createValueHider([...listValuesToHide(before), ...listValuesToHide(after)])
+  const lines = cacheByContents(before, after, (old, next, path) => diffLines(old, next, { path, hideValues }, byHunks))
   for (const change of changes) {
     const { host, path, service, part, kind } = change
     const { hunksWithoutContext, ...wide } = lines(change)
@@ -67,7 +70,7 @@ export function buildFileDiffs(
  */
 export function createChangedLineCounter(before: LabRendering, after: LabRendering): (change: FileChange) => number {
   return cacheByContents(before, after, (old, next) => {
-    const { added, removed } = countChangedLines(old, next, unifiedDiff(old, next, 0))
+    const { added, removed } = countChangedLines(old, next, formatHunks(findHunks(old, next, 0)))
     return Math.max(added, removed)
   })
 }
@@ -76,11 +79,11 @@ export function createChangedLineCounter(before: LabRendering, after: LabRenderi
 function cacheByContents<T>(
   before: LabRendering,
   after: LabRendering,
-  compare: (old: string | null, next: string | null) => T,
+  compare: (old: string | null, next: string | null, path: string) => T,
 ): (change: FileChange) => T {
   const cache = new Map<string, T>()
-  return ({ contentBefore: old, contentAfter: next }) =>
-    getOrCompute(cache, `${old} ${next}`, () => compare(contentText(before, old), contentText(after, next)))
+  return ({ contentBefore: old, contentAfter: next, path }) =>
+    getOrCompute(cache, `${old} ${next}`, () => compare(contentText(before, old), contentText(after, next), path))
 }
 
 type LineCounts = Pick<FileDiff, 'added' | 'removed'>
@@ -95,13 +98,18 @@ function contentText(rendering: LabRendering, content: string | null): string | 
 }
 
 /** `byHunks` caches earlier results, because host-specific files usually change in the same way. */
-function diffLines(before: string | null, after: string | null, byHunks: Map<string, LineDiff>): LineDiff {
-  const hunks = unifiedDiff(before, after, 3)
+function diffLines(
+  before: string | null,
+  after: string | null,
+  file: DiffedFile,
+  byHunks: Map<string, LineDiff>,
+): LineDiff {
+  const hunks = unifiedDiff(before, after, 3, file)
   if (hunks === null) return { ...countChangedLines(before, after, hunks), hunks, hunksWithoutContext: null }
   return getOrCompute(byHunks, hunks, () => ({
     ...countChangedLines(before, after, hunks),
     hunks,
-    hunksWithoutContext: unifiedDiff(before, after, 0),
+    hunksWithoutContext: unifiedDiff(before, after, 0, file),
   }))
 }
 
@@ -112,19 +120,63 @@ function countChangedLines(before: string | null, after: string | null, hunks: s
   return { added: count('+'), removed: count('-') }
 }
 
+interface DiffedFile {
+  /** Some files are secret only by their name. */
+  readonly path?: string
+  /** Hides the secrets that are known from other files. */
+  readonly hideValues?: (text: string) => string
+}
+
 /**
  * Returns unified diff hunks with `context` lines of context. Null if a text is unknown or the texts are too different.
+ * Plaintext secrets are hidden after the comparison, so a line in which only a secret has changed is still listed.
  */
-export function unifiedDiff(before: string | null, after: string | null, context: number): string | null {
+export function unifiedDiff(
+  before: string | null,
+  after: string | null,
+  context: number,
+  file: DiffedFile = {},
+): string | null {
+  const hunks = findHunks(before, after, context)
+  if (before === null || after === null || hunks === null) return null
+
+  const { path, hideValues = (text) => text } = file
+  const hide = (text: string, other: string) => hideValues(hideMovedValues(hidePlaintextSecrets(text, path), other))
+  const [old, next] = [hide(before, after), hide(after, before)]
+  if (old === before && next === after) return formatHunks(hunks)
+  const [oldLines, newLines] = [old.split('\n'), next.split('\n')]
+  return formatHunks(hunks.map((hunk) => replaceLines(hunk, oldLines, newLines)))
+}
+
+type Hunk = import('diff').StructuredPatchHunk
+
+function findHunks(before: string | null, after: string | null, context: number): readonly Hunk[] | null {
   if (before === null || after === null) return null
   // A created or deleted file needs one edit per line and no search, so the limit does not apply.
   const maxEditLength = before === '' || after === '' ? Infinity : maxEdits
-  const patch = loadDiffLibrary().structuredPatch('', '', before, after, '', '', { context, maxEditLength })
-  const hunks = patch?.hunks.map(
+  return loadDiffLibrary().structuredPatch('', '', before, after, '', '', { context, maxEditLength })?.hunks ?? null
+}
+
+/** Takes each line of the hunk from the same position in other texts. */
+function replaceLines(hunk: Hunk, oldLines: readonly string[], newLines: readonly string[]): Hunk {
+  let [oldIndex, newIndex] = [hunk.oldStart - 1, hunk.newStart - 1]
+  const lines = hunk.lines.map((line) => {
+    if (line.startsWith('-')) return `-${oldLines[oldIndex++]}`
+    if (line.startsWith('+')) return `+${newLines[newIndex++]}`
+    if (!line.startsWith(' ')) return line
+    // An unchanged line may be recognised as secret in only one of the texts.
+    const [old, next] = [oldLines[oldIndex++], newLines[newIndex++]]
+    return ` ${old === line.slice(1) ? next : old}`
+  })
+  return { ...hunk, lines }
+}
+
+function formatHunks(hunks: readonly Hunk[] | null): string | null {
+  const texts = hunks?.map(
     ({ oldStart, oldLines, newStart, newLines, lines }) =>
       `@@ -${oldStart},${oldLines} +${newStart},${newLines} @@\n${lines.join('\n')}\n`,
   )
-  return hunks?.join('') ?? null
+  return texts?.join('') ?? null
 }
 
 /** Loads only the module that creates patches, and only when a file has changed. The whole library has 22 files. */

@@ -20,6 +20,8 @@ export interface LabProblemReporter extends LabProblemDisplayOptions {
   note(text: string): void
   /** If false, nothing is printed for a lab that only has warnings. */
   readonly warnings?: boolean
+  /** Hides these plaintext secrets of the lab in all further output. */
+  readonly hideValues?: ((values: readonly string[]) => void) | undefined
   /** Called with the errors, which are also printed. */
   show?(problems: readonly Problem[]): void
 }
@@ -85,6 +87,7 @@ export async function loadValidLabOrThrow(
   options: LoadOptions = {},
 ): Promise<ValidLab> {
   const { sources, definition, rendering } = await renderLabFolder(labFolder, repoRoot, renderers, options)
+  report.hideValues?.(definition.valuesToHide)
   const silent = definition.problems.length === 0 || (rendering !== null && report.warnings === false)
   if (!silent) report.note(formatLabProblems(definition, report))
   if (rendering !== null && definition.lab !== null) return { sources, lab: definition.lab, rendering, definition }

@@ -23,6 +23,13 @@ import { findUnusedDefaults, traceInheritedFindings } from './guest-defaults/def
 import { valueAtPath } from './value-at-path.ts'
 import { acceptsWarning, enforceAcceptance, type WarningAcceptance } from './accepted-warnings.ts'
 import { explainBooleanDestroy, explainReferencesToDestroyedGuests } from './guests-to-destroy.ts'
+import {
+  concealSourceText,
+  createFindingConcealer,
+  listPlaintextSecrets,
+  reportPlaintextSecrets,
+} from './plaintext-secrets.ts'
+import { listDistinctiveValues } from '../../../renderers/shared/plaintext-secrets/hide-secrets.ts'
 
 export interface LabDefinition {
   /** The title from lab.yaml, or null if it has none. */
@@ -31,6 +38,7 @@ export interface LabDefinition {
   readonly lab: Lab | null
   /** The parts of the lab that could be resolved, even if there are errors. */
   readonly draft: LabDraft
+  readonly definitionFiles: readonly DefinitionFile[]
   /** Sorted by location. If a file has very many problems, its last entry says how many were omitted. */
   readonly problems: readonly Problem[]
   /** The errors among the problems, as findings with their lab paths. */
@@ -44,6 +52,8 @@ export interface LabDefinition {
   readonly requirements: readonly LabRequirement[]
   /** What is known about the secrets without decrypting them. */
   readonly secrets: Omit<SecretsFileMetadata, 'findings'>
+  /** The plaintext secrets that can be recognised wherever they occur. */
+  readonly valuesToHide: readonly string[]
   /** Returns this definition with additional findings, such as those from rendering. */
   withFindings(findings: readonly Finding[]): LabDefinition
   /** Resolves any finding to its line and column, whether or not it is among the problems. */
@@ -83,9 +93,13 @@ export function parseAndValidateLab(
     ? [unreadable]
     : general.concat(findServiceProblems(draft, renderers, general, valueAt), warnings)
   const lab = found.some(isError) ? null : sortKeysDeep(addServiceNetworkFlowsToLab(draft.lab, renderers))
-  const locate = (finding: Finding) => toProblem(traceInheritedFindings([finding], files)[0]!, files.byPath, labPath)
+  const plaintextSecrets = listPlaintextSecrets(files)
+  const conceal = createFindingConcealer(files, plaintextSecrets)
+  const locate = (finding: Finding) =>
+    toProblem(traceInheritedFindings([finding], files)[0]!, files.byPath, labPath, conceal)
   let late: readonly Finding[] = []
-  if (lab !== null) late = findLateServiceProblems(lab, renderers)
+  if (lab !== null)
+    late = [...findLateServiceProblems(lab, renderers), ...reportPlaintextSecrets(plaintextSecrets, found)]
   else if (unreadable === null && !general.some(isError)) late = tryFindServicesOnOtherGuests(draft.lab, renderers)
   const { title = null, acceptWarnings: acceptances = [] } = readLabSettings(files.definitions)
   const isOpen = (finding: Finding) => !acceptances.some((each) => acceptsWarning(each, finding))
@@ -97,6 +111,7 @@ export function parseAndValidateLab(
       title,
       lab: reported.some(isError) ? null : lab,
       draft,
+      definitionFiles: files.definitions,
       problems: sortAndLimitProblems(traceInheritedFindings(reported.filter(isOpen), files), locate),
       warnings: reported.filter((finding) => !isError(finding)),
       acceptances,
@@ -104,6 +119,7 @@ export function parseAndValidateLab(
       files: allSources.length,
       requirements: parseLabRequirementsFile(files.definitions),
       secrets,
+      valuesToHide: listDistinctiveValues(plaintextSecrets.map(({ secret }) => secret)),
       withFindings: (more) => withFindings([...all, ...more]),
       locate,
     }
@@ -124,14 +140,19 @@ function collectTextFiles(sources: readonly LabSourceFile[]): Pick<Lab, 'files' 
   return { files: filesBelow('files/'), ...(Object.keys(asFound).length > 0 && { asFound }) }
 }
 
-function toProblem(finding: Finding, files: ReadonlyMap<string, LocatableFile>, labPath: string): Problem {
-  const { rule, severity, at, message, help } = finding
+function toProblem(
+  finding: Finding,
+  files: ReadonlyMap<string, LocatableFile>,
+  labPath: string,
+  conceal: (finding: Finding) => Finding,
+): Problem {
+  const { rule, severity, at, message, help } = conceal(finding)
   const file = files.get(at.file)
   const span = file?.span(finding) ?? spanAt(0)
   // No excerpt is shown from the secrets file, encrypted or not, or from an unexpected file, which may be a misplaced
   // secret. Nor is one shown of a URL that holds a secret.
   const isHidden = rule === 'secret-in-url' || ['secrets', 'unexpected'].includes(classifyLabFile(at.file).kind)
-  const position = textSpanToSourcePosition(file?.text ?? '', span, isHidden)
+  const position = textSpanToSourcePosition(file === undefined ? '' : concealSourceText(at.file, file), span, isHidden)
   return { severity, rule, file: labPath === '' ? at.file : `${labPath}/${at.file}`, ...position, message, help }
 }
 

@@ -63,8 +63,7 @@ const leadingContext = 40
 /**
  * Returns at most 120 characters of the line around the offset `at` (in UTF-16 units). Truncation is marked with "…".
  */
-export function sourceLineExcerpt(source: string, at: number): string {
-  const line = maskPrivateKeys(source, at)
+export function sourceLineExcerpt(line: string, at: number): string {
   const column = countCodePoints(line.slice(0, at)) + 1
   const offset = sourceExcerptStartOffset(column)
   const left = column - 1 - offset
@@ -77,17 +76,6 @@ export function sourceLineExcerpt(source: string, at: number): string {
   if (offset > 0) piece[0] = '…'
   if (tail.length > right) piece[piece.length - 1] = '…'
   return sanitizeForDisplay(piece.join(''))
-}
-
-/** Masks the values of keys such as "privateKey" near the offset, and keeps the length of the line. */
-function maskPrivateKeys(line: string, at: number): string {
-  const [start, end] = [Math.max(0, at - 4 * maxExcerptLength), at + 4 * maxExcerptLength]
-  const near = line.slice(start, end)
-  const masked = near.replaceAll(
-    /((?:private|preshared)[-_]?key["']? *[:=] *["']?)([\w+/=]+)/gi,
-    (_, key: string, value: string) => key + '*'.repeat(value.length),
-  )
-  return masked === near ? line : line.slice(0, start) + masked + line.slice(end)
 }
 
 /** A surrogate pair counts as one character. */

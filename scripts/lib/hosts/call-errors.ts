@@ -2,6 +2,7 @@
 import { UnusableHostError } from '../ssh/remote.ts'
 import { timeoutAdvice, raiseTimeoutFactor } from '../ssh/too-slow.ts'
 import { type SuggestedOptions, failed, type Failure } from '../failure.ts'
+import { hidePlaintextSecrets } from '../../../renderers/shared/plaintext-secrets/hide-secrets.ts'
 
 /** The host answered and refused the call. After any other FailureError from a call, it is unknown what the host did. */
 export class HostRefusedCallError extends UnusableHostError {
@@ -26,7 +27,9 @@ interface ScriptRefusal {
  * `purpose` completes the message "pve1 refuses to …". The exit code is 5 if a newer run has locked this run out with a
  * higher fencing number.
  */
-export function refusedCallError(host: string, purpose: string, refused: ScriptRefusal): HostRefusedCallError {
+export function refusedCallError(host: string, purpose: string, { code, text }: ScriptRefusal): HostRefusedCallError {
+  // The host quotes a command that has failed.
+  const refused = { code, text: hidePlaintextSecrets(text) }
   const isFenced = refused.code === 'fenced'
   const failure: Failure = {
     code: isFenced ? 'lease-lost' : 'host-refused',

@@ -4,6 +4,7 @@ import { unique } from '../../../renderers/shared/collections.ts'
 import { timeoutAdvice } from '../ssh/too-slow.ts'
 import { truncateOutput } from './truncate-output.ts'
 import { matchRegexWithTimeout } from './regex-timeout.ts'
+import { displayCommand, hidePlaintextSecrets } from '../../../renderers/shared/plaintext-secrets/hide-secrets.ts'
 
 export interface CommandResult {
   readonly exit: number
@@ -33,7 +34,7 @@ export function describeTimeout({ limitSeconds }: CommandResult): string {
 export function describeProbeFailure(
   probe: Probe,
   result: CommandResult,
-  command = probe.run.join(' '),
+  command = displayCommand(probe.run),
 ): string | null {
   const finding = describeFinding(probe, result)
   return finding === null ? null : `expected "${probe.title}", but ${command} ${finding}`
@@ -113,7 +114,7 @@ function extractMatches(pattern: string, output: string): string | null {
 
 function lastLine(output: string): string | null {
   const last = output.trim().split('\n').at(-1)?.trim()
-  return last === undefined || last === '' ? null : truncateOutput(last, 200)
+  return last === undefined || last === '' ? null : truncateOutput(hidePlaintextSecrets(last), 200)
 }
 
 function lastLines(output: string): string | null {

@@ -1,5 +1,7 @@
-/** Detects text that must not be stored in a repository unencrypted. */
+/** Detects text that an import must not store. This includes more than `check` reports, because a doubt costs little here. */
 import type { RunningHostFile } from '../../../renderers/renderer.ts'
+import { findPlaintextSecrets } from '../../../renderers/shared/plaintext-secrets/find-secrets.ts'
+import { findLineOfSecret } from '../../../renderers/shared/plaintext-secrets/report-secret.ts'
 
 const keywords =
   'pass(?:word|wd|phrase|code)?|pwd|psk|secret|token|bearer|authorization|credentials?|r[ow]community|client-key|(?:api|access|auth|private|preshared|wireless|wep)[_-]?key'
@@ -35,6 +37,7 @@ const uncommentedPatterns: readonly RegExp[] = [
 function findFirstLineWithSecret(text: string): number | null {
   const uncommented = text.replaceAll(/^[ \t]*[#;!](?!!).*/gm, '')
   const lines = [
+    ...findPlaintextSecrets(text).map((secret) => findLineOfSecret(text, secret)),
     ...anywherePatterns.map((pattern) => firstMatchingLine(text, pattern)),
     ...uncommentedPatterns.map((pattern) => firstMatchingLine(uncommented, pattern)),
   ]

@@ -12,6 +12,7 @@ import type { FileDiff } from '../bundle/diff.ts'
 import { limitList } from './lists.ts'
 import { quoteShellWord } from '../../../renderers/shared/quote-shell-word.ts'
 import { isCustomPart } from '../../../renderers/shared/model/part.ts'
+import { displayCommand, hideSecretsInCommand } from '../../../renderers/shared/plaintext-secrets/hide-secrets.ts'
 
 /** Keeps a number and its unit on one line. The table prints it as a space. */
 export const nonBreakingSpace = '\u00a0'
@@ -124,13 +125,15 @@ function formatActions({ acts, changes }: HostWrite): readonly string[] {
 
   // Quotes show the user where YAML has split a command.
   const isOwn = changes.some(({ part }) => isCustomPart(part))
-  return shown.map((act) => formatAction(isOwn && 'run' in act ? { run: act.run.map(quoteShellWord) } : act))
+  return shown.map((act) =>
+    formatAction(isOwn && 'run' in act ? { run: hideSecretsInCommand(act.run).map(quoteShellWord) } : act),
+  )
 }
 
 function formatAction(act: HostAction): string {
   return 'unit' in act
     ? `${act.do} ${sanitizeForDisplay(act.unit.replace(/\.service$/, ''))}`
-    : sanitizeForDisplay(act.run.join(' '))
+    : sanitizeForDisplay(displayCommand(act.run))
 }
 
 /**

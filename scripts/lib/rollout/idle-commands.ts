@@ -6,6 +6,7 @@ import { isCustomPart } from '../../../renderers/shared/model/part.ts'
 import { quoteShellWord } from '../../../renderers/shared/quote-shell-word.ts'
 import type { HostBundles, PartManifest } from '../bundle/rendering.ts'
 import type { Step } from './rollout.ts'
+import { hideSecretsInCommand } from '../../../renderers/shared/plaintext-secrets/hide-secrets.ts'
 
 export interface IdleCommand {
   readonly kind: 'action' | 'check' | 'probe'
@@ -81,5 +82,7 @@ function listTests(probes: readonly Probe[]): readonly HostAction[] {
 }
 
 function formatCommand(action: HostAction): string {
-  return ('run' in action ? action.run : ['systemctl', action.do, action.unit]).map(quoteShellWord).join(' ')
+  return ('run' in action ? hideSecretsInCommand(action.run) : ['systemctl', action.do, action.unit])
+    .map(quoteShellWord)
+    .join(' ')
 }

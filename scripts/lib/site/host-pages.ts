@@ -1,9 +1,9 @@
 /** One page per host: its location, its services, the impact of its failure, and all its files. */
-import { hostDefinitionFile, type HostAction, type Host } from '../../../renderers/renderer.ts'
+import { hostDefinitionFile, type HostAction, type Host, type Lab } from '../../../renderers/renderer.ts'
 import type { HostConfigBundle, PartManifest, Sha256 } from '../bundle/rendering.ts'
 import { formatWithPlaceholders } from '../bundle/text.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
-import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import { getOrCompute, groupByKey, unique } from '../../../renderers/shared/collections.ts'
 import type { FailureImpact } from '../analysis/analyze-failures.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import type { SiteData, SitePage } from './site-data.ts'
@@ -16,6 +16,8 @@ import { guestsOfNode, hostsGroupedByNode } from './host-order.ts'
 import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable, addressList, type HtmlRow } from './table.ts'
 import { isGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
 import { displayGuestLine } from '../../../renderers/shared/guests/display.ts'
+import { isOwnText, listValuesToHide } from '../bundle/hide-secrets.ts'
+import { createValueHider, hidePlaintextSecrets } from '../../../renderers/shared/plaintext-secrets/hide-secrets.ts'
 
 /** Lists all hosts in one table. */
 export function hostListHtmlPage({ lab, rendering }: SiteData): SitePage {
@@ -123,19 +125,50 @@ export function systemdUnitsOfPart({ files, onRemove }: PartManifest): readonly 
 }
 
 function filesSection(site: SiteData, { host, parts }: HostConfigBundle, shared: SharedFiles): Markup {
-  const { rendering } = site
   const files = parts.flatMap((part) => part.files).toSorted((a, b) => (a.path < b.path ? -1 : 1))
+  const ownFiles = new Set(
+    parts.flatMap((part) => part.files.filter((file) => isOwnText(part, file))).map(({ path }) => path),
+  )
+  const hideValues = createValueHider(listValuesToHide(site.rendering))
+  const showContent = (path: string, content: Sha256): Markup => {
+    const text = formatWithPlaceholders(site.rendering.contents[content] ?? [])
+    if (ownFiles.has(path) || listOwnTexts(site.lab).has(text.trim())) return ownFileNote
+    return (
+      sharedTextLink(host, shared.get(content)) ??
+      preformatted(displayFile(path, hideValues(hidePlaintextSecrets(text, path))))
+    )
+  }
+
   // The anchor is inside the details element, because a browser expands the element that contains a link's target.
   const shown = files.map(
     ({ path, mode, owner, own, content }) =>
       html`<details>
         <summary><code>${path}</code></summary>
         <p class="quiet" id="${path}">${mode} ${owner}${own === undefined ? '' : describeSharedFile(path)}</p>
-        ${sharedTextLink(host, shared.get(content)) ?? preformatted(displayFile(path, formatWithPlaceholders(rendering.contents[content] ?? [])))}
+        ${showContent(path, content)}
       </details>`,
   )
   return html`<h2>Files</h2>
     ${shown}`
+}
+
+/** The site may be public, and no check can tell that a user's own text has no secret. */
+const ownFileNote = html`<p>This is one of the lab's own files, so its content is not shown.</p>`
+
+const ownTextsByLab = new WeakMap<Lab, ReadonlySet<string>>()
+
+/** Other services copy files from lab/files/ too, such as a script for ACME. */
+function listOwnTexts(lab: Lab): ReadonlySet<string> {
+  return getOrCompute(
+    ownTextsByLab,
+    lab,
+    () =>
+      new Set(
+        Object.values(lab.files)
+          .map((text) => text.trim())
+          .filter((text) => text !== ''),
+      ),
+  )
 }
 
 function describeSharedFile(path: string): string {

@@ -6,6 +6,7 @@ import type { ServiceOverview } from './service-pages.ts'
 import { html } from './markup.ts'
 import { htmlTable, type HtmlRow } from './table.ts'
 import { pageLink, htmlLinkToHostFile, settingLabel } from './links.ts'
+import { findSecretsInSetting } from '../../../renderers/shared/plaintext-secrets/find-secrets.ts'
 
 export function docsSiteSearchPage({ lab }: SiteData, services: readonly ServiceOverview[]): SitePage {
   const rows = listEntries(lab, services)
@@ -27,8 +28,12 @@ function listEntries(lab: Lab, services: readonly ServiceOverview[]): readonly H
     rows.push([pageLink('network', name), 'network', [title, ...subnets, ...router, ...virtualIps].join(', ')])
   }
   for (const { name, description } of services) rows.push([pageLink('service', name), 'service', description])
-  for (const setting of listServiceConfigValues(lab))
-    if (typeof setting.value === 'string') rows.push([settingLabel(setting), 'setting', setting.value])
+  for (const setting of listServiceConfigValues(lab)) {
+    const { path, value } = setting
+    // A user's own commands are left out, as the content of their files is.
+    if (typeof value !== 'string' || path.at(-1) === 'run' || findSecretsInSetting(path, value).length > 0) continue
+    rows.push([settingLabel(setting), 'setting', value])
+  }
   const firstHosts = new Map<string, string>()
   for (const { host, part } of services.flatMap(({ parts }) => parts))
     for (const { path } of part.files) if (!firstHosts.has(path)) firstHosts.set(path, host)

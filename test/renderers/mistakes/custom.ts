@@ -111,12 +111,12 @@ export const customMistakes: readonly Mistake[] = [
     /not a normalized path/,
   ],
   [
-    'warning secret-in-file',
+    'error secret-in-file',
     [example, 'files/nodes/etc/sysctl.d/60-forwarding.conf: "password=hunter22\\n"'],
     /looks like a plaintext secret/,
   ],
   [
-    'warning secret-in-file',
+    'error secret-in-file',
     [...customFile('/etc/app.conf'), 'files/nodes/etc/app.conf: "password = x7Kq9mPz2Lw8Rt4v\\n"'],
     'secrets: [password]',
     [

@@ -24,7 +24,7 @@ test('a custom template can use a secret, and its file is readable only by its o
   assert.equal(file?.text, ['[client]\npassword=', hole, '\n'])
 })
 
-test('a plaintext secret in a custom file gets a warning that does not repeat its value', () => {
+test('a plaintext secret in a custom file gets a finding that does not repeat its value', () => {
   for (const line of ['password="new-Winter-2025"', 'API_TOKEN=abcdef123', 'db.password: hunter22']) {
     const lab = withFile('dns1/root/.my.cnf', `[client]\n${line}\n`)
     assert.equal(found(lab), ['warning secret-in-file'], line)

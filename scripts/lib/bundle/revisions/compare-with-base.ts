@@ -107,7 +107,8 @@ export async function compareLoadedLab(
 
 /** Suppresses warnings in the base revision. Its errors still end the run. */
 function baseReporter(report: LabProblemReporter): LabProblemReporter {
-  return { colour: report.colour, warnings: false, note: (text) => report.note(`in the base revision:\n${text}`) }
+  const { colour, hideValues } = report
+  return { colour, hideValues, warnings: false, note: (text) => report.note(`in the base revision:\n${text}`) }
 }
 
 /** Reads the lab with the running quorate. Returns null if the revision has no lab or the lab has errors. */

@@ -51,8 +51,8 @@ export async function loadRevisionToDeploy(
   const git = await opened.catch(() => null)
   await setImmediate()
   const labPath = relative(repoRoot, lab).split(sep).join('/')
-  const { colour, wrapColumns } = out
-  const report = { note: (text: string) => out.note(text), colour, wrapColumns, warnings: false }
+  const { colour, wrapColumns, hideValues } = out
+  const report = { note: (text: string) => out.note(text), colour, wrapColumns, hideValues, warnings: false }
   const createRender = (to: LabProblemReporter, isLenient: boolean) => (folder: string) =>
     renderLabOrThrow(folder, resolve(folder, relative(labPath, '.')), renderers, to, { isLenient })
   const place = { repoRoot, git, labPath, packageRoot: quoratePackageRoot }

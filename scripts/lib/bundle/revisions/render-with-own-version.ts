@@ -6,7 +6,7 @@ import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { cp, mkdir, mkdtemp, readFile, rename, rm, symlink } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { isAbsolute, join, normalize } from 'node:path'
+import { basename, isAbsolute, join, normalize } from 'node:path'
 import { promisify } from 'node:util'
 import { failed, FailureError } from '../../failure.ts'
 import { sha256 } from '../canonical.ts'
@@ -30,6 +30,7 @@ const run = promisify(execFile)
 const renderTimeoutMs = 120_000
 const installTimeoutMs = 600_000
 const maxOutputBytes = 256 * 1024 * 1024
+const homePrefix = 'quorate-base-'
 const useOtherBase = 'specify another base with --base REV'
 
 /**
@@ -42,7 +43,7 @@ export async function renderWithOwnVersion(request: WorktreeRenderRequest): Prom
   await provideNodeModules(request)
   const script = [request.root, request.repoRoot].map((folder) => join(folder, tool)).find(existsSync)
   if (script === undefined) throw renderError(request, `${tool} does not exist`, 'run npm ci, then try again')
-  const home = await mkdtemp(join(tmpdir(), 'quorate-base-'))
+  const home = await mkdtemp(join(tmpdir(), homePrefix))
   try {
     const env = { PATH: process.env['PATH'], HOME: home, NO_COLOR: '1' }
     const args = [script, 'render', '--json', '--lab', request.lab]
@@ -54,6 +55,11 @@ export async function renderWithOwnVersion(request: WorktreeRenderRequest): Prom
   } finally {
     await rm(home, { recursive: true, force: true })
   }
+}
+
+/** Whether `renderWithOwnVersion` has started this process. Released versions can be recognised only by this folder. */
+export function isRenderingForOtherVersion({ HOME = '' }: NodeJS.ProcessEnv): boolean {
+  return basename(HOME).startsWith(homePrefix)
 }
 
 /** Whether rendering a revision failed because its lab has errors, with any version of quorate. */

@@ -5,6 +5,7 @@ import { unique } from '../../../../renderers/shared/collections.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 import type { StepContext } from './context.ts'
 import type { StepJob } from './job.ts'
+import { displayCommand } from '../../../../renderers/shared/plaintext-secrets/hide-secrets.ts'
 
 export function reportPhase(context: StepContext, job: StepJob, phase: RolloutStepPhase, detail: string): void {
   const hosts = job.stages.map(({ host }) => host)
@@ -24,7 +25,7 @@ export function formatFileCount(job: StepJob): string {
 export function describeActions(job: StepJob): string {
   const actions = job.stages
     .flatMap(({ actions: stageActions, lockstep }) => [...(lockstep?.preActions ?? []), ...stageActions])
-    .map((action) => ('run' in action ? action.run.join(' ') : `${action.do} ${action.unit}`))
+    .map((action) => ('run' in action ? displayCommand(action.run) : `${action.do} ${action.unit}`))
   return actions.length === 0 ? 'files installed' : unique(actions).join(', ')
 }
 

@@ -23,6 +23,8 @@ import {
 import type { FileDrift } from './assess.ts'
 import { findBundleFile } from './bundle-lookup.ts'
 import type { LabFacts } from './facts.ts'
+import { createValueHider } from '../../../../renderers/shared/plaintext-secrets/hide-secrets.ts'
+import { listValuesToHide } from '../../bundle/hide-secrets.ts'
 
 export interface ManualFileEditDiff {
   readonly host: string
@@ -82,7 +84,7 @@ export async function diffManualEdits(
       const sides = narrowToManagedEntries(facts, file, addHostContents(known, file.path, contents))
       const why = file.why ?? reasonToHideDiff(file, sides, secretValues !== null)
       if (why !== null) return { ...file, from: null, hunks: null, why }
-      return { ...file, ...maskedDiff(sides, secretValues ?? []) }
+      return { ...file, ...maskedDiff(sides, secretValues ?? [], target, file.path) }
     })
   })
   return (await Promise.all(queries)).flat()
@@ -150,8 +152,14 @@ function reasonToHideDiff({ kind }: ManuallyEditedFile, sides: FileSides, canMas
   return canMask ? null : 'it differs, but is not shown because the secrets are not available to be masked'
 }
 
-function maskedDiff(sides: FileSides, values: readonly string[]): Pick<ManualFileEditDiff, 'from' | 'hunks' | 'why'> {
-  const hunks = unifiedDiff(sides.deployedText ?? sides.wantedText, sides.live?.text ?? null, 3)
+function maskedDiff(
+  sides: FileSides,
+  values: readonly string[],
+  target: LabRendering,
+  path: string,
+): Pick<ManualFileEditDiff, 'from' | 'hunks' | 'why'> {
+  const hideValues = createValueHider(listValuesToHide(target))
+  const hunks = unifiedDiff(sides.deployedText ?? sides.wantedText, sides.live?.text ?? null, 3, { path, hideValues })
   if (hunks === null)
     return { from: null, hunks, why: 'the diff is too large to show, or the deployed content is not available' }
   return { from: sides.deployedText === null ? 'wanted' : 'deployed', hunks: maskSecrets(hunks, values), why: null }

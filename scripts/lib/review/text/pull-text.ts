@@ -12,7 +12,10 @@ export interface PullDocument extends Omit<PullPlan, 'files'> {
 }
 
 export function buildPullDocument(lab: string, plan: PullPlan, applied: boolean): PullDocument {
-  const files = plan.files.map(({ path, before, after }) => ({ path, diff: unifiedDiff(before ?? '', after, 2) ?? '' }))
+  const files = plan.files.map(({ path, before, after }) => ({
+    path,
+    diff: unifiedDiff(before ?? '', after, 2, { path }) ?? '',
+  }))
   return { format: 1, lab, applied, ...plan, files }
 }
 

@@ -1,0 +1,40 @@
+/** The finding for a plaintext secret, wherever the lab has it. It never contains the value. */
+import { acceptableErrorFinding, warningFinding, type Finding } from '../model/findings.ts'
+import type { LabPath } from '../model/lab.ts'
+import type { PlaintextSecret } from './find-secrets.ts'
+
+export const plaintextSecretRule = 'secret-in-file'
+
+const descriptions = {
+  'private-key': 'has a private key, which everyone who can read the repository could use',
+  password: 'looks like a plaintext secret, which everyone who can read the repository could use',
+  default: 'has a default password, which everyone knows',
+  commented: 'looks like a plaintext secret that is commented out',
+}
+
+/** `place` is a phrase such as "line 3 of lab/files/a". `storing` says how to store the value as a secret. */
+export function plaintextSecretFinding(
+  { kind }: PlaintextSecret,
+  at: LabPath,
+  place: string,
+  storing: string,
+): Finding {
+  const message = `${place} ${descriptions[kind]}`
+  if (kind === 'commented') return warningFinding(plaintextSecretRule, at, message, 'remove the value from the comment')
+  if (kind === 'default') return warningFinding(plaintextSecretRule, at, message, storing)
+  return acceptableErrorFinding(plaintextSecretRule, at, message, storing)
+}
+
+/** Each finding reads the whole file again, so a file with very many secrets gets findings only for the first ones. */
+export function limitSecrets(secrets: readonly PlaintextSecret[]): readonly PlaintextSecret[] {
+  const counts = new Map<string, number>()
+  return secrets.filter(({ kind }) => {
+    counts.set(kind, (counts.get(kind) ?? 0) + 1)
+    return counts.get(kind)! <= 100
+  })
+}
+
+/** Counts from 1. */
+export function findLineOfSecret(text: string, { start }: PlaintextSecret): number {
+  return text.slice(0, start).split('\n').length
+}
