@@ -1,4 +1,4 @@
-import { appendFileSync, cpSync, symlinkSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createTwoFilesPatch } from 'diff'
 import { test } from 'uvu'
@@ -97,7 +97,12 @@ async function listRulesOfGeneratedLabs(): Promise<readonly string[]> {
   const unusedAcceptance = await checkEditedExample((lab) =>
     appendFileSync(join(lab, 'lab.yaml'), 'acceptWarnings: [{ rule: no-effect, subject: dns1, reason: Known }]\n'),
   )
-  return [...problems, ...unreadable, ...longPassword, ...unusedAcceptance].map(({ rule }) => rule)
+  const exampleValues = await checkEditedExample((lab) => {
+    const node = join(lab, 'nodes/pve2.yaml')
+    writeFileSync(node, readFileSync(node, 'utf8').replaceAll('203.0.113.', '198.18.0.'))
+    writeFileSync(join(lab, 'files/key.asc'), 'Replace this file with a key.\n')
+  })
+  return [...problems, ...unreadable, ...longPassword, ...unusedAcceptance, ...exampleValues].map(({ rule }) => rule)
 }
 
 function checkEditedExample(edit: (lab: string) => void): Promise<readonly Problem[]> {

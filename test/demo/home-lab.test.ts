@@ -1,5 +1,5 @@
 /** Deploys the manual's home lab to simulated hosts. */
-import { mkdtempSync } from 'node:fs'
+import { cpSync, mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -7,12 +7,15 @@ import * as assert from 'uvu/assert'
 import { removeHostFolders } from '../deployment/remove-hosts.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { quorate } from '../docs/typing.ts'
+import { createTempFolder } from '../tools/folders.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-home-'))
 test.after(() => removeHostFolders(folder))
 
 test('the home lab deploys in the demo, and a node that loses its NIC rolls back', async () => {
-  const lab = join(repositoryRoot, 'docs/examples/home')
+  // In the repository, the demo would first deploy the lab as the main branch has it.
+  const lab = join(createTempFolder(), 'lab')
+  cpSync(join(repositoryRoot, 'docs/examples/home'), lab, { recursive: true })
   const { exit, said, out } = await quorate(['demo', '--lab', lab, '--folder', folder, '--json'])
   assert.is(exit, 0, said)
   const { first, mistake } = JSON.parse(out).outcomes

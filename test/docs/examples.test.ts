@@ -11,6 +11,8 @@ import { initOptions } from './first-day.ts'
 import { documents } from './documents.ts'
 import { readPage, rentedPage, applyExample, listYamlBlocks } from './manual.ts'
 import { quorate } from './typing.ts'
+import { useOwnValues } from './own-values.ts'
+import type { Problem } from '../../scripts/lib/definition/problem.ts'
 
 const folder = createTempFolder()
 const here = process.cwd()
@@ -33,7 +35,7 @@ const wiki = (shape: Shape) => `
 # lab/services/proxmox.yaml
 storage:
   local-zfs: { zfspool: rpool/data, content: [images, rootdir] }
-  safe: { pbs: { server: backup.example.com, datastore: vms, username: lab@pbs }, content: [backup] }
+  safe: { pbs: { server: backup.my-lab.test, datastore: vms, username: lab@pbs }, content: [backup] }
 backups: { storage: safe }
 # lab/guests/wiki.yaml
 type: lxc
@@ -96,17 +98,29 @@ for (const page of pagesWithExamples)
       applyExample(block)
       for (const [, path = '', text = ''] of readPage(page).matchAll(/^```text\n# (lab\/files\/\S+)\n([^`]*)/gm)) {
         mkdirSync(dirname(path), { recursive: true })
-        writeFileSync(path, text)
+        writeFileSync(path, useOwnValues(text))
       }
+      if (shape === 'lan' && useOwnValues(block) !== block) await replacePlaceholders(block)
       const { exit, said } = await quorate(['check'])
       assert.is(exit, 0, `in the ${shape} lab:\n${block}\n${said}`)
     }
   })
 
+/** The example as it is printed has errors, but only for the values that its reader must replace. */
+async function replacePlaceholders(block: string): Promise<void> {
+  const { problems } = JSON.parse((await quorate(['check', '--json'])).out) as { problems: Problem[] }
+  const errors = problems.filter(({ severity }) => severity === 'error')
+  assert.ok(errors.length > 0, block)
+  for (const { rule, file } of errors) {
+    assert.match(rule, /^(?:placeholder|documentation-address)$/, block)
+    writeFileSync(file, useOwnValues(readFileSync(file, 'utf8')))
+  }
+}
+
 test('the tunnel in docs/operate/alerts.md leads to the address that Prometheus listens on', async () => {
   enterLab('lan')
   const [, target, server] = /^ssh -L \d+:(\S+) root@(\S+)$/m.exec(readPage('docs/operate/alerts.md')) ?? []
-  listYamlBlocks('docs/operate/alerts.md').forEach(applyExample)
+  listYamlBlocks('docs/operate/alerts.md').map(useOwnValues).forEach(applyExample)
   const out = join(folder, 'out')
   await succeed('render', '--out', out)
   assert.match(readFileSync(join(out, 'pve3/etc/default/prometheus'), 'utf8'), `--web.listen-address=${target} `)

@@ -24,6 +24,7 @@ import {
 } from './first-day.ts'
 import { firstDayTasks, listYamlBlocks, pullRequestPage, readPage } from './manual.ts'
 import { enter, quorate, type Step } from './typing.ts'
+import { useOwnValues } from './own-values.ts'
 
 const identity = { GIT_AUTHOR_NAME: 'you', GIT_AUTHOR_EMAIL: 'you@localhost' }
 const env = { ...process.env, ...identity, GIT_COMMITTER_NAME: 'you', GIT_COMMITTER_EMAIL: 'you@localhost' }
@@ -154,7 +155,7 @@ firstDay('two nodes and a quorum device become a cluster with a container', () =
 
 const tunnelSteps = impliedSteps(
   'Let the runner reach the nodes',
-  `cat >lab/services/wireguard.yaml <<'END'\n${listYamlBlocks(pullRequestPage)[0]}END`,
+  `cat >lab/services/wireguard.yaml <<'END'\n${useOwnValues(listYamlBlocks(pullRequestPage)[0]!)}END`,
   ...mergeLines,
   'quorate peer runner --out ../runner-vpn',
 )
@@ -162,7 +163,7 @@ const tunnelSteps = impliedSteps(
 firstDay('three nodes on a LAN become a cluster with a container, and a tunnel for the runner', () =>
   typeFirstDay('Three nodes', firstDaySteps('Three nodes', tunnelSteps), (read) => {
     const profile = readFileSync('../runner-vpn/pve1.conf', 'utf8')
-    assert.match(profile, 'Endpoint = home.example.com:51801')
+    assert.match(profile, 'Endpoint = home.my-lab.test:51801')
     assert.match(profile, '192.168.1.11/32, 192.168.1.12/31')
     assert.match(read('pve3', container), lanNic)
     assert.match(read('pve3', 'etc/pve/corosync.conf'), threeNodes)

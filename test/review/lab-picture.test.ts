@@ -41,8 +41,8 @@ test('a node gets no connecting line to a network that it is not in', () => {
 test('the management network is drawn first if guests are attached to it', () => {
   const { lab: home } = parseAndValidateLab(readLabSourceFiles('docs/examples/home'), 'lab', renderers)
   const lines = labAsciiDiagram(home!)
-  assert.match(lines[3]!, '══ lan 192.168.1.0/24')
-  assert.match(lines[4]!, 'wiki 192.168.1.20 (on pve1)')
+  assert.match(lines[3]!, '══ lan 192.0.2.0/24')
+  assert.match(lines[4]!, 'wiki 192.0.2.20 (on pve1)')
   assert.match(lines.join('\n'), 'homeassistant by DHCP')
 })
 

@@ -2,9 +2,9 @@ lan:
   title: LAN
   carrier: physical
   bridge: vmbr0
-  subnets: [192.168.1.0/24]
-  gateway: 192.168.1.1
-  virtual: { web: 192.168.1.10 }
+  subnets: [192.0.2.0/24]
+  gateway: 192.0.2.1
+  virtual: { web: 192.0.2.10 }
 iot:
   carrier: physical
   bridge: vmbr0

@@ -14,6 +14,7 @@ import { failed } from '../failure.ts'
 import { listRenderedGroups } from './list-groups.ts'
 import { renderLab, type LabWithRendering } from './render.ts'
 import type { LabRendering } from './rendering.ts'
+import { findExampleValues } from '../definition/rules/example-values.ts'
 
 /** The output to which problems are reported. */
 export interface LabProblemReporter extends LabProblemDisplayOptions {
@@ -63,6 +64,7 @@ export async function renderLabFolder(
   const groups = listRenderedGroups(rendering)
   const definition = parsed.withFindings([
     ...findings,
+    ...findExampleValues(lab, parsed.definitionFiles, options.isLenient === true),
     ...renderers.flatMap((renderer) => renderer.groupProblems?.(lab, groups) ?? []),
     ...renderers.flatMap((renderer) => renderer.secretConflicts?.(lab, Object.keys(parsed.secrets.sizes)) ?? []),
     ...vrrpPasswordLengthErrors(parsed.secrets.sizes, rendering.secrets),

@@ -37,6 +37,7 @@ import { keepEarlierSettings, type LabFolderPaths } from './lab-folder.ts'
 import type { GuestFact } from './import-guests.ts'
 import { addNewLabDefaults, applyNewLabSettings, createLanPredicate, type NewLabSettings } from './new-lab-settings.ts'
 import { pruneUntilValid } from './prune-lab.ts'
+import { acceptDocumentationValues } from '../definition/rules/example-values.ts'
 
 export interface ImportTarget extends LabFolderPaths {
   /** Set if `init` imports the hosts into a new repository. */
@@ -115,9 +116,10 @@ export function buildLabFromScannedHosts(
   // The lab represents the guests' configuration files by its guest files.
   const represented = new Set(guests.map(({ at }) => at.path))
   const unmanaged = hosts.flatMap((host) => listUnmanagedFiles(host, rendering, represented, plain))
+  const accepted = acceptExposedServices(draft.sources, draft.definition)
   return {
     ...draft,
-    sources: acceptExposedServices(draft.sources, draft.definition),
+    sources: acceptDocumentationValues(accepted, draft.definition, 'The imported hosts use this value.'),
     lan: merged.lan,
     files: compared.map((file) => {
       const notes = permissions.has(`${file.host}${file.path}`) ? [] : file.notes

@@ -18,6 +18,8 @@ import { hasExampleContainer } from './example-guests.ts'
 import { checksumsPath, formatChecksums } from './generated-files.ts'
 import { generateNewLabYamlFiles } from './lab-files.ts'
 import readme from './readme.njk'
+import { parseAndValidateLab } from '../definition/definition.ts'
+import { acceptDocumentationValues } from '../definition/rules/example-values.ts'
 
 /** Copied unchanged from quorate's own repository. A test compares this list with the package's contents. */
 export const bundledGitHubWorkflowPaths = [
@@ -43,7 +45,10 @@ export async function generateNewLabRepositoryFiles(
   renderers: readonly Renderer[],
   ci: LabCiSystem = 'github',
 ): Promise<Readonly<Record<string, string>>> {
-  return await generateRepositoryFiles(answers, generateNewLabYamlFiles(answers, renderers), ci)
+  const sources = Object.entries(generateNewLabYamlFiles(answers, renderers)).map(([path, text]) => ({ path, text }))
+  const definition = parseAndValidateLab(sources, 'lab', renderers, { isLenient: true })
+  const accepted = acceptDocumentationValues(sources, definition, 'This value was given to init.')
+  return await generateRepositoryFiles(answers, Object.fromEntries(accepted.map(({ path, text }) => [path, text])), ci)
 }
 
 /** Like `generateNewLabRepositoryFiles`. The paths of `files` are relative to the lab's folder. */

@@ -6,12 +6,17 @@ import { labValuesToSources } from '../../settings/lab-files.ts'
 import { withTempFolder } from '../../tools/folders.ts'
 import { recordingTerminal } from '../../tools/recording-terminal.ts'
 import { applyEdits, type Edits } from './mistake.ts'
+import { renderers } from '../../../renderers/index.ts'
+import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
+import { acceptDocumentationValues } from '../../../scripts/lib/definition/rules/example-values.ts'
 
-/** Returns the problems that `quorate check` reports. */
+/** Returns the problems that `quorate check` reports, for a lab that accepts its documentation names and addresses. */
 export function checkLab(edits: Edits): Promise<readonly Problem[]> {
   return withTempFolder(async (folder) => {
     const lab = join(folder, 'lab')
-    for (const { path, text } of labValuesToSources(applyEdits(edits))) {
+    const sources = labValuesToSources(applyEdits(edits))
+    const definition = parseAndValidateLab(sources, 'lab', renderers, { isLenient: true })
+    for (const { path, text } of acceptDocumentationValues(sources, definition, 'A test')) {
       mkdirSync(dirname(join(lab, path)), { recursive: true })
       writeFileSync(join(lab, path), text)
     }

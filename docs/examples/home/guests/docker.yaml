@@ -2,7 +2,7 @@ type: vm
 vmid: 111
 node: pve2
 memory: 8GiB
-addresses: { lan: 192.168.1.21 }
+addresses: { lan: 192.0.2.21 }
 create:
   image: local:import/debian-13-genericcloud-amd64.qcow2
   storage: local-zfs

@@ -5,6 +5,6 @@ storage:
   local: { dir: /var/lib/vz, content: [iso, vztmpl, backup, import, snippets] }
   local-zfs: { existing: zfspool, content: [images, rootdir] }
   nas:
-    nfs: { server: 192.168.1.5, export: /volume1/backups }
+    nfs: { server: 192.0.2.5, export: /volume1/backups }
     content: [backup]
 backups: { storage: nas }
