@@ -118,6 +118,7 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'proxmox/storage-option-problems.ts': ['pvesm set'],
   'proxmox/backup-jobs.ts': ['proxmox-backup-client key'],
   'config/review-accounts.ts': ['pveum passwd', 'pveum user'],
+  'effects/access-effects.ts': ['pveum user'],
   'proxmox/guests/creation-checks.ts': ['pvesm status'],
   'proxmox/storage-problem.ts': ['pvesm set', 'pvesm status'],
   'guest-needs/check-needs.ts': ['pvesm status'],
