@@ -22,7 +22,7 @@ const commitKeys = (...root: readonly unknown[]) =>
 /** The private keys are on pve2. Only a refusal of the key counts as no login. */
 async function listHostsAccepting(name: string): Promise<readonly string[]> {
   const options = ['BatchMode=yes', 'IdentitiesOnly=yes', 'StrictHostKeyChecking=no', 'UserKnownHostsFile=/dev/null']
-  const ssh = `ssh -n -F none -i /root/${name} ${options.map((option) => `-o ${option}`).join(' ')}`
+  const ssh = `ssh -n -F none -o ConnectionAttempts=10 -i /root/${name} ${options.map((option) => `-o ${option}`).join(' ')}`
   const accepting: string[] = []
   for (const [host, address] of Object.entries(addresses)) {
     const { stdout, stderr } = await nodes.run('pve2', `${ssh} root@${address} echo in`)
@@ -38,15 +38,15 @@ test('the keys that ssh-copy-id has put on a node work on the cluster and in its
   writeLab(user.lab, { ...lanLab(2), ...services })
   nodes = await bootLab(user.lab)
   await user.trust(nodes)
+  user.commit()
+  await user.quorate('deploy --apply')
+
   for (const name of ['owner', 'lost', 'friend']) {
     const generate = `ssh-keygen -q -t ed25519 -N '' -C ${name} -f /root/${name}; cat /root/${name}.pub`
     publicKeys.set(name, await nodes.sh('pve2', generate))
   }
   const copies = [...publicKeys.values()].join('\n')
   await nodes.sh('pve1', `echo '${copies}' >>/root/.ssh/authorized_keys`)
-  user.commit()
-  await user.quorate('deploy --apply')
-
   writeLab(user.lab, { 'guests/wiki.yaml': container(110), 'guests/shop.yaml': container(120) })
   commitKeys(publicKey('lost'), publicKey('friend'))
   await user.quorate('deploy --apply')
