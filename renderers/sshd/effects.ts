@@ -4,11 +4,13 @@ import { getOwn, groupByKey, unique, unlessEmpty } from '../shared/collections.t
 import { findLoginUser } from '../shared/model/login-user.ts'
 import {
   describeSshKey,
+  hasSshKey,
   identifySshKey,
   listFormerSshKeys,
   listSshKeyLogins,
   subtractSshKeys,
   type SshKeyHost,
+  type SshKeyLogin,
 } from '../shared/ssh-keys.ts'
 import { inflect, joinWithAnd } from '../shared/words.ts'
 import { sshdSettingsByHost, type SshdSettings } from './settings.ts'
@@ -71,11 +73,15 @@ function describeRevocations(after: Lab, old: SettingsByHost, next: SettingsByHo
   const listed = Object.entries(old).map(([host, { keys }]) => [host, keys] as const)
   for (const former of listFormerSshKeys(listed, hosts)) {
     const { user, key } = former
-    const inherited = listSshKeyLogins(former, hosts).filter((each) => each.isInherited && each.state === 'revoked')
-    const heirs = inherited.map(({ host }) => host)
+    const inherited = listSshKeyLogins(former, hosts).filter(({ isInherited }) => isInherited)
+    const describeCopies = (state: SshKeyLogin['state'], outcome: string) => {
+      const heirs = inherited.filter((login) => login.state === state).map(({ host }) => host)
+      return heirs.length === 0 ? '' : ` Inherited copies on ${formatHosts(after, heirs)} ${outcome}.`
+    }
     const lost = `${user} may no longer log in to ${formatHosts(after, former.hosts)} with the key ${describeSshKey(key)}.`
-    const copies = heirs.length === 0 ? '' : ` Inherited copies on ${formatHosts(after, heirs)} are removed too.`
-    effects.push(revoked(user, lost + copies))
+    const isOnNode = [...hosts.values()].some(({ kind, keys }) => kind === 'node' && hasSshKey(getOwn(keys, user), key))
+    const staying = isOnNode ? '' : describeCopies('unlisted', 'stay until the key leaves the lab')
+    effects.push(revoked(user, lost + describeCopies('revoked', 'are removed too') + staying))
   }
   return effects
 }

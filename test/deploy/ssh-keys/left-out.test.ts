@@ -65,6 +65,15 @@ test('the run and status name each host that was left out once, until it has the
   assert.equal(listHostsAccepting(bench, ben), [])
 })
 
+test('the report names a key only for the hosts that lose it', async ({ bench }) => {
+  const lab = renderKeyLab(forRoot(['nodes', 'wiki'], anna, { key: dora, hosts: ['nodes'] }))
+  const { operations } = await expectSuccess(bench.deployOnce(lab, { apply: false }))
+  assert.match(
+    JSON.stringify(operations),
+    /key carl on pve1, pve2, shop, wiki; remove copies of the SSH key dora on wiki"/,
+  )
+})
+
 test('a stopped guest that has files is named once', async ({ bench }) => {
   const lab = render(dora)
   await runPct(bench, 'stop', '110')

@@ -62,6 +62,23 @@ test('a key that leaves the lab also leaves the hosts that have it from a node',
   ])
 })
 
+test('a key that only a guest keeps is not said to leave the hosts that have inherited it', () => {
+  assert.equal(compare(forRoot(['nodes', 'wiki'], anna), forRoot(['wiki'], anna)), [
+    'notice: root may no longer log in to the nodes pve1 and pve2 with the key anna. Inherited copies on the guest shop stay until the key leaves the lab.',
+  ])
+})
+
+test('a long list of hosts is shortened only if it has every guest', () => {
+  const names = Array.from({ length: 10 }, (_, index) => `box${index}`)
+  const guests = Object.fromEntries(
+    names.map((name, index) => [`guests/${name}.yaml`, formatContainer(130 + index, 'pve1', '')]),
+  )
+  const grant = (hosts: readonly string[]) =>
+    review(buildLab(null, guests), buildLab(forRoot(hosts, sam), guests)).join()
+  assert.match(grant(['guests']), 'to all 12 guests with')
+  assert.match(grant(names), `to the guests ${names.slice(0, -1).join(', ')} and box9 with`)
+})
+
 test('a key is the same with another comment, and another one with the same comment', () => {
   assert.equal(compare(forRoot(['wiki'], anna), forRoot(['wiki'], publicKeyOf('anna', 'laptop'))), [])
   assert.is(compare(forRoot(['wiki'], anna), forRoot(['wiki'], publicKeyOf('other', 'anna'))).length, 2)

@@ -3,7 +3,7 @@
  * revert. That happens after the last step, so a rollback finds every copy in its place.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { unique } from '../../../../renderers/shared/collections.ts'
+import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { describeSshKey, hasSshKey } from '../../../../renderers/shared/ssh-keys.ts'
 import { inflect, joinWithAnd } from '../../../../renderers/shared/words.ts'
 import { readListedSshKeys } from '../../bundle/listed-ssh-keys.ts'
@@ -117,21 +117,27 @@ function planRecord(facts: LabFacts, assessment: SshKeyAssessment): readonly Dep
 }
 
 const listRestored = ({ restore }: HostEdits): readonly KeyLine[] => restore.flatMap(({ to }) => to ?? [])
-const hasEdits = (edits: HostEdits): boolean => edits.remove.length + listRestored(edits).length + edits.add.length > 0
+const lineSelectors = [({ remove }: HostEdits) => remove, listRestored, ({ add }: HostEdits) => add]
+const hasEdits = (edits: HostEdits): boolean => lineSelectors.some((selectLines) => selectLines(edits).length > 0)
 
 function describeEdits(all: readonly HostEdits[], verbs: readonly [string, string, string]): string {
   // A copy may have another comment than the key in the lab.
   const listed = unique(all.flatMap(({ logins }) => logins.map(({ key }) => key)))
   const nameKey = ({ line }: KeyLine) => describeSshKey(listed.find((key) => hasSshKey([line], key)) ?? toText(line))
-  const clauses = [(edits: HostEdits) => edits.remove, listRestored, (edits: HostEdits) => edits.add].map(
-    (selectLines, index) => {
-      const hosts = all.filter((edits) => selectLines(edits).length > 0).map(({ survey }) => survey.host.name)
-      const keys = unique(all.flatMap(selectLines).map(nameKey))
-      const copies = `copies of the SSH ${inflect(keys, 'key')} ${joinWithAnd(keys)}`
-      return hosts.length === 0 ? '' : `${verbs[index]} ${copies} on ${abbreviateHostList(hosts)}`
-    },
-  )
-  return clauses.filter(Boolean).join('; ')
+
+  const clauses: string[] = []
+  for (const [index, selectLines] of lineSelectors.entries()) {
+    const listHosts = (key: string) =>
+      all
+        .filter((edits) => selectLines(edits).some((line) => nameKey(line) === key))
+        .map(({ survey }) => survey.host.name)
+    const keys = unique(all.flatMap(selectLines).map(nameKey))
+    for (const same of groupByKey(keys, (key) => listHosts(key).join()).values()) {
+      const copies = `copies of the SSH ${inflect(same, 'key')} ${joinWithAnd(same)}`
+      clauses.push(`${verbs[index]} ${copies} on ${abbreviateHostList(listHosts(same[0]!))}`)
+    }
+  }
+  return clauses.join('; ')
 }
 
 function defineRemoval(assessment: SshKeyAssessment, planned: readonly HostEdits[]): DeployOperation {
