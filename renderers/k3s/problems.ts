@@ -15,7 +15,7 @@ import { firstIpInNetwork } from '../shared/network/attachments.ts'
 import { selectHostsInOrder, checkSeparateNodes } from '../shared/service-members.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { k3sAgentTokenSecretId } from './parts.ts'
-import { k3sRanges } from './settings.ts'
+import { findFlannelInterface, k3sRanges, needsFlannelInterface } from './settings.ts'
 import type { K3sService } from './schema.ts'
 
 /** Finds problems that would only show when k3s runs or when a node fails. */
@@ -28,6 +28,7 @@ export function validateK3sService(lab: Lab): readonly Finding[] {
     report.add(unknownHostErrors(lab, service.servers, report.at('servers').location))
     report.add(unknownHostErrors(lab, service.agents ?? [], report.at('agents').location))
     checkAddresses(report, lab, service, [...servers, ...agents])
+    checkPodNetwork(report.at('network'), lab, service, [...servers, ...agents])
     checkAgents(report.at('agents'), service, servers, agents)
     checkServerPlacement(report.at('servers'), service, servers)
     for (const key of ['pods', 'services'] as const)
@@ -53,6 +54,18 @@ function checkAddresses(report: Reporter, lab: Lab, { network: name, api }: K3sS
     const help = formatDidYouMean(api, Object.keys(network.virtual ?? {}), 'name under "virtual:" in networks.yaml')
     report.at('api').error('unknown-virtual-address', `network "${name}" has no virtual IP "${api}"`, help)
   }
+}
+
+function checkPodNetwork(report: Reporter, lab: Lab, service: K3sService, hosts: readonly Host[]): void {
+  const members = hosts.filter((host) => firstIpInNetwork(host, service.network) !== null)
+  const stray = members.find(
+    (host) =>
+      needsFlannelInterface(host, service) && findFlannelInterface(lab, host, service).flannelInterface === undefined,
+  )
+  if (stray === undefined || new Set(members).size < 2) return
+  const message = `${stray.name} reaches "${service.network}" over several interfaces, but flannel uses only one, so pods would talk over that of the default route`
+  const help = 'choose a network with a switch, or name the interface for pods with "podInterface"'
+  report.acceptableError('k3s-pods-in-other-network', message, help)
 }
 
 function checkAgents(report: Reporter, service: K3sService, servers: readonly Host[], agents: readonly Host[]): void {

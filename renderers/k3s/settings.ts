@@ -87,17 +87,21 @@ export function k3sSettingsByHost(lab: Lab): PerHost<K3sSettings> {
   return byHost
 }
 
-/** flannel binds to one interface, so it cannot use a mesh or a routed network. */
-function findFlannelInterface(lab: Lab, host: Host, service: K3sService): Pick<K3sSettings, 'flannelInterface'> {
-  const { network, podInterface } = service
+/** Whether flannel, left to itself, may take an interface outside the network of k3s. */
+export function needsFlannelInterface(host: Host, { network, podInterface }: K3sService): boolean {
   const attachments = Object.values(host.addresses)
   const routed = attachments.filter(
     ({ gateways, byDhcp }) => byDhcp === true || gateways.some((ip) => !ip.includes(':')),
   )
   const hasDefaultRoute = (routed.length > 0 ? routed : attachments).every((each) => each.network === network)
-  if (podInterface !== undefined || hasDefaultRoute) return {}
+  return podInterface === undefined && !hasDefaultRoute
+}
+
+/** flannel binds to one interface, so it cannot use a mesh or a routed network. */
+export function findFlannelInterface(lab: Lab, host: Host, service: K3sService): Pick<K3sSettings, 'flannelInterface'> {
+  if (!needsFlannelInterface(host, service)) return {}
   if (host.kind === 'guest') return { flannelInterface: {} }
-  const [name = null, ...others] = listArrivalInterfaces(lab, host, network)
+  const [name = null, ...others] = listArrivalInterfaces(lab, host, service.network)
   return name === null || others.length > 0 ? {} : { flannelInterface: { name } }
 }
 

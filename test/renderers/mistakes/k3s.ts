@@ -1,9 +1,14 @@
 import { patchWebGuest } from '../small-lab-patches.ts'
 import { trinity } from './labs.ts'
 import type { Mistake } from './mistake.ts'
-import { guest, k3s } from './patches.ts'
+import { guest, k3s, network, node } from './patches.ts'
 
 const k3sCluster = k3s('network: lan, servers: [n1]')
+const k3sInMesh = [
+  network('mesh', 'carrier: physical, subnets: [10.15.0.0/24]'),
+  ...[1, 2, 3].map((id) => node(`n${id}`, `addresses: { mesh: { port: en5, address: 10.15.0.${id}/32 } }`)),
+  k3s('network: mesh, servers: [nodes]'),
+]
 
 export const k3sMistakes: readonly Mistake[] = [
   ['warning even-servers', [trinity, k3s('servers: [k1, k2]')], /servers \(2\), .* only 0/],
@@ -36,6 +41,7 @@ export const k3sMistakes: readonly Mistake[] = [
     'type: vm  with an "image"',
     patchWebGuest('type: vm, create: { image: local:import/debian.qcow2 }'),
   ],
+  ['error k3s-pods-in-other-network', k3sInMesh, 'podInterface', k3s('podInterface: eno1'), k3s('network: lan')],
   ['error k3s-range', [trinity, k3s('pods: 10.420.0.0/16')], /10\.420\.0\.0\/16 is not a valid address range/],
   ['error k3s-range-taken', [trinity, k3s('pods: 10.0.0.0/8')], /overlaps network "apps"/],
   ['error k3s-range-taken', [trinity, k3s('services: 10.42.128.0/20')], /overlaps the range for pods/],
