@@ -1072,10 +1072,9 @@ const tested: GuardTable['tested'] = {
     ['updateCopies: reworded', "has become a person's last key during the run"],
     ['updateCopies: task-failed', 'the key is back in the shared file'],
     ['verifyRemoval', 'the key is back in the shared file'],
-    ['parseSshKeyRecord: what, error', 'a damaged record is not taken for an empty one'],
-    ['parseSshKeyRecord: what, undefined', 'a damaged record is not taken for an empty one'],
+    ['parseSshKeyRecord', 'a damaged record is not taken for an empty one'],
   ],
-  'ssh/key-files': [
+  'hosts/key-files': [
     ['readKeyFiles', 'a list of key files that breaks off'],
   ],
   'engine/last-key': [

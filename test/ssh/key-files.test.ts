@@ -138,10 +138,5 @@ test('the shared file is not taken for empty while /etc/pve is not mounted', asy
   assert.match((await expectFailure(readKeyFiles(shell, ['root']))).message, '/etc/pve')
 })
 
-test('a list of key files that breaks off is not taken for the whole list', async () => {
-  const run = () => Promise.resolve({ exit: 0, stdout: 'account root\n', stderr: '' })
-  assert.match((await expectFailure(readKeyFiles({ host: 'box', run }, ['root']))).message, 'truncated')
-})
-
 test.after(() => sandbox.close())
 test.run()

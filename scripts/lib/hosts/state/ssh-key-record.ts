@@ -49,14 +49,15 @@ function parseSshKeyRecord(host: string, json: string): SshKeyRecord {
   const what = 'its /var/lib/quorate/ssh-keys.json is corrupt, or was written by a newer version of quorate'
   const next = `deploy with the newer version, or remove that file on ${host}; quorate then takes the revoked SSH keys from the other hosts' records`
   let value: unknown
+  let cause: unknown
   try {
     value = JSON.parse(json)
   } catch (error) {
-    throw malformedReplyError(host, what, error, next)
+    cause = error
   }
   const keys = isRecord(value) && value['format'] === 1 ? value['keys'] : null
   if (Array.isArray(keys) && keys.every(isRecordedKey)) return value as SshKeyRecord
-  throw malformedReplyError(host, what, undefined, next)
+  throw malformedReplyError(host, what, cause, next)
 }
 
 function isRecordedKey(value: unknown): boolean {
