@@ -1,4 +1,5 @@
 /** Decodes the records of a reply into named fields. A missing or malformed record is an error. */
+import { hidePlaintextSecrets } from '../../../../renderers/shared/plaintext-secrets/hide-secrets.ts'
 import { malformedReplyError } from '../call-errors.ts'
 import type { TabSeparatedFields } from '../script-call.ts'
 import { mapValues } from '../../../../renderers/shared/collections.ts'
@@ -111,6 +112,12 @@ export const base64BytesField: FieldDecoder<Buffer> = (field) => {
 
 /** UTF-8 in base64. */
 export const base64TextField: FieldDecoder<string> = (field) => base64BytesField(field)?.toString()
+
+/** A text that may quote one of the lab's commands and its output. */
+export const problemField: FieldDecoder<string> = (field) => {
+  const text = base64TextField(field)
+  return text === undefined ? undefined : hidePlaintextSecrets(text)
+}
 
 export function enumField<const T extends string>(...values: readonly T[]): FieldDecoder<T> {
   return (field) => values.find((value) => value === field)

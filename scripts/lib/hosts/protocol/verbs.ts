@@ -11,6 +11,7 @@ import {
   exitCodeField,
   integerField,
   base64TextField,
+  problemField,
   nonEmptyField,
   sha256Field,
   optionalLastField,
@@ -155,7 +156,7 @@ const hostStatus = {
   }),
   trouble: repeatedRecord({
     generation: nonEmptyField,
-    problem: base64TextField,
+    problem: problemField,
     next: enumField('again', 'given-up'),
   }),
   free: requiredRecord({ kib: integerField }),
@@ -279,7 +280,7 @@ export const hostScriptVerbs = {
       off: repeatedRecord({ vmid: integerField }),
       waits: pendingChanges,
       skipped: repeatedRecord({ index: integerField }),
-      tolerated: repeatedRecord({ index: integerField, problem: base64TextField }),
+      tolerated: repeatedRecord({ index: integerField, problem: problemField }),
     }),
     purpose: 'activate',
   },
@@ -290,14 +291,14 @@ export const hostScriptVerbs = {
   revert: fenced({
     reverted: optionalRecord({ by: enumField('deployer', 'already') }),
     stuck: optionalRecord({
-      problem: base64TextField,
+      problem: problemField,
       on: enumField('files', 'units', 'state'),
       retrySeconds: integerField,
     }),
     // A full disk may have cut the journal's line off before the path.
     left: repeatedRecord({ path: anyTextField }),
     lost: repeatedRecord({ path: anyTextField }),
-    unrestored: repeatedRecord({ age: enumField('new', 'old'), problem: base64TextField }),
+    unrestored: repeatedRecord({ age: enumField('new', 'old'), problem: problemField }),
   }),
 
   // quorate's own state
