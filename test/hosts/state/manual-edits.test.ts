@@ -280,7 +280,9 @@ test('--override is refused for an unmanaged file, and the advice is --adopt', a
 })
 
 deployedTest('a file that is removed from the lab is saved in its generation', async ({ bench }) => {
-  await expectSuccess(bench.deploy(gone))
+  // A node that leaves the lab loses its generations, so n3 stays.
+  const { leaves: _, ...emptied } = gone.hosts['n3']!
+  await expectSuccess(bench.deploy({ ...gone, hosts: { ...gone.hosts, n3: emptied } }))
   assert.not.ok(existsSync(hostFilePath(bench, 'n3')))
   const generations = hostFilePath(bench, 'n3', '/var/lib/quorate/generations')
   const old = readdirSync(generations).map((name) => join(generations, name, 'old/0'))
