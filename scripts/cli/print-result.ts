@@ -31,6 +31,11 @@ export function printJsonLine(terminal: TerminalOutput, document: object): void 
   terminal.out(`${JSON.stringify(document, hideCommandSecrets)}\n`)
 }
 
+/** For a document that another version of quorate acts on, and that must therefore keep the secrets in its commands. */
+export function printExactJsonLine(terminal: TerminalOutput, document: object): void {
+  terminal.out(`${JSON.stringify(document)}\n`)
+}
+
 /** For a deployment within another command, whose standard output is reserved for its own result. */
 export function redirectToStderr(terminal: TerminalOutput): TerminalOutput {
   return { ...terminal, out: (text) => terminal.note(text) }

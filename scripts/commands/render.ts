@@ -6,7 +6,7 @@ import { writeHostBundlesToFolder } from '../lib/bundle/write-bundles.ts'
 import { failed, type ExitCode } from '../lib/failure.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
-import { printJsonLine } from '../cli/print-result.ts'
+import { printExactJsonLine, printJsonLine } from '../cli/print-result.ts'
 import { loadLab } from '../cli/load-lab.ts'
 import { hideSecretsInRendering } from '../lib/bundle/hide-secrets.ts'
 import { isRenderingForOtherVersion } from '../lib/bundle/revisions/render-with-own-version.ts'
@@ -41,6 +41,6 @@ export async function runRenderCommand(options: RenderCommandOptions, terminal: 
 async function printExactRendering(lab: string, terminal: TerminalOutput): Promise<ExitCode> {
   const report = { colour: false, note: (text: string) => terminal.note(text) }
   const { rendering } = await loadLab(lab, report, { isLenient: true })
-  terminal.out(`${JSON.stringify(sortKeysDeep(rendering))}\n`)
+  printExactJsonLine(terminal, sortKeysDeep(rendering))
   return 0
 }
