@@ -43,6 +43,10 @@ app --api-token § --verbose
 command: ["redis-server", "--requirepass", "§"]
 test: ["CMD", "mysqladmin", "ping", "-p§"]
 mysqldump -u root -p§ db
+mysql --password=§ shop
+htpasswd -cb /etc/nginx/users anna §
+htpasswd -nbB anna §
+  set $api_password "§";
 sshpass -p '§' ssh host
 redis-cli -a § ping
 curl -fsS -u admin:§ https://a.test
@@ -76,6 +80,10 @@ password: >-\n  §
   - --password\n  - §`
 
 const harmless = String.raw`
+psql -U app --password shop
+mysql -u root --password shop
+htpasswd -c /etc/nginx/users anna
+git clone https://continuous-integration-user@git.home.test/lab.git
 PASSWORD=${'$'}{PASSWORD}
 PASSWORD="$PASSWORD"
 - DB_PASSWORD=${'$'}{DB_PASSWORD:?set it in .env}
@@ -177,6 +185,11 @@ test('the whole value is found, whatever characters it has', () => {
     for (const row of ['PASSWORD=§', '  - PASSWORD=§', 'password = §', 'app --password "§"', '{"password": "§"}'])
       assert.equal(describe(`${row.replace('§', () => value)}\n`), [`password ${value}`], row)
   assert.equal(describe('amqp://app:p@ss4word@queue/'), ['password p@ss4word'])
+})
+
+test('a token in place of the user in a URL is found', () => {
+  const token = `7${randomBytes(19).toString('hex')}`
+  assert.equal(describe(`git clone https://${token}@git.home.test/lab.git`), [`password ${token}`])
 })
 
 test('every secret of a text is found, and defaults and comments are told apart', () => {

@@ -154,6 +154,9 @@ function optionOf(programs: string, option: string): RegExp {
   return new RegExp(String.raw`\b(?:${programs})(?=["',\s])[^\n|;&]{0,300}?(?<=[\s"'])${option}`, 'g')
 }
 
+/** Their --password asks for one, so the next word is the name of a database. */
+const promptingClient = String.raw`\b(?:psql|pg_dump|pg_restore|mysql|mysqldump|mariadb|mariadb-dump)[ \t][^\n|;&]{0,300}`
+
 /**
  * Each pattern ends where the value starts. If it has the group "name", that name decides whether the value is secret.
  * The value is quoted, or ends at the second pattern.
@@ -163,8 +166,15 @@ const valuePatterns: readonly (readonly [start: RegExp, end?: RegExp])[] = [
   // A password in base64 may have a slash. Go's MySQL driver writes no scheme.
   [/:\/\/[\w.-]{1,100}:(?=(?!\d+\/)[\w+]{0,100}\/[\w+/=]{0,100}@\w)/g, /@/],
   [/[\s="'][\w.-]{1,100}:(?=[^\s"'/]{1,200}@(?:tcp|unix)?\()/g, /@(?:tcp|unix)?\(/],
+  // Git hosts take a token in place of the user.
+  [/\bhttps?:\/\/(?=(?=[\w-]{0,200}\d)[\w-]{20,200}@\w)/g, /@/],
   // Options.
-  [new RegExp(String.raw`(?<![\w-])--(?!secret\b)(?<name>[\w.-]{2,60})${gap}(?!["']?[-<>|&\\])`, 'g')],
+  [
+    new RegExp(
+      String.raw`(?<![\w-])--(?!secret\b)(?!password(?<=${promptingClient}))(?<name>[\w.-]{2,60})${gap}(?!["']?[-<>|&\\])`,
+      'g',
+    ),
+  ],
   [optionOf(String.raw`(?:mysql|mariadb)[\w-]*`, '-p(?![\\s,]|["\'][,\\]])')],
   [optionOf('sshpass', `(?<=sshpass["',\\s]{1,4})-p(?:${gap})?`)],
   [optionOf(`mongo\\w*|(?:docker|podman|helm)${gap}["']?login`, `-p${gap}`)],
@@ -173,6 +183,7 @@ const valuePatterns: readonly (readonly [start: RegExp, end?: RegExp])[] = [
   [optionOf('ipmitool|mosquitto_[ps]ub', `-P${gap}`)],
   [optionOf('openssl', `-pass(?:in|out)?${gap}["']?pass:`)],
   [optionOf('smbclient|rpcclient', String.raw`-U ?["']?[^\s%]{1,100}%`)],
+  [optionOf('htpasswd', String.raw`-(?=[a-zA-Z]*b)(?:[a-mo-zA-Z]+ +[^\s-]\S*|[a-zA-Z]*n[a-zA-Z]*) +[^\s-]\S* +`)],
   [optionOf('curl', String.raw`(?:-[a-zA-Z]*u|--user)(?:=|${gap})?["']?[^\s:"']+:`)],
   [/\becho +["']?[\w.-]+:(?=[^\n|]{1,200}\| *(?:sudo +)?chpasswd(?! +-e))/g, /["']? *\|/],
   [/\bAuthorization["']?[:=]? *["']?(?:Bearer|Basic|Token) +/gi],
@@ -182,6 +193,7 @@ const valuePatterns: readonly (readonly [start: RegExp, end?: RegExp])[] = [
   ],
   [/\b(?:login[ \t]+\S+[ \t]+password|insecure-password)[ \t]+/g],
   [/^[ \t]*MONITOR(?:[ \t]+\S+){3}[ \t]+(?=\S+[ \t]+(?:primary|secondary|master|slave)\b)/gm],
+  [/^[ \t]*set +\$(?<name>\w+) +/gm],
   [/\bNEO4J_AUTH["']?[=:] *["']?neo4j\//g],
   [/\bstats[ \t]+auth[ \t]+[^\s:]+:/g],
   [/\b(?:IDENTIFIED(?: +WITH +\w+)? +BY|(?:USER|ROLE) [^\n;]{1,100}? PASSWORD) +(?=')/gi],
