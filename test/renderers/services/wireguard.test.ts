@@ -47,7 +47,16 @@ test('a node behind NAT has no endpoint, and an IPv6-only node gets an IPv6 endp
   ]
   const endpoints = async (host: string, edits: readonly LabEdit[]) =>
     (await textOf(host, '/etc/wireguard/fast.conf', ...edits)).match(/(?<=Endpoint = ).*/g)
-  const hidden = third('192.168.1.13/24', '192.168.1.1')
+  // With one real address, the lab is no longer an example.
+  const accepted = ['pve1', 'pve2', 'dnsmasq'].map((subject) => ({
+    rule: 'documentation-address',
+    subject,
+    reason: 'test',
+  }))
+  const hidden: readonly LabEdit[] = [
+    ...third('192.168.1.13/24', '192.168.1.1'),
+    ['lab.yaml', 'management:', `acceptWarnings: ${JSON.stringify(accepted)}\nmanagement:`],
+  ]
   assert.equal(await endpoints('pve1', hidden), ['203.0.113.12:51820'])
   assert.equal(await endpoints('pve3', hidden), ['198.51.100.11:51820', '203.0.113.12:51820'])
   assert.equal(await endpoints('pve1', third('2001:db8:3::13/64', '2001:db8:3::1')), [
