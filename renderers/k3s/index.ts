@@ -22,6 +22,7 @@ import { unitActiveProbe } from '../shared/units/systemd.ts'
 import { defineProbe } from '../shared/model/defaults.ts'
 import { unique } from '../shared/collections.ts'
 import { selectHostsInOrder, definePool, defineMember } from '../shared/service-members.ts'
+import { describeTokenChanges } from './effects.ts'
 import { k3sAgentTokenSecretId, k3sMemberId, k3sParts, k3sTokenSecretId } from './parts.ts'
 import { validateK3sService } from './problems.ts'
 import { k3sBinaryUpgradeSpec } from './upgrade.ts'
@@ -39,6 +40,7 @@ export const k3s: Renderer<K3sSettings> = {
   flows: k3sNetworkFlows,
   unauthenticatedListeners: listVxlanListeners,
   settings: k3sSettingsByHost,
+  effects: describeTokenChanges,
   parts: k3sParts,
   secretRecipes: () => ({ [k3sTokenSecretId]: { type: 'token' }, [k3sAgentTokenSecretId]: { type: 'token' } }),
   groups: k3sAvailabilityGroups,

@@ -243,4 +243,14 @@ test('only the members whose interface changes restart, after their start hook, 
   assert.match(JSON.stringify(waves.at(-1)), 'flannel changes its interface on w1: pods may not reach')
 })
 
+test('the review warns of each agent that gains or loses the server token', () => {
+  const [limited, full] = [true, false].map((value) => withLabValue(trinity, own('agentToken'), value))
+  const describe = (before: Lab, after: Lab) =>
+    k3s.effects!(before, after).map(({ severity, action, subject }) => `${severity}: ${action} ${subject}`)
+
+  assert.equal(describe(limited!, full!), ['notice: Gives the k3s server token to w1'])
+  assert.equal(describe(full!, limited!), ['notice: Takes the k3s server token from w1'])
+  assert.equal(describe(full!, full!), [])
+})
+
 test.run()
