@@ -43,7 +43,7 @@ test('a WireGuard peer, also if a host gets or loses a tag that it can reach', (
   const laptop = { publicKey: generateDeviceKeys().publicKey, reach: ['web'] }
   const tagged = { [wiki]: { tags: ['web'] } }
   const peers = { 'services/wireguard.yaml': { peers: { laptop } } }
-  assert.match(review(peers, tagged), '⚠️ laptop can reach web, which has wiki.')
+  assert.match(review(peers, tagged), '⚠️ laptop can reach web (wiki).')
 
   const moved = review({ [wiki]: { tags: null }, [docker]: { tags: ['web'] } }, { ...tagged, ...peers })
   assert.match(moved, '⚠️ laptop can reach docker.')

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, setDifference, type ClientProfile, type Lab, type LabEffect } from '../../renderer.ts'
 import { unique } from '../../shared/collections.ts'
+import { joinWithAnd } from '../../shared/words.ts'
 import {
   resolveRemoteAccess,
   listHostAddresses,
@@ -47,7 +48,7 @@ export function describePeerChanges(before: Lab, after: Lab): readonly LabEffect
 /** One target of a peer's "reach". */
 interface Reach {
   readonly target: string
-  /** Such as " (tcp 22)". Empty for all ports. */
+  /** Such as " on tcp 22". Empty for all ports. */
   readonly ports: string
   /** The lab's hosts that have an address in the target. */
   readonly hosts: readonly string[]
@@ -75,7 +76,7 @@ function describeDifference(one: readonly Reach[], other: readonly Reach[], othe
     const same = other.find((each) => each.target === target && each.ports === ports)
     if (same === undefined) {
       const members = setDifference(hosts, [target])
-      return [`${target}${ports}${members.length === 0 ? '' : `, which has ${members.join(', ')}`}`]
+      return [`${target}${members.length === 0 ? '' : ` (${members.join(', ')})`}${ports}`]
     }
     const moved = setDifference(hosts, same.hosts).filter((host) => Object.hasOwn(otherLab.hosts, host))
     return moved.length === 0 ? [] : [`${moved.join(', ')}${ports}`]
@@ -88,7 +89,7 @@ function describePorts(ports: PeerPorts | null): string {
   const labels = (['tcp', 'udp'] as const).flatMap((protocol) =>
     ports[protocol].map((port) => `${protocol} ${[port].flat().join('–')}`),
   )
-  return ` (${labels.join(', ')})`
+  return ` on ${joinWithAnd(labels)}`
 }
 
 /** For `Renderer.revokedAccess`. A node's settings have only the rules, so they cannot name a lost target. */

@@ -127,7 +127,7 @@ test('a review says who gains and loses access', async () => {
   const { lab: after } = await demoWith(laptop('[{ to: [dns2], tcp: [443] }]'))
   assert.equal(
     wireguard.effects!(before, after).map(({ detail }) => detail),
-    ['laptop can reach dns2 (tcp 443).', 'laptop loses its access to dns1, including open connections.'],
+    ['laptop can reach dns2 on tcp 443.', 'laptop loses its access to dns1, including open connections.'],
   )
   const reach = formatNetworkReachabilityDiff(diffAllowedTraffic(before, after, renderers))
   assert.match(reach, 'opens peer laptop, pve1, pve2, pve3 → dns2 tcp 443\n')
