@@ -84,8 +84,9 @@ function findByFileName(text: string, path: string): readonly Candidate[] {
   const name = fileName.replace(/\.txt$/, '')
   const isKeyFile = /(?:\.key|private[_-]?key)$/i.test(name) && !/pub/i.test(name)
   if (isKeyFile) return findValues(/^\s*(\S{16,})\s*$/dg, 'private_key')
+  // "password=" is a setting without its value, and other words that end so are in base64.
   return classifySettingName(name) === 'password' || /(?:^|[._-])(?:token|secret|api_?key)$/i.test(name)
-    ? findValues(/^\s*([^\s:=]+=*)\s*$/dg, name)
+    ? findValues(/^\s*(?!password=)([^\s:=]+=*)\s*$/dg, name)
     : []
 }
 

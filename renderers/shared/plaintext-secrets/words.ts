@@ -44,6 +44,8 @@ const references = [
   /^[A-Z][A-Z_]*_(?:PASSWORD|PASS|SECRET|TOKEN|KEY)$/,
   // Hashes and encrypted values.
   /^\$+(?:\d[a-z]?|g?y|apr1|argon2\w*|pbkdf2[\w-]*|scrypt)\$|^\{[A-Z\d-]+\}|^ENC[[(]|^(?:SCRAM-SHA-\d+\$|@ByteArray\()/,
+  // An API token's line in Proxmox VE's user.cfg, which has only its ID.
+  /^[^\s@]+@[\w.-]+![A-Za-z][\w.-]*:\d+:[01]:/,
   // Places where the secret is.
   /^[a-z][a-z\d+]*:\/\/|^(?:file|env|vault|exec|hash|unix):|^(?:\.{1,2}|~|@)\/|^@-$|^[\w./-]+\.(?:key|pem|crt|txt|json|ya?ml|conf|env|so)$/,
 ]
