@@ -20,7 +20,7 @@ import {
   destinationPath,
   renderCustomFile,
   customItems,
-  secretNames,
+  secretNamesOfSource,
   type CustomItem,
   type CustomFileEntry,
 } from './settings.ts'
@@ -76,7 +76,7 @@ function checkFile(report: Reporter, lab: Lab, hosts: readonly Host[], item: str
   for (const host of hosts) {
     const source = findCustomFileSource(lab, host, path)
     if (source === null) return reportMissingSource(report, lab, host, path)
-    if (secretNames(entry).length > 0 && !source.endsWith('.njk')) {
+    if (secretNamesOfSource(lab, item, entry, source).length > 0 && !source.endsWith('.njk')) {
       const message = `lab/files/${source} is not a template, so it cannot contain a secret`
       const help = `rename it to lab/files/${source}.njk, and write {{ secrets.NAME }} in it`
       return report.error('secret-without-template', message, help)

@@ -1,6 +1,5 @@
 /** Reports the plaintext secrets in an item's files and commands, with the steps that store the same values. */
 import { selectServiceHosts, type Lab } from '../renderer.ts'
-import { unique } from '../shared/collections.ts'
 import type { Reporter } from '../shared/model/findings.ts'
 import {
   findPlaintextSecrets,
@@ -8,6 +7,7 @@ import {
   type PlaintextSecret,
 } from '../shared/plaintext-secrets/find-secrets.ts'
 import { findLineOfSecret, limitSecrets, plaintextSecretFinding } from '../shared/plaintext-secrets/report-secret.ts'
+import { readLineBefore } from '../shared/plaintext-secrets/settings.ts'
 import { toSnakeCase } from '../shared/plaintext-secrets/words.ts'
 import { TemplateError } from '../shared/templates/template.ts'
 import { destinationPath, renderCustomFile, secretNames, type CustomFileEntry, type CustomItem } from './settings.ts'
@@ -17,13 +17,11 @@ export function checkPlaintextSecrets(report: Reporter, lab: Lab, name: string, 
   const nameSecret = createSecretNamer(item)
 
   for (const [index, entry] of item.files.entries()) {
-    const found = findSecretsOfEntry(lab, name, item, entry).map((each) => ({ ...each, name: nameSecret(each.secret) }))
-    const names = found.filter(({ secret }) => secret.kind !== 'commented').map((each) => each.name)
-    const declaration = formatEntry(entry, names)
-    for (const each of found) {
-      const help = formatFileHelp(lab, name, each, declaration)
-      const finding = plaintextSecretFinding(each.secret, report.at('files', index).location, each.place, help)
-      report.add([{ ...finding, subject: `files/${each.source}` }])
+    for (const found of findSecretsOfEntry(lab, name, item, entry)) {
+      const { secret, stored, source, place } = found
+      const help = secret.kind === 'commented' ? '' : formatFileHelp(lab, name, entry, found, nameSecret(stored))
+      const finding = plaintextSecretFinding(secret, report.at('files', index).location, place, help)
+      report.add([{ ...finding, subject: `files/${source}` }])
     }
   }
 
@@ -40,11 +38,11 @@ export function checkPlaintextSecrets(report: Reporter, lab: Lab, name: string, 
 
 interface SecretInSource {
   readonly secret: PlaintextSecret
+  /** What to store, which may be the whole file. */
+  readonly stored: PlaintextSecret
   /** Relative to lab/files/. */
   readonly source: string
   readonly place: string
-  /** The other sources of the same entry. */
-  readonly siblings: readonly string[]
 }
 
 function findSecretsOfEntry(lab: Lab, name: string, item: CustomItem, entry: CustomFileEntry): SecretInSource[] {
@@ -56,15 +54,14 @@ function findSecretsOfEntry(lab: Lab, name: string, item: CustomItem, entry: Cus
   const found: SecretInSource[] = []
 
   for (const source of sources) {
-    const siblings = sources.filter((other) => other !== source)
     const text = lab.files[source] ?? ''
     const written = findPlaintextSecrets(text, path)
     // The file becomes a single secret if a value has several lines.
     const isWhole = !hasTemplateSyntax(source, text) && written.some(hasSeveralLines)
     for (const secret of limitSecrets(written)) {
       const place = `line ${findLineOfSecret(text, secret)} of lab/files/${source}`
-      const stored = { ...secret, name: path.replace(/.*\//, ''), value: isWhole ? text : secret.value }
-      found.push({ secret: isWhole || hasSeveralLines(secret) ? stored : secret, source, place, siblings })
+      const asFile = { ...secret, name: path.replace(/.*\//, ''), value: isWhole ? text : secret.value }
+      found.push({ secret, stored: isWhole || hasSeveralLines(secret) ? asFile : secret, source, place })
     }
     if (!source.endsWith('.njk')) continue
 
@@ -72,8 +69,9 @@ function findSecretsOfEntry(lab: Lab, name: string, item: CustomItem, entry: Cus
     const output = tryToRender(() => renderCustomFile(lab, hostsBySource.get(source)!, name, entry))
     for (const secret of limitSecrets(findPlaintextSecrets(output, path))) {
       if (written.some(({ value }) => value === secret.value) || !text.includes(secret.value)) continue
-      const place = `line ${findLineOfSecret(text, { ...secret, start: text.indexOf(secret.value) })} of lab/files/${source}`
-      found.push({ secret, source, place, siblings })
+      const inSource = { ...secret, start: text.indexOf(secret.value) }
+      const place = `line ${findLineOfSecret(text, inSource)} of lab/files/${source}`
+      found.push({ secret: inSource, stored: inSource, source, place })
     }
   }
   return found
@@ -104,7 +102,9 @@ function createSecretNamer({ files }: CustomItem): (secret: PlaintextSecret) => 
   const taken = new Set(files.flatMap(secretNames))
   const byValue = new Map<string, string>()
   return (secret) => {
-    const known = byValue.get(secret.value)
+    // Settings with the same default have nothing else in common.
+    const key = secret.kind === 'default' ? `${secret.name}=${secret.value}` : secret.value
+    const known = byValue.get(key)
     if (known !== undefined) return known
 
     const stem =
@@ -114,49 +114,59 @@ function createSecretNamer({ files }: CustomItem): (secret: PlaintextSecret) => 
     let name = stem
     for (let count = 2; taken.has(name); count += 1) name = `${stem}_${count}`
     taken.add(name)
-    byValue.set(secret.value, name)
+    byValue.set(key, name)
     return name
   }
 }
 
-/** Keeps what the entry already has. */
-function formatEntry(entry: CustomFileEntry, names: readonly string[]): string {
+/** Keeps what the entry already has, except a mode that lets everyone read a private key. */
+function formatEntry(entry: CustomFileEntry, name: string, isPrivateKey: boolean): string {
   const { path, mode, owner } = typeof entry === 'string' ? { path: entry } : entry
   const keys = [
     `path: ${path}`,
-    ...(mode === undefined ? [] : [`mode: '${mode}'`]),
+    ...(mode === undefined ? [] : [`mode: '${isPrivateKey && !mode.endsWith('0') ? '0600' : mode}'`]),
     ...(owner === undefined ? [] : [`owner: '${owner}'`]),
-    `secrets: [${unique([...secretNames(entry), ...names]).join(', ')}]`,
+    `secrets: [${[...secretNames(entry), name].join(', ')}]`,
   ]
   return `{ ${keys.join(', ')} }`
 }
 
-function formatFileHelp(lab: Lab, item: string, found: SecretInSource & { name: string }, declaration: string): string {
-  const { secret, source, siblings, name } = found
+/** Covers only this secret, because a template must print each secret that its entry declares. */
+function formatFileHelp(lab: Lab, item: string, entry: CustomFileEntry, found: SecretInSource, name: string): string {
+  const { secret, stored, source } = found
   const text = lab.files[source] ?? ''
   const template = `lab/files/${source.replace(/\.njk$/, '')}.njk`
-  const command = `quorate secrets set custom.${item}.${name}`
-  const plain = siblings.filter((other) => !other.endsWith('.njk')).map((other) => `lab/files/${other}`)
-  const declare = `declare it here as ${declaration}${plain.length === 0 ? '' : `, add .njk to the name of ${plain.join(' and ')}`}`
+  const reference = `{{ secrets.${name} }}`
+  const command = formatSetCommand(item, name)
+  const declare = `add it to this entry as in ${formatEntry(entry, name, secret.kind === 'private-key')}`
 
-  if (hasSeveralLines(secret)) {
+  if (hasSeveralLines(stored)) {
     return hasTemplateSyntax(source, text)
-      ? `a secret with several lines must be a whole file, so move it to a new file of this item, give that entry  secrets: [${name}], write only {{ secrets.${name} }} in its template, and store the value: ${command} <FILE`
-      : `move the file out of the repository, ${declare}, write only {{ secrets.${name} }} in ${template}, and store the whole file: ${command} <FILE`
+      ? `a secret with several lines must be a whole file, so give this item a new file with  secrets: [${name}]  and only ${reference} in its template, and pipe the value into ${command}`
+      : `move the file out of the repository, write only ${reference} in ${template}, ${declare}, and pipe the file into ${command}`
   }
 
   const isTemplate = source.endsWith('.njk')
-  const rename = isTemplate ? '' : `rename the file to ${template}, `
-  const escape =
-    !isTemplate && /\{[{%#]/.test(text) ? 'put its own "{{", "{%" and "{#" between {% raw %} and {% endraw %}, ' : ''
-  const value = secret.kind === 'default' ? 'store a password of your own' : 'store the same value'
-  return `${rename}${escape}write {{ secrets.${name} }} in place of the value, ${declare}, and ${value}: ${command} (which asks for it)`
+  const rename = isTemplate ? '' : `rename the file to ${template.replace(/.*\//, '')}, `
+  const escape = !isTemplate && /\{[{%#]/.test(text) ? 'put its own braces between {% raw %} and {% endraw %}, ' : ''
+  const isInTag = isTemplate && /\{[{%][^}]*$/.test(readLineBefore(text, secret.start))
+  const write = isInTag
+    ? `remove the value, write ${reference} where the template prints it`
+    : `write ${reference} for the value`
+  const value = secret.kind === 'default' ? 'a password of your own' : 'the value'
+  return `${rename}${escape}${write}, ${declare}, and store ${value} with ${command}`
 }
 
 function formatCommandHelp(item: string, name: string, isRemoval: boolean): string {
-  // The item's files are gone by the time that "onRemove" runs.
-  const owner = isRemoval ? 'ITEM' : item
   const script = `/usr/local/sbin/${item}-${name.replaceAll('_', '-')}`
   const entry = `{ path: ${script}, mode: '0700', secrets: [${name}] }`
-  return `move the command into the script lab/files/all${script}.njk, write {{ secrets.${name} }} there in place of the value, add ${entry} to the files of ${isRemoval ? 'another item' : 'this item'}, run that script here, and store the same value: quorate secrets set custom.${owner}.${name} (which asks for it)`
+  // The item's files are gone by the time that "onRemove" runs.
+  const [owner, command] = isRemoval
+    ? ['another item', formatSetCommand('ITEM', name)]
+    : ['this item', formatSetCommand(item, name)]
+  return `move the command into the script lab/files/all${script}.njk, write {{ secrets.${name} }} for the value, add ${entry} to the files of ${owner}, run the script here, and store the value with ${command}`
+}
+
+function formatSetCommand(item: string, name: string): string {
+  return `"quorate secrets set custom.${item}.${name}"`
 }

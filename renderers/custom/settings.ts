@@ -1,6 +1,7 @@
 /** Resolves the entries of services/custom.yaml for each host, and renders their files. */
 import {
   isServiceHost,
+  selectServiceHosts,
   serviceDefinition,
   template,
   type HostAction,
@@ -16,7 +17,7 @@ import { slapdCertificate } from '../shared/certificates.ts'
 import { normalizePath } from '../shared/formats/normalize-path.ts'
 import { markAsPlainData } from '../shared/templates/placeholder.ts'
 import { dpkgRequirement, layers } from '../shared/model/part.ts'
-import { sortedEntries, mapValues } from '../shared/collections.ts'
+import { sortedEntries, mapValues, unique } from '../shared/collections.ts'
 import { findCustomFileSource } from './source-lookup.ts'
 import type { CustomService } from './schema.ts'
 
@@ -96,7 +97,7 @@ function createItemRenderer(lab: Lab, name: string, item: CustomItem): (host: Ho
   const hostFile = (host: Host, entry: CustomFileEntry): RenderedCustomFile => {
     const path = destinationPath(entry)
     const source = findCustomFileSource(lab, host, path) ?? ''
-    const defaultMode = secretNames(entry).length > 0 ? '0600' : '0644'
+    const defaultMode = secretNamesOfSource(lab, name, entry, source).length > 0 ? '0600' : '0644'
     const { mode = defaultMode, owner = 'root:root' } = typeof entry === 'string' ? {} : entry
     const rendered = staticFiles.get(source) ?? { mode, owner, path, text: renderCustomFile(lab, host, name, entry) }
     if (source !== '' && !source.endsWith('.njk')) staticFiles.set(source, rendered)
@@ -145,7 +146,7 @@ export function renderCustomFile(lab: Lab, host: Host, item: string, entry: Cust
   if (source === null) return []
   const text = lab.files[source] ?? ''
   if (!source.endsWith('.njk')) return text === '' ? [] : [text]
-  const names = secretNames(entry)
+  const names = secretNamesOfSource(lab, item, entry, source)
   const secrets: Record<string, SecretPlaceholder> = {}
   for (const name of names) secrets[name] = { secret: `custom.${item}.${name}`, kind: 'text', half: 'whole' }
   // A template must print every secret that it gets.
@@ -187,6 +188,20 @@ function resolvePackages(packages: ItemDefinition['packages'] = {}): CustomItem[
 /** Returns the secrets that a file's template may print. */
 export function secretNames(entry: CustomFileEntry): readonly string[] {
   return typeof entry === 'string' ? [] : (entry.secrets ?? [])
+}
+
+/** An entry may have a source for each host. A source need not print the secrets that another one of them prints. */
+export function secretNamesOfSource(lab: Lab, item: string, entry: CustomFileEntry, source: string): readonly string[] {
+  const names = secretNames(entry)
+  const mentions = (file: string, name: string) =>
+    new RegExp(String.raw`\bsecrets\.${name}\b`).test(lab.files[file] ?? '')
+  if (names.every((name) => mentions(source, name))) return names
+  // A loop or a computed name can print any of them.
+  if (/\{[{%][^}]{0,500}\bsecrets\b(?!\.\w)/.test(lab.files[source] ?? '')) return names
+
+  const hosts = selectServiceHosts(lab, customItems(lab)[item]!.hosts)
+  const sources = unique(hosts.map((host) => findCustomFileSource(lab, host, destinationPath(entry)) ?? ''))
+  return names.filter((name) => mentions(source, name) || !sources.some((other) => mentions(other, name)))
 }
 
 /** Returns the destination path of an entry in an item's `files`. */

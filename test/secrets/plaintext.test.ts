@@ -1,7 +1,7 @@
 /** A plaintext secret is an error whose help works, and no output shows it. */
 import { randomBytes, randomUUID } from 'node:crypto'
-import { readFileSync, rmSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
 import { PassThrough } from 'node:stream'
 import * as assert from 'uvu/assert'
 import { runSecretsSetCommand } from '../../scripts/commands/secrets-set.ts'
@@ -31,7 +31,9 @@ const lab = {
   'lab/networks.yaml': 'lan: { carrier: physical, subnets: [192.0.2.0/24], bridge: vmbr0 }\n',
   'lab/nodes/n1.yaml': 'id: 1\naddresses:\n  lan: { port: eno1, address: 192.0.2.11, gateway: 192.0.2.1 }\n',
 }
-const item = (keys: string) => ({ 'lab/services/custom.yaml': `app: { hosts: [n1], layer: monitoring, ${keys} }\n` })
+const item = (keys: string, hosts = 'n1') => ({
+  'lab/services/custom.yaml': `app: { hosts: [${hosts}], layer: monitoring, ${keys} }\n`,
+})
 
 function inLab(title: string, run: Parameters<typeof test>[1]): void {
   test(title, async (context) => {
@@ -74,9 +76,9 @@ async function assertNoOutputShowsSecrets(others: readonly string[] = []): Promi
   return said[0]!
 }
 
-async function renderForHost(path: string): Promise<{ text: string; mode: string }> {
+async function renderForHost(path: string, host = 'n1'): Promise<{ text: string; mode: string }> {
   const { rendering } = await inspectLabSecrets(resolve('lab'))
-  const file = rendering.hosts['n1']!.parts.flatMap(({ files }) => files).find((each) => each.path === path)!
+  const file = rendering.hosts[host]!.parts.flatMap(({ files }) => files).find((each) => each.path === path)!
   const secrets = await loadSopsSecrets(resolve('lab'), rendering.secrets)
   return { text: fillPlaceholders(rendering.contents[file.content]!, secrets, {}), mode: file.mode }
 }
@@ -117,39 +119,153 @@ inLab('no output shows an accepted secret when it is added, changed or removed',
   assert.match(await assertNoOutputShowsSecrets(), 'DB_PASSWORD=***')
 })
 
-inLab('the help for each password leads to the same files on the host', async ({ repository }) => {
-  const texts = {
-    '/opt/a.env': `PASSWORD=${first}\r\nURL=pg://app:${word}@db\r\n`,
-    '/opt/b.ini': `password = "${second}"\n`,
-  }
-  let entries = ["{ path: /opt/a.env, mode: '0640', owner: 'root:app' }", '/opt/b.ini']
-  const sources = Object.entries(texts).map(([path, text]) => [`lab/files/n1${path}`, text] as const)
-  await repository.commit({ ...item(`files: [${entries.join()}]`), ...Object.fromEntries(sources) })
+/** Does what the help says, and nothing else. `entries` is the item's list of files. Returns the new list. */
+async function followHelp({ message, help }: Problem, entries: readonly string[], hosts = 'n1'): Promise<string[]> {
+  const [, line, source = ''] = /^line (\d+) of (\S+)/.exec(message)!
+  const [reference] = /\{\{ .*? \}\}/.exec(help)!
+  const [entry, path = ''] = /\{ path: (\S+),.*?\}/.exec(help)!
+  const name = /(?:file to|in) (\S+\.njk)/.exec(help)?.[1]
+
+  const text = readFileSync(source, 'utf8')
+  const lines = text.split('\n')
+  const index = Number(line) - 1
+  const isWhole = help.includes('write only')
+  const value = isWhole ? text : [first, second, word, 'changeme'].find((each) => lines[index]!.includes(each))!
+  rmSync(source)
+  writeFileSync(
+    name === undefined ? source : join(dirname(source), basename(name)),
+    isWhole ? reference : lines.with(index, lines[index]!.replace(value, reference)).join('\n'),
+  )
+
+  const changed = entries.map((each) => (each.includes(path) ? entry : each))
+  writeFileSync('lab/services/custom.yaml', item(`files: [${changed.join()}]`, hosts)['lab/services/custom.yaml'])
+  await storeSecret(help, value)
+  return changed
+}
+
+for (const [order, next] of Object.entries({ first: 0, last: -1 })) {
+  inLab(`each help works alone, from the ${order} one, and leads to the same files`, async ({ repository }) => {
+    const texts = {
+      '/opt/.env': `DB_PASS=${first}\r\nSMTP_PASSWORD=changeme\r\nURL=pg://app:${word}@db\r\n`,
+      '/opt/b.ini': `password = "${second}"\n`,
+    }
+    let entries = ["{ path: /opt/.env, mode: '0640', owner: 'root:app' }", '/opt/b.ini']
+    const sources = Object.entries(texts).map(([path, text]) => [`lab/files/n1${path}`, text] as const)
+    await repository.commit({ ...item(`files: [${entries.join()}]`), ...Object.fromEntries(sources) })
+    await quorate(['secrets', 'keygen'])
+
+    for (let left = 4; left > 0; left -= 1) {
+      const problems = await listProblems()
+      assert.is(problems.length, left)
+      entries = await followHelp(problems.at(next)!, entries)
+    }
+
+    assert.equal(await listProblems(), [])
+    assert.match(entries[0]!, /\bsmtp_password\b/)
+    assert.equal(await renderForHost('/opt/.env'), { text: texts['/opt/.env'], mode: '0640' })
+    assert.equal(await renderForHost('/opt/b.ini'), { text: texts['/opt/b.ini'], mode: '0600' })
+    if (next === 0) assert.match(await assertNoOutputShowsSecrets(), '<secret custom.app.password>')
+  })
+}
+
+inLab("the help for one host's source leaves that of another host as it is", async ({ repository }) => {
+  await repository.write({
+    ...item('files: [/opt/a]', 'nodes'),
+    'lab/nodes/n2.yaml': lab['lab/nodes/n1.yaml'].replace('id: 1', 'id: 2').replace('.11', '.12'),
+    'lab/files/n1/opt/a': `password=${first}\n`,
+    'lab/files/n2/opt/a': `password=${second}\n`,
+  })
   await quorate(['secrets', 'keygen'])
-  const problems = await listProblems()
-  assert.equal(problems.map(({ message }) => message.slice(0, 6)).toSorted(), ['line 1', 'line 1', 'line 2'])
+  const entries = await followHelp((await listProblems())[0]!, ['/opt/a'], 'nodes')
+  assert.equal(await renderForHost('/opt/a', 'n2'), { text: `password=${second}\n`, mode: '0644' })
 
-  const templates = new Map<string, string>()
-  const values: [help: string, value: string][] = []
-  for (const { message, help } of problems) {
-    const [, line, source = ''] = /^line (\d) of (\S+)/.exec(message)!
-    const [, template = '', reference = '', entry = ''] = /file to (\S+), write (.*?\}\}) .* here as (\{.*?\})/.exec(
-      help,
-    )!
-    const text = templates.get(template) ?? readFileSync(source, 'utf8')
-    const value = [first, second, word].find((each) => text.split('\n')[Number(line) - 1]!.includes(each))!
-    templates.set(template, text.replace(value, reference))
-    values.push([help, value])
-    entries = entries.map((each) => (each.includes(source.slice('lab/files/n1'.length)) ? entry : each))
-  }
-  rmSync('lab/files', { recursive: true })
-  await repository.write({ ...item(`files: [${entries.join()}]`), ...Object.fromEntries(templates) })
-  for (const [help, value] of values) await storeSecret(help, value)
+  await followHelp((await listProblems())[0]!, entries, 'nodes')
+  assert.equal(await renderForHost('/opt/a'), { text: `password=${first}\n`, mode: '0600' })
+  assert.equal(await renderForHost('/opt/a', 'n2'), { text: `password=${second}\n`, mode: '0600' })
 
+  await repository.write(item('files: [{ path: /opt/a, secrets: [password, password_2, unused] }]', 'nodes'))
+  assert.match((await quorate(['check', '--json'])).out, /custom\.app\.unused.* is never printed/)
+})
+
+inLab('the help for a private key leads to a file that others cannot read', async ({ repository }) => {
+  let entries = ['/opt/a', "{ path: /opt/b, mode: '0644' }", "{ path: /opt/c, mode: '0640', owner: 'root:app' }"]
+  const sources = ['a', 'b', 'c'].map((name) => [`lab/files/n1/opt/${name}`, key] as const)
+  await repository.write({ ...item(`files: [${entries.join()}]`), ...Object.fromEntries(sources) })
+  await quorate(['secrets', 'keygen'])
+  for (const problem of await listProblems()) entries = await followHelp(problem, entries)
+
+  for (const [path, mode] of Object.entries({ '/opt/a': '0600', '/opt/b': '0600', '/opt/c': '0640' }))
+    assert.equal(await renderForHost(path), { text: key, mode })
+})
+
+const findAcceptance = (text: string) => /\{ rule: .*?\}/.exec(text)![0]
+const accepting = (entries: readonly string[]) => ({
+  'lab/lab.yaml': `${settings}acceptWarnings: [${entries.join()}]\n`,
+})
+
+inLab('the entry that the help offers accepts no later secret', async ({ repository }) => {
+  const [own, unused] = ['lab/files/n1/opt/.env', 'lab/files/n1/opt/unused']
+  const command = (value: string) => `{ run: [app, --token, ${value}] }`
+  await repository.write({
+    ...item(`files: [/opt/.env], onChange: [${command(first)}]`),
+    [own]: `DB_PASS=${first}\nSMTP_PASSWORD=changeme\n`,
+    [unused]: `token=${first}\n`,
+  })
+  const errors = (await listProblems()).filter(({ severity }) => severity === 'error')
+  const entries = errors.map(({ help }) => findAcceptance(help))
+  const forDefault = '{ rule: secret-in-file, subject: "files/n1/opt/.env:SMTP_PASSWORD:default", reason: WHY }'
+  await repository.write(accepting([...entries, forDefault]))
   assert.equal(await listProblems(), [])
-  assert.equal(await renderForHost('/opt/a.env'), { text: texts['/opt/a.env'], mode: '0640' })
-  assert.equal(await renderForHost('/opt/b.ini'), { text: texts['/opt/b.ini'], mode: '0600' })
-  assert.match(await assertNoOutputShowsSecrets(), '<secret custom.app.password>')
+
+  rmSync(own)
+  await repository.write({
+    ...item(`files: [/opt/.env], onChange: [${command(first)}, ${command(second)}]`),
+    [`${own}.njk`]: `API_TOKEN=${second}\nDB_PASS=${first}\nSMTP_PASSWORD=${second}\nDB_PASS=${second}\n`,
+    [unused]: `token=${first}\npassword=${second}\n`,
+  })
+  assert.equal(
+    (await listProblems()).map(({ severity, help }) => `${severity} ${/subject: "(.*?)"/.exec(help)![1]}`),
+    [
+      'error files/n1/opt/unused:password',
+      'error files/n1/opt/.env:API_TOKEN',
+      'error files/n1/opt/.env:SMTP_PASSWORD',
+      'error files/n1/opt/.env:DB_PASS:2',
+      'error custom.app.onChange:token:2',
+    ],
+  )
+
+  const wholes = ['files/n1/opt/.env.njk', 'files/n1/opt/unused', 'custom.app.onChange']
+  await repository.write(accepting(wholes.map((each) => `{ rule: secret-in-file, subject: ${each}, reason: WHY }`)))
+  assert.equal(await listProblems(), [])
+})
+
+inLab('the comment shows each help whole, in the order of the lines', async ({ repository }) => {
+  const lines = Array.from({ length: 11 }, (_, at) =>
+    [5, 9, 10, 11].includes(at + 1) ? `DB${at}_PASS=${first}${at}` : '',
+  )
+  const deep = '/opt/a_long_name/of_an_application/with/its/configuration/compose_file.yaml'
+  await repository.write({
+    ...item(`files: [/opt/.env, ${deep}, /opt/key], onChange: [{ run: [app, --token, ${first}] }]`),
+    'lab/files/n1/opt/.env': lines.join('\n'),
+    [`lab/files/n1${deep}`]: `format: '{{.Name}}'\nDB_PASSWORD: ${second}\n`,
+    'lab/files/n1/opt/key': key,
+  })
+  const problems = await listProblems()
+  const { out } = await quorate(['comment', '--dry-run', '--base', 'HEAD'])
+  const shown = out.split('\n').filter((line) => line.includes('secret-in-file'))
+  assertHidden(out, 'the comment')
+  assert.equal(
+    shown.map((line) => / line (\d+) of /.exec(line)?.[1]),
+    ['5', '9', '10', '11', '2', '1', undefined],
+  )
+
+  for (const [index, { help }] of problems.entries()) {
+    const markdown = shown[index]!.split('<br>help: ')[1]!
+    assert.is(markdown.replaceAll('`', ''), help)
+    assert.match(help, 'Replace a pushed secret afterwards')
+    for (const [code] of help.matchAll(/\{.*?\}+|"quorate .*?"/g)) assert.match(markdown, `\`${code}\``)
+  }
+  assert.ok(problems[0]!.help.length < 400, problems[0]!.help)
 })
 
 inLab('the help for a command leads to a script with the same value', async ({ repository }) => {
@@ -175,8 +291,10 @@ inLab('a secret is an error wherever the lab has it, and a default is a warning'
     'lab/as-found/n1/etc/app.conf': key,
     'lab/services/interfaces.yaml': `hosts: [n1]\noptions: { n1: { vmbr0: [post-up login --password ${word}] } }\n`,
   })
+  const problems = await listProblems()
+  assert.match(problems[2]!.help, 'write {{ secrets.password }} where the template prints it')
   assert.equal(
-    (await listProblems()).map(({ severity, file }) => `${severity} ${file}`),
+    problems.map(({ severity, file }) => `${severity} ${file}`),
     [
       'error lab/as-found/n1/etc/app.conf',
       'error lab/files/n1/opt/unused',

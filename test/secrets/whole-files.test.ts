@@ -71,10 +71,10 @@ inLab('the help for a private key in lab/files/ leads to the same file on the ho
   write(`lab/files/nodes${path}`, key)
   declareFiles(path)
   const { out } = await quorate(['check', '--json'])
-  const help = /here as (\{.*?\}), write only (\{\{.*?\}\}) in (\S+), .*? secrets set (\S+) <FILE/.exec(out)
+  const help = /write only (\{\{.*?\}\}) in (\S+), .*? as in (\{.*?\}), .*? secrets set ([\w.]+)/.exec(out)
   assert.ok(help, out)
 
-  const [, entry = '', line = '', template = '', name = ''] = help
+  const [, line = '', template = '', entry = '', name = ''] = help
   rmSync(`lab/files/nodes${path}`)
   declareFiles(entry)
   write(template, `${line}\n`)

@@ -14,6 +14,8 @@ export interface Finding {
   readonly onKey?: boolean
   /** What the lab can accept this warning for, besides its location. For a warning whose location may change. */
   readonly subject?: string
+  /** Tells this warning from others with the same subject, so that the lab can accept it alone as "SUBJECT:DETAIL". */
+  readonly detail?: string
   /** This warning is reported as an error until the lab accepts it. */
   readonly needsAcceptance?: true
   /** Set if a guest can do without the value. If it comes from guest-defaults.yaml, the help then says how. */

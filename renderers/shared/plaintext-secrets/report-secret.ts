@@ -14,15 +14,18 @@ const descriptions = {
 
 /** `place` is a phrase such as "line 3 of lab/files/a". `storing` says how to store the value as a secret. */
 export function plaintextSecretFinding(
-  { kind }: PlaintextSecret,
+  { kind, name }: PlaintextSecret,
   at: LabPath,
   place: string,
   storing: string,
 ): Finding {
   const message = `${place} ${descriptions[kind]}`
-  if (kind === 'commented') return warningFinding(plaintextSecretRule, at, message, 'remove the value from the comment')
-  if (kind === 'default') return warningFinding(plaintextSecretRule, at, message, storing)
-  return acceptableErrorFinding(plaintextSecretRule, at, message, storing)
+  const steps = kind === 'commented' ? 'remove the value from the comment' : storing
+  const help = kind === 'default' ? steps : `${steps}. Replace a pushed secret afterwards`
+  // An accepted warning must not cover a real secret that the same setting gets later.
+  if (kind === 'commented' || kind === 'default')
+    return { ...warningFinding(plaintextSecretRule, at, message, help), detail: `${name}:${kind}` }
+  return { ...acceptableErrorFinding(plaintextSecretRule, at, message, help), detail: name }
 }
 
 /** Each finding reads the whole file again, so a file with very many secrets gets findings only for the first ones. */

@@ -14,6 +14,7 @@ export interface WarningAcceptance {
 
 export function acceptsWarning({ rule, subject }: WarningAcceptance, finding: Finding): boolean {
   if (finding.severity !== 'warning' || finding.rule !== rule || rule === unusedAcceptanceRule) return false
+  if (finding.detail !== undefined && subject === suggestSubject(finding)) return true
   const { file, path } = finding.at
   const location = [toFileSubject(file), ...path].join('.')
   return subject === finding.subject || subject === file || `${location}.`.startsWith(`${subject}.`)
@@ -28,8 +29,26 @@ function toFileSubject(file: string): string {
   return file.replace(/^(?:(?:guests|nodes|services)\/)?([^/]+)\.yaml$/, '$1')
 }
 
+/** A file keeps the subjects of its details when it becomes a template. */
+function suggestSubject(finding: Finding): string {
+  const place = describePlace(finding)
+  return finding.detail === undefined ? place : `${place.replace(/\.njk$/, '')}:${finding.detail}`
+}
+
+/** Numbers the details that a subject has several times, so that an entry never accepts more than one of them. */
+export function numberRepeatedDetails(findings: readonly Finding[]): readonly Finding[] {
+  const counts = new Map<string, number>()
+  return findings.map((finding) => {
+    if (finding.detail === undefined) return finding
+    const subject = suggestSubject(finding)
+    const count = (counts.get(subject) ?? 0) + 1
+    counts.set(subject, count)
+    return count === 1 ? finding : { ...finding, detail: `${finding.detail}:${count}` }
+  })
+}
+
 /** Stops before a position in a list, which changes with other edits. */
-function suggestSubject({ subject, at: { file, path } }: Finding): string {
+function describePlace({ subject, at: { file, path } }: Finding): string {
   const end = /^(?:guests|nodes)\//.test(file) ? 0 : path.findIndex((step) => typeof step === 'number')
   return subject ?? [toFileSubject(file), ...path.slice(0, end === -1 ? undefined : end).slice(0, 2)].join('.')
 }

@@ -21,7 +21,12 @@ import type { LabSourceFile } from './read-sources.ts'
 import { tryFindServicesOnOtherGuests } from './services-on-other-guests.ts'
 import { findUnusedDefaults, traceInheritedFindings } from './guest-defaults/default-findings.ts'
 import { valueAtPath } from './value-at-path.ts'
-import { acceptsWarning, enforceAcceptance, type WarningAcceptance } from './accepted-warnings.ts'
+import {
+  acceptsWarning,
+  enforceAcceptance,
+  numberRepeatedDetails,
+  type WarningAcceptance,
+} from './accepted-warnings.ts'
 import { explainBooleanDestroy, explainReferencesToDestroyedGuests } from './guests-to-destroy.ts'
 import {
   concealSourceText,
@@ -124,7 +129,7 @@ export function parseAndValidateLab(
       locate,
     }
   }
-  return withFindings([...found, ...late])
+  return withFindings(numberRepeatedDetails([...found, ...late]))
 }
 
 function isError({ severity }: Finding): boolean {

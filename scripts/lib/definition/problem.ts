@@ -42,9 +42,15 @@ export function sortAndLimitProblems(findings: readonly Finding[], locate: (find
 }
 
 function sortByPosition(problems: readonly Problem[]): readonly Problem[] {
-  const compare = compareStrings
+  // The problems within an own file all point at the entry that lists it.
+  const innerLine = ({ message }: Problem) => Number(/^line (\d+) of /.exec(message)?.[1] ?? 0)
   return problems.toSorted(
-    (a, b) => a.line - b.line || a.column - b.column || compare(a.rule, b.rule) || compare(a.message, b.message),
+    (a, b) =>
+      a.line - b.line ||
+      a.column - b.column ||
+      compareStrings(a.rule, b.rule) ||
+      innerLine(a) - innerLine(b) ||
+      compareStrings(a.message, b.message),
   )
 }
 

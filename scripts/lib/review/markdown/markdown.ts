@@ -45,8 +45,9 @@ export function trustedMarkdown(text: string, maxChars: number): string {
 
 /** With more, the text is no sentence. The limit also bounds its growth. */
 const maxSpans = 10
-/** YAML between double spaces, a quotation or a word. */
-const phrasePattern = /(?<= {2})(?:- )?[\w.-]+:(?: [^ ]+)+|"[^"]*"[^ ]*|[^ ]+/g
+/** YAML between double spaces, a template's tag or a YAML map, a quotation or a word. */
+const phrasePattern =
+  /(?<= {2})(?:- )?[\w.-]+:(?: [^ ]+)+|\{(?:[{%]| [\w-]+:) [^{}]+ [%}]?\}(?=[,.;]?(?: |$))[,.;]?|"[^"]*"[^ ]*|[^ ]+/g
 const plainWordPattern = /^[\p{Script=Latin}\d,.;:'"()\u2192\u2264\u2013\u2026\u00b7%/-]+$/u
 const blockStartPattern = /^[^\p{Script=Latin}\d"(]|^\d+[.)]$/u
 /** quorate's own sentences have none of this, so all of the text is suspect. */

@@ -63,6 +63,8 @@ const maxSectionChars = {
 const minChangesChars = 2000
 
 const maxPathChars = 200
+/** A help may repeat a long path, and ends with the entry that accepts the error. */
+const maxHelpChars = 1000
 
 /** The first line is the hidden marker. `before` is the body of the comment that is being replaced. */
 export function reviewCommentBody(review: ReviewData, before: string | null): string {
@@ -195,7 +197,7 @@ function formatProblem({ severity, rule, file, line: number, message, help }: Pr
   const where = truncatedSpan(`${file}:${number}`, 200)
   // Messages repeat the file's name without quotes, so the words of an odd name would look like quorate's own.
   const format = /^[\w./-]+$/.test(file) ? trustedMarkdown : truncatedSpan
-  return `- ${icon} ${where} ${format(message, 400)} (${truncatedSpan(rule, 80)})<br>help: ${format(help, 400)}`
+  return `- ${icon} ${where} ${format(message, 400)} (${truncatedSpan(rule, 80)})<br>help: ${format(help, maxHelpChars)}`
 }
 
 function reachabilitySection({ changes }: ReviewData, artifactHint: string): string {
