@@ -19,6 +19,8 @@ export interface SshKeyHost {
   readonly loginUser: string
   /** The nodes whose key file for root this host shares, or has copied when it was created. */
   readonly inheritsFrom: readonly string[]
+  /** Set for a guest whose node may form a cluster with nodes that `inheritsFrom` lacks. */
+  readonly isClusterUnknown?: boolean
 }
 
 /** A key that the lab has listed for an account, and no longer lists on some of `hosts`. */
@@ -39,8 +41,9 @@ export interface SshKeyLogin {
 }
 
 /**
- * Lists the accounts that the key may have reached. An account loses the key if the lab no longer lists it there. An
- * inherited copy is lost once the key has left the lab, which cannot be known if `hosts` is not the whole lab.
+ * Lists the accounts that the key may have reached. An account loses the key if the lab no longer lists it there. A
+ * guest loses an inherited copy once the key has left the nodes of its cluster, and a node once it has left the lab. The
+ * latter cannot be known if `hosts` is not the whole lab.
  */
 export function listSshKeyLogins(
   { user, key, hosts: listedOn }: FormerSshKey,
@@ -51,6 +54,11 @@ export function listSshKeyLogins(
   // A key that moves between root and quorate's account on the nodes is still one that new guests get.
   const isInLab = (host: SshKeyHost) => isListed(host, user) || (host.kind === 'node' && isListed(host, host.loginUser))
   const hasLeft = isWholeLab && ![...hosts.values()].some(isInLab)
+  const hasLeftNodes = (names: readonly string[]) =>
+    names.every((name) => (hosts.has(name) ? !isInLab(hosts.get(name)!) : isWholeLab))
+  const hasLeftAllNodes = isWholeLab && ![...hosts.values()].some((host) => host.kind === 'node' && isInLab(host))
+  const losesCopy = ({ kind, inheritsFrom, isClusterUnknown }: SshKeyHost) =>
+    kind === 'node' ? hasLeft : isClusterUnknown === true ? hasLeftAllNodes : hasLeftNodes(inheritsFrom)
 
   const logins: SshKeyLogin[] = []
   for (const host of hosts.values()) {
@@ -71,7 +79,7 @@ export function listSshKeyLogins(
     if (sources.length === 0 || (wasListed && account === user)) continue
 
     const isGranted = isListed(host, account) || sources.some((node) => isListed(hosts.get(node), user))
-    const state = isGranted ? 'granted' : hasLeft ? 'revoked' : 'unlisted'
+    const state = isGranted ? 'granted' : losesCopy(host) ? 'revoked' : 'unlisted'
     logins.push({ host: host.name, user: account, key, state, isInherited: true })
   }
   return logins

@@ -4,7 +4,6 @@ import { getOwn, groupByKey, unique, unlessEmpty } from '../shared/collections.t
 import { findLoginUser } from '../shared/model/login-user.ts'
 import {
   describeSshKey,
-  hasSshKey,
   identifySshKey,
   listFormerSshKeys,
   listSshKeyLogins,
@@ -74,14 +73,18 @@ function describeRevocations(after: Lab, old: SettingsByHost, next: SettingsByHo
   for (const former of listFormerSshKeys(listed, hosts)) {
     const { user, key } = former
     const inherited = listSshKeyLogins(former, hosts).filter(({ isInherited }) => isInherited)
-    const describeCopies = (state: SshKeyLogin['state'], outcome: string) => {
-      const heirs = inherited.filter((login) => login.state === state).map(({ host }) => host)
+    const describeCopies = (state: SshKeyLogin['state'], outcome: string, kind?: Host['kind']) => {
+      const logins = inherited.filter((login) => login.state === state)
+      const heirs = logins.map(({ host }) => host).filter((host) => kind === undefined || hosts.get(host)?.kind === kind)
       return heirs.length === 0 ? '' : ` Inherited copies on ${formatHosts(after, heirs)} ${outcome}.`
     }
     const lost = `${user} may no longer log in to ${formatHosts(after, former.hosts)} with the key ${describeSshKey(key)}.`
-    const isOnNode = [...hosts.values()].some(({ kind, keys }) => kind === 'node' && hasSshKey(getOwn(keys, user), key))
-    const staying = isOnNode ? '' : describeCopies('unlisted', 'stay until the key leaves the lab')
-    effects.push(revoked(user, lost + describeCopies('revoked', 'are removed too') + staying))
+    const copies = [
+      describeCopies('revoked', 'are removed too'),
+      describeCopies('unlisted', 'stay until the key leaves the lab', 'node'),
+      describeCopies('unlisted', 'stay while the lab lists the key for a node of the same cluster', 'guest'),
+    ]
+    effects.push(revoked(user, lost + copies.join('')))
   }
   return effects
 }
@@ -90,17 +93,19 @@ function describeRevocations(after: Lab, old: SettingsByHost, next: SettingsByHo
 function indexKeyHosts(lab: Lab, settings: SettingsByHost): ReadonlyMap<string, SshKeyHost> {
   const all = Object.values(lab.hosts).filter(({ guest }) => guest?.os !== 'other')
   const pveNodes = all.filter((host) => host.kind === 'node' && runsProxmox(host)).map(({ name }) => name)
+  const isClusterUnknown = !Object.hasOwn(lab.services, 'corosync')
   const listSources = ({ name, guest }: Host): readonly string[] => {
     const node = guest?.node ?? name
     const isHandMade = guest !== null && (guest.create === undefined || guest.create.existing === true)
     if (isHandMade || !pveNodes.includes(node)) return []
-    return Object.hasOwn(lab.services, 'corosync') ? pveNodes : [node]
+    return isClusterUnknown ? [node] : pveNodes
   }
   return new Map(
     all.map((host) => {
       const { name, kind } = host
       const keys = getOwn(settings, name)?.keys ?? {}
-      return [name, { name, kind, keys, loginUser: findLoginUser(lab, host), inheritsFrom: listSources(host) }]
+      const loginUser = findLoginUser(lab, host)
+      return [name, { name, kind, keys, loginUser, inheritsFrom: listSources(host), isClusterUnknown }]
     }),
   )
 }

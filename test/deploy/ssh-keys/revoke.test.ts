@@ -51,6 +51,15 @@ test('a node that loses a key takes it from no other host, although the nodes sh
   for (const host of everywhere) assert.match(readHostFile(bench, host, rootKeyFile), copyOfSam, host)
 })
 
+test('a key that only one guest keeps leaves the other guests, until a revert', async ({ bench }) => {
+  await expectSuccess(bench.deploy(renderKeyLab(forRoot(['nodes', 'wiki'], anna, { key: sam, hosts: ['wiki'] }))))
+  assert.equal(listHostsAccepting(bench, sam), ['wiki'])
+  assert.equal(listHostsAccepting(bench, unlisted), everywhere)
+
+  await expectSuccess(bench.deploy(withSam))
+  for (const host of everywhere) assert.match(readHostFile(bench, host, rootKeyFile), copyOfSam, host)
+})
+
 test('a run that fails after its steps is finished by the next, and a stopped guest is named', async ({ bench }) => {
   const deployment = onBench(bench, withoutSam)
   wrapProgram(deployment, 'sync', 'case $* in */priv/authorized_keys.quorate) exit 1 ;; esac')
@@ -142,7 +151,7 @@ test("the deployer's new key takes the place of its old one in the files that gu
   await expectSuccess(bench.deploy(renderKeyLab(forRoot(['nodes'], own, anna, old))))
   for (const host of ['pve1', 'shop']) writeWithFolders(hostFilePath(bench, host, rootKeyFile), `${old}\n`)
 
-  await expectSuccess(bench.deploy(renderKeyLab(forRoot(['nodes'], own, anna))))
+  await expectSuccess(bench.deploy(renderKeyLab(forRoot(['nodes', 'wiki'], own, anna, { key: old, hosts: ['wiki'] }))))
   for (const host of ['pve1', 'shop']) assert.is(readHostFile(bench, host, rootKeyFile), `${own}\n`)
 })
 

@@ -49,7 +49,7 @@ test('a grant names its hosts, and needs attention on a node', () => {
 
 test('a host that leaves the service loses its keys, and no other host does', () => {
   assert.equal(compare(forRoot(['nodes', 'wiki'], anna), forRoot(['pve1'], anna)), [
-    'notice: root may no longer log in to the node pve2 and the guest wiki with the key anna.',
+    'notice: root may no longer log in to the node pve2 and the guest wiki with the key anna. Inherited copies on the guest shop stay while the lab lists the key for a node of the same cluster.',
   ])
 })
 
@@ -62,10 +62,22 @@ test('a key that leaves the lab also leaves the hosts that have it from a node',
   ])
 })
 
-test('a key that only a guest keeps is not said to leave the hosts that have inherited it', () => {
+test('a key that only one guest keeps leaves the other guests', () => {
   assert.equal(compare(forRoot(['nodes', 'wiki'], anna), forRoot(['wiki'], anna)), [
-    'notice: root may no longer log in to the nodes pve1 and pve2 with the key anna. Inherited copies on the guest shop stay until the key leaves the lab.',
+    'notice: root may no longer log in to the nodes pve1 and pve2 with the key anna. Inherited copies on the guest shop are removed too.',
   ])
+  assert.equal(compare(forRoot(['all'], anna), forRoot(['wiki'], anna)), [
+    'notice: root may no longer log in to the nodes pve1 and pve2 and the guest shop with the key anna.',
+  ])
+  assert.equal(compare(forRoot(['pve1', 'wiki'], anna), forRoot(['wiki'], anna)), [
+    'notice: root may no longer log in to the node pve1 with the key anna. Inherited copies on the guest shop are removed too. Inherited copies on the node pve2 stay until the key leaves the lab.',
+  ])
+})
+
+test('a guest is not said to lose a key that its cluster may keep', () => {
+  const build = (hosts: readonly string[]) => buildLab(forRoot(hosts, anna), { 'services/corosync.yaml': null })
+  assert.match(review(build(['nodes']), build(['pve1'])).join(), 'on the guest shop stay while')
+  assert.match(review(build(['nodes']), build(['wiki'])).join(), 'on the guest shop are removed too')
 })
 
 test('a long list of hosts is shortened only if it has every guest', () => {

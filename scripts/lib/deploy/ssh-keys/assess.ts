@@ -128,7 +128,9 @@ function indexKeyHosts(target: LabRendering, facts: LabFacts): ReadonlyMap<strin
     const guestNode = hasKeysOfNode(target, name) ? target.guests?.[name]?.node : undefined
     const node = kind === 'node' ? name : guestNode
     const inheritsFrom = node === undefined ? [] : listMembers(node)
-    hosts.set(name, { name, kind, keys: readListedSshKeys(bundle), loginUser: way.user, inheritsFrom })
+    const isClusterUnknown = !inheritsFrom.some((each) => facts.has(each))
+    const keys = readListedSshKeys(bundle)
+    hosts.set(name, { name, kind, keys, loginUser: way.user, inheritsFrom, isClusterUnknown })
   }
   return hosts
 }
