@@ -20,6 +20,7 @@ import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
 import { typicalSeconds } from '../rollout/typical-times.ts'
 import { cachedServiceSettings, enabledRenderers } from '../definition/service-settings.ts'
 import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
+import { describeCloudInitKeys } from './cloud-init-key-effects.ts'
 import { describePorts } from './port-effects.ts'
 import { describeLeftoverFiles } from './leftover-effects.ts'
 import { describeHidingMounts } from './mount-effects.ts'
@@ -66,6 +67,7 @@ export function listLabChangeEffects(inputs: EffectInputs): readonly LabEffect[]
   const all = [
     ...(renderings === undefined ? [] : describeNewPrograms(renderings, abbreviate)),
     ...(before === null ? [] : describeLabsAsRendered(before, inputs)),
+    ...(renderings === undefined ? [] : describeCloudInitKeys(renderings)),
     ...idle.map((command) => describeIdleCommand(command, abbreviate)),
     ...describeReplacedBackupKeys(steps),
     ...describeReboots(steps),

@@ -3,6 +3,7 @@
  * missing or out of date.
  */
 import { isDeepStrictEqual } from 'node:util'
+import type { GuestCreationPlan } from '../../../renderers/renderer.ts'
 import { filterValues } from '../../../renderers/shared/collections.ts'
 import { listRenderedFileChanges } from '../bundle/compare.ts'
 import { findGuestRenames, renameGuestsInAllBundles } from '../bundle/guests/guest-renames.ts'
@@ -23,6 +24,8 @@ export interface PreviousLab {
   readonly commitsAfterRef: readonly string[]
   /** The hosts that may have deployed files. */
   readonly hosts: HostBundles
+  /** The guests' plans in the commits that git names. */
+  readonly guests: readonly GuestCreationPlan[]
   /** The guests that count as lost if they do not exist. */
   readonly vmids: readonly number[]
   /**
@@ -75,6 +78,7 @@ export async function applyRecordedCommits(
     commit: isEverywhere ? commit : guess.commit,
     commitsAfterRef: commits,
     hosts,
+    guests: guess.guests,
     vmids: [...vmids, ...listHandMadeVmids(refs, recorded)],
     possiblyRemoved: Object.keys(filterValues(hosts, (bundle, host) => isLeaving(bundle) && !isCertain(host))),
   }

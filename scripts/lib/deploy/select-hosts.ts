@@ -24,7 +24,7 @@ import { applyRecordedCommits, listRemovedHosts, type PreviousLab } from './reco
 interface SelectedHosts extends Required<
   Pick<
     DeployRequest,
-    'target' | 'previousRoutes' | 'previousPools' | 'hostsWithManagedFiles' | 'deployedCommit' | 'deployedVmids'
+    'target' | 'previousRoutes' | 'previousPools' | 'previousGuests' | 'hostsWithManagedFiles' | 'deployedCommit' | 'deployedVmids'
   >
 > {
   /** All hosts of the lab, including those that are not selected. Any host may be needed as a jump host. */
@@ -103,7 +103,8 @@ async function guessPreviousLab(refs: DeploymentGitRefs): Promise<PreviousLab> {
   const vmids = Object.values(earlier?.deployed ?? {}).flatMap(
     ({ host, way }) => (way.guest ?? rendering.guests?.[host])?.vmid ?? [],
   )
-  return { commit: deployed, commitsAfterRef: [], hosts: earlier?.all ?? {}, vmids, possiblyRemoved: [] }
+  const { all: hosts = {}, guests = [] } = earlier ?? {}
+  return { commit: deployed, commitsAfterRef: [], hosts, guests, vmids, possiblyRemoved: [] }
 }
 
 function findOtherUnfinishedCommit({ unfinished, target }: DeploymentGitRefs): string | null {
@@ -130,6 +131,7 @@ async function selectHosts(
     target: cells.length === 0 ? wholeLab : await selectCells(refs, previous, wholeLab, cells),
     previousRoutes: mapValues(previous.hosts, ({ way }) => way),
     previousPools: mapValues(rendering.guestsToDestroy ?? {}, (_, name) => listPoolsOfHost(previousGroups, name)),
+    previousGuests: previous.guests,
     deployedCommit: previous.commit,
     deployedVmids: previous.vmids,
     hostsWithManagedFiles: listHostsWithManagedFiles(previous.hosts),

@@ -1,5 +1,5 @@
 /** The options and dependencies of a deployment. */
-import type { Id, PerHost, Renderer } from '../../../renderers/renderer.ts'
+import type { GuestCreationPlan, Id, PerHost, Renderer } from '../../../renderers/renderer.ts'
 import type { SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
 import type { Checkout } from '../bundle/revisions/checkout.ts'
@@ -90,6 +90,8 @@ export interface DeployRequest extends HostSelection, LeaseRequest {
   readonly previousRoutes?: PerHost<SshRoute>
   /** For each guest with "destroy", the pools that it was a member of before this deployment. */
   readonly previousPools?: PerHost<readonly string[]>
+  /** The guests' plans in the commits that may have been deployed before. */
+  readonly previousGuests?: readonly GuestCreationPlan[]
   /**
    * Hosts that had managed files before this deployment. A guest whose last file is removed must be contacted once
    * more.

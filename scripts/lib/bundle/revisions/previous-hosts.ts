@@ -1,4 +1,5 @@
 /** Finds the hosts of earlier revisions that may still be deployed, because their files have to be removed. */
+import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import { findGuestRenames, renameGuestsInAllBundles } from '../guests/guest-renames.ts'
 import type { HostBundles, HostConfigBundle } from '../rendering.ts'
 import { nullForFailure } from '../../failure.ts'
@@ -18,6 +19,13 @@ export interface TargetHeadAndDeployedCommits {
   readonly unfinished?: string | null
 }
 
+interface EarlierHosts {
+  readonly all: HostBundles
+  readonly deployed: HostBundles
+  /** The guests' plans in each of those commits. */
+  readonly guests: readonly GuestCreationPlan[]
+}
+
 /**
  * Returns the hosts that may still have deployed files, by name, with all addresses they have had. They come from:
  * - The last fully deployed commit.
@@ -33,9 +41,11 @@ export async function loadHostsFromEarlierRevisions(
   git: GitRepository,
   { commit, head, deployed, unfinished = null }: TargetHeadAndDeployedCommits,
   target: HostBundles,
-): Promise<{ readonly all: HostBundles; readonly deployed: HostBundles }> {
+): Promise<EarlierHosts> {
+  const guests: GuestCreationPlan[] = []
   const hostsAt = async (revision: string) => {
-    const { hosts } = (await renderLabAtGitRevision({ ...request, revision })).rendering
+    const { hosts, guests: plans = {} } = (await renderLabAtGitRevision({ ...request, revision })).rendering
+    guests.push(...Object.values(plans))
     return renameGuestsInAllBundles(hosts, findGuestRenames(hosts, target))
   }
   const hostsIfRenderable = async (revision: string | null): Promise<HostBundles> => {
@@ -52,7 +62,7 @@ export async function loadHostsFromEarlierRevisions(
     head === commit ? {} : await hostsIfRenderable(head),
     last,
   ])
-  return { all, deployed: isAlreadyDeployed ? target : last }
+  return { all, deployed: isAlreadyDeployed ? target : last, guests }
 }
 
 /** Later definitions take precedence. Addresses are combined, with the later ones first. */

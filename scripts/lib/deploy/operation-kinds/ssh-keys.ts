@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
 import { describeSshKey, hasSshKey } from '../../../../renderers/shared/ssh-keys.ts'
 import { inflect, joinWithAnd } from '../../../../renderers/shared/words.ts'
+import { describeDroppedCloudInitLogin, listDroppedCloudInitLogins } from '../../bundle/guests/cloud-init-logins.ts'
 import { readListedSshKeys } from '../../bundle/listed-ssh-keys.ts'
 import type { DeployOperation, OperationKind } from '../../engine/operation-kind.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
@@ -37,6 +38,7 @@ import { defineBookkeeping, defineOperation } from './define.ts'
 export const sshKeys: OperationKind = {
   async plan({ run, facts, state, hasWork }) {
     if (!run.apply || !hasWork) warnAboutMissingAccounts(run, facts)
+    warnAboutCloudInitKeys(run)
     const leftOut = await listKeysOfLeftOutHosts(run, facts)
     const deployed = [...listDeployedKeys(facts), ...leftOut]
     const isWholeLab = (run.cells ?? []).length === 0
@@ -61,6 +63,13 @@ export const sshKeys: OperationKind = {
 export function warnAboutMissingAccounts(run: DeploymentRun, facts: LabFacts): void {
   const warnings = listMissingAccounts(facts).map(({ host, problem }) => `${host}: ${problem}`)
   reportWarningsOnce(run, warnings)
+}
+
+function warnAboutCloudInitKeys(run: DeploymentRun): void {
+  // Disposable VMs get no cloud-init data.
+  if (run.target.isRehearsal === true) return
+  const logins = listDroppedCloudInitLogins(run.previousGuests ?? [], run.target.guests)
+  reportWarningsOnce(run, logins.map(describeDroppedCloudInitLogin))
 }
 
 async function listKeysOfLeftOutHosts(run: DeploymentRun, facts: LabFacts): Promise<ListedKeys> {
