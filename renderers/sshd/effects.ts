@@ -1,23 +1,28 @@
 /** Describes who gains or loses which SSH login, and on which hosts. */
+import { createHash } from 'node:crypto'
 import { defineEffect, runsProxmox, setDifference, type Host, type Lab, type LabEffect } from '../renderer.ts'
 import { getOwn, groupByKey, unique, unlessEmpty } from '../shared/collections.ts'
 import { findLoginUser } from '../shared/model/login-user.ts'
 import {
   describeSshKey,
   identifySshKey,
+  lastSshKeyAcceptance,
   listFormerSshKeys,
   listSshKeyLogins,
+  parseAuthorizedKey,
   subtractSshKeys,
   type SshKeyHost,
   type SshKeyLogin,
 } from '../shared/ssh-keys.ts'
-import { inflect, joinWithAnd } from '../shared/words.ts'
+import { inflect, joinWithAnd, pluralize } from '../shared/words.ts'
 import { sshdSettingsByHost, type SshdSettings } from './settings.ts'
 
 const granted = defineEffect('access-granted', 'info', 'Grants SSH access to', 'account')
 const revoked = defineEffect('access-revoked', 'notice', 'Revokes SSH access for', 'account')
 const kept = defineEffect('access-kept', 'notice', 'Leaves SSH keys on', 'host')
 const passwords = defineEffect('passwords-allowed', 'unprotected', 'Allows SSH password login on', 'host')
+const passwordsEnded = defineEffect('passwords-ended', 'info', 'Turns off SSH password login on', 'host')
+const lastKey = defineEffect('last-key-removed', 'notice', 'Removes the last listed SSH key of', 'node')
 const opened = defineEffect('port-opened', 'notice', 'Opens SSH to more networks on', 'host')
 
 type SettingsByHost = Readonly<Record<string, SshdSettings>>
@@ -30,34 +35,69 @@ interface Login {
   readonly id: string
 }
 
+type KeyNamer = (key: string) => string
+
 type HostLogin = Login & { readonly host: string }
 
 export function describeSshAccessChanges(before: Lab, after: Lab): readonly LabEffect[] {
   const [old, next] = [sshdSettingsByHost(before), sshdSettingsByHost(after)]
   if (Object.keys(old).length + Object.keys(next).length === 0) return []
+  const nameKey = createKeyNamer([...Object.values(old), ...Object.values(next)])
   return [
-    ...describeGrants(before, after, old, next),
-    ...describeRevocations(after, old, next),
+    ...describeGrants(before, after, old, next, nameKey),
+    ...describeRevocations(after, old, next, nameKey),
+    ...describeLastKeys(after, old, next),
+    ...describeEndedPasswords(before, old, next),
     ...describeKeptKeys(before, after, old),
     ...Object.entries(next).flatMap(([host, settings]) => describeOpenings(host, getOwn(old, host), settings)),
   ]
 }
 
-function describeGrants(before: Lab, after: Lab, old: SettingsByHost, next: SettingsByHost): readonly LabEffect[] {
+/** Keys that share a comment also get their fingerprint, as `ssh-keygen -l` prints it. */
+function createKeyNamer(all: readonly SshdSettings[]): KeyNamer {
+  const readData = (key: string) => parseAuthorizedKey(key)?.data ?? key
+  const byName = groupByKey(unique(all.flatMap(({ keys }) => Object.values(keys).flat())), describeSshKey)
+  return (key) => {
+    const name = describeSshKey(key)
+    if (unique((byName.get(name) ?? []).map(readData)).length < 2) return name
+    const hash = createHash('sha256').update(readData(key), 'base64').digest('base64')
+    return `${name} (SHA256:${hash.replace('=', '')})`
+  }
+}
+
+/** Only the deployment sees the keys that the lab does not list. */
+function describeLastKeys(after: Lab, old: SettingsByHost, next: SettingsByHost): readonly LabEffect[] {
+  if (after.acceptsLastSshKey === true) return []
+  const hasKeys = (settings: SettingsByHost, host: string) => Object.keys(getOwn(settings, host)?.keys ?? {}).length > 0
+  const refusal = `The deployment is refused unless another person has a key there, or "acceptWarnings" has the rule ${lastSshKeyAcceptance.rule}.`
+  return Object.keys(old)
+    .filter((host) => after.hosts[host]?.kind === 'node' && hasKeys(old, host) && !hasKeys(next, host))
+    .map((host) => lastKey(host, `The lab lists no SSH key for ${host} any more. ${refusal}`))
+}
+
+function describeEndedPasswords(before: Lab, old: SettingsByHost, next: SettingsByHost): readonly LabEffect[] {
+  return Object.keys(next)
+    .filter((host) => Object.hasOwn(before.hosts, host) && getOwn(old, host)?.passwords !== false)
+    .filter((host) => next[host]?.passwords === false)
+    .map((host) => passwordsEnded(host, `${host} accepts no passwords over SSH from now on.`))
+}
+
+function describeGrants(before: Lab, after: Lab, old: SettingsByHost, next: SettingsByHost, nameKey: KeyNamer): readonly LabEffect[] {
   const logins = Object.entries(next).flatMap(([host, settings]) =>
-    compareLogins(settings, getOwn(old, host)).map((login): HostLogin => ({ ...login, host })),
+    compareLogins(settings, getOwn(old, host), nameKey).map((login): HostLogin => ({ ...login, host })),
   )
   return [...groupByKey(logins, ({ id }) => id).values()].map((same) => {
     const { user, method } = same[0]!
     const hosts = unique(same.map(({ host }) => host))
-    const effect = granted(user, `${user} may log in to ${formatHosts(after, hosts)} ${method}.`)
+    const subject = `${user} on ${abbreviateHosts(after, hosts)}`
+    const effect = granted(subject, `${user} may log in to ${formatHosts(after, hosts)} ${method}.`)
     if (hosts.some((host) => after.hosts[host]?.kind === 'node')) return { ...effect, severity: 'notice' }
     const isForNewGuests = hosts.every((host) => !Object.hasOwn(before.hosts, host))
     return isForNewGuests ? { ...effect, secondary: true } : effect
   })
 }
 
-function describeRevocations(after: Lab, old: SettingsByHost, next: SettingsByHost): readonly LabEffect[] {
+function describeRevocations(after: Lab, old: SettingsByHost, next: SettingsByHost, nameKey: KeyNamer): readonly LabEffect[] {
   // The drop-in stays on a host that leaves the service, so only its keys change.
   const logins = Object.entries(next).flatMap(([host, settings]) =>
     compareAccounts(getOwn(old, host), settings).map((login): HostLogin => ({ ...login, host })),
@@ -78,7 +118,7 @@ function describeRevocations(after: Lab, old: SettingsByHost, next: SettingsByHo
       const heirs = logins.map(({ host }) => host).filter((host) => kind === undefined || hosts.get(host)?.kind === kind)
       return heirs.length === 0 ? '' : ` Inherited copies on ${formatHosts(after, heirs)} ${outcome}.`
     }
-    const lost = `${user} may no longer log in to ${formatHosts(after, former.hosts)} with the key ${describeSshKey(key)}.`
+    const lost = `${user} may no longer log in to ${formatHosts(after, former.hosts)} with the key ${nameKey(key)}.`
     const copies = [
       describeCopies('revoked', 'are removed too'),
       describeCopies('unlisted', 'stay until the key leaves the lab', 'node'),
@@ -154,10 +194,20 @@ function formatHosts(lab: Lab, names: readonly string[]): string {
 
 const maxNamedHosts = 8
 
+/** For a headline: "wiki", or "2 nodes and 1 guest". */
+function abbreviateHosts(lab: Lab, names: readonly string[]): string {
+  if (names.length === 1) return names[0]!
+  const counts = ['node', 'guest'].flatMap((kind) => {
+    const { length } = names.filter((name) => lab.hosts[name]?.kind === kind)
+    return length === 0 ? [] : [pluralize(length, kind)]
+  })
+  return counts.join(' and ')
+}
+
 /** Returns the logins that `one` allows and `other` does not. */
-function compareLogins(one: SshdSettings | undefined, other: SshdSettings | undefined): readonly Login[] {
+function compareLogins(one: SshdSettings | undefined, other: SshdSettings | undefined, nameKey: KeyNamer = describeSshKey): readonly Login[] {
   const keys = subtractSshKeys(one?.keys ?? {}, other?.keys ?? {}).map((each): Login => {
-    return { user: each.user, method: `with the key ${describeSshKey(each.key)}`, id: identifySshKey(each) }
+    return { user: each.user, method: `with the key ${nameKey(each.key)}`, id: identifySshKey(each) }
   })
   return [...compareAccounts(one, other), ...keys]
 }

@@ -21,8 +21,15 @@ function buildLab(service: object | null, more: Readonly<Record<string, string |
   return parseValidLab(Object.entries(files).flatMap(([path, text]) => (text === null ? [] : [{ path, text }])))
 }
 
+/** These kinds have their own tests. */
+const sideEffects = ['passwords-ended', 'last-key-removed']
+const listSubjects = (kind: string, before: Lab, after: Lab) =>
+  sshd.effects!(before, after).flatMap((each) => (each.kind === kind ? each.subject : []))
+
 const review = (before: Lab, after: Lab) =>
-  sshd.effects!(before, after).map((each) => `${each.severity}: ${each.detail}`)
+  sshd.effects!(before, after)
+    .filter(({ kind }) => !sideEffects.includes(kind))
+    .map((each) => `${each.severity}: ${each.detail}`)
 const compare = (before: object | null, after: object | null) => review(buildLab(before), buildLab(after))
 const forRoot = (hosts: readonly string[], ...root: readonly unknown[]) => ({ hosts, keys: { root } })
 
@@ -93,7 +100,25 @@ test('a long list of hosts is shortened only if it has every guest', () => {
 
 test('a key is the same with another comment, and another one with the same comment', () => {
   assert.equal(compare(forRoot(['wiki'], anna), forRoot(['wiki'], publicKeyOf('anna', 'laptop'))), [])
-  assert.is(compare(forRoot(['wiki'], anna), forRoot(['wiki'], publicKeyOf('other', 'anna'))).length, 2)
+  const [gained, lost] = compare(forRoot(['wiki'], anna), forRoot(['wiki'], publicKeyOf('other', 'anna')))
+  assert.match(gained ?? '', 'may log in to the guest wiki with the key anna (SHA256:NNHktGj3ejEx0sOnJ7PM0hpoe5VRuVi0aObJZKnVL68).')
+  assert.match(lost ?? '', 'may no longer log in to the guest wiki with the key anna (SHA256:BSJQNfY/3orU5UwFw5pzFOKo6effF2yyIxQhkq6QFNE).')
+})
+
+test("a grant's headline tells one guest from the nodes", () => {
+  const grant = (hosts: readonly string[]) => listSubjects('access-granted', buildLab(null), buildLab(forRoot(hosts, sam)))
+  assert.equal([grant(['wiki']), grant(['nodes', 'wiki'])], [['root on wiki'], ['root on 2 nodes and 1 guest']])
+})
+
+test('password logins are said to end on a host that enters the service', () => {
+  const [before, after] = [buildLab(forRoot(['pve1'], sam)), buildLab(forRoot(['pve1', 'wiki'], sam))]
+  assert.equal(listSubjects('passwords-ended', before, after), ['wiki'])
+})
+
+test("the refusal of a node's last key is announced, unless the lab accepts it", () => {
+  const [before, after] = [buildLab(forRoot(['all'], anna)), buildLab(forRoot(['pve1'], anna))]
+  assert.equal(listSubjects('last-key-removed', before, after), ['pve2'])
+  assert.equal(listSubjects('last-key-removed', before, { ...after, acceptsLastSshKey: true }), [])
 })
 
 test('a key that moves to another account is lost by the first', () => {
