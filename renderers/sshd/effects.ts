@@ -82,7 +82,13 @@ function describeEndedPasswords(before: Lab, old: SettingsByHost, next: Settings
     .map((host) => passwordsEnded(host, `${host} accepts no passwords over SSH from now on.`))
 }
 
-function describeGrants(before: Lab, after: Lab, old: SettingsByHost, next: SettingsByHost, nameKey: KeyNamer): readonly LabEffect[] {
+function describeGrants(
+  before: Lab,
+  after: Lab,
+  old: SettingsByHost,
+  next: SettingsByHost,
+  nameKey: KeyNamer,
+): readonly LabEffect[] {
   const logins = Object.entries(next).flatMap(([host, settings]) =>
     compareLogins(settings, getOwn(old, host), nameKey).map((login): HostLogin => ({ ...login, host })),
   )
@@ -97,7 +103,12 @@ function describeGrants(before: Lab, after: Lab, old: SettingsByHost, next: Sett
   })
 }
 
-function describeRevocations(after: Lab, old: SettingsByHost, next: SettingsByHost, nameKey: KeyNamer): readonly LabEffect[] {
+function describeRevocations(
+  after: Lab,
+  old: SettingsByHost,
+  next: SettingsByHost,
+  nameKey: KeyNamer,
+): readonly LabEffect[] {
   // The drop-in stays on a host that leaves the service, so only its keys change.
   const logins = Object.entries(next).flatMap(([host, settings]) =>
     compareAccounts(getOwn(old, host), settings).map((login): HostLogin => ({ ...login, host })),
@@ -114,8 +125,10 @@ function describeRevocations(after: Lab, old: SettingsByHost, next: SettingsByHo
     const { user, key } = former
     const inherited = listSshKeyLogins(former, hosts).filter(({ isInherited }) => isInherited)
     const describeCopies = (state: SshKeyLogin['state'], outcome: string, kind?: Host['kind']) => {
-      const logins = inherited.filter((login) => login.state === state)
-      const heirs = logins.map(({ host }) => host).filter((host) => kind === undefined || hosts.get(host)?.kind === kind)
+      const matching = inherited.filter((login) => login.state === state)
+      const heirs = matching
+        .map(({ host }) => host)
+        .filter((host) => kind === undefined || hosts.get(host)?.kind === kind)
       return heirs.length === 0 ? '' : ` Inherited copies on ${formatHosts(after, heirs)} ${outcome}.`
     }
     const lost = `${user} may no longer log in to ${formatHosts(after, former.hosts)} with the key ${nameKey(key)}.`
@@ -205,7 +218,11 @@ function abbreviateHosts(lab: Lab, names: readonly string[]): string {
 }
 
 /** Returns the logins that `one` allows and `other` does not. */
-function compareLogins(one: SshdSettings | undefined, other: SshdSettings | undefined, nameKey: KeyNamer = describeSshKey): readonly Login[] {
+function compareLogins(
+  one: SshdSettings | undefined,
+  other: SshdSettings | undefined,
+  nameKey: KeyNamer = describeSshKey,
+): readonly Login[] {
   const keys = subtractSshKeys(one?.keys ?? {}, other?.keys ?? {}).map((each): Login => {
     return { user: each.user, method: `with the key ${nameKey(each.key)}`, id: identifySshKey(each) }
   })

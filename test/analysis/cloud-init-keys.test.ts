@@ -13,7 +13,11 @@ const forOps = (...keys: readonly string[]) => ({ users: [{ name: 'ops', ssh_aut
 function withVm(cloudInit: object | undefined, more: object = {}, name = 'shop'): LabValues {
   const create = { image: 'local:import/debian.qcow2', cloudInit }
   const vm = { type: 'vm', vmid: 120, node: 'pve1', addresses: { public: '192.0.2.120' }, create, ...more }
-  return { ...guestLabFiles, 'services/hosts.yaml': 'network: public\nhosts: [nodes]\n', [`guests/${name}.yaml`]: JSON.stringify(vm) }
+  return {
+    ...guestLabFiles,
+    'services/hosts.yaml': 'network: public\nhosts: [nodes]\n',
+    [`guests/${name}.yaml`]: JSON.stringify(vm),
+  }
 }
 
 const review = (before: LabValues, after: LabValues) =>

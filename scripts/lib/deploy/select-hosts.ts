@@ -24,7 +24,13 @@ import { applyRecordedCommits, listRemovedHosts, type PreviousLab } from './reco
 interface SelectedHosts extends Required<
   Pick<
     DeployRequest,
-    'target' | 'previousRoutes' | 'previousPools' | 'previousGuests' | 'hostsWithManagedFiles' | 'deployedCommit' | 'deployedVmids'
+    | 'target'
+    | 'previousRoutes'
+    | 'previousPools'
+    | 'previousGuests'
+    | 'hostsWithManagedFiles'
+    | 'deployedCommit'
+    | 'deployedVmids'
   >
 > {
   /** All hosts of the lab, including those that are not selected. Any host may be needed as a jump host. */

@@ -40,10 +40,13 @@ test('a run that changes nothing says that a key which has left still works', as
   const starting = startTestBench(deployed, 40, renderers, { proxmox: 'clustered', uncreatedGuests: ['wiki'] })
   await useAndClose(starting, async (bench) => {
     writeWithFolders(hostFilePath(bench, 'pve1', 'var/lib/vz/import/debian.qcow2'), 'image')
+    writeWithFolders(hostFilePath(bench, 'pve1', 'etc/pve/storage.cfg'), 'dir: local\n\tcontent import,snippets\n')
     await expectSuccess(bench.deployOnce(deployed, {}))
     for (const apply of [false, true]) {
       const { warnings = [] } = await expectSuccess(bench.deployOnce(target, { apply, previousGuests }))
-      assert.equal(warnings.join().match(/key \w+ is not revoked on the VM \w+/g), ['key sam is not revoked on the VM wiki'])
+      assert.equal(warnings.join().match(/key \w+ is not revoked on the VM \w+/g), [
+        'key sam is not revoked on the VM wiki',
+      ])
     }
   })
 })

@@ -101,12 +101,19 @@ test('a long list of hosts is shortened only if it has every guest', () => {
 test('a key is the same with another comment, and another one with the same comment', () => {
   assert.equal(compare(forRoot(['wiki'], anna), forRoot(['wiki'], publicKeyOf('anna', 'laptop'))), [])
   const [gained, lost] = compare(forRoot(['wiki'], anna), forRoot(['wiki'], publicKeyOf('other', 'anna')))
-  assert.match(gained ?? '', 'may log in to the guest wiki with the key anna (SHA256:NNHktGj3ejEx0sOnJ7PM0hpoe5VRuVi0aObJZKnVL68).')
-  assert.match(lost ?? '', 'may no longer log in to the guest wiki with the key anna (SHA256:BSJQNfY/3orU5UwFw5pzFOKo6effF2yyIxQhkq6QFNE).')
+  assert.match(
+    gained ?? '',
+    'may log in to the guest wiki with the key anna (SHA256:NNHktGj3ejEx0sOnJ7PM0hpoe5VRuVi0aObJZKnVL68).',
+  )
+  assert.match(
+    lost ?? '',
+    'may no longer log in to the guest wiki with the key anna (SHA256:BSJQNfY/3orU5UwFw5pzFOKo6effF2yyIxQhkq6QFNE).',
+  )
 })
 
 test("a grant's headline tells one guest from the nodes", () => {
-  const grant = (hosts: readonly string[]) => listSubjects('access-granted', buildLab(null), buildLab(forRoot(hosts, sam)))
+  const grant = (hosts: readonly string[]) =>
+    listSubjects('access-granted', buildLab(null), buildLab(forRoot(hosts, sam)))
   assert.equal([grant(['wiki']), grant(['nodes', 'wiki'])], [['root on wiki'], ['root on 2 nodes and 1 guest']])
 })
 
