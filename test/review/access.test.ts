@@ -99,6 +99,60 @@ test('a port is a warning if it opens to the outside or on a node', () => {
   assert.match(open('nodes', 'nodes'), '### ✅')
 })
 
+const shop = (lan: Json, more: object = {}) => ({
+  'guests/shop.yaml': { type: 'lxc', vmid: 120, node: 'pve1', addresses: { lan }, ...more },
+})
+
+test('a flow is a warning also if its guest is new', () => {
+  const guest = shop({ address: '192.0.2.120' }, { tags: ['web'] })
+  const firewall = (flows: Json) => ({ 'services/firewall.yaml': { hosts: ['all'], flows } })
+  const flow = (from: string, to: string) => firewall({ web: { from: [from], to: [to], tcp: [8080] } })
+  const add = (edit: LabValues) => review({ ...guest, ...edit }, firewall({}))
+  assert.match(add(flow('anywhere', 'shop')), /### ⚠️[^]*⚠️ Opens tcp 8080 on shop for anywhere\./)
+  assert.match(add(flow('shop', 'pve1')), '⚠️ Opens tcp 8080 on pve1 for shop.')
+  assert.not.match(add(flow('docker', 'shop')), 'Opens')
+  assert.not.match(add({}), 'Opens')
+
+  const tagged = { ...flow('203.0.113.0/24', 'web'), [wiki]: { tags: ['web'] } }
+  assert.match(review(guest, tagged), '⚠️ Opens tcp 8080 on shop for 203.0.113.0/24.')
+})
+
+test('a new listener at a public address is a warning, with or without a firewall', () => {
+  const uplink = (last: number) => ({ addresses: { public: { port: 'eno2', address: `198.51.100.${last}/32` } } })
+  const open = {
+    'networks.yaml': { public: { carrier: 'physical' } },
+    'nodes/pve1.yaml': uplink(1),
+    'services/firewall.yaml': null,
+  }
+  const closed = { ...open, 'services/firewall.yaml': { hosts: ['nodes'] } }
+  const proxy = (network: string) => ({
+    'services/haproxy.yaml': {
+      hosts: ['pve1'],
+      frontends: { web: { listen: [{ network, port: 80 }], backend: 'wiki' } },
+      backends: { wiki: { network: 'lan', port: 3000, servers: { wiki: {} } } },
+    },
+  })
+  const warnings = (text: string) => text.match(/(?<=^- ⚠️ )Opens .*/gm)
+  const expected = ['Opens tcp 80 on pve1 for anywhere.']
+  for (const base of [open, closed]) {
+    assert.equal(warnings(review(proxy('public'), base)), expected)
+    assert.equal(warnings(review(proxy('public'), { ...base, ...proxy('lan') })), expected)
+  }
+  assert.is(warnings(review(proxy('lan'), open)), null)
+  assert.is(warnings(review(closed, { ...open, ...proxy('public') })), null)
+
+  const second = { 'nodes/pve2.yaml': uplink(2) }
+  assert.equal(warnings(review(second, open)), ['Opens all ports on pve2 for anywhere.'])
+  assert.equal(warnings(review(second, closed)), ['Opens tcp 22 on pve2 for anywhere.'])
+})
+
+test('a host that loses its firewall is a warning', () => {
+  const firewall = (keys: Json) => ({ 'services/firewall.yaml': keys })
+  const narrowed = review(firewall({ hosts: ['nodes'] }), firewall({ hosts: ['nodes', 'wiki'] }))
+  assert.match(narrowed, /### ⚠️[^]*wiki no longer filters any traffic\./)
+  assert.match(review(firewall(null)), /### ⚠️[^]*pve1 no longer filters any traffic\./)
+})
+
 test('"docker: false" is a warning, because it opens every published port', () => {
   const firewall = (keys: Json) => ({ 'services/firewall.yaml': keys })
   const opened = review(firewall({ docker: false }), firewall({ docker: null }))

@@ -1,8 +1,14 @@
 /** Describes the ports that a change opens and closes. Pure. */
 import { isDeepStrictEqual } from 'node:util'
-import { anySourceLabel, defineEffect, type Lab, type LabEffect, type Renderer } from '../../../renderers/renderer.ts'
-import { getOwn } from '../../../renderers/shared/collections.ts'
-import { findContainingSubnet, isIpAddressOrCidr, isPrivateAddress } from '../../../renderers/shared/network/subnet.ts'
+import { defineEffect, type Lab, type LabEffect, type Renderer } from '../../../renderers/renderer.ts'
+import { getOwn, groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import {
+  allPortsLabel,
+  createOutsideTest,
+  listNewPublicOpenings,
+  listOpeningsOfNewHosts,
+  type Opening,
+} from './outside-access.ts'
 import { allOtherPortsLabel, diffAllowedTraffic, isVpnClient, type TrafficRule } from './reachability.ts'
 
 const portOpened = defineEffect('port-opened', 'info', 'Opens', 'port')
@@ -10,7 +16,7 @@ const portExposed = defineEffect('port-opened', 'notice', 'Opens', 'port')
 const portClosed = defineEffect('port-closed', 'info', 'Closes', 'port')
 const firewallRemoved = defineEffect('firewall-removed', 'unprotected', 'Removes the firewall of', 'host')
 
-/** Skips hosts that are added or removed, because those have effects of their own, unless a port is forwarded to them. */
+/** Skips hosts that are added or removed, because those have effects of their own, unless they mean new access. */
 export function describePorts(
   before: Lab,
   after: Lab,
@@ -24,7 +30,14 @@ export function describePorts(
     const commonHosts = Object.values(hosts).filter(({ name }) => isInBothLabs(name))
     return JSON.stringify([management, networks, services, commonHosts.map(({ addresses, tags }) => [addresses, tags])])
   })
-  if (old === next) return []
+  const hasNewHosts = !Object.keys(after.hosts).every(isInBothLabs)
+  if (old === next && !hasNewHosts) return []
+
+  const openings = [
+    ...listOpeningsOfNewHosts(before, after, renderers),
+    ...listNewPublicOpenings(before, after, renderers),
+  ]
+  if (old === next) return describeOpenings(openings)
 
   const { opens, closes } = diffAllowedTraffic(before, after, renderers)
   // A service that connects the nodes exposes nothing to guests or to the outside.
@@ -32,17 +45,23 @@ export function describePorts(
   const isNode = (name: string) => getOwn(after.hosts, name)?.kind === 'node'
   const listExposedHosts = createExposureLookup(before, after, renderers)
 
+  const opened = new Set(openings.map(({ host, port }) => `${host} ${port}`))
+  const described = new Set<string>()
+
   const describe = ({ from, to, at }: TrafficRule, isOpened: boolean) => {
     const sources = from.filter(isInBothLabs)
     const targets = to.filter(isInBothLabs)
     return at.flatMap((port) => {
       const hosts = port.includes(' via ') ? to : targets
       if (sources.length === 0 || hosts.length === 0) return []
-      if (isOpened && port === allOtherPortsLabel)
+      if (isOpened && port === allOtherPortsLabel) {
+        for (const host of hosts) described.add(host)
         return hosts.map((host) => firewallRemoved(host, `${host} no longer filters any traffic.`))
+      }
 
       const exposed = isOpened ? listExposedHosts(sources, hosts, port) : []
-      const others = hosts.filter((host) => !exposed.includes(host))
+      for (const host of exposed) for (const source of sources) described.add(`${source} ${host} ${port}`)
+      const others = hosts.filter((host) => !exposed.includes(host) && !(isOpened && opened.has(`${host} ${port}`)))
       const effects: LabEffect[] = []
       if (exposed.length > 0)
         effects.push(portExposed(port, `Opens ${port} on ${exposed.join(', ')} for ${sources.join(', ')}.`))
@@ -54,7 +73,25 @@ export function describePorts(
       return [...effects, isSecondary ? { ...effect, secondary: true as const } : effect]
     })
   }
-  return [...opens.flatMap((rule) => describe(rule, true)), ...closes.flatMap((rule) => describe(rule, false))]
+  const ofOpens = opens.flatMap((rule) => describe(rule, true))
+  const remaining = openings.filter(
+    ({ source, host, port }) => !described.has(host) && !described.has(`${source} ${host} ${port}`),
+  )
+  return [...describeOpenings(remaining), ...ofOpens, ...closes.flatMap((rule) => describe(rule, false))]
+}
+
+/** One effect for each port and set of sources. */
+function describeOpenings(openings: readonly Opening[]): readonly LabEffect[] {
+  const unfiltered = new Set(openings.filter(({ port }) => port === allPortsLabel).map(({ host }) => host))
+  const needed = openings.filter(({ host, port }) => port === allPortsLabel || !unfiltered.has(host))
+  const byHost = [...groupByKey(needed, ({ host, port }) => `${host} ${port}`).values()].map((same) => ({
+    ...same[0]!,
+    source: unique(same.map(({ source }) => source)).join(', '),
+  }))
+  return [...groupByKey(byHost, ({ source, port }) => `${source} ${port}`).values()].map((same) => {
+    const { source, port } = same[0]!
+    return portExposed(port, `Opens ${port} on ${same.map(({ host }) => host).join(', ')} for ${source}.`)
+  })
 }
 
 /**
@@ -63,11 +100,8 @@ export function describePorts(
  */
 function createExposureLookup(before: Lab, after: Lab, renderers: readonly Renderer[]) {
   const filtered = new Set(renderers.flatMap((renderer) => renderer.filtering?.(before)?.hosts ?? []))
-  const subnets = Object.values(after.networks).flatMap((network) => network.subnets)
   const isNode = (name: string) => getOwn(after.hosts, name)?.kind === 'node'
-  const isOutside = (source: string) =>
-    source === anySourceLabel ||
-    (isIpAddressOrCidr(source) && (!isPrivateAddress(source) || findContainingSubnet(source, subnets) === null))
+  const isOutside = createOutsideTest(after)
 
   return (sources: readonly string[], hosts: readonly string[], port: string): readonly string[] => {
     const closed = port.includes(' via ') ? hosts : hosts.filter((host) => filtered.has(host))

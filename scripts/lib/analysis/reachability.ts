@@ -96,7 +96,7 @@ function hostNamesByAddress({ hosts, networks }: Lab): ReadonlyMap<string, strin
   return names
 }
 
-function portLabels(traffic: Traffic): readonly string[] {
+export function portLabels(traffic: Traffic): readonly string[] {
   if (!('ports' in traffic)) return [traffic.protocol]
   return traffic.ports.map((port) => `${traffic.protocol} ${typeof port === 'number' ? port : port.join('–')}`)
 }

@@ -63,7 +63,7 @@ function followRelays(relays: readonly Relay[], listeners: readonly Listener[]):
   })
 }
 
-function listensOn({ addresses }: Listener, { ip, isVirtual }: Omit<PublicAddress, 'network'>): boolean {
+export function listensOn({ addresses }: Listener, { ip, isVirtual }: Omit<PublicAddress, 'network'>): boolean {
   const wildcards = ipFamily(ip) === 4 ? ['0.0.0.0', '::'] : ['::']
   return addresses.some((address) => address === ip || (!isVirtual && wildcards.includes(address)))
 }
