@@ -7,9 +7,11 @@ import { renderers } from '../../../renderers/index.ts'
 import { queryLabDriftStatus } from '../../../scripts/lib/procedures/status/drift.ts'
 import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
+import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { startTestBench, type TestBench } from '../../deployment/bench.ts'
 import { renderGuestLab } from '../../deployment/labs/guest-lab.ts'
+import { withFailingProbe } from '../../deployment/labs/small-lab.ts'
 
 const labOf = (keys: object, files: Readonly<Record<string, string | null>> = {}) =>
   renderGuestLab({
@@ -157,6 +159,39 @@ test('removing services/proxmox.yaml revokes what it granted, and leaves the sto
     [],
   )
   assert.match(read(bench, 'storage.cfg'), 'dir: spare')
+})
+
+test('removing services/proxmox.yaml keeps the backup jobs without the sync job, unless it is rolled back', async () => {
+  const realms = {
+    office: { servers: ['192.0.2.55'], baseDn: 'dc=lab', userAttribute: 'uid', sync: { enabled: false } },
+  }
+  const storage = { vault: { dir: '/srv/vault', content: ['backup'] } }
+  const guest = JSON.stringify({
+    type: 'lxc',
+    vmid: 110,
+    node: 'pve1',
+    addresses: { public: '192.0.2.110' },
+    backup: 'daily',
+  })
+  const lab = labOf({ realms, storage, backups: { storage: 'vault' } }, { 'guests/wiki.yaml': guest })
+  await useAndClose(startTestBench(lab, 40, renderers, { proxmox: 'clustered' }), async (own) => {
+    await expectSuccess(own.deploy(lab))
+    const before = read(own, 'jobs.cfg')
+    const listJobs = () => read(own, 'jobs.cfg').match(/^\S+(?=:)/gm)
+    assert.equal(listJobs()?.toSorted(), ['realm-sync', 'vzdump'])
+
+    const removed = { 'services/proxmox.yaml': null }
+    const late = {
+      'services/custom.yaml': 'late: { title: A late step, hosts: [nodes], layer: access, files: [/etc/late] }\n',
+      'files/nodes/etc/late': 'late\n',
+    }
+    const { exit, failure } = await own.deploy(withFailingProbe(labOf({}, { ...removed, ...late }), 'custom'))
+    assert.equal([exit, read(own, 'jobs.cfg')], [3, before], JSON.stringify(failure))
+    assert.equal((await expectSuccess(own.deploy(lab))).steps, [])
+
+    await expectSuccess(own.deploy(labOf({}, removed)))
+    assert.equal(listJobs(), ['vzdump'])
+  })
 })
 
 test("a token's secret can also be used in a custom file", async ({ bench }) => {

@@ -33,6 +33,7 @@ import { revertSharedFile } from '../../../bundle/entries/merge.ts'
 import type { FileChange } from '../../../bundle/compare.ts'
 import { backupJobsPath } from '../../../bundle/guests/withhold-guests.ts'
 import { pauseNewJobs } from '../../../proxmox/cluster/config/prune-check.ts'
+import { removeRealmSyncJobs } from '../../../proxmox/cluster/config/realms.ts'
 import { keepGuestDisks } from '../../../bundle/guests/guest-disks.ts'
 import { buildDesiredFile, type DesiredFile } from '../../../hosts/state/desired-file.ts'
 import type { FileManifest } from '../../../bundle/rendering.ts'
@@ -158,7 +159,8 @@ function describeFileOrigin(
 function buildStagedFile(state: RolloutState, change: FileChange, fresh: InspectedHostFiles): StagedFile {
   const { host, path } = change
   const file = manifestOfChangedFile(state, change)
-  if (state.unmanagedBySteps?.has(`${host}:${path}`) === true) return stageManagedAgain(state, change, file)
+  if (wasLeftInPlace(state, host, path) && !hasLostEntries(state, host, path))
+    return stageManagedAgain(state, change, file)
   if (findLinkTarget(fresh, path) !== null) return stageLink(state, change, file, fresh)
   if (isCoManagedFile(file)) return buildStagedSharedFile(state, change, file, fresh)
   const expectedHash = expectedContent(state, change, fresh)
@@ -183,6 +185,22 @@ function buildStagedFile(state: RolloutState, change: FileChange, fresh: Inspect
   const wanted = buildDesiredFile(state.target, file, state.secrets, next, current)
   const serial = wanted.serial && { prefix: wanted.serial.prefix, onRevert: (state.serials[wanted.serial.id] ?? 0) + 2 }
   return { ...base, op: 'put', hash: wanted.hash, renderHash: file.renderHash, source: wanted.source, serial }
+}
+
+function wasLeftInPlace({ unmanagedBySteps }: RolloutState, host: string, path: string): boolean {
+  return unmanagedBySteps?.has(`${host}:${path}`) === true
+}
+
+/** Whether the step that a rollback undoes has changed a file that it left in place, see `trimStayingFile`. */
+function hasLostEntries({ sharedWrites = [] }: RolloutState, host: string, path: string): boolean {
+  const writes = sharedWrites.filter((write) => write.host === host && write.path === path)
+  return path === backupJobsPath && writes.some(({ before, text }) => before !== text)
+}
+
+/** The backup jobs stay if their service is removed, but the realms do not, so their sync jobs would fail. */
+function trimStayingFile({ target }: RolloutState, host: string, file: CoManagedFile, text: string): string {
+  if (file.path !== backupJobsPath || target.hosts[host]?.leaves === true) return text
+  return removeRealmSyncJobs(text, managedAndReplacedEntryNames(file))
 }
 
 /** Only changes the host's record. The plan cannot know of a link in a new guest, or at a path that leaves the lab. */
@@ -247,9 +265,10 @@ function buildStagedSharedFile(
     state.facts.get(host)?.texts[path] ?? (existedAtPlanning(state, host, path) ? formatManagedConfigEntries(file) : '')
   const entryVersions = deployedAndDesiredEntryTexts(file, live)
   const isLeftInPlace = stays === true && state.rollbackSources === null
-  if (!isLeftInPlace && !haveSameConfigFileEntries(file.own, planned, text, entryVersions.keys(), entryVersions))
+  const isUnmanaged = isLeftInPlace || wasLeftInPlace(state, host, path)
+  if (!isUnmanaged && !haveSameConfigFileEntries(file.own, planned, text, entryVersions.keys(), entryVersions))
     throw concurrentChangeError(host, path)
-  const unmerged = isLeftInPlace ? text : undoSharedWrites(state, host, file, text)
+  const unmerged = isLeftInPlace ? trimStayingFile(state, host, file, text) : undoSharedWrites(state, host, file, text)
   const merge = () => {
     if (removal !== null || state.rollbackSources !== null) return mergeCoManagedFile(file, live, removal)
     const { source } = buildDesiredFile(state.target, file, state.secrets, {}, live)

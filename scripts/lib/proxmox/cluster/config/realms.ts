@@ -1,6 +1,10 @@
 /** Checks changes to realms, and synchronises LDAP realms after a deployment. */
 import { describeUsernameSource } from '../../../../../renderers/shared/formats/realm-usernames.ts'
-import { parsePveSectionsById, type PveSection } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
+import {
+  parsePveSectionsById,
+  splitPveSectionConfig,
+  type PveSection,
+} from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { asFailure } from '../../../failure.ts'
 import type { HostCommandRunner } from '../../../hosts/command-runner.ts'
 import { truncateOutput } from '../../../hosts/truncate-output.ts'
@@ -34,6 +38,13 @@ export function selectDueRealmSyncJobs(before: EntriesOfFile, after: EntriesOfFi
       words.some((word) => word.endsWith(`@${realm}`) || word.endsWith(`-${realm}`))
     )
   })
+}
+
+/** Returns the text of jobs.cfg without the realm sync jobs that are among `ids`. */
+export function removeRealmSyncJobs(jobsCfg: string, ids: readonly string[]): string {
+  const spans = splitPveSectionConfig(jobsCfg)
+  const others = spans.filter(({ section }) => section?.type !== 'realm-sync' || !ids.includes(section.id))
+  return others.map(({ raw }) => raw).join('')
 }
 
 /**
