@@ -14,6 +14,9 @@ const tested: GuardTable['tested'] = {
   'proxmox-api/guests/identify-guest': [
     ['refuseNewReplacement', 'is replaced just before the lease'],
   ],
+  'proxmox-api/cluster/members': [
+    ['deleteSecrets: reworded', 'if the deletion fails on a node that leaves the lab'],
+  ],
   'proxmox-api/guests/identity': [
     ['refuseChangesToReplacedGuests', 'refuses only changes to the lost one'],
     ['preflightChecks: «refuseChangesToReplacedGuests» → () => {}', 'refuses only changes to the lost one'],
@@ -1158,7 +1161,8 @@ const untested: GuardTable['untested'] = [
   ['planDependantsStop', 'the step itself is refused next, and only the needless shutdown shows the difference'],
   ['resumeWithoutGuests', 'needs stopped guests on hosts of another lab; deploy.ts repeats this check before any file changes'],
   ['verb_activate: remove_undone_ceph_keys', 'needs a pmxcfs that writes storage.cfg and then refuses to remove a file'],
-  ['findRemainingCopies', 'needs a pmxcfs that stops after the last step; without it the node keeps its secrets, with a warning'],
+  ['findRemainingCopies: is not mounted', 'needs a pmxcfs that stops after the last step; without it the node keeps its secrets, with a warning'],
+  ['findRemainingCopies: still lists', 'needs a failed join whose cleanup fails too; without it the node keeps its secrets, with a warning'],
   ['cluster_tell', 'needs a host without a root folder'],
   ['setUpQuorumDevice', 'repeats checkSetup, because installing packages may have taken minutes'],
   ['create_sudo_upload_folder', 'a failed write to /run, only on a real host that is reached with sudo'],

@@ -2,7 +2,8 @@
 
 # Input: stays, if the node has only left the cluster, and still needs its own keys and saved files;
 # member, if a remaining node is known to be in the cluster without this one; held HASH, for each corosync key and backup key that it has; secret PATH,
-# for each file in which the lab has a secret. The generations go last, because the next run takes them as the sign that this one did not finish.
+# for each file in which the lab has a secret. The saved corosync keys and the generations go last, because the next run takes them as the sign that this one
+# did not finish.
 cluster_forget() {
   ensure_temp_dir
   is_staying=no has_member=no held_hashes=$NL secret_paths=$NL
@@ -66,6 +67,14 @@ delete_cluster_secrets() {
       record kept "${left_folder#"$R"}"
     fi
   done
+
+  [ "$has_member" = yes ] || return 0
+  for left_folder; do
+    is_held_key "$left_folder/authkey" || continue
+    sync -f "$S"
+    delete_secrets cluster "$left_folder/authkey"
+    find "$left_folder" -depth -type d -empty -delete
+  done
 }
 
 # $1 folder. Writes the paths of its files to $T/saved.
@@ -78,6 +87,7 @@ delete_saved_cluster() {
   list_saved_files "$1"
   while IFS= read -r saved_file; do
     case $saved_file in
+    "$1/authkey") ;;
     *.enc) if is_held_key "$saved_file"; then delete_secrets cluster "$saved_file"; else record kept "${saved_file#"$R"}"; fi ;;
     *) delete_secrets cluster "$saved_file" ;;
     esac
@@ -101,11 +111,35 @@ delete_other_copies() {
   set -f
   for joined_folder; do [ ! -d "$joined_folder" ] || delete_secrets_before_join "$joined_folder"; done
 
+  delete_secrets_in_generations
+
   [ -f "$S/adopted/list" ] || return 0
   while IFS=$TAB read -r archived_name archived_path; do
-    case $archived_path in /etc/pve/priv/* | /etc/pve/domains.cfg) secret_paths=$secret_paths$archived_path$NL ;; esac
-    delete_if_cluster_secret "$S/adopted/$archived_name" "$archived_path"
+    delete_saved_version "$S/adopted/$archived_name" "$archived_path"
   done <"$S/adopted/list"
+}
+
+# A generation has the old and the new version of each file in its plan.
+delete_secrets_in_generations() {
+  set +f
+  set -- "$S"/generations/*/plan
+  set -f
+  for saved_plan; do
+    [ -f "$saved_plan" ] || continue
+    while IFS=$TAB read -r planned_kind planned_index _ planned_path _; do
+      [ "$planned_kind" = file ] || continue
+      case $planned_path in /etc/pve/* | /etc/ceph/* | /etc/corosync/*) ;; *) continue ;; esac
+      for version in "new/$planned_index" "old/$planned_index" "old/$planned_index.edited" "old/$planned_index.back"; do
+        delete_saved_version "${saved_plan%/*}/$version" "$planned_path"
+      done
+    done <"$saved_plan"
+  done
+}
+
+# $1 file, $2 the path of which it is a version. An earlier password may still be valid, so the content does not matter.
+delete_saved_version() {
+  case $2 in /etc/pve/priv/* | /etc/pve/domains.cfg) secret_paths=$secret_paths$2$NL ;; esac
+  delete_if_cluster_secret "$1" "$2"
 }
 
 # $1 a folder of cluster_save. The settings that the node did not bring into the cluster stay. "pvecm add" has dumped the same files, with their secrets.

@@ -35,6 +35,7 @@ verb_inspect() {
   if read_rearm_marker; then record rearm "$ha_step" "$ha_left"; fi
   show_held_units
   show_cluster
+  show_left_clusters
   show_firewall_switch
   show_ceph
   show_files all
@@ -53,6 +54,18 @@ verb_inspect() {
   [ ! -f "$S/ssh-keys.json" ] || show_ssh_key_record
   [ ! -s "$S/stopped-guests" ] || record stopped-guests "$(base64 -w0 <"$S/stopped-guests" | grep . || echo -)"
   answer_queries
+}
+
+# Reports the hash of corosync's key for each cluster that this node has left, and whose secrets it still has.
+show_left_clusters() {
+  set +f
+  set -- "$S"/adopted/left-cluster.*/authkey
+  set -f
+  for left_key; do
+    [ -f "$left_key" ] || continue
+    hash_file "$left_key"
+    record left-cluster "${content:--}"
+  done
 }
 
 # Reports the markers of file-origins.sh. A leftover that was removed or edited since has been dealt with.

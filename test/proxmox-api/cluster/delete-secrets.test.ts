@@ -58,6 +58,20 @@ test('every copy of a secret is deleted, and what exists nowhere else stays', as
   assert.equal(await listRemaining([member, corosyncKey, backupKey]), Object.keys(onlyCopies))
 })
 
+test("a node that stays in the lab loses the saved versions of the cluster's secrets, and keeps its own", async () => {
+  const generation = `${state}/generations/000001-1`
+  const paths = ['/etc/pve/priv/storage/safe.pw', '/etc/pve/domains.cfg', '/etc/pve/priv/storage/old.enc', '/etc/hosts']
+  const secrets = ['old/1', 'old/1.edited', 'new/1', 'old/2'].map((name) => `${generation}/${name}`)
+  const others = ['old/3', 'old/4'].map((name) => `${generation}/${name}`)
+  const plan = {
+    [`${generation}/plan`]: paths.map((path, index) => `file\t${index + 1}\tput\t${path}\t0600\n`).join(''),
+  }
+  const files = { ...plan, ...Object.fromEntries([...secrets, ...others].map((path) => [path, 'earlier'])) }
+
+  const remaining = await listRemaining([['stays'], member, corosyncKey, backupKey], files)
+  assert.equal(remaining, [...Object.keys({ ...ofNode, ...onlyCopies, ...plan }), ...others])
+})
+
 test("the cluster's files stay unless a member of that same cluster is known", async () => {
   const expected = Object.keys({ ...ofCluster, ...onlyCopies })
   assert.equal(await listRemaining([corosyncKey, backupKey]), expected)

@@ -1,6 +1,6 @@
 /** Proxmox VE nodes join and leave a running cluster, in one deployment each. */
 import { spawnSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -10,6 +10,7 @@ import { writeWithFolders } from '../../../scripts/lib/simulator/host-folder.ts'
 import { startTestBench, type TestBench } from '../../deployment/bench.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
+import { findSystemProgram } from '../../tools/system-path.ts'
 import { unneededForClusterTests, copyDemoLab } from '../../deployment/labs/demo-copy.ts'
 import { renderers } from '../../../renderers/index.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
@@ -28,6 +29,14 @@ const holdsPassword = ({ lab: hosts }: TestBench, node: string) =>
 const membersIn = ({ lab: hosts }: TestBench, node: string) => {
   const conf = join(hosts.folder(node), 'etc/corosync/corosync.conf')
   return existsSync(conf) ? [...readFileSync(conf, 'utf8').matchAll(/\bname: (\S+)/g)].map(([, name]) => name) : []
+}
+
+/** Makes rm fail for the saved password. Returns a function that repairs it. */
+function breakDeletion({ lab: hosts }: TestBench): () => void {
+  const path = join(hosts.folder('pve4'), '../.lab/bin/rm')
+  const script = `#!/bin/sh\ncase $* in *left-cluster*/safe.pw) exit 1 ;; esac\nexec ${findSystemProgram('rm')} "$@"\n`
+  writeFileSync(path, script, { mode: 0o755, flag: 'wx' })
+  return () => rmSync(path)
 }
 
 async function runOnNode({ connect }: TestBench, node: string, command: string): Promise<void> {
@@ -72,9 +81,39 @@ test("a node that leaves the cluster but stays in the lab loses only the cluster
     writeWithFolders(join(folder, 'etc/pve/priv/storage/safe.pw'), 'backup-password\n')
     writeWithFolders(key, 'key\n')
 
+    const repair = breakDeletion(bench)
+    const { exit, failure } = await bench.deploy(standalone)
+    assert.is.not(exit, 0)
+    assert.match(failure?.now ?? '', 'pve4 has left the cluster, but still has its secrets')
+    assert.equal([membersIn(bench, 'pve1'), holdsPassword(bench, 'pve4')], [['pve1', 'pve2', 'pve3'], true])
+
+    const { operations = [] } = await bench.deployOnce(four, { apply: false })
+    assert.not.ok(
+      operations.some(({ kind }) => kind === 'delete-secrets'),
+      'a revert makes it a member again',
+    )
+
+    repair()
     await expectSuccess(bench.deploy(standalone))
-    assert.equal(membersIn(bench, 'pve1'), ['pve1', 'pve2', 'pve3'])
     assert.equal([holdsPassword(bench, 'pve4'), existsSync(key)], [false, true])
+  }))
+
+test('if the deletion fails on a node that leaves the lab, the command in the failure deletes the secrets', () =>
+  useAndClose(startTestBench(four, 20, renderers, { configured: true }), async (bench) => {
+    await expectSuccess(bench.deploy(four, { adopt: true }))
+    const folder = bench.lab.folder('pve4')
+    writeWithFolders(join(folder, 'etc/pve/priv/storage/safe.pw'), 'backup-password\n')
+
+    const repair = breakDeletion(bench)
+    const { exit, failure } = await bench.deploy(leaving)
+    assert.equal([exit === 0, holdsPassword(bench, 'pve4')], [false, true])
+    const { operations = [] } = await bench.deployOnce(leaving, { apply: false })
+    assert.ok(operations.some(({ id }) => id === 'delete-secrets:pve4'))
+
+    repair()
+    const [, command = 'false'] = /run on it: (.*)/.exec(failure?.next ?? '') ?? []
+    await runOnNode(bench, 'pve4', command.replaceAll(' /', ` ${folder}/`))
+    assert.not.ok(holdsPassword(bench, 'pve4'))
   }))
 
 test('a dead node can be removed from the lab after the suggested pvecm delnode has been run', () =>

@@ -11,7 +11,6 @@ import { inspectHostsConcurrently } from '../../hosts/state/survey.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { mapValues, filterValues } from '../../../../renderers/shared/collections.ts'
 import { defineOperation } from './define.ts'
-import { deleteClusterSecrets } from './leaving-nodes.ts'
 
 export const clusterMembership: OperationKind = {
   plan({ state }) {
@@ -30,9 +29,6 @@ export const clusterMembership: OperationKind = {
       async run(context, onStart) {
         await formProxmoxCluster({ ...context.run, onStart }, plan)
         const refreshed = await refreshStateAfterFormation(context, plan.service)
-        for (const node of plan.leavingNodes)
-          if (state.target.hosts[node]?.leaves !== true)
-            await deleteClusterSecrets({ ...context, state: refreshed }, node)
         return { update: (latest) => ({ ...latest, state: refreshed }) }
       },
     })

@@ -187,6 +187,7 @@ const hostStatus = {
   replaced: repeatedRecord({ path: nonEmptyField }),
   'major-version': optionalRecord({ number: integerField }),
   'ha-groups': flag,
+  'left-cluster': repeatedRecord({ cluster: nonEmptyField }),
   'pve-firewall': flag,
   ceph: optionalRecord({ networks: base64TextField }),
   'ceph-daemon': repeatedRecord({ name: nonEmptyField }),

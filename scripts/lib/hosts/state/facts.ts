@@ -53,6 +53,8 @@ export interface HostFacts {
   readonly pveVersion?: number
   /** Set if ha/groups.cfg has a group. Reported only with `pveVersion`. */
   readonly hasHaGroups?: true
+  /** The clusters that the node has left, and whose secrets it still has. Identified like `pve.cluster`. */
+  readonly leftClusters?: readonly string[]
   /** Proxmox VE's own firewall may be enabled. Absent if it is off. */
   readonly hasPveFirewall?: true
   /** Absent unless the host has Ceph daemons or /etc/pve/ceph.conf. The `ceph` program alone does not count. */

@@ -119,6 +119,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
     hasPveFirewall: flag('pve-firewall'),
     pveVersion: status['major-version']?.number,
     hasHaGroups: flag('ha-groups'),
+    leftClusters: unlessEmpty(status['left-cluster'].map(({ cluster }) => cluster)),
     hasNewerRepository: flag('newer-repository'),
     ceph: ceph && { daemons, subnets: ceph.networks.match(/[\da-f.:]+\/\d+/gi) ?? [] },
     nextBoot: unlessEmpty(status['next-boot'].map(({ subject }) => subject).toSorted()),
