@@ -146,6 +146,18 @@ test('a new listener at a public address is a warning, with or without a firewal
   assert.equal(warnings(review(second, closed)), ['Opens tcp 22 on pve2 for anywhere.'])
 })
 
+test('a forward is named by its outer port, and a peer by its name alone', () => {
+  const forwards = { git: { hosts: ['pve1'], tcp: [2222], guest: 'wiki', port: 22 } }
+  const forward = review({ 'services/firewall.yaml': { forwards } })
+  assert.match(forward, '### ⚠️ Opens port 2222.')
+  assert.match(forward, '⚠️ Forwards port 2222 of pve1 to tcp 22 on wiki, for clients from anywhere.')
+
+  const laptop = { publicKey: generateDeviceKeys().publicKey, reach: ['nodes'] }
+  const peer = review({ 'services/wireguard.yaml': { peers: { laptop } } })
+  assert.match(peer, /Opens tcp 1–65535 on pve1, pve2, pve3 for (?:pve\d, )*peer laptop(?:, pve\d)*\./)
+  assert.match(peer, /^###.* Opens udp 51800\. /m)
+})
+
 test('a host that loses its firewall is a warning', () => {
   const firewall = (keys: Json) => ({ 'services/firewall.yaml': keys })
   const narrowed = review(firewall({ hosts: ['nodes'] }), firewall({ hosts: ['nodes', 'wiki'] }))

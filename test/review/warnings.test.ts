@@ -220,7 +220,10 @@ test('a plan describes similar new guests once, and the port that is forwarded t
   )
   const text = formatRolloutPlan(result, { columns: 400, from: null, to: null, lines: () => null, effects })
   assert.is(text.match(/created/g)?.length, 1)
-  assert.match(text, /Opens tcp 3306 .* on db1 for anywhere[^]*The same applies to db2 \(122 on pve2\)/)
+  assert.match(
+    text,
+    /Forwards .* to tcp 3306 on db1, for clients from anywhere[^]*The same applies to db2 \(122 on pve2\)/,
+  )
 })
 
 test('only the values in a sentence are formatted as code', () => {

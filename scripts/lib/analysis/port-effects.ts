@@ -46,6 +46,8 @@ export function describePorts(
   const listExposedHosts = createExposureLookup(before, after, renderers)
 
   const opened = new Set(openings.map(({ host, port }) => `${host} ${port}`))
+  const clientFlows = [before, after].flatMap(({ flows = [] }) => flows.filter(({ clients }) => clients !== undefined))
+  const clientAddresses = new Set(clientFlows.flatMap(({ from }) => from ?? []))
   const described = new Set<string>()
 
   const describe = ({ from, to, at }: TrafficRule, isOpened: boolean) => {
@@ -63,13 +65,18 @@ export function describePorts(
       for (const host of exposed) for (const source of sources) described.add(`${source} ${host} ${port}`)
       const others = hosts.filter((host) => !exposed.includes(host) && !(isOpened && opened.has(`${host} ${port}`)))
       const effects: LabEffect[] = []
-      if (exposed.length > 0)
-        effects.push(portExposed(port, `Opens ${port} on ${exposed.join(', ')} for ${sources.join(', ')}.`))
+      const named = sources.filter((source) => !sources.some(isVpnClient) || !clientAddresses.has(source))
+      // The headline already names the client, and a range is not one port.
+      const isForClients = named.some(isVpnClient) && named.every((source) => isVpnClient(source) || isNode(source))
+      if (exposed.length > 0) {
+        const effect = portExposed(namePort(port), describePort(port, true, exposed.join(', '), named.join(', ')))
+        effects.push(isForClients ? { ...effect, secondary: true } : effect)
+      }
       if (others.length === 0) return effects
 
-      const detail = `${isOpened ? 'Opens' : 'Closes'} ${port} on ${abbreviate(others)} for ${abbreviate(sources)}.`
-      const effect = (isOpened ? portOpened : portClosed)(port, detail)
-      const isSecondary = hasSameRules && [...sources, ...hosts].every(isNode)
+      const detail = describePort(port, isOpened, abbreviate(others), abbreviate(named))
+      const effect = (isOpened ? portOpened : portClosed)(namePort(port), detail)
+      const isSecondary = isForClients || (hasSameRules && [...sources, ...hosts].every(isNode))
       return [...effects, isSecondary ? { ...effect, secondary: true as const } : effect]
     })
   }
@@ -78,6 +85,17 @@ export function describePorts(
     ({ source, host, port }) => !described.has(host) && !described.has(`${source} ${host} ${port}`),
   )
   return [...describeOpenings(remaining), ...ofOpens, ...closes.flatMap((rule) => describe(rule, false))]
+}
+
+/** A forward is known by the port to which clients connect. */
+function namePort(port: string): string {
+  return / via (.*?)(?: of |$)/.exec(port)?.[1] ?? port
+}
+
+function describePort(port: string, isOpened: boolean, hosts: string, sources: string): string {
+  const [inner, via] = port.split(' via ')
+  if (via === undefined) return `${isOpened ? 'Opens' : 'Closes'} ${port} on ${hosts} for ${sources}.`
+  return `${isOpened ? 'Forwards' : 'No longer forwards'} ${via} to ${inner} on ${hosts}, for clients from ${sources}.`
 }
 
 /** One effect for each port and set of sources. */
