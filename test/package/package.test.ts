@@ -224,7 +224,7 @@ test('a repository from init installs the same package, passes check, render and
   assert.equal(contentsOf(join(made, 'node_modules/quorate')), Object.fromEntries(published))
   const check = runWithAlias(made, 'quorate check')
   assert.is(check.status, 0, check.stderr)
-  assert.match(check.stdout, '3 nodes, 0 guests, 7 services in 15 files; no problems')
+  assert.match(check.stdout, '3 nodes, 0 guests, 8 services in 16 files; no problems')
   assert.is(quorateIn(made, 'render', '--out', 'out').status, 0)
   assert.ok(existsSync(join(made, 'out/pve3/etc/tinc/cluster/tinc.conf')))
   const plan = quorateIn(made, 'plan')
