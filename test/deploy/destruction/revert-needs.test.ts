@@ -90,21 +90,16 @@ test('a record of 0.3.0 brings a guest back into its job, although it has two ba
     assert.equal([bench.readVolumes(), bench.listJobVmids()], [data, '140'])
   }))
 
-test('a guest without a job does not get one from a revert, and the advice keeps its data', () =>
+test('a guest that returns into its first job keeps its data and its manual backup', () =>
   useAndClose(deploySmallLab({ ...storages, ...notes({ backup: false }) }), async (bench) => {
     const data = bench.readVolumes()
     bench.sh('pve1', 'vzdump 140 --storage safe')
     const [manual = ''] = bench.list('pve1', 'run/backups')
     await bench.deployChange(notes({ backup: false, destroy: 'notes' }))
 
-    await bench.commit(notes({ backup: 'daily' }))
-    const { failure } = await bench.deploy()
-    assertFailure(failure, 'cluster-config-unsafe', ['140'])
-    assert.not.match(failure?.next ?? '', /create-empty|another VMID/)
-
-    bench.sh('pve1', `pvesh set /nodes/pve1/storage/safe/content/${manual.replace('.', ':backup/')} --protected 1`)
-    await bench.deployChange({})
-    assert.equal(bench.readVolumes(), data)
+    await bench.deployChange(notes({ backup: 'daily' }))
+    assert.ok(bench.list('pve1', 'run/protected').includes(manual))
+    assert.equal([bench.readVolumes(), bench.listJobVmids()], [data, '140'])
   }))
 
 test('a new file gets a guest that has left the lab only with "existing"', () =>
