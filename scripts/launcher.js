@@ -17,19 +17,23 @@ async function resolveEntry() {
   return await freshBuild()
 }
 
-/**
- * Enables the compile cache of Node.js 22.8 and later. Its default folder is in /tmp, where another user could plant code, so the cache is kept next to
- * the build. If that folder is read-only, Node.js runs without a cache.
- * @param {string} entry
- */
-function enableCompileCache(entry) {
-  const { enableCompileCache: enable } = /** @type {{ enableCompileCache?: (folder: string) => unknown }} */ (module)
-  enable?.(fileURLToPath(new URL('./compile-cache', entry)))
+// The sources use newer functions, so an older Node.js could fail in the middle of a deployment.
+const requiredNodeVersion = 26
+if (Number.parseInt(process.versions.node, 10) < requiredNodeVersion) {
+  process.stderr.write(
+    `error: quorate needs Node.js ${requiredNodeVersion} or later, but this is ${process.versions.node}\n`,
+  )
+  process.stderr.write('  now   nothing was changed\n')
+  process.stderr.write(
+    `  next  install Node.js ${requiredNodeVersion}; for the workflows, then run "quorate upgrade" and commit the result\n`,
+  )
+  process.exit(4)
 }
 
 try {
   const entry = await resolveEntry()
-  enableCompileCache(entry)
+  // The default folder is in /tmp, where another user could plant code. If this one is read-only, Node.js runs without a cache.
+  module.enableCompileCache(fileURLToPath(new URL('./compile-cache', entry)))
   const { main } = await import(entry)
   await main()
   // Flush the output and exit at once, because an orderly shutdown takes longer than some commands do.

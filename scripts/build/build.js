@@ -94,7 +94,7 @@ async function build(folder, isCurrent) {
       splitting: true,
       format: 'esm',
       platform: 'node',
-      target: 'node20',
+      target: 'node26',
       external: Object.keys({ ...dependencies, ...peerDependencies }).filter(
         (name) => !bundledLibraries.includes(name),
       ),

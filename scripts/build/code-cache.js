@@ -1,6 +1,6 @@
 // Lets V8 cache the bytecode of the build's large chunks, so that a command parses neither the code that it runs nor the renderers that it does not use.
 //
-// Node.js 20 has no cache for ES modules, and that of later versions omits every function that is compiled on its first call. A script can be cached
+// The cache of Node.js for ES modules omits every function that is compiled on its first call. A script can be cached
 // completely. So a chunk keeps only its imports and exports, and its code becomes a function in a script, which run-cached.js runs.
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

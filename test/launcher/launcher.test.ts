@@ -131,10 +131,24 @@ const buildIn = (folder: string) => join(folder, 'dist', readdirSync(join(folder
 
 test('the compile cache is enabled next to the build, not in the shared temporary folder', async () => {
   const folder = checkout()
-  // Node.js 20 has no such function.
   write(folder, 'fake.cjs', `require('node:module').enableCompileCache = (path) => console.log(path)`)
   const { out } = await runLauncher(folder, ['--require', join(folder, 'fake.cjs')])
   assert.is(out, `${join(realpathSync(buildIn(folder)), 'compile-cache')}\nrenderers/motd.njk: one\n`)
+})
+
+test('a Node.js that package.json does not allow is refused before anything is built or run', async () => {
+  const { engines } = JSON.parse(readFileSync(join(repositoryRoot, 'package.json'), 'utf8'))
+  const required = Number(engines.node.replace('>=', ''))
+  const folder = checkout()
+  const runAs = (major: number) => {
+    write(folder, 'fake.cjs', `Object.defineProperty(process.versions, 'node', { value: '${major}.9.0' })`)
+    return runLauncher(folder, ['--require', join(folder, 'fake.cjs')])
+  }
+
+  const { exit, out, err } = await runAs(required - 1)
+  assert.equal([exit, out, readdirSync(folder).includes('dist')], [4, '', false])
+  assert.match(err, `needs Node.js ${required} or later, but this is ${required - 1}.9.0`)
+  assert.is((await runAs(required)).exit, 0)
 })
 
 test('a command runs even if the compile cache cannot be written', async () => {

@@ -335,7 +335,7 @@ test("a renderers/index.ts in the lab's repository adds a service, and a missing
 })
 
 test("a custom renderer is type-checked against the package's types", () => {
-  const options = { target: 'es2023', module: 'nodenext', strict: true, noEmit: true, types: ['quorate/text-files'] }
+  const options = { target: 'es2026', module: 'nodenext', strict: true, noEmit: true, types: ['quorate/text-files'] }
   write('package.json', '{ "private": true, "type": "module" }')
   write('tsconfig.json', JSON.stringify({ compilerOptions: options, include: ['renderers'] }))
   const compile = () =>

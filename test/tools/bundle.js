@@ -21,7 +21,7 @@ export async function importBundled(contents, plugins = []) {
     bundle: true,
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     sourcemap: 'external',
     sourcesContent: false,
     // The bundle deletes itself when it is loaded, so it is not left behind if the process is killed.

@@ -720,14 +720,14 @@ test('every script and local action that a workflow uses exists', () => {
   )
 })
 
-test('every workflow gets Node.js 24 from the setup action', () => {
+test('every workflow gets Node.js 26 from the setup action', () => {
   const choosing = [...workflows, ...actions].filter(({ text }) => /setup-node|node-version/.test(text))
   const actionInputs = choosing.map(
     ({ text }) => (parse(text) as { inputs?: Record<string, { default: string }> }).inputs,
   )
   assert.equal(
     actionInputs.map((inputs) => inputs?.['node-version']?.default),
-    ['24'],
+    ['26'],
   )
 })
 

@@ -4,8 +4,8 @@ description: Installs Node.js and the packages in the lock file, without running
 inputs:
   node-version:
     description: Node.js version
-    # Pinned, because a new major version may need libraries that a self-hosted runner lacks, as 26 needs libatomic1.
-    default: '24'
+    # Pinned, because a new major version may need libraries that a self-hosted runner lacks.
+    default: '26'
 runs:
   using: composite
   steps:

@@ -40,7 +40,7 @@ async function bundleRegistry(repoRoot: string, registry: string): Promise<Uint8
     bundle: true,
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     packages: 'external',
     logLevel: 'silent',
     plugins: [runningQuoratePlugin, textFilesPlugin(repoRoot)],
