@@ -4,7 +4,7 @@ import { acmeCertificateUses, coveringWildcard, validateCaFile, type Certificate
 import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import { isIpAddress } from '../shared/network/subnet.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
-import { groupByKey, omitUndefined } from '../shared/collections.ts'
+import { omitUndefined } from '../shared/collections.ts'
 import {
   directoryUrl,
   letsEncryptDirectory,
@@ -97,7 +97,7 @@ function checkLetsEncryptNames(report: Reporter, name: string, names: readonly s
 /** A host orders once for each set of names, however many certificates have that set. */
 function checkWeeklyLimit(report: Reporter, service: AcmeService, uses: readonly CertificateUse[]): void {
   const { certificates } = service
-  const byNameSet = groupByKey(Object.keys(certificates), (name) => formatNameSet(certificates[name]!.names))
+  const byNameSet = Map.groupBy(Object.keys(certificates), (name) => formatNameSet(certificates[name]!.names))
   for (const equal of byNameSet.values()) {
     const [first = '', ...others] = equal
     checkHostCount(report.at(first), directoryUrl(service), equal, orderingHosts(uses, equal).length)

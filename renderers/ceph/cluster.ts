@@ -15,7 +15,7 @@ import {
 } from '../renderer.ts'
 import type { CephSettings } from '../shared/model/ceph-settings.ts'
 import { isIpAddressOrCidr } from '../shared/network/subnet.ts'
-import { unique, groupByKey } from '../shared/collections.ts'
+import { unique } from '../shared/collections.ts'
 import type { CephService } from './schema.ts'
 
 /** The keys that list the nodes of one kind of daemon. */
@@ -128,7 +128,7 @@ export function cephNetworkFlows(lab: Lab): readonly Flow[] {
   const clients = (service.clients ?? []).flatMap((entry) => resolveCephClient(lab, network, entry) ?? [])
   const flows: Flow[] = []
   const addFlows = (title: string, sources: readonly CephClientSource[]) => {
-    for (const [incoming, group] of groupByKey(sources, (source) => source.network)) {
+    for (const [incoming, group] of Map.groupBy(sources, (source) => source.network)) {
       const from = unique(group.flatMap((source) => source.from))
       const to = members.filter(({ addresses }) => Object.hasOwn(addresses, incoming ?? network))
       flows.push({ title, from, network: incoming, to: to.map(({ name }) => name), traffic, neededBy: 'ceph' })

@@ -12,7 +12,6 @@ import {
   type PerHost,
 } from '../renderer.ts'
 import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
-import { groupByKey } from '../shared/collections.ts'
 import type { ImportRemark } from '../shared/model/import-reader.ts'
 import {
   parseCorosyncConfs,
@@ -109,7 +108,7 @@ function reasonNotImported(name: string | null, unknownNodes: string[], links: r
 /** Returns the links in order of link number, each as the network that contains the nodes' ring addresses. */
 function readLinks(conf: ParsedCorosyncConf, lab: Lab): readonly Json[] {
   const allRings = conf.nodes.flatMap((node) => node.rings.map((ring) => ({ ...ring, host: findLabNode(node, lab) })))
-  const byNumber = [...groupByKey(allRings, ({ number }) => number)].toSorted(([a], [b]) => a - b)
+  const byNumber = [...Map.groupBy(allRings, ({ number }) => number)].toSorted(([a], [b]) => a - b)
   const links: Json[] = []
   for (const [index, [number, rings]] of byNumber.entries()) {
     const ips = rings.map(({ ip }) => ip)
@@ -137,7 +136,7 @@ function linkNumber(link: readonly CorosyncConfEntry[]): number {
 /** Returns the votes of the nodes that do not have exactly one. */
 function readVotes(confs: readonly ParsedCorosyncConf[], lab: Lab, disagreements: ImportConflict[]): PerHost<number> {
   const nodes = confs.flatMap((conf) => conf.nodes)
-  const byName = groupByKey(nodes, (node) => findLabNode(node, lab) ?? node.name)
+  const byName = Map.groupBy(nodes, (node) => findLabNode(node, lab) ?? node.name)
   const votes: Record<string, number> = {}
   for (const name of [...byName.keys()].toSorted()) {
     const claims = byName.get(name)!.map((node) => ({ at: node.votesAt, value: node.votes }))

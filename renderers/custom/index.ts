@@ -16,7 +16,7 @@ import {
 } from '../renderer.ts'
 import { definePart, defineFile } from '../shared/model/defaults.ts'
 import { compareEntries, listChangedKeys } from '../shared/model/compare-entries.ts'
-import { unique, compareStrings, groupByKey } from '../shared/collections.ts'
+import { unique, compareStrings } from '../shared/collections.ts'
 import { definePool } from '../shared/service-members.ts'
 import { findUnknownInterruptions, validateCustomService, findUndeployedSources } from './problems.ts'
 import { masqueradingRulesForNewLab } from './new-lab-masquerading.ts'
@@ -106,7 +106,7 @@ function itemGroups(all: PerHost<CustomFilesSettings>): readonly Group[] {
     .flatMap(([host, { items }]) => Object.entries(items).map(([name, item]) => ({ host, name, item })))
     .filter(({ item }) => item.minimum !== null)
     .toSorted((a, b) => compareStrings(a.name, b.name))
-  return [...groupByKey(instances, ({ name }) => name)].map(([name, ofItem]) => {
+  return [...Map.groupBy(instances, ({ name }) => name)].map(([name, ofItem]) => {
     const members = ofItem.map(({ host, item }) => {
       const needs = item.needs.map((id) => [`${id}@${host}`])
       return { id: memberId(name, host), host, votes: 1, needs, provides: [], up: item.probe }

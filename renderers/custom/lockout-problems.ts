@@ -17,7 +17,7 @@ import { TemplateError } from '../shared/templates/template.ts'
 import { findLoginUser } from '../shared/model/login-user.ts'
 import { isIgnoredBySudo } from '../shared/access-paths.ts'
 import { isFileLeftUnloaded } from '../shared/boot/next-boot-changes.ts'
-import { unique, groupByKey } from '../shared/collections.ts'
+import { unique } from '../shared/collections.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { startAndReloadActions } from '../shared/units/systemd.ts'
 import { hasNftInputHook, findNftRuleBlockingPort } from './nftables-analysis.ts'
@@ -45,7 +45,7 @@ export function checkSshLockouts(report: Reporter, lab: Lab): void {
       for (const file of files) checkKeys(hostReport.about(file.at), lab, host, file)
     }
   })
-  const byProblem = groupByKey(findings, ({ rule, at }) => JSON.stringify([rule, at]))
+  const byProblem = Map.groupBy(findings, ({ rule, at }) => JSON.stringify([rule, at]))
   report.add([...byProblem.values()].map(([first]) => first!))
 }
 

@@ -9,7 +9,7 @@ import type {
   RunningHostFile,
   RunningHost,
 } from '../renderer.ts'
-import { unique, compareStrings, groupByKey } from '../shared/collections.ts'
+import { unique, compareStrings } from '../shared/collections.ts'
 import { hasNftInputHook } from './nftables-analysis.ts'
 import { layersByName } from './settings.ts'
 
@@ -83,10 +83,10 @@ function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
   const files: Record<string, string> = {}
   const items: Record<string, Json> = {}
   const sorted = importable.toSorted((a, b) => compareStrings(a.path, b.path))
-  for (const [path, samePath] of groupByKey(sorted, (file) => file.path)) {
+  for (const [path, samePath] of Map.groupBy(sorted, (file) => file.path)) {
     const isShared = isOnAllNodes(samePath, lab) && unique(samePath.map(({ text }) => text)).length === 1
     // An entry of services/custom.yaml has a single mode and owner, so each combination gets its own entry.
-    const byAccess = groupByKey(samePath, ({ mode, owner }) => `${mode} ${owner}`)
+    const byAccess = Map.groupBy(samePath, ({ mode, owner }) => `${mode} ${owner}`)
     for (const [index, sameAccess] of [...byAccess.values()].entries()) {
       items[itemName(path, index)] = buildItem(sameAccess, lab)
       for (const { host, text } of sameAccess) files[`${isShared ? 'nodes' : host}${path}`] = text

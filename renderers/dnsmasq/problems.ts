@@ -16,7 +16,6 @@ import {
 } from '../shared/network/subnet.ts'
 import { unknownHostError, unknownNetworkError } from '../shared/unknown-name.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
-import { groupByKey } from '../shared/collections.ts'
 import { checkUpstreamLoops } from './upstream-loops.ts'
 import { splitIpRange } from './settings.ts'
 import type { DnsmasqService } from './schema.ts'
@@ -155,9 +154,9 @@ function usedAddresses(lab: Lab, network: Network): readonly { readonly ip: stri
 
 function checkReservations(report: Reporter, lab: Lab, service: DnsmasqService, network: Network): void {
   const all = Object.entries(service.reservations ?? {}).map(([name, entry]) => ({ name, ...entry }))
-  const used = groupByKey(usedAddresses(lab, network), ({ ip }) => ip)
-  const byAddress = groupByKey(all, ({ address }) => address)
-  const byMac = groupByKey(all, ({ mac }) => mac.toLowerCase())
+  const used = Map.groupBy(usedAddresses(lab, network), ({ ip }) => ip)
+  const byAddress = Map.groupBy(all, ({ address }) => address)
+  const byMac = Map.groupBy(all, ({ mac }) => mac.toLowerCase())
   const help = 'use a free address in the network'
   for (const { name, mac, address } of all) {
     const host = lab.hosts[name]

@@ -19,7 +19,7 @@ import {
 } from '../shared/network/node-links.ts'
 import { nodeInterfaceName } from '../shared/network/attachments.ts'
 import { buildNftAddressMatches, buildNftProtocolAndPortMatch } from '../shared/network/nftables.ts'
-import { unique, compareStrings, groupByKey } from '../shared/collections.ts'
+import { unique, compareStrings } from '../shared/collections.ts'
 import { parsePortLists } from '../shared/network/ports.ts'
 import { listPortForwards } from './forwards/routes.ts'
 import { portForwardSettings, type PortForwardSettings } from './forwards/part.ts'
@@ -97,7 +97,7 @@ function flowsPerSourceNetwork(lab: Lab, title: string, flow: FirewallFlowDefini
   const to = selectHosts(lab, flow.to).map(({ name }) => name)
   const traffic = [...parsePortLists(flow), ...(flow.protocols ?? []).map((protocol) => ({ protocol }))]
   if (sources.some(({ from }) => from === null)) return [{ title, from: null, network: null, to, traffic }]
-  const groups = [...groupByKey(sources, ({ network }) => network)]
+  const groups = [...Map.groupBy(sources, ({ network }) => network)]
   return groups.map(([network, same]) => ({
     title,
     from: same.flatMap(({ from }) => from ?? []),

@@ -17,7 +17,7 @@ import {
 } from '../renderer.ts'
 import { findUplinkNetwork } from '../shared/network/attachments.ts'
 import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
-import { mapValues, omitUndefined, groupByKey } from '../shared/collections.ts'
+import { mapValues, omitUndefined } from '../shared/collections.ts'
 import { defineMember } from '../shared/service-members.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { pluralize } from '../shared/words.ts'
@@ -182,7 +182,7 @@ function checkMinimum(report: Reporter, name: string, definition: GroupDefinitio
     )
   }
   const spare = members.length - minimum
-  for (const [node, onNode] of groupByKey(members, ({ guest }) => guest!.node)) {
+  for (const [node, onNode] of Map.groupBy(members, ({ guest }) => guest!.node)) {
     if (onNode.length <= spare) continue
     const names = onNode.map((host) => host.name).join(', ')
     const message = `the group "${name}" falls below its minimum of ${minimum} without ${node}, which runs ${names}`

@@ -1,6 +1,6 @@
 /** Reads the results of HAProxy's health checks from its status socket. */
 import type { BackendQuery, ServerHealth } from '../renderer.ts'
-import { getOwn, groupByKey } from '../shared/collections.ts'
+import { getOwn } from '../shared/collections.ts'
 import { haproxyStatusCommand } from './part.ts'
 import type { FrontendSettings, HaproxySettings } from './settings.ts'
 
@@ -21,7 +21,7 @@ const failedChecks: Readonly<Record<string, string>> = {
 }
 
 export function buildBackendQuery({ frontends, backends }: HaproxySettings): BackendQuery {
-  const routes = groupByKey(frontends.flatMap(listRoutes), ({ backend }) => backend)
+  const routes = Map.groupBy(frontends.flatMap(listRoutes), ({ backend }) => backend)
   return {
     run: ['sh', '-c', filterScript, 'sh', ...haproxyStatusCommand('/metrics?scope=server')],
     assessServer,

@@ -1,7 +1,7 @@
 /** Resolves the frontends and backends of services/haproxy.yaml for each instance. */
 import { serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import { acmeCertificate, listPveproxyHttpCertificates, haproxyListenIps } from '../shared/certificates.ts'
-import { sortedEntries, unique, groupByKey } from '../shared/collections.ts'
+import { sortedEntries, unique } from '../shared/collections.ts'
 import { selectHostsInOrder, formatHostAndPort } from '../shared/service-members.ts'
 import type { HaproxyService } from './schema.ts'
 
@@ -178,7 +178,7 @@ const challengeFrontendName = 'quorate.acme'
  * key (RFC 8555, section 8.3). So any instance can answer for any other.
  */
 export function frontendsWithChallengeListeners(lab: Lab, service: HaproxyService): HaproxyService['frontends'] {
-  const byAddress = Object.fromEntries(groupByKey(allListenEntries(service), listenAddressKey))
+  const byAddress = Object.fromEntries(Map.groupBy(allListenEntries(service), listenAddressKey))
   const listen: ListenDefinition[] = []
   for (const [, entries] of sortedEntries(byAddress)) {
     const validated = entries.find((entry) => httpValidatedNames(lab, entry).length > 0)

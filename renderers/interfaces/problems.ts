@@ -19,7 +19,6 @@ import { unknownHostErrors } from '../shared/unknown-name.ts'
 import { isRoutedAttachment, listCustomLines } from '../shared/network/node-links.ts'
 import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
-import { groupByKey } from '../shared/collections.ts'
 import {
   indexBridgeUses,
   describeNodeInterfaces,
@@ -171,7 +170,7 @@ export const warnOfUnmanagedVlansAndBonds: NonNullable<Renderer['missed']> = ({ 
   const nodes = Object.values(hosts).filter(({ kind }) => kind !== 'guest')
   const nics = nodes.flatMap((host) => Object.values(host.addresses).map((nic) => ({ host, ...nic })))
   const virtual = nics.filter(({ port, bond }) => port !== null && (bond !== undefined || /\.\d+$/.test(port)))
-  return [...groupByKey(virtual, ({ port }) => port)].map(([port, uses]) => {
+  return [...Map.groupBy(virtual, ({ port }) => port)].map(([port, uses]) => {
     const { host, network } = uses[0]!
     const message = `quorate will not create ${port} on ${uses.map((use) => use.host.name).join(', ')}, because the lab does not manage /etc/network/interfaces`
     const help =

@@ -20,7 +20,7 @@ import {
   type PerHost,
 } from '../renderer.ts'
 import { netmaskToPrefixLength } from '../shared/network/subnet.ts'
-import { groupByKey, unlessEmpty } from '../shared/collections.ts'
+import { unlessEmpty } from '../shared/collections.ts'
 import { interfaces } from './index.ts'
 import type { InterfacesSettings } from './stanzas.ts'
 import { canBeVlanAware, vlanAwareLines, type ExtraIfupdownOptions } from './extra-options.ts'
@@ -38,7 +38,7 @@ export const networkInterfacesImportReader: ImportReader = {
 function readFacts(host: RunningHost): readonly ImportFact[] {
   const all = readStanzas(host).filter(({ kind }) => kind === 'iface')
   // An alias such as "eth0:1" is an additional address of eth0 (interfaces(5)).
-  const byName = groupByKey(all, ({ words: [name = ''] }) => name.replace(/:.*$/, ''))
+  const byName = Map.groupBy(all, ({ words: [name = ''] }) => name.replace(/:.*$/, ''))
   const named = [...byName].filter(([name]) => name !== '')
   return named.map(([name, stanzas]) => {
     const first = stanzas.find(({ options }) => options.some(({ key }) => key === 'address')) ?? stanzas[0]!

@@ -6,7 +6,7 @@ import {
   type AgreementCheck,
   type ClientFacingService,
 } from '../renderer.ts'
-import { groupByKey, sortedEntries, unique, filterValues } from '../shared/collections.ts'
+import { sortedEntries, unique, filterValues } from '../shared/collections.ts'
 import { systemdUnitDependencyId, type GroupMember } from '../shared/model/group.ts'
 import { unitActiveProbe } from '../shared/units/systemd.ts'
 import { interfaceAddressProbe } from '../shared/network/probes.ts'
@@ -14,7 +14,7 @@ import type { KeepalivedHosts, KeepalivedSettings, VrrpInstance } from './settin
 
 export function keepalivedAvailabilityGroups(byHost: KeepalivedHosts): readonly Group[] {
   const all = Object.values(byHost).flatMap(({ instances }) => instances)
-  const byRouter = Object.fromEntries(groupByKey(all, ({ router }) => router))
+  const byRouter = Object.fromEntries(Map.groupBy(all, ({ router }) => router))
   return sortedEntries(byRouter).map(([router, instances]) => {
     const { priorities, network, held } = instances[0]!
     const hosts = listRouterHosts(byHost, router).toSorted(

@@ -17,7 +17,7 @@ import {
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import { stopAndDisableActions, renderSystemdDropIn, daemonReloadEffect } from '../shared/units/systemd.ts'
-import { unique, sortedEntries, groupByKey } from '../shared/collections.ts'
+import { unique, sortedEntries } from '../shared/collections.ts'
 import { definePart, defineFile, defineProbe } from '../shared/model/defaults.ts'
 import { layers } from '../shared/model/part.ts'
 import { keepalivedAvailabilityGroups, keepalivedProbes } from './groups.ts'
@@ -74,7 +74,7 @@ function parts(host: string, settings: KeepalivedSettings): readonly Part[] {
   const { kind, instances } = settings
   const routers = unique(instances.map(({ router }) => router))
   const from = routers.map((router) => serviceLabPath('keepalived', 'routers', router))
-  for (const [network, inNetwork] of groupByKey(instances, (instance) => instance.network)) {
+  for (const [network, inNetwork] of Map.groupBy(instances, (instance) => instance.network)) {
     for (const vip of unique(inNetwork.map(({ held }) => held))) from.push(virtualIpLabPath(network, vip))
     from.push(hostLabPath({ name: host, kind }, 'addresses', network))
   }

@@ -13,7 +13,7 @@ import {
   type RunningHost,
 } from '../renderer.ts'
 import { isIpAddress, subnetPrefixLength, findContainingSubnet, isIpAddressOrCidr } from '../shared/network/subnet.ts'
-import { unique, groupByKey, unlessEmpty, omitUndefined } from '../shared/collections.ts'
+import { unique, unlessEmpty, omitUndefined } from '../shared/collections.ts'
 import { normalizeKeepalivedConf } from '../shared/formats/normalize-keepalived.ts'
 import type { Network } from '../shared/model/lab.ts'
 import {
@@ -50,7 +50,7 @@ function readFacts(hosts: readonly RunningHost[]): readonly ImportFact[] {
  */
 function readInterfaces(host: RunningHost): readonly ImportFact[] {
   const facts: ImportFact[] = []
-  for (const [nic, instances] of groupByKey(readVrrpInstances(host), (instance) => instance.interface)) {
+  for (const [nic, instances] of Map.groupBy(readVrrpInstances(host), (instance) => instance.interface)) {
     if (nic === '' || isInInterfacesFile(host, nic)) continue
     const vips = instances.flatMap(({ addresses }) => addresses)
     const reported = (host.standing ?? []).filter((entry) => entry.interface === nic).map(({ address }) => address)

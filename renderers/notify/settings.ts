@@ -15,7 +15,7 @@ import { acmeCertificate, acmeCertificateUses, haproxyTlsListeners } from '../sh
 import { findBackupInterval } from '../shared/model/backups.ts'
 import { isWatchedByProxmoxService, type BackupAndReplicationTargets } from '../shared/health/health-check.ts'
 import { listAlertTargets, type AlertTarget } from '../shared/health/alert-targets.ts'
-import { unique, filterValues, mapValues, groupByKey } from '../shared/collections.ts'
+import { unique, filterValues, mapValues } from '../shared/collections.ts'
 import { formatHostAndPort, findAddressPair } from '../shared/service-members.ts'
 import type { Traffic } from '../shared/model/flow.ts'
 import { listCorosyncNetworks } from '../shared/network/corosync-links.ts'
@@ -110,7 +110,7 @@ function listGuests(lab: Lab): PerHost<WatchedGuest> {
 }
 
 function listOrders(lab: Lab): PerHost<readonly string[]> {
-  const byHost = Object.fromEntries(groupByKey(acmeCertificateUses(lab), ({ host }) => host))
+  const byHost = Object.fromEntries(Map.groupBy(acmeCertificateUses(lab), ({ host }) => host))
   return mapValues(byHost, (uses) => unique(uses.map(({ certificate }) => certificate)).toSorted())
 }
 

@@ -1,4 +1,4 @@
-/** Functions on lists and maps that Node.js 20 lacks. */
+/** Functions on lists and maps that JavaScript lacks. */
 
 /** Keeps the first of each value. */
 export function unique<T>(items: Iterable<T> | null | undefined): T[] {
@@ -41,18 +41,6 @@ export function unlessEmpty<T extends { readonly length: number }>(value: T | un
   return value?.length === 0 ? undefined : value
 }
 
-/** Groups items by key, preserving the order of keys and items. Replaces Map.groupBy, which Node 20 lacks. */
-export function groupByKey<T, K>(items: Iterable<T>, getKey: (item: T) => K): ReadonlyMap<K, readonly T[]> {
-  const groups = new Map<K, T[]>()
-  for (const item of items) {
-    const key = getKey(item)
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [item])
-    else group.push(item)
-  }
-  return groups
-}
-
 /** A comparator for `sort` that does not depend on the locale. */
 export function compareStrings(a: string, b: string): number {
   if (a === b) return 0
@@ -78,23 +66,4 @@ export function asMap(value: unknown): Readonly<Record<string, unknown>> {
 /** Ignores inherited keys, because a host or a secret may be named "constructor". */
 export function getOwn<T>(map: Readonly<Record<string, T>>, key: string): T | undefined {
   return Object.hasOwn(map, key) ? map[key] : undefined
-}
-
-/** A Map or a WeakMap. */
-interface KeyedCache<Key, Value> {
-  get(key: Key): Value | undefined
-  set(key: Key, value: Value): unknown
-}
-
-/** Computes and stores the value unless the cache has one. Null counts as a value, but undefined does not. */
-export function getOrCompute<Key, Value>(
-  cache: KeyedCache<Key, Value>,
-  key: Key,
-  compute: () => NoInfer<Value>,
-): Value {
-  const cached = cache.get(key)
-  if (cached !== undefined) return cached
-  const value = compute()
-  cache.set(key, value)
-  return value
 }

@@ -1,7 +1,7 @@
 /** Describes who gains or loses which SSH login, and on which hosts. */
 import { createHash } from 'node:crypto'
 import { defineEffect, runsProxmox, setDifference, type Host, type Lab, type LabEffect } from '../renderer.ts'
-import { getOwn, groupByKey, unique, unlessEmpty } from '../shared/collections.ts'
+import { getOwn, unique, unlessEmpty } from '../shared/collections.ts'
 import { findLoginUser } from '../shared/model/login-user.ts'
 import {
   describeSshKey,
@@ -56,7 +56,7 @@ export function describeSshAccessChanges(before: Lab, after: Lab): readonly LabE
 /** Keys that share a comment also get their fingerprint, as `ssh-keygen -l` prints it. */
 function createKeyNamer(all: readonly SshdSettings[]): KeyNamer {
   const readData = (key: string) => parseAuthorizedKey(key)?.data ?? key
-  const byName = groupByKey(unique(all.flatMap(({ keys }) => Object.values(keys).flat())), describeSshKey)
+  const byName = Map.groupBy(unique(all.flatMap(({ keys }) => Object.values(keys).flat())), describeSshKey)
   return (key) => {
     const name = describeSshKey(key)
     if (unique((byName.get(name) ?? []).map(readData)).length < 2) return name
@@ -92,7 +92,7 @@ function describeGrants(
   const logins = Object.entries(next).flatMap(([host, settings]) =>
     compareLogins(settings, getOwn(old, host), nameKey).map((login): HostLogin => ({ ...login, host })),
   )
-  return [...groupByKey(logins, ({ id }) => id).values()].map((same) => {
+  return [...Map.groupBy(logins, ({ id }) => id).values()].map((same) => {
     const { user, method } = same[0]!
     const hosts = unique(same.map(({ host }) => host))
     const subject = `${user} on ${abbreviateHosts(after, hosts)}`
@@ -113,7 +113,7 @@ function describeRevocations(
   const logins = Object.entries(next).flatMap(([host, settings]) =>
     compareAccounts(getOwn(old, host), settings).map((login): HostLogin => ({ ...login, host })),
   )
-  const effects = [...groupByKey(logins, ({ id }) => id).values()].map((same) => {
+  const effects = [...Map.groupBy(logins, ({ id }) => id).values()].map((same) => {
     const { user, method } = same[0]!
     const hosts = same.map(({ host }) => host)
     return revoked(user, `${user} may no longer log in to ${formatHosts(after, hosts)} ${method}.`)

@@ -14,7 +14,6 @@ import { findSshdLockouts, type SshdLockout } from '../shared/sshd-lockouts.ts'
 import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
 import { findLoginUser } from '../shared/model/login-user.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
-import { groupByKey } from '../shared/collections.ts'
 import { sshdDropInPath, renderSshdConfig, buildSshdSettingsForHost } from './settings.ts'
 import type { SshdService } from './schema.ts'
 
@@ -39,7 +38,7 @@ function findHostProblems(lab: Lab, service: SshdService): readonly Finding[] {
       if (runsProxmox(host) && lab.management.user !== 'root') checkRootBetweenNodes(report, service, host)
     }
   })
-  return [...groupByKey(findings, ({ rule, at }) => `${rule} ${at.path.join('.')}`).values()].map((same) => same[0]!)
+  return [...Map.groupBy(findings, ({ rule, at }) => `${rule} ${at.path.join('.')}`).values()].map((same) => same[0]!)
 }
 
 function checkLockouts(report: Reporter, lab: Lab, service: SshdService, host: Host): void {

@@ -9,7 +9,6 @@ import {
   type RolloutTransition,
   type HostAction,
 } from '../renderer.ts'
-import { groupByKey } from '../shared/collections.ts'
 import { daemonReloadAction } from '../shared/units/systemd.ts'
 import { idsDownDuringVpnDisconnect } from '../shared/network/vpn.ts'
 import { wireguardReloadActions, wgQuickUnit } from './parts.ts'
@@ -35,7 +34,7 @@ export function wireguardRolloutStrategy(
   )
   const refused = changes.map(refuseUnsafeChange).find((entry) => entry !== null)
   if (refused !== undefined) return refused
-  const byVpn = groupByKey(changes, ({ next }) => next.network)
+  const byVpn = Map.groupBy(changes, ({ next }) => next.network)
   const moves = [...byVpn.values()].flatMap((members) => planIdentityChange(members, secrets) ?? [])
   if (moves.length > 0) return { kind: 'lockstep', moves }
   const effects: Record<string, Record<string, HostEffect>> = {}

@@ -1,6 +1,6 @@
 /** Says which users and devices can reach which hosts, and what a change adds or takes away. */
 import { defineEffect, selectHosts, serviceDefinition, setDifference, type Lab, type LabEffect } from '../renderer.ts'
-import { groupByKey, sortedEntries, unique } from '../shared/collections.ts'
+import { sortedEntries, unique } from '../shared/collections.ts'
 import { parsePortLists } from '../shared/network/ports.ts'
 import { inflect } from '../shared/words.ts'
 import type { ZerotierService } from './schema.ts'
@@ -53,7 +53,7 @@ export function compareVisitors(
     return targets === '' ? [] : [{ user, device, targets }]
   })
 
-  return [...groupByKey(differences, ({ user, targets }) => `${user} ${targets}`).values()].map((group) => {
+  return [...Map.groupBy(differences, ({ user, targets }) => `${user} ${targets}`).values()].map((group) => {
     const { user, targets } = group[0]!
     const devices = group.map(({ device }) => device)
     return { user, what: `${targets} over ZeroTier, with the ${inflect(devices, 'device')} ${devices.join(', ')}` }
@@ -68,7 +68,7 @@ function describeTargets(reach: Visitor['reach'], except: readonly Visitor[]): s
     return { target, ports: setDifference(ports, knownPorts).join(', ') }
   })
 
-  return [...groupByKey(targets, ({ ports }) => ports)]
+  return [...Map.groupBy(targets, ({ ports }) => ports)]
     .filter(([ports]) => ports !== '')
     .map(([ports, group]) => `${group.map(({ target }) => target).join(', ')} (${ports})`)
     .join(' and ')

@@ -21,7 +21,8 @@ export async function openCheckout(
   if (head === null) return {}
 
   const labPath = relative(repoRoot, folder).split(sep).join('/')
-  const render = (lab: string) => renderLabOrThrow(lab, findRepoRoot(lab), renderers, { note: () => {}, colour: false }, { isLenient: true })
+  const render = (lab: string) =>
+    renderLabOrThrow(lab, findRepoRoot(lab), renderers, { note: () => {}, colour: false }, { isLenient: true })
   const request = { repoRoot, git, labPath, packageRoot: quoratePackageRoot, lab: '', render }
   return { checkout: createCheckout(git, head, { deployed }, request) }
 }

@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { groupByKey } from '../../renderers/shared/collections.ts'
 import { renderLabOrThrow } from '../../scripts/lib/bundle/load-lab.ts'
 import type { LabRendering } from '../../scripts/lib/bundle/rendering.ts'
 import { loadServiceRenderers } from '../../scripts/lib/definition/load-renderers.ts'
@@ -63,7 +62,7 @@ function listLanSteps(page: string): readonly Step[] {
 
 /** The page refers to the first lab for the steps after "init", and says to merge each section that writes a file. */
 function listRentedSteps(): readonly Step[] {
-  const sections = groupByKey(stepsOf(readPage(rentedPage)), ({ task }) => task)
+  const sections = Map.groupBy(stepsOf(readPage(rentedPage)), ({ task }) => task)
   return [...sections].flatMap(([task, steps]) => {
     if (task === firstDayTasks.init)
       return [...steps, ...impliedSteps(task, 'cd ../my-lab'), ...preparationSteps('Rented')]

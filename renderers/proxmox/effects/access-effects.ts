@@ -126,7 +126,7 @@ function listGrants(service: Service, removed: readonly string[]): Grants {
 function listAccounts(service: Service): ReadonlyMap<string, Pick<PveUserDefinition, 'existing' | 'expires'>> {
   const users = mapValues(service.users ?? {}, (user, id) => ({ ...user, existing: isExistingPveUser(id, user) }))
   const tokens = listPveTokens(service).map(({ id, definition }) => [id, definition] as const)
-  return new Map([...Object.entries(users), ...tokens])
+  return new Map<string, Pick<PveUserDefinition, 'existing' | 'expires'>>([...Object.entries(users), ...tokens])
 }
 
 /** Accounts that were created outside the lab stay in Proxmox VE. */

@@ -1,6 +1,5 @@
 /** Reports a guest whose default gateway depends on the names of its networks, and describes a changed one. */
 import { defineEffect, type Attachment, type Lab, type LabEffect } from '../../renderer.ts'
-import { groupByKey } from '../../shared/collections.ts'
 import { formatNicId } from '../../shared/guests/nics.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
 import { joinWithOr } from '../../shared/words.ts'
@@ -48,8 +47,8 @@ export function checkAmbiguousGateway(report: Reporter, host: GuestWithCreateOpt
     return usable.length > 1 && usable[0]?.address === route.address
   })
 
-  for (const [chosen, routes] of groupByKey(ambiguous, ({ network }) => network)) {
-    const choices = [...groupByKey(routes.flatMap(listUsable), ({ network }) => network)]
+  for (const [chosen, routes] of Map.groupBy(ambiguous, ({ network }) => network)) {
+    const choices = [...Map.groupBy(routes.flatMap(listUsable), ({ network }) => network)]
     const names = joinWithOr(choices.map(([network]) => `"${network}"`))
     const message = `${host.name} could inherit its default gateway from ${names}, and gets that of "${chosen}" only because this name sorts first`
     const edits = choices.map(([network, gateways]) => {

@@ -5,7 +5,7 @@ import { decodePveText, secondsToExpiry } from '../config-format.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { splitUserCfgLine, isCumulativeUserRecord, combineUserRecords } from '../../shared/formats/pve-user-records.ts'
 import { pveRootUser, type PveTokenDefinition, type PveUserDefinition } from '../users/accounts.ts'
-import { groupByKey, omitUndefined, unlessEmpty, mapValues } from '../../shared/collections.ts'
+import { omitUndefined, unlessEmpty, mapValues } from '../../shared/collections.ts'
 import { splitCommaList, omitEmptyTexts, type ImportableEntry, type PveConfigFile } from './importable-entry.ts'
 
 type Fields = readonly string[]
@@ -14,7 +14,7 @@ type RecordEntry = Pick<ImportableEntry, 'description' | 'record' | 'addToServic
 
 /** Returns each record before those that refer to it. */
 export function importPveUserCfg({ path, text }: PveConfigFile, lab: Lab): readonly ImportableEntry[] {
-  const byKind = groupByKey(readRecords(text), ({ fields }) => fields[0])
+  const byKind = Map.groupBy(readRecords(text), ({ fields }) => fields[0])
   const tokenOwners = new Set(byKind.get('token')?.map(({ fields }) => fields[1]?.split('!')[0]))
   const entries: ImportableEntry[] = []
   for (const { line, fields } of byKind.get('user') ?? []) {

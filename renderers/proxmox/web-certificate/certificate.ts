@@ -23,7 +23,6 @@ import { formatDidYouMean } from '../../shared/did-you-mean.ts'
 import type { ProxmoxService } from '../schema.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
 import { proxmoxNodeNames } from '../definition.ts'
-import { groupByKey } from '../../shared/collections.ts'
 import script from './pveproxy-certificate.sh'
 
 const scriptOrCopy = `"\${QUORATE_ROOT-}${pveproxyInstallScript}" "\${QUORATE_ROOT-}/var/lib/quorate/pveproxy-certificate.sh"`
@@ -100,7 +99,7 @@ function checkCertificateName(report: Reporter, lab: Lab, name: string): void {
 function checkSharedHttpCertificates(report: Reporter, lab: Lab): void {
   const frontends = Object.values(serviceDefinition<HaproxyPorts>(lab, 'haproxy')?.frontends ?? {})
   if (frontends.some(({ listen }) => listen.some(({ port }) => port === 80))) return
-  for (const [name, uses] of groupByKey(listPveproxyHttpCertificates(lab), ({ certificate }) => certificate)) {
+  for (const [name, uses] of Map.groupBy(listPveproxyHttpCertificates(lab), ({ certificate }) => certificate)) {
     const nodes = uses.map(({ host }) => host)
     if (nodes.length < 2 || haproxyTlsListeners(lab).some(({ certificate }) => certificate === name)) continue
     const message = `${nodes.join(', ')} cannot all order "${name}" by the HTTP challenge, because a name leads to only one of them`

@@ -3,7 +3,6 @@
  * applies at once. Follows qemu-server 9.2.6 and pve-container 6.1.10; test/proxmox/option-table.test.ts compares it
  * with their schemas. An option that is missing here is passed on all the same.
  */
-import { groupByKey } from '../collections.ts'
 
 const scopeGroups = {
   guest: ['vm', 'lxc'],
@@ -129,7 +128,7 @@ export const knownOptions: readonly KnownOption[] = rows.flatMap(([scopes, names
   scopes.flatMap((scope) => names.split(' ').map((name) => ({ ...type, scope, name, isLive }))),
 )
 
-const optionsByName = groupByKey(knownOptions, ({ name }) => name)
+const optionsByName = Map.groupBy(knownOptions, ({ name }) => name)
 
 /** Has one entry for each type of guest, or for each kind of hardware, that has the option. */
 export function listOptionsNamed(group: keyof typeof scopeGroups, name: string): readonly KnownOption[] {

@@ -1,5 +1,5 @@
 /** Which storages the lab's guests use, and which of its hosts serve them. */
-import { getOrCompute, unique } from '../collections.ts'
+import { unique } from '../collections.ts'
 import type { GuestCreateOptions } from '../model/guest-create-options.ts'
 import { serviceDefinition, type Guest, type Host, type Lab } from '../model/lab.ts'
 import { listGuestItems } from './keys.ts'
@@ -51,7 +51,7 @@ const serversByLab = new WeakMap<Lab, ReadonlyMap<string, string>>()
 
 /** The guest or node that serves each storage, by storage ID. */
 export function findStorageServers(lab: Lab): ReadonlyMap<string, string> {
-  return getOrCompute(serversByLab, lab, () => {
+  return serversByLab.getOrInsertComputed(lab, () => {
     const servers = new Map<string, string>()
     for (const [id, { nfs, cifs, pbs }] of listStorages(lab)) {
       const server = (nfs ?? cifs ?? pbs)?.server.toLowerCase()

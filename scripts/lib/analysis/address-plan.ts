@@ -8,7 +8,6 @@ import {
   parseIpRange,
   type IpRange,
 } from '../../../renderers/shared/network/subnet.ts'
-import { groupByKey } from '../../../renderers/shared/collections.ts'
 
 /** Consecutive addresses that have the same use. */
 export interface IpAddressUsageBlock {
@@ -147,7 +146,7 @@ export function hostsInNetwork({ hosts }: Lab, network: string): readonly Host[]
   let byNetwork = hostsByNetworkCache.get(hosts)
   if (byNetwork === undefined) {
     const all = Object.values(hosts).flatMap((host) => Object.keys(host.addresses).map((name) => ({ name, host })))
-    byNetwork = groupByKey(all, ({ name }) => name)
+    byNetwork = Map.groupBy(all, ({ name }) => name)
     hostsByNetworkCache.set(hosts, byNetwork)
   }
   return (byNetwork.get(network) ?? []).map(({ host }) => host)

@@ -10,7 +10,7 @@ import {
   type Lab,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { compareStrings, unique, sumBy, groupByKey } from '../../../renderers/shared/collections.ts'
+import { compareStrings, unique, sumBy } from '../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { collectAvailabilityGroups } from '../rollout/groups.ts'
 import type { Problem } from '../definition/problem.ts'
@@ -111,7 +111,7 @@ export function analyzeFailureScenarios(
     failover,
     ha: describeHaAvailability(groups, failover),
     cascade: createCascade(lab, members),
-    providers: groupByKey(provided, ({ id }) => id),
+    providers: Map.groupBy(provided, ({ id }) => id),
     capacities: createGroupCapacityCalculator(assumesFailover ? essential : essential.map(requireIrreplaceableMembers)),
   }
   const nodes = listNodes(lab)
@@ -250,7 +250,7 @@ export function selectNodePairs(
   const survived = singleImpacts
     .flatMap(({ hosts, groups }) => groups.map((each) => ({ ...each, node: hosts[0]!, lost: each.before - each.left })))
     .filter(({ margin }) => margin >= 0)
-  for (const unsorted of groupByKey(survived, ({ group }) => group).values()) {
+  for (const unsorted of Map.groupBy(survived, ({ group }) => group).values()) {
     const losses = unsorted.toSorted((a, b) => b.lost - a.lost)
     for (const [index, { node, margin }] of losses.entries()) {
       // The list is sorted, so stop at the first node whose loss is too small.

@@ -13,7 +13,7 @@ import {
   type Host,
 } from '../../../renderers/renderer.ts'
 import { parseBackupKeyPath } from '../../../renderers/shared/model/backups.ts'
-import { getOwn, groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import { getOwn, unique } from '../../../renderers/shared/collections.ts'
 import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
@@ -165,7 +165,7 @@ function describeInterruptions(steps: readonly Step[]): readonly LabEffect[] {
       if (maxSeconds > 0) members.push({ service: id.slice(0, -host.length - 1), host, maxSeconds })
     }
   }
-  return [...groupByKey(members, ({ service }) => service)].map(([service, entries]) => {
+  return [...Map.groupBy(members, ({ service }) => service)].map(([service, entries]) => {
     const seconds = entries.reduce((longest, { maxSeconds }) => Math.max(longest, maxSeconds), 1)
     const hosts = unique(entries.map(({ host }) => host))
     const where = `${hosts.length > 1 ? 'each of ' : ''}${abbreviate(hosts)}`

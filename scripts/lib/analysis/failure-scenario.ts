@@ -10,7 +10,7 @@ import {
   type Finding,
   type Group,
 } from '../../../renderers/renderer.ts'
-import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { isStaticMesh } from '../../../renderers/shared/network/node-links.ts'
 
 export interface FailureScenario {
@@ -61,7 +61,7 @@ export function listSingleFailures(
       failures.push({ kind: 'carrier', hosts: [host], carrier: id, network: null })
   }
   const attachments = nodes.flatMap((node) => Object.keys(lab.hosts[node]!.addresses).map((name) => ({ name, node })))
-  const byNetwork = groupByKey(attachments, ({ name }) => name)
+  const byNetwork = Map.groupBy(attachments, ({ name }) => name)
   for (const { name, subnets } of Object.values(lab.networks)) {
     // A network without a subnet represents rented servers in separate networks, which do not fail together.
     if (subnets.length === 0) continue

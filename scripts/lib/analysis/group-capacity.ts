@@ -1,6 +1,6 @@
 /** Selects the groups whose failure users would notice, and computes what each has left during a failure. */
 import { networkAttachmentId, type Group, type Id, type Lab, type Renderer } from '../../../renderers/renderer.ts'
-import { groupByKey, sumBy } from '../../../renderers/shared/collections.ts'
+import { sumBy } from '../../../renderers/shared/collections.ts'
 import { enabledRenderers } from '../definition/service-settings.ts'
 
 /**
@@ -22,7 +22,7 @@ export function userFacingGroups(lab: Lab, groups: readonly Group[], renderers: 
   const all = [...serviceGroups, ...pools]
   const coveredHosts = new Set(all.flatMap(({ members }) => members.map(({ host }) => host)))
   const otherGuests = Object.values(lab.hosts).filter(({ name, guest }) => guest !== null && !coveredHosts.has(name))
-  const byWorkload = groupByKey(otherGuests, ({ name, guest }) =>
+  const byWorkload = Map.groupBy(otherGuests, ({ name, guest }) =>
     guest?.work === undefined ? `guest@${name}` : `guests.${guest.work}`,
   )
   for (const [id, guests] of byWorkload) {
@@ -82,7 +82,7 @@ export function createGroupCapacityCalculator(groups: readonly Group[]): Capacit
   const weights = groups.flatMap(({ kind, members }, place) =>
     members.map((member) => ({ id: member.id, place, weight: memberWeight(kind, member) })),
   )
-  const byMember = groupByKey(weights, ({ id }) => id)
+  const byMember = Map.groupBy(weights, ({ id }) => id)
   const lossesByGroup = (downIds: ReadonlySet<Id>): ReadonlyMap<number, number> => {
     const lost = new Map<number, number>()
     for (const id of downIds) {

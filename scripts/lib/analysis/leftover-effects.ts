@@ -2,7 +2,6 @@
 import { defineEffect, type LabEffect } from '../../../renderers/renderer.ts'
 import type { FileChange } from '../bundle/compare.ts'
 import { describeLeftoverFile, leftoverFileAdvice, leftoverFileCommand } from '../bundle/leftover-files.ts'
-import { groupByKey } from '../../../renderers/shared/collections.ts'
 import type { Step } from '../rollout/rollout.ts'
 
 const left = defineEffect('file-left', 'notice', 'Does not remove', 'file')
@@ -15,7 +14,7 @@ export function describeLeftoverFiles(
   const changes = steps.flatMap(({ writes }) =>
     writes.flatMap((write) => write.changes.filter(({ leftover }) => leftover !== undefined)),
   )
-  return [...groupByKey(changes, ({ path, leftover }) => `${leftover} ${path}`).values()].map((pathChanges) => {
+  return [...Map.groupBy(changes, ({ path, leftover }) => `${leftover} ${path}`).values()].map((pathChanges) => {
     const { path, leftover } = pathChanges[0] as FileChange
     const hosts = formatHosts(pathChanges.map(({ host }) => host))
     if (leftover === 'certain') return left(path, describeLeftoverFile(path, hosts))

@@ -1,7 +1,7 @@
 /** Describes the ports that a change opens and closes. Pure. */
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, type Lab, type LabEffect, type Renderer } from '../../../renderers/renderer.ts'
-import { getOwn, groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import { getOwn, unique } from '../../../renderers/shared/collections.ts'
 import {
   allPortsLabel,
   createOutsideTest,
@@ -102,11 +102,11 @@ function describePort(port: string, isOpened: boolean, hosts: string, sources: s
 function describeOpenings(openings: readonly Opening[]): readonly LabEffect[] {
   const unfiltered = new Set(openings.filter(({ port }) => port === allPortsLabel).map(({ host }) => host))
   const needed = openings.filter(({ host, port }) => port === allPortsLabel || !unfiltered.has(host))
-  const byHost = [...groupByKey(needed, ({ host, port }) => `${host} ${port}`).values()].map((same) => ({
+  const byHost = [...Map.groupBy(needed, ({ host, port }) => `${host} ${port}`).values()].map((same) => ({
     ...same[0]!,
     source: unique(same.map(({ source }) => source)).join(', '),
   }))
-  return [...groupByKey(byHost, ({ source, port }) => `${source} ${port}`).values()].map((same) => {
+  return [...Map.groupBy(byHost, ({ source, port }) => `${source} ${port}`).values()].map((same) => {
     const { source, port } = same[0]!
     return portExposed(port, `Opens ${port} on ${same.map(({ host }) => host).join(', ')} for ${source}.`)
   })

@@ -1,6 +1,5 @@
 /** Names the programs without a package that hosts newly need, for plans that do not query the hosts. Pure. */
 import { defineEffect, type LabEffect } from '../../../renderers/renderer.ts'
-import { groupByKey } from '../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { listUnpackagedPrograms, type UnpackagedProgram } from '../bundle/unpackaged-programs.ts'
 
@@ -20,7 +19,7 @@ export function describeNewPrograms(
       if (!isKnown) programs.push({ ...program, host })
     }
 
-  const groups = groupByKey(programs, ({ path, installer }) => `${path} ${installer?.version ?? ''}`)
+  const groups = Map.groupBy(programs, ({ path, installer }) => `${path} ${installer?.version ?? ''}`)
   return [...groups.values()].map((group) => describeProgram(group[0]!, formatHosts(group.map(({ host }) => host))))
 }
 

@@ -1,6 +1,6 @@
 /** Works out which sources can reach which hosts and ports, and what a change opens and closes. */
 import { anySourceLabel, type Flow, type Lab, type Renderer, type Traffic } from '../../../renderers/renderer.ts'
-import { unique, groupByKey } from '../../../renderers/shared/collections.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 /** Every source in `from` can reach every host in `to` on every port in `at`. */
 export interface TrafficRule {
@@ -116,7 +116,7 @@ function mergeIntoRules(permissions: readonly TrafficRule[]): readonly TrafficRu
 }
 
 function mergeOnField(rules: readonly TrafficRule[], field: keyof TrafficRule): readonly TrafficRule[] {
-  const groups = groupByKey(rules, (rule) => JSON.stringify({ ...rule, [field]: null }))
+  const groups = Map.groupBy(rules, (rule) => JSON.stringify({ ...rule, [field]: null }))
   return [...groups.values()].map((same) => ({ ...same[0]!, [field]: same.flatMap((rule) => rule[field]).toSorted() }))
 }
 

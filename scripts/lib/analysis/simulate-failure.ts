@@ -8,7 +8,7 @@ import {
   type GroupMember,
   type PerHost,
 } from '../../../renderers/renderer.ts'
-import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import {
   indexIdsLostWithEachHost,
   extractHostFromMemberId,
@@ -114,7 +114,7 @@ export function createCascade(
   const interruption = createOutagePropagationModel(current)
   const losses = indexIdsLostWithEachHost(current)
   const unmovedGuests = Object.values(lab.hosts).filter(({ name, guest }) => guest !== null && !relocated.has(name))
-  const guestsByNode = groupByKey(unmovedGuests, ({ guest }) => guest?.node ?? '')
+  const guestsByNode = Map.groupBy(unmovedGuests, ({ guest }) => guest?.node ?? '')
   return (failedHosts, failed) => {
     const guests = failedHosts.flatMap((node) => guestsByNode.get(node) ?? []).map(({ name }) => name)
     const lost = [...failedHosts, ...guests].flatMap((host) => [...(losses.get(host) ?? [])])

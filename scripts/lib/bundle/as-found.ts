@@ -16,7 +16,6 @@ import {
 } from '../../../renderers/renderer.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import { collectFindings, type Reporter } from '../../../renderers/shared/model/findings.ts'
-import { getOrCompute, groupByKey } from '../../../renderers/shared/collections.ts'
 import type { RenderedServiceFile, ServicePart } from './rendering.ts'
 import { formatWithPlaceholders } from './text.ts'
 
@@ -90,7 +89,7 @@ function isUnmanaged(asFound: AsFoundFiles, host: string, { path, store }: Manag
 const unmanagedPathsCache = new WeakMap<AsFoundFiles, ReadonlySet<string>>()
 
 function unmanagedClusterPaths(asFound: AsFoundFiles): ReadonlySet<string> {
-  return getOrCompute(unmanagedPathsCache, asFound, () => {
+  return unmanagedPathsCache.getOrInsertComputed(asFound, () => {
     const markers = Object.keys(asFound).filter((name) => asFound[name] === '')
     return new Set(markers.map(pathOnHost).filter((path) => path.startsWith('/etc/pve/')))
   })
@@ -141,7 +140,7 @@ function checkFiles(report: Reporter, asFound: AsFoundFiles, written: HostFile[]
   if (names.length === 0) return
   const used = written.filter(({ file }) => file.asFound === true)
   const overridden = [...used, ...unmanaged]
-  for (const [service, files] of groupByKey(overridden, (each) => each.service)) {
+  for (const [service, files] of Map.groupBy(overridden, (each) => each.service)) {
     const ofService = new Set(files.map(({ name }) => name))
     const kept = names.filter((name) => ofService.has(name))
     const example = `lab/${asFoundFolder}${kept[0] ?? ''}${inflect(kept, '', ', …')}`
@@ -222,7 +221,7 @@ const permissionsCache = new WeakMap<AsFoundFiles, ReadonlyMap<string, FileModeA
 
 /** Returns the permissions keyed by host and path. */
 export function parseImportedFilePermissions(asFound: AsFoundFiles): ReadonlyMap<string, FileModeAndOwner> {
-  return getOrCompute(permissionsCache, asFound, () => {
+  return permissionsCache.getOrInsertComputed(asFound, () => {
     const lines = parseLines(asFound).filter(({ name }) => name !== '')
     return new Map(lines.map(({ name, mode, owner }) => [name, { mode, owner }]))
   })

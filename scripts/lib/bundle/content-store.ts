@@ -7,7 +7,7 @@ import {
   type Id,
   type ManagedFile,
 } from '../../../renderers/renderer.ts'
-import { compareStrings, getOrCompute, getOwn } from '../../../renderers/shared/collections.ts'
+import { compareStrings, getOwn } from '../../../renderers/shared/collections.ts'
 import { errorFinding } from '../../../renderers/shared/model/findings.ts'
 import { toSortedMap } from '../definition/sort-keys.ts'
 import { canonicalJson, sha256 } from './canonical.ts'
@@ -57,7 +57,7 @@ export function createContentStore(fingerprints: SecretFingerprints): ContentSto
   }
   const addFile = (part: ServicePart, file: RenderedServiceFile): FileManifest => {
     const key = file.text.length === 1 && typeof file.text[0] === 'string' ? file.text[0] : file.text
-    const analyzed = getOrCompute(analyses, key, () => analyzeText(file.text, fingerprints))
+    const analyzed = analyses.getOrInsertComputed(key, () => analyzeText(file.text, fingerprints))
     contents.set(analyzed.content, analyzed.text)
     for (const [id, secret] of analyzed.declared) declare(part.service, file, id, secret)
     return buildFileManifest(file, analyzed)

@@ -1,7 +1,7 @@
 /** Turns file changes into line diffs for review. Secrets appear as placeholders or asterisks, never as values. */
 import { createRequire } from 'node:module'
 import type { Id } from '../../../renderers/renderer.ts'
-import { compareStrings, unique, getOrCompute, getOwn } from '../../../renderers/shared/collections.ts'
+import { compareStrings, unique, getOwn } from '../../../renderers/shared/collections.ts'
 import { findFileInHostBundle, type FileChange, type BundleFile } from './compare.ts'
 import type { LabRendering } from './rendering.ts'
 import { listSecretPlaceholders, formatWithPlaceholders } from './text.ts'
@@ -83,7 +83,7 @@ function cacheByContents<T>(
 ): (change: FileChange) => T {
   const cache = new Map<string, T>()
   return ({ contentBefore: old, contentAfter: next, path }) =>
-    getOrCompute(cache, `${old} ${next}`, () => compare(contentText(before, old), contentText(after, next), path))
+    cache.getOrInsertComputed(`${old} ${next}`, () => compare(contentText(before, old), contentText(after, next), path))
 }
 
 type LineCounts = Pick<FileDiff, 'added' | 'removed'>
@@ -106,7 +106,7 @@ function diffLines(
 ): LineDiff {
   const hunks = unifiedDiff(before, after, 3, file)
   if (hunks === null) return { ...countChangedLines(before, after, hunks), hunks, hunksWithoutContext: null }
-  return getOrCompute(byHunks, hunks, () => ({
+  return byHunks.getOrInsertComputed(hunks, () => ({
     ...countChangedLines(before, after, hunks),
     hunks,
     hunksWithoutContext: unifiedDiff(before, after, 0, file),

@@ -7,7 +7,6 @@ import {
   type LabPath,
 } from '../../../renderers/renderer.ts'
 import type { Reporter } from '../../../renderers/shared/model/findings.ts'
-import { getOrCompute } from '../../../renderers/shared/collections.ts'
 import { isSecretFieldValue } from './entries/format.ts'
 import type { RenderedServiceFile, ServicePart, PartManifest } from './rendering.ts'
 import { endsWithNewline, maxBytesWithPlaceholdersFilled, formatWithPlaceholders } from './text.ts'
@@ -119,7 +118,10 @@ export function checkPathConflicts(report: Reporter, host: string, parts: (Servi
   const filesAbove = new Map<string, string | null>()
   for (const { path, at } of claims) {
     const folder = path.slice(0, path.lastIndexOf('/'))
-    const parent = getOrCompute(filesAbove, folder, () => parentFolders(path).find((each) => owners.has(each)) ?? null)
+    const parent = filesAbove.getOrInsertComputed(
+      folder,
+      () => parentFolders(path).find((each) => owners.has(each)) ?? null,
+    )
     if (parent === null) continue
     const message = `${path} on ${host} needs ${parent} to be a folder, but ${owners.get(parent)} writes it as a file`
     report.about(at).error('path-below-a-file', message, 'choose another path for one of the two')

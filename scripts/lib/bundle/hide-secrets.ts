@@ -1,6 +1,6 @@
 /** Keeps the plaintext secrets of a rendering out of diffs, pages and rendered files. The hosts get them unchanged. */
 import type { FileContent } from '../../../renderers/renderer.ts'
-import { getOrCompute, isRecord, mapValues } from '../../../renderers/shared/collections.ts'
+import { isRecord, mapValues } from '../../../renderers/shared/collections.ts'
 import {
   findPlaintextSecrets,
   findSecretAlertUrls,
@@ -27,7 +27,7 @@ const valuesByRendering = new WeakMap<LabRendering, readonly string[]>()
 
 /** The secrets in the user's own files, commands and alert URLs, to be hidden in every other place too. */
 export function listValuesToHide(rendering: LabRendering): readonly string[] {
-  return getOrCompute(valuesByRendering, rendering, () => {
+  return valuesByRendering.getOrInsertComputed(rendering, () => {
     const paths = new Map<string, string>()
     const alertContents = new Set<string>()
     const commands = new Set<readonly string[]>()
@@ -55,12 +55,12 @@ export function hideSecretsInRendering(rendering: LabRendering): LabRendering {
 
   const hiddenTexts = new Map<string, string>()
   const hideText = (text: string, path: string) =>
-    getOrCompute(hiddenTexts, `${path}\n${text}`, () => hideValues(hidePlaintextSecrets(text, path)))
+    hiddenTexts.getOrInsertComputed(`${path}\n${text}`, () => hideValues(hidePlaintextSecrets(text, path)))
   const hiddenObjects = new Map<object, unknown>()
   const hide = (value: unknown, key: string, path: string): unknown => {
     if (typeof value === 'string') return value.length < 8 && path === '' ? value : hideText(value, path)
     if (typeof value !== 'object' || value === null) return value
-    return getOrCompute(hiddenObjects, value, () => {
+    return hiddenObjects.getOrInsertComputed(value, () => {
       if (Array.isArray(value))
         return (key === 'run' ? hideSecretsInCommand(value.map(String)) : value).map((item) => hide(item, '', path))
       // The settings of a service may have a file's text too.

@@ -17,14 +17,7 @@ import {
 } from '../../../renderers/renderer.ts'
 import { TemplateError } from '../../../renderers/shared/templates/template.ts'
 import { cachedServiceGroups, cachedServiceSettings, enabledRenderers } from '../definition/service-settings.ts'
-import {
-  compareStrings,
-  omitUndefined,
-  unlessEmpty,
-  isRecord,
-  getOwn,
-  getOrCompute,
-} from '../../../renderers/shared/collections.ts'
+import { compareStrings, omitUndefined, unlessEmpty, isRecord, getOwn } from '../../../renderers/shared/collections.ts'
 import { findUplinkNetwork } from '../../../renderers/shared/network/attachments.ts'
 import { collectFindings, type Reporter } from '../../../renderers/shared/model/findings.ts'
 import { labFile } from '../../../renderers/shared/model/lab.ts'
@@ -234,7 +227,7 @@ function groupsByHost(lab: Lab, running: readonly Renderer[]): ReadonlyMap<strin
   const byHost = new Map<string, Group[]>()
   for (const group of sortById(groups)) {
     const hosts = group.members.flatMap(({ host }) => [host, lab.hosts[host]?.guest?.node ?? host])
-    for (const host of new Set(hosts)) getOrCompute(byHost, host, () => []).push(group)
+    for (const host of new Set(hosts)) byHost.getOrInsertComputed(host, () => []).push(group)
   }
   return byHost
 }

@@ -1,6 +1,6 @@
 /** The SSH route to a host, which is stored in the host's bundle, and the endpoints at which quorate can log in. */
 import { networkAttachmentId, listNodes, type Host, type Lab, type QuorumDevice } from '../../../renderers/renderer.ts'
-import { compareStrings, unique, groupByKey, getOwn } from '../../../renderers/shared/collections.ts'
+import { compareStrings, unique, getOwn } from '../../../renderers/shared/collections.ts'
 import { chooseGuestAccess, nodeBridgeName } from '../../../renderers/shared/network/attachments.ts'
 import { findLoginUser } from '../../../renderers/shared/model/login-user.ts'
 import type { SshRouteNetworkDependency, SshRoute, LabRendering } from './rendering.ts'
@@ -105,7 +105,7 @@ export function intersectOrSubtractSshEndpoints(
  * root.
  */
 export function formatSshEndpoints(endpoints: readonly SshEndpoint[]): string {
-  const byPort = groupByKey(endpoints, ({ port, user }) => `port ${port}${user === 'root' ? '' : ` as ${user}`}`)
+  const byPort = Map.groupBy(endpoints, ({ port, user }) => `port ${port}${user === 'root' ? '' : ` as ${user}`}`)
   return [...byPort]
     .map(([port, group]) => `${group.map(({ address }) => describeSshAddress(address)).join(', ')} ${port}`)
     .join(' and ')

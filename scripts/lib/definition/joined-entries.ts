@@ -1,6 +1,5 @@
 /** Reports a value that is one entry of a list but looks like several, with the list to write. Pure. */
 import type { Finding, LabPath } from '../../../renderers/renderer.ts'
-import { groupByKey } from '../../../renderers/shared/collections.ts'
 import { warningFinding } from '../../../renderers/shared/model/findings.ts'
 import { sanitizeForDisplay, showValue } from './display-value.ts'
 import type { LabText, ParsedLabFiles } from './parse-lab-files.ts'
@@ -28,9 +27,9 @@ export function reportJoinedEntries(
   const explained = new Set(joined.flatMap((entry) => entry.findings))
   const reported = findings.filter((finding) => !explained.has(finding))
 
-  const byList = groupByKey(joined, ({ text }) => formatLocation({ file: text.file, path: toListPath(text) }))
+  const byList = Map.groupBy(joined, ({ text }) => formatLocation({ file: text.file, path: toListPath(text) }))
   // Aliases repeat a list at several paths.
-  const bySource = groupByKey(byList.values(), (list) => list.map(({ text }) => `${text.file}:${text.offset}`).join())
+  const bySource = Map.groupBy(byList.values(), (list) => list.map(({ text }) => `${text.file}:${text.offset}`).join())
   for (const lists of bySource.values()) {
     const caused = lists.flat().flatMap((entry) => entry.findings)
     reported.push(describeList(lists[0]!, caused, files))
@@ -44,7 +43,9 @@ function findJoinedEntries(
   getDefs: () => SchemaDefinitions,
 ): readonly JoinedEntry[] {
   const aboutValues = findings.filter(({ onKey }) => onKey !== true)
-  const byOrigin = groupByKey(aboutValues, ({ at }) => formatLocation(byPath.get(at.file)?.findOrigin?.(at.path) ?? at))
+  const byOrigin = Map.groupBy(aboutValues, ({ at }) =>
+    formatLocation(byPath.get(at.file)?.findOrigin?.(at.path) ?? at),
+  )
 
   const joined: JoinedEntry[] = []
   for (const text of separableTexts) {

@@ -1,6 +1,6 @@
 /** Finds the plaintext secrets in all the text that a lab carries, and keeps them out of its problems. */
 import type { Finding, LabPath } from '../../../renderers/renderer.ts'
-import { getOrCompute, isRecord } from '../../../renderers/shared/collections.ts'
+import { isRecord } from '../../../renderers/shared/collections.ts'
 import {
   findPlaintextSecrets,
   findSecretsInCommand,
@@ -39,7 +39,7 @@ export function listPlaintextSecrets({ byPath }: ParsedLabFiles): readonly LabSe
 }
 
 function listSecretsOfFile(path: string, file: LocatableFile): readonly LabSecret[] {
-  return getOrCompute(secretsByFile, file, () => {
+  return secretsByFile.getOrInsertComputed(file, () => {
     const { kind } = classifyLabFile(path)
     const at = { file: path, path: [] }
     if (kind !== 'text') return kind === 'definition' ? findInValue(file.value, at) : []
@@ -98,7 +98,7 @@ export function concealSourceText(path: string, file: LocatableFile): string {
 }
 
 function conceal(path: string, file: LocatableFile): Concealed {
-  return getOrCompute(concealedTexts, file, () => {
+  return concealedTexts.getOrInsertComputed(file, () => {
     const cover = (value: string) => value.replaceAll(/[^\r\n]/g, '*')
     // The text shows a secret under a misspelled key or in invalid YAML, and the values show one in a list.
     const inText = findPlaintextSecrets(file.text, path)

@@ -3,7 +3,7 @@ import { styleText } from 'node:util'
 import type { Finding } from '../../../renderers/renderer.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
 import { wrapLine } from '../wrap-lines.ts'
-import { groupByKey, compareStrings } from '../../../renderers/shared/collections.ts'
+import { compareStrings } from '../../../renderers/shared/collections.ts'
 import { sourceExcerptStartOffset, type SourcePosition } from './source-position.ts'
 
 export interface Problem extends SourcePosition {
@@ -22,7 +22,7 @@ const omittedProblemsRuleId = 'more-problems'
 
 /** `locate` is only called for the findings that are listed. If a file has too many, errors take priority. */
 export function sortAndLimitProblems(findings: readonly Finding[], locate: (finding: Finding) => Problem): Problem[] {
-  const byFile = groupByKey(findings, ({ at }) => at.file)
+  const byFile = Map.groupBy(findings, ({ at }) => at.file)
   return [...byFile.keys()].toSorted().flatMap((file) => {
     const all = byFile.get(file)!
     if (all.length <= maxProblemsPerFile) return sortByPosition(all.map(locate))

@@ -7,7 +7,7 @@ import {
   type PerHost,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { filterValues, getOrCompute } from '../../../renderers/shared/collections.ts'
+import { filterValues } from '../../../renderers/shared/collections.ts'
 import { sortKeysDeep } from './sort-keys.ts'
 
 export function enabledRenderers(lab: Lab, renderers: readonly Renderer[]): readonly Renderer[] {
@@ -32,8 +32,8 @@ const placementCache = new WeakMap<Lab, Map<Renderer, ServicePlacement>>()
 
 /** Cached per lab, because both validation and rendering need it. */
 export function cachedServicePlacement(lab: Lab, renderer: Renderer): ServicePlacement {
-  const byRenderer = getOrCompute(placementCache, lab, () => new Map())
-  return getOrCompute(byRenderer, renderer, () => {
+  const byRenderer = placementCache.getOrInsertComputed(lab, () => new Map())
+  return byRenderer.getOrInsertComputed(renderer, () => {
     const all = sortKeysDeep(renderer.settings(lab))
     const skipped = Object.keys(all).filter((host) => !isManagedHost(lab.hosts[host]))
     return { settings: skipped.length === 0 ? all : filterValues(all, (_, host) => !skipped.includes(host)), skipped }
@@ -50,5 +50,5 @@ const groupsCache = new WeakMap<ServicePlacement, readonly Group[]>()
 /** Returns a service's availability groups, cached per lab. */
 export function cachedServiceGroups(lab: Lab, renderer: Renderer): readonly Group[] {
   const placement = cachedServicePlacement(lab, renderer)
-  return getOrCompute(groupsCache, placement, () => renderer.groups(placement.settings))
+  return groupsCache.getOrInsertComputed(placement, () => renderer.groups(placement.settings))
 }

@@ -2,7 +2,7 @@
 import { isSelectedByOnly } from '../hosts/host-selection.ts'
 import type { DeployOutcome, HostDeployOutcome } from '../engine/outcome.ts'
 import { inflect, pluralize } from '../../../renderers/shared/words.ts'
-import { groupByKey, unique, sortedEntries, omitUndefined, unlessEmpty } from '../../../renderers/shared/collections.ts'
+import { unique, sortedEntries, omitUndefined, unlessEmpty } from '../../../renderers/shared/collections.ts'
 import type { Step } from '../rollout/rollout.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
 import type { RunProgress, DeploymentOutcomeInput } from '../engine/run.ts'
@@ -41,7 +41,7 @@ function findOutdatedHosts(run: Run): ReadonlyMap<string, string> {
   const outdated = new Map<string, string>()
   const byHand = new Set(rollout?.byHand?.map(({ service }) => service))
   if (rollout !== null && run.only.length === 0 && byHand.size === 0) return outdated
-  const byHost = groupByKey(findOutdatedFiles(facts, run.target), ({ host }) => host)
+  const byHost = Map.groupBy(findOutdatedFiles(facts, run.target), ({ host }) => host)
   for (const [host, fact] of facts) {
     const files = byHost.get(host) ?? []
     const reason = describeOutdatedHost(fact, files)

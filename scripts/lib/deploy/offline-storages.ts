@@ -1,5 +1,4 @@
 /** Proxmox VE accepts any storage in storage.cfg. Only activating it shows a wrong export, password or mount point. */
-import { groupByKey } from '../../../renderers/shared/collections.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
 import { nullForFailure } from '../failure.ts'
@@ -23,7 +22,7 @@ export async function warnAboutOfflineStorages(run: DeploymentRun, state: Rollou
   const nodes = hasChanged ? [...facts.keys()] : (membershipPlan?.joiningNodes ?? []).map(({ host }) => host)
   const offline = await mapConcurrently(nodes, (node) => listOfflineLabStorages(run, state, node))
 
-  for (const [id, group] of groupByKey(offline.flat(), (each) => each.id)) {
+  for (const [id, group] of Map.groupBy(offline.flat(), (each) => each.id)) {
     const where = group.map(({ node }) => node).join(', ')
     const next = `"pvesm list ${id}" shows the error there; correct the storage in services/proxmox.yaml or its secret, or bring it online`
     reportWarningsOnce(run, [`the storage "${id}" is deployed, but offline on ${where}; ${next}`])

@@ -1,7 +1,7 @@
 /** Builds the outcome of a run from its progress so far. Pure. */
 import { leftoverFileCommand } from '../bundle/leftover-files.ts'
 import { isFileMissing } from '../hosts/state/assess.ts'
-import { groupByKey, omitUndefined, unlessEmpty } from '../../../renderers/shared/collections.ts'
+import { omitUndefined, unlessEmpty } from '../../../renderers/shared/collections.ts'
 import { isConfigOfGuest } from '../../../renderers/shared/guests/config-path.ts'
 import type { Step, Rollout } from '../rollout/rollout.ts'
 import type { RunProgress, DeploymentOutcomeInput } from '../engine/run.ts'
@@ -120,7 +120,7 @@ export function estimateRemainingRun({ operations }: RunProgress, rollout: Rollo
 
 function listUncheckedOperations(records: readonly OperationRecord[]): readonly string[] {
   const pending = records.filter(({ status, unchecked }) => status === 'not-started' && unchecked !== undefined)
-  return [...groupByKey(pending, ({ unchecked = '' }) => unchecked)].map(
+  return [...Map.groupBy(pending, ({ unchecked = '' }) => unchecked)].map(
     ([what, group]) => `${abbreviateHostList(group.map(({ subject }) => subject))}: ${what}`,
   )
 }

@@ -1,7 +1,7 @@
 /** Finds the work that a step of this run may have to correct before it can succeed. Pure. */
 import type { FileChange } from '../bundle/compare.ts'
 import type { LabRendering, PartManifest } from '../bundle/rendering.ts'
-import { groupByKey, unique, filterValues } from '../../../renderers/shared/collections.ts'
+import { unique, filterValues } from '../../../renderers/shared/collections.ts'
 import { isSelectedByOnly } from '../hosts/host-selection.ts'
 import { planQuorumDeviceSetup } from '../proxmox/cluster/quorum-device.ts'
 import type { DeployRequest } from '../engine/request.ts'
@@ -37,7 +37,7 @@ export function findPartsAwaitingPackages(
 ): ReadonlyMap<string, readonly string[]> {
   const { target } = run
   const aptFiles = changes.filter(isAptConfiguration)
-  const aptChanges = groupByKey(aptFiles, ({ host }) => host)
+  const aptChanges = Map.groupBy(aptFiles, ({ host }) => host)
   const unfinished = listUnfinishedGuests(facts, target)
   // The quorum device is set up before the first step, and needs the packages of its nodes.
   const urgent = planQuorumDeviceSetup(facts, run)?.device.nodes ?? []

@@ -3,7 +3,6 @@
  * reaches the step, and a backup may have ended or an earlier step may have repaired the service by then.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { getOrCompute } from '../../../renderers/shared/collections.ts'
 import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
 import { parseGuestLines } from '../../../renderers/shared/guests/keys.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
@@ -76,7 +75,7 @@ async function describeUnhealthyGroups({ session }: DeploymentRun, state: Rollou
   for (const step of rollout.waves.flatMap((wave) => mergeSameHostStepsInWave(wave))) {
     const gate = step.gate.filter((id) => !gates.has(id))
     for (const spec of buildGateSpecs(deployed, { ...step, gate }).filter(isTrusted))
-      getOrCompute(gates, spec.group.id, () => ({ step: step.id, spec }))
+      gates.getOrInsertComputed(spec.group.id, () => ({ step: step.id, spec }))
   }
 
   const warnings = await mapConcurrently([...gates.values()], async ({ step, spec }) => {

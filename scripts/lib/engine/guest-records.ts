@@ -2,7 +2,7 @@
 import type { LabFacts } from '../hosts/state/facts.ts'
 import { listLabDiskKeys } from '../bundle/guests/guest-disks.ts'
 import { reasonOf } from '../failure.ts'
-import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { abbreviateHostList, isSelectedByOnly } from '../hosts/host-selection.ts'
 import {
   computeShortDigest,
@@ -82,7 +82,7 @@ export function listVolumeRecordUpdates(
 /** Returns whether it has written all. A failure is only a warning, because /etc/pve may be read-only without some nodes. */
 export async function writeGuestRecords(run: DeploymentRun, updates: readonly NodeUpdate[]): Promise<boolean> {
   let isComplete = true
-  for (const [node, onNode] of groupByKey(updates, (update) => update.node)) {
+  for (const [node, onNode] of Map.groupBy(updates, (update) => update.node)) {
     try {
       await writeGuestFiles(run.session, node, onNode)
     } catch (error) {

@@ -10,7 +10,7 @@ import {
   type Attachment,
 } from '../../../renderers/renderer.ts'
 import type { SshRoute } from '../bundle/rendering.ts'
-import { groupByKey, omitUndefined } from '../../../renderers/shared/collections.ts'
+import { omitUndefined } from '../../../renderers/shared/collections.ts'
 import { parseCidrAddress } from '../../../renderers/shared/network/subnet.ts'
 import { listIps, connectedAddress, type FactsContext, type NodeAttachments } from './networks/node-attachments.ts'
 import { importNetworks, type ImportedNetworks } from './networks/import-networks.ts'
@@ -65,11 +65,11 @@ function assignNodeIds(
   const names = nodes.map(({ name }) => name)
   const owners = new Map(attachments.flatMap((each) => listIps(each).map((ip) => [ip, each.host])))
   const members = facts.filter((fact) => fact.kind === 'node')
-  const membersByHost = groupByKey(members, ({ name, addresses = [] }) => {
+  const membersByHost = Map.groupBy(members, ({ name, addresses = [] }) => {
     const shortName = name.split('.')[0]?.toLowerCase() ?? ''
     return addresses.flatMap((ip) => owners.get(ip) ?? [])[0] ?? names.find((each) => each === shortName)
   })
-  for (const [name, [first]] of groupByKey(membersByHost.get(undefined) ?? [], (member) => member.name)) {
+  for (const [name, [first]] of Map.groupBy(membersByHost.get(undefined) ?? [], (member) => member.name)) {
     const message = `the cluster node "${name}" was not imported, because it was not listed on the command line`
     remarks.push({ at: first!.at, message })
   }

@@ -11,7 +11,7 @@ import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest
 import { findDiskPlace, mountKind } from '../../../renderers/shared/guests/disks.ts'
 import { isProxmoxNicKey } from '../../../renderers/shared/guests/nics.ts'
 import { describeDiskPlace } from '../bundle/guests/guest-disks.ts'
-import { unique, sumBy, groupByKey } from '../../../renderers/shared/collections.ts'
+import { unique, sumBy } from '../../../renderers/shared/collections.ts'
 import { isBindMount, isInBackup } from '../../../renderers/shared/guests/backup-contents.ts'
 import { isProxmoxKeyOfKind } from '../../../renderers/shared/guests/keys.ts'
 
@@ -148,7 +148,7 @@ function findCommonStorage(config: Config, chosen: string | undefined): string |
 }
 
 export function listRestoreNeeds(config: Config, vmid: number, chosen: string | undefined): readonly RestoreNeed[] {
-  const byStorage = groupByKey(listRestoredDisks(config, vmid, chosen), ({ storage }) => storage)
+  const byStorage = Map.groupBy(listRestoredDisks(config, vmid, chosen), ({ storage }) => storage)
   return [...byStorage].map(([storage, disks]) => {
     return { storage, neededBytes: sumSizes(disks), getsData: disks.some((disk) => disk.isInBackup) }
   })

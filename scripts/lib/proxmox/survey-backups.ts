@@ -1,5 +1,4 @@
 /** Lists all backups for a report, with few calls of Proxmox VE's programs. What a file does not tell is left to those. */
-import { groupByKey } from '../../../renderers/shared/collections.ts'
 import { nullForFailure } from '../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { listBackups, type BackupCatalog, type StoredBackup } from './backups.ts'
@@ -25,7 +24,7 @@ export async function surveyBackups(commands: PveQueryRunner, nodes: readonly st
     isEmpty: async (node, storage) => (await runInBackupFolder(commands, node, storage, isEmptyScript))?.exit === 0,
   })
 
-  const places = groupByKey(catalog.backups, ({ node, storage }) => `${node} ${storage}`)
+  const places = Map.groupBy(catalog.backups, ({ node, storage }) => `${node} ${storage}`)
   const names = new Map((await mapConcurrently([...places.values()], (each) => readLoggedNames(commands, each))).flat())
   const addName = (backup: StoredBackup) => {
     const loggedName = names.get(backup)
@@ -40,7 +39,7 @@ async function readLoggedNames(
   backups: readonly StoredBackup[],
 ): Promise<readonly (readonly [StoredBackup, string])[]> {
   const byLog = new Map<string, StoredBackup>()
-  for (const [newest] of groupByKey(backups, ({ vmid }) => vmid).values()) {
+  for (const [newest] of Map.groupBy(backups, ({ vmid }) => vmid).values()) {
     const stem = /:backup\/(vzdump-[\w-]+)\./.exec(newest?.id ?? '')?.[1]
     if (newest !== undefined && stem !== undefined) byLog.set(`${stem}.log`, newest)
   }

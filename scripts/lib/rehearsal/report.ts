@@ -5,7 +5,7 @@
 import type { ExitCode, Failure } from '../failure.ts'
 import type { Step } from '../rollout/rollout.ts'
 import { networkAttachmentId, type Group, type GroupMember } from '../../../renderers/renderer.ts'
-import { sumBy, groupByKey } from '../../../renderers/shared/collections.ts'
+import { sumBy } from '../../../renderers/shared/collections.ts'
 import type { AgreementHistory } from './sampling/host-sampler.ts'
 import {
   findAvailabilityGaps,
@@ -241,7 +241,7 @@ export function measureClientServiceAvailability(
 export function findSplitBrains(histories: readonly AgreementHistory[], from: number, to: number): readonly string[] {
   const exclusive = histories.filter(({ across }) => across === 'one')
   const found: string[] = []
-  for (const [title, claims] of groupByKey(exclusive, (history) => history.title)) {
+  for (const [title, claims] of Map.groupBy(exclusive, (history) => history.title)) {
     const periods = claims.flatMap((history) => ownershipPeriods(history, from, to))
     for (const [index, one] of periods.entries()) {
       for (const other of periods.slice(index + 1)) {

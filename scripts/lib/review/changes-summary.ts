@@ -1,7 +1,6 @@
 /** Summarizes diffs, and reduces how many of them people read. The JSON documents contain all of them. */
 import { isRemovedFileLeftOnHost, type FileDiff } from '../bundle/diff.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
-import { groupByKey } from '../../../renderers/shared/collections.ts'
 import { isQuorateProgram, isQuorateUnit } from '../../../renderers/shared/model/own-files.ts'
 import { formatLabelCounts } from './lists.ts'
 
@@ -54,7 +53,7 @@ export interface FoldedDiffs extends Pick<FileDiff, 'hosts' | 'part'> {
 /** Units are not folded, because a new one may contain addresses and limits from the lab. */
 export function foldQuoratePrograms(diffs: readonly FileDiff[]): { shown: FileDiff[]; folded: FoldedDiffs[] } {
   const isFolded = (diff: FileDiff) => isQuorateOwnFile(diff) && isQuorateProgram(diff)
-  const groups = groupByKey(diffs.filter(isFolded), ({ hosts, part, kind }) => JSON.stringify([hosts, part, kind]))
+  const groups = Map.groupBy(diffs.filter(isFolded), ({ hosts, part, kind }) => JSON.stringify([hosts, part, kind]))
   const folded = [...groups.values()].map((group) => {
     const { hosts, part, kind } = group[0] as FileDiff
     const paths = group.map(({ path }) => path)
@@ -69,6 +68,6 @@ export function mergeDiffsIgnoringHashes(diffs: readonly FileDiff[]): readonly F
     const lines = hunks?.match(/^[+-].*/gm)?.map((line) => line.replaceAll(/\b[0-9a-f]{12,64}\b/g, ''))
     return JSON.stringify([path, part, kind, notes, lines ?? hosts])
   }
-  const groups = [...groupByKey(diffs, mergeKey).values()]
+  const groups = [...Map.groupBy(diffs, mergeKey).values()]
   return groups.map((group) => ({ ...group[0]!, hosts: group.flatMap(({ hosts }) => hosts) }))
 }

@@ -1,5 +1,5 @@
 /** Turns the diffs of guests' configurations into what people read: named settings, and each change only once. */
-import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { isGuestConfigPath, parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
 import { displayGuestLine } from '../../../renderers/shared/guests/display.ts'
 import { parseGuestPartId } from '../../../renderers/shared/guests/part-id.ts'
@@ -13,7 +13,7 @@ export interface DisplayedDiff extends FileDiff {
 
 /** The other diffs stay as they are. A title names at most `maxNames` guests. */
 export function displayGuestDiffs(diffs: readonly FileDiff[], maxNames = Infinity): readonly DisplayedDiff[] {
-  const groups = groupByKey(diffs, (diff) => {
+  const groups = Map.groupBy(diffs, (diff) => {
     const type = parseGuestConfigPath(diff.path)?.type
     if (type === undefined || diff.hunks === null || diff.kind === 'removed') return diff
     return JSON.stringify([type, diff.kind, diff.notes, listChangedLines(diff.hunks)])

@@ -1,5 +1,5 @@
 /** Folds the steps that make the same change to different guests. Each guest has a part and a file of its own. */
-import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
 import { parseGuestPartId } from '../../../renderers/shared/guests/part-id.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
@@ -8,7 +8,7 @@ import { abbreviateNames } from './lists.ts'
 
 /** Any other row stays as it is. A folded row has `folded`, and takes the place of its first guest. */
 export function foldGuestRows(rows: readonly RolloutTableRow[]): readonly RolloutTableRow[] {
-  const groups = groupByKey(rows, (row) => {
+  const groups = Map.groupBy(rows, (row) => {
     if (parseGuestPartId(row.part) === null || row.changes.length !== 1) return row
     const votes = row.steps[0]!.groups.filter(({ kind, external }) => kind === 'quorum' || external !== undefined)
     return JSON.stringify([describeExtent(row), generalizeActions(row), votes, row.interrupts.length > 0])
@@ -46,7 +46,7 @@ export function generalizeActions({ steps, actions }: RolloutTableRow): readonly
 /** One line for each kind of interruption. The number of waves shows which steps run together. */
 function mergeInterruptions(lines: readonly string[]): readonly string[] {
   const parsed = lines.filter((line) => !line.startsWith(batchPrefix)).map((line) => line.split(/(?<=^\S+): /))
-  return [...groupByKey(parsed, (parts) => parts.at(-1))].map(([what = '', same]) => {
+  return [...Map.groupBy(parsed, (parts) => parts.at(-1))].map(([what = '', same]) => {
     const hosts = unique(same.flatMap((parts) => parts.slice(0, -1)))
     return hosts.length === 0 ? what : `${abbreviateNames(hosts)}: ${what}`
   })

@@ -3,7 +3,7 @@
  */
 import type { LabEdit, LabEffect } from '../../../renderers/renderer.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
-import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { limitList } from './lists.ts'
 import { findGuestPlacement, isAccessEffect, splitEffectCommand } from '../../../renderers/shared/model/lab-effect.ts'
@@ -38,7 +38,7 @@ export function formatLabChangeHeadline(
 ): string {
   const steps = rollout.waves.flat()
   const effects = selectActualEffects(all, rollout).filter(({ secondary }) => secondary !== true || steps.length === 0)
-  const groups = [...groupByKey(effects, ({ action }) => action).values()]
+  const groups = [...Map.groupBy(effects, ({ action }) => action).values()]
   const shown = groups.slice(0, maxSentences)
   const more = groups.slice(maxSentences).flat().length
   const margins = steps.flatMap((step) => step.groups)
@@ -72,7 +72,7 @@ export function describeFirstEffects(effects: readonly LabEdit[]): string {
 }
 
 function describeEdits(edits: readonly LabEdit[], steps: readonly Step[]): readonly string[] {
-  const groups = [...groupByKey(edits, ({ action, noun }) => `${action} ${noun}`).values()]
+  const groups = [...Map.groupBy(edits, ({ action, noun }) => `${action} ${noun}`).values()]
   const more = groups.slice(maxEditSentences).flat().length
   const describe = (group: readonly LabEdit[]) => {
     const names = new Set(group.map(({ part, subject }) => part ?? subject))
@@ -115,7 +115,7 @@ const maxSubjects = 12
 
 /** Puts effects that differ only in their subject on one line. */
 export function mergeSimilarEffects(effects: readonly LabEffect[]): readonly LabEffect[] {
-  return [...groupByKey(effects, describeShape).values()].flatMap(([first, ...rest]) => {
+  return [...Map.groupBy(effects, describeShape).values()].flatMap(([first, ...rest]) => {
     if (first === undefined || rest.length === 0) return first ?? []
     const limit = isAccessEffect(first) ? rest.length : maxSubjects
     const others = rest.slice(0, limit).map((effect) => {

@@ -17,7 +17,6 @@ import {
 import { operationId } from '../hosts/operations/operation.ts'
 import { buildPackageInstallQueues } from '../hosts/packages/install-queues.ts'
 import { renderedCluster } from '../proxmox/cluster/plan-membership.ts'
-import { groupByKey } from '../../../renderers/shared/collections.ts'
 import type { Rollout, RolloutPlan } from '../rollout/rollout.ts'
 import { createNeededGuestLookup } from '../rollout/steps/new-guests.ts'
 import { typicalTime, type DurationEstimate } from '../rollout/typical-times.ts'
@@ -87,7 +86,7 @@ function predictCreations({ after }: Sides, { makes = [], waves }: Rollout): rea
   const { guests = {}, guestOrder = [] } = after
   const findNeededGuests = createNeededGuestLookup(guests)
   const needs = waves.flat().flatMap(({ id, writes }) => findNeededGuests(writes).map((guest) => ({ id, guest })))
-  const stepsByGuest = groupByKey(needs, ({ guest }) => guest)
+  const stepsByGuest = Map.groupBy(needs, ({ guest }) => guest)
   const created = new Set(makes.map(({ host }) => host))
   return guestOrder.flatMap(({ name }) => {
     const guest = guests[name]

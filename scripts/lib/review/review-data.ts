@@ -6,7 +6,6 @@ import type { CommitsSinceDeployment, UndeployedBase } from '../bundle/revisions
 import type { Problem } from '../definition/problem.ts'
 import type { RolloutPlan } from '../rollout/rollout.ts'
 import type { RehearsalReport } from '../rehearsal/report.ts'
-import { groupByKey } from '../../../renderers/shared/collections.ts'
 import type { TopologyDiff } from './markdown/topology-diff.ts'
 import type { RequirementReport } from './text/requirements-text.ts'
 
@@ -74,9 +73,9 @@ export function splitProblemsByAge(
   // A warning about all HA guests is reported at the first one, which a new guest can replace.
   const toKey = ({ rule, file, message }: KnownWarning) =>
     JSON.stringify([rule, file.replace(/(?<=guests\/)[^/]*$/, ''), message])
-  const known = groupByKey(baseWarnings, toKey)
+  const known = Map.groupBy(baseWarnings, toKey)
   const warnings = problems.filter(({ severity }) => severity === 'warning')
-  const byKey = [...groupByKey(warnings, toKey)]
+  const byKey = [...Map.groupBy(warnings, toKey)]
   const older = new Set(byKey.flatMap(([key, duplicates]) => duplicates.slice(0, known.get(key)?.length ?? 0)))
   return { introduced: problems.filter((each) => !older.has(each)), older: [...older] }
 }

@@ -4,7 +4,7 @@ import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-pa
 import { isQuorateProgram } from '../../../renderers/shared/model/own-files.ts'
 import type { FileChange } from '../bundle/compare.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
-import { groupByKey, unique, sumBy } from '../../../renderers/shared/collections.ts'
+import { unique, sumBy } from '../../../renderers/shared/collections.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
 import type { LockstepPlan, Rollout, Step, HostWrite, GroupFailureMargin } from '../rollout/rollout.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
@@ -41,7 +41,7 @@ export interface RolloutTableRow {
 
 export function buildRolloutTableRows(rollout: Rollout, lines: LineCountLookup): readonly RolloutTableRow[] {
   const rows = rollout.waves.flatMap((wave, index) => wave.map((step) => stepToRow(step, index + 1, lines)))
-  return [...groupByKey(rows, rowMergeKey).values()].map((same) => ({
+  return [...Map.groupBy(rows, rowMergeKey).values()].map((same) => ({
     ...same[0]!,
     steps: same.flatMap(({ steps }) => steps),
     hosts: same.flatMap(({ hosts }) => hosts),
@@ -81,7 +81,7 @@ function formatChanges(changes: readonly FileChange[], lines: LineCountLookup): 
   const programs = changes.filter(isQuorateProgram)
   if (programs.length < 2) return changes.map((change) => formatChange(change, lines))
   const texts = changes.filter((change) => !isQuorateProgram(change)).map((change) => formatChange(change, lines))
-  for (const [kind, all] of groupByKey(programs, (change) => change.kind))
+  for (const [kind, all] of Map.groupBy(programs, (change) => change.kind))
     texts.push(`quorate's own programs, ${all.length} ${kind}`)
   return texts
 }
@@ -104,7 +104,7 @@ function formatLockstepActions({ writes }: Step, { inCharge, isLast, stop }: Loc
   const active = actions.filter(({ host }) => host === inCharge)
   const standby = actions.filter(({ host }) => host !== inCharge)
   const phases = isLast === true ? [stops, standby, active] : [stops, active, standby]
-  const byAction = phases.flatMap((phase) => [...groupByKey(phase, ({ action }) => action)])
+  const byAction = phases.flatMap((phase) => [...Map.groupBy(phase, ({ action }) => action)])
   return byAction.map(([action, entries]) => `${action} on ${formatHostList(entries.map(({ host }) => host))}`)
 }
 
@@ -143,7 +143,7 @@ function formatAction(act: HostAction): string {
 function formatInterruptions(step: Step): readonly string[] {
   const members = step.interrupts.filter((id) => !id.includes(':'))
   const named = members.length > 0 ? members : step.interrupts
-  return [...groupByKey(named, extractHostFromMemberId)].map(([host, ids], index) => {
+  return [...Map.groupBy(named, extractHostFromMemberId)].map(([host, ids], index) => {
     const names = ids.map((id) => sanitizeForDisplay(stripHostSuffix(id)))
     const bound =
       index === 0 && step.maxSeconds > 0 ? ` ≤${nonBreakingSpace}${step.maxSeconds}${nonBreakingSpace}s` : ''
@@ -169,7 +169,7 @@ const screenHeightLines = 40
 export function condenseRolloutTableRows(rows: readonly RolloutTableRow[]): readonly RolloutTableRow[] {
   const height = sumBy(rows, ({ changes, actions }) => Math.max(1, Math.min(changes.length, 4), actions.length))
   if (height <= screenHeightLines) return rows
-  const groups = groupByKey(rows, (row) => JSON.stringify([row.wave, isRiskFree(row) ? null : row.part]))
+  const groups = Map.groupBy(rows, (row) => JSON.stringify([row.wave, isRiskFree(row) ? null : row.part]))
   return [...groups.values()].map(mergeRows)
 }
 
@@ -206,7 +206,7 @@ export function foldIdenticalRows(rows: readonly RolloutTableRow[]): readonly Ro
     const isInBatch = beside !== undefined && interrupts.length > 0
     return JSON.stringify([part, changes, actions, groups, isInBatch ? id : ''])
   }
-  return [...groupByKey(rows, foldKey).values()].map((folded) => {
+  return [...Map.groupBy(rows, foldKey).values()].map((folded) => {
     const first = folded[0]!
     if (folded.length === 1) return first
     const merged = mergeRows(folded)

@@ -1,7 +1,6 @@
 /** An item's commands run in a step, and only a changed file causes one. This finds the changed commands that no step runs. */
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, type HostAction, type LabEffect, type Probe } from '../../../renderers/renderer.ts'
-import { groupByKey } from '../../../renderers/shared/collections.ts'
 import { isCustomPart } from '../../../renderers/shared/model/part.ts'
 import { quoteShellWord } from '../../../renderers/shared/quote-shell-word.ts'
 import type { HostBundles, PartManifest } from '../bundle/rendering.ts'
@@ -39,7 +38,7 @@ export function findIdleCommands(
   after: HostBundles,
   steps: readonly Step[],
 ): readonly IdleCommand[] {
-  const stepsByPart = groupByKey(steps, ({ part }) => part)
+  const stepsByPart = Map.groupBy(steps, ({ part }) => part)
   const found: IdleCommand[] = []
 
   for (const { host, parts } of Object.values(after)) {
@@ -63,7 +62,7 @@ export function findIdleCommands(
     }
   }
 
-  const groups = groupByKey(found, ({ kind, item, command }) => `${kind} ${item} ${command}`)
+  const groups = Map.groupBy(found, ({ kind, item, command }) => `${kind} ${item} ${command}`)
   return [...groups.values()].map((same) => ({ ...same[0]!, hosts: same.flatMap((each) => each.hosts) }))
 }
 

@@ -3,7 +3,6 @@ import type { GuestCreationPlan, PerHost, Renderer } from '../../../renderers/re
 import { sha256OfCanonicalJson } from '../bundle/canonical.ts'
 import {
   compareStrings,
-  groupByKey,
   unique,
   unlessEmpty,
   omitUndefined,
@@ -138,7 +137,7 @@ function draftAllSteps(
   const sorted = changes.toSorted((a, b) => compareStrings(a.host, b.host) || compareStrings(a.path, b.path))
   const refusals: PlanRefusal[] = []
   const steps: DraftStep[] = []
-  const byService = groupByKey(sorted, (change) => change.service)
+  const byService = Map.groupBy(sorted, (change) => change.service)
   for (const [service, transition] of transitions) {
     const serviceChanges = byService.get(service)
     if (serviceChanges === undefined) continue

@@ -1,7 +1,7 @@
 /** Finds secret values in a text, in all their encodings, and masks them before the text is shown. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
-import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 
 export interface SecretValueToMask {
   readonly id: Id
@@ -38,7 +38,7 @@ interface Match {
 /** The same matcher is used for printed output and for written files. */
 export function createSecretMasker(secrets: readonly SecretValueToMask[]): SecretMasker {
   const terms = secrets.flatMap(listSearchTerms)
-  const byStart = groupByKey(terms, ({ text }) => text.slice(0, minMaskableSecretLength))
+  const byStart = Map.groupBy(terms, ({ text }) => text.slice(0, minMaskableSecretLength))
   const matches = (text: string) => (byStart.size === 0 ? [] : findMatches(text, byStart))
   return {
     mask(text) {

@@ -1,12 +1,11 @@
 /** Groups and orders the lab's hosts for display. */
 import { listNodes, type Host, type Lab } from '../../../renderers/renderer.ts'
-import { groupByKey } from '../../../renderers/shared/collections.ts'
 
 const guestsByNodeCache = new WeakMap<Lab['hosts'], ReadonlyMap<string | undefined, readonly Host[]>>()
 
 /** Cached, because it is called for every host. */
 export function guestsOfNode({ hosts }: Lab, node: Host): readonly Host[] {
-  const byNode = guestsByNodeCache.get(hosts) ?? groupByKey(Object.values(hosts), ({ guest }) => guest?.node)
+  const byNode = guestsByNodeCache.get(hosts) ?? Map.groupBy(Object.values(hosts), ({ guest }) => guest?.node)
   guestsByNodeCache.set(hosts, byNode)
   return byNode.get(node.name) ?? []
 }

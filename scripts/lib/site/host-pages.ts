@@ -3,7 +3,7 @@ import { hostDefinitionFile, type HostAction, type Host, type Lab } from '../../
 import type { HostConfigBundle, PartManifest, Sha256 } from '../bundle/rendering.ts'
 import { formatWithPlaceholders } from '../bundle/text.ts'
 import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
-import { getOrCompute, groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import type { FailureImpact } from '../analysis/analyze-failures.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import type { SiteData, SitePage } from './site-data.ts'
@@ -38,7 +38,7 @@ export function hostListHtmlPage({ lab, rendering }: SiteData): SitePage {
 
 export function hostDetailHtmlPages(site: SiteData): readonly SitePage[] {
   const singleHostFailures = site.failures.filter(({ hosts }) => hosts.length === 1)
-  const byHost = groupByKey(singleHostFailures, ({ hosts }) => hosts[0])
+  const byHost = Map.groupBy(singleHostFailures, ({ hosts }) => hosts[0])
   const shared = findSharedContents(site)
   const guestSections = createGuestSectionLookup(site)
   return Object.values(site.lab.hosts).map((host) =>
@@ -159,8 +159,7 @@ const ownTextsByLab = new WeakMap<Lab, ReadonlySet<string>>()
 
 /** Other services copy files from lab/files/ too, such as a script for ACME. */
 function listOwnTexts(lab: Lab): ReadonlySet<string> {
-  return getOrCompute(
-    ownTextsByLab,
+  return ownTextsByLab.getOrInsertComputed(
     lab,
     () =>
       new Set(

@@ -4,7 +4,7 @@
  */
 import type { Host, Lab, Network } from '../../../renderers/renderer.ts'
 import { hostsInNetwork } from '../analysis/address-plan.ts'
-import { groupByKey, sumBy } from '../../../renderers/shared/collections.ts'
+import { sumBy } from '../../../renderers/shared/collections.ts'
 import {
   responsiveDiagram,
   svgText,
@@ -35,7 +35,7 @@ export function networkDiagramSvg(lab: Lab): Markup {
   const columns = layOutColumns(first, lab)
   const virtualIps = columns.flatMap(({ network }) => listVirtualIps(network))
   const attachments = hosts.flatMap((host) => Object.keys(host.addresses).map((network) => ({ network, host })))
-  const byNetwork = groupByKey(attachments, ({ network }) => network)
+  const byNetwork = Map.groupBy(attachments, ({ network }) => network)
   const listMembers = ({ name }: Network) => (byNetwork.get(name) ?? []).map(({ host }) => host)
   const byName = new Map(columns.map((column) => [column.network.name, column]))
   const hostColumns = (host: Host) =>

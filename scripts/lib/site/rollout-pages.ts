@@ -11,7 +11,7 @@ import {
 import { formatStepNumberRanges, formatStepNumbersAsProse } from '../review/step-numbers.ts'
 import type { Lab, LabEffect } from '../../../renderers/renderer.ts'
 import { describeLabChangeEffect, formatLabChangeHeadline } from '../review/headline.ts'
-import { groupByKey, unique } from '../../../renderers/shared/collections.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import type { RolloutPlan, PlanRefusal } from '../rollout/rollout.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
 import {
@@ -75,7 +75,7 @@ function interruptionTimeline(rows: readonly RolloutTableRow[]): Markup | null {
   const longest = (row: RolloutTableRow) =>
     Math.max(...row.steps.map(({ interrupts, maxSeconds }) => (interrupts.length === 0 ? 0 : maxSeconds)))
   let after = 0
-  const lines = [...groupByKey(rows, ({ wave }) => wave).values()].flatMap((wave) => {
+  const lines = [...Map.groupBy(rows, ({ wave }) => wave).values()].flatMap((wave) => {
     const start = after
     after += Math.max(...wave.map(longest))
     return wave.map((row) => ({

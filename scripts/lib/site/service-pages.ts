@@ -1,6 +1,6 @@
 /** One page per service: its hosts, how many members have to be up, and its files. */
 import type { Group, Lab, Flow } from '../../../renderers/renderer.ts'
-import { compareStrings, groupByKey, unique, sumBy } from '../../../renderers/shared/collections.ts'
+import { compareStrings, unique, sumBy } from '../../../renderers/shared/collections.ts'
 import type { PartManifest } from '../bundle/rendering.ts'
 import { collectAvailabilityGroups } from '../rollout/groups.ts'
 import type { SiteData, SitePage } from './site-data.ts'
@@ -146,7 +146,7 @@ const maxHosts = 12
 function filesTable({ parts }: ServiceOverview): Markup {
   const files = parts.flatMap(({ host, part }) => part.files.map(({ path }) => ({ host, path })))
   if (files.length === 0) return html`<p>None.</p>`
-  const rows = [...groupByKey(files, ({ path }) => path)]
+  const rows = [...Map.groupBy(files, ({ path }) => path)]
     .toSorted(([a], [b]) => compareStrings(a, b))
     .map(([path, all]) => {
       const hosts = all.slice(0, maxHosts).map(({ host }) => htmlLinkToHostFile(host, path, host))

@@ -31,7 +31,8 @@ export async function createGuestDialer(host: string, { indirect }: SshRoute, ju
   const forward: SocketDialer = (address, port) => connection.forward(address, port)
   if (indirect === undefined) return forward
   const { through, vmid, addresses } = indirect
-  const run = (call: string) => [rootShellCommand(connection.endpoint), `${agentScript.text}\n${tunnelScript.text}\n${call}\n`] as const
+  const run = (call: string) =>
+    [rootShellCommand(connection.endpoint), `${agentScript.text}\n${tunnelScript.text}\n${call}\n`] as const
   const locate = `${locateFunctions[through]} ${vmid}`
   const { stdout } = await connection.exec(...run(locate), locateTimeoutMs)
   const [place = '', owner = ''] = stdout.split(/\s+/)

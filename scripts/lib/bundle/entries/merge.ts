@@ -1,6 +1,5 @@
 /** Merges the entries that quorate manages into a file shared with other writers, setting by setting. */
 import { resolveNicAliases, restoreNicAliases } from '../../../../renderers/shared/guests/view.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import {
   isEmptyParent,
   parseSharedEntries,
@@ -75,7 +74,7 @@ function insertNewEntries(
     Number(format.belongsAfter(a, b)) - Number(format.belongsAfter(b, a))
   const findPosition = ([name]: SharedEntry) =>
     chunks.findLastIndex(({ entries }) => entries.some(([other]) => format.belongsAfter(name, other))) + 1
-  const insertions = groupByKey(newEntries.toSorted(order), findPosition)
+  const insertions = Map.groupBy(newEntries.toSorted(order), findPosition)
   let text = ''
   for (let index = 0; index <= chunks.length; index += 1) {
     const here = insertions.get(index)

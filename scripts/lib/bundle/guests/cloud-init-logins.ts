@@ -3,7 +3,7 @@
  * data that it was created with, so a later edit neither grants nor revokes a key. Pure.
  */
 import type { GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { describeSshKey, identifySshKey } from '../../../../renderers/shared/ssh-keys.ts'
 import { inflect, joinWithAnd } from '../../../../renderers/shared/words.ts'
 import { listCloudConfigKeys, type CloudConfigKey } from '../../definition/cloud-config-keys.ts'
@@ -24,7 +24,7 @@ export function listDroppedCloudInitLogins(
   before: readonly GuestCreationPlan[],
   after: PerHost<GuestCreationPlan> = {},
 ): readonly CloudInitLogin[] {
-  const earlier = groupByKey(before, ({ vmid }) => vmid)
+  const earlier = Map.groupBy(before, ({ vmid }) => vmid)
   const dropped = Object.entries(after).flatMap(([guest, plan]) =>
     (earlier.get(plan.vmid) ?? []).flatMap((old) => subtractKeys(guest, old, plan)),
   )
@@ -68,7 +68,7 @@ function subtractKeys(guest: string, one: GuestCreationPlan, other?: GuestCreati
 const identify = ({ user, key }: CloudConfigKey): string => identifySshKey({ user: user ?? ':default', key })
 
 function groupLogins(keys: readonly GuestKey[]): readonly CloudInitLogin[] {
-  return [...groupByKey(keys, identify).values()].map((same) => {
+  return [...Map.groupBy(keys, identify).values()].map((same) => {
     const { user, key } = same[0]!
     const guests = unique(same.map(({ guest }) => guest))
     return {

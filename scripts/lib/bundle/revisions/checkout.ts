@@ -1,6 +1,5 @@
 /** The commit that a command works with, and how other commits relate to it. */
 import { posix } from 'node:path'
-import { getOrCompute } from '../../../../renderers/shared/collections.ts'
 import type { LabRendering } from '../rendering.ts'
 import type { GitRepository } from './git.ts'
 import type { OriginAnswer } from './origin.ts'
@@ -75,10 +74,11 @@ export function createCheckout(
       const commits = await git.commitsBetween(since, commit, posix.join(request.labPath, path))
       return commits.length > 0
     },
-    listChangedDestroyKeys: (since) => getOrCompute(changedKeys, since, () => findChangedKeys(since)),
+    listChangedDestroyKeys: (since) => changedKeys.getOrInsertComputed(since, () => findChangedKeys(since)),
     isShallow: () => git.isShallow(),
-    askOrigin: (branch) => getOrCompute(originAnswers, branch, () => git.askOrigin(branch)),
-    render: (revision) => getOrCompute(renderings, revision, () => tryRenderLabAtGitRevision({ ...request, revision })),
+    askOrigin: (branch) => originAnswers.getOrInsertComputed(branch, () => git.askOrigin(branch)),
+    render: (revision) =>
+      renderings.getOrInsertComputed(revision, () => tryRenderLabAtGitRevision({ ...request, revision })),
   }
 }
 

@@ -5,7 +5,6 @@ import { resolve } from 'node:path'
 import type { SimpleGit } from 'simple-git'
 import { failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { getOrCompute } from '../../../../renderers/shared/collections.ts'
 import { askOrigin, type OriginAnswer } from './origin.ts'
 
 export interface GitRepository {
@@ -195,7 +194,7 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
       if (commit === null) await git.raw('update-ref', '-d', unfinishedDeploymentGitRef)
       else await git.raw('update-ref', unfinishedDeploymentGitRef, commit)
     },
-    hasCommit: (commit) => getOrCompute(knownCommits, commit, () => hasCommit(git, commit)),
+    hasCommit: (commit) => knownCommits.getOrInsertComputed(commit, () => hasCommit(git, commit)),
     branches: (...patterns) => listBranches(git, patterns),
     askOrigin: async (branch) => {
       const remotes = (await git.raw('remote')).split('\n')
@@ -403,7 +402,7 @@ type HistoryQuery = (commit: string, to: string) => Promise<boolean>
 function cacheHistoryQuery(query: HistoryQuery): HistoryQuery {
   const results = new Map<string, Promise<boolean>>()
   return (commit, to) =>
-    isHash(to) ? getOrCompute(results, `${commit} ${to}`, () => query(commit, to)) : query(commit, to)
+    isHash(to) ? results.getOrInsertComputed(`${commit} ${to}`, () => query(commit, to)) : query(commit, to)
 }
 
 async function isAncestor(git: SimpleGit, commit: string, to: string): Promise<boolean> {

@@ -1,6 +1,6 @@
 /** Finds the services that the internet can use without authentication, from the listeners that renderers declare. Pure. */
 import type { Finding, Flow, Host, Lab, Renderer } from '../../../../renderers/renderer.ts'
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { acceptableErrorFinding } from '../../../../renderers/shared/model/findings.ts'
 import type { Listener, Relay } from '../../../../renderers/shared/model/listener.ts'
 import { portBounds } from '../../../../renderers/shared/network/ports.ts'
@@ -47,7 +47,7 @@ export function findExposedServices(lab: Lab, renderers: readonly Renderer[]): r
       if (leadsTo(flow, listener)) exposures.push({ listener, place: flow.forwarded!.via, flow })
   }
 
-  const groups = groupByKey(exposures, ({ listener, flow }) => JSON.stringify([listener.at, flow?.title]))
+  const groups = Map.groupBy(exposures, ({ listener, flow }) => JSON.stringify([listener.at, flow?.title]))
   return [...groups.values()].map((group) => reportExposures(lab, group, filters.length > 0))
 }
 
@@ -92,7 +92,7 @@ function leadsTo({ to, traffic }: Flow, { host, protocol, port }: Listener): boo
 function reportExposures(lab: Lab, exposures: readonly Exposure[], hasFirewall: boolean): Finding {
   const { listener, flow } = exposures[0]!
   const listeners = exposures.map((each) => each.listener)
-  const services = [...groupByKey(listeners, ({ title }) => title)].map(([title, same]) => {
+  const services = [...Map.groupBy(listeners, ({ title }) => title)].map(([title, same]) => {
     const ports = unique(same.map(({ protocol, port }) => `${protocol.toUpperCase()} ${port}`))
     return `${title} (${ports.join(', ')})`
   })

@@ -20,7 +20,6 @@ import {
 } from '../../../../renderers/shared/network/subnet.ts'
 import type { LabDraft, LocatedAddress, LocatedGateway } from '../resolve/draft.ts'
 import type { Reporter } from '../../../../renderers/shared/model/findings.ts'
-import { getOrCompute } from '../../../../renderers/shared/collections.ts'
 
 /** Checks each address against its network's subnets and the reserved addresses of its family. */
 export function checkHostAddresses(report: Reporter, draft: LabDraft): void {
@@ -94,8 +93,8 @@ function suggestFreeIp(draft: LabDraft, network: string, subnets: readonly strin
   const family = ipFamily(ip)
   const subnet = subnets.find((candidate) => ipFamily(candidate) === family)
   if (subnet === undefined) return `add an IPv${family} subnet to the network in networks.yaml, or remove the address`
-  const cache = getOrCompute(freeAddressCache, draft, () => new Map())
-  const free = getOrCompute(cache, subnet, () =>
+  const cache = freeAddressCache.getOrInsertComputed(draft, () => new Map())
+  const free = cache.getOrInsertComputed(subnet, () =>
     nextFreeIpInSubnet(subnet, draft.mentionedAddresses, draft.mentionedRanges),
   )
   if (free === null) return `add a subnet in networks.yaml, because ${subnet} has no free address`
@@ -123,7 +122,7 @@ export function checkDefaultGateways(report: Reporter, { lab, gateways }: LabDra
     // checkGuestDhcp() reports the gateway of a guest that uses DHCP.
     if (addresses.length === 0 && family === 4) continue
     checkReachable(report.about(at), gateway, addresses)
-    const first = getOrCompute(firstGateways, `${host} ${family}`, () => gateway)
+    const first = firstGateways.getOrInsertComputed(`${host} ${family}`, () => gateway)
     if (first === gateway) continue
     const message = `${ip} is a second IPv${family} default gateway on "${host}", which already has ${first.ip} in "${first.network}"`
     report.about(at).error('two-default-gateways', message, 'remove one of the two')

@@ -10,7 +10,7 @@ import {
 } from '../../../../renderers/shared/network/attachments.ts'
 import { formatMebibytes } from '../resolve/mebibytes.ts'
 import type { Reporter } from '../../../../renderers/shared/model/findings.ts'
-import { getOrCompute, groupByKey, sumBy } from '../../../../renderers/shared/collections.ts'
+import { sumBy } from '../../../../renderers/shared/collections.ts'
 
 export function checkLabHasNodes(report: Reporter, { lab, unresolved }: LabDraft): void {
   // An unresolved host may be a node.
@@ -32,7 +32,7 @@ function checkUniqueIds(report: Reporter, hosts: readonly Host[], key: 'id' | 'v
   for (const host of hosts) {
     const id = getId(host)
     if (id === null) continue
-    const owner = getOrCompute(owners, id, () => host)
+    const owner = owners.getOrInsertComputed(id, () => host)
     if (owner === host) continue
     const message = `${key === 'vmid' ? 'VMID' : 'node ID'} ${id} is already used by "${owner.name}"`
     const help = `use a free one, for example ${Math.max(...ids) + 1}${key === 'vmid' ? ' (quorate next vmid)' : ''}`
@@ -86,7 +86,7 @@ function checkGuestNics(report: Reporter, { lab, unresolved }: LabDraft, guest: 
 }
 
 export function checkMemoryOvercommit(report: Reporter, { lab }: LabDraft): void {
-  const guestsByNode = groupByKey(Object.values(lab.hosts), ({ guest }) => guest?.node)
+  const guestsByNode = Map.groupBy(Object.values(lab.hosts), ({ guest }) => guest?.node)
   for (const node of listNodes(lab)) {
     const needed = sumBy(guestsByNode.get(node.name) ?? [], ({ memoryMiB = 0 }) => memoryMiB)
     if (node.memoryMiB === undefined || needed <= node.memoryMiB) continue

@@ -20,7 +20,7 @@ import { findUntaggedNetwork, nodeBridgeName } from '../../../../renderers/share
 import { findNodeMtu } from '../../../../renderers/shared/network/node-links.ts'
 import { formatDidYouMean } from '../../../../renderers/shared/did-you-mean.ts'
 import type { Reporter } from '../../../../renderers/shared/model/findings.ts'
-import { filterValues, getOwn, getOrCompute } from '../../../../renderers/shared/collections.ts'
+import { filterValues, getOwn } from '../../../../renderers/shared/collections.ts'
 
 /**
  * The management network must be physical. If it were one of the lab's own VPNs, an error in that VPN would cut the
@@ -74,7 +74,7 @@ export function checkSubnetOverlaps(report: Reporter, { lab, addresses }: LabDra
   for (const { network, address, at } of addresses) {
     if (lab.networks[network]!.subnets.length > 0) continue
     const subnet = subnetOfInterfaceAddress(address)
-    const other = getOrCompute(overlaps, subnet, () => findOverlap(subnetToIpRange(subnet)))
+    const other = overlaps.getOrInsertComputed(subnet, () => findOverlap(subnetToIpRange(subnet)))
     if (other) reportOverlap(report.about(at), lab, network, subnet, other)
   }
 }

@@ -1,6 +1,6 @@
 /** Finds tags that differ only in case. They select different hosts, but Proxmox VE shows both in lower case by default. */
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { asMap, groupByKey } from '../../../../renderers/shared/collections.ts'
+import { asMap } from '../../../../renderers/shared/collections.ts'
 import { warningFinding } from '../../../../renderers/shared/model/findings.ts'
 import { builtinHostGroups, hostLabPath, type Lab, type LabPath } from '../../../../renderers/shared/model/lab.ts'
 import { guestDefaultsFile } from '../guest-defaults/defaults.ts'
@@ -70,14 +70,14 @@ function listUsesInFiles({ files }: Lab, serviceTexts: ReadonlySet<string>): rea
 
 /** Maps each other spelling to the one to keep: that which selects something, then the most used, then lower case. */
 function chooseSpellings(uses: readonly TagUse[], rankSelector: (tag: string) => number): ReadonlyMap<string, TagUse> {
-  const byTag = groupByKey(uses, ({ tag }) => tag)
+  const byTag = Map.groupBy(uses, ({ tag }) => tag)
   const compare = (a: string, b: string): number =>
     rankSelector(b) - rankSelector(a) ||
     byTag.get(b)!.length - byTag.get(a)!.length ||
     Number(b === b.toLowerCase()) - Number(a === a.toLowerCase())
 
   const corrections = new Map<string, TagUse>()
-  for (const spellings of groupByKey(byTag.keys(), (tag) => tag.toLowerCase()).values()) {
+  for (const spellings of Map.groupBy(byTag.keys(), (tag) => tag.toLowerCase()).values()) {
     const [kept = '', ...others] = spellings.toSorted(compare)
     for (const other of others) corrections.set(other, byTag.get(kept)![0]!)
   }

@@ -1,7 +1,6 @@
 /** Finds out what a schema allows without compiling it, which would take longer than all of `check`. */
 import { valueAtPath } from '../value-at-path.ts'
 import type { YamlPath } from '../yaml/format-yaml.ts'
-import { getOrCompute } from '../../../../renderers/shared/collections.ts'
 
 /** The subset of JSON Schema that is needed to document a key. */
 export interface JsonSchemaNode {
@@ -73,8 +72,8 @@ function findChild(form: SchemaForm, step: string | number, defs: SchemaDefiniti
 const formsCache = new WeakMap<SchemaDefinitions, Map<SchemaForm | boolean, readonly SchemaForm[]>>()
 
 function expand(schema: SchemaForm | boolean, defs: SchemaDefinitions): readonly SchemaForm[] {
-  const cache = getOrCompute(formsCache, defs, () => new Map())
-  return getOrCompute(cache, schema, () => listAlternatives(schema, defs))
+  const cache = formsCache.getOrInsertComputed(defs, () => new Map())
+  return cache.getOrInsertComputed(schema, () => listAlternatives(schema, defs))
 }
 
 function listAlternatives(schema: SchemaForm | boolean, defs: SchemaDefinitions): readonly SchemaForm[] {

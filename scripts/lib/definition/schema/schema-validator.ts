@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module'
 import type { ErrorObject, ValidateFunction } from 'ajv/dist/2020.js'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { getOrCompute, groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { valueAtPath } from '../value-at-path.ts'
 import { findClosestName } from '../../../../renderers/shared/did-you-mean.ts'
 import { schemaErrorToFinding, parseJsonPointer } from './schema-error-messages.ts'
@@ -21,14 +21,14 @@ const validatorCache = new WeakMap<object, SchemaValidator>()
 
 /** Each schema definition is compiled on first use, once per registry. */
 export function getSchemaValidator(renderers: readonly ServiceSchema[]): SchemaValidator {
-  return getOrCompute(validatorCache, renderers, () => createValidator(renderers))
+  return validatorCache.getOrInsertComputed(renderers, () => createValidator(renderers))
 }
 
 const definitionsCache = new WeakMap<object, SchemaDefinitions>()
 
 export function getSchemaDefinitions(renderers: readonly ServiceSchema[]): SchemaDefinitions {
   const assemble = () => assembleLabJsonSchema(renderers).$defs as SchemaDefinitions
-  return getOrCompute(definitionsCache, renderers, assemble)
+  return definitionsCache.getOrInsertComputed(renderers, assemble)
 }
 
 function createValidator(renderers: readonly ServiceSchema[]): SchemaValidator {
@@ -73,7 +73,7 @@ function createDefCompiler(schema: object): (def: string) => ValidateFunction | 
  */
 function wrapScalarsInLists(value: unknown, errors: readonly ErrorObject[]): boolean {
   let isWrapped = false
-  for (const [pointer, group] of groupByKey(errors, ({ instancePath }) => instancePath)) {
+  for (const [pointer, group] of Map.groupBy(errors, ({ instancePath }) => instancePath)) {
     const { data } = group[0]!
     // If the schema allows several forms, there is one error for each.
     const forms = group.map(({ keyword, params }) => (keyword === 'type' ? String(params['type']) : keyword))

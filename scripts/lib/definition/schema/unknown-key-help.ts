@@ -1,5 +1,5 @@
 /** Works out what an unknown key was meant to be: a misspelling, a negation, or a key of another level. */
-import { asMap, getOrCompute } from '../../../../renderers/shared/collections.ts'
+import { asMap } from '../../../../renderers/shared/collections.ts'
 import { findClosestName, findOppositeName, formatOppositeHelp } from '../../../../renderers/shared/did-you-mean.ts'
 import type { GuestType } from '../../../../renderers/shared/guests/kind.ts'
 import { listGuestKeyPlaces } from '../../../../renderers/shared/guests/misplaced-keys.ts'
@@ -84,7 +84,7 @@ function listPlaces(key: string, { file, root, path, def, defs }: ValueInFile): 
 const placesCache = new WeakMap<JsonSchemaNode, readonly KeyPlace[]>()
 
 function listSchemaPlaces(schema: JsonSchemaNode, defs: SchemaDefinitions): readonly KeyPlace[] {
-  return getOrCompute(placesCache, schema, () => collectPlaces(schema, defs, [], []))
+  return placesCache.getOrInsertComputed(schema, () => collectPlaces(schema, defs, [], []))
 }
 
 /** `outer` has the schemas around this one, because that of a lab's own service may refer to itself. */

@@ -14,7 +14,6 @@ import {
 } from 'yaml'
 import { spanAt, type TextSpan } from '../source-position.ts'
 import { normalizePathKey } from '../../../../renderers/shared/formats/normalize-path.ts'
-import { getOrCompute } from '../../../../renderers/shared/collections.ts'
 import type { YamlPath } from './format-yaml.ts'
 
 /**
@@ -89,7 +88,7 @@ const pairsCache = new WeakMap<Node, ReadonlyMap<string, ChildNodes>>()
 
 /** Cached per map, because a map can have thousands of keys with a finding each. A path is also found in its normal spelling. */
 function pairsByKey(map: YAMLMap): ReadonlyMap<string, ChildNodes> {
-  return getOrCompute(pairsCache, map, () => {
+  return pairsCache.getOrInsertComputed(map, () => {
     const pairs: [string, ChildNodes][] = []
     for (const pair of map.items) if (isScalar(pair.key)) pairs.push([String(pair.key.value), pair as ChildNodes])
     return new Map([...pairs.map(([key, pair]) => [normalizePathKey(key), pair] as const), ...pairs])

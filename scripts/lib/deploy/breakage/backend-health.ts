@@ -1,6 +1,5 @@
 /** Asks one proxy for the health of its backends. */
 import type { BackendQuery, ServerHealth } from '../../../../renderers/renderer.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { asFailure, FailureError } from '../../failure.ts'
 import { describeTimeout, hasTimedOut } from '../../hosts/probe-failure.ts'
 import { runBatchedCommands } from '../../hosts/probe.ts'
@@ -34,8 +33,8 @@ export function parseBackendHealth(query: BackendQuery, stdout: string): Readonl
   const rows = lines.map(([, backend = '', server = '', state = '']) => ({ backend, server, state }))
 
   const backends = new Map<string, BackendHealth>()
-  for (const [backend, backendRows] of groupByKey(rows, (row) => row.backend)) {
-    const servers = [...groupByKey(backendRows, (row) => row.server)].map(([name, serverRows]) => ({
+  for (const [backend, backendRows] of Map.groupBy(rows, (row) => row.backend)) {
+    const servers = [...Map.groupBy(backendRows, (row) => row.server)].map(([name, serverRows]) => ({
       name,
       ...query.assessServer(serverRows.map((row) => row.state)),
     }))

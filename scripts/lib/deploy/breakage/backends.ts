@@ -1,6 +1,6 @@
 /** Finds the backends of proxies that had a working server before a run, and have none after it. */
 import type { BackendQuery, ProxyBackend, Renderer } from '../../../../renderers/renderer.ts'
-import { getOwn, groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { getOwn, unique } from '../../../../renderers/shared/collections.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import type { Breakage, DeployOutcome } from '../../engine/outcome.ts'
@@ -90,7 +90,7 @@ export async function findBrokenBackends(
   finished: FinishedRun,
 ): Promise<readonly Breakage[]> {
   const faults = await mapConcurrently(proxies, (proxy) => findLastingFaults(run, proxy, finished))
-  const byBackend = groupByKey(faults.flat(), ({ service, name, state }) => `${service} ${name} ${state}`)
+  const byBackend = Map.groupBy(faults.flat(), ({ service, name, state }) => `${service} ${name} ${state}`)
   return [...byBackend.values()].map(describeBrokenBackend)
 }
 

@@ -1,5 +1,4 @@
 /** Finds whoever else would lose data with a guest's volumes: other guests, and storages that lie in such a volume. */
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import {
   findOtherOwner,
   findVolumeOwner,
@@ -50,7 +49,7 @@ export async function findIndirectUses(
   const others = guests.filter((each) => each.vmid !== vmid && nodes.includes(each.node))
   const uses = others.flatMap((user) => user.otherPaths.map((path) => ({ user, path })))
 
-  const found = await mapConcurrently([...groupByKey(uses, ({ user }) => user.node)], async ([node, onNode]) => {
+  const found = await mapConcurrently([...Map.groupBy(uses, ({ user }) => user.node)], async ([node, onNode]) => {
     const argv = ['sh', '-c', printPathAliasesScript.text, 'sh', ...onNode.map(({ path }) => path)]
     const lines = (await queryOrFail(commands, node, argv, "resolving the guests' paths")).split('\n')
 

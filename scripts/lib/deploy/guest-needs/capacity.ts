@@ -1,5 +1,5 @@
 /** Warns if the guests of a run together get more space or memory than is free. Both can be overcommitted. */
-import { groupByKey, sumBy, unique } from '../../../../renderers/shared/collections.ts'
+import { sumBy, unique } from '../../../../renderers/shared/collections.ts'
 import { formatTruncatedList } from '../../../../renderers/shared/words.ts'
 import { nullForFailure } from '../../failure.ts'
 import { formatGibibytes } from '../../format-bytes.ts'
@@ -33,7 +33,7 @@ async function describeSpaceShortages({ outlook, needs }: NeedsSurvey): Promise<
     }
 
   const warnings: string[] = []
-  for (const [place, group] of groupByKey(disks, (disk) => disk.place)) {
+  for (const [place, group] of Map.groupBy(disks, (disk) => disk.place)) {
     const neededBytes = sumBy(group, ({ bytes }) => bytes)
     const { freeBytes } = group[0]!
     if (neededBytes > freeBytes)

@@ -1,7 +1,6 @@
 /** What the nodes will have once the run's steps and joins are done, as far as that can be known beforehand. */
 import { basename } from 'node:path/posix'
 import type { HostAction } from '../../../../renderers/renderer.ts'
-import { getOrCompute } from '../../../../renderers/shared/collections.ts'
 import { parsePveSectionsById, type PveSection } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { isSharedStorageSection, isStorageOnNode } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
@@ -29,7 +28,7 @@ export function createRunOutlook(session: Session, commands: PveQueryRunner, sta
   return {
     commands,
     isInRun: (node) => facts.has(node),
-    listGuests: (node) => getOrCompute(guests, node, () => readGuestViews(commands, findClusterNode(node))),
+    listGuests: (node) => guests.getOrInsertComputed(node, () => readGuestViews(commands, findClusterNode(node))),
 
     async listStorages(node) {
       const live = await listNodeStorages(commands, node)

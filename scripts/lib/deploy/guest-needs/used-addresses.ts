@@ -1,5 +1,4 @@
 /** Finds the guests and other machines that already have an address which the run gives to a guest. */
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { formatGuestKey } from '../../../../renderers/shared/guests/keys.ts'
 import { nicKind } from '../../../../renderers/shared/guests/nics.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
@@ -25,7 +24,7 @@ const pingSeconds = 1
 export async function findUsedAddresses(survey: NeedsSurvey): Promise<readonly NeedFinding[]> {
   const all = survey.needs.flatMap((guest) => guest.addresses.map((address) => ({ ...address, guest })))
   const claims = all.filter((claim) => !isGivenUp(survey, claim))
-  const byNode = groupByKey(claims, ({ guest }) => guest.node)
+  const byNode = Map.groupBy(claims, ({ guest }) => guest.node)
   return (await mapConcurrently([...byNode], ([node, own]) => checkClaimsOnNode(survey, node, own))).flat()
 }
 

@@ -1,5 +1,4 @@
 /** Generates the key pairs that never leave their hosts. The files that contain their public keys are planned afterwards. */
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
 import { generateMissingKeys, listMissingKeyPairs } from '../../engine/step/files/generated-keys.ts'
@@ -8,7 +7,7 @@ import { defineOperation } from './define.ts'
 
 export const hostKeys: OperationKind = {
   plan: ({ run, facts }) =>
-    [...groupByKey(listMissingKeyPairs(run, facts), ({ host }) => host)].map(([host, pairs]) => {
+    [...Map.groupBy(listMissingKeyPairs(run, facts), ({ host }) => host)].map(([host, pairs]) => {
       const ids = pairs.map(({ id }) => id)
       return defineOperation('host-keys', host, {
         title: `generate ${nameKeys(ids)}`,

@@ -1,6 +1,6 @@
 /** Keeps backing up a guest with "destroy" for as long as it exists. */
 import { runsProxmox } from '../../../../renderers/renderer.ts'
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { backupJobsPath } from '../../bundle/guests/withhold-guests.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import type { DeployContext, DeployOperation, OperationKind, PlanInput } from '../../engine/operation-kind.ts'
@@ -52,7 +52,7 @@ function groupNodesByCluster(run: DeploymentRun, facts: LabFacts): readonly (rea
   const nodes = [...facts.values()].filter(
     ({ host }) => runsProxmox(run.target.hosts[host]) && isSelectedByOnly(run, host),
   )
-  return [...groupByKey(nodes, pmxcfsInstanceId).values()]
+  return [...Map.groupBy(nodes, pmxcfsInstanceId).values()]
 }
 
 function listLeavingGuests(

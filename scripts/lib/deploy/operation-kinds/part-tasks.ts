@@ -1,7 +1,7 @@
 /** Runs the tasks of parts after the last step. See `PartTask`. */
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { failed, type Failure } from '../../failure.ts'
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { variableTime } from '../../rollout/typical-times.ts'
 import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import type { CommandResult } from '../../hosts/probe-failure.ts'
@@ -57,7 +57,7 @@ async function runPartTasks(run: DeploymentRun, bundles: readonly HostConfigBund
   const pending = statuses.filter(({ isDone }) => !isDone)
   if (pending.length === 0) return 'nothing-to-do'
   const failures: TaskFailure[] = []
-  for (const [part, hosts] of groupByKey(pending, (status) => status.part)) {
+  for (const [part, hosts] of Map.groupBy(pending, (status) => status.part)) {
     const failure = findDeferral(run, part, hosts) ?? (await runTaskOnHosts(run, hosts))
     if (failure !== null) failures.push(failure)
   }

@@ -3,7 +3,7 @@
  * revert. That happens after the last step, so a rollback finds every copy in its place.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { describeSshKey, hasSshKey } from '../../../../renderers/shared/ssh-keys.ts'
 import { inflect, joinWithAnd } from '../../../../renderers/shared/words.ts'
 import { describeDroppedCloudInitLogin, listDroppedCloudInitLogins } from '../../bundle/guests/cloud-init-logins.ts'
@@ -141,7 +141,7 @@ function describeEdits(all: readonly HostEdits[], verbs: readonly [string, strin
         .filter((edits) => selectLines(edits).some((line) => nameKey(line) === key))
         .map(({ survey }) => survey.host.name)
     const keys = unique(all.flatMap(selectLines).map(nameKey))
-    for (const same of groupByKey(keys, (key) => listHosts(key).join()).values()) {
+    for (const same of Map.groupBy(keys, (key) => listHosts(key).join()).values()) {
       const copies = `copies of the SSH ${inflect(same, 'key')} ${joinWithAnd(same)}`
       clauses.push(`${verbs[index]} ${copies} on ${abbreviateHostList(listHosts(same[0]!))}`)
     }

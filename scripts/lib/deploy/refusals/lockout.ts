@@ -5,7 +5,7 @@ import type { Rollout, HostWrite } from '../../rollout/rollout.ts'
 import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import { runBatchedCommands } from '../../hosts/probe.ts'
 import type { Session } from '../../hosts/session.ts'
-import { unique, groupByKey } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { accessProvidedByUnit, accessProviderUnits } from '../../../../renderers/shared/boot/essential-units.ts'
 import { listSystemctlCalls, type SystemctlCall } from '../../../../renderers/shared/boot/systemctl-calls.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
@@ -107,7 +107,7 @@ interface ProviderState {
  */
 export async function refuseLockoutAtNextBoot(run: DeploymentRun, { rollout, facts }: RolloutState): Promise<void> {
   const writes = rollout.waves.flat().flatMap((step) => step.writes)
-  const candidates = [...groupByKey(writes, ({ host }) => host)]
+  const candidates = [...Map.groupBy(writes, ({ host }) => host)]
     .map(([host, own]) => ({ host, own, calls: own.flatMap(listProviderCalls) }))
     .filter(({ calls }) => calls.some(isTurningOff))
   const results = await mapConcurrently(candidates, async ({ host, own, calls }) => {
@@ -182,7 +182,7 @@ function startsAtBoot({ unit, isEnabled, isMasked }: ProviderState, all: readonl
 
 function describeLosses(before: readonly ProviderState[], after: readonly ProviderState[]): readonly string[] {
   const pairs = before.map((old, index) => ({ old, next: after[index] as ProviderState }))
-  return [...groupByKey(pairs, ({ old }) => accessProvidedByUnit(old.unit) ?? '')].flatMap(([provided, units]) => {
+  return [...Map.groupBy(pairs, ({ old }) => accessProvidedByUnit(old.unit) ?? '')].flatMap(([provided, units]) => {
     // A running unit that is not enabled may be pulled in by another one, which only masking prevents.
     const lost = units.filter(({ old, next }) =>
       startsAtBoot(old, before) ? !startsAtBoot(next, after) : old.isActive && !old.isMasked && next.isMasked,

@@ -8,7 +8,6 @@ import {
 import type { FileChange } from '../../bundle/compare.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { refused } from '../../failure.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { runBatchedCommands } from '../../hosts/probe.ts'
 import type { Session } from '../../hosts/session.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
@@ -36,7 +35,7 @@ export async function refuseLostRootParameter(run: DeploymentRun, state: Rollout
   const changes = listPlannedChanges(rollout)
     .filter(({ path, stays }) => stays !== true && (path === kernelCommandLinePath || isGrubDefaultsPath(path)))
     .filter(({ host }) => facts.get(host)?.isUncreated !== true)
-  const perHost = await mapConcurrently([...groupByKey(changes, ({ host }) => host)], async ([host, hostChanges]) =>
+  const perHost = await mapConcurrently([...Map.groupBy(changes, ({ host }) => host)], async ([host, hostChanges]) =>
     findRootChanges(host, await readLiveTexts(run.session, host), plannedTexts(target, hostChanges)),
   )
   const found = perHost.flat()

@@ -1,6 +1,6 @@
 /** Makes the planned edits to the hosts' key files. It can be repeated after an interruption at any point. */
 import pLimit from 'p-limit'
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { failed, reasonOf } from '../../failure.ts'
 import { editKeyFiles, readKeyFiles, type KeyLine } from '../../hosts/client/key-files.ts'
 import type { Session } from '../../hosts/session.ts'
@@ -33,7 +33,7 @@ export async function applyKeyEdits(session: Session, all: readonly HostEdits[])
   }
 
   const limit = pLimit(maxConcurrentHosts)
-  const groups = groupByKey(all, ({ survey }) => (survey.cluster === null ? survey.host : survey.cluster))
+  const groups = Map.groupBy(all, ({ survey }) => (survey.cluster === null ? survey.host : survey.cluster))
   await mapConcurrently([...groups.values()], (hosts) => limit(editTogether, hosts))
   return errors
 }

@@ -1,5 +1,5 @@
 /** Finds the SSH keys that the lab has taken away, and the accounts that may still have a copy of one. Pure. */
-import { compareStrings, groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { compareStrings, unique } from '../../../../renderers/shared/collections.ts'
 import {
   hasSshKey,
   identifySshKey,
@@ -158,7 +158,7 @@ function listRemovals(
 
 function hasLeftover(facts: LabFacts, account: string, key: string): boolean {
   const host = hostOfAccount(account)
-  const leftovers = groupByKey(facts.get(host)?.sshKeys?.leftovers ?? [], ({ user }) => formatAccount({ user, host }))
+  const leftovers = Map.groupBy(facts.get(host)?.sshKeys?.leftovers ?? [], ({ user }) => formatAccount({ user, host }))
   return (leftovers.get(account) ?? []).some((each) => hasSshKey([each.key], key))
 }
 

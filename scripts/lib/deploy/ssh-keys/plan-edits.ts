@@ -1,5 +1,4 @@
 /** Plans which lines are removed from which key file, and which come back. Pure. */
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import {
   authorizedKeysFolder,
   describeSshKey,
@@ -33,7 +32,7 @@ export function planKeyEdits(
   due: readonly TrackedLogin[],
   surveys: readonly HostSurvey[],
 ): readonly HostEdits[] {
-  const dueByHost = groupByKey(due, ({ host }) => host)
+  const dueByHost = Map.groupBy(due, ({ host }) => host)
   const own = surveys.map((survey) => planOwnEdits(assessment, survey, dueByHost.get(survey.host.name) ?? []))
   return own
     .map((edits) => keepSharedKeys(assessment, edits, own))

@@ -8,7 +8,7 @@ import { maxConcurrentHosts } from '../../hosts/state/survey.ts'
 import type { CommandFilter } from '../../hosts/state/undeployed-commands.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import type { ServiceNetworkFlow } from '../../bundle/lab-traffic.ts'
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { collectWrittenHosts } from '../step-writes.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
 import { buildAddressBook } from './address-book.ts'
@@ -192,7 +192,7 @@ function judgeConnections(
 
   const { snippet, oneLine } = formatFlows(context, [...suggestFlows(blocking), ...suggestPublishedFlows(unasked)])
   const hosts = unique([...blocking, ...unasked].map(({ host }) => host)).toSorted()
-  const reasons = [...groupByKey(unasked, ({ host }) => host).values()].map(describePublishedPorts)
+  const reasons = [...Map.groupBy(unasked, ({ host }) => host).values()].map(describePublishedPorts)
   if (blocking.length > 0)
     reasons.push(...describeConnections(blocking), 'open connections would continue, but the next reconnect would fail')
   const what = reasons.join('; ')
@@ -218,7 +218,7 @@ function formatPorts({ ports }: ClosedPublishedPorts): string {
 
 /** The flows keep the ports open to everyone, as they are now. */
 function suggestPublishedFlows(closed: readonly ClosedPublishedPorts[]): readonly SuggestedFlow[] {
-  return [...groupByKey(closed, (each) => `published-${each.protocol}-${formatPorts(each)}`)].map(([name, group]) => {
+  return [...Map.groupBy(closed, (each) => `published-${each.protocol}-${formatPorts(each)}`)].map(([name, group]) => {
     const { protocol, ports } = group[0]!
     return { name, from: [anySourceLabel], to: group.map(({ host }) => host).toSorted(), protocol, ports: [ports] }
   })
@@ -226,7 +226,7 @@ function suggestPublishedFlows(closed: readonly ClosedPublishedPorts[]): readonl
 
 /** Returns one sentence per host and port. All Ceph ports share one sentence. */
 function describeConnections(closed: readonly ClosedConnection[]): readonly string[] {
-  return [...groupByKey(closed, (each) => `${each.host} ${flowName(each)}`).values()].map((group) => {
+  return [...Map.groupBy(closed, (each) => `${each.host} ${flowName(each)}`).values()].map((group) => {
     const { host, protocol, isCeph } = group[0]!
     const ports = `${protocol.toUpperCase()} ${formatSortedShortList(group.map(({ port }) => String(port)))}`
     const clients = formatSortedShortList(group.map(({ client, peer }) => client?.label ?? peer))
@@ -237,7 +237,7 @@ function describeConnections(closed: readonly ClosedConnection[]): readonly stri
 
 /** A Ceph flow gets the whole port range, because a daemon may listen on another port after its next start. */
 function suggestFlows(closed: readonly ClosedConnection[]): readonly SuggestedFlow[] {
-  return [...groupByKey(closed, flowName)].map(([name, group]): SuggestedFlow => {
+  return [...Map.groupBy(closed, flowName)].map(([name, group]): SuggestedFlow => {
     const { protocol, isCeph, port } = group[0]!
     const from = unique(group.flatMap(({ client }) => client?.sources ?? [])).toSorted()
     const to = unique(group.map(({ host }) => host)).toSorted()

@@ -1,5 +1,4 @@
 /** Parses a host's NAT rules, from iptables and from nftables, and finds the ports that they publish. Pure. */
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { parseIpOrSubnet, type PortRange } from './ranges.ts'
 
 /** What a connection must match. An absent field matches everything, and so does a match that is not understood. */
@@ -25,7 +24,7 @@ export interface NatRedirect extends NatConditions {
 
 /** Kubernetes matches the port in one chain, and translates the address some chains later. */
 export function followNatRules(rules: readonly NatRule[], entries: readonly string[]): readonly NatRedirect[] {
-  const byChain = groupByKey(rules, ({ chain }) => chain)
+  const byChain = Map.groupBy(rules, ({ chain }) => chain)
   const redirects: NatRedirect[] = []
   const follow = (path: readonly string[], outer: NatConditions): void => {
     for (const { chain: _chain, jump, target, ...own } of byChain.get(path.at(-1)!) ?? []) {

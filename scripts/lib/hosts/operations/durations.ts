@@ -1,5 +1,4 @@
 /** Estimates how long a run and its operations take, for a deployment and for a plan without hosts. Pure. */
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { Rollout, Step } from '../../rollout/rollout.ts'
 import {
   addDurations,
@@ -51,7 +50,7 @@ function createTimeline(): (operations: readonly TimedOperation[], start: number
     return end
   }
   return (operations, start) =>
-    [...groupByKey(operations, ({ kind }) => kind).values()].reduce(
+    [...Map.groupBy(operations, ({ kind }) => kind).values()].reduce(
       (earliest, batch) => batch.reduce((end, operation) => Math.max(end, runOnce(operation, earliest)), earliest),
       start,
     )
@@ -59,7 +58,7 @@ function createTimeline(): (operations: readonly TimedOperation[], start: number
 
 function indexByStep(operations: readonly TimedOperation[]): (step: Step) => readonly TimedOperation[] {
   const pairs = operations.flatMap((operation) => (operation.steps ?? []).map((id) => ({ id, operation })))
-  const index = groupByKey(pairs, ({ id }) => id)
+  const index = Map.groupBy(pairs, ({ id }) => id)
   return ({ id }) => index.get(id)?.map(({ operation }) => operation) ?? []
 }
 

@@ -2,7 +2,6 @@
 import type { FailureCode } from '../../failure-codes.ts'
 import type { DurationEstimate } from '../../rollout/typical-times.ts'
 import { nothingChangedMessage } from '../../failure.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { abbreviateHostList } from '../host-selection.ts'
 
 /**
@@ -107,7 +106,7 @@ export function hasLastingChanges(records: readonly OperationRecord[]): boolean 
 /** For example "installed tinc (pve1, pve2), created on pve1 (wiki)". Empty if only bookkeeping was done. */
 function describeLastingChanges(records: readonly OperationRecord[]): string {
   const done = records.filter(({ status, isRoutine }) => status === 'done' && isRoutine !== true)
-  return [...groupByKey(done, (record) => record.done)]
+  return [...Map.groupBy(done, (record) => record.done)]
     .map(([words, group]) => `${words} (${abbreviateHostList(group.map(({ subject }) => subject))})`)
     .join(', ')
 }

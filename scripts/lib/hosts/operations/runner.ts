@@ -1,7 +1,6 @@
 /** Runs operations, each at most once, and records how they ended. Only a cleanup starts after a failure. */
 import pLimit, { type LimitFunction } from 'p-limit'
 import { FailureError, nothingChangedMessage } from '../../failure.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import {
   operationId,
@@ -79,7 +78,7 @@ export function createOperationRunner(beforeStart?: (operation: OperationDescrip
     },
     async run(operations, context) {
       let current = context
-      for (const batch of groupByKey(operations, ({ kind }) => kind).values()) {
+      for (const batch of Map.groupBy(operations, ({ kind }) => kind).values()) {
         const before = current
         for (const effect of await mapConcurrently(batch, (operation) => start(operation, before)))
           if (typeof effect !== 'string') current = effect.update?.(current) ?? current

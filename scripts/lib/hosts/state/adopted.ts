@@ -3,7 +3,7 @@ import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import { isEquivalentConfig } from '../../bundle/equivalent-config.ts'
 import type { FileManifest, LabRendering, HostConfigBundle } from '../../bundle/rendering.ts'
 import type { Session } from '../session.ts'
-import { unique, groupByKey } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { HostEffect, PerHost, Id } from '../../../../renderers/renderer.ts'
 import { refused } from '../../failure.ts'
 import type { Rollout, Step } from '../../rollout/rollout.ts'
@@ -116,7 +116,7 @@ async function filterEquivalent(session: Session, candidates: readonly Candidate
   const unread = candidates.filter(
     ({ wanted, onDisk }) => wanted.hash !== onDisk.content && wanted.file.syntax !== undefined,
   )
-  const queries = [...groupByKey(unread, ({ host }) => host)].map(async ([host, files]) => {
+  const queries = [...Map.groupBy(unread, ({ host }) => host)].map(async ([host, files]) => {
     const paths = files.map(({ path }) => path)
     return [host, (await inspectFilesOnHost(host, session, [], paths)).texts] as const
   })
@@ -163,7 +163,7 @@ export async function refuseDisabledAdoptedUnits(
   adopted: readonly AdoptedExistingFile[],
 ): Promise<void> {
   const writes = rollout.waves.flat().flatMap((step) => step.writes)
-  const queries = [...groupByKey(adopted, ({ host }) => host)].map(async ([host, onHost]) => {
+  const queries = [...Map.groupBy(adopted, ({ host }) => host)].map(async ([host, onHost]) => {
     const paths = new Set(onHost.map(({ path }) => path))
     const files = filesOfBundle(hosts[host]).filter(({ path }) => paths.has(path))
     const wanted = enabledUnits(files.map(({ onChange }) => onChange))

@@ -7,7 +7,7 @@ import type { Session } from '../session.ts'
 import { nullForFailure } from '../../failure.ts'
 import { readPmxcfsFiles } from '../read-pmxcfs.ts'
 import { createQueryRunner } from '../command-runner.ts'
-import { filterValues, groupByKey } from '../../../../renderers/shared/collections.ts'
+import { filterValues } from '../../../../renderers/shared/collections.ts'
 import type { LabFacts } from './facts.ts'
 
 /** The VMIDs of the lab's guests on Proxmox VE, by name. */
@@ -66,7 +66,7 @@ export async function readGuestFiles(
     const header = headers.get(vmids.get(name) ?? 0)
     return header === undefined ? [] : [{ ...header, name, path: `quorate/files/${header.vmid}` }]
   })
-  for (const [node, onNode] of groupByKey(wanted, (each) => each.node)) {
+  for (const [node, onNode] of Map.groupBy(wanted, (each) => each.node)) {
     const paths = onNode.map(({ path }) => path)
     const texts = await readPmxcfsFiles(createQueryRunner(session), node, paths).catch(nullForFailure)
     for (const { name, path, digest } of onNode) {

@@ -5,7 +5,7 @@
  * and its destruction (destroyed/). Each outlasts the work that wrote it, so none of them tells the state alone.
  * proxmox/guests/identity.ts says whether the guest that has the VMID is the one that the lab means.
  */
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { isSameBackup, type DestructionRecord, type ReportedDestruction } from '../client/destructions.ts'
 import type { RecoveryRecord } from '../client/recovery.ts'
 import type { GuestRecovery } from '../open-work/records.ts'
@@ -78,7 +78,7 @@ export type GuestStates = ReadonlyMap<number, GuestState>
 export function indexGuestStates(facts: LabFacts): GuestStates {
   const hosts = [...facts.values()]
   const allReports = hosts.flatMap(({ guests = [] }) => guests)
-  const reports = groupByKey(allReports, ({ vmid }) => vmid)
+  const reports = Map.groupBy(allReports, ({ vmid }) => vmid)
 
   const recoveries = new Map<number, GuestRecovery>()
   const destructions = new Map<number, LocatedDestruction>()

@@ -1,5 +1,5 @@
 /** Says which commit each host is at, and how that commit relates to the checkout. Every command asks this module. */
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { isNewer, type Checkout, type CommitRelation } from '../../bundle/revisions/checkout.ts'
 import { abbreviateHostList } from '../host-selection.ts'
@@ -79,7 +79,7 @@ function readCommitTime({ missed, deployed }: HostCommitRecords): string {
 
 /** For example "n1, n2 are at 1234567, which …". Requires at least one host. */
 export function describeNewerHosts(newer: readonly NewerHost[]): string {
-  const texts = [...groupByKey(newer, ({ commit }) => commit)].map(([commit, group]) => {
+  const texts = [...Map.groupBy(newer, ({ commit }) => commit)].map(([commit, group]) => {
     const hosts = group.map(({ host }) => host)
     return `${abbreviateHostList(hosts)} ${inflect(hosts, 'is', 'are')} at ${commit.slice(0, 7)}`
   })

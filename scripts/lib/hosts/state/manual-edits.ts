@@ -10,7 +10,6 @@ import { nullForFailure } from '../../failure.ts'
 import { maskSecrets } from '../../secrets/mask.ts'
 import type { Session } from '../session.ts'
 import { readLiveAndDeployedFiles } from '../client/inspection.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { VerbReply } from '../protocol/verbs.ts'
 import type { PathOnHost } from '../host-path.ts'
 import {
@@ -76,7 +75,7 @@ export async function diffManualEdits(
   secrets: SecretValueProvider | null,
 ): Promise<readonly ManualFileEditDiff[]> {
   const secretValues = secretValuesToMask(target, secrets)
-  const queries = [...groupByKey(files, ({ host }) => host)].map(async ([host, onHost]) => {
+  const queries = [...Map.groupBy(files, ({ host }) => host)].map(async ([host, onHost]) => {
     const edits = onHost.map((file) => ({ file, known: findKnownSides(facts, target, file) }))
     const query = edits.map(({ file, known }) => ({ path: file.path, withContent: !known.hasSecrets }))
     const contents = await readLiveAndDeployedFiles(session, host, query)

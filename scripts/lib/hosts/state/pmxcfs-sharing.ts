@@ -1,6 +1,5 @@
 /** Determines which hosts share /etc/pve. The members of a cluster share one, and a standalone node has its own. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { PathOnHost } from '../host-path.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
 
@@ -18,7 +17,7 @@ export function hostsSharingPmxcfs(facts: LabFacts, host: string): readonly Host
 
 /** Keeps the first occurrence of each file. A path under /etc/pve is the same file on all nodes that share it. */
 export function dedupeFilesSharedByPmxcfs<T extends PathOnHost>(facts: LabFacts, files: readonly T[]): readonly T[] {
-  return [...groupByKey(files, (file) => clusterWideFileIdentity(facts, file)).values()].map((same) => same[0]!)
+  return [...Map.groupBy(files, (file) => clusterWideFileIdentity(facts, file)).values()].map((same) => same[0]!)
 }
 
 /** Returns the same ID for all host and path pairs that refer to the same file. */

@@ -1,6 +1,6 @@
 /** Finds the access that a host still grants, because it lacks a change of the lab. Pure. */
 import type { Renderer } from '../../../../renderers/renderer.ts'
-import { groupByKey, sortedEntries } from '../../../../renderers/shared/collections.ts'
+import { sortedEntries } from '../../../../renderers/shared/collections.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import type { GuestFiles } from '../client/guest-files.ts'
 import type { LabFacts } from './facts.ts'
@@ -56,15 +56,17 @@ export function comparePendingFiles(
     const kind = old === undefined ? 'new' : next === undefined ? 'removed' : 'changed'
     if (old?.hash !== next?.hash) pendingChanges.push({ path, service, kind })
   }
-  const pendingRevocations = [...groupByKey(pendingChanges, ({ service }) => service)].flatMap(([service, changes]) => {
-    const renderer = renderers.find((each) => each.service === service)
-    const old = deployed.services[service]
-    // Settings of another version may have another form.
-    if (renderer?.revokedAccess !== undefined && (old ?? renderer).version === renderer.version)
-      return renderer.revokedAccess(old?.settings, wanted.services[service]?.settings)
-    return changes
-      .filter(({ path, kind }) => kind !== 'new' && (old !== undefined || accessFilePattern.test(path)))
-      .map(({ path, kind }) => `${path} ${kind === 'removed' ? 'is removed' : 'changes'}, which may revoke access`)
-  })
+  const pendingRevocations = [...Map.groupBy(pendingChanges, ({ service }) => service)].flatMap(
+    ([service, changes]) => {
+      const renderer = renderers.find((each) => each.service === service)
+      const old = deployed.services[service]
+      // Settings of another version may have another form.
+      if (renderer?.revokedAccess !== undefined && (old ?? renderer).version === renderer.version)
+        return renderer.revokedAccess(old?.settings, wanted.services[service]?.settings)
+      return changes
+        .filter(({ path, kind }) => kind !== 'new' && (old !== undefined || accessFilePattern.test(path)))
+        .map(({ path, kind }) => `${path} ${kind === 'removed' ? 'is removed' : 'changes'}, which may revoke access`)
+    },
+  )
   return { pendingChanges, pendingRevocations }
 }

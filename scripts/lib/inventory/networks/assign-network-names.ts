@@ -1,6 +1,6 @@
 /** Groups physical attachments into networks by subnet, because NIC names differ from server to server. */
 import { parseCidrAddress, subnetsOverlap } from '../../../../renderers/shared/network/subnet.ts'
-import { unique, groupByKey } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { isLoopbackOrDummyName, hasHostPrefix } from '../../../../renderers/shared/network/node-links.ts'
 import { lanNetworkName } from './lan.ts'
 import { subnetsOf, listIps, type NodeAttachment, type NodeAttachments } from './node-attachments.ts'
@@ -19,7 +19,7 @@ export function assignNetworkNames(
 ): NodeAttachments {
   const attachments = dropRedundantMeshAttachments(physical)
   // Merging the groups of each host's main attachment gives one management network for all hosts.
-  const perHost = [...groupByKey(attachments, ({ host }) => host).values()]
+  const perHost = [...Map.groupBy(attachments, ({ host }) => host).values()]
   const main = new Set(perHost.map((own) => own.find(wasReached) ?? own.find(hasGateway) ?? own[0]))
   const merged = mergeGroups(groupBySubnet(attachments), (each) => main.has(each))
   // Also merge the groups that have a gateway, because rented servers are in separate subnets that all lead to the
@@ -102,7 +102,7 @@ function areDisjoint(one: NodeAttachments, other: NodeAttachments): boolean {
  * then to the one with a default gateway.
  */
 export function chooseManagementNetwork(attachments: NodeAttachments): string {
-  const weights = [...groupByKey(attachments, ({ network }) => network)].map(([name, members]) => ({
+  const weights = [...Map.groupBy(attachments, ({ network }) => network)].map(([name, members]) => ({
     name,
     hosts: unique(members.map(({ host }) => host)).length,
     reached: members.filter(wasReached).length,

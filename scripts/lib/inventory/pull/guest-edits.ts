@@ -10,7 +10,7 @@ import { macKind, nicKind } from '../../../../renderers/shared/guests/nics.ts'
 import { machineKind, unpinnedMachineKey, onbootKind } from '../../../../renderers/shared/guests/settings.ts'
 import { valueAtPath } from '../../definition/value-at-path.ts'
 import type { SettingDifference } from '../../hosts/state/setting-drift.ts'
-import { groupByKey, isRecord } from '../../../../renderers/shared/collections.ts'
+import { isRecord } from '../../../../renderers/shared/collections.ts'
 import { readOptionValue } from '../../../../renderers/shared/guests/import-settings.ts'
 import type { GuestKeyKind } from '../../../../renderers/shared/guests/kind.ts'
 import { optionKind } from '../../../../renderers/shared/guests/options.ts'
@@ -56,7 +56,7 @@ export function listGuestEdits(lab: Lab, reservedTags: ReadonlySet<string>, vers
     })
     if (values.length > 0) results.push({ note, values })
   }
-  const edits = [...groupByKey(results, ({ note }) => note.subject).values()].map((group): LabEdit => {
+  const edits = [...Map.groupBy(results, ({ note }) => note.subject).values()].map((group): LabEdit => {
     const { note } = group.find((each) => each.note.isQuiet !== true) ?? group[0]!
     const values = group.flatMap((each) => each.values)
     const update = (file: unknown) => setGuestValues(defaults, working, file, values)

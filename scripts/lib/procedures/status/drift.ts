@@ -47,7 +47,7 @@ import {
 } from '../../hosts/open-work/list.ts'
 import { hostsToInspect } from '../../bundle/select-hosts.ts'
 import { withHosts } from '../../hosts/hosts.ts'
-import { unique, groupByKey, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
+import { unique, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 import { findLargerDisks } from '../../bundle/guests/guest-disks.ts'
 import { describeDiskDrift, type DiskDrift } from '../../proxmox/guests/disk-problems.ts'
 import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
@@ -189,7 +189,7 @@ export async function queryLabDriftStatus(
         : [],
     ])
 
-    const driftedFiles = groupByKey(findDriftedFiles(facts), ({ host }) => host)
+    const driftedFiles = Map.groupBy(findDriftedFiles(facts), ({ host }) => host)
     const keyProblems = listSshKeyProblems(rendering, all.facts, stoppedGuests)
     const problems = [...tasks, ...storageProblems.flat(), ...keyProblems]
     const findings = { ...inspected, rendering, renderers, commits, hold, driftedFiles, removedGuests, problems, live }

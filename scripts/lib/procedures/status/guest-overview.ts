@@ -1,6 +1,5 @@
 /** Lists the guests of the lab and of its nodes, with their backups, for `status`. Changes nothing. */
 import { runsProxmox } from '../../../../renderers/renderer.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { listExcludedData } from '../../../../renderers/shared/guests/backup-contents.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
@@ -168,7 +167,7 @@ async function listGuests(search: GuestSearch, node: string): Promise<readonly F
   if (listed.length === 0) return []
   const [texts, byNode] = await Promise.all([
     readPmxcfsFiles(commands, node, [...listed.map(pmxcfsGuestPath), 'jobs.cfg']),
-    mapConcurrently([...groupByKey(listed, (guest) => guest.node)], async ([home, guests]) =>
+    mapConcurrently([...Map.groupBy(listed, (guest) => guest.node)], async ([home, guests]) =>
       facts.has(home) ? await refreshGuestPower(commands, home, guests) : guests,
     ),
   ])

@@ -8,7 +8,7 @@ import { findClusterGuest, findCurrentGuest, listClusterGuests, type GuestSummar
 import { describeHaError, doesHaKeepStopped, formatHaResourceId, parseHaResourceVmid } from '../../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
 import { migrationTimeoutSeconds } from '../../proxmox/migrate-guest.ts'
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import {
   isSettled,
   needsHaMaintenance,
@@ -109,7 +109,7 @@ function startGuests(node: string, vmids: readonly number[]): GuestOperation {
     async run(request) {
       const all = await listClusterGuests(request.commands, node)
       const guests = all.filter((guest) => vmids.includes(guest.vmid) && !doesHaKeepStopped(guest))
-      for (const [host, guestsOnHost] of groupByKey(guests, (guest) => guest.node))
+      for (const [host, guestsOnHost] of Map.groupBy(guests, (guest) => guest.node))
         await new Cluster(request, node).startInOrder(host, toVmids(guestsOnHost))
       return guests.length === 0 ? 'nothing-to-do' : { done: `started ${formatGuestNames(request, guests)}` }
     },

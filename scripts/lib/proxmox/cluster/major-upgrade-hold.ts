@@ -10,7 +10,7 @@ import {
   isHaFile,
   isHaPart,
 } from '../../hosts/state/converted-ha-groups.ts'
-import { groupByKey, mapValues } from '../../../../renderers/shared/collections.ts'
+import { mapValues } from '../../../../renderers/shared/collections.ts'
 
 export interface HaFileHold {
   /** Has the deployed HA files in place of the lab's. */
@@ -25,7 +25,7 @@ export interface HaFileHold {
 export function holdHaFiles(target: LabRendering, facts: LabFacts, absent: readonly string[] = []): HaFileHold {
   const nodes = [...facts.values()].filter(({ pveVersion }) => pveVersion !== undefined)
   const reasons = new Map<string, string>()
-  for (const cluster of groupByKey(nodes, pmxcfsInstanceId).values()) {
+  for (const cluster of Map.groupBy(nodes, pmxcfsInstanceId).values()) {
     const reason = findHoldReason(target, cluster, absent)
     if (reason !== null) for (const { host } of cluster) reasons.set(host, `HA files are left alone, because ${reason}`)
   }

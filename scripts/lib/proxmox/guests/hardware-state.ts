@@ -4,7 +4,6 @@ import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config
 import { parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
 import type { GuestLines } from '../../../../renderers/shared/guests/kind.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { indexGuestStates, isBeingCreated, isRestored, isRestoreUnfinished } from '../../hosts/state/guest-state.ts'
 import {
   emptyVolumeRecord,
@@ -80,5 +79,5 @@ function indexGuestFiles(bundles: readonly HostConfigBundle[]) {
       .flatMap((part) => (parseGuestPartId(part.id) === null ? [] : part.files))
       .map(({ path, entries = {} }) => ({ host, path, text: Object.values(entries).join('') })),
   )
-  return groupByKey(files, ({ path }) => parseGuestConfigPath(path)?.vmid ?? NaN)
+  return Map.groupBy(files, ({ path }) => parseGuestConfigPath(path)?.vmid ?? NaN)
 }

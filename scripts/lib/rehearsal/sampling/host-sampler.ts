@@ -9,7 +9,6 @@ import type { AgreementCheck, Group, Probe } from '../../../../renderers/rendere
 import { extractAgreedValue } from '../../hosts/groups/group-health.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
 import type { RehearsalMachine } from '../machines/machine.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import script from './host-sampler.sh'
 import type { AvailabilitySample, SampleSeries } from './series.ts'
 
@@ -53,7 +52,7 @@ const cycleMs = 700
 export function planHostHealthSampling(groups: readonly Group[]): readonly SamplingPlan[] {
   const all = groups.flatMap((group) => group.members.map((member) => ({ ...member, group })))
   const plans: SamplingPlan[] = []
-  for (const [host, onHost] of groupByKey(all, (member) => member.host)) {
+  for (const [host, onHost] of Map.groupBy(all, (member) => member.host)) {
     const probed = onHost.filter(({ up }) => up.length > 0)
     if (host === '' || probed.length === 0) continue
     const members = probed.map(({ id, up }) => ({ id, probes: up.filter(({ peers }) => peers === undefined) }))

@@ -7,7 +7,6 @@ import type { Group } from '../../../../renderers/renderer.ts'
 import type { RehearsalEnvironment } from '../twin.ts'
 import { testClientNetnsName } from '../machines/network-commands.ts'
 import type { TwinTopology, NodeNetworkPingTarget } from '../machines/topology.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { recordUntilStopped } from '../run-process.ts'
 import {
   planHostHealthSampling,
@@ -96,12 +95,12 @@ function mergePingSamples(all: readonly (readonly AvailabilitySample[])[]): read
 
 /** Joins a machine's series from before and after a power cycle. */
 function joinSeries(series: readonly SampleSeries[]): readonly SampleSeries[] {
-  const byId = groupByKey(series, ({ id }) => id)
+  const byId = Map.groupBy(series, ({ id }) => id)
   return [...byId.values()].map((parts) => ({ ...parts[0]!, samples: parts.flatMap(({ samples }) => samples) }))
 }
 
 function joinAgreementHistories(histories: readonly AgreementHistory[]): readonly AgreementHistory[] {
-  const byCheck = groupByKey(histories, ({ group, title, host }) => JSON.stringify([group, title, host]))
+  const byCheck = Map.groupBy(histories, ({ group, title, host }) => JSON.stringify([group, title, host]))
   return [...byCheck.values()].map((parts) => ({ ...parts[0]!, readings: parts.flatMap(({ readings }) => readings) }))
 }
 

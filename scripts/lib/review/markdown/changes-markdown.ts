@@ -12,7 +12,7 @@ import {
 } from '../changes-summary.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 import type { FileChangeRisk } from '../risk.ts'
-import { sumBy, groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { sumBy, unique } from '../../../../renderers/shared/collections.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { limitList } from '../lists.ts'
 import {
@@ -176,7 +176,7 @@ export function changedSecretsSection(diffs: readonly FileDiff[], maxChars: numb
   const changes = diffs.flatMap(({ notes, hosts }) =>
     notes.filter(isSecretChangeDiffNote).map((note) => ({ note, hosts })),
   )
-  const lines = [...groupByKey(changes, ({ note }) => note)].map(([note, same]) => {
+  const lines = [...Map.groupBy(changes, ({ note }) => note)].map(([note, same]) => {
     const hosts = unique(same.flatMap((change) => change.hosts))
     return `- ${trustedMarkdown(note, maxLineChars)}, on ${formatHosts(hosts)}`
   })

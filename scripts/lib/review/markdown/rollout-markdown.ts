@@ -19,7 +19,7 @@ import { formatDurationLines } from '../text/duration-text.ts'
 import { formatRolloutNotes, formatManualTasks, formatRolloutLength, listCreatedGuests } from '../text/rollout-text.ts'
 import { buildRolloutStepTable } from '../text/steps-text.ts'
 import { formatStepNumberRanges } from '../step-numbers.ts'
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { joinWithinLimit, truncatedBulletList, maxTruncationNoteChars, truncationNote } from './size-limits.ts'
 import { trustedMarkdown, truncatedSpan, markdownTable, collapsedSection } from './markdown.ts'
 import { rolloutMermaidDiagram } from './mermaid.ts'
@@ -111,7 +111,7 @@ const maxSteps = 6
 /** Steps that do the same thing on their hosts share one line. Those that leave a cluster no vote to spare always have one. */
 function rolloutStepSummaryMarkdown(rollout: Rollout): string {
   const rows = foldGuestRows(buildRolloutTableRows(rollout, () => null))
-  const groups = [...groupByKey(rows, ({ part, actions }) => JSON.stringify([part, actions])).values()]
+  const groups = [...Map.groupBy(rows, ({ part, actions }) => JSON.stringify([part, actions])).values()]
   const listSteps = (group: readonly RolloutTableRow[]) => group.flatMap(({ steps }) => steps)
   const hasNoSpareVote = (step: Step) =>
     quorumsLosingVotes(step).some((each) => isClusterQuorum(each) && each.margin <= 0)

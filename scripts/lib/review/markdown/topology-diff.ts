@@ -2,7 +2,7 @@
  * The lab's hosts and networks, each marked with how a change affects it. Plain data, because it is part of the
  * `quorate diff --json` output.
  */
-import { compareStrings, unique, groupByKey } from '../../../../renderers/shared/collections.ts'
+import { compareStrings, unique } from '../../../../renderers/shared/collections.ts'
 import type { FileChange } from '../../bundle/compare.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { collectAvailabilityGroups } from '../../rollout/groups.ts'
@@ -37,7 +37,7 @@ export interface HostInTopologyDiff {
 export function diffTopology(before: LabRendering, after: LabRendering, changes: readonly FileChange[]): TopologyDiff {
   const oldAttachments = networksByHost(before)
   const attachments = networksByHost(after)
-  const changesByHost = groupByKey(changes, ({ host }) => host)
+  const changesByHost = Map.groupBy(changes, ({ host }) => host)
   const hosts = sortedUnion(Object.keys(before.hosts), Object.keys(after.hosts)).map((name): HostInTopologyDiff => {
     const old = getOwn(before.hosts, name)
     const next = getOwn(after.hosts, name)

@@ -1,7 +1,6 @@
 /** Formats file diffs for a terminal or a log. */
 import { posix } from 'node:path'
 import type { FileDiff } from '../../bundle/diff.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import {
   summarizeFileChangeCounts,
   summarizeFileDiff,
@@ -25,7 +24,7 @@ export function formatFileDiffs(diffs: readonly FileDiff[], options: { readonly 
 
 function formatFolded({ hosts, part, summary, paths }: FoldedDiffs, paint: Paint): string {
   const head = `${paint('bold', escapeInvisibleChars(hosts.join(' ')))}  ${summary} (see --json)  ${paint('dim', escapeInvisibleChars(part))}`
-  const lines = [...groupByKey(paths, (path) => posix.dirname(path))].map(([folder, files]) => {
+  const lines = [...Map.groupBy(paths, (path) => posix.dirname(path))].map(([folder, files]) => {
     const names = files.map((path) => posix.basename(path)).join(' ')
     return `  ${paint('dim', escapeInvisibleChars(`${folder}/${files.length === 1 ? names : `: ${names}`}`))}`
   })

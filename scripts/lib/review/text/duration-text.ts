@@ -1,6 +1,6 @@
 /** Puts an estimate into words. The result is safe in Markdown and HTML, because a pull request's author controls it. */
 import { pluralize, joinWithAnd } from '../../../../renderers/shared/words.ts'
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { DurationEstimate, VariableWork } from '../../rollout/typical-times.ts'
 import { isSafeText } from '../headline.ts'
 
@@ -29,7 +29,7 @@ const descriptions: Readonly<Record<VariableWork['kind'], (subjects: readonly st
 
 /** For example "about 4 min, plus the download of 1 image and the migration of wiki". */
 export function formatDurationEstimate({ seconds, plus = [] }: DurationEstimate): string {
-  const byKind = groupByKey(plus, ({ kind }) => kind as string)
+  const byKind = Map.groupBy(plus, ({ kind }) => kind as string)
   const known = Object.entries(descriptions).flatMap(([kind, describe]) => {
     const subjects = byKind.get(kind)?.map(({ subject }) => subject)
     return subjects === undefined ? [] : [describe(unique(subjects))]

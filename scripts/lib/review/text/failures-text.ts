@@ -4,7 +4,7 @@ import type { Problem } from '../../definition/problem.ts'
 import { failureScenarioDisplayName, maxNodesForAllPairs } from '../../analysis/failure-scenario.ts'
 import type { FaultToleranceSuggestions, FailureImpact } from '../../analysis/analyze-failures.ts'
 import { recoversAfterFailover, type GroupCapacity } from '../../analysis/group-capacity.ts'
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { limitList } from '../lists.ts'
 import { formatTextTable, type TextTableRow } from './text-table.ts'
 
@@ -44,7 +44,7 @@ export function formatFailureAnalysis(
 function formatStorageChains(all: readonly FailureImpact[]): readonly string[] {
   const links = all.flatMap(({ dependants = [] }) => dependants)
   const servers = new Map(links.map(({ guest, server }) => [guest, server]))
-  const lines = [...groupByKey(links, ({ storage }) => storage)].map(([storage, same]) => {
+  const lines = [...Map.groupBy(links, ({ storage }) => storage)].map(([storage, same]) => {
     const chain = new Set([same[0]!.server])
     for (const host of chain) chain.add(servers.get(host) ?? host)
     const guests = abbreviate(unique(same.map(({ guest }) => guest)).toSorted()).join(', ')
@@ -76,10 +76,10 @@ function isGuestGroup({ group }: GroupCapacity): boolean {
 function failureRows(all: readonly FailureImpact[]): readonly TextTableRow[] {
   const shapeKey = ({ kind, outcome, isUncertain, groups }: FailureImpact) =>
     JSON.stringify([kind, outcome, isUncertain, groups.filter((group) => !isGuestGroup(group) && group.margin <= 0)])
-  const shapes = groupByKey(all, shapeKey)
+  const shapes = Map.groupBy(all, shapeKey)
   const rowKey = (failure: FailureImpact) =>
     (shapes.get(shapeKey(failure))?.length ?? 0) > maxListed ? shapeKey(failure) : impactKey(failure)
-  return [...groupByKey(all, rowKey).values()].map((failures) => {
+  return [...Map.groupBy(all, rowKey).values()].map((failures) => {
     const [first] = failures as [FailureImpact]
     const guests = first.groups.filter(isGuestGroup).length
     const left = first.groups
@@ -111,7 +111,7 @@ const nodeFailureCosts: Readonly<Record<FailureImpact['outcome'], string>> = {
 function formatNodeFailureCosts(all: readonly FailureImpact[]): readonly string[] {
   const nodeFailures = all.filter(({ kind }) => kind === 'node')
   let text = ''
-  for (const [cost, failures] of groupByKey(nodeFailures, describeCost))
+  for (const [cost, failures] of Map.groupBy(nodeFailures, describeCost))
     text += `If ${joinWithOr(failures.flatMap(({ hosts }) => hosts).toSorted())} fails, ${cost}.\n`
   return text === '' ? [] : [text]
 }
@@ -129,7 +129,7 @@ function describeCost({ outcome, isUncertain, restarts }: FailureImpact): string
  */
 export function groupNotableFailuresByImpact(all: readonly FailureImpact[]) {
   const shown = all.filter(({ kind, outcome }) => kind !== 'two-nodes' || outcome === 'outage')
-  const same = [...groupByKey(shown, impactKey).values()]
+  const same = [...Map.groupBy(shown, impactKey).values()]
   return { same, pairsLeftOut: describeOmittedPairs(all, all.length - shown.length) }
 }
 
@@ -171,7 +171,7 @@ export function formatGroupCapacityAfterFailure(remainder: GroupCapacity): strin
 /** Fixes with the same help text share it. If there are many, only the first is shown. */
 function formatFixes(title: string, fixes: readonly Problem[]): string {
   let text = `${title}:\n`
-  for (const [help, same] of groupByKey(fixes, (fix) => fix.help)) {
+  for (const [help, same] of Map.groupBy(fixes, (fix) => fix.help)) {
     const more = same.length > maxListed ? ` (and ${same.length - 1} similar; see --json)` : ''
     const shown = more === '' ? same : same.slice(0, 1)
     for (const { file, line, message } of shown) text += `  ${file}:${line}  ${message}${more}\n`

@@ -12,7 +12,7 @@ import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { formatSetSecretCommandLine } from '../../secrets/audit.ts'
 import { formatLabOption } from '../../secrets/add-lab-option.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
-import { unique, groupByKey } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { textSection } from '../lists.ts'
 import { displayGuestHunks } from '../guest-diffs.ts'
 import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
@@ -151,7 +151,7 @@ function mergeAcrossHosts(lines: readonly HostLine[]): readonly string[] {
 
 function formatSecrets({ kept, unset }: ImportJsonOutput['secrets'], folder: string): string {
   const lines = kept.length === 0 ? [] : [`encrypted in secrets.yaml: ${kept.join(', ')}`]
-  for (const [why, secrets] of groupByKey(unset, (secret) => secret.why)) {
+  for (const [why, secrets] of Map.groupBy(unset, (secret) => secret.why)) {
     lines.push(
       `not imported, because ${sanitizeForDisplay(why)}. Files that contain these secrets are not managed. To manage them, delete their empty placeholders in as-found/ and run:`,
     )

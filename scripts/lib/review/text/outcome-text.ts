@@ -8,7 +8,7 @@ import type {
 } from '../../engine/outcome.ts'
 import { pluralize, inflect } from '../../../../renderers/shared/words.ts'
 import { describeLeftoverFile } from '../../bundle/leftover-files.ts'
-import { groupByKey, mapValues } from '../../../../renderers/shared/collections.ts'
+import { mapValues } from '../../../../renderers/shared/collections.ts'
 import type { AdoptedExistingFile } from '../../hosts/state/adopted.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 import type { ConfigSnippet } from '../../../../renderers/renderer.ts'
@@ -154,7 +154,7 @@ function formatAdoptedFiles({ adopted = [] }: DeployOutcome): string {
 /** One line for each of the user's files that is still in effect, with its hosts and the command that removes it. */
 export function describeFilesStillInEffect(files: LeftFiles): readonly string[] {
   const activeFiles = files.filter(({ command }) => command !== undefined)
-  return [...groupByKey(activeFiles, ({ path }) => path)].map(([path, pathFiles]) =>
+  return [...Map.groupBy(activeFiles, ({ path }) => path)].map(([path, pathFiles]) =>
     escapeInvisibleChars(describeLeftoverFile(path, pathFiles.map(({ host }) => host).join(', '))),
   )
 }

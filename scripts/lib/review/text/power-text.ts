@@ -3,7 +3,7 @@ import { findSwitchOnText } from '../../../../renderers/shared/power/power-setti
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { PowerCycledGuest, PowerSurvey } from '../../procedures/power/node-program.ts'
 import type { NodePowerResult } from '../../procedures/power/follow-nodes.ts'
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { alignPairs } from '../lists.ts'
 import { formatRoundedSeconds } from './duration-text.ts'
 
@@ -65,7 +65,7 @@ export function formatPowerResults(nodes: readonly NodePowerResult[]): string {
 function listStages({ plans }: PowerSurvey, isListed: (guest: PowerCycledGuest) => boolean) {
   const guests = [...plans.values()].flatMap((plan) => plan.guests.filter(isListed))
   const sorted = guests.toSorted((a, b) => a.stage - b.stage)
-  return [...groupByKey(sorted, ({ stage }) => stage).values()]
+  return [...Map.groupBy(sorted, ({ stage }) => stage).values()]
 }
 
 function listNames(guests: readonly PowerCycledGuest[]): string {

@@ -3,7 +3,7 @@ import type { LabEdit, LabEffect } from '../../../../renderers/renderer.ts'
 import { findLeftoverCommand } from '../../analysis/leftover-effects.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { estimateRunDuration } from '../../hosts/operations/durations.ts'
-import { groupByKey, sumBy } from '../../../../renderers/shared/collections.ts'
+import { sumBy } from '../../../../renderers/shared/collections.ts'
 import type { GuestToCreate, RolloutPlan, Rollout } from '../../rollout/rollout.ts'
 import { formatHostList, type LineCountLookup } from '../rollout-rows.ts'
 import { describeLabChangeEffect, formatLabChangeHeadline, limitEffects, mergeSimilarEffects } from '../headline.ts'
@@ -98,7 +98,7 @@ export function formatRolloutNotes(rollout: Rollout, paint: Paint = noPaint): st
 
 /** One line per set of packages, with the hosts that newly need it. */
 function formatPackages({ packages = [] }: Rollout): string {
-  const sets = groupByKey(packages, (entry) => entry.packages.map(sanitizeForDisplay).join(', '))
+  const sets = Map.groupBy(packages, (entry) => entry.packages.map(sanitizeForDisplay).join(', '))
   let text = ''
   for (const [names, hosts] of sets)
     text += `packages to install, if missing: ${names} on ${formatHostList(hosts.map(({ host }) => host))}\n`
@@ -170,7 +170,7 @@ function formatEffect(effect: LabEffect, columns: number, paint: Paint): string 
 
 /** Services that are interrupted equally long share a line. The steps below name their hosts. */
 function mergeInterruptions(effects: readonly LabEffect[]): readonly LabEffect[] {
-  const groups = groupByKey(effects, (effect) =>
+  const groups = Map.groupBy(effects, (effect) =>
     effect.kind === 'service-interrupted' ? String(effect.seconds) : JSON.stringify(effect),
   )
   return [...groups.values()].map((group) => {

@@ -1,7 +1,7 @@
 /** Explains for a terminal why a rollout is safe and has this order, what it risks, or why it is refused. */
 import { formatStepNumberRanges, formatStepNumbersAsProse } from '../step-numbers.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { GroupFailureMargin, Step, SshAccessChange, PlanRefusal } from '../../rollout/rollout.ts'
 import { formatHostList, isClusterQuorum } from '../rollout-rows.ts'
 import { listIrreversibleChanges } from '../../rollout/steps/rollback.ts'
@@ -57,7 +57,7 @@ function listOrderReasons(steps: readonly Step[]): readonly string[] {
   const jumpHosts = all.flatMap(
     (reason) => /^(.*) are changed last, because quorate/.exec(reason)?.[1]?.split(', ') ?? [],
   )
-  const groups = groupByKey(
+  const groups = Map.groupBy(
     all.filter((reason) => !jumpHosts.some((host) => reason.startsWith(`${host} is changed last, because quorate`))),
     (reason) =>
       names.has(findSubject(reason)) ? reason.replace(findSubject(reason), '').replace(/ reboot \d+/, '') : reason,
@@ -96,7 +96,7 @@ const guestPattern = / of guest (\d+)(?=,|$)/
 
 function describeIrreversibleSteps(steps: readonly Step[]): readonly string[] {
   const all = steps.flatMap((step) => listIrreversibleChanges([step]).map((what) => ({ id: step.id, what })))
-  const lines = [...groupByKey(all, ({ what }) => what.replace(guestPattern, '')).values()].map((entries) => {
+  const lines = [...Map.groupBy(all, ({ what }) => what.replace(guestPattern, '')).values()].map((entries) => {
     const { what } = entries[0]!
     const vmids = unique(entries.map((entry) => Number(guestPattern.exec(entry.what)?.[1]))).toSorted((a, b) => a - b)
     const text = vmids.length === 1 ? what : what.replace(guestPattern, ` of guests ${formatStepNumberRanges(vmids)}`)
@@ -119,7 +119,7 @@ function describeRolloutSshAccessChanges(steps: readonly Step[]): readonly strin
     unchanged.size > maxUnchangedHosts && unchanged.has(access.host)
       ? `${unchanged.size} hosts, at their current addresses`
       : describeAccess(access)
-  const lines = [...groupByKey(all, describe)].map(([text, same]) => `  ${nameSteps(same)}: ${text}`)
+  const lines = [...Map.groupBy(all, describe)].map(([text, same]) => `  ${nameSteps(same)}: ${text}`)
   const headline = "these steps affect quorate's SSH access, so each is confirmed over a new connection:"
   return [headline, ...limitList(lines, maxLines, (more) => `  … and ${more} more (see --json)`)]
 }
@@ -136,7 +136,7 @@ function describeAccess({ host, keeps, opens, closes, carriers }: SshAccessChang
 
 /** A reason that applies to several hosts is shown once. Ends with a newline. */
 export function formatRolloutRefusals(refusals: readonly PlanRefusal[], paint: Paint = noPaint): string {
-  const groups = groupByKey(refusals, ({ service, part, group }) => JSON.stringify([service, part, group]))
+  const groups = Map.groupBy(refusals, ({ service, part, group }) => JSON.stringify([service, part, group]))
   const blocks = [...groups.values()].map((group) => formatRefusalGroup(group, paint))
   const combinedHint = acceptAllOutagesHint(refusals)
   if (combinedHint !== null) blocks.push(`${sanitizeForDisplay(combinedHint)}\n`)

@@ -16,7 +16,7 @@ import { formatStepNumberRanges } from '../step-numbers.ts'
 import type { GroupFailureMargin, Rollout, Step } from '../../rollout/rollout.ts'
 import { visibleWidth, wrapLine } from '../../wrap-lines.ts'
 import { pluralize, inflect } from '../../../../renderers/shared/words.ts'
-import { unique, groupByKey, sumBy } from '../../../../renderers/shared/collections.ts'
+import { unique, sumBy } from '../../../../renderers/shared/collections.ts'
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { limitList } from '../lists.ts'
 import { addRebootToStepSeconds } from '../../rollout/duration.ts'
@@ -107,7 +107,7 @@ function describeHosts(row: RolloutTableRow): readonly string[] {
 }
 
 function splitIntoWaves(row: RolloutTableRow): readonly (readonly Step[])[] {
-  const waves = groupByKey(row.folded ?? [row], ({ wave }) => wave)
+  const waves = Map.groupBy(row.folded ?? [row], ({ wave }) => wave)
   return [...waves.values()].map((rows) => rows.flatMap(({ steps }) => steps))
 }
 
@@ -120,7 +120,7 @@ interface QuorumColumn {
 }
 
 function listQuorums(margins: readonly GroupFailureMargin[]): readonly QuorumColumn[] {
-  const quorums = [...groupByKey(margins.filter(isClusterQuorum), ({ group }) => group)].map(([id, all]) => {
+  const quorums = [...Map.groupBy(margins.filter(isClusterQuorum), ({ group }) => group)].map(([id, all]) => {
     const minimums = unique(all.map(({ needs }) => needs))
     const total = all.reduce((highest, { before }) => Math.max(highest, before), 0)
     return { id, total, needs: unique([Math.min(...minimums), Math.max(...minimums)]) }

@@ -3,7 +3,6 @@ import { findHostBundle, type PlannerModel } from '../planner-model.ts'
 import type { AccessChangesByStep } from '../safety/ssh-access.ts'
 import { exclusiveMode, type LockLookup } from '../safety/claims.ts'
 import type { DraftStep } from '../steps/draft.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { firstHost, writtenHosts } from '../rollout.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import type { BatchMembership } from './batches.ts'
@@ -17,7 +16,7 @@ export function canaryOrderingLocks(model: PlannerModel, accessChanges: AccessCh
   const accessSteps = [...accessChanges.keys()]
   const locks = new Map(accessSteps.map((draft) => [draft, new Map<string, string>()]))
   for (const lockName of [({ part }: DraftStep) => `canary of ${part}`, canaryLockName.bind(null, model)])
-    for (const [name, drafts] of groupByKey(accessSteps, lockName))
+    for (const [name, drafts] of Map.groupBy(accessSteps, lockName))
       for (const [index, draft] of drafts.entries())
         locks.get(draft)?.set(name, index === 0 ? exclusiveMode : 'after the canary')
   return (draft) => locks.get(draft) ?? new Map()
@@ -45,7 +44,7 @@ export function explainCanarySteps(
   for (const { canary } of batchByStep.values())
     explain(canary, 'once it is confirmed there, guests that get the same change follow in batches')
   // As in canaryOrderingLocks, the key order decides which step is the canary.
-  const byLock = groupByKey(accessChanges.keys(), (draft) => canaryLockName(model, draft))
+  const byLock = Map.groupBy(accessChanges.keys(), (draft) => canaryLockName(model, draft))
   for (const [canary, ...waiting] of byLock.values()) {
     if (waiting.length === 0) continue
     const others = waiting.flatMap(writtenHosts)

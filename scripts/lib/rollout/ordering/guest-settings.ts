@@ -1,5 +1,4 @@
 /** A guest gets its disks and other settings before its packages and files, which may need them. */
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { listChangedLines } from '../../../../renderers/shared/guests/changes.ts'
 import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { bindMountKind } from '../../../../renderers/shared/guests/devices.ts'
@@ -73,7 +72,7 @@ export function orderGuestSettings({ before, after }: PlannerModel, drafts: read
   const changes = findGuestSettingsChanges(before.rendering.hosts, after.rendering, drafts)
   const writes =
     changes.length === 0 ? [] : drafts.flatMap((draft) => draft.writes.map((write) => ({ ...write, draft })))
-  const writesByHost = groupByKey(writes, ({ host }) => host)
+  const writesByHost = Map.groupBy(writes, ({ host }) => host)
   const changesStorage = writes.some((write) => write.changes.some(({ path }) => path === '/etc/pve/storage.cfg'))
   const edges: (StepEdge & { readonly isForDisk?: boolean })[] = []
   const locks: { readonly draft: DraftStep; readonly lock: readonly [string, string] }[] = []
@@ -96,7 +95,7 @@ export function orderGuestSettings({ before, after }: PlannerModel, drafts: read
     }
   }
 
-  const locksByStep = groupByKey(locks, ({ draft }) => draft)
+  const locksByStep = Map.groupBy(locks, ({ draft }) => draft)
   return {
     waitsFor: toStepDependency(edges),
     waitsForDisk: toStepDependency(edges.filter(({ isForDisk }) => isForDisk)),

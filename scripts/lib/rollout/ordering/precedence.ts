@@ -4,7 +4,7 @@ import { canonicalJson } from '../../bundle/canonical.ts'
 import { listRepairCandidates } from '../safety/down-members.ts'
 import { stepRiskRank } from '../safety/step-risk.ts'
 import type { DraftStep } from '../steps/draft.ts'
-import { groupByKey, compareStrings } from '../../../../renderers/shared/collections.ts'
+import { compareStrings } from '../../../../renderers/shared/collections.ts'
 import { findFailoverGroupMasters, membersOfGroups, type PlannerModel } from '../planner-model.ts'
 import { createNewGuestPrerequisiteLookup, listFulfilledIds } from '../steps/new-guests.ts'
 import { orderGuestSettings } from './guest-settings.ts'
@@ -75,7 +75,7 @@ export function buildStepOrderingRules(
   const findPrerequisites = createNewGuestPrerequisiteLookup(model)
   const prerequisitesByStep = new Map(drafts.map((draft) => [draft, findPrerequisites(draft)]))
   const prerequisites = (draft: DraftStep) => prerequisitesByStep.get(draft) ?? new Set<Id>()
-  const byPart = groupByKey(drafts, (draft) =>
+  const byPart = Map.groupBy(drafts, (draft) =>
     canonicalJson([draft.service, draft.part, draft.kind === 'removed', prerequisites(draft).size > 0]),
   )
   const batches = [...byPart.values()].map((steps) => createBatch(model, steps))

@@ -1,5 +1,4 @@
 /** Turns pairs of steps that must keep their order into a test for the ordering rules. */
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import type { DraftStep } from '../steps/draft.ts'
 
 export interface StepEdge {
@@ -12,6 +11,6 @@ export type StepDependency = (steps: readonly DraftStep[], others: readonly Draf
 
 export function toStepDependency(edges: readonly StepEdge[]): StepDependency {
   if (edges.length === 0) return () => false
-  const byEarlier = groupByKey(edges, ({ earlier }) => earlier)
+  const byEarlier = Map.groupBy(edges, ({ earlier }) => earlier)
   return (steps, others) => others.some((other) => byEarlier.get(other)?.some(({ later }) => steps.includes(later)))
 }

@@ -4,7 +4,7 @@
  */
 import { exclusiveMode, joinNewGroupLockMode, type StepLocks } from '../safety/claims.ts'
 import { findConnectedComponents } from '../connected-components.ts'
-import { groupByKey, unique, compareStrings } from '../../../../renderers/shared/collections.ts'
+import { unique, compareStrings } from '../../../../renderers/shared/collections.ts'
 import { writtenHosts, type Rollout, type Step } from '../rollout.ts'
 import type { Id, PerHost } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
@@ -25,13 +25,13 @@ export function splitIntoSequences(waves: Rollout['waves'], claims: readonly Ste
     ...stepsSharingKey(steps, probedGroups),
     ...stepsSharingKey(steps, writtenHosts),
   ])
-  const pieces = waves.flatMap((wave) => [...groupByKey(wave, first).values()])
-  return [...groupByKey(pieces, ([step]) => first(step!)).values()]
+  const pieces = waves.flatMap((wave) => [...Map.groupBy(wave, first).values()])
+  return [...Map.groupBy(pieces, ([step]) => first(step!)).values()]
 }
 
 function stepsSharingKey(steps: readonly Step[], listKeys: (step: Step) => readonly string[]): readonly Step[][] {
   const all = steps.flatMap((step) => listKeys(step).map((key) => ({ step, key })))
-  return [...groupByKey(all, ({ key }) => key).values()].map((entries) => entries.map(({ step }) => step))
+  return [...Map.groupBy(all, ({ key }) => key).values()].map((entries) => entries.map(({ step }) => step))
 }
 
 function probedGroups({ gate, whole }: Step): readonly Id[] {
@@ -44,7 +44,7 @@ function probedGroups({ gate, whole }: Step): readonly Id[] {
  */
 function conflictingSteps(steps: readonly Step[], claims: readonly StepLocks[]): readonly (readonly Step[])[] {
   const all = steps.flatMap((step, index) => [...(claims[index] ?? [])].map(([key, mode]) => ({ step, key, mode })))
-  const byKey = [...groupByKey(all, ({ key }) => key).values()]
+  const byKey = [...Map.groupBy(all, ({ key }) => key).values()]
   const isConflict = (entries: Readonly<typeof all>) =>
     new Set(entries.map(({ mode }) => mode)).size > 1 ||
     entries[0]?.mode === exclusiveMode ||
@@ -70,6 +70,6 @@ export function partitionHostsForSeparateDeploys(
   const stepHosts = (step: Step) => [...step.affects, ...writtenHosts(step), ...probedGroups(step).flatMap(groupHosts)]
   const sequenceHosts = sequences.map((sequence) => sequence.flat().flatMap(stepHosts))
   const hosts = unique(bundles.map(({ host }) => host)).toSorted()
-  const byCell = groupByKey(hosts, computeIndependentHostCells(model, [...routeHosts, ...sequenceHosts]).findCell)
+  const byCell = Map.groupBy(hosts, computeIndependentHostCells(model, [...routeHosts, ...sequenceHosts]).findCell)
   return Object.fromEntries([...byCell].toSorted(([a], [b]) => compareStrings(a, b)))
 }

@@ -1,6 +1,5 @@
 /** keepalived holds no virtual IP while a tracked unit is down, so a new unit starts before keepalived tracks it. */
 import type { HostAction, Id } from '../../../../renderers/renderer.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { systemdUnitDependencyId } from '../../../../renderers/shared/model/group.ts'
 import { findHostBundle, membersOfGroups, type PlannerModel } from '../planner-model.ts'
 import type { DraftStep } from '../steps/draft.ts'
@@ -8,12 +7,12 @@ import { toStepDependency, type StepDependency, type StepEdge } from './step-edg
 
 /** Returns a test of whether any of `steps` needs a unit that one of `others` starts for the first time. */
 export function createTrackedUnitDependency(model: PlannerModel, drafts: readonly DraftStep[]): StepDependency {
-  const members = groupByKey(membersOfGroups(model.after.groups), ({ id }) => id)
+  const members = Map.groupBy(membersOfGroups(model.after.groups), ({ id }) => id)
   const needs = drafts.flatMap((draft) => {
     const own = draft.ownMembers.flatMap((id) => members.get(id) ?? [])
     return own.flatMap((member) => member.needs.flat()).map((id) => ({ id, draft }))
   })
-  const needsById = groupByKey(needs, ({ id }) => id)
+  const needsById = Map.groupBy(needs, ({ id }) => id)
 
   const edges: StepEdge[] = []
   for (const earlier of drafts)

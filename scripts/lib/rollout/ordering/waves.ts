@@ -8,7 +8,6 @@ import {
   type LockLookup,
 } from '../safety/claims.ts'
 import type { DraftStep } from '../steps/draft.ts'
-import { groupByKey } from '../../../../renderers/shared/collections.ts'
 import { isNewAvailabilityGroup, hasDeployedFiles, findHostBundle, type PlannerModel } from '../planner-model.ts'
 import { isLowRiskStep } from '../safety/step-risk.ts'
 import type { PlannerOptions } from '../planner-options.ts'
@@ -109,7 +108,7 @@ function relaxLocksForBatch(claims: StepLocks, { layer }: DraftStep, batch: Batc
 function newQuorumOrderingLocks(model: PlannerModel, ordered: readonly DraftStep[]): LockLookup {
   const groups = [...model.after.groups.values()].filter(({ id }) => isNewAvailabilityGroup(model, id))
   const memberships = groups.flatMap((group) => group.members.map(({ id }) => ({ id, group })))
-  const byMember = groupByKey(memberships, ({ id }) => id)
+  const byMember = Map.groupBy(memberships, ({ id }) => id)
   const stepGroups = ({ ownMembers }: DraftStep) =>
     ownMembers.flatMap((id) => (byMember.get(id) ?? []).map(({ group }) => group))
   const first = new Map<Group, DraftStep>()
@@ -135,7 +134,7 @@ function relatedGuestOrderingLocks(model: PlannerModel): LockLookup {
     if (needed.has(guest)) locks.push({ guest, key: `after ${guest}`, mode: 'needed' })
     for (const other of after) locks.push({ guest, key: `after ${other}`, mode: 'dependant' })
   }
-  const locksByGuest = groupByKey(locks, ({ guest }) => guest)
+  const locksByGuest = Map.groupBy(locks, ({ guest }) => guest)
   return (draft) => {
     const writes = draft.writes.filter(({ acts }) => acts.length > 0 || !isLowRiskStep(draft))
     const held = writes.flatMap(({ host }) => locksByGuest.get(host) ?? [])

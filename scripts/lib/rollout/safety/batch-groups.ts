@@ -1,7 +1,7 @@
 /** Decides whether steps on different guests may put members of one group at risk together. */
 import type { Group, Id } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import type { PlannerModel } from '../planner-model.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import { groupsAffectedByStep } from './claims.ts'
@@ -81,7 +81,7 @@ function listHostFailures(
 ): readonly HostFailure[] {
   const guests = Object.values(rendering.hosts).filter(({ kind }) => kind === 'guest')
   const nodes = new Map(rendering.guestOrder?.map(({ name, node }) => [name, node]))
-  const guestsByNode = groupByKey(guests, ({ host, way }) => nodes.get(host) ?? way.via[0] ?? '')
+  const guestsByNode = Map.groupBy(guests, ({ host, way }) => nodes.get(host) ?? way.via[0] ?? '')
   const hosts = unique([...losses.keys(), ...guestsByNode.keys()])
   return hosts
     .filter((host) => host !== '' && !lost.includes(host))

@@ -1,6 +1,6 @@
 /** The single dependency model, which works out what else is down while some members or networks are interrupted. */
 import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
-import { groupByKey, unique } from '../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 
 /**
  * Selects what counts as down. "lost" counts only what is certainly down. "degraded" also counts whatever has lost one
@@ -20,9 +20,9 @@ export type OutageModel = (start: Iterable<Id>, mode?: OutageMode) => ReadonlySe
  * - Conditional dependencies (`needsWhile`) are evaluated last, once it is known which members are up.
  */
 export function createOutagePropagationModel(members: readonly GroupMember[]): OutageModel {
-  const definitions = groupByKey(members, (member) => member.id)
+  const definitions = Map.groupBy(members, (member) => member.id)
   const uses = members.flatMap((member) => unique(member.needs.flat()).map((id) => ({ id, member })))
-  const dependents = groupByKey(uses, (use) => use.id)
+  const dependents = Map.groupBy(uses, (use) => use.id)
   const conditional = members.filter(({ needsWhile }) => needsWhile !== undefined)
   return (start, mode = 'lost') => {
     const down = new Set<Id>()

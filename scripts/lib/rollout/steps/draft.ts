@@ -9,7 +9,7 @@ import type {
   PerHost,
   RolloutTransition,
 } from '../../../../renderers/renderer.ts'
-import { groupByKey, unique, sumBy, mapValues } from '../../../../renderers/shared/collections.ts'
+import { unique, sumBy, mapValues } from '../../../../renderers/shared/collections.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import type { FileChange } from '../../bundle/compare.ts'
 import type { PartManifest } from '../../bundle/rendering.ts'
@@ -86,13 +86,13 @@ export function draftRolloutStepsForService(
   transition: PlannedTransition,
   options: PlannerOptions,
 ): readonly DraftStep[] {
-  const parts = groupByKey(changes, (change) => {
+  const parts = Map.groupBy(changes, (change) => {
     const reach = requireServicePartManifest(model, change.host, change.part).reach
     const hosts = reach === 'cluster' ? '' : (findLockstepMove(transition, change)?.inCharge ?? change.host)
     return canonicalJson([change.service, change.part, hosts])
   })
   const carriers = new Set(unique(changes.map(({ part }) => part)).filter((part) => carriesQuorum(model, part)))
-  const undoneByPart = groupByKey(options.undoneSteps ?? [], ({ part }) => part)
+  const undoneByPart = Map.groupBy(options.undoneSteps ?? [], ({ part }) => part)
   const context = { model, options, transition, carriers, undoneByPart }
   return [...parts.values()].map((partChanges) => buildDraft(context, partChanges))
 }

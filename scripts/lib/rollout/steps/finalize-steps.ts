@@ -3,14 +3,7 @@
  * afterwards.
  */
 import type { Id, Renderer } from '../../../../renderers/renderer.ts'
-import {
-  groupByKey,
-  sumBy,
-  unique,
-  omitUndefined,
-  unlessEmpty,
-  filterValues,
-} from '../../../../renderers/shared/collections.ts'
+import { sumBy, unique, omitUndefined, unlessEmpty, filterValues } from '../../../../renderers/shared/collections.ts'
 import { findBatchPeers } from '../ordering/batches.ts'
 import { explainCanarySteps } from '../ordering/canary.ts'
 import { stepAffectedHosts, groupsAffectedByStep } from '../safety/claims.ts'
@@ -171,7 +164,7 @@ function interruptionScope(
 
 /** Steps on the same host start together, because they are merged (see merge-steps.ts). */
 function sortByStartOrder(wave: readonly DraftStep[]): readonly DraftStep[] {
-  return [...groupByKey(wave, ({ writes }) => writes[0]?.host).values()].flat()
+  return [...Map.groupBy(wave, ({ writes }) => writes[0]?.host).values()].flat()
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Splits a part's changes by host and works out the effects on each. */
 import type { HostEffect, PerHost } from '../../../../renderers/renderer.ts'
-import { compareStrings, groupByKey } from '../../../../renderers/shared/collections.ts'
+import { compareStrings } from '../../../../renderers/shared/collections.ts'
 import { findFileInHostBundle, type FileChange } from '../../bundle/compare.ts'
 import type { FileManifest, PartManifest } from '../../bundle/rendering.ts'
 import { findServicePartOnHost, type PlannerModel } from '../planner-model.ts'
@@ -30,7 +30,7 @@ export function splitFileChangesByHost(
   last: readonly string[],
   overrides: EffectOverrides,
 ): readonly PartChange[] {
-  const hosts = [...groupByKey(changes, (change) => change.host)].toSorted(
+  const hosts = [...Map.groupBy(changes, (change) => change.host)].toSorted(
     ([a], [b]) => Number(last.includes(a)) - Number(last.includes(b)) || compareStrings(a, b),
   )
   return hosts.map(([, hostChanges]) => buildHostChange(model, hostChanges, overrides))

@@ -3,14 +3,7 @@
  * derived. Storing merged steps would duplicate that information and change the format of older plans.
  */
 import type { Id, HostAction } from '../../../../renderers/renderer.ts'
-import {
-  compareStrings,
-  groupByKey,
-  unique,
-  sumBy,
-  unlessEmpty,
-  omitUndefined,
-} from '../../../../renderers/shared/collections.ts'
+import { compareStrings, unique, sumBy, unlessEmpty, omitUndefined } from '../../../../renderers/shared/collections.ts'
 import type { GroupFailureMargin, Rollout, Step } from '../rollout.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { mergeRollbackScopes } from './rollback.ts'
@@ -27,7 +20,7 @@ export interface MergedStep extends Omit<Step, 'service' | 'part'> {
 
 /** Merges the steps of a wave that write to the same single host. All other steps stay separate. */
 export function mergeSameHostStepsInWave(wave: readonly Step[]): readonly MergedStep[] {
-  const byHost = groupByKey(wave, ({ id, writes }) => (writes.length === 1 ? writes[0]?.host : id))
+  const byHost = Map.groupBy(wave, ({ id, writes }) => (writes.length === 1 ? writes[0]?.host : id))
   return [...byHost.values()].map(mergeSteps)
 }
 
@@ -85,7 +78,7 @@ function mergeSteps(steps: readonly Step[]): MergedStep {
 
 function smallestMargins(margins: readonly GroupFailureMargin[]): readonly GroupFailureMargin[] {
   const sorted = margins.toSorted((a, b) => compareStrings(a.group, b.group) || a.margin - b.margin)
-  return [...groupByKey(sorted, ({ group }) => group).values()].map(([smallest]) => smallest as GroupFailureMargin)
+  return [...Map.groupBy(sorted, ({ group }) => group).values()].map(([smallest]) => smallest as GroupFailureMargin)
 }
 
 /** The order of actions on the same unit. */

@@ -1,5 +1,5 @@
 /** Turns dropped flows into blockers, warnings and firewall rules to paste. Pure. */
-import { groupByKey, unique } from '../../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../../renderers/shared/collections.ts'
 import { formatSortedShortList, type TrafficFindings } from '../traffic-check.ts'
 import { mergePortRanges, parseIpOrSubnet } from '../ranges.ts'
 import type { ConfigSnippet } from '../../../../../renderers/renderer.ts'
@@ -45,7 +45,7 @@ const verbs = { complete: 'drops', partial: 'drops part of', unknown: 'may drop'
 /** Returns one sentence per flow and cause. */
 function describeDrops(drops: readonly Drop[]): readonly string[] {
   const key = ({ flow, direction, extent, rule }: Drop) => [flow.title, direction, extent, rule.origin].join('\n')
-  return [...groupByKey(drops, key).values()].map((group) => {
+  return [...Map.groupBy(drops, key).values()].map((group) => {
     const { flow, extent, rule } = group[0]!
     const clients = formatSortedShortList(
       group.map(({ client, source }) => (extent === 'partial' && client.kind === 'host' ? source.text : client.name)),
@@ -57,7 +57,7 @@ function describeDrops(drops: readonly Drop[]): readonly string[] {
 }
 
 function formatTraffic(drops: readonly Drop[]): string {
-  return [...groupByKey(drops, ({ protocol }) => protocol)]
+  return [...Map.groupBy(drops, ({ protocol }) => protocol)]
     .map(([protocol, group]) => `${protocol.toUpperCase()} ${formatPorts(group, '-').join(', ')}`.trim())
     .join(' and ')
 }
@@ -78,14 +78,14 @@ const rangesPerRule = 7
 function suggestFirewallRules(drops: readonly Drop[], nodes: readonly string[]): readonly ConfigSnippet[] {
   const fixable = drops.filter(({ rule, extent }) => rule.overriddenIn !== null || extent === 'unknown')
   const placed: (Drop & { readonly path: string })[] = []
-  for (const group of groupByKey(fixable, ({ flow, direction }) => `${direction} ${flow.title}`).values()) {
+  for (const group of Map.groupBy(fixable, ({ flow, direction }) => `${direction} ${flow.title}`).values()) {
     const isOnAllNodes = nodes.every((node) => group.some(({ filteringHost }) => filteringHost.host === node))
     for (const drop of group) {
       const isShared = isOnAllNodes && drop.rule.overriddenIn === clusterFirewallPath
       placed.push({ ...drop, path: isShared ? clusterFirewallPath : drop.filteringHost.file })
     }
   }
-  return [...groupByKey(placed, ({ path }) => path)].map(([path, group]) => ({
+  return [...Map.groupBy(placed, ({ path }) => path)].map(([path, group]) => ({
     file: `${group[0]?.filteringHost.node}:${path}`,
     position: 'at the top of the section [RULES]',
     lines: ruleLines(group),
@@ -97,7 +97,7 @@ function ruleLines(drops: readonly Drop[]): readonly string[] {
   const key = (drop: Drop) =>
     [drop.flow.title, drop.direction, drop.protocol, peerAddress(drop)?.includes(':')].join(' ')
   const lines: string[] = []
-  for (const group of groupByKey(drops, key).values()) {
+  for (const group of Map.groupBy(drops, key).values()) {
     const { flow, direction, protocol, ports } = group[0]!
     const peers = unique(group.flatMap((drop) => peerAddress(drop) ?? [])).toSorted()
     const peerOption = peers.length === 0 ? '' : ` ${direction === 'in' ? '-source' : '-dest'} ${peers.join(',')}`

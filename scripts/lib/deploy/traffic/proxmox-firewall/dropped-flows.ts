@@ -9,7 +9,7 @@ import {
   type IpAddressRange,
   type PortRange,
 } from '../ranges.ts'
-import { unique, groupByKey } from '../../../../../renderers/shared/collections.ts'
+import { unique } from '../../../../../renderers/shared/collections.ts'
 import { ipProtocolNumbers, type FirewallDirection, type PveFirewallRule } from './ruleset.ts'
 import type { FilteredHost } from './filtered-hosts.ts'
 import { addressSetContainsIp } from './address-set.ts'
@@ -77,7 +77,7 @@ const accepted: FirewallVerdict = { kind: 'accepted' }
 
 export function findDroppedFlows(traffic: LabTraffic, hosts: readonly FilteredHost[]): Drop[] {
   const byIp = new Map(traffic.addresses.map((address) => [ipKey(address.ip), address]))
-  const index = { networks: traffic.networks, byIp, byHost: groupByKey(traffic.addresses, ({ host }) => host) }
+  const index = { networks: traffic.networks, byIp, byHost: Map.groupBy(traffic.addresses, ({ host }) => host) }
   const filtered = new Map(hosts.map((host) => [host.host, host]))
   const filteredOut = new Map([...filtered].filter(([, { ruleset }]) => ruleset.out.some(({ accepts }) => !accepts)))
   return traffic.flows.flatMap((flow) => {
@@ -102,7 +102,7 @@ function listClients({ byIp }: AddressIndex, { from }: ServiceNetworkFlow): read
   const all = unique(from).map(toSource)
   // Skip virtual IPs, which flows list only because the kernel may choose one as the source address.
   const fixed = all.filter(({ address }) => address?.host !== null)
-  const byName = groupByKey(fixed.length > 0 ? fixed : all, ({ text, address }) => address?.host ?? text)
+  const byName = Map.groupBy(fixed.length > 0 ? fixed : all, ({ text, address }) => address?.host ?? text)
   return [...byName].map(([name, sources]) => {
     return { kind: typeof sources[0]?.address?.host === 'string' ? 'host' : 'subnet', name, sources }
   })

@@ -6,7 +6,6 @@ import { HostRefusedCallError } from '../../../hosts/call-errors.ts'
 import type { Session } from '../../../hosts/session.ts'
 import type { StepResult, CoManagedFileWrite, FailedStepResult } from '../step-result.ts'
 import type { StepContext } from '../context.ts'
-import { groupByKey } from '../../../../../renderers/shared/collections.ts'
 
 /** Slightly longer than any process can hold the lock on such a file (pve-cluster 9.1.6, memdb.c). */
 const retryTimeoutMs = 130_000
@@ -52,7 +51,7 @@ export async function detectOverwrittenConfigEntries(
   session: Session,
   files: readonly CoManagedFileWrite[],
 ): Promise<string | null> {
-  const changed = await mapConcurrently([...groupByKey(files, ({ host }) => host)], async ([host, hostFiles]) => {
+  const changed = await mapConcurrently([...Map.groupBy(files, ({ host }) => host)], async ([host, hostFiles]) => {
     const paths = hostFiles.map(({ path }) => path)
     const { texts } = await inspectFilesOnHost(host, session, [], paths)
     return hostFiles.filter(({ path, ownership: format, names, entryVersions, text }) => {

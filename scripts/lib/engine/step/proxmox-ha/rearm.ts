@@ -6,7 +6,6 @@ import type { StepContext } from '../context.ts'
 import { completeHaRearm, requestHaArm } from '../../../hosts/client/proxmox-ha.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
 import { pollUntil } from '../../../hosts/poll-until.ts'
-import { groupByKey } from '../../../../../renderers/shared/collections.ts'
 
 /** The HA master reads its commands every 10 s (PVE/HA/CRM.pm). */
 const rearmTimeoutSeconds = 60
@@ -83,7 +82,7 @@ export function haStillDisarmedError(reason: string, hosts: readonly string[], s
  */
 export async function rearmHaAfterKilledRun(context: StepContext, facts: readonly HostFacts[]): Promise<boolean> {
   const scheduled = facts.flatMap(({ host, rearm }) => (rearm === undefined ? [] : [{ host, ...rearm }]))
-  for (const [step, stepEntries] of groupByKey(scheduled, (entry) => entry.step)) {
+  for (const [step, stepEntries] of Map.groupBy(scheduled, (entry) => entry.step)) {
     const hosts = stepEntries.map(({ host }) => host)
     const reason = await rearmHa(context, step, hosts)
     if (reason !== null) {
