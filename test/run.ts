@@ -11,7 +11,7 @@
  */
 import { openSync, readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { parse } from 'uvu/parse'
 import { formatCounts, oneFailure, sumCounts, type FileResult, type RunResults } from './runner/counts.ts'
 import { summarizeDurations } from './runner/summary.ts'

@@ -2,7 +2,7 @@
  * Every entry that quorate writes keeps the settings that the lab does not mention: keys, options in a property string,
  * and list items.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { pveUserRecords } from '../../renderers/shared/formats/pve-user-records.ts'

@@ -1,6 +1,6 @@
 /** Tries faults for run.ts, which passes a folder for the switches and the indexes of the faults. A fault may hang or crash this process. */
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createFaultSwitches } from './fault-switches.ts'
 import { createTestLoader } from './load-tests.ts'
 import { allowOnlyLoopback } from './loopback-only.ts'

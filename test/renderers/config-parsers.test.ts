@@ -1,5 +1,5 @@
 /** Files on running hosts may contain anything, so the parsers must accept any input and lose none of it. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseBracedConfig, type BracedConfigStatement } from '../../renderers/shared/formats/parse-braced-config.ts'

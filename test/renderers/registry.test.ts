@@ -1,6 +1,6 @@
 /** The renderer registry, the guarantees of its schemas, and the properties common to all renderers. */
 import { Ajv2020 } from 'ajv/dist/2020.js'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { canonicalJson } from '../../scripts/lib/bundle/canonical.ts'

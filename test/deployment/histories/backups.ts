@@ -1,7 +1,7 @@
 /** The commands of a history that make and prune backups, and bring a guest back from its final one. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import * as assert from 'uvu/assert'
 import { diskGiB, firstDiskKey, listBackupJobs, readClusterState } from './cluster-state.ts'
 import { command, deployPending, editGuest, type HistoryCommand } from './commands.ts'

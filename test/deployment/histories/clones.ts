@@ -1,5 +1,5 @@
 /** The commands of a history that deploy from another clone, whose commit has "destroy" and is not the lab's newest. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import * as assert from 'uvu/assert'
 import { asFailure } from '../../../scripts/lib/failure.ts'
 import { readClusterState } from './cluster-state.ts'

@@ -1,7 +1,7 @@
 /** What can happen in a history. Edits of the lab add up until the next deployment commits them. */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { firstDiskKey, readClusterState, secondDiskKey } from './cluster-state.ts'
 import { commitLab, deployAndCheck, settleAndCheck, type HistoryModel, type HistorySystem } from './history.ts'
 import {

@@ -1,7 +1,7 @@
 /** The commands of a history that destroy guests, take them back, and reuse their VMIDs. */
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import * as assert from 'uvu/assert'
 import { nameKey, readClusterState } from './cluster-state.ts'
 import { command, deployPending, editLab, type HistoryCommand } from './commands.ts'

@@ -1,5 +1,5 @@
 /** Written histories of a lab on simulated hosts. After every run, invariants.ts and recovery.ts must hold. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { ClusterState } from './cluster-state.ts'

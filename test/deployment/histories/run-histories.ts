@@ -1,5 +1,5 @@
 /** Runs histories on fresh copies of the hosts, and counts what happened in them. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { useAndClose } from '../../tools/closing.ts'
 import { backupArbitraries, runJobsAndCheck } from './backups.ts'
 import { cloneArbitraries } from './clones.ts'

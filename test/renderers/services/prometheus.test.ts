@@ -1,7 +1,7 @@
 /** Tests what is monitored, where alerts are sent, and that lab values cannot inject configuration. */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'

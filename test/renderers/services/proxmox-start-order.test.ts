@@ -1,5 +1,5 @@
 /** The lines that `check` prints for Proxmox VE's start order. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'

@@ -1,5 +1,5 @@
 /** The peers' addresses, profiles, plans and reviews. daemon.test.ts sends real packets. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
