@@ -1,6 +1,6 @@
 /** A user's own lab on simulated hosts. The lab is as small as possible, because each deployment step takes time. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -24,7 +24,6 @@ test.before.each(async (context) => {
   ])
   assert.is(exit, 0, said)
   process.chdir(join(context.folder, 'lab'))
-  mkdirSync('lab/services')
   writeFileSync('lab/services/interfaces.yaml', 'hosts: [nodes]\n')
 })
 test.after.each(({ folder, here }) => {

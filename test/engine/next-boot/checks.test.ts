@@ -57,7 +57,7 @@ testWith('findmnt', 'an fstab or crypttab line fails the check only if it would 
     ['LABEL=q-absent /data auto noauto', /^warns/],
     ['/dev/q-absent none swap sw', /^warns/],
     ['nas.invalid:/export /data nfs defaults', /^passes|^warns/],
-    ['//nas.invalid/a /data cifs password=hunter2, ro 0 0', /^fails(?!.*hunter2).*cannot be parsed/],
+    ['//nas.invalid/a /data cifs password=changeme, ro 0 0', /^fails(?!.*changeme).*cannot be parsed/],
   ] as const
   for (const [text, expected] of rows) assertVerdict(await check({ '/etc/fstab': text }), expected)
   assertVerdict(await check({ '/etc/crypttab': 'vault UUID=0000-q none luks\n' }), /^fails.*vault/)
