@@ -115,6 +115,27 @@ real('a public or encrypted IdentityFile selects its key among many in the Ident
   await assertRefused(setUp(`IdentityFile ${locked}`).logIn(), 'ssh-key-encrypted', [locked])
 })
 
+for (const type of ['ed25519', 'ecdsa', 'rsa'])
+  real(`uploads work with an ${type} key from a file or an agent, also through a jump host and a node`, async () => {
+    const file = join(box.folder, `upload-${type}`)
+    execFileSync('ssh-keygen', ['-q', '-t', type, '-N', '', '-f', file])
+    const server = await box.sshd(file, 'Subsystem sftp internal-sftp')
+    const routes = { n1: routeTo(server.port), guest: routeTo(server.port, ['n1']) }
+    const more = { routes, knownHosts: parseKnownHosts(server.pin) }
+    const agent = await box.agent(file)
+    for (const { connect, home } of [
+      setUp(`IdentityFile ${file}`, { more }),
+      setUp(null, { agent, more }),
+      setUp(`${jumpBlock('gate', jump)}Host n1\nProxyJump gate`, { agent, known: jump.pin, more }),
+    ])
+      for (const [host, route] of Object.entries(routes)) {
+        const connection = await connect(host, route)
+        const path = join(home, host)
+        await connection.put([{ path, content: Buffer.from(type) }], 30_000).finally(() => connection.close())
+        assert.is(readFileSync(path, 'utf8'), type)
+      }
+  })
+
 real('a refused login names the keys that could not be offered', async () => {
   const owner = key('certified')
   execFileSync('ssh-keygen', ['-q', '-s', key('authority'), '-I', 'test', `${owner}.pub`])

@@ -6,7 +6,7 @@ import pLimit from 'p-limit'
 import type { ConnectConfig } from 'ssh2'
 import SftpClient from 'ssh2-sftp-client'
 import type { SftpFileUpload } from './remote.ts'
-import { callbackToPromise } from './ssh-library.ts'
+import { callbackToPromise, loadSsh2 } from './ssh-library.ts'
 
 export interface SftpUploader {
   /** Creates new files. Rejects if the connection is lost. */
@@ -25,11 +25,16 @@ export interface LoggedInSshClient<T> {
 const maxConcurrentWrites = 16
 
 export async function openSftpUploader(host: string, logIn: SshLoginFunction): Promise<SftpUploader> {
-  let onLost = () => {}
+  const library = new SftpClient(host)
+  // The library's own client comes from an older copy of ssh2, which silently skips the agents of our copy and has no
+  // post-quantum key exchange.
+  library.client = new (loadSsh2().Client)()
   // The library never settles a write that is interrupted by a lost connection.
-  const lost = new Promise<never>((_, reject) => (onLost = () => reject(new Error('the connection was closed'))))
+  const lost = new Promise<never>((_, reject) => {
+    for (const event of ['error', 'end', 'close'])
+      library.on(event, () => reject(new Error('the connection was closed')))
+  })
   lost.catch(() => {})
-  const library = new SftpClient(host, { error: onLost, end: onLost, close: onLost })
   const { client: sftp, disconnect } = await logIn((config) => library.connect(config))
   const write = pLimit(maxConcurrentWrites)
   const upload = ({ path, content }: SftpFileUpload) =>
