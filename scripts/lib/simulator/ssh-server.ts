@@ -45,13 +45,8 @@ export interface SftpServerStream extends EventEmitter {
 /** Corresponds to MaxSessions in sshd_config. */
 const maxSessions = 10
 
-/**
- * Generates an ed25519 key pair. Retries if needed, because ssh2 1.17 cannot parse about one in 200 of the keys it
- * generates.
- */
 export function generateSshKeyPair(): SshKeyPair {
   const pair = ssh2.utils.generateKeyPairSync('ed25519')
-  if ([pair.private, pair.public].some((key) => ssh2.utils.parseKey(key) instanceof Error)) return generateSshKeyPair()
   return { privateKey: pair.private, publicKey: pair.public.split(' ').slice(0, 2).join(' ') }
 }
 
