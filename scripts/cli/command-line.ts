@@ -115,6 +115,11 @@ const groupDescriptions: Readonly<Record<string, string>> = {
   secrets: "check, set, edit or rotate the lab's encrypted secrets",
 }
 
+/** commander repeats the arguments, and one that is too many may be a secret, as in "secrets set NAME VALUE". */
+function dropExcessArguments(message: string): string {
+  return message.replace(/^(error: too many arguments.*? but got \d+): .*/s, '$1.\n')
+}
+
 function createProgram(terminal: TerminalOutput): Command {
   const { version } = JSON.parse(readFileSync(join(quoratePackageRoot, 'package.json'), 'utf8')) as { version: string }
   return new Command('quorate')
@@ -126,7 +131,7 @@ function createProgram(terminal: TerminalOutput): Command {
     .configureOutput({
       writeOut: (text) => terminal.out(text),
       writeErr: (text) => terminal.note(text),
-      outputError: (text, write) => write(dropOppositeSuggestions(text)),
+      outputError: (text, write) => write(dropOppositeSuggestions(dropExcessArguments(text))),
       getOutHelpWidth: () => Math.min(terminal.columns, helpColumns),
       getErrHelpWidth: () => Math.min(terminal.columns, helpColumns),
     })
