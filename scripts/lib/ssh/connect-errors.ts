@@ -73,7 +73,7 @@ export function createUntrustedHostKeyError(
   port: number,
   key: Buffer | null,
   keyStatus: keyof typeof hostKeyCodes = 'unknown',
-): UntrustedSshHostKeyError {
+): FailureError {
   const endpoint = isPlaceholderAddress(address) ? describeSshAddress(address) : formatKnownHostsEndpoint(address, port)
   const presented = key === null ? '' : ` (it presents ${sshKeyFingerprint(key)})`
   const what = {

@@ -184,7 +184,7 @@ export async function probeSftp(connection: RemoteHostConnection): Promise<void>
   await connection.put([], 60_000)
 }
 
-function loginShellOutputError(host: string, user: string, greeting: string): UnusableHostError {
+function loginShellOutputError(host: string, user: string, greeting: string): FailureError {
   const excerpt = JSON.stringify((greeting.trim() || greeting).slice(0, 60)).replaceAll(/\p{C}/gu, '?')
   return failed('ssh-shell-output', host, {
     what: `the login shell of ${user} on ${host} prints text in non-interactive sessions (${excerpt}), which breaks file uploads over SFTP`,

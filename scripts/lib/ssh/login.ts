@@ -215,7 +215,7 @@ async function logIn<T>(
   if (sock instanceof Socket) sock.setNoDelay(true)
   // Load the library before the login, so that a load error is not mistaken for an unreachable host.
   loadSsh2()
-  let presentedKey: Buffer | null = null
+  let presentedKey = null as Buffer | null
   const config: ConnectConfig = {
     sock,
     username: user,
