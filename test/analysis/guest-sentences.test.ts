@@ -154,11 +154,11 @@ function generatePairs(type: 'vm' | 'lxc', sources: readonly Keys[], key: string
 }
 
 const seed = Number(process.env['QUORATE_SEED'] ?? 95)
-const pairs = [
+const pairArbitraries = [
   ...Object.keys(models.vm).map((key) => generatePairs('vm', [iso, image, { existing: true }], key)),
   ...Object.keys(models.lxc).map((key) => generatePairs('lxc', [{}], key)),
   ...['dmz', 'cams', 'dmz', 'cams'].map((key) => generatePairs('vm', [iso], key)),
-].flatMap((arbitrary, index) => fc.sample(arbitrary, { seed: seed + index, numRuns: 3 }))
+]
 
 /** Any of these texts mentions the line. An option that goes with its hardware is mentioned by that hardware's name. */
 function listMentions({ key, kind, name, owner, next }: ChangedLine): readonly string[] {
@@ -175,7 +175,9 @@ function listMentions({ key, kind, name, owner, next }: ChangedLine): readonly s
   return [label ?? describeGuestKeyWithoutArticle(key), ...(key === 'startup' ? ['for order', 'start'] : [])]
 }
 
-test('a sentence says that a guest reboots, or does not, exactly as its step does, and mentions each changed line', () => {
+test('a sentence says that a guest reboots, or does not, exactly as its step does, and mentions each changed line', async () => {
+  const samples = pairArbitraries.map((arbitrary, index) => fc.sample(arbitrary, { seed: seed + index, numRuns: 3 }))
+  const pairs = (await Promise.all(samples)).flat()
   const seen = new Set<string>()
   for (const [from, to] of pairs) {
     const { text, isRebooted, lines } = plan(from, to)

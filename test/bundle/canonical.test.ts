@@ -14,8 +14,8 @@ function reversed(value: unknown): unknown {
   )
 }
 
-test('canonical JSON parses to the same value, and does not depend on key order', () => {
-  fc.assert(
+test('canonical JSON parses to the same value, and does not depend on key order', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       assert.equal(JSON.parse(canonicalJson(value)), JSON.parse(JSON.stringify(value)))
       assert.is(canonicalJson(reversed(value)), canonicalJson(value))
@@ -24,9 +24,9 @@ test('canonical JSON parses to the same value, and does not depend on key order'
   )
 })
 
-test('the incremental digest equals the digest of the whole text', () => {
+test('the incremental digest equals the digest of the whole text', async () => {
   const members = fc.dictionary(fc.string(), fc.option(fc.array(fc.jsonValue()), { nil: undefined }))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(members, fc.dictionary(fc.string(), fc.jsonValue())), (value) => {
       assert.is(sha256OfCanonicalJson(value), sha256(canonicalJson(value)))
     }),

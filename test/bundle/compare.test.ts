@@ -30,8 +30,8 @@ const anyContents = fc.dictionary(
   fc.dictionary(fc.constantFrom('/etc/a', '/etc/b', '/etc/b.d'), fc.constantFrom('1\n', '2\n')),
 )
 
-test('a rendering has no changes against itself, even after a JSON round trip', () => {
-  fc.assert(
+test('a rendering has no changes against itself, even after a JSON round trip', async () => {
+  await fc.assert(
     fc.property(anyContents, (contents) => {
       const some = rendering(contents)
       assert.equal(listRenderedFileChanges(some, some), [])
@@ -40,8 +40,8 @@ test('a rendering has no changes against itself, even after a JSON round trip', 
   )
 })
 
-test('applying the listed changes to the old rendering gives exactly the new one', () => {
-  fc.assert(
+test('applying the listed changes to the old rendering gives exactly the new one', async () => {
+  await fc.assert(
     fc.property(anyContents, anyContents, (left, right) => {
       const files = textsOf(rendering(left))
       const after = rendering(right)

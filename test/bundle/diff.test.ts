@@ -40,9 +40,9 @@ function single(before: FileContent, after: FileContent): FileDiff {
   return diff
 }
 
-test('applying the hunks to the old text gives the new text, and the line counts match', () => {
+test('applying the hunks to the old text gives the new text, and the line counts match', async () => {
   const lines = fc.array(fc.constantFrom('a', 'b', '- c', '+ d', '@@ x', ''), { maxLength: 30 })
-  fc.assert(
+  await fc.assert(
     fc.property(lines, lines, fc.boolean(), (left, right, withEnd) => {
       const before = `start\n${left.join('\n')}\n`
       const after = `start\n${right.join('\n')}${withEnd ? '\n' : ''}.`

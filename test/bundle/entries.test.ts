@@ -53,8 +53,8 @@ const anyText = fc
   .tuple(fc.array(line, { maxLength: 14 }), fc.constantFrom('', '\n'))
   .map(([lines, end]) => lines.join('\n') + end)
 
-test('splitting any file is lossless, and merging no entries changes nothing', () => {
-  fc.assert(
+test('splitting any file is lossless, and merging no entries changes nothing', async () => {
+  await fc.assert(
     fc.property(anyText, fc.constantFrom(...all), (text, own) => {
       const format = selectEntryFormat(own)
       assert.is(
@@ -77,8 +77,8 @@ const ours = {
   tokens: 'mine@pve!ci 1\n',
 } as const
 
-test('foreign entries and lines keep their order while managed entries are added and removed', () => {
-  fc.assert(
+test('foreign entries and lines keep their order while managed entries are added and removed', async () => {
+  await fc.assert(
     fc.property(anyText, fc.constantFrom(...all), (text, own) => {
       const format = selectEntryFormat(own)
       const mine = parseSharedEntries(format, ours[own.by])

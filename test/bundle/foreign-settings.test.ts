@@ -64,7 +64,7 @@ const recordAdditions: typeof additions = [
 // A line of token.cfg has only an ID and a value, so nothing can be added to it.
 const byFormat = { sections: additions, keys: keyAdditions, records: recordAdditions, tokens: [] }
 
-test('foreign keys, options and list items survive every change of every entry', () => {
+test('foreign keys, options and list items survive every change of every entry', async () => {
   const kinds = new Set<string>()
   for (const json of new Set(changes)) {
     const { own, name, old, wanted } = JSON.parse(json)
@@ -92,7 +92,8 @@ test('foreign keys, options and list items survive every change of every entry',
         assert.is(meaning(rest).replaceAll(/\n\w+ 0$/gm, ''), meaning(wanted).replaceAll(/\n\w+ 0$/gm, ''))
       },
     )
-    fc.assert(property, { seed: 49, numRuns: 5, includeErrorInReport: true })
+    const plugins = [fc.defaultReporter({ includeErrorInReport: true })]
+    await fc.assert(property, { seed: 49, numRuns: 5, noDefaultPlugins: true, plugins })
   }
   const expected =
     'dir zfspool nfs cifs lvm pbs ldap vzdump ct node-affinity role bwlimit ha migration startup features card'

@@ -101,7 +101,7 @@ test('parts are sorted by ID and files by path, and identical content is stored 
   assert.equal(Object.values(rendering.contents), [['text\n']])
 })
 
-test('the rendering does not depend on the order of keys in the lab or of renderers in the registry', () => {
+test('the rendering does not depend on the order of keys in the lab or of renderers in the registry', async () => {
   const settings: Renderer['settings'] = (given) =>
     Object.fromEntries(
       Object.keys(given.hosts).map((name) => [
@@ -125,7 +125,7 @@ test('the rendering does not depend on the order of keys in the lab or of render
   const registry = [toyRenderer(parts, { settings }), second]
   const names = ['n1', 'n2', 'n3', 'n10']
   const expected = render(names, ['x', 'y', 'z'], registry)
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.shuffledSubarray(names, { minLength: 4 }),
       fc.shuffledSubarray(['x', 'y', 'z'], { minLength: 3 }),

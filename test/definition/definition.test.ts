@@ -212,7 +212,7 @@ test('validation never throws on randomly edited YAML, and every problem has a p
     where: fc.nat(40),
   })
   const rules = new Set<string>()
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(edit, { minLength: 1, maxLength: 6 }), (edits) => {
       const sources = edits.reduce<readonly LabSourceFile[]>(
         (all, { file, ...change }) =>

@@ -40,8 +40,8 @@ const cidr = (net: { version: 4 | 6; value: bigint; prefix: number }) => parseIp
 const canonical = (net: { version: 4 | 6; value: bigint; prefix: number }) =>
   subnetOfInterfaceAddress({ ip: cidr(net).ip, prefix: net.prefix })
 
-test('an address parses to the same value however it is spelled', () => {
-  fc.assert(
+test('an address parses to the same value however it is spelled', async () => {
+  await fc.assert(
     fc.property(address, (one) => {
       const read = parseIpAddress(text(one))
       assert.is(read?.family, one.version)
@@ -51,8 +51,8 @@ test('an address parses to the same value however it is spelled', () => {
   )
 })
 
-test('two addresses have the same canonical form only if they are equal', () => {
-  fc.assert(
+test('two addresses have the same canonical form only if they are equal', async () => {
+  await fc.assert(
     fc.property(address, address, (one, other) => {
       const isSame = one.version === other.version && one.value === other.value
       assert.is(parseIpAddress(text(one))!.ip === parseIpAddress(text(other))!.ip, isSame)
@@ -69,8 +69,8 @@ test('two addresses have the same canonical form only if they are equal', () => 
   )
 })
 
-test('an address is in a subnet if and only if its first bits are those of the subnet', () => {
-  fc.assert(
+test('an address is in a subnet if and only if its first bits are those of the subnet', async () => {
+  await fc.assert(
     fc.property(address, subnet, fc.boolean(), (one, net, inside) => {
       const value =
         inside && one.version === net.version
@@ -82,8 +82,8 @@ test('an address is in a subnet if and only if its first bits are those of the s
   )
 })
 
-test('two subnets overlap if and only if the wider one contains the narrower one', () => {
-  fc.assert(
+test('two subnets overlap if and only if the wider one contains the narrower one', async () => {
+  await fc.assert(
     fc.property(subnet, subnet, (a, b) => {
       const prefix = Math.min(a.prefix, b.prefix)
       const expected =
@@ -107,12 +107,12 @@ test('two subnets overlap if and only if the wider one contains the narrower one
   )
 })
 
-test('the next free address is in the subnet, assignable and unused, or null if the subnet is full', () => {
+test('the next free address is in the subnet, assignable and unused, or null if the subnet is full', async () => {
   const small = fc.tuple(subnet, fc.integer({ min: 2, max: 6 })).map(([net, width]) => {
     const prefix = bitsOf[net.version] - width
     return { version: net.version, prefix, value: masked(net.value | (2n ** 28n), net.version, prefix) }
   })
-  fc.assert(
+  await fc.assert(
     fc.property(small, fc.array(fc.nat(63)), (net, hosts) => {
       const size = 2 ** (bitsOf[net.version] - net.prefix)
       const taken = new Set(

@@ -18,7 +18,7 @@ test('a value that an alias shares is not edited', () => {
   assert.is(patchYaml('a: &x { b: 1 }\nc: *x\n', { a: { b: 2 }, c: { b: 1 } }), null)
 })
 
-test('any value can be patched into any other, in block and flow style', () => {
+test('any value can be patched into any other, in block and flow style', async () => {
   const map = (inner: fc.Arbitrary<unknown>, minKeys = 0) =>
     fc.dictionary(fc.constantFrom('a', 'b', '/c:d'), inner, { minKeys, noNullPrototype: true })
   const scalar = fc.constantFrom(1, true, null, 'on', 'a: b # c', 'two\nlines', '007')
@@ -28,7 +28,7 @@ test('any value can be patched into any other, in block and flow style', () => {
   const property = fc.property(file, file, fc.constantFrom('flow', 'any'), (old, next, collectionStyle) => {
     assert.equal(parse(patchYaml(stringify(old, { collectionStyle }), next) ?? ''), next)
   })
-  fc.assert(property, { seed: 71, numRuns: 300 })
+  await fc.assert(property, { seed: 71, numRuns: 300 })
 })
 
 for (const [old, next] of [
@@ -57,7 +57,7 @@ function formatWithComments(map: object, flowDepth: number, path: readonly strin
   return [...lines, `${indent}# below ${path.join('.')};`].join('\n')
 }
 
-test('any edit keeps each comment that is not on the line of a removed key', () => {
+test('any edit keeps each comment that is not on the line of a removed key', async () => {
   const map = (inner: fc.Arbitrary<unknown>, minKeys = 0) =>
     fc.dictionary(fc.constantFrom('a', 'b', 'c'), inner, { minKeys, noNullPrototype: true })
   const scalar = fc.constantFrom(1, null, 'x # y', [1, 2])
@@ -75,7 +75,7 @@ test('any edit keeps each comment that is not on the line of a removed key', () 
         `${comment}\n${patched}`,
       )
   })
-  fc.assert(property, { seed: 95, numRuns: 150 })
+  await fc.assert(property, { seed: 95, numRuns: 150 })
 })
 
 test.run()

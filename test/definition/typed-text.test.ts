@@ -90,12 +90,12 @@ function assertTypedOrReported({ file, path }: (typeof places)[number], text: st
   assert.ok(String(value) === text || isReported || isSamePort, `${file}: ${nest(path, text)} gives ${String(value)}`)
 }
 
-test('wherever a schema takes text or a number, every scalar is used as typed, or reported', () => {
+test('wherever a schema takes text or a number, every scalar is used as typed, or reported', async () => {
   const found = places.map(({ file, path }) => `${file} ${path.join('.')}`).join('\n')
   for (const known of ['create.pci.0.options', 'addresses.xyz.options', 'cloudInit', 'ups', 'tinc', 'sysctl', 'mine'])
     assert.match(found, known)
   for (const place of places) for (const text of oddScalars) assertTypedOrReported(place, text)
-  fc.assert(fc.property(fc.constantFrom(...places), anyNumber, assertTypedOrReported), {
+  await fc.assert(fc.property(fc.constantFrom(...places), anyNumber, assertTypedOrReported), {
     ...propertyRuns(2000),
     seed: 1,
   })

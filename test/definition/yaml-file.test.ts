@@ -95,7 +95,7 @@ test('locate() maps a path to its source text', () => {
   }
 })
 
-test('parsing never throws, and every span is valid', () => {
+test('parsing never throws, and every span is valid', async () => {
   const pieces = fc.constantFrom(
     'a',
     'b: ',
@@ -135,7 +135,7 @@ test('parsing never throws, and every span is valid', () => {
     fc.array(pieces, { maxLength: 40 }).map((parts) => parts.join('')),
     fc.string({ unit: 'binary' }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       const { value, problems, locate } = parseYaml(text)
       assert.ok(problems.length === 0 || value === undefined)

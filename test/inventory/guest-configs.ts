@@ -153,13 +153,14 @@ function configText(lines: readonly fc.Arbitrary<string>[], nicLines: fc.Arbitra
 }
 
 /** Returns the configurations by path. VMIDs start at 100, and `count` is at most 150. */
-export function sampleGuestConfigs(seed: number, count: number): Readonly<Record<string, string>> {
+export async function sampleGuestConfigs(seed: number, count: number): Promise<Readonly<Record<string, string>>> {
   const guest = fc.oneof(
     fc.tuple(fc.constant('lxc' as const), configText(containerLines, containerNics, 'pve:pending')),
     fc.tuple(fc.constant('vm' as const), configText(vmLines, vmNics, 'PENDING')),
   )
+  const guests = await fc.sample(fc.noBias(guest), { seed, numRuns: count })
   return Object.fromEntries(
-    fc.sample(guest, { seed, numRuns: count, unbiased: true }).map(([type, text], index) => {
+    guests.map(([type, text], index) => {
       return [guestConfigPath(type, 100 + index), text.replaceAll('#', String(100 + index)).replace('%%', '#')]
     }),
   )

@@ -11,7 +11,7 @@ import { importNodeWithGuests, nodeInterfaces, sampleGuestConfigs } from './gues
 
 for (const seed of isExhaustiveRun ? [55, 56, 57, 58, 59] : [55])
   test(`every guest is imported with "create", and a deployment has nothing to do (seed ${seed})`, async () => {
-    const configs = sampleGuestConfigs(seed, isExhaustiveRun ? 40 : 16)
+    const configs = await sampleGuestConfigs(seed, isExhaustiveRun ? 40 : 16)
     for (const folder of ['/lxc/', '/qemu-server/'])
       assert.ok(Object.keys(configs).filter((path) => path.includes(folder)).length >= 4, `few guests in ${folder}`)
     const { definition, rendering, remarks } = importNodeWithGuests({

@@ -281,19 +281,18 @@ function assertPullable(type: GuestType, deployed: LoadedLab, start: Config, cha
 const [seed, guestsPerType] = [31, 4]
 
 for (const type of ['lxc', 'vm'] as const)
-  test(`each change of a ${type === 'vm' ? 'VM' : 'container'} is pulled, or has a note for one of a few reasons`, () => {
+  test(`each change of a ${type === 'vm' ? 'VM' : 'container'} is pulled, or has a note for one of a few reasons`, async () => {
     const entries = Object.entries(values[type])
     const listFirst = (all: readonly string[]) => all.slice(0, all.includes('|') ? all.indexOf('|') : undefined)
     const guest = fc.record({
       start: fc.record(Object.fromEntries(entries.map(([key, all]) => [key, fc.constantFrom(...listFirst(all))]))),
       inherits: fc.array(fc.boolean(), { minLength: 30, maxLength: 30 }),
     })
-    const guests = fc
-      .sample(guest, { seed, numRuns: guestsPerType, unbiased: true })
-      .map(({ start, inherits }, index) => ({
-        start,
-        lab: createLab(type, start, index % 2 === 0 ? [] : inherits, index % 4 >= 2),
-      }))
+    const sampled = await fc.sample(fc.noBias(guest), { seed, numRuns: guestsPerType })
+    const guests = sampled.map(({ start, inherits }, index) => ({
+      start,
+      lab: createLab(type, start, index % 2 === 0 ? [] : inherits, index % 4 >= 2),
+    }))
     const changes = entries.flatMap(([key, all]) =>
       all.includes('|') ? all.flatMap((value): Change[] => (value === '|' ? [] : [[key, value]])) : [],
     )
@@ -303,7 +302,8 @@ for (const type of ['lxc', 'vm'] as const)
       maxLength: 10,
       selector: ([key]) => key,
     })
-    const cases = [...changes.map((each) => [each]), ...fc.sample(several, { seed, numRuns: 8, unbiased: true })]
+    const combinations = await fc.sample(fc.noBias(several), { seed, numRuns: 8 })
+    const cases = [...changes.map((each) => [each]), ...combinations]
     for (const [index, each] of cases.entries()) {
       const differing = guests.filter(({ start }) => each.some(([key, value]) => start[key] !== value))
       // A disk's size is tried with and without defaults. The guests take turns for the other changes.

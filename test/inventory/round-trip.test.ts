@@ -67,8 +67,9 @@ function normalize(config: string): readonly string[] {
 }
 
 test('a guest that is imported and created again differs only in generated IDs, volumes and reported keys', async () => {
-  const sample = (type: 'lxc' | 'vm', lines: fc.Arbitrary<readonly string[]>, first: number) =>
-    fc.sample(lines, { seed: Number(process.env['QUORATE_SEED'] ?? 70), numRuns: 5 }).map((all, index) => {
+  const seed = Number(process.env['QUORATE_SEED'] ?? 70)
+  const sample = async (type: 'lxc' | 'vm', lines: fc.Arbitrary<readonly string[]>, first: number) =>
+    (await fc.sample(lines, { seed, numRuns: 5 })).map((all, index) => {
       const name = `g${first + index}`
       return {
         type,
@@ -77,7 +78,7 @@ test('a guest that is imported and created again differs only in generated IDs, 
         text: `${type === 'vm' ? 'name' : 'hostname'}: ${name}\n${all.join('\n').replaceAll(':vm-1-', `:vm-${first + index}-`)}\n`,
       }
     })
-  const guests = [...sample('lxc', container, 200), ...sample('vm', vm, 300)]
+  const guests = [...(await sample('lxc', container, 200)), ...(await sample('vm', vm, 300))]
   const sampled = guests.map(({ text }) => text).join('')
   for (const key of ['startup', 'hookscript', 'mp1', 'features', 'dev0', 'swap', 'lxc.idmap', 'virtio3', 'sata1'])
     assert.ok(sampled.includes(`\n${key}: `), `no guest of this seed has ${key}`)

@@ -44,8 +44,8 @@ test('if the sampling host may itself be down, a long pause between samples is a
   assert.equal(silent('1111 11111'), [])
 })
 
-test('each run of failed probes gives one gap of the same length', () => {
-  fc.assert(
+test('each run of failed probes gives one gap of the same length', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.boolean(), { minLength: 3, maxLength: 60 }), (answers) => {
       const text = `1${answers.map((well) => (well ? '1' : '0')).join('')}1`
       const runs = [...text.matchAll(/0+/g)].map(([run]) => run.length / 10)

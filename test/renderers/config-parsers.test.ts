@@ -16,16 +16,16 @@ function wordsOf(statements: readonly BracedConfigStatement[]): readonly string[
   return statements.flatMap((one) => [...one.text.split(' '), ...wordsOf(one.body ?? [])]).filter(Boolean)
 }
 
-test('parseBracedConfig keeps every word in order, even with unbalanced braces', () => {
-  fc.assert(
+test('parseBracedConfig keeps every word in order, even with unbalanced braces', async () => {
+  await fc.assert(
     fc.property(text, (some) => {
       assert.equal(wordsOf(parseBracedConfig(some, /#/)), some.split(/[\s{}]+/).filter(Boolean))
     }),
   )
 })
 
-test('the interfaces parser keeps every word', () => {
-  fc.assert(
+test('the interfaces parser keeps every word', async () => {
+  await fc.assert(
     fc.property(text, (some) => {
       const words = parseNetworkInterfacesFile(some).flatMap(({ kind, words: own, options }) => [
         kind,
@@ -57,8 +57,8 @@ test('the tinc-up parser understands ifconfig, ip and brctl, and reports other l
   assert.equal(parseTincUpScript('ifconfig $INTERFACE 0.0.0.0 up\nbrctl addif vmbr1 $INTERFACE').unknownLines, [])
 })
 
-test('no parser throws on arbitrary input', () => {
-  fc.assert(
+test('no parser throws on arbitrary input', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary', maxLength: 200 }), (some) => {
       for (const read of [parseNetworkInterfacesFile, parseTincVariables, parseTincUpScript]) read(some)
       parseBracedConfig(some, /[#!]/)

@@ -49,9 +49,9 @@ for (const { service, problems } of renderers) {
   })
 }
 
-test('different host names never map to the same tinc name', () => {
+test('different host names never map to the same tinc name', async () => {
   const name = fc.stringMatching(/^[a-z0-9]([a-z0-9-]{0,6}[a-z0-9])?$/)
-  fc.assert(fc.property(name, name, (a, b) => a === b || hostNameToTincName(a) !== hostNameToTincName(b)))
+  await fc.assert(fc.property(name, name, (a, b) => a === b || hostNameToTincName(a) !== hostNameToTincName(b)))
 })
 
 test('a misspelt network in tinc.yaml gives a single error, with a suggestion', async () => {

@@ -36,10 +36,10 @@ test('a new service needs only its renderer and an entry in the registry', async
   assert.is(part?.files[0]?.path, '/etc/toy.conf')
 })
 
-test('the order of keys does not affect settings, parts or groups', () => {
+test('the order of keys does not affect settings, parts or groups', async () => {
   const bytes = rendered(example)
-  fc.assert(
-    fc.property(fc.infiniteStream(fc.nat()), (numbers) => {
+  await fc.assert(
+    fc.property(fc.iterator(fc.nat(), { minLength: Infinity }), (numbers) => {
       assert.is(rendered({ ...shuffled(example, numbers), hosts: example.hosts, networks: example.networks }), bytes)
     }),
     { numRuns: 15 },
@@ -90,7 +90,7 @@ function rendered(lab: Lab): string {
 }
 
 /** Returns the value with the keys of every map reordered. */
-function shuffled<T>(value: T, numbers: fc.Stream<number>): T {
+function shuffled<T>(value: T, numbers: Iterator<number, undefined>): T {
   if (Array.isArray(value)) return value.map((one: unknown) => shuffled(one, numbers)) as T
   if (typeof value !== 'object' || value === null) return value
   const entries = Object.entries(value).map(([key, one]) => ({

@@ -116,12 +116,12 @@ for (const [what, text, values, message] of wrong) {
   })
 }
 
-test('no value can inject a line break or a placeholder', () => {
+test('no value can inject a line break or a placeholder', async () => {
   const anything = fc.oneof(
     fc.string({ unit: 'binary' }),
     fc.constantFrom('\n', '\r', '\u2028', '\u0085', '\v', '\ue000{}\ue001'),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(anything, anything, (before, after) => {
       const value = before + after
       try {

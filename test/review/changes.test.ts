@@ -96,11 +96,11 @@ const hostile = [
   '\r',
 ]
 
-test('no line of a diff can escape its code fence', () => {
+test('no line of a diff can escape its code fence', async () => {
   const anyLine = fc
     .tuple(fc.constantFrom('+', '-', ' '), fc.constantFrom(...hostile, 'plain'))
     .map((both) => both.join(''))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyLine, { minLength: 1 }), (lines) => {
       const markdown = formatFileDiffsAsMarkdown([
         diff({ hunks: `@@ -1 +1 @@\n${lines.map((line) => `${line}\n`).join('')}` }),

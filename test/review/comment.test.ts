@@ -157,9 +157,9 @@ const anyReview: fc.Arbitrary<ReviewData> = fc
     }
   })
 
-test("for any review, the comment fits GitHub's limit, is well-formed Markdown and mentions no user", () => {
+test("for any review, the comment fits GitHub's limit, is well-formed Markdown and mentions no user", async () => {
   const plans = new Set<string | undefined>()
-  fc.assert(
+  await fc.assert(
     fc.property(anyReview, (review) => {
       assertWhole(reviewCommentBody(review, null))
       plans.add(review.plan?.kind)

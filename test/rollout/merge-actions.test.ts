@@ -44,12 +44,12 @@ test('several commands keep their order', () => {
   assert.equal(mergeSystemdUnitActions([commands.slice(0, 2), commands.slice(1)]), commands)
 })
 
-test('merging loses no action, except those that a restart replaces', () => {
+test('merging loses no action, except those that a restart replaces', async () => {
   const act = fc.record({
     unit: fc.constantFrom('a', 'b'),
     do: fc.constantFrom<Do>('enable', 'start', 'reload', 'restart', 'stop', 'disable'),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(act)), (lists) => {
       const merged = mergeSystemdUnitActions(lists).map((each) => JSON.stringify(each))
       assert.is(new Set(merged).size, merged.length)

@@ -18,8 +18,8 @@ const claims = fc
   .dictionary(fc.constantFrom('host', 'group', 'cell', 'member'), fc.constantFrom(exclusiveMode, 'layer 1', 'layer 2'))
   .map((each): StepLocks => new Map(Object.entries(each)))
 
-test('each step is in the first wave after all earlier steps that it conflicts with', () => {
-  fc.assert(
+test('each step is in the first wave after all earlier steps that it conflicts with', async () => {
+  await fc.assert(
     fc.property(fc.array(claims), (steps) => {
       const numbers = packStepsIntoParallelWaves(steps)
       for (const [index, step] of steps.entries()) {
@@ -33,10 +33,10 @@ test('each step is in the first wave after all earlier steps that it conflicts w
 /** Creates a step with this ID that is gated on one group. */
 const asking = (id: number, group: string) => ({ id, writes: [], gate: [group], whole: [] }) as unknown as Step
 
-test('steps in different strands share no conflicting lock and no gate, and no step is lost', () => {
+test('steps in different strands share no conflicting lock and no gate, and no step is lost', async () => {
   const asked = fc.array(fc.record({ claims, group: fc.integer({ min: 0, max: 20 }) }), { minLength: 1, maxLength: 12 })
   let divided = 0
-  fc.assert(
+  await fc.assert(
     fc.property(asked, (all) => {
       const numbers = packStepsIntoParallelWaves(all.map((each) => each.claims))
       const inOrder = all.map((each, index) => ({

@@ -67,7 +67,7 @@ test('nested, multi-line, numeric and boolean values are decrypted under their d
   assert.equal(decrypt(writeSopsText(some, { key })), Object.fromEntries(flat(some)))
 })
 
-test('any generated tree of secrets is decrypted to its original values', () => {
+test('any generated tree of secrets is decrypted to its original values', async () => {
   const name = fc
     .string({ minLength: 1, maxLength: 8 })
     .filter((text) => !/[.]|^(sops|<<|__proto__)$|_unencrypted$/.test(text))
@@ -78,7 +78,7 @@ test('any generated tree of secrets is decrypted to its original values', () => 
       selector: ([first]) => first,
     }),
   }))
-  fc.assert(
+  await fc.assert(
     fc.property(tree, (secrets) => {
       assert.equal(decrypt(writeSopsText(secrets, { key })), Object.fromEntries(flat(secrets)))
     }),
@@ -87,7 +87,7 @@ test('any generated tree of secrets is decrypted to its original values', () => 
 
 // SOPS's MAC does not distinguish a map from a list that contains the map. The secrets then lose their names, and are
 // reported as missing when needed.
-test('changing any character of the secrets, their names, the date or the MAC never yields a wrong value', () => {
+test('changing any character of the secrets, their names, the date or the MAC never yields a wrong value', async () => {
   const set = some.filter(([, value]) => value !== null && value !== '')
   const text = writeSopsText(set, { key })
   const authenticated = [...text.matchAll(/^[^]*?(?=\nsops:)|(?<=lastmodified: ").*?(?=")|(?<=mac: ).*/g)]
@@ -95,7 +95,7 @@ test('changing any character of the secrets, their names, the date or the MAC ne
   const original = decrypt(text)
   const offsets = authenticated.flatMap(({ 0: found, index }) => Array.from(found, (_, offset) => index + offset))
   const character = fc.integer({ min: 32, max: 126 }).map((code) => String.fromCharCode(code))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...offsets), character, (offset, replacement) => {
       fc.pre(text[offset] !== replacement)
       const changed = text.slice(0, offset) + replacement + text.slice(offset + 1)

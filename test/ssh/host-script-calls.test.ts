@@ -13,9 +13,9 @@ $1
 CALL
 }\n`
 
-test('any printable field reaches the host script unchanged, and is never executed', () => {
+test('any printable field reaches the host script unchanged, and is never executed', async () => {
   const field = fc.string({ minLength: 1, unit: 'grapheme' }).filter((value) => !/[\u0000-\u001f\u007f]/.test(value))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(field, { minLength: 1, maxLength: 4 }), (fields) => {
       const script =
         echo +

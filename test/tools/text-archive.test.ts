@@ -21,10 +21,10 @@ end
   )
 })
 
-test('every text is read back from an archive unchanged', () => {
+test('every text is read back from an archive unchanged', async () => {
   const piece = fc.constantFrom('\n', '\n', '\r', '\\', 'a', '==> ', '==> a <==\n', '\\ No newline at end of file\n')
   const texts = fc.array(fc.string({ unit: piece }), { maxLength: 4 })
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (list) => {
       const files = list.map((text, index) => [`host/etc/${index}`, text] as const)
       assert.equal([...parseTextArchive(formatTextArchive(new Map(files)), 'a.txt')], files)

@@ -121,9 +121,9 @@ function textOf({ between }: FileSyntax, pairs: readonly (readonly [string, stri
   return pairs.map(([key, value]) => `${key}${sign}${value}\n`).join('')
 }
 
-test('comments, empty lines, indentation and spaces are ignored if the syntax allows them', () => {
+test('comments, empty lines, indentation and spaces are ignored if the syntax allows them', async () => {
   const noise = fc.constantFrom('', '# a "comment" {', '#}', "# don't")
-  fc.assert(
+  await fc.assert(
     fc.property(
       anySyntax,
       settings,
@@ -139,8 +139,8 @@ test('comments, empty lines, indentation and spaces are ignored if the syntax al
   )
 })
 
-test('a changed value, an added line or a removed line makes two files different', () => {
-  fc.assert(
+test('a changed value, an added line or a removed line makes two files different', async () => {
+  await fc.assert(
     fc.property(anySyntax, settings, word, fc.nat(), (syntax, pairs, value, any) => {
       const at = any % pairs.length
       const [key, is] = pairs[at] as readonly [string, string]

@@ -43,8 +43,8 @@ const counts: HistoryCounts = new Map()
 
 for (const [rule, commands] of Object.entries(histories)) test(rule, () => runWrittenHistory(commands, counts))
 
-test('these histories use every command for clones and backups, and a job has pruned', () => {
-  const names = listCommandNames([...cloneArbitraries, ...backupArbitraries])
+test('these histories use every command for clones and backups, and a job has pruned', async () => {
+  const names = await listCommandNames([...cloneArbitraries, ...backupArbitraries])
   assert.equal(
     names.filter((name) => counts.get('commands')?.has(name) !== true),
     [],

@@ -17,11 +17,12 @@ for (const [story, commands] of Object.entries(writtenHistories))
   test(`every run reports the true state, loses nothing, and gives advice that works, if ${story}`, () =>
     runWrittenHistory(commands, counts))
 
-test('the written histories reach every everyday command, every fault, and the exit codes 0, 3 and 4', () => {
+test('the written histories reach every everyday command, every fault, and the exit codes 0, 3 and 4', async () => {
   const reached = (group: string) => [...(counts.get(group)?.keys() ?? [])].toSorted()
   const distinct = (names: readonly string[]) => [...new Set(names)].toSorted()
-  assert.equal(reached('commands'), listCommandNames([...everydayArbitraries, ...destructionArbitraries]))
-  assert.equal(reached('faults'), distinct(fc.sample(anyFault, 1000).flatMap((fault) => fault?.how ?? [])))
+  assert.equal(reached('commands'), await listCommandNames([...everydayArbitraries, ...destructionArbitraries]))
+  const faults = await fc.sample(anyFault, { numRuns: 1000 })
+  assert.equal(reached('faults'), distinct(faults.flatMap((fault) => fault?.how ?? [])))
   assert.equal(reached('exit codes'), ['exit 0', 'exit 3', 'exit 4', 'killed'])
 })
 

@@ -17,8 +17,10 @@ const commandArbitraries = [
 ]
 
 /** Sorted, and each name once. */
-export function listCommandNames(arbitraries: readonly fc.Arbitrary<HistoryCommand>[]): readonly string[] {
-  const commands = arbitraries.flatMap((arbitrary) => fc.sample(arbitrary, 1))
+export async function listCommandNames(
+  arbitraries: readonly fc.Arbitrary<HistoryCommand>[],
+): Promise<readonly string[]> {
+  const commands = (await Promise.all(arbitraries.map((arbitrary) => fc.sample(arbitrary, { numRuns: 1 })))).flat()
   return [...new Set(commands.map((command) => command.toString().replace(/\(.*/s, '')))].toSorted()
 }
 
@@ -84,12 +86,19 @@ export async function runRandomHistory(
   counts: HistoryCounts,
 ): Promise<string | null> {
   let deadline = Infinity
-  const property = fc.asyncProperty(fc.commands(commandArbitraries, { maxCommands, size: 'max' }), async (commands) => {
+  const property = fc.property(fc.commands(commandArbitraries, { maxCommands, size: 'max' }), async (commands) => {
     if (Date.now() > deadline) return
     await runHistory(commands, counts).finally(() => (deadline = Math.min(deadline, Date.now() + shrinkMs)))
   })
-  const result = await fc.check(property, { seed, numRuns: 1, unbiased: true, endOnFailure: shrinkMs === 0 })
-  return result.failed ? `The history with the seed ${seed} failed:\n${(result.errorInstance as Error).message}` : null
+  try {
+    await fc.assert(property, { seed, numRuns: 1, plugins: [fc.unbiased()], endOnFailure: shrinkMs === 0 })
+    return null
+  } catch (error) {
+    // fast-check gives the error of the history as the cause of its own.
+    const { cause } = error as Error
+    if (!(cause instanceof Error)) throw error
+    return `The history with the seed ${seed} failed:\n${cause.message}`
+  }
 }
 
 export function formatHistoryCounts(counts: HistoryCounts): string {

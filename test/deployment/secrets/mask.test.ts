@@ -56,12 +56,12 @@ const spelled: readonly (readonly [what: string, spell: (value: string) => strin
   ['in base64url in the middle of other text', (value) => Buffer.from(`??>>${value}??>`).toString('base64url')],
 ]
 for (const [what, spell] of spelled) {
-  test(`a secret is found and masked ${what}`, () => {
+  test(`a secret is found and masked ${what}`, async () => {
     // A four-character value determines fewer than six base64 digits, which could appear elsewhere by chance.
     const value = fc
       .string({ unit: 'grapheme', minLength: 6, maxLength: 40 })
       .filter((text) => text.trim() === text && !/^-----|\*\*\*/.test(text))
-    fc.assert(
+    await fc.assert(
       fc.property(value, fc.constantFrom(...urls), (secret, around) => {
         const text = around.replace('%s', () => spell(secret))
         const matcher = createSecretMasker([{ id: 'a.b', value: secret }])

@@ -36,7 +36,7 @@ test('the estimated duration equals the time that the runner takes', () => {
     queue: fc.constantFrom(undefined, 'a', 'b'),
   })
   return fc.assert(
-    fc.asyncProperty(fc.array(shape, { maxLength: 7 }), async (shapes) => {
+    fc.property(fc.array(shape, { maxLength: 7 }), async (shapes) => {
       const operations = shapes.map(({ seconds, kind, queue }, index) =>
         operation(String(index), seconds, { kind, ...(queue !== undefined && { queue }) }),
       )

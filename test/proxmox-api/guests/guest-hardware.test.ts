@@ -243,7 +243,7 @@ const labs = fc.record({
 
 test('any change is applied as planned or refused, and no guest or disk is lost', async () => {
   let applied = 0
-  for (const lab of fc.sample(labs, { seed: Number(process.env['QUORATE_SEED'] ?? 55), numRuns: 5 })) {
+  for (const lab of await fc.sample(labs, { seed: Number(process.env['QUORATE_SEED'] ?? 55), numRuns: 5 })) {
     const { exit, failure } = await deploy(lab)
     if (exit !== 0) {
       assert.match(failure?.what ?? '', /cannot shrink|already has/, JSON.stringify([lab, failure]))

@@ -44,11 +44,11 @@ test('check names a character that a note cannot have, and the limit of its size
   assert.match(load('ä'.repeat(8193)), '8192')
 })
 
-test('the view of a stored note is its line, and the text of a view gives that view again', () => {
+test('the view of a stored note is its line, and the text of a view gives that view again', async () => {
   const parts = [...' \t\r\n\n%#:aé\u00a0'.split(''), '😀', '%0A', '[snap]', 'memory: 1']
   const notes = fc.array(fc.constantFrom(...parts)).map((each) => each.join(''))
   const view = (note: string) => viewDescription(note.split('\n').map((line) => `#${encodeURIComponent(line)}`))
-  fc.assert(
+  await fc.assert(
     fc.property(notes, (note) => {
       const line = format(note)
       assert.match(line, /^(?:[!-~](?:[ -~]*[!-~])?)?$/)

@@ -146,7 +146,8 @@ test('after any migrations and edits, a guest has one replication job to each ot
     ['pve3', every15m],
     ['pve1', every5m],
   ] as const
-  for (const [to, target] of [...written, ...(isExhaustiveRun ? fc.sample(turns, { seed: 7, numRuns: 25 }) : [])]) {
+  const sampled = isExhaustiveRun ? await fc.sample(turns, { seed: 7, numRuns: 25 }) : []
+  for (const [to, target] of [...written, ...sampled]) {
     if (to !== at) move(bench, at, to)
     at = to
     await deployUntilIdle(bench, target)

@@ -23,8 +23,8 @@ for (const [type, arbitrary] of [
   ['lxc', containerConfigs],
   ['qemu-server', vmConfigs],
 ] as const) {
-  test(`the description and the host script derive the same view of generated configurations in ${type}`, () => {
-    const configs = fc.sample(arbitrary, { seed: 1, numRuns: 200 })
+  test(`the description and the host script derive the same view of generated configurations in ${type}`, async () => {
+    const configs = await fc.sample(arbitrary, { seed: 1, numRuns: 200 })
     mkdirSync(join(folder, type))
     for (const [index, text] of configs.entries()) writeFileSync(join(folder, type, `${index}.conf`), text)
     const input = [...programs, `awk -v folder=views "$guest_view" ./${type}/*.conf`].join('\n')

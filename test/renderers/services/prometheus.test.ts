@@ -68,11 +68,11 @@ test('alerts are rendered only for features that the lab has', () => {
   assert.not.ok(partly.includes('VirtualAddressGone'))
 })
 
-test('the expression and summary of a custom alert are rendered verbatim, and cannot inject rules', () => {
+test('the expression and summary of a custom alert are rendered verbatim, and cannot inject rules', async () => {
   const line = fc
     .string({ unit: 'grapheme', minLength: 1, maxLength: 60 })
     .filter((text) => /^[^\p{C}\p{Zl}\p{Zp}]*$/u.test(text))
-  fc.assert(
+  await fc.assert(
     fc.property(line, line, (expr, summary) => {
       const rules = alertsIn(set({ Own: { expr, summary } }, 'rules'))
       const [own, ...more] = rules.filter(({ alert }) => alert === 'Own')

@@ -33,7 +33,7 @@ function isInOrder(guests: readonly Guest[]): boolean {
   )
 }
 
-test('check warns exactly if a guest may start before one that it needs, and its lines correct that', () => {
+test('check warns exactly if a guest may start before one that it needs, and its lines correct that', async () => {
   const seen = new Set<boolean>()
   const guest = fc.record({
     order: fc.option(fc.nat(3), { nil: undefined, freq: 2 }),
@@ -51,7 +51,7 @@ test('check warns exactly if a guest may start before one that it needs, and its
     }
     assert.equal([isInOrder(guests), listWarnings(guests)], [true, []])
   })
-  fc.assert(property, { numRuns: 60, seed: 1 })
+  await fc.assert(property, { numRuns: 60, seed: 1 })
   assert.is(seen.size, 2)
 })
 

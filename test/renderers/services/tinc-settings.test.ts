@@ -7,8 +7,8 @@ import type { Lab } from '../../../renderers/renderer.ts'
 import { withLabValue } from '../with-lab-value.ts'
 import { loadTestLab } from '../lab-folder.ts'
 
-test('with three or more hosts, each pair connects in exactly one direction, and every host has a ConnectTo', () => {
-  fc.assert(
+test('with three or more hosts, each pair connects in exactly one direction, and every host has a ConnectTo', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 3, max: 40 }), (count) => {
       const hosts = Array.from({ length: count }, (_, index) => `node-${index}`)
       const ways = hosts.flatMap((host) =>

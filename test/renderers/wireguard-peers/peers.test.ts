@@ -39,9 +39,9 @@ function profileValue(lab: Lab, node: string, key: string): string | undefined {
   return new RegExp(`^${key} = (.*)$`, 'm').exec(profileText(lab, node))?.[1]
 }
 
-test('subtracting subnets leaves exactly the other addresses', () => {
+test('subtracting subnets leaves exactly the other addresses', async () => {
   const subnet = fc.tuple(fc.nat(255), fc.integer({ min: 24, max: 32 })).map(([end, bits]) => `10.0.0.${end}/${bits}`)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(subnet), fc.array(subnet, { maxLength: 3 }), fc.nat(255), (kept, removed, end) => {
       const contains = (subnets: readonly string[]) =>
         hasOverlap(subnets.map(parseAddressSpan), parseAddressSpan(`10.0.0.${end}`))
