@@ -27,7 +27,7 @@ function cachedRsaKey(index: number): string {
   const file = join(folder, `${index}.pem`)
   if (existsSync(file)) return readFileSync(file, 'utf8')
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
-  const pem = privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()
+  const pem = privateKey.export({ type: 'pkcs1', format: 'pem' })
   mkdirSync(folder, { recursive: true })
   // Writes atomically, because other test processes may read the file at the same time.
   writeFileSync(`${file}.${process.pid}`, pem, { mode: 0o600 })

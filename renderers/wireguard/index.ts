@@ -17,7 +17,13 @@ import { buildVpnPeerFirewallFlow, buildVpnAvailabilityGroups } from '../shared/
 import { describeVpnMemberChanges, listRevokedVpnMembers } from '../shared/network/vpn-access.ts'
 import { findVpnPortConflicts } from '../shared/network/vpn-problems.ts'
 import { wireguardAddressProbes, renderWireguardServiceParts } from './parts.ts'
-import { detourInterfaceName, maxDetourNodeId, wireguardSettingsByHost, type WireguardSettings } from './settings.ts'
+import {
+  detourInterfaceName,
+  maxDetourNodeId,
+  wireguardSettingsByHost,
+  type WireguardSettings,
+  type WireguardVpn,
+} from './settings.ts'
 import { describePeerChanges, listRevokedPeers } from './peers/effects.ts'
 import { renderPeerProfiles } from './peers/profiles.ts'
 import { peerFlows } from './peers/flows.ts'
@@ -40,7 +46,7 @@ export const wireguard: Renderer<WireguardSettings> = {
     ...Object.values(vpns).flatMap(renderWireguardServiceParts),
     ...(remoteAccess === undefined ? [] : [renderPeerPart(host, remoteAccess)]),
   ],
-  groups: (byHost) => buildVpnAvailabilityGroups('wireguard', byHost, (vpn) => wireguardAddressProbes(vpn)),
+  groups: (byHost) => buildVpnAvailabilityGroups<WireguardVpn>('wireguard', byHost, wireguardAddressProbes),
   transition: wireguardRolloutStrategy,
   rollback,
   effects: (before, after) => [

@@ -9,7 +9,7 @@ export function generateSecretValue(recipe: SecretRecipe): string {
   if (recipe.type !== 'rsa-key') return generators[recipe.type]()
 
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: recipe.bits })
-  return privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()
+  return privateKey.export({ type: 'pkcs1', format: 'pem' })
 }
 
 const generators = {

@@ -5,7 +5,7 @@ import { renderers } from '../../renderers/index.ts'
 import { listLabChangeEffects } from '../../scripts/lib/analysis/effects.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
-import { auditSecrets } from '../../scripts/lib/secrets/audit.ts'
+import { auditSecrets, type SecretsAuditInput } from '../../scripts/lib/secrets/audit.ts'
 import { renderBackupLab, type BackupLab } from '../deployment/labs/backup-lab.ts'
 
 function listEffects(from: BackupLab, to: BackupLab, field: 'kind' | 'action' = 'kind'): string {
@@ -50,7 +50,7 @@ test('a lab that leaves the pruning to the server has keep-all=1', () => {
 
 test('an unused backup key is not reported for removal, but an unused Ceph key is', () => {
   const sizes = { 'proxmox.storage.safe.key': 190, 'proxmox.storage.ceph.key': 40 }
-  const metadata = { fingerprints: sizes, sizes, wrappedKeys: [] } as never
+  const metadata = { fingerprints: sizes, sizes, wrappedKeys: [] } as unknown as SecretsAuditInput['metadata']
   const unused = auditSecrets({ text: '', metadata, rule: null }, {}, 'secrets.yaml').filter(
     ({ rule }) => rule === 'secret-unused',
   )

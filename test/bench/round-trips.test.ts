@@ -47,7 +47,9 @@ async function listRequests(lab: BenchmarkSshServers, target: LabRendering, toke
     dial: lab.dial,
   })
   const counting: SshHostConnector = async (host, way) => {
-    const note = (what: string) => void (host === 'n2' && asked.push(what))
+    const note = (what: string) => {
+      if (host === 'n2') asked.push(what)
+    }
     note('connect')
     const remote = await connect(host, way)
     return {

@@ -78,7 +78,9 @@ async function shuffleKeys(lab: string): Promise<void> {
     const path = join(file.parentPath, file.name)
     const document = parseDocument(await readFile(path, 'utf8'))
     visit(document, {
-      Map: (_key, map) => void (map instanceof YAMLMap && map.items.splice(0, Infinity, ...map.items.toReversed())),
+      Map: (_key, map) => {
+        if (map instanceof YAMLMap) map.items.splice(0, Infinity, ...map.items.toReversed())
+      },
     })
     await writeFile(path, document.toString())
   }

@@ -33,7 +33,10 @@ export function openYamlEditor(): YamlEditor {
   return {
     async underlined(file, text) {
       const found = await service.doValidation(createDocument(file, text), false)
-      return found.map(({ message, range }) => `${range.start.line + 1}:${range.start.character + 1} ${message}`)
+      return found.map(
+        ({ message, range }) =>
+          `${range.start.line + 1}:${range.start.character + 1} ${typeof message === 'string' ? message : message.value}`,
+      )
     },
     async offered(file, text) {
       const opened = createDocument(file, text)

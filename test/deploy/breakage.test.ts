@@ -62,7 +62,11 @@ function setServers(bench: TestBench, state: string, ...ports: readonly number[]
 }
 
 function onActivation(effect: () => unknown): Partial<DeployRequest> {
-  return { report: (event) => void (event.kind === 'phase' && event.phase === 'activated' && effect()) }
+  return {
+    report: (event) => {
+      if (event.kind === 'phase' && event.phase === 'activated') effect()
+    },
+  }
 }
 
 function assertBroken(outcome: DeployOutcome, exit: number, ...expected: readonly string[]): void {

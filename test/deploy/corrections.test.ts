@@ -118,7 +118,9 @@ function renderVendorLab(bench: TestBench): LabRendering {
   return render(items, {}, { 'services/firewall.yaml': 'hosts: [wiki]\n' })
 }
 
-const publishAfterSource = (bench: TestBench) => () => void (existsSync(at(bench, source)) && publish(bench, 'blog'))
+const publishAfterSource = (bench: TestBench) => () => {
+  if (existsSync(at(bench, source))) publish(bench, 'blog')
+}
 
 test("a vendor's package waits for its apt source, although the firewall comes first and needs a package too", () =>
   withNewGuest(async (bench) => {

@@ -112,7 +112,9 @@ test('during another deployment, a dry run mentions it, and --apply changes noth
   useAndClose(startDeployedBench(one, 20, [webRenderer]), async (bench) => {
     const looked: string[] = []
     const others: Promise<DeployOutcome>[] = []
-    const waiting = (event: DeployEvent) => void (event.kind === 'waiting' && looked.push(event.detail))
+    const waiting = (event: DeployEvent) => {
+      if (event.kind === 'waiting') looked.push(event.detail)
+    }
     const going = await bench.deploy(two, {
       report: (event) => {
         if (event.kind !== 'lease') return

@@ -98,7 +98,9 @@ test('the run after a killed one waits for a host that the killed step has made 
       void bench.deployOnce(two, { connect, leaseSeconds: 30 })
     })
     bench.lab.node('n1').refuse()
-    const report = (event: DeployEvent) => void (event.kind === 'waiting' && bench.lab.node('n1').accept())
+    const report = (event: DeployEvent) => {
+      if (event.kind === 'waiting') bench.lab.node('n1').accept()
+    }
     assert.is((await bench.deploy(two, { report })).failure, null)
   }))
 

@@ -92,7 +92,9 @@ test('a group that can spare no member allows the repair of one, unless that mem
 test('a member that goes down during the run stops it, even if the group could spare that member', async () => {
   for (const late of ['dns@c', 'dns@d']) {
     const failing = new Set(['dns@d'])
-    const onWave: GateScene['onWave'] = ([step]) => void (step?.id === 2 && failing.add(late))
+    const onWave: GateScene['onWave'] = ([step]) => {
+      if (step?.id === 2) failing.add(late)
+    }
     assert.is(await course([{ hosts: 'abcd' }], '', { failing, onWave }), 'd a group-unhealthy')
   }
 

@@ -71,7 +71,7 @@ withOpenssl(
 
 withOpenssl('a manually created key is adopted, unless it is too short', async ({ host }) => {
   const pem = (modulusLength: number) =>
-    generateKeyPairSync('rsa', { modulusLength }).privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()
+    generateKeyPairSync('rsa', { modulusLength }).privateKey.export({ type: 'pkcs1', format: 'pem' })
   const byHand = pem(2048)
   host.write('/etc/web/good.priv', byHand, 0o600)
   host.write('/etc/web/short.priv', pem(1024), 0o600)

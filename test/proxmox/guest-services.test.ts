@@ -49,7 +49,9 @@ test('a container is created from the template', async () => {
     quorate: async (line) => (await user.quorate(line)).output,
     commit: (files) => user.commit(files),
     setSecret: (name, value) => user.shell(`printf %s '${value}' | ${launcher} secrets set ${name}`),
-    reboot: async () => void (await nodes.sh('pve1', 'pct reboot 110')),
+    reboot: async () => {
+      await nodes.sh('pve1', 'pct reboot 110')
+    },
   }
 
   await user.trust(nodes)

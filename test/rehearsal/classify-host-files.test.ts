@@ -32,7 +32,7 @@ function put(root: string, side: RenderedLabWithSecrets, host: string, own: stri
 test('a key that the host generated counts as the revision with "keys: on-host"', async ({ folder: root }) => {
   const sides = generateRehearsalSecrets(lab, made)
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
-  const key = privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()
+  const key = privateKey.export({ type: 'pkcs1', format: 'pem' })
   const held = () => classifyHostFilesAsOldOrNew({ machine: (host) => ({ root: join(root, host) }) as never }, sides)
   for (const host of ['n1', 'n2']) put(join(root, host), sides.before, host, null)
   assert.equal(await held(), { n1: 'old', n2: 'old' })

@@ -65,7 +65,9 @@ const killPoints = [1, 5, 13, 21, 34]
 
 function listHostCases(isWanted: CaseFilter): readonly ReleaseCase[] {
   const cases: ReleaseCase[] = []
-  const add = (each: ReleaseCase, isQuick: boolean) => void (isWanted(each.name, isQuick) && cases.push(each))
+  const add = (each: ReleaseCase, isQuick: boolean) => {
+    if (isWanted(each.name, isQuick)) cases.push(each)
+  }
   add({ kind: 'example takeover', name: 'takeover/the demo lab', folder: 'docs/examples/demo' }, false)
   add({ kind: 'takeover', name: 'takeover/a finished run', kill: null, reaction: 'recover' }, false)
   for (const [index, nth] of killPoints.entries()) {

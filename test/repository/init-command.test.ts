@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import * as assert from 'uvu/assert'
 import { runInitCommand, type InitCommandOptions } from '../../scripts/commands/init.ts'
-import type { PromptInputStream } from '../../scripts/cli/prompts.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
 
@@ -17,8 +16,8 @@ async function runInit(
   const printed = { out: '', note: '' }
   const out = (text: string) => void (printed.out += text)
   const note = (text: string) => void (printed.note += text)
-  const keyboard: PromptInputStream = Object.assign(new PassThrough(), { isTTY: typed !== null })
-  ;(keyboard as PassThrough).end(typed ?? '')
+  const keyboard = Object.assign(new PassThrough(), { isTTY: typed !== null })
+  keyboard.end(typed ?? '')
   const terminal = { colour: false, columns: 100, live: false, out, note }
   await runInitCommand({ node: [], json: false, ...options }, terminal, keyboard)
   return printed

@@ -207,7 +207,9 @@ test('a migration rewrites the lab files once, and writes nothing if one of them
   const lab = join(folder, 'lab')
   const titled: LabFormatMigration = {
     description: 'every node has a title',
-    change: (document, def) => void (def === 'node' && document.set('title', 'a node')),
+    change: (document, def) => {
+      if (def === 'node') document.set('title', 'a node')
+    },
   }
   const node = join(lab, 'nodes/pve1.yaml')
   const text = await readFile(node, 'utf8')

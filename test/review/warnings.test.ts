@@ -32,7 +32,9 @@ const newGuest = (vmid: number) => ({
 })
 
 const repositories: TemporaryRepository[] = []
-test.after(async () => void (await Promise.all(repositories.map((each) => each.remove()))))
+test.after(async () => {
+  await Promise.all(repositories.map((each) => each.remove()))
+})
 
 async function openLab() {
   const repository = await createTemporaryRepository()

@@ -188,7 +188,7 @@ test('set keeps the line breaks of a private key', async ({ folder, lab }) => {
   await writeSecretsAndConfig(lab, await textFor([mine, others]))
   const sops = await installFakeSops(folder)
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
-  const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
+  const key = privateKey.export({ type: 'pkcs8', format: 'pem' })
   assert.is(
     await runSecretsSetCommand(
       { lab, json: false, positionals: ['tinc.cluster.pve1'] },

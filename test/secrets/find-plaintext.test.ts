@@ -207,7 +207,7 @@ test('private keys of every usual kind are hidden, and public keys and certifica
   const armor = (label: string, headers = '') =>
     `-----BEGIN ${label}-----\n${headers}${data}\n${data}\n-----END ${label}-----\n`
   const pair = generateKeyPairSync('ed25519')
-  const pem = String(pair.privateKey.export({ type: 'pkcs8', format: 'pem' }))
+  const pem = pair.privateKey.export({ type: 'pkcs8', format: 'pem' })
   const keys = [
     ...['RSA PRIVATE KEY', 'ENCRYPTED PRIVATE KEY', 'OPENSSH PRIVATE KEY', 'OpenVPN Static key V1'].map((label) =>
       armor(label),

@@ -75,7 +75,7 @@ async function valueOf(lab: string, id: string): Promise<string> {
 
 function pem(): string {
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
-  return privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()
+  return privateKey.export({ type: 'pkcs1', format: 'pem' })
 }
 
 async function readAdvice(lab: string): Promise<string> {

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
-import type { Socket } from 'node:net'
+import { Socket } from 'node:net'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
@@ -162,7 +162,8 @@ real('a guest is reached through a node', async ({ lab }: { lab: BenchmarkSshSer
   const way = ways['n2']
   if (way === undefined) throw new Error('n2 has no SSH route')
   // sshd opens the forwarded connection itself, so the jump must target the real port that n2's address is mapped to.
-  const socket = (await lab.dial('192.0.2.12', 22)) as Socket
+  const socket = await lab.dial('192.0.2.12', 22)
+  if (!(socket instanceof Socket)) throw new Error('n2 is not reached through a socket')
   const port = socket.remotePort ?? 0
   socket.destroy()
   const key = lab.knownHosts.split('\n')[1]?.split(' ').slice(1).join(' ')

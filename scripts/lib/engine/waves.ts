@@ -52,7 +52,8 @@ export async function executeRollout(
     confirmedParts: current.confirmedParts,
   })
   const prestager = createNextStepFileUploader(run.session)
-  let failed: RolloutFailure | null = null
+  // With an annotation instead of the cast, TypeScript would miss that recordFailure assigns it.
+  let failed = null as RolloutFailure | null
   let hasThrown = false
   // A step that fails while the run is stopping matters more than the stop.
   const recordFailure = (next: RolloutFailure) => {

@@ -1,7 +1,7 @@
 /** The errors for a host that has answered a call, but has refused it or sent a reply that cannot be decoded. */
 import { UnusableHostError } from '../ssh/remote.ts'
 import { timeoutAdvice, raiseTimeoutFactor } from '../ssh/too-slow.ts'
-import { type SuggestedOptions, failed, type Failure } from '../failure.ts'
+import { type SuggestedOptions, failed, type Failure, type FailureError } from '../failure.ts'
 import { hidePlaintextSecrets } from '../../../renderers/shared/plaintext-secrets/hide-secrets.ts'
 
 /** The host answered and refused the call. After any other FailureError from a call, it is unknown what the host did. */
@@ -56,7 +56,7 @@ export function malformedReplyError(
   cause?: unknown,
   next?: string,
   suggests: SuggestedOptions = {},
-): MalformedHostReplyError {
+): FailureError {
   return failed('malformed-reply', host, {
     what: `cannot parse the response from ${host}: ${what}`,
     now: 'the state of the host is unknown',

@@ -20,7 +20,7 @@ export function formatRestoreSecretsHelp(at: string): string {
   return `check who changed the file (git log -p -- ${file}) and restore the last version that decrypts; edit it only with sops`
 }
 
-function tamperedError(at: string, what: string): TamperedSecretsError {
+function tamperedError(at: string, what: string): FailureError {
   const next = formatRestoreSecretsHelp(at)
   return failed('secrets-tampered', at, { what, now, next, errorClass: TamperedSecretsError })
 }
@@ -72,7 +72,7 @@ export function ageKeyCommandFailedError(reason: string): FailureError {
   return failed('age-command-failed', 'SOPS_AGE_KEY_CMD', { what, now, next })
 }
 
-export function damagedSopsDataKeyError(file: string, recipient: string): TamperedSecretsError {
+export function damagedSopsDataKeyError(file: string, recipient: string): FailureError {
   const what = `the data key for ${shortenRecipient(recipient)} in the "sops" section of the secrets file was modified or truncated`
   return tamperedError(file, what)
 }
@@ -84,7 +84,7 @@ export function unencryptedSecretError(at: string, id: string): FailureError {
   return failed('secret-unencrypted', at, { what, now, next })
 }
 
-export function malformedSecretError(at: string, id: string): TamperedSecretsError {
+export function malformedSecretError(at: string, id: string): FailureError {
   const what = `the value of the secret "${id}" was modified and is not in the format that SOPS writes`
   return tamperedError(at, what)
 }
@@ -96,7 +96,7 @@ export function nonUtf8SecretError(at: string, id: string): FailureError {
 }
 
 /** `origin` is the secret to which the value originally belonged. */
-export function tamperedSecretValueError(at: string, id: string, origin: string | null): TamperedSecretsError {
+export function tamperedSecretValueError(at: string, id: string, origin: string | null): FailureError {
   const what =
     origin === null
       ? `the secret "${id}" cannot be decrypted with the file's key, because its value or name was modified`
@@ -104,19 +104,19 @@ export function tamperedSecretValueError(at: string, id: string, origin: string 
   return tamperedError(at, what)
 }
 
-export function missingSopsMacError(at: string): TamperedSecretsError {
+export function missingSopsMacError(at: string): FailureError {
   const what =
     'the secrets file has no MAC, so quorate cannot verify that no secret was removed or replaced with an old value'
   return tamperedError(at, what)
 }
 
-export function modifiedSopsMacError(at: string): TamperedSecretsError {
+export function modifiedSopsMacError(at: string): FailureError {
   const what =
     'the MAC of the secrets file cannot be decrypted, because "mac" or "lastmodified" was modified or truncated'
   return tamperedError(at, what)
 }
 
-export function sopsMacMismatchError(at: string): TamperedSecretsError {
+export function sopsMacMismatchError(at: string): FailureError {
   const what =
     'the secrets do not match their MAC, because a secret was added, removed, moved or replaced with an old value'
   return tamperedError(at, what)

@@ -24,7 +24,7 @@ export function generateSelfSignedCertificate(names: readonly string[]): string 
   const signed = sequence(version3, serial, algorithm, subject, validity, subject, key, der(0xa3, extensions))
   const signature = der(0x03, Buffer.concat([Buffer.from([0]), sign('sha256', signed, privateKey)]))
   const body = sequence(signed, algorithm, signature).toString('base64').replaceAll(/.{64}/g, '$&\n').trim()
-  const pem = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
+  const pem = privateKey.export({ type: 'pkcs8', format: 'pem' })
   return `-----BEGIN CERTIFICATE-----\n${body}\n-----END CERTIFICATE-----\n${pem}`
 }
 

@@ -82,7 +82,7 @@ function exportRsaKey(id: Id, pem: string, half: SecretPlaceholder['half']): str
     if (key.asymmetricKeyType === 'rsa' && (key.asymmetricKeyDetails?.modulusLength ?? 0) >= 2048) {
       if (half === 'thumbprint') return rsaThumbprint(key)
       const exported = half === 'public' ? createPublicKey(key) : key
-      return exported.export({ type: 'pkcs1', format: 'pem' }).toString()
+      return exported.export({ type: 'pkcs1', format: 'pem' })
     }
   } catch {
     // OpenSSL's message would not help the user, so the error below replaces it.

@@ -33,7 +33,7 @@ withOpenssl('a key that a host already had is not reported as generated', () => 
   const lab = renderMeshLab(['n1', 'n2'], {}, { keys: 'on-host' })
   return useAndClose(startTestBench(lab, 40, [tinc]), async (bench) => {
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
-    const key = privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()
+    const key = privateKey.export({ type: 'pkcs1', format: 'pem' })
     writeWithFolders(hostFilePath(bench, 'n2', 'etc/tinc/mesh/rsa_key.priv'), key)
 
     const expected = { 'host-keys:n1': 'done', 'host-keys:n2': 'done' } as const

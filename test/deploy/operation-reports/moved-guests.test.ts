@@ -96,7 +96,9 @@ test("the guests that are stopped and started for their storage's server are rep
 
     const recordPath = hostFilePath(bench, 'pve1', 'var/lib/quorate/stopped-guests')
     const record = readFileSync(recordPath, 'utf8')
-    const repairAfterPlan = ({ kind }: DeployEvent) => void (kind === 'planned' && repair())
+    const repairAfterPlan = ({ kind }: DeployEvent) => {
+      if (kind === 'planned') repair()
+    }
     await checkReports(onBench(bench, render('keyctl'), { report: repairAfterPlan }), {
       'resume-dependants:pve1': 'failed',
       'start-left-dependants:pve1': 'done',
@@ -107,7 +109,9 @@ test("the guests that are stopped and started for their storage's server are rep
     await checkReports(onBench(bench, render('keyctl')), { 'resume-dependants:pve1': 'done' })
 
     writeFileSync(fault, 'wiki\n')
-    const repairInRollback = (event: DeployEvent) => void (event.kind === 'phase' && event.isRollback && repair())
+    const repairInRollback = (event: DeployEvent) => {
+      if (event.kind === 'phase' && event.isRollback) repair()
+    }
     const undone = { 'start-dependants-for-rollback:nas': 'done' } as const
     await checkReports(onBench(bench, render('nesting'), { report: repairInRollback }), undone, 3)
   })

@@ -70,8 +70,9 @@ test("a new package's unit is reported as disabled again after a rollback", asyn
   const cache = needing('cache', { probe: [{ title: 'It fails', run: ['false'], withinSeconds: 1 }] })
   const expected = { 'packages:wiki': 'done', 'hold-back-units:all hosts': 'done' } as const
   // As a rollback may leave it.
-  const report = ({ kind }: DeployEvent) =>
-    void (kind === 'reverted' && enableUnitAtBoot(bench, 'wiki', 'cache.service'))
+  const report = ({ kind }: DeployEvent) => {
+    if (kind === 'reverted') enableUnitAtBoot(bench, 'wiki', 'cache.service')
+  }
   await checkReports(onBench(bench, render({ motd, cache }), { report }), expected, 3)
 })
 
@@ -91,7 +92,9 @@ test('only the attempt that installs a package is reported as done', async ({ be
   const items = { motd, source: onWiki(source), blog: needing('blog') }
   const lab = render(items, { mounts }, { 'services/firewall.yaml': 'hosts: [wiki]\n' })
   publish(bench, 'nftables', 'path /usr/sbin/nft\n')
-  const report = () => void (existsSync(hostFilePath(bench, 'wiki', source)) && publish(bench, 'blog'))
+  const report = () => {
+    if (existsSync(hostFilePath(bench, 'wiki', source))) publish(bench, 'blog')
+  }
   await checkReports(onBench(bench, lab, { report }), {
     'packages:wiki': 'nothing-to-do',
     'early-packages:wiki': 'done',

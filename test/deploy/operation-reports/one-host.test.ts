@@ -73,8 +73,9 @@ test('the cleanup after a killed run, and a unit that is enabled after the steps
   })
   await waitForLeasesAndTimers(bench.lab, ['n1'])
 
-  const report = (event: DeployEvent) =>
-    void (event.kind === 'phase' && event.phase === 'confirmed' && disableWeb(bench))
+  const report = (event: DeployEvent) => {
+    if (event.kind === 'phase' && event.phase === 'confirmed') disableWeb(bench)
+  }
   await checkReports(onBench(bench, render('two'), { report }), {
     'resume-run:n1': 'done',
     'enable-deployed-units:all hosts': 'done',

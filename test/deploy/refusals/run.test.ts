@@ -91,7 +91,9 @@ test('a deployment waits for the update of a killed run, and then looks at the h
 
 test('an interruption ends the wait for the update of a killed run', () => {
   const controller = new AbortController()
-  const report = ({ kind }: DeployEvent) => void (kind === 'lease' && controller.abort())
+  const report = ({ kind }: DeployEvent) => {
+    if (kind === 'lease') controller.abort()
+  }
   return assertStops(() => [['task-running']], ['run-interrupted', [], 4], {
     report,
     interruption: controller.signal,

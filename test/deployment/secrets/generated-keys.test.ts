@@ -34,7 +34,7 @@ function assertMatching(bench: TestBench): void {
   for (const host of hosts) {
     const key = keyOf(bench, host)
     assert.is(readHostFile(bench, host, 'etc/tinc/mesh/rsa_key.priv'), key, host)
-    const half = createPublicKey(createPrivateKey(key)).export({ type: 'pkcs1', format: 'pem' }).toString()
+    const half = createPublicKey(createPrivateKey(key)).export({ type: 'pkcs1', format: 'pem' })
     for (const each of hosts)
       assert.ok(readHostFile(bench, each, `etc/tinc/mesh/hosts/${host}`).includes(half), `${host} on ${each}`)
   }

@@ -31,7 +31,7 @@ const password = 'P0i%>~9z'
 const keys = Object.fromEntries(
   ['n1', 'n2', 'n3'].map((host) => {
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
-    return [host, privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()]
+    return [host, privateKey.export({ type: 'pkcs1', format: 'pem' })]
   }),
 )
 const identity = await generateIdentity()

@@ -104,9 +104,7 @@ test('every value in the secrets file is masked, used or not, and a key in both 
   folder,
 }) => {
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
-  const [pkcs8, pkcs1] = (['pkcs8', 'pkcs1'] as const).map((type) =>
-    privateKey.export({ type, format: 'pem' }).toString(),
-  )
+  const [pkcs8, pkcs1] = (['pkcs8', 'pkcs1'] as const).map((type) => privateKey.export({ type, format: 'pem' }))
   await withSecrets(folder, [
     ['a', 'hunter2!'],
     ['unused', 'another'],
@@ -182,9 +180,7 @@ test('a key pair is derived from a private key in any PEM form; a short or non-R
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
   const { privateKey: small } = generateKeyPairSync('rsa', { modulusLength: 1024 })
   const { privateKey: curve } = generateKeyPairSync('ed25519')
-  const [pkcs8, short, other] = [privateKey, small, curve].map((key) =>
-    key.export({ type: 'pkcs8', format: 'pem' }).toString(),
-  )
+  const [pkcs8, short, other] = [privateKey, small, curve].map((key) => key.export({ type: 'pkcs8', format: 'pem' }))
   await withSecrets(folder, [
     ['key', pkcs8!],
     ['short', short!],

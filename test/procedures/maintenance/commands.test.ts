@@ -6,7 +6,7 @@ import type { MaintenanceAction } from '../../../scripts/lib/procedures/maintena
 import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
 import { runMaintenanceCommand, type MaintenanceCommandOptions } from '../../../scripts/commands/maintenance.ts'
 import { runStatusCommand } from '../../../scripts/commands/status.ts'
-import { runUpkeepCommand } from '../../../scripts/commands/upkeep.ts'
+import { runUpkeepCommand, type UpkeepCommandOptions } from '../../../scripts/commands/upkeep.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { useAndClose } from '../../tools/closing.ts'
@@ -86,14 +86,19 @@ test('a node in maintenance hands over its router, is skipped by deployments eve
     )
     assertContract('status', JSON.parse(await runOther(lab, runStatusCommand, true)))
     await runOther(lab, runDriftCommand)
-    const upkeep = { ...plainDeployOptions, lab: lab.lab, apply: true, without: ['n2'] } as never
+    const upkeep = {
+      ...plainDeployOptions,
+      lab: lab.lab,
+      apply: true,
+      without: ['n2'],
+    } as unknown as UpkeepCommandOptions
     await assertRefused(runUpkeepCommand(upkeep, recordingTerminal().terminal, lab.reach), 'node-in-maintenance', [
       'n2',
     ])
 
     const acceptOutage = ['keepalived.publik']
     await assertRefused(maintain(lab, 'end', { acceptOutage }), 'usage', acceptOutage, 2)
-    const misspelled = { ...plainDeployOptions, lab: lab.lab, acceptOutage } as never
+    const misspelled = { ...plainDeployOptions, lab: lab.lab, acceptOutage } as unknown as UpkeepCommandOptions
     await assertRefused(runUpkeepCommand(misspelled, recordingTerminal().terminal, lab.reach), 'usage', acceptOutage, 2)
 
     const ended = maintain(lab, 'end')

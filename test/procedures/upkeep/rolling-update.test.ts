@@ -151,7 +151,9 @@ test('a unit that fails at boot stops the update, which continues once the failu
   const [before, { says }] = [structuredClone(guests), hosts['pve1']!]
   const unit = String.raw`zfs-import@slow\x2ddisks.service`
   says['look'] = 'failed old.service'
-  const reportProgress = () => void (hosts['pve1']?.boot === 1 && (says['look'] = `failed old.service\nfailed ${unit}`))
+  const reportProgress = () => {
+    if (hosts['pve1']?.boot === 1) says['look'] = `failed old.service\nfailed ${unit}`
+  }
 
   const { failure } = await run({ only: ['pve1'], reportProgress })
   assertFailure(failure, 'upkeep-timeout', ['after its reboot', unit])
@@ -321,7 +323,9 @@ test('at the time limit, the current host is finished and the others wait for th
 test('after an interruption, the current host is finished, no other is updated, and the exit code is 4', async () => {
   const { run } = createFakeUpkeepHosts(everything)
   const controller = new AbortController()
-  const reportProgress = (_host: string, detail: string) => void (detail === 'updating packages' && controller.abort())
+  const reportProgress = (_host: string, detail: string) => {
+    if (detail === 'updating packages') controller.abort()
+  }
   const outcome = await run({ interruption: controller.signal, reportProgress })
   assert.equal(
     [states(outcome), outcome.exit, outcome.failure?.code],

@@ -76,7 +76,7 @@ test('status reports the noout that a killed run left, and upkeep removes it and
     mkdirSync(`${lab.hosts.folder('n1')}/var/lib/quorate/upkeep`, { recursive: true })
     writeFileSync(`${lab.hosts.folder('n1')}/var/lib/quorate/upkeep/noout`, 'osd.1\n')
     const { printed, terminal } = recordingTerminal()
-    const options = { ...plainDeployOptions, lab: lab.lab, host: ['n1'] } as never
+    const options = { ...plainDeployOptions, lab: lab.lab, host: ['n1'] }
     await runStatusCommand(options, terminal, lab.reach)
     assert.match(printed.out, 'upkeep has set noout on osd.1,')
     assert.is(await update(lab, terminal), 0)

@@ -132,7 +132,11 @@ test('backups that only the end of a run can list stay unpruned, and fail the ru
   listOnlyWith(bench, 'never', monthly)
   const { exit, failure } = await bench.deployLab(
     { servers: { safe: { datastore: 'late' } } },
-    { report: (event) => void (event.kind === 'phase' && event.phase === 'confirmed' && bench.setOffline(null)) },
+    {
+      report: (event) => {
+        if (event.kind === 'phase' && event.phase === 'confirmed') bench.setOffline(null)
+      },
+    },
   )
   assert.equal([exit, readRetention(bench)], [4, 'keep-all=1'])
   assertFailure(failure, 'cluster-config-unsafe', ['pruning stays paused'])
@@ -146,7 +150,11 @@ test('an account that reveals older backups is rolled back, even if they are few
   bench.haveBackups([])
   const { exit, failure } = await bench.deployLab(
     { servers: { safe: { datastore: 'late', username: 'owner@pbs' } } },
-    { report: (event) => void (event.kind === 'phase' && bench.haveBackups(monthly.slice(0, 6))) },
+    {
+      report: (event) => {
+        if (event.kind === 'phase') bench.haveBackups(monthly.slice(0, 6))
+      },
+    },
   )
   assert.equal([exit, readRetention(bench)], [3, usual])
   assert.match(failure?.what ?? '', 'age-186')
@@ -162,8 +170,9 @@ test('a guest that joins a job whose place is offline is named in a warning', as
 
 test('a backup that the job creates during the run does not keep it paused', async ({ bench }) => {
   bench.haveBackups([])
-  const report = (event: DeployEvent) =>
-    void (event.kind === 'phase' && event.phase === 'confirmed' && bench.haveBackups([0]))
+  const report = (event: DeployEvent) => {
+    if (event.kind === 'phase' && event.phase === 'confirmed') bench.haveBackups([0])
+  }
   await expectSuccess(bench.deployLab({ servers: { safe: { datastore: 'empty' } } }, { report }))
   assert.is(readRetention(bench), usual)
 })

@@ -13,6 +13,7 @@ import {
   parseVolumeRecord,
 } from '../../../scripts/lib/hosts/state/volume-record.ts'
 import { describeMissingDisks, formatRestoreCommand } from '../../../scripts/lib/proxmox/restore-command.ts'
+import type { LabDriftStatus } from '../../../scripts/lib/procedures/status/drift.ts'
 import { formatDriftReport, formatLabStatus } from '../../../scripts/lib/review/text/lab-state-text.ts'
 
 /** Changes of lines by key. Null removes a line. */
@@ -160,7 +161,11 @@ test('drift says what pull does to a detached disk, and status gives a long note
     { host: 'n1', path: '/etc/pve/nodes/n1/lxc/140.conf', what: 'changed' },
   ]
   const n1 = { reachable: true, commit: null, deployedAt: null, drift: [], pending: ['short', note], lease: null }
-  const state = { hosts: { n1 }, settings: [file], disks: [{ ...file, next: '', needsDecision: false }] } as never
+  const state = {
+    hosts: { n1 },
+    settings: [file],
+    disks: [{ ...file, next: '', needsDecision: false }],
+  } as unknown as LabDriftStatus
   assert.match(formatDriftReport(state), /quorate pull\n.*leaves the lab, and its data is not backed up\n/)
   assert.match(formatLabStatus(state, 0), `· short\n    ${note}\n`)
 })

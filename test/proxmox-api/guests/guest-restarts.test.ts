@@ -65,7 +65,9 @@ test('the result says that a guest was rebooted, or that its change is held back
       return formatDeploymentOutcome(outcome, true)
     }
     const controller = new AbortController()
-    const report = ({ kind }: DeployEvent) => void (kind === 'planned' && controller.abort())
+    const report = ({ kind }: DeployEvent) => {
+      if (kind === 'planned') controller.abort()
+    }
     const interrupted = await deployAndPrint(next, { report, interruption: controller.signal })
     assert.match(interrupted, /wiki +pending +.*held back, because step 1 was not started/)
     assert.match(await deployAndPrint(next), /^1 applied, 1 rebooted, [^]*wiki +rebooted +.*rebooted by step 1\n/)

@@ -96,7 +96,9 @@ test('a guest that was being created at an interruption keeps running, and gets 
   const lab = render({ wiki: { memory: '1GiB' } })
   return withoutGuests(lab, async (bench) => {
     const controller = new AbortController()
-    const report = ({ kind }: DeployEvent) => void (kind === 'guest' && controller.abort())
+    const report = ({ kind }: DeployEvent) => {
+      if (kind === 'guest') controller.abort()
+    }
     const { failure, hosts } = await bench.deploy(lab, { report, interruption: controller.signal })
     assert.is(failure?.code, 'run-interrupted')
     assert.match(hosts['wiki']?.detail ?? '', /^created on pve1; steps? [\d, ]+ not started$/)

@@ -43,7 +43,7 @@ for (const [title, provider, secret] of providers)
           providers: { main },
         })
         const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
-        const accountKey = privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()
+        const accountKey = privateKey.export({ type: 'pkcs1', format: 'pem' })
         for (const { files } of parts) dns.install(files, accountKey)
         dns.install(dnsHook('main', main).files, secret)
         const { status, stdout, stderr } = await dns.run('env', '-C', '/etc/quorate/acme', 'python3', '-c', order)

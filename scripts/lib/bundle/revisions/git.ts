@@ -241,8 +241,12 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
         git.raw('ls-files', '--others', '--exclude-standard', '--full-name', '-z', '--', ':(top)'),
       ),
     addWorktree: (target, commit, sparsePath) => addWorktree(git, target, commit, sparsePath),
-    removeWorktree: async (target) => void (await git.raw('worktree', 'remove', '--force', '--force', target)),
-    prune: async () => void (await git.raw('worktree', 'prune')),
+    removeWorktree: async (target) => {
+      await git.raw('worktree', 'remove', '--force', '--force', target)
+    },
+    prune: async () => {
+      await git.raw('worktree', 'prune')
+    },
   }
 }
 
@@ -422,7 +426,10 @@ async function isSquashed(git: SimpleGit, commit: string, to: string): Promise<b
 }
 
 async function addWorktree(git: SimpleGit, target: string, commit: string, sparsePath?: string): Promise<void> {
-  if (sparsePath === undefined) return void (await git.raw('worktree', 'add', '--detach', target, commit))
+  if (sparsePath === undefined) {
+    await git.raw('worktree', 'add', '--detach', target, commit)
+    return
+  }
   const path = `:(top,literal)${sparsePath}`
   const [committed] = await Promise.all([
     git.raw('ls-tree', '--full-tree', '--name-only', commit, '--', sparsePath),

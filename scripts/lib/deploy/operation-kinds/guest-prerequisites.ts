@@ -39,7 +39,9 @@ async function planMissingIds({ session }: Hosts, host: string, ranges: readonly
       hosts: [host],
       when: 'before-rollout',
       duration: typicalTime('bookkeeping'),
-      run: async ({ run }) => void (await runOrFail(run.commands, host, command, `writing ${path}`)),
+      run: async ({ run }) => {
+        await runOrFail(run.commands, host, command, `writing ${path}`)
+      },
     })
   })
 }

@@ -73,7 +73,12 @@ export async function withLease<Found extends { readonly facts: LabFacts }, T>(
   const fence = Math.max(lease.fence, ...[...known.values()].map((fact) => fact.fence + 1))
   session.setFence(fence)
   const { keep, release, leaveNode } = keepLeaseAlive(session, clock, leasedNodes, nodes.length, holder)
-  const keepLease = options.toleratesNoMajority === true ? async () => void (await keep().catch(reasonOf)) : keep
+  const keepLease =
+    options.toleratesNoMajority === true
+      ? async () => {
+          await keep().catch(reasonOf)
+        }
+      : keep
   const raiseFence = (host: string) => fenceOutOlderRuns(session, host, fence, holder)
   const commands = createHostCommandRunner(session, clock, keepLease)
   let hosts: LeasedHosts = { session, commands, clock, report, keepLease, raiseFence, leaveNode, leasedNodes }

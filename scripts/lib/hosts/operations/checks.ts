@@ -31,7 +31,9 @@ export function collectChecks(): CollectedChecks {
   const unchecked: string[] = []
   const postponed = new Map<FailureCode, string>()
   let isStopped = false
-  const addUnchecked = (note: string) => void (unchecked.includes(note) || unchecked.push(note))
+  const addUnchecked = (note: string) => {
+    if (!unchecked.includes(note)) unchecked.push(note)
+  }
   const add = (error: FailureError) => {
     const { code, what } = error.failure
     const reason = postponed.get(code)

@@ -1,6 +1,6 @@
 /** A client that verifies the wiki's certificate. */
 import { Agent, get } from 'node:https'
-import type { TLSSocket } from 'node:tls'
+import { TLSSocket } from 'node:tls'
 
 export interface HttpsTarget {
   readonly address: string
@@ -14,7 +14,8 @@ export function requestVerified({ address, name, root }: HttpsTarget, agent: Age
   return new Promise((resolve, reject) => {
     const options = { host: address, servername: name, headers: { host: name }, ca: root, agent }
     get(options, (response) => {
-      const { serialNumber } = (response.socket as TLSSocket).getPeerCertificate()
+      if (!(response.socket instanceof TLSSocket)) return reject(new Error('the connection does not use TLS'))
+      const { serialNumber } = response.socket.getPeerCertificate()
       response.on('error', reject).resume()
       response.on('end', () =>
         response.statusCode === 200 ? resolve(serialNumber) : reject(new Error(`status ${response.statusCode}`)),

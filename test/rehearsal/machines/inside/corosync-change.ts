@@ -66,7 +66,12 @@ const reboot = { at: 'armed', happens: () => powerCycle('pve2') } as const
 results.push(
   await tryChange('the deployer is killed, and a node is power-cycled before anything is written', good, reboot),
 )
-const outage = { at: 'activated', happens: async () => void (await Promise.all(nodes.map(powerCycle))) } as const
+const outage = {
+  at: 'activated',
+  happens: async () => {
+    await Promise.all(nodes.map(powerCycle))
+  },
+} as const
 results.push(await tryChange('all nodes lose power after the short token is activated', bad, outage))
 await twin.close()
 process.stdout.write(JSON.stringify(results), () => process.exit(0))
