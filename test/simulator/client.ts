@@ -30,7 +30,14 @@ export async function loginTestClient(
   const socket = sock ?? (await lab.dial(address, 22))
   await sftp.connect({ sock: socket, username: 'root', privateKey: key, readyTimeout: 5000 })
   const ssh = (sftp as unknown as { client: Ssh }).client
-  return { sftp, ssh, exec: (command, input) => exec(ssh, command, input), end: async () => void (await sftp.end()) }
+  return {
+    sftp,
+    ssh,
+    exec: (command, input) => exec(ssh, command, input),
+    end: async () => {
+      await sftp.end()
+    },
+  }
 }
 
 function exec(ssh: Ssh, command: string, input: string | Buffer = ''): Promise<SshExecResult> {
