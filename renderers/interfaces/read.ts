@@ -198,15 +198,11 @@ function readStanzas({ files }: RunningHost): readonly SourcedStanza[] {
  * directory includes only names made of letters, digits, "_" and "-".
  */
 function sourcePattern({ kind, words: [target = ''] }: IfupdownStanza): RegExp | null {
-  if (kind === 'source-directory') return new RegExp(`^${escapeRegExp(target.replace(/\/$/, ''))}/[A-Za-z0-9_-]+$`)
+  if (kind === 'source-directory') return new RegExp(`^${RegExp.escape(target.replace(/\/$/, ''))}/[A-Za-z0-9_-]+$`)
   if (kind !== 'source') return null
   const full = (target.startsWith('/') ? target : `/etc/network/${target}`).replaceAll(/\*+/g, '*')
   // Ignores a path with more than three wildcards, because it is unrealistic and matching it could take very long.
   if (full.split('*').length > 4) return /$^/
-  const pattern = escapeRegExp(full).replaceAll(String.raw`\*`, '[^/]*')
+  const pattern = RegExp.escape(full).replaceAll(String.raw`\*`, '[^/]*')
   return new RegExp(`^${pattern.replaceAll(String.raw`\?`, '[^/]')}$`)
-}
-
-function escapeRegExp(text: string): string {
-  return text.replaceAll(/[^A-Za-z0-9_/]/g, String.raw`\$&`)
 }

@@ -31,8 +31,7 @@ const held = ({ read }: GitLab, name: string) =>
 
 test('a slow host delays only its own cell', async ({ lab }) => {
   let others = 0
-  let go = () => {}
-  const othersAreThrough = new Promise<void>((resolve) => (go = resolve))
+  const { promise: othersAreThrough, resolve: go } = Promise.withResolvers<void>()
   const { exit, note } = await lab.deploy({}, (connect) =>
     interceptMessages(connect, async ({ host, verb }, send) => {
       // n1 does not begin its first step before the other two have confirmed their second.

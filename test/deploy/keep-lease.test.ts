@@ -36,8 +36,7 @@ function bench() {
     /** Delays further responses until the returned function is called. */
     slow() {
       const fast = answer
-      let done = () => {}
-      const later = new Promise<void>((resolve) => (done = resolve))
+      const { promise: later, resolve: done } = Promise.withResolvers<void>()
       answer = () => later.then(fast)
       return done
     },

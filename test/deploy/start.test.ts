@@ -31,30 +31,29 @@ function spied(connect: SshHostConnector, before: (call: string) => Promise<void
 
 test('a run sees the changes that another run made between its first inspection and its lease', () =>
   useAndClose(startDeployedBench(one, 20, [webRenderer]), async (bench) => {
-    const at = { opened: () => {}, looked: () => {}, finished: () => {} }
-    const opened = new Promise<void>((resolve) => (at.opened = resolve))
-    const looked = new Promise<void>((resolve) => (at.looked = resolve))
-    const finished = new Promise<void>((resolve) => (at.finished = resolve))
+    const opened = Promise.withResolvers<void>()
+    const looked = Promise.withResolvers<void>()
+    const finished = Promise.withResolvers<void>()
     // The first run raises its fence and waits until the second has inspected the hosts. The second takes the lease
     // after the first has finished.
     const first = bench
       .deploy(two, {
         connect: spied(bench.connect, async (call) => {
           if (!call.startsWith("main 'open ")) return
-          at.opened()
-          await looked
+          opened.resolve()
+          await looked.promise
         }),
       })
       .then((outcome) => {
-        at.finished()
+        finished.resolve()
         return outcome
       })
-    await opened
+    await opened.promise
     const second = await bench.deploy(one, {
       connect: spied(bench.connect, async (call) => {
         if (!call.startsWith("main 'lease take")) return
-        at.looked()
-        await finished
+        looked.resolve()
+        await finished.promise
       }),
     })
     assert.is((await first).exit, 0)

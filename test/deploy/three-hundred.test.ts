@@ -69,8 +69,7 @@ test('one run deploys 300 hosts with few connections and constant memory, and a 
   useAndClose(startTestBench(rendered(0), 5, renderers, { configured: true }), async (bench) => {
     const { connect, most } = counted(bench.connect)
     let [confirmed, early] = [0, 0]
-    let go = () => {}
-    const othersAreThrough = new Promise<void>((resolve) => (go = resolve))
+    const { promise: othersAreThrough, resolve: go } = Promise.withResolvers<void>()
     const { exit, failure, steps } = await bench.deploy(rendered(1), {
       adopt: true,
       // Releases the slow host after a failure, because the others will then never finish.

@@ -15,8 +15,7 @@ test('a change reaches more than 16 hosts only after it is confirmed on one', ()
   useAndClose(startTestBench(rendering, 1, renderers), async (bench) => {
     const [started, waiting] = [new Set<string>(), new Set<string>()]
     let startedBeforeConfirmation = 0
-    let release = () => {}
-    const released = new Promise<void>((resolve) => (release = resolve))
+    const { promise: released, resolve: release } = Promise.withResolvers<void>()
     const connect = interceptMessages(bench.connect, async ({ host, verb }, send) => {
       if (verb === 'open') started.add(host)
       if (verb !== 'confirm') return send()

@@ -91,7 +91,7 @@ function findMarkedCode(
 ): readonly PlantedFault[] {
   const [before = '', marked = '', after = '', instead] = code.split(/«|»| → /)
   // Line breaks and indentation do not matter.
-  const pattern = (text: string) => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&').replaceAll(' ', '\\s+')
+  const pattern = (text: string) => text.split(' ').map(RegExp.escape).join('\\s+')
   const found = source.matchAll(new RegExp(`(?<=${pattern(before)})${pattern(marked)}(?=${pattern(after)})`, 'g'))
   return [...found]
     .filter(({ index }) => enclosingFunctionName(file, source, index) === owner)

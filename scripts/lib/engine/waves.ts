@@ -154,14 +154,14 @@ function createWaveSlots(
   const before: Promise<void>[] = []
   const healthy = new Set<MergedStep>()
   return wave.map((step) => {
-    let resolveActivated = () => {}
+    const activated = Promise.withResolvers<void>()
     const onSoakStart = () => {
       if (healthy.has(step)) return
       healthy.add(step)
       if (healthy.size === wave.length) onAllHealthy()
     }
-    const slot = { earlierSteps: [...before], onActivated: () => resolveActivated(), onSoakStart }
-    before.push(new Promise((resolve) => (resolveActivated = resolve)))
+    const slot = { earlierSteps: [...before], onActivated: () => activated.resolve(), onSoakStart }
+    before.push(activated.promise)
     return { step, slot }
   })
 }

@@ -87,7 +87,7 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
   let booted = 0
   let dropAt = Infinity
   let freezeAt = Infinity
-  let thawed: { readonly promise: Promise<void>; readonly resolve: () => void } | null = null
+  let thawed: PromiseWithResolvers<void> | null = null
   let failure: { readonly exit: number; readonly stderr: string } | null = null
 
   const env = {
@@ -157,9 +157,7 @@ export async function startSimulatedHost(options: SimulatedHostOptions): Promise
 
   const freezeNow = () => {
     if (thawed) return
-    let resolve = () => {}
-    const promise = new Promise<void>((done) => (resolve = done))
-    thawed = { promise, resolve }
+    thawed = Promise.withResolvers<void>()
     for (const socket of sockets) pauseSocket(socket)
   }
   const waitUntilThawed = async () => {

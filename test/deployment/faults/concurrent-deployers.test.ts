@@ -86,8 +86,7 @@ async function round(bench: TestBench, number: number, target: typeof one): Prom
   let calls = 0
   let isAtWork = false
   let undecided = 2 + (number % 2)
-  let allDecided = () => {}
-  const decided = new Promise<void>((resolve) => (allDecided = resolve))
+  const { promise: decided, resolve: allDecided } = Promise.withResolvers<void>()
   const decide = () => (undecided -= 1) === 0 && allDecided()
   const started = Array.from({ length: undecided }, async (_, index) => {
     const deployer: Deployer = { who: nameOf(number, index), first: Infinity, last: -Infinity }

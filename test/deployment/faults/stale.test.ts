@@ -141,10 +141,8 @@ function snapshotHosts({ bench: { lab } }: WatchedLab) {
  */
 function pauseAtVerb(connect: SshHostConnector, verb: string, host: string | null = null) {
   let isStopped = false
-  let stop = () => {}
-  let wake = () => {}
-  const stopped = new Promise<void>((resolve) => (stop = resolve))
-  const awake = new Promise<void>((resolve) => (wake = resolve))
+  const { promise: stopped, resolve: stop } = Promise.withResolvers<void>()
+  const { promise: awake, resolve: wake } = Promise.withResolvers<void>()
   return {
     stopped,
     wake,

@@ -61,8 +61,7 @@ export function createTransport(hosts: SimulatedLab, kill: DeployerKill | null) 
   const access = { knownHosts: parseKnownHosts(hosts.knownHosts), identity: { privateKey: hosts.privateKey } }
   const recordings: (readonly ChangingCall[])[] = []
   const listCalls = () => recordings.flat()
-  let signalDeath: (value: null) => void = () => {}
-  const death = new Promise<null>((resolve) => (signalDeath = resolve))
+  const { promise: death, resolve: signalDeath } = Promise.withResolvers<null>()
   const transport: HostTransport = {
     clock: hosts.clock,
     connect(routes) {

@@ -222,8 +222,7 @@ function renewLeaseOnNodes(
   needed: number,
 ): PendingRenewal {
   let answeredCount = 0
-  let resolveMajority = () => {}
-  const majorityReached = new Promise<void>((resolve) => (resolveMajority = resolve))
+  const { promise: majorityReached, resolve: resolveMajority } = Promise.withResolvers<void>()
   const limit = pLimit(maxConcurrentHosts)
   const requests = hosts.map(async (host) => {
     try {
