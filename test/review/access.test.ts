@@ -142,7 +142,7 @@ test('a new listener at a public address is a warning, with or without a firewal
   assert.is(warnings(review(closed, { ...open, ...proxy('public') })), null)
 
   const second = { 'nodes/pve2.yaml': uplink(2) }
-  assert.equal(warnings(review(second, open)), ['Opens all ports on pve2 for anywhere.'])
+  assert.match(review(second, open), '⚠️ pve2 has a public address, and no firewall of the lab.')
   assert.equal(warnings(review(second, closed)), ['Opens tcp 22 on pve2 for anywhere.'])
 })
 

@@ -13,6 +13,7 @@ import { allOtherPortsLabel, diffAllowedTraffic, isVpnClient, type TrafficRule }
 
 const portOpened = defineEffect('port-opened', 'info', 'Opens', 'port')
 const portExposed = defineEffect('port-opened', 'notice', 'Opens', 'port')
+const unfilteredHost = defineEffect('port-opened', 'notice', 'Has no firewall on', 'host')
 const portClosed = defineEffect('port-closed', 'info', 'Closes', 'port')
 const firewallRemoved = defineEffect('firewall-removed', 'unprotected', 'Removes the firewall of', 'host')
 
@@ -106,8 +107,10 @@ function describeOpenings(openings: readonly Opening[]): readonly LabEffect[] {
     ...same[0]!,
     source: unique(same.map(({ source }) => source)).join(', '),
   }))
-  return [...Map.groupBy(byHost, ({ source, port }) => `${source} ${port}`).values()].map((same) => {
+  return [...Map.groupBy(byHost, ({ source, port }) => `${source} ${port}`).values()].flatMap((same) => {
     const { source, port } = same[0]!
+    if (port === allPortsLabel)
+      return same.map(({ host }) => unfilteredHost(host, `${host} has a public address, and no firewall of the lab.`))
     return portExposed(port, `Opens ${port} on ${same.map(({ host }) => host).join(', ')} for ${source}.`)
   })
 }
