@@ -10,24 +10,42 @@ import type { IntendedDifference } from './differences.ts'
 export const lastRelease = 'cebd34c1'
 
 /** The release would refuse a whole lab for one of these keys, so they are removed from the labs of test/settings. */
-export const newLabKeys: readonly RegExp[] = [/,\s*"watch": \{\s*"importedGuests": \[[\d\s]*\]\s*\}/g]
+export const newLabKeys: readonly RegExp[] = [
+  /,\s*"watch": \{\s*"importedGuests": \[[\d\s]*\]\s*\}/g,
+  /,\s*\{\s*"key": "ssh-[^{}]*\}/g,
+  /(?<="base": "dc=[^"]*"),\s*"verify": \w+/g,
+]
 
 /** These files of test/settings exist only for such keys, so they are removed too. */
 export const newLabFiles: readonly string[] = []
+
+/** These services render other files for every lab now, so they are left out of all labs. Their own tests cover them. */
+export const rewrittenFiles: readonly string[] = ['services/firewall.yaml']
 
 /** The cases that exist to show a rule or a key that the release lacks. Their own tests have the expected output. */
 export const newCases: readonly RegExp[] = [
   // "survives" overrules "watch: false".
   /^mistakes\/proxmox-guests\/no-effect-2$/,
+  // Their labs mix real addresses with documentation names.
+  /^mistakes\/acme\//,
   // The fix is "backup: false".
   /^mistakes\/proxmox-guests\/backup-into-itself-2\/fix-1$/,
 ]
+
+/** The headlines and effects of these first deployments now name all access, so their plans are not compared. */
+export const labsWithNewPlans: readonly string[] = ['docs/examples/benchmark', 'docs/examples/demo']
 
 /** Each version's histories use its own lab, so the release's lab gets the changes that ours has had since. */
 export const historyLabEdits: readonly (readonly [old: string, now: string])[] = []
 
 /** The definitions in lab.schema.json that are new or have a new form. They are left out on both sides. */
-export const changedSchemaPaths: readonly string[] = ['guest.properties.backup', 'proxmox.properties.watch']
+export const changedSchemaPaths: readonly string[] = [
+  'firewall',
+  'guest.properties.backup',
+  'proxmox.properties.watch',
+  'slapd.properties.verify',
+  'sshd.properties.keys',
+]
 
 /** The release's own harness runs its histories, and lacks these commands. */
 export const newHistoryCommands: readonly string[] = []
@@ -55,6 +73,7 @@ export const replacedPrograms: readonly string[] = []
 export const hasNewManifests: boolean = false
 
 const manifests = /: (?:render --json: stdout|out\/[^/]+\/manifest\.json)$/
+const printedPlans = /: plan(?: --json)?(?: --base HEAD)?: stdout$/
 const calls = /: run \d+: calls to \w+$/
 const inDestructions = (label: RegExp) =>
   new RegExp(`^histories/(?:a guest is destroyed|an older commit would destroy).*: (?:${label.source})$`)
@@ -152,6 +171,28 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       where: /^help: (?:upkeep|restore-test) --help: stdout$/,
       lines:
         /^[-+] +(?:--backup-first .*|file before updating it|back it up once more|guest +the guests to test .*|their file\)|up\))$/,
+    },
+    {
+      reason: 'A former ZeroTier gateway leaves the network, and the settings say what each device can reach.',
+      where: manifests,
+      lines:
+        /^\+ +(?:[[\]{}],?|"(?:run|visitors)": \[|"(?:sh|-c)",|"rm -f .*zerotier-one.*|"(?:device|user)": "\w+",?|"reach": \{\}?,?|"[\w ]+": \[|"(?:tcp|udp) [\d–-]+",?)$/,
+    },
+    {
+      reason: 'A file of SSH keys stays only if its host leaves the lab.',
+      where: manifests,
+      lines: /^(?:- +"stays": true|\+ +"stays": "if-host-leaves"),$/,
+    },
+    {
+      reason: 'The descriptions of acceptable errors, of a mode, and of two keys of k3s are new.',
+      where: /^help: lab\.schema\.json$/,
+      lines:
+        /^[-+] +"description": "(?:Warnings that you|The name that check|The file mode|Whether agents get|The interface for traffic)/,
+    },
+    {
+      reason: 'The review names the hosts behind a target or a path.',
+      where: printedPlans,
+      lines: /^[-+] +(?:! |"detail": ")(?:laptop can reach|\S+@pve\S* (?:gets|loses)) /,
     },
   ],
 }

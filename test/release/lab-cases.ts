@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { filterValues } from '../../renderers/shared/collections.ts'
 import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { brokenLabNames, brokenLabSources } from '../definition/broken-lab.ts'
@@ -9,7 +10,7 @@ import { listMistakeLabs } from '../renderers/mistakes/index.ts'
 import { labValuesToSources } from '../settings/lab-files.ts'
 import { buildSettingCase, listSettingCommits, locateAllSettings } from '../settings/setting-cases.ts'
 import { writeOutDefaultBackups } from './default-backups.ts'
-import { newCases, newLabFiles, newLabKeys } from './intended-differences.ts'
+import { labsWithNewPlans, newCases, newLabFiles, newLabKeys, rewrittenFiles } from './intended-differences.ts'
 
 /** File contents by path relative to the lab's folder. */
 export type LabFiles = Readonly<Record<string, string>>
@@ -47,6 +48,9 @@ const toReleasedFiles = (values: Parameters<typeof labValuesToSources>[0]): LabF
       .map((source) => ({ ...source, text: withoutNewKeys(source.text) })),
   )
 
+const makeComparable = (files: LabFiles): LabFiles =>
+  writeOutDefaultBackups(filterValues(files, (_text, path) => !rewrittenFiles.includes(path)))
+
 /** A number below `limit`. It depends only on the name, so that a new case does not change what the others run. */
 const pickByName = (name: string, limit: number) => createHash('sha256').update(name).digest().readUInt32BE() % limit
 
@@ -61,8 +65,8 @@ export function listLabCases(isWanted: CaseFilter, everyCommand: boolean): reado
     const key = JSON.stringify([name.split('/')[0], before, files])
     if (cases.has(key)) return
 
-    const committed = before && { before: writeOutDefaultBackups(before) }
-    cases.set(key, { kind: 'lab', name, files: writeOutDefaultBackups(files), lines, ...committed })
+    const committed = before && { before: makeComparable(before) }
+    cases.set(key, { kind: 'lab', name, files: makeComparable(files), lines, ...committed })
   }
   const isSampled = (name: string, oneIn: number) => isWanted(name, pickByName(name, oneIn) === 0)
   // Each line runs in one of `turns` cases.
@@ -73,7 +77,8 @@ export function listLabCases(isWanted: CaseFilter, everyCommand: boolean): reado
   for (const folder of [...listFolders('docs/examples'), ...listFolders('test/labs')]) {
     if (!isWanted(`labs/${folder}`, !folder.startsWith('test/'))) continue
     const files = toFiles(readLabSourceFiles(join(repositoryRoot, folder)))
-    add(`labs/${folder}`, files, [...checks, 'render --json', ...failures, ...plans, ...diffs, ...otherFormats])
+    const ownPlans = labsWithNewPlans.includes(folder) ? [] : plans
+    add(`labs/${folder}`, files, [...checks, 'render --json', ...failures, ...ownPlans, ...diffs, ...otherFormats])
   }
 
   const mistakeLines = (name: string) => [...checks, ...takeTurns(name, ['render --json', ...failures], 15)]
