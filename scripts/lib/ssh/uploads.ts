@@ -29,7 +29,7 @@ export async function openSftpUploader(host: string, logIn: SshLoginFunction): P
   // The library's own client comes from an older copy of ssh2, which silently skips the agents of our copy and has no
   // post-quantum key exchange.
   library.client = new (loadSsh2().Client)()
-  // The library never settles a write that is interrupted by a lost connection.
+  // A lost connection gets the same message, whichever request it interrupts. Without a listener, "error" would throw.
   const lost = new Promise<never>((_, reject) => {
     for (const event of ['error', 'end', 'close'])
       library.on(event, () => reject(new Error('the connection was closed')))
