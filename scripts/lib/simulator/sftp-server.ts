@@ -33,7 +33,9 @@ export function serveSftp(stream: SftpServerStream, options: SftpServerOptions):
       queue = queue.then(async () => {
         if (!acceptMessage()) return
         await waitUntilThawed()
-        await handler(id, ...args).catch((error: unknown) => stream.status(id, ...toSftpStatus(error)))
+        await handler(id, ...args)
+          .catch((error: unknown) => stream.status(id, ...toSftpStatus(error)))
+          .catch(ignoreLostClient)
       })
     })
   const file = (handle: Buffer): fs.FileHandle => {
@@ -67,6 +69,11 @@ export function serveSftp(stream: SftpServerStream, options: SftpServerOptions):
   stream.on('end', () => {
     queue = queue.then(finish)
   })
+}
+
+/** ssh2 throws on a response to a client that has gone while its request was waiting or running. */
+function ignoreLostClient(error: unknown): void {
+  if ((error as Error).message !== 'Not connected') throw error
 }
 
 /** Converts SSH_FXP_OPEN flags to open(2) flags. */
