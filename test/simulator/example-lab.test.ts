@@ -164,7 +164,8 @@ function snapshotFiles({ lab }: TestBench): Readonly<Record<string, string>> {
     const etc = join(lab.folder(host), 'etc')
     for (const entry of readdirSync(etc, { recursive: true, withFileTypes: true })) {
       const path = join(entry.parentPath, entry.name)
-      if (!entry.isFile()) continue
+      // pmxcfs generates .members, and its version counts every node that leaves or rejoins.
+      if (!entry.isFile() || path === join(etc, 'pve/.members')) continue
       const { mtimeMs, mode } = statSync(path)
       files[path.slice(etc.length - host.length - 4)] = `${mtimeMs} ${mode.toString(8)} ${readFileSync(path, 'base64')}`
     }
