@@ -42,13 +42,16 @@ const shared = {
 }
 const backup = 'nas:backup/vzdump-lxc-110-2026_12_01-02_30_00.tar.zst'
 
-let survivorsFolder: Promise<string> | null = null
+type LabEdit = NonNullable<Parameters<typeof renderInitLab>[1]>
+
+const unchanged: LabEdit = (files) => files
+const survivorsFolders = new Map<LabEdit, Promise<string>>()
 
 /** Returns a folder with the two surviving nodes, as they were when all nodes were powered off. */
-async function prepareSurvivors(pace: number): Promise<string> {
+async function prepareSurvivors(pace: number, edit: LabEdit): Promise<string> {
   const folder = createMemoryFolder('quorate-replaced-')
   process.once('exit', () => removeHostFolders(folder))
-  const bench = await startDeployedBench(await renderInitLab(freshClusterNodes), pace, renderers, {
+  const bench = await startDeployedBench(await renderInitLab(freshClusterNodes, edit), pace, renderers, {
     proxmox: 'as-installed',
   })
   const write = (path: string, text: string) => {
@@ -69,15 +72,19 @@ async function prepareSurvivors(pace: number): Promise<string> {
 }
 
 /** `address` is the new server's address, with its prefix length. */
-export async function startNodeReplacementLab(pace: number, address = '203.0.113.77/24'): Promise<NodeReplacementLab> {
+export async function startNodeReplacementLab(
+  pace: number,
+  address = '203.0.113.77/24',
+  edit = unchanged,
+): Promise<NodeReplacementLab> {
   const target = await renderInitLab(freshClusterNodes, (files) =>
     Object.fromEntries(
-      Object.entries(files).map(([path, text]) => [path, text.replaceAll('203.0.113.12/24', address)]),
+      Object.entries(edit(files)).map(([path, text]) => [path, text.replaceAll('203.0.113.12/24', address)]),
     ),
   )
   const bench = await startTestBench(target, pace, renderers, {
     proxmox: 'as-installed',
-    copyFrom: await (survivorsFolder ??= prepareSurvivors(pace)),
+    copyFrom: await survivorsFolders.getOrInsertComputed(edit, () => prepareSurvivors(pace, edit)),
   })
   const api = (path: string, value: unknown) => {
     const file = join(bench.lab.folder('pve1'), `run/sim/api/nodes/pve1/storage${path}.json`)

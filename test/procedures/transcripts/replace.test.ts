@@ -1,6 +1,7 @@
 /** Transcripts of `quorate replace`. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { test } from 'uvu'
+import { filterValues } from '../../../renderers/shared/collections.ts'
 import { createTemporaryRepository } from '../../bundle/temporary-repository.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { hostFilePath } from '../../deployment/bench.ts'
@@ -11,11 +12,15 @@ import { encodeBase64Text } from '../../deployment/scripted-hosts.ts'
 import { connectToHosts } from './host-calls.ts'
 import { startTranscript } from './transcript.ts'
 
+/** The firewall's steps run on several nodes at once, so their lines would come in any order. */
+const withoutFirewall = (files: Readonly<Record<string, string>>) =>
+  filterValues(files, (_text, path) => path !== 'services/firewall.yaml')
+
 /** The repository has the deployed commit, and a later one with the address of the new pve2. */
 async function withLostNode(use: (lab: NodeReplacementLab, repository: string) => Promise<void>): Promise<void> {
   const files: Record<string, string> = {}
   await renderInitLab(freshClusterNodes, (generated) => {
-    for (const [path, text] of Object.entries(generated)) files[`lab/${path}`] = text
+    for (const [path, text] of Object.entries(withoutFirewall(generated))) files[`lab/${path}`] = text
     return generated
   })
   const repository = await createTemporaryRepository()
@@ -24,7 +29,7 @@ async function withLostNode(use: (lab: NodeReplacementLab, repository: string) =
     repository.git('update-ref', 'refs/quorate/deployed', deployed)
     const node = 'lab/nodes/pve2.yaml'
     await repository.commit({ [node]: files[node]!.replace('203.0.113.12/24', '203.0.113.77/24') })
-    await useAndClose(startNodeReplacementLab(50, '203.0.113.77/24'), (lab) => {
+    await useAndClose(startNodeReplacementLab(50, '203.0.113.77/24', withoutFirewall), (lab) => {
       // The test bench has recorded a commit that no repository has. The copy would make the edit look like damage.
       for (const host of ['pve1', 'pve3']) {
         const path = hostFilePath(lab.bench, host, 'var/lib/quorate/deployed')
