@@ -89,14 +89,12 @@ test("a retention shorter than another job's is refused, and the suggested reten
   const monthly =
     'vzdump: monthly\n\tschedule sat 01:00\n\tall 1\n\tprune-backups keep-monthly=12,keep-yearly=3\n\tstorage safe\n'
   put(bench, 'jobs.cfg', monthly)
-  haveBackups(
-    bench,
-    Array.from({ length: 12 }, (_, month) => 31 * (month + 1)),
-  )
+  // On every date, that job keeps these: one for each of eleven months, and one of an earlier year.
+  haveBackups(bench, [...Array.from({ length: 11 }, (_, month) => 31 * (month + 1)), 800])
   const said = await refusalOf(bench, backedUp())
   assert.match(
     said,
-    /the job monthly has keep-monthly=12,keep-yearly=3; its next run would remove safe:backup\/age-372, safe:backup\/age-341;/,
+    /the job monthly has keep-monthly=12,keep-yearly=3; its next run would remove safe:backup\/age-800, safe:backup\/age-341;/,
   )
   assert.match(said, 'keep: { days: 7, weeks: 4, months: 12, years: 3 }')
   await expectSuccess(bench.deploy(backedUp({ days: 7, weeks: 4, months: 12, years: 3 })))
