@@ -116,9 +116,9 @@ it('if another process holds a port, the reload fails, clients are refused and t
 
 /** $1: the process name under which node runs; $2, $3: the address and port to listen on. Prints the output of ss. */
 const listener = `
-mount -t tmpfs tmpfs /run && ln -s "$4" "/run/$1" || exit 199
+mount -t tmpfs tmpfs /run || exit 199
 ip link set lo up; ip addr add 10.7.0.1/32 dev lo; ip addr add fd00:7::1/128 dev lo nodad
-"/run/$1" -e 'require("net").createServer().listen(Number(process.argv[2]), process.argv[1], () => console.error("."))' "$2" "$3" 2>/run/ready &
+"$4" -e 'process.title = process.argv[3]; require("net").createServer().listen(Number(process.argv[2]), process.argv[1], () => console.error("."))' "$2" "$3" "$1" 2>/run/ready &
 until [ -s /run/ready ]; do sleep 0.05; done
 shift 4
 "$@"
@@ -140,7 +140,7 @@ for (const [program, ip, port, isFree] of [
     const probe = haproxy.parts(host, settings!)[0]?.check.find(({ run }) => run[0] === 'ss')
     const { stdout, stderr, status } = inNamespace(listener, program, ip, `${port}`, process.execPath, ...probe!.run)
     assert.is(status, 0, stderr)
-    assert.match(stdout, `:${port} `)
+    assert.match(stdout, new RegExp(`:${port} .*"${program}"`))
     assert.is(new RegExp(probe!.stdout ?? '', 'm').test(stdout), isFree, stdout)
     return Promise.resolve()
   })
