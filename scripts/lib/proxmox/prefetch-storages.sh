@@ -20,7 +20,11 @@ timeout -k 2 $((60 * ${timeout_factor:-1})) perl ${QUORATE_ROOT:+"-I$QUORATE_ROO
     print "/nodes/$node/storage", "$query\t", JSON->new->ascii->encode($reply), "\n";
     return $reply;
   }
+  sub mounts { local (@ARGV, $/) = "/proc/mounts"; return <> }
+  my $mounts = mounts();
   my $storages = answer(" --enabled 1", "Status", "index", enabled => 1);
+  # The call that mounts a share still reports it as inactive. The later reply counts.
+  $storages = answer(" --enabled 1", "Status", "index", enabled => 1) if mounts() ne $mounts;
   exit if $owner eq "none";
   my ($option, %filter) = $owner eq "all" ? ("") : (" --vmid $owner", vmid => $owner);
   for my $id (map { $_->{active} ? $_->{storage} : () } @$storages) {
