@@ -20,7 +20,7 @@ timeout -k 2 $((60 * ${timeout_factor:-1})) perl ${QUORATE_ROOT:+"-I$QUORATE_ROO
     print "/nodes/$node/storage", "$query\t", JSON->new->ascii->encode($reply), "\n";
     return $reply;
   }
-  sub mounts { local (@ARGV, $/) = "/proc/mounts"; return <> }
+  sub mounts { open(my $file, "<", "$ENV{QUORATE_ROOT}/proc/mounts") or return ""; return join "", <$file> }
   my $mounts = mounts();
   my $storages = answer(" --enabled 1", "Status", "index", enabled => 1);
   # The call that mounts a share still reports it as inactive. The later reply counts.

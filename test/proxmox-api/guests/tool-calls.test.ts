@@ -126,6 +126,24 @@ test('the storages are checked again after a step has changed them', () =>
     'storage: { more: { dir: /srv, content: [rootdir] } }\n',
   ))
 
+test('a share that the query itself mounts is searched too, although that call reports it as inactive', () =>
+  withNewGuests({ wiki: guest(110) }, async ({ deploy, write, calls }) => {
+    const mountingDouble = String.raw`
+sub PVE::API2::Storage::Status::index {
+  my $mounts = "$ENV{QUORATE_ROOT}/proc/mounts";
+  return get("") if -s $mounts;
+  system "echo share >$mounts";
+  return [map { +{ %$_, active => $_->{storage} eq "local" ? 1 : 0 } } @{ get("") }];
+}
+1;`
+    write('usr/share/perl5/PVE/API2/Storage/Status.pm', storageApiDouble + mountingDouble)
+    write('proc/mounts', '')
+    write('etc/pve/storage.cfg', `${storageCfg}\ndir: share\n\tpath /srv\n\tcontent rootdir\n`)
+    write('run/volumes/share.vm-110-disk-0', 'data')
+    assertFailure((await deploy()).failure, 'guest-conflict', ['share:vm-110-disk-0'])
+    assert.equal(calls(), ['storage API'], 'the first query finds it')
+  }))
+
 test('a storage that the combined query cannot read does not count as empty', () =>
   withNewGuests({ wiki: guest(110) }, async ({ deploy, write, calls }) => {
     write('run/sim/api/nodes/pve1/storage/local/content/110.json', 'no answer')
