@@ -1,4 +1,5 @@
 /** A deployment: plan, check, execute, and derive the outcome from what ran. */
+import { isLeftOutByRequest, listLeftOutHosts, mapStoppedGuests } from '../engine/left-out.ts'
 import { pluralize, inflect } from '../../../renderers/shared/words.ts'
 import type { DeployOutcome } from '../engine/outcome.ts'
 import type { DeployRequest } from '../engine/request.ts'
@@ -24,7 +25,7 @@ import { watchForBreakages, type BreakageWatch } from './breakage/watch.ts'
 import { executePlan, prepareRollout, resumeEarlierRuns, toRunFailure } from './execute-run.ts'
 import { buildDeploymentOutcome, estimateRemainingRun } from './outcome.ts'
 import { refuseIfPreflightCheckFails } from './preflight.ts'
-import { withLockedRun, listSkippedHosts, inspectHostsBeforeLocking } from './start.ts'
+import { withLockedRun, inspectHostsBeforeLocking } from './start.ts'
 import { nameCommand } from './holds.ts'
 import { tryPlanWithoutLease } from './plan-run.ts'
 import { warnAboutStepObstacles } from './step-obstacles.ts'
@@ -68,11 +69,7 @@ async function deployRun(
   const facts = await checks.require(() => inspectAfterKilledRun(requested, () => inspectOrStartDependants(requested)))
   if (requested.outageNames !== undefined) checkOutageNames(requested.acceptOutage, requested.outageNames, facts)
 
-  const run = {
-    ...requested,
-    without: listSkippedHosts(requested),
-    createEmpty: listGuestsToCreateEmpty(facts, requested),
-  }
+  const run = { ...requested, createEmpty: listGuestsToCreateEmpty(facts, requested) }
   await refuseIfPreflightCheckFails('ownership', { request: run, facts, command: nameCommand(run) }, checks)
   const plan = await tryPlanWithoutLease(run, facts)
   if (plan !== null) {
@@ -137,22 +134,24 @@ async function inspectOrStartDependants(run: DeploymentRun): Promise<LabFacts> {
       throw refused('dependant-not-started', names, { what, next, suggests: { without: stopped } })
     }
   }
-  await resumeWithoutGuests({ ...run, without: [...listSkippedHosts(run), ...stopped] })
+  await resumeWithoutGuests({ ...run, without: [...listLeftOutHosts(run), ...stopped] })
   return await inspectHostsBeforeLocking(run, checks)
 }
 
 /** The rollback of a step starts a guest that the step's reboot has left stopped. */
 function mayHaveInterruptedReboot({ progress }: DeploymentRun, facts: LabFacts): boolean {
-  if ((progress.stoppedGuests?.size ?? 0) === 0) return false
+  if (mapStoppedGuests(progress).size === 0) return false
   const states = [...facts.values()].flatMap(({ pve, generations }) => (pve === null ? [] : generations))
   return states.some(({ state }) => state === 'armed' || state === 'reverting')
 }
 
-async function listStoppedGuests({ commands, progress: { facts }, without }: DeploymentRun): Promise<string[]> {
+async function listStoppedGuests(run: DeploymentRun): Promise<string[]> {
+  const { commands, progress } = run
+  const { facts } = progress
   const names: string[] = []
   for (const { host, hasStoppedGuests } of facts.values())
     if (hasStoppedGuests === true) names.push(...(await readStoppedDependants(commands, host)).map(({ name }) => name))
-  return names.filter((name) => !facts.has(name) && !without.includes(name))
+  return names.filter((name) => !facts.has(name) && !isLeftOutByRequest(run, name))
 }
 
 async function resumeWithoutGuests(run: DeploymentRun): Promise<void> {

@@ -7,6 +7,7 @@ import {
   listHostsDownForMaintenance,
   listOpenWork,
 } from '../hosts/open-work/list.ts'
+import { findNodeInMaintenance, forgetReason, isLeftOutByRequest, leaveOutHosts, omitHosts } from '../engine/left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
 import { refused } from '../failure.ts'
@@ -103,15 +104,17 @@ async function findPruningRisk(run: DeploymentRun, facts: LabFacts, guest: Order
   return (await isStorageOnRootFileSystem(commands, node, section)) ? `"${backup.storage}" may not be mounted` : null
 }
 
+type Recreation = Pick<DeploymentRun, 'target' | 'createEmpty'>
+
 /** The guests of --create-empty that no node has. */
-function listRecreatedVmids({ target, createEmpty = [] }: DeploymentRun, facts: LabFacts): readonly number[] {
+function listRecreatedVmids({ target, createEmpty = [] }: Recreation, facts: LabFacts): readonly number[] {
   const exists = (vmid: number) =>
     [...facts.values()].some(({ guests }) => guests?.some((each) => each.vmid === vmid && each.node !== null))
   return createEmpty.flatMap((name) => target.guests?.[name]?.vmid ?? []).filter((vmid) => !exists(vmid))
 }
 
 /** Destroying a guest takes it out of its pool and jobs, which is not drift if this run creates it again. */
-export function excuseRecreatedGuests(run: DeploymentRun, facts: LabFacts): LabFacts {
+export function excuseRecreatedGuests(run: Recreation, facts: LabFacts): LabFacts {
   const recreated = listRecreatedVmids(run, facts)
   if (recreated.length === 0) return facts
   return new Map([...facts].map(([host, fact]) => [host, applyRecoveriesToFacts(fact, recreated)]))
@@ -153,19 +156,18 @@ export function skipHostsInMaintenance(run: DeploymentRun, inspection: LabInspec
   refuseOpenWork(maintenance, intent)
   if (!maintenance.some((work) => chooseAction(work, intent) === 'skip')) return inspection
   const skipped = listHostsDownForMaintenance(record, inspection.facts, run.target)
-  run.progress.maintenance = { node, skipped, isDeclaredLost: run.without.includes(node) }
+  forgetReason(run.progress, 'maintenance')
+  leaveOutHosts(run.progress, skipped, { kind: 'maintenance', node })
   reportWarningsOnce(run, [
     `${node} is in maintenance, so this run skips ${abbreviateHostList(skipped)}; deploy again after "quorate maintenance end ${node} --apply"`,
   ])
-  const omit = <Value>(map: ReadonlyMap<string, Value>) => new Map([...map].filter(([host]) => !skipped.includes(host)))
-  const { facts, unreachable, reachableErrors } = inspection
-  return { facts: omit(facts), unreachable: omit(unreachable), reachableErrors: omit(reachableErrors) }
+  return omitHosts(inspection, skipped)
 }
 
 /** Throws a FailureError (exit 5) if a maintenance has started since the first inspection, before the lease was taken. */
 export function refuseNewMaintenance({ target, progress }: DeploymentRun, { facts }: LabInspection): void {
   const node = findMaintenance(facts, target.hosts)?.node
-  if (node === undefined || node === progress.maintenance?.node || !facts.has(node)) return
+  if (node === undefined || node === findNodeInMaintenance(progress) || !facts.has(node)) return
   const what = `${node} has just gone into maintenance`
   throw refused('node-in-maintenance', node, { what, next: 'deploy again', exit: 5 })
 }
@@ -173,9 +175,8 @@ export function refuseNewMaintenance({ target, progress }: DeploymentRun, { fact
 /** The node would come back with settings that the others no longer accept, and could not be reached to correct them. */
 export function refuseClusterChangesInMaintenance(run: DeploymentRun, comparison: HostComparison): void {
   const { before, target, assessment, membershipPlan } = comparison
-  const { maintenance } = run.progress
-  if (maintenance === undefined || maintenance.isDeclaredLost) return
-  const { node } = maintenance
+  const node = findNodeInMaintenance(run.progress)
+  if (node === undefined || isLeftOutByRequest(run, node)) return
   const groups = [before, target].flatMap(listRenderedGroups).filter((group) => isVpnOfNode(group, node))
   const services = new Set([
     ...groups.map(({ id }) => id.split('.')[0]),

@@ -1,10 +1,11 @@
 /** Builds each host's row in the outcome of a run, from its steps, its operations and the steps on its node. Pure. */
 import { isSelectedByOnly } from '../hosts/host-selection.ts'
 import type { DeployOutcome, HostDeployOutcome } from '../engine/outcome.ts'
-import { inflect, pluralize } from '../../../renderers/shared/words.ts'
+import { inflect } from '../../../renderers/shared/words.ts'
 import { unique, sortedEntries, omitUndefined, unlessEmpty } from '../../../renderers/shared/collections.ts'
 import type { Step } from '../rollout/rollout.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
+import { describeLeftOutHost, mapLeftOutHosts, type LeftOutReason } from '../engine/left-out.ts'
 import type { RunProgress, DeploymentOutcomeInput } from '../engine/run.ts'
 import type { OperationRecord } from '../hosts/operations/operation.ts'
 import { findOutdatedFiles, describeOutdatedHost } from '../hosts/state/assess.ts'
@@ -17,11 +18,12 @@ type StepState = 'none' | 'confirmed' | 'reverted' | 'unknown'
 export function buildHostOutcomes(run: Run, steps: readonly Step[]): DeployOutcome['hosts'] {
   const { facts, operations, recorded } = run.progress
   const outdated = findOutdatedHosts(run)
+  const leftOut = mapLeftOutHosts(run)
   const records = operations.listRecords().filter(({ status }) => status !== 'nothing-to-do')
   const describeHost = (host: string): HostDeployOutcome => {
     const fromSteps = facts.has(host)
       ? hostOutcomeFromSteps(run, steps, host, outdated.get(host))
-      : uninspectedHostOutcome(run, host)
+      : uninspectedHostOutcome(run, host, leftOut.get(host))
     const ownRecords = records.filter(({ hosts }) => hosts.includes(host))
     const own = addOperations(run, fromSteps, ownRecords)
     // The state of a skipped guest is not known, and its detail says only why.
@@ -97,17 +99,8 @@ export function stateOfUndoneStep({ hosts }: Extract<StepResult, { kind: 'undone
   return Object.values(hosts).every(({ state }) => state === 'reverted') ? 'reverted' : 'unknown'
 }
 
-function uninspectedHostOutcome({ target, without, skipReasons = {}, progress }: Run, host: string): HostDeployOutcome {
-  if (progress.maintenance?.skipped.includes(host) === true)
-    return { outcome: 'unknown', detail: 'skipped (maintenance)', inMaintenance: true }
-  if (progress.replacedGuests?.skipped.includes(host) === true)
-    return { outcome: 'unknown', detail: 'skipped (another guest has its VMID)' }
-  const pending = progress.stoppedGuests?.get(host)?.status.pendingChanges.length
-  if (pending === 0) return { outcome: 'unchanged', detail: 'stopped; nothing is pending' }
-  if (pending !== undefined)
-    return { outcome: 'unchanged', detail: `stopped; ${pluralize(pending, 'change')} pending`, behind: true }
-  const reason = Object.hasOwn(skipReasons, host) ? skipReasons[host] : '--without'
-  if (without.includes(host)) return { outcome: 'unknown', detail: `skipped (${reason})` }
+function uninspectedHostOutcome({ target }: Run, host: string, reason?: LeftOutReason): HostDeployOutcome {
+  if (reason !== undefined) return describeLeftOutHost(reason)
   if (target.hosts[host]?.os === 'other') return { outcome: 'unchanged', detail: 'no login (os: other)' }
   if (target.hosts[host]?.parts.length === 0 && target.hosts[host]?.kind === 'guest')
     return { outcome: 'unchanged', detail: 'no managed files' }

@@ -5,6 +5,7 @@ import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
 import { listRenderedGroups } from '../bundle/list-groups.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { planRolloutOnHosts, planSafeRolloutOrThrow, type RolloutPlannerInput } from '../engine/plan-or-refuse.ts'
+import { listLeftOutHosts } from '../engine/left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import { omitAbsentGroupMembers } from '../engine/step/group-specs.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
@@ -32,7 +33,7 @@ export async function planLiveRollout(
   const own = planRolloutOnHosts(run, input)
   const outlook = own.kind === 'rollout' ? own : planWithOutages(run, input)
   const specs = listChecksBeforeRollout(run, input, found, outlook.rollout)
-  const down = await findDownMembers(run.session, specs, new Set(run.without))
+  const down = await findDownMembers(run.session, specs, new Set(listLeftOutHosts(run)))
   reportWarningsOnce(run, describeDownMembers(down))
 
   const downMembers = [...down.keys()]
@@ -63,11 +64,13 @@ function withLiveGuests(lab: LabRendering, live: LabRendering): LabRendering {
 
 /** The groups that the steps check, as their first gate would probe them. A dry run uses only the deployed probes. */
 function listChecksBeforeRollout(
-  { apply, without }: DeploymentRun,
+  run: DeploymentRun,
   input: RolloutPlannerInput,
   { before, target, facts }: HostComparison,
   { waves, makes = [] }: Rollout,
 ): readonly HealthCheckSpec[] {
+  const { apply } = run
+  const lost = new Set(listLeftOutHosts(run))
   const steps = waves.flat()
   const written = collectWrittenHosts(steps)
   const position: RolloutProgressLookup = {
@@ -91,7 +94,7 @@ function listChecksBeforeRollout(
       .filter(({ host }) => facts.get(host)?.isUncreated === true)
       .map((member) => member.id)
     const missing = [...undeployed, ...(steps.find(({ gate }) => gate.includes(id))?.missing ?? [])]
-    const present = omitAbsentGroupMembers(spec, { missing, removedMembers: [], lost: new Set(without) })
+    const present = omitAbsentGroupMembers(spec, { missing, removedMembers: [], lost })
     specs.push(apply ? addNewProbes(present) : present)
   }
   return specs

@@ -4,6 +4,7 @@ import { isFileMissing } from '../hosts/state/assess.ts'
 import { omitUndefined, unlessEmpty } from '../../../renderers/shared/collections.ts'
 import { isConfigOfGuest } from '../../../renderers/shared/guests/config-path.ts'
 import type { Step, Rollout } from '../rollout/rollout.ts'
+import { mapStoppedGuests } from '../engine/left-out.ts'
 import type { RunProgress, DeploymentOutcomeInput } from '../engine/run.ts'
 import { buildJournalctlCommands } from '../engine/after-failure/journal-commands.ts'
 import {
@@ -81,7 +82,7 @@ export function buildDeploymentOutcome(run: DeploymentOutcomeInput, end: RunFail
     logs: unlessEmpty(logs),
     adopted: unlessEmpty(progress.adopted),
     left: unlessEmpty(listReleasedFiles(progress, steps).filter(({ path }) => !isDeleted(path))),
-    ...toStoppedGuestsKey(progress.stoppedGuests),
+    ...toStoppedGuestsKey(mapStoppedGuests(progress)),
     packages: unlessEmpty(listPackageOutcomes(run)),
     repairedUnits: repairedUnits && Object.fromEntries([...repairedUnits].toSorted(([a], [b]) => (a < b ? -1 : 1))),
     edits: progress.edits,

@@ -4,6 +4,7 @@ import type { RolloutState } from '../engine/step/rollout-state.ts'
 import type { DeployOperation, OperationKind, ResumeInput, ResumeOperation } from '../engine/operation-kind.ts'
 import { findStaleHostManifests, isHostManifestUpToDate } from '../engine/host-records.ts'
 import type { LabFacts, HostFacts } from '../hosts/state/facts.ts'
+import { listLeftOutHosts } from '../engine/left-out.ts'
 import type { DeploymentRun } from '../engine/run.ts'
 import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
@@ -164,7 +165,7 @@ async function planDeployment(unrestricted: DeploymentRun, inspected: LabFacts):
     serialPaths: fileSerialNumbersByPath(target),
     facts: comparison.facts,
     upToDateFiles,
-    lost: new Set(run.without),
+    lost: new Set(listLeftOutHosts(run)),
     downMembers,
     acceptOutage: run.acceptOutage,
     rollbackSources: null,
@@ -198,7 +199,7 @@ async function addUsersOfChangingGuests(
   facts: LabFacts,
   found: HostComparison,
 ): Promise<LabRendering> {
-  const renewals = findLeaseRenewals(found.before.hosts, found.target.hosts, run.renderers, run.without)
+  const renewals = findLeaseRenewals(found.before.hosts, found.target.hosts, run.renderers, listLeftOutHosts(run))
   const changes = addRenewalChanges(found.assessment.changes, renewals)
   const vmids = changes.flatMap(({ path }) => parseGuestConfigPath(path)?.vmid ?? [])
   if (vmids.length === 0) return found.target
@@ -212,7 +213,8 @@ function toPlannerInput(
   running: RolloutState['running'],
 ): RolloutPlannerInput {
   const { before, target, facts, completedManualServices, assessment } = comparison
-  const withRunningParts = (lab: LabRendering) => addAssumedServiceParts(lab, run.target, running, run.without)
+  const withRunningParts = (lab: LabRendering) =>
+    addAssumedServiceParts(lab, run.target, running, listLeftOutHosts(run))
   const inspected = [...facts.values()].filter(({ isUncreated }) => isUncreated !== true).map(({ host }) => host)
   return {
     before: markGroupChangesAppliedByHand(withRunningParts(before), run.target, completedManualServices),

@@ -22,6 +22,7 @@ import {
 } from '../engine/step/access/deployer-logins.ts'
 import { refuseStepsThatCephCannotSpare } from '../engine/ceph-gate.ts'
 import type { RolloutPlannerInput } from '../engine/plan-or-refuse.ts'
+import { isLeftOut } from '../engine/left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import { refuseLockstepWithoutStoppedGuests } from '../engine/stopped-guests.ts'
 import { listOpenWork } from '../hosts/open-work/list.ts'
@@ -186,7 +187,7 @@ async function checkLoginShellsAllowUploads({ session }: DeploymentRun, { rollou
 async function refuseRejectedLogins(run: DeploymentRun, state: RolloutState): Promise<void> {
   const deployedRoutes = Object.fromEntries(Object.values(state.before).map(({ host, way }) => [host, way]))
   // A guest that is down or was never created has no sshd to ask.
-  const hasSshd = (host: string) => state.facts.get(host)?.isUncreated !== true && !run.without.includes(host)
+  const hasSshd = (host: string) => state.facts.get(host)?.isUncreated !== true && !isLeftOut(run, host)
   const routes = filterValues({ ...run.previousRoutes, ...deployedRoutes }, (_, host) => hasSshd(host))
   await refuseLoginsThatSshdWouldReject(run.session, state.rollout, routes, state.target.hosts)
 }

@@ -4,6 +4,7 @@ import { parseSharedEntries } from '../bundle/entries/format.ts'
 import { selectEntryFormat } from '../bundle/entries/pve-formats.ts'
 import { filesThatNameGuests, removeGuestsFromEntries, withholdGuests } from '../bundle/guests/withhold-guests.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
+import { forgetReason, leaveOutHosts, omitHosts } from '../engine/left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import { refused } from '../failure.ts'
 import { isSelectedByOnly } from '../hosts/host-selection.ts'
@@ -24,21 +25,20 @@ export function skipReplacedGuests(run: DeploymentRun, inspection: LabInspection
   const { target, progress } = run
   const inLab = findReplacedGuests(inspection.facts, target)
   const departing = findReplacedDepartingGuests(inspection.facts, target)
-  if (isFirst) delete progress.replacedGuests
-  else refuseNewReplacement(run, inLab)
+  if (isFirst) {
+    delete progress.replacedGuests
+    forgetReason(progress, 'replaced')
+  } else refuseNewReplacement(run, inLab)
   if (inLab.length + departing.length === 0) return inspection
 
-  const skipped = progress.replacedGuests?.skipped ?? listUnusableHosts(inspection.facts, inLab)
-  progress.replacedGuests = { inLab, departing, skipped }
+  const skipped = isFirst ? listUnusableHosts(inspection.facts, inLab) : []
+  leaveOutHosts(progress, skipped, { kind: 'replaced' })
+  progress.replacedGuests = { inLab, departing }
   const warnings = inLab.map(describeReplacedGuest).map(({ what, next }) => `${what}, which is left alone; ${next}`)
   reportWarningsOnce(run, warnings)
 
-  const omit = <Value>(map: ReadonlyMap<string, Value>) => new Map([...map].filter(([host]) => !skipped.includes(host)))
-  return {
-    facts: hideOtherGuests(omit(inspection.facts), [...inLab, ...departing]),
-    unreachable: omit(inspection.unreachable),
-    reachableErrors: omit(inspection.reachableErrors),
-  }
+  const rest = omitHosts(inspection, skipped)
+  return { ...rest, facts: hideOtherGuests(rest.facts, [...inLab, ...departing]) }
 }
 
 /** The run has chosen its hosts before it took the lease. */

@@ -6,6 +6,7 @@ import { predictFactsAfterNodeRemoval } from '../proxmox/cluster/check-node-repl
 import { dedupeFilesSharedByPmxcfs } from '../hosts/state/pmxcfs-sharing.ts'
 import { describePendingGuestChanges } from '../hosts/state/guest-options.ts'
 import { findSelectedUnitBootProblems } from '../hosts/state/boot-units.ts'
+import { forgetReason, isLeftOut, isLeftOutByRequest, listLeftOutHosts } from '../engine/left-out.ts'
 import type { LockedRun, DeploymentRun } from '../engine/run.ts'
 import {
   hostReadinessChecks,
@@ -21,7 +22,6 @@ import { hostsToInspect } from '../bundle/select-hosts.ts'
 import { describeKilledRunLeftovers } from '../hosts/state/unfinished-steps.ts'
 import type { LabFacts, HostFacts } from '../hosts/state/facts.ts'
 import { withLease } from '../hosts/lease/with-lease.ts'
-import { unique } from '../../../renderers/shared/collections.ts'
 import { describeDebianReleaseMismatches, describeUbuntuMismatch } from './debian-release-mismatch.ts'
 import { isFirstDeployment } from './commit-records.ts'
 import {
@@ -78,49 +78,42 @@ export async function withLockedRun<T>(run: DeploymentRun, work: (run: LockedRun
     inspect,
     full: listFullHosts(known),
     ifTimerPending: 'wait',
-    fence: listRunHosts(run),
+    fence: listRunHosts(run, (host) => !isLeftOut(run, host)),
   } as const
   return await withLease(run, options, (hosts, { facts }) => work({ ...run, ...hosts, facts, inspectHosts }))
 }
 
-/** The hosts of --without and, after the first inspection, those that are down for maintenance, stopped or replaced. */
-export function listSkippedHosts({ without, progress }: DeploymentRun): readonly string[] {
-  const { maintenance, stoppedGuests, replacedGuests } = progress
-  const skipped = [maintenance?.skipped, stoppedGuests?.keys(), replacedGuests?.skipped]
-  return unique([...without, ...skipped.flatMap((hosts) => [...(hosts ?? [])])])
-}
-
-function listRunHosts({ target, without, hostsWithManagedFiles = [], progress }: DeploymentRun): readonly string[] {
+function listRunHosts(run: DeploymentRun, isIncluded: (host: string) => boolean): readonly string[] {
+  const { target, hostsWithManagedFiles = [], progress } = run
   const withFiles = [...hostsWithManagedFiles, ...listGuestsWithRecordedFiles(progress.facts, target)]
-  return hostsToInspect(target, withFiles).filter((host) => !without.includes(host))
+  return hostsToInspect(target, withFiles).filter(isIncluded)
 }
 
 /** A repeated inspection is reported only if a host is unreachable or the amount of drift has changed. */
 async function inspectAndCheckHosts(run: DeploymentRun, time: 'first' | 'again', checks: Checks): Promise<LabFacts> {
   const { session, target, progress, report } = run
   const inspect = (hosts: readonly string[]) => inspectHostsConcurrently(session, target, hosts)
-  const isIncluded = (host: string) => !run.without.includes(host)
-  const found = await inspectLabHosts(session, target, listRunHosts(run), inspect, isIncluded)
+  // Until the lease is taken, a host may come back that an earlier attempt has left out.
+  const isIncluded = (host: string) => !(time === 'first' ? isLeftOutByRequest(run, host) : isLeftOut(run, host))
+  const found = await inspectLabHosts(session, target, listRunHosts(run, isIncluded), inspect, isIncluded)
   const {
     previousRoutes = {},
     deployedCommit = null,
     deployedVmids = [],
   } = (await run.confirmPreviousLab?.(found)) ?? run
 
-  // A guest may have been started since an earlier first inspection.
-  if (time === 'first') delete progress.stoppedGuests
+  if (time === 'first') forgetReason(progress, 'stopped')
   if (time === 'again') refuseNewMaintenance(run, found)
   const all = skipReplacedGuests(run, time === 'first' ? skipHostsInMaintenance(run, found) : found, time === 'first')
-  const without = listSkippedHosts(run)
+  const without = listLeftOutHosts(run)
   const createEmpty = listGuestsToCreateEmpty(all.facts, run)
-  const returning = findGuestsToBringBack({ ...run, without }, all.facts)
+  const returning = findGuestsToBringBack(run, all.facts)
   refuseUnreachableRestoredGuests(run, all, returning)
-  const excused = { ...all, facts: excuseRecreatedGuests({ ...run, createEmpty }, all.facts) }
+  const excused = { ...all, facts: excuseRecreatedGuests({ target, createEmpty }, all.facts) }
   const isCommitUnknown = run.deployedCommit == null && !isFirstDeployment(run, all.facts)
   const previous = { previousRoutes, deployedVmids, isCommitUnknown, createEmpty, returning }
-  const existing = addUncreatedGuests(excused, { ...run, ...previous, without, replaced: progress.replacedGuests })
-  const inspection =
-    time === 'first' ? await skipStoppedGuests({ ...run, deployedCommit }, existing, without) : existing
+  const existing = addUncreatedGuests(excused, { target, ...previous, without, replaced: progress.replacedGuests })
+  const inspection = time === 'first' ? await skipStoppedGuests(run, existing, deployedCommit) : existing
   const count = (facts: LabFacts) => dedupeFilesSharedByPmxcfs(facts, findDriftedFiles(facts)).length
   const driftCount = count(inspection.facts)
   const hasChanged = inspection.unreachable.size > 0 || driftCount !== count(progress.facts)

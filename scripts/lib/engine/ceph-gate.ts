@@ -12,6 +12,7 @@ import { readHostCommits } from '../hosts/state/host-commits.ts'
 import { refuseIfStopped } from '../hosts/stop.ts'
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import type { RolloutState } from './step/rollout-state.ts'
+import { listLeftOutHosts } from './left-out.ts'
 import { reportWarningsOnce, type DeploymentRun, type LockedRun } from './run.ts'
 
 /** How long a step waits for Ceph to recover from an earlier one. Proxmox VE's own rolling restart waits as long. */
@@ -65,7 +66,8 @@ export function createCephStepScheduler(run: LockedRun, state: RolloutState): Ce
   const reading = run.progress.ceph
   if (reading === undefined || reading.kind === 'none') return (_, execute) => execute()
   const touchedNodes = createTouchedNodeFinder(run, state, reading)
-  const context = { ...run, ...acceptance(run), nodes: listCephCandidates(run.target, state.facts), lost: run.without }
+  const lost = listLeftOutHosts(run)
+  const context = { ...run, ...acceptance(run), nodes: listCephCandidates(run.target, state.facts), lost }
   const isRollback = state.rollbackSources !== null || run.progress.isRollback === true
   const oneAtATime = pLimit(1)
   let isFirst = true

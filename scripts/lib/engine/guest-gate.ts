@@ -10,6 +10,7 @@ import type { LabFacts } from '../hosts/state/facts.ts'
 import { isGroupOutageAccepted } from '../rollout/groups.ts'
 import { needsAllMembers } from '../rollout/safety/down-members.ts'
 import { createHostDowntimeModel, type HostDowntimeImpact } from '../rollout/safety/host-downtime.ts'
+import { listLeftOutHosts } from './left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from './run.ts'
 import { omitAbsentGroupMembers } from './step/group-specs.ts'
 import { assertStepSafeToStart } from './step/quorum-gate.ts'
@@ -32,20 +33,22 @@ interface InterruptedGuest extends Pick<GuestInterruption, 'guest' | 'action'> {
 
 /** Goes by the groups that the hosts have, not by those of the commit. Pure. */
 export function describeGuestInterruption(
-  { target, without }: DeploymentRun,
+  run: DeploymentRun,
   facts: LabFacts,
   { guest, action, node, affectsDependants }: InterruptedGuest,
 ): GuestInterruption {
+  const { target } = run
   const guestOrder = affectsDependants ? listStorageUsers(target) : []
   const deployed = listRenderedGroups({ ...rebuildDeployedState(target.lab, facts.values()), guestOrder })
 
-  const impact = createHostDowntimeModel(deployed, { [guest]: node }, without)(guest)
+  const impact = createHostDowntimeModel(deployed, { [guest]: node }, listLeftOutHosts(run))(guest)
   const groups = deployed.filter(({ id }) => impact.groups.some(({ group }) => group === id))
   return { guest, action, impact, groups }
 }
 
 /** Does the planner's part: refuses what the groups could not spare even if all their members were healthy. Pure. */
-export function refuseOutage({ acceptOutage, without }: DeploymentRun, interruption: GuestInterruption): void {
+export function refuseOutage(run: DeploymentRun, interruption: GuestInterruption): void {
+  const { acceptOutage } = run
   const { guest, action, impact, groups } = interruption
   const belowMinimum = impact.groups
     .filter(
@@ -55,7 +58,8 @@ export function refuseOutage({ acceptOutage, without }: DeploymentRun, interrupt
   if (belowMinimum.length === 0) return
 
   const members = groups.filter(({ id }) => belowMinimum.includes(id)).flatMap((group) => group.members)
-  const absent = without.filter((name) => members.some(({ host }) => host === name)).join(', ')
+  const leftOut = listLeftOutHosts(run)
+  const absent = leftOut.filter((name) => members.some(({ host }) => host === name)).join(', ')
   const accept = `to accept the outage, add --accept-outage ${belowMinimum.join(' ')}`
   throw refused('group-below-minimum', guest, {
     what: `it is not safe to ${action}: that would take ${belowMinimum.join(', ')} below its minimum${absent && `, without ${absent}`}`,
@@ -73,7 +77,7 @@ export async function assertGuestSafeToInterrupt(
 ): Promise<readonly Group[]> {
   const { acceptOutage } = run
   const { action, impact } = interruption
-  const lost = new Set(run.without)
+  const lost = new Set(listLeftOutHosts(run))
   const gated = interruption.groups.filter(({ id, external }) => !isGroupOutageAccepted(acceptOutage, id, external))
   const gateHealthChecks = await excuseDownMembers(run, interruption.guest, gated)
 
@@ -101,7 +105,7 @@ async function excuseDownMembers(
   guest: string,
   groups: readonly Group[],
 ): Promise<readonly HealthCheckSpec[]> {
-  const lost = new Set(run.without)
+  const lost = new Set(listLeftOutHosts(run))
   const specs = groups.map((group) => describeCheck(group, lost))
   if (findStorageDependants(run.target, [guest]).length > 0) return specs
 

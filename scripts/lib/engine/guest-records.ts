@@ -22,6 +22,7 @@ import {
 import { isNewer } from '../bundle/revisions/checkout.ts'
 import { readHostCommits } from '../hosts/state/host-commits.ts'
 import { mayRollBackHost } from './request.ts'
+import { mapStoppedGuests } from './left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from './run.ts'
 import type { RolloutState } from './step/rollout-state.ts'
 
@@ -31,7 +32,7 @@ type NodeUpdate = (GuestFilesUpdate | VolumeRecordUpdate) & { readonly node: str
 export async function planStoppedGuestRecords(run: DeploymentRun, facts: LabFacts): Promise<readonly NodeUpdate[]> {
   const { target, commit, clock, renderers, progress } = run
   const updates: NodeUpdate[] = []
-  for (const [name, { node, vmid, deployed, isRecorded, status }] of progress.stoppedGuests ?? []) {
+  for (const [name, { node, vmid, deployed, isRecorded, status }] of mapStoppedGuests(progress)) {
     const digest = computeShortDigest(summarizeGuestFiles(target.hosts[name], null, renderers).files)
     const earlier = isRecorded ? collectGuestFilesHeaders(facts).get(vmid)?.missed : undefined
     const known = earlier ?? { commit: deployed.commit, digest: computeShortDigest(deployed.files) }

@@ -15,6 +15,7 @@ import { resolveTransition } from '../rollout/steps/transition.ts'
 import { listProbeFailures } from '../hosts/probe.ts'
 import type { CommandFilter } from '../hosts/state/undeployed-commands.ts'
 import type { Session } from '../hosts/session.ts'
+import { listLeftOutHosts, mapStoppedGuests, type LeftOutInput } from './left-out.ts'
 import type { DeploymentRun } from './run.ts'
 import type { DeployRequest } from './request.ts'
 
@@ -28,20 +29,22 @@ export interface RolloutPlannerInput {
     Omit<PlannerOptions, 'last' | 'lost' | 'acceptOutage' | 'postponeRestarts'>
 }
 
-type PlanningRun = Pick<DeploymentRun, 'renderers' | 'without' | 'acceptOutage' | 'postponeRestarts' | 'deployLast'>
+type PlanningRun = LeftOutInput & Pick<DeploymentRun, 'renderers' | 'acceptOutage' | 'postponeRestarts' | 'deployLast'>
 
 /** The observations without which a rollout, or its rollback, would write to the wrong nodes or start a guest. */
 export function observeHosts(
   { progress }: Pick<DeploymentRun, 'progress'>,
   facts: LabFacts,
 ): RolloutPlannerInput['observed'] {
-  return { pmxcfsByHost: pmxcfsInstanceIdsByHost(facts), stoppedGuests: [...(progress.stoppedGuests?.keys() ?? [])] }
+  return { pmxcfsByHost: pmxcfsInstanceIdsByHost(facts), stoppedGuests: [...mapStoppedGuests(progress).keys()] }
 }
 
 export function planRolloutOnHosts(
-  { renderers, deployLast: last, acceptOutage, without: lost, postponeRestarts = false }: PlanningRun,
+  run: PlanningRun,
   { before, after, changes, observed }: RolloutPlannerInput,
 ): PlannerResult {
+  const { renderers, deployLast: last, acceptOutage, postponeRestarts = false } = run
+  const lost = listLeftOutHosts(run)
   return planRollout(before, after, changes, renderers, { last, acceptOutage, lost, postponeRestarts, ...observed })
 }
 
@@ -55,7 +58,7 @@ export function planSafeRolloutOrThrow(
   const members = listRenderedGroups(input.before)
     .filter(({ id }) => result.refusals.some(({ group }) => group === id))
     .flatMap((group) => group.members.map(({ host }) => host))
-  const starts = [...(request.progress.stoppedGuests ?? [])].flatMap(([name, guest]) =>
+  const starts = [...mapStoppedGuests(request.progress)].flatMap(([name, guest]) =>
     members.includes(name) ? [`${adviseToStart(name, guest)} and deploy again`] : [],
   )
   throw refused('no-safe-order', result.refusals.map(({ part, host }) => `${part} on ${host}`).join(', '), {
@@ -81,16 +84,18 @@ export async function findCompletedManualServiceChanges(
   session: Session,
   before: LabRendering,
   after: LabRendering,
-  { renderers, without }: Pick<DeployRequest, 'renderers' | 'without'>,
+  run: LeftOutInput & Pick<DeployRequest, 'renderers'>,
   mayRun: CommandFilter,
 ): Promise<readonly string[]> {
+  const { renderers } = run
+  const lost = listLeftOutHosts(run)
   const checks = renderers.map(async ({ service }) => {
     const hasService = ({ hosts }: LabRendering, host: string) => hosts[host]?.services[service] !== undefined
     const hosts = Object.keys(before.hosts).filter(
-      (host) => hasService(before, host) && hasService(after, host) && !without.includes(host),
+      (host) => hasService(before, host) && hasService(after, host) && !lost.includes(host),
     )
     if (hosts.length === 0) return []
-    const transition = resolveTransition(before, after, service, renderers, without)
+    const transition = resolveTransition(before, after, service, renderers, lost)
     if (transition.kind !== 'by-hand') return []
     const probed = hosts.filter((host) => mayRun(host, service, transition.done.run))
     const faults = await Promise.all(probed.map((host) => listProbeFailures(host, session, [transition.done])))

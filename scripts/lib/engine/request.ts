@@ -21,7 +21,7 @@ export interface DeployRequest extends HostSelection, LeaseRequest {
   readonly commit: string | null
   /** If false, this is a dry run that writes nothing on any host. */
   readonly apply: boolean
-  /** Hosts to treat as lost. */
+  /** Hosts to treat as lost. A run may leave out more, so its code asks `left-out.ts`. */
   readonly without: readonly string[]
   /** Allows overwriting files that existed before quorate managed them. */
   readonly adopt: boolean

@@ -5,7 +5,6 @@ import { collectChecks, type CollectedChecks } from '../hosts/operations/checks.
 import type { OperationDescription } from '../hosts/operations/operation.ts'
 import { createOperationRunner, type OperationRunner } from '../hosts/operations/runner.ts'
 import type { PackageInstallResult } from '../hosts/packages/install-packages.ts'
-import type { StoppedGuestWithChanges } from '../proxmox/guests/pending-changes.ts'
 import { mergeSshRoutes } from '../ssh/routes.ts'
 import type { AdoptedExistingFile } from '../hosts/state/adopted.ts'
 import type { ManualFileEditDiff } from '../hosts/state/manual-edits.ts'
@@ -14,6 +13,7 @@ import { refuseIfStopped } from '../hosts/stop.ts'
 import type { LeasedHosts } from '../hosts/lease/with-lease.ts'
 import { withHosts, type Hosts } from '../hosts/hosts.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
+import type { LeftOutProgress } from './left-out.ts'
 import type { DeployOutcome } from './outcome.ts'
 import type { DeployRequest } from './request.ts'
 import type { StepContext } from './step/context.ts'
@@ -38,7 +38,7 @@ export type DeploymentOutcomeInput = Pick<
   'target' | 'commit' | 'apply' | 'only' | 'without' | 'skipReasons' | 'progress'
 >
 
-export interface RunProgress {
+export interface RunProgress extends LeftOutProgress {
   facts: LabFacts
   rollout: Rollout | null
   readonly checks: CollectedChecks
@@ -55,17 +55,8 @@ export interface RunProgress {
   notices?: Pick<DeployOutcome, 'warnings' | 'snippets' | 'held'>
   /** By host, the units that were made to start at boot outside of a step, or would be in a dry run. */
   repairedUnits?: Map<string, readonly string[]>
-  /** Set if a node is in maintenance. `skipped` includes it. It is declared lost if --without names it. */
-  maintenance?: { readonly node: string; readonly skipped: readonly string[]; readonly isDeclaredLost: boolean }
-  /** The guests that are stopped on purpose, which the run passes over. */
-  stoppedGuests?: ReadonlyMap<string, StoppedGuestWithChanges>
   /** Set if other guests have the VMIDs of guests that are in the lab, or are leaving it. */
-  replacedGuests?: {
-    readonly inLab: readonly ReplacedGuest[]
-    readonly departing: readonly ReplacedGuest[]
-    /** The hosts that the run passes over. */
-    readonly skipped: readonly string[]
-  }
+  replacedGuests?: Readonly<Record<'inLab' | 'departing', readonly ReplacedGuest[]>>
   /** The guests that this run keeps out of the lab's backup jobs. */
   heldVmids?: readonly number[]
   /** The guests that were shut down for the restart of their storage server, and started again. */

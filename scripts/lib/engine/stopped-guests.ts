@@ -6,30 +6,32 @@ import { adviseToStart, findStoppedGuests, listUninspectedGroupMembers } from '.
 import { findRenamedOrMovedGuests } from '../hosts/state/guest-edits.ts'
 import { findOutdatedFiles } from '../hosts/state/assess.ts'
 import type { LabInspection } from '../hosts/state/survey.ts'
+import { leaveOutHosts, listLeftOutHosts, mapStoppedGuests } from './left-out.ts'
 import type { DeploymentRun, LockedRun } from './run.ts'
 
 /** Notes the stopped guests in the run's progress, and returns the inspection without them. */
 export async function skipStoppedGuests(
   run: DeploymentRun,
   inspection: LabInspection,
-  without: readonly string[],
+  deployedCommit: string | null,
 ): Promise<LabInspection> {
-  const { session, target, progress } = run
+  const { session, target, renderers, checkout, progress } = run
   const { facts } = inspection
-  const members = listUninspectedGroupMembers(target, inspection, without)
+  const members = listUninspectedGroupMembers(target, inspection, listLeftOutHosts(run))
   // Their state matters only if something changes, and asking for it would slow down a run with nothing to do.
   const mayInterrupt = () =>
     findOutdatedFiles(facts, target).some(({ host }) => facts.has(host)) ||
     findRenamedOrMovedGuests(facts, target).length > 0
   const toQuery = members.length > 0 && mayInterrupt() ? members : []
   const found = await findStoppedGuests(session, target, inspection, toQuery)
-  progress.stoppedGuests = await listPendingChanges(session, run, found)
+  const stopped = await listPendingChanges(session, { target, renderers, checkout, deployedCommit }, found)
+  for (const [name, guest] of stopped) leaveOutHosts(progress, [name], { kind: 'stopped', guest })
   return found
 }
 
 /** The guests were found before the lease. The plan would change one that runs now without restarting it. */
 export async function refuseStartedGuests({ session, target, facts, progress }: LockedRun): Promise<void> {
-  const names = [...(progress.stoppedGuests?.keys() ?? [])]
+  const names = [...mapStoppedGuests(progress).keys()]
   const inspection = { facts, unreachable: new Map(), reachableErrors: new Map() }
   const { stopped } = await findStoppedGuests(session, target, inspection, names)
   const name = names.find((each) => !stopped.has(each))
@@ -44,7 +46,7 @@ export function refuseLockstepWithoutStoppedGuests(
   { waves }: Rollout,
 ): void {
   const services = new Set(waves.flat().flatMap(({ service, lockstep }) => (lockstep === undefined ? [] : [service])))
-  for (const [name, guest] of progress.stoppedGuests ?? []) {
+  for (const [name, guest] of mapStoppedGuests(progress)) {
     const change = guest.status.pendingChanges.find(({ service, kind }) => kind !== 'new' && services.has(service))
     if (change === undefined) continue
     throw refused('no-safe-order', name, {

@@ -37,6 +37,7 @@ import { waitUntilGroupsStayHealthy } from './step/soak.ts'
 import { toNotStarted, type StepResult } from './step/step-result.ts'
 import { requireAdminCheck } from './exit-code.ts'
 import type { DeployContext, DeployOperation } from './operation-kind.ts'
+import { findNodeInMaintenance, isLeftOut, listLeftOutHosts } from './left-out.ts'
 import type { DeploymentRun } from './run.ts'
 
 const healthSeconds = 600
@@ -219,11 +220,11 @@ async function recordAndStopDependants(
 ): Promise<readonly Dependant[]> {
   const { run } = context
   const tools = toTools(context)
-  const lab = await addLiveStorageUsers(run.commands, run.target, (host) => !run.without.includes(host))
+  const lab = await addLiveStorageUsers(run.commands, run.target, (host) => !isLeftOut(run, host))
   const vmid = listStorageUsers(lab).find(({ name }) => name === server)?.vmid ?? 0
   const live = await findClusterGuest(run.commands, node, vmid)
   if (live === undefined || isStopped(await queryGuestPower(run.commands, live))) return []
-  const running = await listRunningDependants(tools, node, lab, [server], run.without)
+  const running = await listRunningDependants(tools, node, lab, [server], listLeftOutHosts(run))
   if (running.length === 0) return []
   const recorded = await readStoppedDependants(run.commands, node)
   await writeStoppedDependants(run.commands, node, mergeDependants(lab, recorded, running))
@@ -288,7 +289,7 @@ function toTools({ run }: DependantsContext): DependantTools {
   return {
     commands: run.commands,
     clock: run.clock,
-    nodeInMaintenance: run.progress?.maintenance?.node,
+    nodeInMaintenance: findNodeInMaintenance(run.progress),
     reportProgress: (host, detail) => run.report({ kind: 'guest', host, detail }),
   }
 }

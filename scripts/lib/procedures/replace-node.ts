@@ -23,6 +23,7 @@ import { killedRun } from '../deploy/operation-kinds/killed-run.ts'
 import { planReplacementOperations } from '../deploy/operation-kinds/node-replacement.ts'
 import { describeStateAfterFailure, type OperationRecord } from '../hosts/operations/operation.ts'
 import { resumeEarlierRuns } from '../deploy/execute-run.ts'
+import { mapStoppedGuests } from '../engine/left-out.ts'
 import { withDeploymentRun, type LockedRun } from '../engine/run.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { isMissing, listGuestStates } from '../hosts/state/guest-state.ts'
@@ -65,7 +66,7 @@ export async function planNodeReplacement(request: ReplacementRequest): Promise<
     const facts = await inspectHostsBeforeLocking({ ...run, without })
     const found = await inspectReplacement(session, facts, request)
     const labGuests = new Map(request.target.guestOrder?.map(({ vmid, name }) => [String(vmid), name]))
-    const stoppedGuests = [...(run.progress.stoppedGuests?.keys() ?? [])]
+    const stoppedGuests = [...mapStoppedGuests(run.progress).keys()]
     return { ...found, facts, without, stoppedGuests, labGuests, replacedKeyIds: findChangedKeyPairs(node, run, facts) }
   })
 }

@@ -110,13 +110,14 @@ test('the HA state of a guest that quorate has stopped is not drift, and a deplo
 
 test('a VPN change is refused during a maintenance, unless --without declares the node lost', async () => {
   const { rendering } = upkeepDemoLab
-  const check = (service: string, isDeclaredLost = false) =>
+  const progress = { leftOut: new Map([['pve1', { kind: 'maintenance', node: 'pve1' }]]) }
+  const check = (service: string, without: readonly string[] = []) =>
     refuseClusterChangesInMaintenance(
-      { renderers, progress: { maintenance: { node: 'pve1', skipped: ['pve1'], isDeclaredLost } } } as never,
+      { renderers, without, progress } as never,
       { before: rendering, target: rendering, membershipPlan: null, assessment: { changes: [{ service }] } } as never,
     )
   await assertRefused(() => check('tinc'), 'node-in-maintenance', ['tinc'])
-  check('tinc', true)
+  check('tinc', ['pve1'])
   for (const service of ['interfaces', 'keepalived', 'dnsmasq']) check(service)
 })
 

@@ -7,6 +7,7 @@ import { listPendingChanges } from '../../../scripts/lib/proxmox/guests/pending-
 import { findStoppedGuests } from '../../../scripts/lib/proxmox/guests/stopped-guests.ts'
 import { refuseLockstepWithoutStoppedGuests } from '../../../scripts/lib/engine/stopped-guests.ts'
 import { refuseIfPreflightCheckFails } from '../../../scripts/lib/deploy/preflight.ts'
+import { leaveOutHosts } from '../../../scripts/lib/engine/left-out.ts'
 import type { RunProgress } from '../../../scripts/lib/engine/run.ts'
 import { UnusableHostError } from '../../../scripts/lib/ssh/remote.ts'
 import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
@@ -177,7 +178,9 @@ test('closed firewall openings are pointed out, and widened ones are not', async
 
 test('a change that all hosts of a service must get together is refused while one of them is stopped', async () => {
   const sysctl = (value: number) => ({ 'services/sysctl.yaml': `values: { all: { net.ipv4.ip_forward: ${value} } }\n` })
-  const progress = { stoppedGuests: await describePending(sysctl(0), sysctl(1)) } as RunProgress
+  const progress = {} as RunProgress
+  for (const [name, guest] of await describePending(sysctl(0), sysctl(1)))
+    leaveOutHosts(progress, [name], { kind: 'stopped', guest })
   const refuse = (step: object) => () =>
     refuseLockstepWithoutStoppedGuests({ progress }, { waves: [[step]] } as unknown as Rollout)
   const context = { run: { progress }, state: { rollout: { waves: [[{ service: 'sysctl', lockstep: {} }]] } } }

@@ -6,6 +6,7 @@ import type { Group, GroupMember, Id } from '../../../../renderers/renderer.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import { assertGuestSafeToInterrupt, refuseOutage, type GuestInterruption } from '../../engine/guest-gate.ts'
+import { isLeftOut } from '../../engine/left-out.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import type { DestructionRecord } from '../../hosts/client/destructions.ts'
@@ -45,7 +46,7 @@ export function assertPoolsWillSpare(run: DeploymentRun, state: RolloutState, gu
   const created = (rollout.makes ?? []).map(({ host }) => host)
 
   const toDeployedMember = (member: GroupMember, group: Id): GroupMember => {
-    if (run.without.includes(member.host)) return member
+    if (isLeftOut(run, member.host)) return member
     if (repaired.includes(member.id) || created.includes(member.host)) return assumeHealthy(member.id)
     if (member.endpoint !== undefined) return member
 
@@ -62,12 +63,12 @@ async function passGate(run: DeploymentRun, interruption: GuestInterruption): Pr
 
 /** A pool that the lab no longer has is removed on purpose. */
 function describeInterruption(
-  { target, without }: DeploymentRun,
+  run: DeploymentRun,
   { name, pools }: LeavingMember,
   chooseMember: (member: GroupMember, group: Id) => GroupMember,
 ): GuestInterruption {
   const leaving = assumeHealthy(`guest@${name}`)
-  const staying = listRenderedGroups(target).filter(({ id }) => pools.includes(id))
+  const staying = listRenderedGroups(run.target).filter(({ id }) => pools.includes(id))
 
   // With one member left, a service may have no minimum any more. The guest may still be the active member.
   const groups = staying.map((group): Group => {
@@ -75,7 +76,7 @@ function describeInterruption(
     return { ...group, minimum: Math.max(group.minimum, 1), members: [...members, leaving], agree: [] }
   })
   const margins = groups.map(({ id, members, minimum }) => {
-    const before = members.filter(({ host }) => !without.includes(host)).length
+    const before = members.filter(({ host }) => !isLeftOut(run, host)).length
     return { group: id, before, during: before - 1, needs: minimum }
   })
   return { guest: name, action: `shut down ${name}`, impact: { interrupts: [leaving.id], groups: margins }, groups }

@@ -1,4 +1,5 @@
 /** Decides whether a run may destroy a guest, or has to leave that to a later one. */
+import { isLeftOut } from '../../engine/left-out.ts'
 import type { PlanInput } from '../../engine/operation-kind.ts'
 import type { DeployRequest } from '../../engine/request.ts'
 import { isNewer } from '../../bundle/revisions/checkout.ts'
@@ -69,7 +70,7 @@ function describeOutdatedClone(main: string): ReasonToWait {
 function findMissingPart({ run, facts, state }: PlanInput, name: string, guest: GuestWithKey): string | null {
   if (run.only.length > 0) return 'this run has --only'
   if ((run.cells ?? []).length > 0) return 'this run has --cells'
-  if (run.without.includes(name)) return `this run has --without ${name}`
+  if (isLeftOut(run, name)) return `this run has --without ${name}`
 
   const nodes = Object.values(run.target.hosts).flatMap(({ host, kind }) => (kind === 'node' ? [host] : []))
   const absent = [guest.node, ...nodes].find((node) => !facts.has(node))

@@ -3,6 +3,7 @@ import { runsProxmox } from '../../../../renderers/renderer.ts'
 import { parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
 import { normalizeGuestConfig } from '../../../../renderers/shared/guests/view.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
+import { isLeftOut } from '../../engine/left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { asFailure, refused, reworded, type FailureError } from '../../failure.ts'
 import {
@@ -22,7 +23,7 @@ const pingSeconds = 1
 
 /** Returns the names of those that are part of the run. Throws a FailureError if another guest has taken the VMID of one. */
 export function findGuestsToBringBack(run: DeploymentRun, facts: LabFacts): readonly string[] {
-  const isIncluded = ({ guest }: FormerlyDestroyedGuest) => !run.without.includes(guest.name)
+  const isIncluded = ({ guest }: FormerlyDestroyedGuest) => !isLeftOut(run, guest.name)
   const isTaken = ({ guest, state, destruction: { currentName, record } }: FormerlyDestroyedGuest) => {
     const isSame = currentName === record.pveName || isNamedAs(currentName, guest.vmid, guest.name)
     return state.kind === 'reappeared' && !isSame

@@ -6,6 +6,7 @@ import { variableTime } from '../../rollout/typical-times.ts'
 import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import type { CommandResult } from '../../hosts/probe-failure.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
+import { isLeftOut } from '../../engine/left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { describeTaskResult, queryPartTasks, toFailedResult, type PartTaskStatus } from '../../hosts/task-status.ts'
 import { createCommandFilter } from '../../hosts/state/undeployed-commands.ts'
@@ -43,7 +44,7 @@ export const partTasks: OperationKind = {
 
 function listBundlesWithTasks(run: DeploymentRun): readonly HostConfigBundle[] {
   const bundles = Object.values(run.target.hosts).filter(({ parts }) => parts.some(({ task }) => task !== undefined))
-  return bundles.filter(({ host }) => !run.without.includes(host) && isSelectedByOnly(run, host))
+  return bundles.filter(({ host }) => !isLeftOut(run, host) && isSelectedByOnly(run, host))
 }
 
 function reportTaskProblems(run: DeploymentRun, statuses: readonly PartTaskStatus[]): void {

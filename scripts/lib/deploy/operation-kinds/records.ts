@@ -13,6 +13,7 @@ import { updateHostManifests } from '../../engine/host-records.ts'
 import { writeRecoveryRecords } from '../../hosts/client/recovery.ts'
 import { indexGuestStates, listGuestStatesOnHost } from '../../hosts/state/guest-state.ts'
 import { defineBookkeeping } from './define.ts'
+import { isLeftOut } from '../../engine/left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { raiseFenceIfPossible } from '../../hosts/lease/with-lease.ts'
 import { listFullHosts } from '../../hosts/state/readiness.ts'
@@ -143,7 +144,8 @@ function warnAboutFullDisks(run: DeploymentRun, facts: LabFacts): void {
 
 /** Records that restored and recreated guests are up to date, so that later changes to them count as drift again. */
 export const finishedRecoveries: OperationKind = {
-  plan({ run: { target, only, without, progress }, facts }) {
+  plan({ run: planned, facts }) {
+    const { target, only, progress } = planned
     if (only.length > 0) return []
     const states = indexGuestStates(facts)
     return (target.guestOrder ?? []).flatMap(({ name, vmid, backup }) => {
@@ -153,7 +155,7 @@ export const finishedRecoveries: OperationKind = {
       const { kind, node, recovery, areBackupsHeld } = state
       const isBackedUp = backup !== undefined && progress.heldVmids?.includes(vmid) !== true
       const isFinished = kind === 'restored' || (areBackupsHeld && isBackedUp)
-      if (!isFinished || node === null || !facts.has(node) || without.includes(name)) return []
+      if (!isFinished || node === null || !facts.has(node) || isLeftOut(planned, name)) return []
       return defineBookkeeping('finish-recovery', name, {
         title: 'record that its recovery is finished',
         done: 'recorded that its recovery is finished',

@@ -15,6 +15,7 @@ import { migrateOrRenameGuest, describeRelocation, type Relocation } from '../re
 import { planRelocations, refuseObstacles } from '../relocation/plan-relocations.ts'
 import { addLiveStorageUsers } from '../../proxmox/storage-users.ts'
 import type { DeployContext, DeployOperation, OperationKind } from '../../engine/operation-kind.ts'
+import { listLeftOutHosts, mapStoppedGuests } from '../../engine/left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { refuseUnstoppableDependants } from '../../engine/storage-dependants.ts'
 import {
@@ -92,7 +93,7 @@ async function addUsersOfRelocatedGuests({ commands, target }: DeploymentRun, fa
 }
 
 async function requireLoginForRename(run: DeploymentRun, facts: LabFacts, host: string): Promise<void> {
-  const stopped = run.progress.stoppedGuests?.get(host) ?? (await logInUnlessStopped(run, facts, host))
+  const stopped = mapStoppedGuests(run.progress).get(host) ?? (await logInUnlessStopped(run, facts, host))
   if (stopped === null) return
   throw refused('guest-rename-refused', host, {
     what: `${host} is stopped, and under a new name cloud-init would replace its SSH host keys at its next start`,
@@ -197,10 +198,11 @@ export const finishedRelocations: OperationKind = {
     if (!isComplete || planned.relocatesGuests !== true) return []
     const toVmids = (hosts: readonly string[]) => hosts.flatMap((host) => planned.target.guests?.[host]?.vmid ?? [])
     const added = toVmids(earlier.flatMap(({ kind, subject }) => (kind === 'record-relocation' ? [subject] : [])))
+    const leftOut = listLeftOutHosts(planned)
     // The record of an ejected cloud-init drive must outlast a run without the VM's node.
-    const hasAllNodes = planned.without.every((host) => planned.target.hosts[host]?.kind !== 'node')
+    const hasAllNodes = leftOut.every((host) => planned.target.hosts[host]?.kind !== 'node')
     const ejected = [...collectStartedRelocations(facts).values()].filter((each) => each.cloudInitSlot !== undefined)
-    const excluded = [...toVmids(planned.without), ...(hasAllNodes ? [] : ejected.map(({ vmid }) => vmid))]
+    const excluded = [...toVmids(leftOut), ...(hasAllNodes ? [] : ejected.map(({ vmid }) => vmid))]
     const recorded = unique([...collectStartedRelocations(facts).keys(), ...added])
     const vmids = recorded.filter((vmid) => !excluded.includes(vmid))
     if (vmids.length === 0) return []

@@ -9,6 +9,7 @@ import { inflect, joinWithAnd } from '../../../../renderers/shared/words.ts'
 import { describeDroppedCloudInitLogin, listDroppedCloudInitLogins } from '../../bundle/guests/cloud-init-logins.ts'
 import { readListedSshKeys } from '../../bundle/listed-ssh-keys.ts'
 import type { DeployOperation, OperationKind } from '../../engine/operation-kind.ts'
+import { listLeftOutHosts, mapStoppedGuests } from '../../engine/left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { failed, FailureError, reasonOf, reworded } from '../../failure.ts'
 import { editKeyFiles, savedKeyLinesPath, toText, type KeyLine } from '../../hosts/client/key-files.ts'
@@ -32,7 +33,6 @@ import { refuseKeyLockouts } from '../ssh-keys/lockout.ts'
 import { planKeyEdits, type HostEdits } from '../ssh-keys/plan-edits.ts'
 import { describeRemainingCopies, listDeployedKeys, listMissingAccounts } from '../ssh-keys/report.ts'
 import { openShell, surveyKeyFiles } from '../ssh-keys/survey.ts'
-import { listSkippedHosts } from '../start.ts'
 import { defineBookkeeping, defineOperation } from './define.ts'
 
 export const sshKeys: OperationKind = {
@@ -79,7 +79,7 @@ async function listKeysOfLeftOutHosts(run: DeploymentRun, facts: LabFacts): Prom
 async function surveyAndPlan(run: DeploymentRun, facts: LabFacts, assessment: SshKeyAssessment) {
   // A command for the VMID of a replaced guest would run in somebody else's guest.
   const replaced = (run.progress.replacedGuests?.inLab ?? []).map(({ name }) => name)
-  const skipped = new Set([...listSkippedHosts(run), ...replaced])
+  const skipped = new Set([...listLeftOutHosts(run), ...replaced])
   const isIncluded = (host: string) => isSelectedByOnly(run, host) && !skipped.has(host)
   const due = assessment.logins.filter((login) => isDue(login) && isIncluded(login.host))
   if (due.length === 0) return { due, edits: [], errors: new Map<string, string>() }
@@ -96,7 +96,7 @@ async function reportKeyWarnings(
   errors: ReadonlyMap<string, string>,
 ): Promise<void> {
   const leftOut = await listKeysOfLeftOutHosts(run, facts)
-  const deployed = [...listDeployedKeys(facts, run.progress.stoppedGuests), ...leftOut]
+  const deployed = [...listDeployedKeys(facts, mapStoppedGuests(run.progress)), ...leftOut]
   const remaining = describeRemainingCopies(logins, deployed, errors).map(({ problem }) => problem)
   reportWarningsOnce(run, [...edits.flatMap(({ warnings }) => warnings), ...remaining])
 }

@@ -1,4 +1,5 @@
 /** A full disk refuses only a run that has to write there. Other runs leave that host's records as they are. */
+import { listLeftOutHosts } from '../../engine/left-out.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { canLockWithout } from '../../hosts/lease/majority.ts'
@@ -42,9 +43,10 @@ export function refuseWritesToFullDisks(
 }
 
 /** The hosts that a run writes to before it has a plan: those with unfinished steps, and the nodes that its lock needs. */
-export function listHostsNeededToStart({ target, without }: DeploymentRun, facts: LabFacts): readonly string[] {
+export function listHostsNeededToStart(run: DeploymentRun, facts: LabFacts): readonly string[] {
+  const { target } = run
   const full = listFullHosts(facts)
-  const needsAllNodes = full.length > 0 && !canLockWithout(target, [...without, ...full])
+  const needsAllNodes = full.length > 0 && !canLockWithout(target, [...listLeftOutHosts(run), ...full])
 
   return full.filter(
     (host) =>

@@ -5,6 +5,7 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
 import { runBatchedCommands } from '../../hosts/probe.ts'
 import { createCommandFilter } from '../../hosts/state/undeployed-commands.ts'
+import { isLeftOut } from '../../engine/left-out.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import { omitNewGuestsFromGroup } from '../../rollout/groups.ts'
 import { findGroupsAtRiskOnAnyNode, isProbedMemberInterrupted } from '../../hosts/groups/moved-members.ts'
@@ -16,11 +17,11 @@ import type { PartRisk } from '../../../../renderers/renderer.ts'
 
 /** Refuses a risk that the lab introduces for the first time, if its probe shows that a host is not ready for it. */
 export async function refuseUnacceptedOutageRisks(run: DeploymentRun, comparison: HostComparison): Promise<void> {
-  const { session, acceptOutage, without } = run
+  const { session, acceptOutage } = run
   const { deployed, target } = comparison
   const accepted = new Set([...acceptOutage, ...listServicePartRisks(deployed).map(({ id }) => id)])
   const newRisks = listServicePartRisks(target)
-    .filter(({ id, host }) => !accepted.has(id) && !without.includes(host))
+    .filter(({ id, host }) => !accepted.has(id) && !isLeftOut(run, host))
     .filter((risk) => !isRiskOfReturningGuest(risk, comparison, run.clock.now()))
   const mayRun = await createCommandFilter(run, comparison.facts)
   await mapConcurrently(newRisks, async ({ id, host, part, what, unless }) => {
@@ -66,13 +67,13 @@ export async function refuseOutageOfMovedGuests(run: DeploymentRun, state: Rollo
     for (const group of findGroupsAtRiskOnAnyNode(target, step.interrupts)) {
       const { id, members, minimum } = omitNewGuestsFromGroup(group, rollout.makes?.map(({ host }) => host) ?? [])
       const endpoint = members.find((member) => member.endpoint?.vmid !== undefined)?.endpoint
-      const queriedNode = endpoint?.nodes.find((node) => !run.without.includes(node))
+      const queriedNode = endpoint?.nodes.find((node) => !isLeftOut(run, node))
       if (queriedNode === undefined || members.length < minimum || run.acceptOutage.includes(id)) continue
       const guests = (live ??= await listClusterGuests(run.commands, queriedNode))
       const healthy = members.filter((member) => !unrepaired.has(member.id))
       const down = healthy.flatMap((member) => {
         const node = guests.find(({ vmid }) => vmid === member.endpoint?.vmid)?.node ?? member.endpoint?.nodes[0] ?? ''
-        const isLost = run.without.includes(node) || run.without.includes(member.host)
+        const isLost = isLeftOut(run, node) || isLeftOut(run, member.host)
         return isLost || isProbedMemberInterrupted(member, node, step) ? [`${member.host} on ${node}`] : []
       })
       if (down.length === 0 || healthy.length - down.length >= minimum) continue

@@ -4,6 +4,7 @@ import { refused } from '../../failure.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import type { HostComparison } from '../compare-with-hosts.ts'
 import { planSafeRolloutOrThrow, type RolloutPlannerInput } from '../../engine/plan-or-refuse.ts'
+import { findNodeInMaintenance } from '../../engine/left-out.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 
 /** Throws a FailureError if --reviewed names another rollout. */
@@ -34,7 +35,7 @@ export function refuseUnreviewedRollout(
   const steps = rollout.waves
     .flat()
     .map(({ id, part, writes }) => `${id} ${part} on ${writes.map(({ host }) => host).join(', ')}`)
-  const node = request.progress.maintenance?.node
+  const node = findNodeInMaintenance(request.progress)
   const dryRun = 'review the dry run, and deploy with the digest that "quorate deploy --json" prints as "rollout"'
   throw refused('rollout-not-reviewed', '--reviewed', {
     what: `this is not the rollout that was reviewed: ${rollout.digest.slice(0, 12)} instead of ${reviewed.slice(0, 12)}; its steps are: ${steps.join('; ') || 'none'}`,

@@ -12,6 +12,7 @@ import {
   describeGuestInterruption,
   type GuestInterruption,
 } from '../../engine/guest-gate.ts'
+import { listLeftOutHosts } from '../../engine/left-out.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import type { GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
 import { rebuildDeployedState } from '../../hosts/state/deployed-rendering.ts'
@@ -52,7 +53,8 @@ export async function migrateOrRenameGuest(run: DeploymentRun, facts: LabFacts, 
 
   if (facts.has(host)) await requireLogin(run, host)
   const unhealthy = `the services of ${host} are not healthy on ${needsMove ? guest.node : node}`
-  await waitOrFail(run, host, unhealthy, 180, () => createGroupHealthCheck(run.session, run.clock)(groups, run.without))
+  const lost = listLeftOutHosts(run)
+  await waitOrFail(run, host, unhealthy, 180, () => createGroupHealthCheck(run.session, run.clock)(groups, lost))
 }
 
 async function renameAndMigrate(run: DeploymentRun, relocation: Relocation): Promise<void> {

@@ -7,6 +7,7 @@ import { uncollectedChecks, type Checks } from '../../hosts/operations/checks.ts
 import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import { findCurrentGuest, type GuestSummary } from '../../proxmox/guests.ts'
 import { refuseOutage } from '../../engine/guest-gate.ts'
+import { isLeftOut } from '../../engine/left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import {
   findRenamedOrMovedGuests,
@@ -71,7 +72,7 @@ export async function planRelocations(
 
 /** Includes the VMs that an earlier run renamed but did not reboot. Renaming a VM again only reboots it. */
 async function listRenamesAndMoves(run: DeploymentRun, facts: LabFacts): Promise<readonly GuestRenameOrMove[]> {
-  const { commands, target, without } = run
+  const { commands, target } = run
   const byHost = new Map(findRenamedOrMovedGuests(facts, target).map((edit) => [edit.host, edit]))
   const reported = [...facts.values()].flatMap((fact) => fact.guests ?? [])
   const newNames = new Set(collectGuestRenames(facts).values())
@@ -79,7 +80,7 @@ async function listRenamesAndMoves(run: DeploymentRun, facts: LabFacts): Promise
   for (const [host, guest] of Object.entries(target.guests ?? {})) {
     const edit = byHost.get(host)
     const wasRenamed = newNames.has(host) || started.get(guest.vmid)?.names.includes(host) === true
-    if (!wasRenamed || without.includes(host)) continue
+    if (!wasRenamed || isLeftOut(run, host)) continue
     if (guest.tool !== 'qm' || target.hosts[host]?.os === 'other' || edit?.needsRename === true) continue
     const node = reported.find((each) => each.vmid === guest.vmid && each.node !== null)?.node
     if (node == null || !facts.has(node) || !(await isRunningUnderOldName(commands, node, guest.vmid))) continue

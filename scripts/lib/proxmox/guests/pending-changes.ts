@@ -57,7 +57,7 @@ export async function listPendingChanges(
 }
 
 /** Returns the JSON key, or nothing if no guest is stopped. */
-export function toStoppedGuestsKey(guests: ReadonlyMap<string, StoppedGuestWithChanges> = new Map()): {
+export function toStoppedGuestsKey(guests: ReadonlyMap<string, StoppedGuestWithChanges>): {
   readonly stoppedGuests?: PerHost<StoppedGuestStatus>
 } {
   if (guests.size === 0) return {}
