@@ -1,5 +1,4 @@
 /** Leaves out of a run what must wait for a recovery, a maintenance or a major upgrade, and says so. */
-import { withholdHaStates, backupJobsPath, withholdGuests } from '../bundle/guests/withhold-guests.ts'
 import { holdHaFiles } from '../proxmox/cluster/major-upgrade-hold.ts'
 import {
   listIgnoredHaGuests,
@@ -7,7 +6,14 @@ import {
   listHostsDownForMaintenance,
   listOpenWork,
 } from '../hosts/open-work/list.ts'
-import { findNodeInMaintenance, forgetReason, isLeftOutByRequest, leaveOutHosts, omitHosts } from '../engine/left-out.ts'
+import { withholdParts, type PartHold } from '../engine/held-parts.ts'
+import {
+  findNodeInMaintenance,
+  forgetReason,
+  isLeftOutByRequest,
+  leaveOutHosts,
+  omitHosts,
+} from '../engine/left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import type { OrderedGuest } from '../../../renderers/shared/model/ordered-guest.ts'
 import { refused } from '../failure.ts'
@@ -25,31 +31,32 @@ import { chooseAction, refuseOpenWork, type ChangingCommand } from '../hosts/ope
 import type { ResumeInput } from '../engine/operation-kind.ts'
 import type { HostComparison } from './compare-with-hosts.ts'
 import { isLossAccepted } from './refusals/backups.ts'
-import { withholdReplacedGuests } from './replaced-guests.ts'
+import { listHoldsOfReplacedGuests } from './replaced-guests.ts'
 import { listReturningGuests } from '../hosts/open-work/destructions.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import { indexGuestStates, isRestoreUnfinished, listVmidsWhere, type GuestState } from '../hosts/state/guest-state.ts'
 
-export async function applyHolds(unrestricted: DeploymentRun, inspected: LabFacts): Promise<ResumeInput> {
-  const rest = withholdReplacedGuests(unrestricted, inspected)
-  const run = await applyGuestHolds({ ...unrestricted, target: rest }, inspected)
+/** Notes the holds in the run's progress, and returns the run with the rest of the lab as its target. */
+export async function applyHolds(run: DeploymentRun, inspected: LabFacts): Promise<ResumeInput> {
+  const holds: readonly PartHold[] = [
+    ...listHoldsOfReplacedGuests(run, inspected),
+    ...(await listHoldsOfRecoveringGuests(run, inspected)),
+    { kind: 'ignored-by-ha', vmids: listIgnoredHaGuests(inspected, findMaintenance(inspected, run.target.hosts)) },
+  ]
+  run.progress.holds = holds
+
   const absent = Object.keys(run.target.hosts).filter((host) => !inspected.has(host))
-  // With the lab's state, HA would start a guest that quorate has shut down.
-  const ignored = listIgnoredHaGuests(inspected, findMaintenance(inspected, run.target.hosts))
-  const { target, facts, reasons } = holdHaFiles(withholdHaStates(run.target, ignored), inspected, absent)
+  const { target, facts, reasons } = holdHaFiles(holds.reduce(withholdParts, run.target), inspected, absent)
   reportWarningsOnce(run, [...reasons.values()])
   for (const { host, hasNewerRepository } of facts.values()) {
     const warning = `the package sources of ${host} are left alone, because a Proxmox source is set to a later Debian release; finish the upgrade (see quorate's docs/operate/updates.md), or correct that source`
     if (hasNewerRepository === true) reportWarningsOnce(run, [warning])
   }
-  return { run: target === run.target ? run : { ...run, target }, facts }
+  return { run: { ...run, target }, facts }
 }
 
-/**
- * Keeps guests out of backup jobs, HA and pools while their recovery is unfinished or their backups could do harm, and
- * notes their VMIDs in the run's progress.
- */
-async function applyGuestHolds(run: DeploymentRun, facts: LabFacts): Promise<DeploymentRun> {
+/** For the guests whose recovery is unfinished, or whose backups could do harm. */
+async function listHoldsOfRecoveringGuests(run: DeploymentRun, facts: LabFacts): Promise<readonly PartHold[]> {
   const { target } = run
   // The list is older than the lease, so another run may have restored some of them.
   const isRecovered = (state: GuestState) =>
@@ -79,9 +86,10 @@ async function applyGuestHolds(run: DeploymentRun, facts: LabFacts): Promise<Dep
     withoutBackups.push(vmid)
     reportWarningsOnce(run, [describeHeldBackups(guest, risk)])
   }
-  run.progress.heldVmids = [...unfinished, ...withoutBackups]
-  if (run.progress.heldVmids.length === 0) return run
-  return { ...run, target: withholdGuests(withholdGuests(target, unfinished), withoutBackups, [backupJobsPath]) }
+  return [
+    { kind: 'unrestored', vmids: unfinished },
+    { kind: 'earlier-backups', vmids: withoutBackups },
+  ]
 }
 
 /** Returns why the guest's backups could prune those of an earlier guest, or null. */

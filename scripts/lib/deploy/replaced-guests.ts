@@ -2,8 +2,9 @@
 import { isConfigOfGuest } from '../../../renderers/shared/guests/config-path.ts'
 import { parseSharedEntries } from '../bundle/entries/format.ts'
 import { selectEntryFormat } from '../bundle/entries/pve-formats.ts'
-import { filesThatNameGuests, removeGuestsFromEntries, withholdGuests } from '../bundle/guests/withhold-guests.ts'
+import { filesThatNameGuests, removeGuestsFromEntries } from '../bundle/guests/withhold-guests.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
+import type { PartHold } from '../engine/held-parts.ts'
 import { forgetReason, leaveOutHosts, omitHosts } from '../engine/left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import { refused } from '../failure.ts'
@@ -78,16 +79,14 @@ export function refuseChangesToReplacedGuests(run: DeploymentRun, facts: LabFact
 }
 
 /**
- * Returns the target without the pools, permissions, jobs and HA resources that a replaced guest has lost, because the
- * other guest would get them. Those that still name the VMID stay as they are.
+ * Holds the pools, permissions, jobs and HA resources that a replaced guest has lost, because the other guest would get
+ * them. Those that still name the VMID stay as they are.
  */
-export function withholdReplacedGuests({ target, progress }: DeploymentRun, facts: LabFacts): LabRendering {
-  let rest = target
-  for (const { vmid } of progress.replacedGuests?.inLab ?? []) {
+export function listHoldsOfReplacedGuests({ target, progress }: DeploymentRun, facts: LabFacts): readonly PartHold[] {
+  return (progress.replacedGuests?.inLab ?? []).map(({ vmid }) => {
     const paths = filesThatNameGuests.filter((path) => !isNamedOnNodes(target, facts, path, vmid))
-    rest = withholdGuests(rest, [vmid], paths)
-  }
-  return rest
+    return { kind: 'replaced', vmids: [vmid], paths }
+  })
 }
 
 function isNamedOnNodes(target: LabRendering, facts: LabFacts, path: string, vmid: number): boolean {

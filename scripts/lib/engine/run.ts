@@ -13,6 +13,7 @@ import { refuseIfStopped } from '../hosts/stop.ts'
 import type { LeasedHosts } from '../hosts/lease/with-lease.ts'
 import { withHosts, type Hosts } from '../hosts/hosts.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
+import type { PartHold } from './held-parts.ts'
 import type { LeftOutProgress } from './left-out.ts'
 import type { DeployOutcome } from './outcome.ts'
 import type { DeployRequest } from './request.ts'
@@ -57,8 +58,8 @@ export interface RunProgress extends LeftOutProgress {
   repairedUnits?: Map<string, readonly string[]>
   /** Set if other guests have the VMIDs of guests that are in the lab, or are leaving it. */
   replacedGuests?: Readonly<Record<'inLab' | 'departing', readonly ReplacedGuest[]>>
-  /** The guests that this run keeps out of the lab's backup jobs. */
-  heldVmids?: readonly number[]
+  /** What the latest plan has taken out of the lab. */
+  holds?: readonly PartHold[]
   /** The guests that were shut down for the restart of their storage server, and started again. */
   restartedDependants?: Set<string>
   /** By guest, the migration or new name that waits for a restart. */

@@ -18,6 +18,7 @@ import {
   type GuestCreationCheck,
 } from '../../proxmox/guests/creation-checks.ts'
 import { formatGuestLabel } from '../../proxmox/guest-kinds.ts'
+import { listVmidsWithHeldBackups } from '../../engine/held-parts.ts'
 import { reportWarningsOnce } from '../../engine/run.ts'
 import { indexGuestStates } from '../../hosts/state/guest-state.ts'
 import type { DeployOperation, OperationKind, PlanInput, DeployContext } from '../../engine/operation-kind.ts'
@@ -207,7 +208,7 @@ function protectEarlierBackups(state: RolloutState, newGuest: NewGuest, creation
     pointOfNoReturn: `a rollback could put the empty ${host} into a backup job`,
     async run(context, passPointOfNoReturn) {
       const { run } = context
-      const isHeld = run.progress.heldVmids?.includes(guest.vmid) === true
+      const isHeld = listVmidsWithHeldBackups(run.progress).includes(guest.vmid)
       const earlier = indexGuestStates(state.facts).get(guest.vmid)?.recovery
       reportWarningsOnce(run, await prepareEmptyGuest(run, host, guest, { ...earlier, isHeld }))
       passPointOfNoReturn()

@@ -13,6 +13,7 @@ import { updateHostManifests } from '../../engine/host-records.ts'
 import { writeRecoveryRecords } from '../../hosts/client/recovery.ts'
 import { indexGuestStates, listGuestStatesOnHost } from '../../hosts/state/guest-state.ts'
 import { defineBookkeeping } from './define.ts'
+import { listVmidsWithHeldBackups } from '../../engine/held-parts.ts'
 import { isLeftOut } from '../../engine/left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { raiseFenceIfPossible } from '../../hosts/lease/with-lease.ts'
@@ -153,7 +154,7 @@ export const finishedRecoveries: OperationKind = {
       if (state?.recovery === undefined) return []
 
       const { kind, node, recovery, areBackupsHeld } = state
-      const isBackedUp = backup !== undefined && progress.heldVmids?.includes(vmid) !== true
+      const isBackedUp = backup !== undefined && !listVmidsWithHeldBackups(progress).includes(vmid)
       const isFinished = kind === 'restored' || (areBackupsHeld && isBackedUp)
       if (!isFinished || node === null || !facts.has(node) || isLeftOut(planned, name)) return []
       return defineBookkeeping('finish-recovery', name, {
