@@ -15,7 +15,7 @@ const maintenance = { kind: 'maintenance', node: 'pve1' } as const
 const replaced = { kind: 'replaced' } as const
 
 const listDetails = (run: LeftOutInput) =>
-  [...mapLeftOutHosts(run)].map(([host, reason]) => `${host}: ${describeLeftOutHost(reason).detail}`)
+  [...mapLeftOutHosts(run)].map(([host, reason]) => `${host}: ${describeLeftOutHost(reason)?.detail}`)
 
 test('maintenance counts before a replacement, and both before the request, in whichever order they are found', () => {
   const findings = [

@@ -100,7 +100,8 @@ export function stateOfUndoneStep({ hosts }: Extract<StepResult, { kind: 'undone
 }
 
 function uninspectedHostOutcome({ target }: Run, host: string, reason?: LeftOutReason): HostDeployOutcome {
-  if (reason !== undefined) return describeLeftOutHost(reason)
+  const leftOut = reason === undefined ? null : describeLeftOutHost(reason)
+  if (leftOut !== null) return leftOut
   if (target.hosts[host]?.os === 'other') return { outcome: 'unchanged', detail: 'no login (os: other)' }
   if (target.hosts[host]?.parts.length === 0 && target.hosts[host]?.kind === 'guest')
     return { outcome: 'unchanged', detail: 'no managed files' }

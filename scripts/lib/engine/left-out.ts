@@ -12,6 +12,8 @@ interface ReasonDetails {
   readonly stopped: { readonly guest: StoppedGuestWithChanges }
   /** Another guest has its VMID. */
   readonly replaced: unknown
+  /** The run has created it, and has shut it down again because it got no files. */
+  readonly 'shut-down': unknown
   /** It is named by --without, or by the command that runs the deployment. */
   readonly requested: { readonly why: string }
 }
@@ -19,8 +21,11 @@ interface ReasonDetails {
 type Kind = keyof ReasonDetails
 export type LeftOutReason<Of extends Kind = Kind> = { [Each in Of]: { readonly kind: Each } & ReasonDetails[Each] }[Of]
 
-/** The host's row in the outcome. If several reasons apply to a host, the first one in this table counts. */
-const outcomes: { readonly [Of in Kind]: (reason: LeftOutReason<Of>) => HostDeployOutcome } = {
+/**
+ * The host's row in the outcome, or null if its operations say enough. If several reasons apply to a host, the first one
+ * in this table counts.
+ */
+const outcomes: { readonly [Of in Kind]: (reason: LeftOutReason<Of>) => HostDeployOutcome | null } = {
   maintenance: () => ({ outcome: 'unknown', detail: 'skipped (maintenance)', inMaintenance: true }),
   stopped({ guest }) {
     const pending = guest.status.pendingChanges.length
@@ -28,6 +33,7 @@ const outcomes: { readonly [Of in Kind]: (reason: LeftOutReason<Of>) => HostDepl
     return { outcome: 'unchanged', detail: `stopped; ${pluralize(pending, 'change')} pending`, behind: true }
   },
   replaced: () => ({ outcome: 'unknown', detail: 'skipped (another guest has its VMID)' }),
+  'shut-down': () => null,
   requested: ({ why }) => ({ outcome: 'unknown', detail: `skipped (${why})` }),
 }
 
@@ -64,7 +70,7 @@ export function isLeftOutByRequest({ without }: LeftOutInput, host: string): boo
   return without.includes(host)
 }
 
-export function describeLeftOutHost<Of extends Kind>(reason: LeftOutReason<Of>): HostDeployOutcome {
+export function describeLeftOutHost<Of extends Kind>(reason: LeftOutReason<Of>): HostDeployOutcome | null {
   return outcomes[reason.kind](reason)
 }
 

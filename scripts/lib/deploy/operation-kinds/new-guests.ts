@@ -19,6 +19,7 @@ import {
 } from '../../proxmox/guests/creation-checks.ts'
 import { formatGuestLabel } from '../../proxmox/guest-kinds.ts'
 import { listVmidsWithHeldBackups } from '../../engine/held-parts.ts'
+import { leaveOutHosts } from '../../engine/left-out.ts'
 import { reportWarningsOnce } from '../../engine/run.ts'
 import { indexGuestStates } from '../../hosts/state/guest-state.ts'
 import type { DeployOperation, OperationKind, PlanInput, DeployContext } from '../../engine/operation-kind.ts'
@@ -92,7 +93,10 @@ export const newGuests: OperationKind = {
         hosts: [host],
         when: 'after-rollback',
         duration: typicalTime('stopGuests'),
-        run: () => stopUnusedNewGuest(run, host, locateGuest(state, host).guest),
+        async run() {
+          await stopUnusedNewGuest(run, host, locateGuest(state, host).guest)
+          leaveOutHosts(run.progress, [host], { kind: 'shut-down' })
+        },
       })
     }),
 }

@@ -6,6 +6,7 @@ import { storeFailedRunOnHost } from '../../hosts/client/host-state.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployOutcome } from '../outcome.ts'
 import type { StepResult, FailedStepResult } from '../step/step-result.ts'
+import { mapLeftOutHosts } from '../left-out.ts'
 import type { DeploymentRun } from '../run.ts'
 import type { FailedDeploymentRecord } from '../../hosts/open-work/records.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
@@ -38,11 +39,8 @@ export async function recordFailedSteps(run: DeploymentRun, outcome: DeployOutco
 }
 
 /** The run would only wait for a host whose state is unknown, or for a new guest that it has shut down. */
-function isExpectedToAnswer({ progress }: DeploymentRun, outcome: DeployOutcome, host: string): boolean {
-  const isShutDown = progress.operations
-    .listRecords()
-    .some(({ kind, subject, status }) => kind === 'stop-new-guest' && subject === host && status === 'done')
-  return !isShutDown && outcome.hosts[host]?.outcome !== 'unknown'
+function isExpectedToAnswer(run: DeploymentRun, outcome: DeployOutcome, host: string): boolean {
+  return mapLeftOutHosts(run).get(host)?.kind !== 'shut-down' && outcome.hosts[host]?.outcome !== 'unknown'
 }
 
 /** For each failed step that `changes` would repeat in full, the changes that repeat it. */
