@@ -44,6 +44,30 @@ export function mergeSuggestions(all: readonly (SuggestedOptions | undefined)[])
   return Object.keys(suggests).length === 0 ? {} : { suggests }
 }
 
+/** What a failure is about, for the code that reacts to it. Traits are neither printed nor stored. */
+export interface FailureTraits {
+  /** The files that it concerns. A host may name a staged copy, or append a line number. */
+  readonly paths?: readonly string[]
+}
+
+/** A cause that is passed on, to become part of a failure. */
+export interface Fault {
+  readonly text: string
+  readonly traits?: FailureTraits | undefined
+}
+
+/** For a failure with several causes. */
+export function mergeTraits(causes: readonly Pick<Fault, 'traits'>[]): FailureTraits {
+  return {
+    paths: causes.flatMap(({ traits }) => traits?.paths ?? []),
+  }
+}
+
+/** For the place where a host's own words enter, because a daemon has no other way to name a file. */
+export function traitsOfHostOutput(output: string): FailureTraits {
+  return { paths: output.match(/\/[^\s"']+/g) ?? [] }
+}
+
 /** Ends a run with a message for the user. The stack trace is only shown with --debug. */
 export class FailureError extends Error {
   override readonly name = 'FailureError'
@@ -51,22 +75,27 @@ export class FailureError extends Error {
   readonly exit: ExitCode
   /** Set if the host itself causes the failure. Trying another address or route to that host would then not help. */
   readonly host: string | undefined
+  readonly traits: FailureTraits
 
-  constructor(failure: Failure, exit: ExitCode, options?: ErrorOptions & { readonly host?: string }) {
+  constructor(failure: Failure, exit: ExitCode, options?: FailureOptions) {
     super(`${failure.what} (${failure.where}); ${failure.now}; ${failure.next}`, options)
     this.failure = failure
     this.exit = exit
     this.host = options?.host
+    this.traits = options?.traits ?? {}
   }
+}
+
+interface FailureOptions extends ErrorOptions {
+  readonly host?: string
+  readonly traits?: FailureTraits
 }
 
 /** The text for `Failure.now` if the run fails before it changes anything. */
 export const nothingChangedMessage = 'nothing was changed on any host'
 
-interface FailureDetails extends Pick<Failure, 'what' | 'now' | 'next' | 'suggests'> {
+interface FailureDetails extends Pick<Failure, 'what' | 'now' | 'next' | 'suggests'>, FailureOptions {
   readonly exit?: ExitCode
-  readonly cause?: unknown
-  readonly host?: string
   /** For a failure that callers tell apart with `instanceof`. */
   readonly errorClass?: typeof FailureError
 }
@@ -88,12 +117,12 @@ export function usageError(code: FailureCode, where: string, details: Omit<Failu
 }
 
 /**
- * The same failure in other words, with the same exit code and host, and with `error` as its cause. The result belongs
- * to no subclass, so reword a failure only after the code that tests for one.
+ * The same failure in other words, with the same exit code, host and traits, and with `error` as its cause. The result
+ * belongs to no subclass, so reword a failure only after the code that tests for one.
  */
 export function reworded(error: FailureError, words: Partial<Omit<Failure, 'code'>>): FailureError {
-  const { failure, exit, host } = error
-  return new FailureError({ ...failure, ...words }, exit, { cause: error, ...(host !== undefined && { host }) })
+  const { failure, exit, host, traits } = error
+  return new FailureError({ ...failure, ...words }, exit, { cause: error, traits, ...(host !== undefined && { host }) })
 }
 
 /** For `catch`. Rethrows a bug, but not the loss of the lease, so the caller must only read, undo or end the run. */

@@ -1,7 +1,14 @@
 /** The errors for a host that has answered a call, but has refused it or sent a reply that cannot be decoded. */
 import { UnusableHostError } from '../ssh/remote.ts'
 import { timeoutAdvice, raiseTimeoutFactor } from '../ssh/too-slow.ts'
-import { type SuggestedOptions, failed, type Failure, type FailureError } from '../failure.ts'
+import {
+  type ExitCode,
+  type SuggestedOptions,
+  failed,
+  traitsOfHostOutput,
+  type Failure,
+  type FailureError,
+} from '../failure.ts'
 import { hidePlaintextSecrets } from '../../../renderers/shared/plaintext-secrets/hide-secrets.ts'
 
 /** The host answered and refused the call. After any other FailureError from a call, it is unknown what the host did. */
@@ -11,8 +18,8 @@ export class HostRefusedCallError extends UnusableHostError {
   /** The host script's message. */
   readonly detail: string
 
-  constructor({ code, text }: ScriptRefusal, ...error: ConstructorParameters<typeof UnusableHostError>) {
-    super(...error)
+  constructor({ code, text }: ScriptRefusal, failure: Failure, exit: ExitCode) {
+    super(failure, exit, { traits: traitsOfHostOutput(text) })
     this.reason = code
     this.detail = text
   }

@@ -10,7 +10,7 @@ import { mapLeftOutHosts } from '../left-out.ts'
 import type { DeploymentRun } from '../run.ts'
 import type { FailedDeploymentRecord } from '../../hosts/open-work/records.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import { nullForFailure } from '../../failure.ts'
+import { nullForFailure, type FailureTraits } from '../../failure.ts'
 import { formatHostPath } from '../../hosts/host-path.ts'
 
 /**
@@ -23,7 +23,7 @@ export async function recordFailedSteps(run: DeploymentRun, outcome: DeployOutco
   if (commit === null || run.checkout === undefined || failure === null || !hasStartedStep(outcome)) return outcome
   const changes = (progress.rollout?.waves ?? []).flatMap(mergeSameHostStepsInWave).flatMap((step) => {
     const result = progress.stepResults.get(step.id)
-    return isCausedByFiles(result) ? [listSuspectChanges(step, result.why)] : []
+    return isCausedByFiles(result) ? [listSuspectChanges(step, result.traits)] : []
   })
   const steps = changes
     .filter(({ length }) => length > 0)
@@ -57,11 +57,12 @@ export function hasStartedStep({ steps }: Pick<DeployOutcome, 'steps'>): boolean
   return steps.some(({ outcome }) => outcome !== 'not-started' && outcome !== 'nothing-to-do')
 }
 
-/** Merged steps fail together. If the reason names files, only the parts that have those files are suspected. */
-function listSuspectChanges({ writes }: MergedStep, why: string): readonly FileChange[] {
+/** Merged steps fail together. If the failure concerns files, only the parts that have those files are suspected. */
+function listSuspectChanges({ writes }: MergedStep, { paths = [] }: FailureTraits = {}): readonly FileChange[] {
   const changes = writes.flatMap((write) => write.changes)
-  const mentionedParts = new Set(changes.filter(({ path }) => why.includes(path)).map(({ part }) => part))
-  return mentionedParts.size === 0 ? changes : changes.filter(({ part }) => mentionedParts.has(part))
+  const concerned = changes.filter(({ path }) => paths.some((named) => named.includes(path)))
+  const parts = new Set(concerned.map(({ part }) => part))
+  return parts.size === 0 ? changes : changes.filter(({ part }) => parts.has(part))
 }
 
 /** A step that did not start for another reason, such as an unhealthy group, did not fail because of its files. */

@@ -1,5 +1,12 @@
 /** How a step can end: confirmed, not started, or rolled back. */
-import { failed, type ExitCode, type Failure, type FailureError, type SuggestedOptions } from '../../failure.ts'
+import {
+  failed,
+  type ExitCode,
+  type Failure,
+  type FailureError,
+  type FailureTraits,
+  type SuggestedOptions,
+} from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { ActionFailure, GuestChangeAwaitingRestart } from '../../hosts/client/generation.ts'
 import type { EntryOwnership } from '../../../../renderers/renderer.ts'
@@ -32,6 +39,7 @@ interface ConfirmedStep extends StepEnd {
 interface StepFailure extends StepEnd {
   readonly code: FailureCode
   readonly why: string
+  readonly traits?: FailureTraits
   /** One message for each failed probe, and one for each unhealthy group. */
   readonly faults: readonly string[]
   /** Another writer was changing a file that all nodes share, so the step can be retried. */
@@ -100,6 +108,6 @@ export function notStartedError(
   return failed(code, where, { what, now: 'the step was not started', next, suggests })
 }
 
-export function toNotStarted({ failure: { code, what, next, suggests }, exit }: FailureError): NotStartedStep {
-  return { kind: 'not-started', code, why: what, faults: [], exit, next, ...(suggests && { suggests }) }
+export function toNotStarted({ failure: { code, what, next, suggests }, exit, traits }: FailureError): NotStartedStep {
+  return { kind: 'not-started', code, why: what, traits, faults: [], exit, next, ...(suggests && { suggests }) }
 }

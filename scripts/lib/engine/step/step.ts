@@ -3,7 +3,7 @@
  * back.
  */
 import type { SshEndpoint } from '../../bundle/ssh-route.ts'
-import { FailureError } from '../../failure.ts'
+import { FailureError, mergeTraits, type Fault } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { omitUnitChecks } from '../../hosts/groups/host-health.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
@@ -13,7 +13,7 @@ import { findLossesToPruning } from '../../proxmox/cluster/config/prune-check.ts
 import { HostRefusedCallError } from '../../hosts/call-errors.ts'
 import { activateGeneration, armRollbackTimer, type GuestChangeAwaitingRestart } from '../../hosts/client/generation.ts'
 import { describeGuestChangeNeedingRestart } from '../../hosts/state/guest-options.ts'
-import { diagnoseProbeFailures, recordGroupHealth, type ProbeFailureDiagnosis } from '../../hosts/groups/diagnosis.ts'
+import { diagnoseProbeFailures, recordGroupHealth } from '../../hosts/groups/diagnosis.ts'
 import { restartFailedGuestUnits } from './changed-guests.ts'
 import { isConcurrentWriteError, detectOverwrittenConfigEntries } from './files/concurrent-writes.ts'
 import { confirmStepOnHost } from './confirm.ts'
@@ -59,16 +59,11 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
   const until = clock.now() + seconds * 1000
   let phase: 'arming' | 'activating' | 'probing' = 'arming'
   let isLate = false
-  let isFinal = false
   let rebooted: readonly string[] = []
 
-  const rollBack = async (
-    code: FailureCode,
-    reason: string,
-    failures: readonly string[] = [],
-    hadConcurrentWrite = false,
-  ): Promise<UndoneStep> => {
-    const why = adviseOnSlowStep(reason, { code, parts: job.step.parts, phase, seconds, isLate, isFinal, isAtHaLimit })
+  const rollBack = async (fault: StepFault, hadConcurrentWrite = false): Promise<UndoneStep> => {
+    const { code, text, traits = {}, faults = [], isFinal = false } = fault
+    const why = adviseOnSlowStep(text, { code, parts: job.step.parts, phase, seconds, isLate, isFinal, isAtHaLimit })
     reportStepFailure(context, job, why)
     const timed = { ...context, timer: { seconds, actionSeconds: job.step.maxSeconds } }
     const rollback =
@@ -77,17 +72,15 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
         : rollBackLockstepChange(timed, job, lockstep, until)
     const reverted = await rollback
     for (const { host } of job.guests) session.reconnect(host)
-    return { kind: 'undone', code, why, faults: failures, armedAt, hosts: reverted, hadConcurrentWrite, rebooted }
+    return { kind: 'undone', code, why, traits, faults, armedAt, hosts: reverted, hadConcurrentWrite, rebooted }
   }
 
   try {
     return await runArmedPhases()
   } catch (error) {
-    const why = error instanceof FailureError ? error.failure.what : `quorate failed: ${String(error)}`
     isLate ||= error instanceof HostRefusedCallError && error.reason === 'overtaken'
-    const code = error instanceof FailureError ? error.failure.code : 'internal-error'
-    const result = await rollBack(code, why, [], isConcurrentWriteError(error))
-    if (error instanceof FailureError) return result
+    if (error instanceof FailureError) return rollBack(toStepFault(error), isConcurrentWriteError(error))
+    await rollBack({ code: 'internal-error', text: `quorate failed: ${String(error)}` })
     throw error
   }
 
@@ -127,22 +120,24 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
     const problem =
       (await mapConcurrently(checks, (found) => found)).find((found) => found !== null) ??
       (await detectLockout(context, newAddresses, until))
-    isFinal = problem?.isFinal === true
-    if (problem !== null) return rollBack(problem.code, problem.text, problem.faults)
+    if (problem !== null) return rollBack(problem)
 
     const cephProblem = (await context.ceph?.waitUntilRecovered(until - secondsReservedForStepConfirm * 1000)) ?? null
-    if (cephProblem !== null) return rollBack('ceph-not-recovered', cephProblem, [cephProblem])
+    if (cephProblem !== null) return rollBack(joinFaults('ceph-not-recovered', [{ text: cephProblem }]))
     const overwriteProblem = await detectOverwrittenConfigEntries(session, job.sharedWrites)
-    if (overwriteProblem !== null) return rollBack('concurrent-change', overwriteProblem, [overwriteProblem], true)
-    const readBack = await mapConcurrently(job.readBacks, (item) => verifyConfigThroughPveApi(session, item.host, item))
+    if (overwriteProblem !== null) return rollBack(joinFaults('concurrent-change', [overwriteProblem]), true)
+    const readBack = await mapConcurrently(job.readBacks, async (item) => {
+      const texts = await verifyConfigThroughPveApi(session, item.host, item)
+      return texts.map((text) => ({ text, traits: { paths: [`/etc/pve/${item.file}`] } }))
+    })
     const rejections = readBack.flat()
-    if (rejections.length > 0) return rollBack('validation-failed', rejections.join('; '), rejections)
+    if (rejections.length > 0) return rollBack(joinFaults('validation-failed', rejections))
     for (const check of job.pruneChecks ?? []) {
       const losses = await findLossesToPruning(session, check, clock.now())
       // A new place that cannot be listed is safe, because its jobs are paused.
       if (typeof losses === 'string' || losses.length === 0) continue
-      const reasons = losses.map(({ what, accept }) => `${what} (not accepted with --accept-loss ${accept})`)
-      const result = await rollBack('validation-failed', reasons.join('; '), reasons)
+      const reasons = losses.map(({ what, accept }) => ({ text: `${what} (not accepted with --accept-loss ${accept})` }))
+      const result = await rollBack(joinFaults('validation-failed', reasons))
       return { ...result, next: adviseOnPveConfigProblems(losses) }
     }
     reportPhase(context, job, 'probed', describeProbedGroups(groupChecks))
@@ -153,7 +148,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
     } catch (error) {
       if (!(error instanceof FailureError)) throw error
       isLate = error instanceof HostRefusedCallError && clock.now() >= until
-      return rollBack(error.failure.code, `the step could not be confirmed: ${error.failure.what}`)
+      return rollBack({ ...toStepFault(error), text: `the step could not be confirmed: ${error.failure.what}` })
     }
     reportPhase(context, job, 'confirmed', '')
     return {
@@ -226,10 +221,21 @@ async function activateStep(context: StepContext, job: StepJob, seconds: number)
   return { disconnected, stopped, failures, idleUnits, pendingGuestChanges }
 }
 
-interface StepFault extends ProbeFailureDiagnosis {
+interface StepFault extends Fault {
   readonly code: FailureCode
+  /** One message for each failed check. */
+  readonly faults?: readonly string[]
   /** More time would not have helped. */
   readonly isFinal?: boolean
+}
+
+function toStepFault({ failure, traits }: FailureError): StepFault {
+  return { code: failure.code, text: failure.what, traits }
+}
+
+function joinFaults(code: FailureCode, causes: readonly Fault[]): StepFault {
+  const faults = causes.map(({ text }) => text)
+  return { code, text: faults.join('; '), faults, traits: mergeTraits(causes) }
 }
 
 /**

@@ -2,6 +2,7 @@
 import type { Id } from '../../../../renderers/renderer.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
+import { mergeTraits, type Fault } from '../../failure.ts'
 import type { GroupHealth, HealthCheckSpec } from './group-health.ts'
 
 type GroupResult = readonly [HealthCheckSpec, GroupHealth]
@@ -31,17 +32,15 @@ export function recordGroupHealth(
   }
 }
 
-export interface ProbeFailureDiagnosis {
-  /** A summary for the user: what to check first, followed briefly by its consequences. */
-  readonly text: string
+/** The text says what to check first, and briefly what followed from it. The traits are those of the causes. */
+export interface ProbeFailureDiagnosis extends Fault {
   /** One message for each failed probe, and one for each unhealthy group. */
   readonly faults: readonly string[]
 }
 
-interface GroupFailure {
+interface GroupFailure extends Fault {
   readonly host: string | null
   readonly group: Id
-  readonly text: string
 }
 
 /**
@@ -56,15 +55,20 @@ export function diagnoseProbeFailures(
 ): ProbeFailureDiagnosis | null {
   const unreachable = new Map([...hostResults, ...groupResults].flatMap(([, health]) => [...health.unreachable]))
   for (const host of lost) unreachable.delete(host)
-  const probeFailures = listFailures(hostResults, lost).filter(({ host }) => !unreachable.has(host ?? ''))
+  const hostFailures = listFailures(hostResults, lost)
+  const probeFailures = hostFailures.filter(({ host }) => !unreachable.has(host ?? ''))
   const groupFailures = listFailures(groupResults, lost)
   const unhealthyGroups = unique(groupFailures.map(({ group }) => group))
   const roots = [...unreachable.values(), ...probeFailures.map(({ text }) => text)]
   const faults = unique([...roots, ...groupFailures.map(({ text }) => text)])
   if (faults.length === 0) return null
-  if (roots.length > 0) return { text: summarizeCauses(roots, unhealthyGroups), faults }
-  const first = groupFailures.filter(({ group }) => group === unhealthyGroups[0]).map(({ text }) => text)
-  return { text: summarizeCauses(first, unhealthyGroups.slice(1)), faults }
+  if (roots.length > 0) {
+    const causes = [...hostFailures, ...groupFailures.filter(({ host }) => unreachable.has(host ?? ''))]
+    return { text: summarizeCauses(roots, unhealthyGroups), faults, traits: mergeTraits(causes) }
+  }
+  const first = groupFailures.filter(({ group }) => group === unhealthyGroups[0])
+  const texts = first.map(({ text }) => text)
+  return { text: summarizeCauses(texts, unhealthyGroups.slice(1)), faults, traits: mergeTraits(first) }
 }
 
 function listFailures(results: readonly GroupResult[], lost: ReadonlySet<string>): readonly GroupFailure[] {
@@ -73,7 +77,8 @@ function listFailures(results: readonly GroupResult[], lost: ReadonlySet<string>
     for (const { id, host } of members) {
       const reason = health.down.get(id)
       if (reason === undefined || lost.has(host) || health.onLostNodes?.has(id)) continue
-      failures.push({ host, group: group.id, text: id === host ? reason : `${id}: ${reason}` })
+      const text = id === host ? reason : `${id}: ${reason}`
+      failures.push({ host, group: group.id, text, traits: health.traits?.get(id) })
     }
     for (const text of health.disagreements) failures.push({ host: null, group: group.id, text })
   }

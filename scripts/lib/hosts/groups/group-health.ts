@@ -8,7 +8,7 @@ import type {
   PerHost,
   Probe,
 } from '../../../../renderers/renderer.ts'
-import { asFailure, FailureError } from '../../failure.ts'
+import { asFailure, FailureError, traitsOfHostOutput, type FailureTraits } from '../../failure.ts'
 import { matchRegexWithTimeout } from '../regex-timeout.ts'
 import { runBatchedCommands } from '../probe.ts'
 import { describeProbeFailure, isProbeFailureFinal, type CommandResult } from '../probe-failure.ts'
@@ -48,6 +48,8 @@ export interface HealthCheckSpec {
 export interface GroupHealth {
   /** Unhealthy members, with the reason. */
   readonly down: ReadonlyMap<Id, string>
+  /** What the reasons in `down` are about. Absent if that is not known of any. */
+  readonly traits?: ReadonlyMap<Id, FailureTraits>
   /** The members of `mayBeDown` that are down, with the reason. They are not in `down`. Absent if there are none. */
   readonly excused?: ReadonlyMap<Id, string>
   /** The probed guests in `down` whose node is known to be down. Absent if there are none. */
@@ -98,6 +100,7 @@ interface MemberResult {
   readonly member: GroupMember
   /** Null if the member is up. */
   readonly fault: string | null
+  readonly traits?: FailureTraits | undefined
   /** The member was asked, and failed a probe. With any other fault, its state is unknown. */
   readonly isDown?: boolean
   readonly isUnreachable?: true
@@ -138,9 +141,11 @@ async function probeMember(
   const failures = up
     .map((probe) => ({ probe, reason: describeProbeFailure(probe, outputOf(probe)) }))
     .filter(({ reason }) => reason !== null)
+  const fault = failures.length > 0 ? failures.map(({ reason }) => reason).join('; ') : null
   return {
     member,
-    fault: failures.length > 0 ? failures.map(({ reason }) => reason).join('; ') : null,
+    fault,
+    traits: fault === null ? undefined : traitsOfHostOutput(fault),
     isDown: failures.length > 0,
     isFinal: failures.some(({ probe }) => isProbeFailureFinal(probe, outputOf(probe))),
     values: new Map(agreements.map((check) => [check.title, extractAgreedValue(check, outputOf(check))])),
@@ -205,12 +210,14 @@ function summarizeHealth(spec: HealthCheckSpec, results: readonly MemberResult[]
     if (check.across === 'same') agreedValues.set(title, reported[0]?.value ?? '')
   }
   const isOnlyPausing = unreachable.size === 0 && disagreements.length === 0 && down.size > 0
+  const traits = new Map(results.flatMap((each) => (each.traits ? [[each.member.id, each.traits] as const] : [])))
   const passed = spec.optionalProbes?.filter((probe) => results.every((each) => each.passed?.includes(probe))) ?? []
   return {
     down,
     unreachable,
     disagreements,
     agreedValues,
+    ...(traits.size > 0 && { traits }),
     ...(passed.length > 0 && { passedOptionalProbes: new Set(passed.map(({ title }) => title)) }),
     ...(isOnlyPausing && toleratedSeconds > 0 && { toleratedSeconds }),
     ...(results.some(({ isFinal }) => isFinal) && { hasFinalFailure: true }),

@@ -1,4 +1,5 @@
 /** Handles files in /etc/pve that others can write at any time, and retries a step that conflicts with such a write. */
+import type { Fault } from '../../../failure.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
 import { haveSameConfigFileEntries } from '../../../hosts/state/shared-entries.ts'
 import { inspectFilesOnHost } from '../../../hosts/state/inspect.ts'
@@ -44,13 +45,12 @@ function canRetry(result: StepResult): result is FailedStepResult {
 }
 
 /**
- * A writer that ignores the lock may have undone the step's changes. Returns a message that names those files, or null
- * if all changes are intact.
+ * A writer that ignores the lock may have undone the step's changes. Returns null if all changes are intact.
  */
 export async function detectOverwrittenConfigEntries(
   session: Session,
   files: readonly CoManagedFileWrite[],
-): Promise<string | null> {
+): Promise<Fault | null> {
   const changed = await mapConcurrently([...Map.groupBy(files, ({ host }) => host)], async ([host, hostFiles]) => {
     const paths = hostFiles.map(({ path }) => path)
     const { texts } = await inspectFilesOnHost(host, session, [], paths)
@@ -62,5 +62,6 @@ export async function detectOverwrittenConfigEntries(
   })
   const paths = changed.flat().map(({ path }) => path)
   if (paths.length === 0) return null
-  return `someone else wrote to ${paths.join(', ')} during the step and changed quorate's entries`
+  const text = `someone else wrote to ${paths.join(', ')} during the step and changed quorate's entries`
+  return { text, traits: { paths } }
 }

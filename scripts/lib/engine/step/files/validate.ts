@@ -1,6 +1,6 @@
 /** Runs the checks of staged files, and compares their complaints with those about the live files. */
 import type { Probe } from '../../../../../renderers/renderer.ts'
-import { failed, type FailureError } from '../../../failure.ts'
+import { failed, traitsOfHostOutput, type FailureError } from '../../../failure.ts'
 import { runConfigCheckersOnStagedFiles, runProbeCommands } from '../../../hosts/client/commands.ts'
 import { HostRefusedCallError } from '../../../hosts/call-errors.ts'
 import { hasTimedOut, describeProbeFailure, type CommandResult } from '../../../hosts/probe-failure.ts'
@@ -55,6 +55,7 @@ function validationError(host: string, reason: string): FailureError {
     now: 'the files were uploaded but not installed',
     next: 'fix the reported problem in the lab and deploy again',
     exit: 3,
+    traits: traitsOfHostOutput(reason),
   })
 }
 
