@@ -48,6 +48,10 @@ export function mergeSuggestions(all: readonly (SuggestedOptions | undefined)[])
 export interface FailureTraits {
   /** The files that it concerns. A host may name a staged copy, or append a line number. */
   readonly paths?: readonly string[]
+  /** No connection to a host could be made, or it broke. */
+  readonly isCutOff?: boolean
+  /** A host has refused the login key, or has presented another host key. More time would not help. */
+  readonly isDenied?: boolean
 }
 
 /** A cause that is passed on, to become part of a failure. */
@@ -60,6 +64,8 @@ export interface Fault {
 export function mergeTraits(causes: readonly Pick<Fault, 'traits'>[]): FailureTraits {
   return {
     paths: causes.flatMap(({ traits }) => traits?.paths ?? []),
+    isCutOff: causes.some(({ traits }) => traits?.isCutOff),
+    isDenied: causes.some(({ traits }) => traits?.isDenied),
   }
 }
 

@@ -252,7 +252,7 @@ deployedTest(
     assertContract('outcome', outcome)
     assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
     assert.is(outcome.failure?.what.split('cannot be reached').length, 2, outcome.failure?.what)
-    assert.match(outcome.failure?.what ?? '', /also unhealthy: web; a host may also be too slow \(.*timeoutFactor.*\)$/)
+    assert.match(outcome.failure?.what ?? '', /also unhealthy: web$/)
     assert.ok((outcome.steps[0]?.faults?.length ?? 0) >= 2)
     assert.match(outcome.logs?.[0] ?? '', /^n1: journalctl -u web\.service --since "20\d\d-\d\d-\d\d [\d:]{8} UTC"$/)
     const waits = bench.events.flatMap((event) => (event.kind === 'waiting' ? [event.detail] : []))

@@ -53,7 +53,6 @@ export type DeployEvent =
   | (StepEvent & {
       readonly kind: 'failed'
       readonly hosts: readonly string[]
-      readonly parts?: readonly string[]
       readonly why: string
     })
   | (StepEvent & { readonly kind: 'reverted'; readonly host: string; readonly detail: string })

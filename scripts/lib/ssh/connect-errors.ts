@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream'
 import type { SshRoute } from '../bundle/rendering.ts'
 import { describeSshAddress, isPlaceholderAddress } from '../bundle/ssh-route.ts'
-import { failed, FailureError } from '../failure.ts'
+import { failed, FailureError, mergeTraits } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { UnusableHostError } from './remote.ts'
 import { formatKnownHostsEndpoint, sshKeyFingerprint } from './known-hosts.ts'
@@ -23,7 +23,8 @@ class UnreachableError extends FailureError {
     const where = `${host} (${describeSshAddress(address)})`
     const what = `${where} cannot be reached: ${reason}`
     const next = `check that ${host} is up and its sshd is responding`
-    super({ code, what, where, now: unknownState, next }, 4, cause === undefined ? undefined : { cause })
+    const options = { traits: { isCutOff: true }, ...(cause !== undefined && { cause }) }
+    super({ code, what, where, now: unknownState, next }, 4, options)
     this.#host = host
     this.#address = address
     this.#why = reason
@@ -50,7 +51,8 @@ export function createSshLoginError(host: string, address: string, user: string,
   }
   if (level === 'client-authentication' || text.includes('authentication methods failed')) {
     const next = `add the public key to ~${user}/.ssh/authorized_keys on ${host}, or specify another key with --identity`
-    return failed('ssh-login-refused', host, { ...details, what: `${server} refuses the key for ${user}`, next })
+    const what = `${server} refuses the key for ${user}`
+    return failed('ssh-login-refused', host, { ...details, what, next, traits: { isDenied: true } })
   }
   if (!text.includes('Too many authentication failures')) return sshEndpointUnreachableError(host, address, text, error)
   return failed('ssh-too-many-keys', host, {
@@ -85,7 +87,8 @@ export function createUntrustedHostKeyError(
   const replace = keyStatus === 'changed' ? `; if you know why ${host} has new keys, add --replace ${host}` : ''
   const next = `compare the fingerprint with "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the host's console, then pin it: quorate trust ${host}=SHA256:…${replace}`
   const code = hostKeyCodes[keyStatus]
-  const details = { what, now: nothingSentMessage, next, errorClass: UntrustedSshHostKeyError }
+  const traits = { isDenied: keyStatus === 'changed' }
+  const details = { what, now: nothingSentMessage, next, traits, errorClass: UntrustedSshHostKeyError }
   // If no key is pinned, the error names only the endpoint, so the caller tries the next address. If the key is
   // wrong, the error names the host, which stops further attempts.
   return key === null ? failed(code, endpoint, details) : failed(code, host, { ...details, host })
@@ -113,18 +116,19 @@ export function hostUnreachableError(
 ): FailureError {
   const what = `${host} cannot be reached: ${reason}`
   const where = `${host} (${route.addresses.map(describeSshAddress).join(', ')})`
+  const details = { what, traits: { ...mergeTraits(causes), isCutOff: true } }
   const code = causes.find((cause) => cause instanceof UntrustedSshHostKeyError)?.failure.code
   if (code !== undefined)
     return failed(code, where, {
-      what,
+      ...details,
       now: nothingSentMessage,
       next: pinHostKeysHint,
       errorClass: UntrustedSshHostKeyError,
     })
   const isThrottled = causes.some(({ failure }) => failure.code === 'ssh-throttled')
-  if (isThrottled) return failed('ssh-throttled', where, { what, now: unknownState, next: sshRetryLaterHint })
+  if (isThrottled) return failed('ssh-throttled', where, { ...details, now: unknownState, next: sshRetryLaterHint })
   const next = `check that ${host} is up and its sshd is responding; if it is permanently lost, deploy and upkeep can skip it with --without ${host} (after a node, also list its guests)`
-  return failed('host-unreachable', where, { what, now: unknownState, next, suggests: { without: [host] } })
+  return failed('host-unreachable', where, { ...details, now: unknownState, next, suggests: { without: [host] } })
 }
 
 /** The hint shown for an error that concerns several SSH host keys. */

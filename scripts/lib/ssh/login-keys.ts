@@ -194,11 +194,11 @@ export async function missingLoginKeyError(keys: SshLoginKeys, host?: string): P
 export async function explainRefusedLogin(refusal: FailureError, keys: SshLoginKeys): Promise<FailureError> {
   const skipped = await findSkippedKeys(keys)
   if (skipped.length === 0) return refusal
-  const { failure, host = failure.where } = refusal
+  const { failure, host = failure.where, traits } = refusal
   const what = [failure.what, ...skipped.map((key) => key.what)].join('; ')
   const unlock = skipped.find(({ code }) => code === 'ssh-key-encrypted')
   const next = unlock === undefined ? failure.next : `${unlock.next}, or ${failure.next}`
-  return new UnusableHostError({ ...failure, what, next }, 4, { cause: refusal, host })
+  return new UnusableHostError({ ...failure, what, next }, 4, { cause: refusal, host, traits })
 }
 
 const readAgentLines = memoize(listAgentKeyLines)

@@ -1,5 +1,5 @@
 /** Reaches a host through the jump hosts that the user's SSH configuration names for it. */
-import { failed, FailureError, type SuggestedOptions } from '../failure.ts'
+import { failed, FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import type { SshEndpoint } from '../bundle/ssh-route.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
@@ -113,13 +113,13 @@ async function useJumpHosts<T>(
 
 function explainFailure(error: unknown, host: string, { name, endpoint }: JumpHost, config: UserSshConfig): unknown {
   if (!(error instanceof FailureError)) return error
-  const { code, what, next, suggests } = error.failure
+  const { code, what, next } = error.failure
   const isHostKey = code.startsWith('host-key-')
   const endpointName = formatKnownHostsEndpoint(endpoint.address, endpoint.port)
   const pin = `verify the host key of ${name}, and add it for ${endpointName} to ~/.ssh/known_hosts ("ssh ${name}" does that) or to the lab's known_hosts`
   const unknown = `the host key of the jump host ${name} (${endpointName}) is in neither ~/.ssh/known_hosts nor the lab's known_hosts`
   const reason = code === 'host-key-unpinned' ? unknown : `the jump host failed: ${what}`
-  return jumpHostError(isHostKey ? code : 'ssh-jump-failed', host, reason, isHostKey ? pin : next, config, suggests)
+  return jumpHostError(isHostKey ? code : 'ssh-jump-failed', host, reason, isHostKey ? pin : next, config, error)
 }
 
 function jumpHostError(
@@ -128,10 +128,11 @@ function jumpHostError(
   what: string,
   next: string,
   { file }: UserSshConfig,
-  suggests: SuggestedOptions = {},
+  cause?: FailureError,
 ) {
   return failed(code, host, {
-    suggests,
+    suggests: cause?.failure.suggests ?? {},
+    traits: cause?.traits ?? {},
     what: `${what} (ProxyJump in ${file})`,
     now: `${host} was not contacted`,
     next: `${next}; QUORATE_SSH_CONFIG=none makes quorate ignore ${file}`,

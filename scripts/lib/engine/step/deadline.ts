@@ -4,9 +4,11 @@ import type { Step } from '../../rollout/rollout.ts'
 import type { HealthCheckSpec } from '../../hosts/groups/group-health.ts'
 import { disarmAnyHaVersionAdvice } from '../../proxmox/disarm-advice.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import type { FailureTraits } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import type { Session } from '../../hosts/session.ts'
 import { replaceTimeoutAdvice, timeoutAdvice } from '../../ssh/too-slow.ts'
+import { parseGuestPartId } from '../../../../renderers/shared/guests/part-id.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
 import type { StepJob } from './job.ts'
 
@@ -118,6 +120,7 @@ const expiredWaitCodes: FailureCode[] = ['group-unhealthy', 'group-unstable', 'c
 
 interface FailedStepTiming {
   readonly code: FailureCode
+  readonly traits: FailureTraits
   readonly parts: readonly string[]
   readonly phase: 'arming' | 'activating' | 'probing'
   /** The duration of the rollback timer. */
@@ -133,12 +136,12 @@ interface FailedStepTiming {
 export function adviseOnSlowStep(why: string, timing: FailedStepTiming): string {
   const { parts, phase, isAtHaLimit } = timing
   if (phase === 'arming') return why
-  const text = addTimeoutAdvice(why, timing)
-  if (isAtHaLimit) return replaceTimeoutAdvice(text, haLimitAdvice)
+  const timeNote = describeLackOfTime(why, timing)
+  if (isAtHaLimit) return replaceTimeoutAdvice(why + timeNote, haLimitAdvice)
 
   // A single command of a probe has a limit of its own, which no key of the item changes.
-  if (phase === 'activating' || timing.isLate) return nameItemTimeLimit(text, parts)
-  return why + nameItemTimeLimit(text.slice(why.length), parts, "maxSeconds and the probes' withinSeconds")
+  if (phase === 'activating' || timing.isLate) return nameItemTimeLimit(why + timeNote, parts)
+  return why + nameItemTimeLimit(timeNote, parts, "maxSeconds and the probes' withinSeconds")
 }
 
 /** Extends the advice for a timeout with the keys of the lab's own items among `parts`. */
@@ -148,11 +151,19 @@ export function nameItemTimeLimit(text: string, parts: readonly string[], keys =
   return items.length === 0 ? text : replaceTimeoutAdvice(text, advice)
 }
 
-function addTimeoutAdvice(why: string, { code, seconds, isLate, isFinal = false }: FailedStepTiming): string {
-  if (isLate)
-    return `${why}; the rollback timer of ${seconds} s ran out, because a host was cut off or is too slow (${timeoutAdvice})`
-  if (isFinal || !expiredWaitCodes.includes(code) || why.includes(timeoutAdvice)) return why
-  return `${why}; a host may also be too slow (${timeoutAdvice})`
+/** What follows the reason. Empty if nothing suggests that time was short. */
+function describeLackOfTime(why: string, timing: FailedStepTiming): string {
+  const { code, seconds, isLate, isFinal = false } = timing
+  const ranOut = isLate ? `; the rollback timer of ${seconds} s ran out` : ''
+  if (isLockout(timing)) return ranOut
+  if (isLate) return `${ranOut}, because a host was cut off or is too slow (${timeoutAdvice})`
+  if (isFinal || !expiredWaitCodes.includes(code) || why.includes(timeoutAdvice)) return ''
+  return `; a host may also be too slow (${timeoutAdvice})`
+}
+
+/** A step that changes a guest may have rebooted it, and a boot can be slow. */
+function isLockout({ traits: { isCutOff = false, isDenied = false }, parts }: FailedStepTiming): boolean {
+  return isDenied || (isCutOff && parts.every((part) => parseGuestPartId(part) === null))
 }
 
 const haLimitAdvice = `the HA watchdog allows this step only ${haDeadlineSeconds} s; run again when the nodes are less busy, or ${disarmAnyHaVersionAdvice}`

@@ -14,7 +14,7 @@ export function reportPhase(context: StepContext, job: StepJob, phase: RolloutSt
 
 export function reportStepFailure(context: StepContext, job: StepJob, why: string): void {
   const hosts = job.stages.map(({ host }) => host)
-  context.report({ kind: 'failed', ...stepNumbers(job), hosts, parts: job.step.parts, why })
+  context.report({ kind: 'failed', ...stepNumbers(job), hosts, why })
 }
 
 export function formatFileCount(job: StepJob): string {

@@ -63,7 +63,8 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
 
   const rollBack = async (fault: StepFault, hadConcurrentWrite = false): Promise<UndoneStep> => {
     const { code, text, traits = {}, faults = [], isFinal = false } = fault
-    const why = adviseOnSlowStep(text, { code, parts: job.step.parts, phase, seconds, isLate, isFinal, isAtHaLimit })
+    const { parts } = job.step
+    const why = adviseOnSlowStep(text, { code, traits, parts, phase, seconds, isLate, isFinal, isAtHaLimit })
     reportStepFailure(context, job, why)
     const timed = { ...context, timer: { seconds, actionSeconds: job.step.maxSeconds } }
     const rollback =
@@ -136,7 +137,9 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
       const losses = await findLossesToPruning(session, check, clock.now())
       // A new place that cannot be listed is safe, because its jobs are paused.
       if (typeof losses === 'string' || losses.length === 0) continue
-      const reasons = losses.map(({ what, accept }) => ({ text: `${what} (not accepted with --accept-loss ${accept})` }))
+      const reasons = losses.map(({ what, accept }) => ({
+        text: `${what} (not accepted with --accept-loss ${accept})`,
+      }))
       const result = await rollBack(joinFaults('validation-failed', reasons))
       return { ...result, next: adviseOnPveConfigProblems(losses) }
     }
@@ -280,5 +283,5 @@ async function detectLockout(
 ): Promise<StepFault | null> {
   const accessProblem = await describeUnreachableSshEndpoints(context, endpoints, until)
   const faults = accessProblem.length > 0 ? accessProblem : await describeFailedPeerLogins(context, peerLogins, until)
-  return faults.length === 0 ? null : { code: 'ssh-lockout', text: faults.join('; '), faults }
+  return faults.length === 0 ? null : joinFaults('ssh-lockout', faults)
 }

@@ -3,7 +3,7 @@
  * cannot make another run a command.
  */
 import type { GuestEndpoint, Probe, Id } from '../../../../renderers/renderer.ts'
-import { asFailure, FailureError } from '../../failure.ts'
+import { asFailure, FailureError, type FailureTraits } from '../../failure.ts'
 import { describeProbeFailure, type CommandResult } from '../probe-failure.ts'
 import { runBatchedCommands } from '../probe.ts'
 import type { Session } from '../session.ts'
@@ -16,6 +16,7 @@ export interface GuestEndpointHealth {
   readonly node: string | null
   /** Null if the guest is up. */
   readonly fault: string | null
+  readonly traits?: FailureTraits
 }
 
 /**
@@ -94,7 +95,7 @@ export async function probeGuestEndpoints(
     const commands = probes.map(({ run }) => run)
     const results = await runBatchedCommands(node, session, commands).catch(asFailure)
     if (results instanceof FailureError) {
-      health = { node, fault: results.failure.what }
+      health = { node, fault: results.failure.what, traits: results.traits }
       continue
     }
     if (results[0]?.exit !== notOnThisNodeExit) {

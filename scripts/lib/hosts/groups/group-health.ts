@@ -124,19 +124,21 @@ async function probeMember(
   if (lost.has(host)) return { member, fault: 'assumed to be down' }
   if (endpoint !== undefined) {
     const old = spec.oldEndpoints?.get(member.id)
-    const { node, fault, wasAsked } = await probeGuestEndpoints(
+    const { node, wasAsked, ...found } = await probeGuestEndpoints(
       session,
       old === undefined ? [endpoint] : [endpoint, old],
       lost,
     )
-    return { member, fault, isDown: wasAsked === true && fault !== null, isOnLostNode: node !== null && lost.has(node) }
+    const isDown = wasAsked === true && found.fault !== null
+    return { member, ...found, isDown, isOnLostNode: node !== null && lost.has(node) }
   }
   const { optionalProbes = [] } = spec
   const agreements = agreementChecks(spec, member)
   const checks = [...up, ...agreements, ...optionalProbes]
   const commands = checks.map(({ run }) => run)
   const outputs = await runBatchedCommands(host, session, commands).catch(asFailure)
-  if (outputs instanceof FailureError) return { member, fault: outputs.failure.what, isUnreachable: true }
+  if (outputs instanceof FailureError)
+    return { member, fault: outputs.failure.what, traits: outputs.traits, isUnreachable: true }
   const outputOf = (check: Probe | AgreementCheck) => outputs[checks.indexOf(check)] as CommandResult
   const failures = up
     .map((probe) => ({ probe, reason: describeProbeFailure(probe, outputOf(probe)) }))
@@ -220,7 +222,7 @@ function summarizeHealth(spec: HealthCheckSpec, results: readonly MemberResult[]
     ...(traits.size > 0 && { traits }),
     ...(passed.length > 0 && { passedOptionalProbes: new Set(passed.map(({ title }) => title)) }),
     ...(isOnlyPausing && toleratedSeconds > 0 && { toleratedSeconds }),
-    ...(results.some(({ isFinal }) => isFinal) && { hasFinalFailure: true }),
+    ...(results.some((each) => each.isFinal === true || each.traits?.isDenied === true) && { hasFinalFailure: true }),
     ...(onLostNodes.size > 0 && { onLostNodes }),
   }
 }

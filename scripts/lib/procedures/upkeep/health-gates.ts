@@ -1,7 +1,7 @@
 /** What a host's downtime affects, and the health checks that must pass before its update may continue. */
 import type { Group, PerHost } from '../../../../renderers/renderer.ts'
 import { listRenderedGroups } from '../../bundle/list-groups.ts'
-import { failed, type FailureError } from '../../failure.ts'
+import { asFailure, failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { quoteShellWord } from '../../../../renderers/shared/quote-shell-word.ts'
 import { createHostDowntimeModel, type HostDowntimeImpact } from '../../rollout/safety/host-downtime.ts'
@@ -146,7 +146,10 @@ export async function waitOrAbort(
     return obstacle(
       () => (advice = adviseToRunAgain(request)),
       (next) => (advice = next),
-    )
+    ).catch((error: unknown) => {
+      if (asFailure(error).traits.isDenied === true) advice = adviseToRunAgain(request)
+      throw error
+    })
   }
   const reason = await waitUntilClear(request, { problem: what }, timeoutSeconds, poll)
   if (reason !== null) throw upkeepError(code, `${what}: ${reason}`, advice)

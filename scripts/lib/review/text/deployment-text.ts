@@ -77,10 +77,7 @@ export function createDeployProgressFormatter(options: ProgressOptions): DeployP
         }
         case 'failed': {
           const hosts = formatHosts(event.hosts)
-          const { what } = shortenFailure({
-            what: event.why,
-            where: `step ${event.step}, ${event.parts?.join(', ') ?? ''}`,
-          })
+          const { what } = shortenFailure({ what: event.why })
           const withCause = stepLine(hosts, event, `failed: ${what}`)
           if (defersCauses) deferred.push({ why: event.why, line: withCause })
           return flush(event) + (defersCauses ? stepLine(hosts, event, 'failed') : withCause)

@@ -3,41 +3,20 @@
  * the text is all that this code can read.
  */
 import { unique } from '../../../../renderers/shared/collections.ts'
-import { formatGuestPartId } from '../../../../renderers/shared/guests/part-id.ts'
 import type { Failure } from '../../failure.ts'
-import { ifOnlyTooSlow, timeoutAdvice } from '../../ssh/too-slow.ts'
+import { timeoutAdvice } from '../../ssh/too-slow.ts'
 
 export type FailureWords = Pick<Failure, 'what'> & Partial<Pick<Failure, 'where' | 'now' | 'next'>>
 
-/** States the cause once, and suggests more time once and only if that could help. */
+/** States the cause once, and suggests more time once. */
 export function shortenFailure<Words extends FailureWords>(failure: Words): Words {
-  const { what, where = '', now, next } = failure
-  const isFinal = isLockout(what, where) || finalCauses.some((words) => what.includes(words))
-  const advice = isFinal && !what.includes(timeoutAdvice) ? next?.replace(`; ${ifOnlyTooSlow}`, '') : next
-  const cause = omitRepeatedTimeAdvice(isFinal ? omitGuessOfSlowness(what) : what, advice ?? '')
+  const { what, now, next = '' } = failure
+  const cause = omitRepeatedTimeAdvice(what, next)
   return {
     ...failure,
     what: simplifyWords(cause),
-    ...(now !== undefined && { now: omitRepeatedTimeAdvice(simplifyWords(now), `${cause} ${advice}`) }),
-    ...(advice !== undefined && { next: advice }),
+    ...(now !== undefined && { now: omitRepeatedTimeAdvice(simplifyWords(now), `${cause} ${next}`) }),
   }
-}
-
-/** A step has cut a host off. A step that changes a guest may have rebooted it, and a boot can be slow. */
-function isLockout(cause: string, where: string): boolean {
-  const isCutOff = [' cannot be reached: ', 'quorate cannot log in to '].some((words) => cause.includes(words))
-  return isCutOff && /^steps? \d/.test(where) && !where.includes(formatGuestPartId(''))
-}
-
-/** A host that has answered like this will not answer differently later. */
-const finalCauses = [' refuses the key for ', ' does not match the pinned key']
-
-/** The advice in the brackets depends on the step. */
-function omitGuessOfSlowness(cause: string): string {
-  return cause.replaceAll(
-    /; a host may also be too slow \([^()]*\)|, because a host was cut off or is too slow \([^()]*\)/g,
-    '',
-  )
 }
 
 /** The advice for one of the lab's own items names more keys. */

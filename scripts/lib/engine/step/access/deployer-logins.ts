@@ -7,7 +7,7 @@ import {
   formatSshEndpoints,
   type SshEndpoint,
 } from '../../../bundle/ssh-route.ts'
-import { failed, refused, type FailureError } from '../../../failure.ts'
+import { failed, mergeTraits, refused, type FailureError, type Fault } from '../../../failure.ts'
 import type { FailureCode } from '../../../failure-codes.ts'
 import type { Rollout, Step, SshAccessChange, HostWrite } from '../../../rollout/rollout.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
@@ -51,14 +51,14 @@ export async function sshEndpointsRequiredAfterStep(
 }
 
 /**
- * Returns a message for each host that rejects the deployer at a required endpoint. Retries for a while, but not past
+ * Returns a fault for each host that rejects the deployer at a required endpoint. Retries for a while, but not past
  * `until`.
  */
 export async function describeUnreachableSshEndpoints(
   { session, clock }: StepContext,
   required: RequiredSshEndpoints,
   until: number,
-): Promise<readonly string[]> {
+): Promise<readonly Fault[]> {
   const factor = timeoutFactor(session, ...required.map(({ host }) => host))
   const deadline = Math.min(until, clock.now() + loginTimeoutMs * factor)
   const problems = await mapConcurrently(required, async ({ host, endpoints }) => {
@@ -74,7 +74,9 @@ export async function describeUnreachableSshEndpoints(
       deadline,
       pauseMs: retryIntervalMs,
     })
-    return closed.length === 0 ? [] : [describeLoginFailure(host, closed, results)]
+    if (closed.length === 0) return []
+    const traits = { ...mergeTraits([...results.values()].filter((error) => error !== null)), isCutOff: true }
+    return [{ text: describeLoginFailure(host, closed, results), traits }]
   })
   return problems.flat()
 }

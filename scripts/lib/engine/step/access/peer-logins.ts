@@ -2,7 +2,7 @@
 import { isIP } from 'node:net'
 import { isSshdPath } from '../../../../../renderers/shared/access-paths.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
-import { asFailure } from '../../../failure.ts'
+import { asFailure, type Fault } from '../../../failure.ts'
 import type { HostWrite } from '../../../rollout/rollout.ts'
 import { runBatchedCommands } from '../../../hosts/probe.ts'
 import type { Session } from '../../../hosts/session.ts'
@@ -68,22 +68,23 @@ export async function findWorkingPeerLogins(session: Session, nodes: readonly No
   return tested.filter(({ commands }) => commands.length > 0)
 }
 
-/** Returns a message for each login that fails. Retries for a while, but not past `until`. */
+/** Returns a fault for each login that fails. Retries for a while, but not past `until`. */
 export async function describeFailedPeerLogins(
   { session, clock }: StepContext,
   logins: readonly PeerLogin[],
   until: number,
-): Promise<readonly string[]> {
+): Promise<readonly Fault[]> {
   const faults = await mapConcurrently(logins, async (login) => {
     const reason = await pollUntil(clock, {
       awaited: `${login.host} to accept root's login from ${login.peer}`,
       poll: () => testPeerLogin(session, login),
       // A rejection is final, and repeating it would make sshd or fail2ban block the peer.
-      isDone: (found) => found === null || found.includes('Permission denied'),
+      isDone: (found) => found === null || found.text.includes('Permission denied'),
       deadline: Math.min(until, clock.now() + retryForMs * timeoutFactor(session, login.host, login.peer)),
       pauseMs: 1000,
     })
-    return reason === null ? [] : [`root can no longer log in to ${login.host} from ${login.peer} (${reason})`]
+    if (reason === null) return []
+    return [{ ...reason, text: `root can no longer log in to ${login.host} from ${login.peer} (${reason.text})` }]
   })
   return faults.flat()
 }
@@ -112,12 +113,14 @@ function plainLoginCommand(address: string, factor: number): Argv {
 }
 
 /** Returns why the login fails, or null if it works. */
-async function testPeerLogin(session: Session, { peer, commands }: PeerLogin): Promise<string | null> {
+async function testPeerLogin(session: Session, { peer, commands }: PeerLogin): Promise<Fault | null> {
   try {
     const results = await runBatchedCommands(peer, session, commands)
     if (results.some(({ exit }) => exit === 0)) return null
-    return truncateOutput(results[0]?.stderr.trim().split('\n').at(-1) || `ssh exited with ${results[0]?.exit}`, 200)
+    const lastLine = results[0]?.stderr.trim().split('\n').at(-1)
+    return { text: truncateOutput(lastLine || `ssh exited with ${results[0]?.exit}`, 200) }
   } catch (error) {
-    return asFailure(error).failure.what
+    const { failure, traits } = asFailure(error)
+    return { text: failure.what, traits }
   }
 }
