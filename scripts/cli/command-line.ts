@@ -15,6 +15,7 @@ import { registerSecretsCliCommands } from './commands/secrets.ts'
 import { watchForInterruption, type InterruptListener } from './interruption.ts'
 import { reportWaitsDuring } from './report-waits.ts'
 import { commandHints, dropOppositeSuggestions } from './command-hints.ts'
+import { printWarning } from './print-result.ts'
 
 /** What the CLI needs from the process that it runs in. */
 export interface CliProcessEnvironment {
@@ -67,7 +68,8 @@ export function createCliProgram(
         const run = await load()
         const start = (output: TerminalOutput) => {
           const interruption = watchForInterruption(name, given, onInterrupt, output)
-          return run({ ...given, positionals, interruption } as Parameters<typeof run>[0], output)
+          const onWarning = (warning: string) => printWarning(output, warning)
+          return run({ ...given, positionals, interruption, onWarning } as Parameters<typeof run>[0], output)
         }
         const live = terminal.live && !given.json
         const exit = await (simulatingCommands.has(name)

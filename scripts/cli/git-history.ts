@@ -8,6 +8,7 @@ import { quoratePackageRoot, findRepoRoot } from '../lib/roots.ts'
 import { openGitRepository, unshallowAdvice } from '../lib/bundle/revisions/git.ts'
 import type { LabHistory } from '../lib/procedures/status/drift.ts'
 import type { TerminalOutput } from './terminal.ts'
+import { printWarning } from './print-result.ts'
 
 /** `folder` is the lab. Returns an empty object outside a repository, and before its first commit. */
 export async function openCheckout(
@@ -41,14 +42,14 @@ export function openGuestNameHistory(folder: string): Required<GuestNameHistory>
 export async function openGitHistory(
   folder: string,
   renderers: readonly Renderer[],
-  terminal: Pick<TerminalOutput, 'note'>,
+  terminal: Pick<TerminalOutput, 'note' | 'printedWarnings'>,
 ): Promise<LabHistory> {
   const { checkout } = await openCheckout(folder, renderers)
   if (checkout === undefined) return {}
 
   const warnIfShallow = async () => {
     if (await checkout.isShallow())
-      terminal.note(`warning: quorate cannot check whether a host is behind, because ${unshallowAdvice}\n`)
+      printWarning(terminal, `quorate cannot check whether a host is behind, because ${unshallowAdvice}`)
   }
   let warning: Promise<void> | undefined
   const render = async (commit: string) => {

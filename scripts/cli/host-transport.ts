@@ -14,6 +14,7 @@ import { mapValues, unique } from '../../renderers/shared/collections.ts'
 import type { DeployEventListener } from '../lib/hosts/event.ts'
 import { createDeployProgressFormatter } from '../lib/review/text/deployment-text.ts'
 import { mergeSshRoutes } from '../lib/ssh/routes.ts'
+import { printEvent } from './print-result.ts'
 import type { TerminalOutput } from './terminal.ts'
 
 /** The connection factory and the clock that a command uses for its hosts. */
@@ -28,7 +29,7 @@ export const sshTransport: HostTransport = {
   connect: (routes, options) => createConnectorFromOptions(routes, options, process.env['SSH_AUTH_SOCK']),
   findJumpHosts(routes) {
     // The connector prints the warnings about the file.
-    const config = openUserSshConfig(process.env, () => {})
+    const config = openUserSshConfig()
     return findLabJumpHosts(routes, config)
   },
   clock: wallClock,
@@ -65,5 +66,5 @@ export async function findDeployerHosts(rendering: LabRendering, transport: Host
 /** For a command that has no rollout of its own to fold into log groups. */
 export function createProgressPrinter(terminal: TerminalOutput): DeployEventListener {
   const progress = createDeployProgressFormatter({ now: () => Date.now(), groups: false })
-  return (event) => terminal.note(progress.lines(event))
+  return (event) => printEvent(terminal, progress, event)
 }

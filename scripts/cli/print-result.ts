@@ -3,6 +3,8 @@
  * methods of the terminal, so that no document can bypass a terminal that wraps another, for example to mask secrets.
  */
 import type { ExitCode } from '../lib/failure.ts'
+import type { DeployEvent } from '../lib/hosts/event.ts'
+import type { DeployProgressFormatter } from '../lib/review/text/deployment-text.ts'
 import type { TerminalOutput } from './terminal.ts'
 import { hideSecretsInCommand } from '../../renderers/shared/plaintext-secrets/hide-secrets.ts'
 
@@ -16,24 +18,41 @@ export function printResult(
   formatText: () => string,
   exit: ExitCode = 0,
 ): ExitCode {
-  terminal.out(document ? formatJson(document) : formatText())
+  terminal.out(document ? formatJson(addWarnings(terminal, document)) : formatText())
   if (document && exit !== 0) terminal.note(formatText())
   return exit
 }
 
 /** For a command that prints its text as it goes, or elsewhere. */
 export function printJson(terminal: TerminalOutput, document: object): void {
-  terminal.out(formatJson(document))
+  terminal.out(formatJson(addWarnings(terminal, document)))
 }
 
 /** For the documents that have always been printed on one line. */
 export function printJsonLine(terminal: TerminalOutput, document: object): void {
-  terminal.out(`${JSON.stringify(document, hideCommandSecrets)}\n`)
+  terminal.out(`${JSON.stringify(addWarnings(terminal, document), hideCommandSecrets)}\n`)
 }
 
 /** For a document that another version of quorate acts on, and that must therefore keep the secrets in its commands. */
 export function printExactJsonLine(terminal: TerminalOutput, document: object): void {
   terminal.out(`${JSON.stringify(document)}\n`)
+}
+
+/** Prints a warning, and keeps it for the command's JSON document. */
+export function printWarning(terminal: Pick<TerminalOutput, 'note' | 'printedWarnings'>, warning: string): void {
+  terminal.printedWarnings?.add(warning)
+  terminal.note(`warning: ${warning}\n`)
+}
+
+/** Prints what happens on the hosts. A warning is kept as by `printWarning`. */
+export function printEvent(terminal: TerminalOutput, progress: DeployProgressFormatter, event: DeployEvent): void {
+  if (event.kind === 'warning') terminal.printedWarnings?.add(event.detail)
+  terminal.note(progress.lines(event))
+}
+
+/** The key `warnings` is absent if there are none. */
+export function addWarnings({ printedWarnings: warnings = new Set() }: TerminalOutput, document: object): object {
+  return warnings.size === 0 ? document : { ...document, warnings: [...warnings] }
 }
 
 /** For a deployment within another command, whose standard output is reserved for its own result. */

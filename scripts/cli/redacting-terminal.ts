@@ -26,6 +26,7 @@ export function createRedactingTerminal(terminal: TerminalOutput): RedactingTerm
     wrapColumns: terminal.wrapColumns,
     columns: terminal.columns,
     live: terminal.live,
+    printedWarnings: terminal.printedWarnings ?? new Set(),
     out: (text) => terminal.out(hide(matcher.mask(text))),
     note: (text) => terminal.note(hide(matcher.mask(text))),
     hideValues(values) {

@@ -15,6 +15,8 @@ export interface TerminalOutput {
   readonly wrapColumns?: number | undefined
   /** True if standard error is an interactive terminal and not a CI log. */
   readonly live: boolean
+  /** The command's warnings so far, which print-result.ts adds to its JSON document. */
+  readonly printedWarnings?: Set<string>
   /** Hides these plaintext secrets of the lab in all further output. */
   readonly hideValues?: ((values: readonly string[]) => void) | undefined
   /** Also shows problems as annotations on their source lines, if the environment supports that. */

@@ -37,7 +37,7 @@ import type { TerminalOutput } from '../cli/terminal.ts'
 import { formatNamesWithHasOrHave, pluralize } from '../../renderers/shared/words.ts'
 import { quoteShellWord } from '../../renderers/shared/quote-shell-word.ts'
 import { describeNewLab } from '../cli/init/describe-new-lab.ts'
-import { printResult } from '../cli/print-result.ts'
+import { printResult, printWarning } from '../cli/print-result.ts'
 
 export interface InitCommandOptions extends InitCommandOptionValues {
   /** Positional argument: the folder. */
@@ -110,7 +110,7 @@ async function describeServers(context: InitContext): Promise<NewRepository> {
   const { options, folder, ci, renderers, ask, terminal } = context
   const servers = await readServers(context)
   for (const { name, warnings } of servers)
-    for (const warning of warnings) terminal.note(`warning: ${name}: ${warning}\n`)
+    for (const warning of warnings) printWarning(terminal, `${name}: ${warning}`)
   const read = servers.length === 0 ? undefined : deriveAnswersFromServers(servers)
   if (ask !== null && read === undefined && options.node.length === 0)
     terminal.note(
@@ -158,9 +158,10 @@ async function askForServers(context: InitContext): Promise<readonly string[]> {
   throw invalidAnswer('there is no server to import', 'server', `name every node: ${formatImportCommand(context)}`)
 }
 
-function createLoginRequest(servers: readonly string[], { options, ask }: InitContext): ServerLoginRequest {
+function createLoginRequest(servers: readonly string[], { options, ask, terminal }: InitContext): ServerLoginRequest {
   const { identity, knownHosts } = options
-  return { servers, identity, knownHosts, agent: process.env['SSH_AUTH_SOCK'], ask }
+  const onWarning = (warning: string) => printWarning(terminal, warning)
+  return { servers, identity, knownHosts, agent: process.env['SSH_AUTH_SOCK'], ask, onWarning }
 }
 
 /** Repeats the options that also apply to an import. */

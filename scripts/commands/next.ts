@@ -7,7 +7,7 @@ import { readLabSourceFiles } from '../lib/definition/read-sources.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
-import { printJsonLine } from '../cli/print-result.ts'
+import { printJsonLine, printWarning } from '../cli/print-result.ts'
 import { locateLab } from '../cli/lab-folder.ts'
 
 export interface NextCommandOptions extends LabCommandOptions {
@@ -46,7 +46,7 @@ const finders = {
     const earlier = await (await loadHistory()).listEarlierAddresses(folder)
     const free = nextFreeIpPerSubnet(draft, scope, earlier)
     for (const ip of free.filter((each) => earlier.includes(each)))
-      terminal.note(`warning: only addresses of earlier guests are left; check that none still runs with ${ip}\n`)
+      printWarning(terminal, `only addresses of earlier guests are left; check that none still runs with ${ip}`)
     return free
   },
   async vmid({ draft, folder }: Search) {

@@ -6,7 +6,7 @@ import { sshTransport, createLabConnector } from '../cli/host-transport.ts'
 import { openLab } from '../cli/open-lab.ts'
 import type { HostCommandOptions } from '../cli/options.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
-import { printResult } from '../cli/print-result.ts'
+import { printResult, printWarning } from '../cli/print-result.ts'
 import type { HostFacts } from '../lib/hosts/state/facts.ts'
 import { mergeSshRoutes } from '../lib/ssh/routes.ts'
 import { usageError, refused, type ExitCode } from '../lib/failure.ts'
@@ -45,7 +45,7 @@ export async function runPullCommand(
   const answering = filterValues(routes, (_, host) => (facts.size === 0 ? !without.includes(host) : facts.has(host)))
   const nodes = await scanHostsForImport(answering, await createLabConnector(target, options, transport), [service])
   for (const host of Object.keys(routes).filter((each) => !without.includes(each) && !facts.has(each)))
-    terminal.note(`warning: ${host} does not answer, so the settings of its guests are not pulled\n`)
+    printWarning(terminal, `${host} does not answer, so the settings of its guests are not pulled`)
   const { schema } = resolveLabFolderPaths(folder, findRepoRoot(folder))
   const tree = { sources, lab, rendering: target }
   const plan = planPull({ tree, reader: service.reader, renderers, schema, nodes, facts, guests: options.positionals })

@@ -27,7 +27,7 @@ import type { RehearsalRequest } from '../lib/rehearsal/request.ts'
 import type { Lab } from '../../renderers/renderer.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { compareLabForReview } from '../cli/review-comparison.ts'
-import { formatJson, printResult } from '../cli/print-result.ts'
+import { addWarnings, formatJson, printEvent, printResult } from '../cli/print-result.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { listOutageNames, refuseUnknownOutages } from '../lib/rollout/outage-names.ts'
 import { whileWaiting } from '../lib/waits.ts'
@@ -121,7 +121,7 @@ async function runInSandbox(
       if (message.kind === 'stage') {
         stage = message.text
         terminal.note(progress.lines({ kind: 'progress', host: 'rehearsal', detail: stage }))
-      } else if (message.kind === 'event') terminal.note(progress.lines(message.event))
+      } else if (message.kind === 'event') printEvent(terminal, progress, message.event)
       else if (message.kind === 'failure') lastMessage = message
       else {
         lastMessage = { ...message, report: addPredictions(message.report) }
@@ -155,7 +155,7 @@ async function truncateReportFile(file: string): Promise<void> {
 
 function printReport(report: RehearsalReport, options: RehearseCommandOptions, terminal: TerminalOutput): void {
   const document = sortKeysDeep(report)
-  if (options.report !== undefined) writeFileSync(options.report, formatJson(document))
+  if (options.report !== undefined) writeFileSync(options.report, formatJson(addWarnings(terminal, document)))
   const formatText = () =>
     options.format === 'markdown' ? rehearsalReportMarkdown(report) : formatRehearsalReport(report, terminal.columns)
   printResult(terminal, (options.json || options.format === 'json') && document, formatText, report.well ? 0 : 3)

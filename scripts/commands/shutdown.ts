@@ -6,7 +6,7 @@ import type { TerminalOutput } from '../cli/terminal.ts'
 import { estimateShutdown, planShutdown } from '../lib/procedures/power/plan-power.ts'
 import { judgeShutdown } from '../lib/procedures/power/follow-nodes.ts'
 import { refused, usageError, type ExitCode } from '../lib/failure.ts'
-import { formatShutdownPlan } from '../lib/review/text/power-text.ts'
+import { formatShutdownPlan, listShutdownWarnings } from '../lib/review/text/power-text.ts'
 
 export async function runShutdownCommand(
   options: PowerCommandOptions & { readonly confirm?: string },
@@ -30,7 +30,11 @@ export async function runShutdownCommand(
     own.length === 0 ? '' : `\nThis run depends on ${own.join(', ')}. The nodes will finish without it.\n`
   const command: PowerCommand = {
     plan: planShutdown,
-    describe: (survey) => `${formatShutdownPlan(survey)}${routeNote}`,
+    describe(survey) {
+      // The plan prints them.
+      for (const warning of listShutdownWarnings(survey)) terminal.printedWarnings?.add(warning)
+      return `${formatShutdownPlan(survey)}${routeNote}`
+    },
     estimate: estimateShutdown,
     evaluate: (nodes) => judgeShutdown(nodes, isRouteStopped),
     applyOptions: `--apply --confirm ${lab.name}`,

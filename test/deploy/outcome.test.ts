@@ -19,6 +19,7 @@ function hostAfter(ends: Readonly<Record<number, 'confirmed' | 'reverted'>>) {
     stepResults: new Map(all.map(({ id }) => [id, { kind: 'confirmed' } as unknown as StepResult])),
     rollbackResults: new Map(back),
     recorded: new Set(),
+    warnings: new Set(),
     installed: [],
     checks: collectChecks(),
     operations: createOperationRunner(),

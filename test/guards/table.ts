@@ -14,6 +14,13 @@ const tested: GuardTable['tested'] = {
   'proxmox-api/guests/identify-guest': [
     ['refuseNewReplacement', 'is replaced just before the lease'],
   ],
+  'proxmox-api/guests/guest-addresses': [
+    ['withDeploymentRun: «progress.warnings.add(event.detail)» → undefined', 'the outcome warns about its host keys'],
+  ],
+  'cli/warnings-in-json': [
+    ['printWarning: «terminal.printedWarnings?.add(warning)» → undefined', 'is in the document of status and drift'],
+    ['printEvent: «terminal.printedWarnings?.add(event.detail)» → undefined', 'a warning about the hosts is in the document once'],
+  ],
   'proxmox-api/cluster/members': [
     ['deleteSecrets: reworded', 'if the deletion fails on a node that leaves the lab'],
   ],

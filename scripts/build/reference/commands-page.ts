@@ -13,7 +13,7 @@ const intro = `Run the commands in your lab's repository. \`quorate COMMAND --he
 
 A command that has \`--apply\` is a dry run without it. An override lets a command do something that it would otherwise refuse, so use one only after you have read the refusal.`
 
-const jsonOutput = `\`--json\` prints one document on standard output, and everything else on standard error. A command that fails early, for example because the lab has errors, may print no document, so test the exit code first.
+const jsonOutput = `\`--json\` prints one document on standard output, and everything else on standard error. The warnings there are also in the document, under \`warnings\`, except for those about the lab's files, which \`check --json\` lists. A command that fails early, for example because the lab has errors, may print no document, so test the exit code first.
 
 If a document has a \`failure\`, its \`code\` is one of those below. Match on that in scripts, because messages may be reworded.`
 

@@ -23,6 +23,7 @@ import {
 } from '../../lib/review/text/import-text.ts'
 import type { RedactingTerminal } from '../redacting-terminal.ts'
 import { findOrOfferAgeKey } from '../set-up-age-key.ts'
+import { printWarning } from '../print-result.ts'
 
 export interface ImportedLab {
   /** By path relative to the lab's folder. */
@@ -44,9 +45,9 @@ export async function importLab(
   const imported = await importServers(request, answers, renderers)
   terminal.maskSecrets(imported.inventory.seenSecrets)
   for (const { name, warnings } of imported.servers)
-    for (const warning of warnings) terminal.note(`warning: ${name}: ${warning}\n`)
+    for (const warning of warnings) printWarning(terminal, `${name}: ${warning}`)
   for (const name of listPossibleGuests(imported))
-    terminal.note(`warning: ${name} is imported as a node, because Proxmox VE has no guest with that host name\n`)
+    printWarning(terminal, `${name} is imported as a node, because Proxmox VE has no guest with that host name`)
 
   const needsKey = answers.recipients.length === 0 && imported.inventory.secrets.length > 0
   const ownKey = needsKey ? await findOrOfferAgeKey(request.ask, terminal) : null

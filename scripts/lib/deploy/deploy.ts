@@ -56,7 +56,13 @@ async function deployOnce(request: DeployRequest): Promise<DeployOutcome> {
     })
 
     const broken = await watch.findBreakages(outcome)
-    return { ...outcome, ...run.progress.notices, ...(broken.length > 0 && { broken }) }
+    const warnings = [...run.progress.warnings]
+    return {
+      ...outcome,
+      ...run.progress.notices,
+      ...(warnings.length > 0 && { warnings }),
+      ...(broken.length > 0 && { broken }),
+    }
   })
 }
 

@@ -45,13 +45,13 @@ export async function readGitRefs(
   return { ...refs, checkout: createCheckout(git, commit, refs, target.revisionRequest) }
 }
 
-/** A warning if a shallow clone lacks the commits that tell what was deployed before. Otherwise empty. */
-export async function describeMissingHistory({ target: { git }, since }: DeploymentGitRefs): Promise<string> {
-  if (git === null || since === null) return ''
+/** A warning if a shallow clone lacks the commits that tell what was deployed before. Otherwise null. */
+export async function describeMissingHistory({ target: { git }, since }: DeploymentGitRefs): Promise<string | null> {
+  if (git === null || since === null) return null
   const isGap = since.deployed === null ? (await git.parent()) === null : since.behind.length > 0
   return isGap && (await git.isShallow())
-    ? `warning: quorate may miss what earlier commits deployed, because ${unshallowAdvice}\n`
-    : ''
+    ? `quorate may miss what earlier commits deployed, because ${unshallowAdvice}`
+    : null
 }
 
 /** The parts of a DeployRequest that come from git. */

@@ -72,7 +72,7 @@ export interface DeployOutcome {
    * none.
    */
   readonly edits?: readonly ManualFileEditDiff[]
-  /** Connections and flows that a firewall drops, and that did not stop the run. Absent if there are none. */
+  /** What needs attention, but did not stop the run. Absent if there are none. */
   readonly warnings?: readonly string[]
   /** Lines to paste that fix the failure or a warning. Absent if there are none. */
   readonly snippets?: readonly ConfigSnippet[]

@@ -12,9 +12,9 @@ import type { LabFacts } from '../hosts/state/facts.ts'
 import { refuseIfStopped } from '../hosts/stop.ts'
 import type { LeasedHosts } from '../hosts/lease/with-lease.ts'
 import { withHosts, type Hosts } from '../hosts/hosts.ts'
-import { unique } from '../../../renderers/shared/collections.ts'
 import type { PartHold } from './held-parts.ts'
 import type { LeftOutProgress } from './left-out.ts'
+import type { DeployEventListener } from '../hosts/event.ts'
 import type { DeployOutcome } from './outcome.ts'
 import type { DeployRequest } from './request.ts'
 import type { StepContext } from './step/context.ts'
@@ -53,7 +53,9 @@ export interface RunProgress extends LeftOutProgress {
   /** The run deploys an earlier commit. Determined only if nodes run Ceph. */
   isRollback?: boolean
   /** The findings of the checks. */
-  notices?: Pick<DeployOutcome, 'warnings' | 'snippets' | 'held'>
+  notices?: Pick<DeployOutcome, 'snippets' | 'held'>
+  /** Every warning that the run has reported. */
+  readonly warnings: Set<string>
   /** By host, the units that were made to start at boot outside of a step, or would be in a dry run. */
   repairedUnits?: Map<string, readonly string[]>
   /** Set if other guests have the VMIDs of guests that are in the lab, or are leaving it. */
@@ -84,11 +86,19 @@ export function withDeploymentRun<T>(request: DeployRequest, work: (run: Deploym
     stepResults: new Map(),
     rollbackResults: new Map(),
     recorded: new Set(),
+    warnings: new Set(),
     installed: [],
   }
   const routes = mergeSshRoutes(request.target, request.previousRoutes ?? {})
-  const onPveWarning = (warning: string) => reportWarningsOnce({ progress, report: request.report }, [warning])
-  return withHosts(routes, { ...request, onPveWarning }, (hosts) => work({ ...request, ...hosts, progress }))
+  const report: DeployEventListener = (event) => {
+    if (event.kind === 'warning') {
+      // A run repeats its checks.
+      if (progress.warnings.has(event.detail)) return
+      progress.warnings.add(event.detail)
+    }
+    request.report(event)
+  }
+  return withHosts(routes, { ...request, report }, (hosts) => work({ ...request, ...hosts, progress }))
 }
 
 /** These operations run even after a stop, because they start guests again or record what the steps have done. */
@@ -96,13 +106,7 @@ function isWindingUp({ when, isRoutine }: OperationDescription): boolean {
   return when === 'after-step' || when === 'after-rollback' || (when === 'after-rollout' && isRoutine === true)
 }
 
-/** Prints warnings and adds them to the outcome. Each warning is reported once, although a run repeats its checks. */
-export function reportWarningsOnce(
-  { progress, report }: Pick<DeploymentRun, 'progress' | 'report'>,
-  warnings: readonly string[],
-): void {
-  const reported = progress.notices?.warnings ?? []
-  const fresh = unique(warnings).filter((warning) => !reported.includes(warning))
-  for (const detail of fresh) report({ kind: 'warning', detail })
-  if (fresh.length > 0) progress.notices = { ...progress.notices, warnings: [...reported, ...fresh] }
+/** Reports each as an event. A run passes on no warning twice, and has them all in its outcome. */
+export function reportWarningsOnce({ report }: Pick<DeploymentRun, 'report'>, warnings: readonly string[]): void {
+  for (const detail of warnings) report({ kind: 'warning', detail })
 }

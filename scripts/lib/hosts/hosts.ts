@@ -26,8 +26,6 @@ export interface HostAccess {
   readonly connect: SshHostConnector
   readonly clock?: Clock
   readonly report?: DeployEventListener
-  /** Receives the warnings of Proxmox VE's programs. By default, they are reported as events. */
-  readonly onPveWarning?: (warning: string) => void
   /** That of the lease, if the run may take it. */
   readonly token?: string
 }
@@ -35,11 +33,10 @@ export interface HostAccess {
 /** Connects to each host on first use, and closes all connections when `work` has ended. */
 export async function withHosts<T>(
   routes: PerHost<OrderedSshRoute>,
-  { connect, clock = wallClock, report = () => {}, token = '-', onPveWarning }: HostAccess,
+  { connect, clock = wallClock, report = () => {}, token = '-' }: HostAccess,
   work: (hosts: Hosts) => Promise<T>,
 ): Promise<T> {
-  const warn = onPveWarning ?? ((detail: string) => report({ kind: 'warning', detail }))
-  const session = openHostSession(connect, routes, token, clock, warn)
+  const session = openHostSession(connect, routes, token, clock, (detail) => report({ kind: 'warning', detail }))
   const commands: HostCommandRunner = {
     ...createQueryRunner(session),
     timeoutFactors: session.timeoutFactors,

@@ -61,7 +61,7 @@ const defaultKeyNames = ['id_rsa', 'id_ecdsa', 'id_ecdsa_sk', 'id_ed25519', 'id_
  */
 export function openUserSshConfig(
   env: NodeJS.ProcessEnv = process.env,
-  print = (text: string): void => void process.stderr.write(text),
+  onWarning: (warning: string) => void = () => {},
 ): UserSshConfig | null {
   const chosen = env['QUORATE_SSH_CONFIG'] ?? ''
   if (chosen === 'none') return null
@@ -69,7 +69,7 @@ export function openUserSshConfig(
   const file = chosen === '' ? join(home, '.ssh', 'config') : chosen
   const warned = new Set<string>()
   const warn = (text: string) => {
-    if (!warned.has(text)) print(`warning: ${text.replaceAll(/\p{C}+/gu, ' ')}\n`)
+    if (!warned.has(text)) onWarning(text.replaceAll(/\p{C}+/gu, ' '))
     warned.add(text)
   }
   const limit = pLimit(maxConcurrentLookups)

@@ -109,7 +109,7 @@ test("a VM's address change keeps its host keys, and needs a restart that can be
     )
   }))
 
-test('a stopped VM gets its new address without being started', async () => {
+test('a stopped VM gets its new address without being started, and the outcome warns about its host keys', async () => {
   const bare = (end: number) =>
     renderGuestLab({
       'guests/wiki.yaml': `type: vm\nvmid: 110\nnode: pve1\nwork: wiki\naddresses: { public: 192.0.2.${end} }\ncreate: { image: 'local:import/debian.qcow2' }\n`,
@@ -118,7 +118,8 @@ test('a stopped VM gets its new address without being started', async () => {
   await withGuest(bare(110), async (bench) => {
     await expectSuccess(bench.deploy(bare(110)))
     rmSync(fileOn(bench, 'pve1', 'run/guests/110'))
-    await expectSuccess(bench.deploy(bare(120), from(bare(110))))
+    const { warnings = [] } = await expectSuccess(bench.deploy(bare(120), from(bare(110))))
+    assert.match(warnings.join('\n'), 'wiki does not answer, so cloud-init may replace its SSH host keys')
     assert.match(read(bench, 'pve1', 'etc/pve/nodes/pve1/qemu-server/110.conf'), /^ipconfig0: ip=192\.0\.2\.120\/24$/m)
   })
 })

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { GuestSummary } from '../../../scripts/lib/proxmox/guests.ts'
@@ -60,6 +61,8 @@ const live: GuestSummary = {
   tags: [],
 }
 /** Builds a run whose nodes report only that wiki runs on pve1. */
+const findWarning = (events: readonly DeployEvent[]) => events.find((event) => event.kind === 'warning')?.detail ?? ''
+
 function runFor(rendering: LabRendering, more: Partial<DeploymentRun> = {}, status = 'running'): DeploymentRun {
   const resources = JSON.stringify([{ vmid: 110, type: 'lxc', node: 'pve1', status }])
   const ask = (_host: string, _verb: string, _words: unknown, input: readonly (readonly string[])[]) => {
@@ -203,20 +206,22 @@ test("the suggested --accept-outage lifts the group's refusal of a migration, bu
 })
 
 test('with --postpone-restarts a container is not migrated, and the command to migrate it is printed', async () => {
-  const run = runFor(moved, { postponeRestarts: true })
+  const events: DeployEvent[] = []
+  const run = runFor(moved, { postponeRestarts: true, report: (event) => void events.push(event) })
   const [relocation] = await planRelocations(run, factsOf(edited({}), moved))
   assert.is(relocation?.needsMove, false)
-  assert.match(run.progress.notices?.warnings?.[0] ?? '', 'pct migrate 110 pve2 --restart')
+  assert.match(findWarning(events), 'pct migrate 110 pve2 --restart')
 })
 
 test('a container with "restart: false" is migrated only if it is stopped', async () => {
   const pinned = { create: { restart: false } }
   const next = edited({ [wiki]: { ...pinned, node: 'pve2' } })
   const facts = factsOf(edited({ [wiki]: pinned }), next)
-  const run = runFor(next)
+  const events: DeployEvent[] = []
+  const run = runFor(next, { report: (event) => void events.push(event) })
   const [relocation] = await planRelocations(run, facts)
   assert.equal([relocation?.needsMove, relocation?.restarts], [false, false])
-  assert.match(run.progress.notices?.warnings?.[0] ?? '', 'wiki will not be restarted, so it stays on pve1')
+  assert.match(findWarning(events), 'wiki will not be restarted, so it stays on pve1')
   const [stopped] = await planRelocations(runFor(next, {}, 'stopped'), facts)
   assert.equal([stopped?.needsMove, stopped?.restarts], [true, false])
 })

@@ -4,7 +4,7 @@ import { parseGuestLines } from '../../../../renderers/shared/guests/keys.ts'
 import { normalizeGuestConfig } from '../../../../renderers/shared/guests/view.ts'
 import type { OrderedGuest } from '../../../../renderers/shared/model/ordered-guest.ts'
 import { isLeftOut } from '../../engine/left-out.ts'
-import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
+import type { DeploymentRun } from '../../engine/run.ts'
 import { asFailure, refused, reworded, type FailureError } from '../../failure.ts'
 import {
   listFormerlyDestroyedGuests,
@@ -91,7 +91,6 @@ function createRestoreContext(run: DeploymentRun, facts: LabFacts, name: string)
     beside: [name],
     acceptIncomplete: [name],
     listEarlierNames: () => [],
-    report: (event) => (event.kind === 'warning' ? reportWarningsOnce(run, [event.detail]) : run.report(event)),
     reportProgress: (host, detail) => run.report({ kind: 'guest', host, detail }),
   }
 }

@@ -3,7 +3,6 @@ import { variableTime } from '../../rollout/typical-times.ts'
 import { recoverInterruptedClusterJoins } from '../../proxmox/cluster/change-membership.ts'
 import { recoverFromKilledDeployment } from '../../engine/after-failure/killed-run.ts'
 import type { OperationKind } from '../../engine/operation-kind.ts'
-import { reportWarningsOnce } from '../../engine/run.ts'
 import { describeKilledRunLeftovers } from '../../hosts/state/unfinished-steps.ts'
 import { defineResumption } from './define.ts'
 
@@ -18,7 +17,7 @@ export const killedRun: OperationKind = {
       unchecked: 'the plan may change afterwards',
       duration: variableTime('earlier-run', ...hosts),
       async run({ run }) {
-        await recoverFromKilledDeployment(run, all, (warning) => reportWarningsOnce(run, [warning]))
+        await recoverFromKilledDeployment(run, all)
         await recoverInterruptedClusterJoins(run, all)
       },
     })

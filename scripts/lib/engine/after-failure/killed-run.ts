@@ -71,25 +71,21 @@ type RecoveryAction = (typeof recoveryActions)[keyof typeof recoveryActions] | '
  * Requires the lease and a raised fencing number.
  * Returns whether anything was pending. Throws a FailureError if it cannot be resolved.
  */
-export async function recoverFromKilledDeployment(
-  run: StepContext,
-  facts: readonly HostFacts[],
-  warn: (warning: string) => void = (detail) => run.report({ kind: 'warning', detail }),
-): Promise<boolean> {
+export async function recoverFromKilledDeployment(run: StepContext, facts: readonly HostFacts[]): Promise<boolean> {
   const wasDisarmed = await rearmHaAfterKilledRun(run, facts)
   const all = facts.flatMap(({ host, generations }) => generations.map((generation) => ({ host, generation })))
   const unfinished = all.filter(({ generation: { state } }) => state !== 'done' && state !== 'reverted')
   for (const { host, generation } of unfinished) {
     const { state } = generation
     if (state === 'done' || state === 'reverted' || state === 'prepared') continue
-    await recoverGeneration({ ...run, warn }, host, generation, recoveryActions[state])
+    await recoverGeneration(run, host, generation, recoveryActions[state])
   }
   // Changes in the state "prepared" are handled last. They belong to a multi-host step and follow the outcome on
   // another host, which is final by now.
   for (const { host, generation } of unfinished.filter(({ generation: { state } }) => state === 'prepared')) {
     const { name } = generation
     const states = all.filter((entry) => entry.generation.name === name).map((entry) => entry.generation.state)
-    await recoverGeneration({ ...run, warn }, host, generation, decidePreparedGeneration(host, name, states))
+    await recoverGeneration(run, host, generation, decidePreparedGeneration(host, name, states))
   }
   return wasDisarmed || unfinished.length > 0
 }
@@ -109,7 +105,7 @@ function decidePreparedGeneration(host: string, name: string, states: ConfigGene
 }
 
 async function recoverGeneration(
-  { session, report, warn }: StepContext & { readonly warn: (warning: string) => void },
+  { session, report }: StepContext,
   host: string,
   { name, state }: HostConfigGeneration,
   action: RecoveryAction,
@@ -126,8 +122,10 @@ async function recoverGeneration(
   const exceptions = result === null ? null : describeIncompleteRollback(host, result)
   const detail = `${actionText} generation ${name} of an earlier run (it was ${state})${exceptions === null ? '' : `, except for ${exceptions}`}`
   report({ kind: 'recovered', host, detail })
-  for (const failure of result?.failures ?? [])
-    warn(`${host} has rolled back a step of an earlier run, but ${describeActionFailure(failure)}`)
+  for (const failure of result?.failures ?? []) {
+    const warning = `${host} has rolled back a step of an earlier run, but ${describeActionFailure(failure)}`
+    report({ kind: 'warning', detail: warning })
+  }
 }
 
 /** The host is busy while its own timer makes an attempt, which outlasts one wait if a command hangs. */

@@ -18,6 +18,7 @@ import { openUserSshConfig, type UserSshConfig } from '../../ssh/user-config.ts'
 import {
   createKeyScannerFromCliOptions,
   createConnectorFromOptions,
+  type SshAccessOptions,
   parseKnownHostsFile,
 } from '../../ssh/trust/access.ts'
 import { asFailure, usageError } from '../../failure.ts'
@@ -26,7 +27,7 @@ import { unique } from '../../../../renderers/shared/collections.ts'
 import { parseIpAddress } from '../../../../renderers/shared/network/subnet.ts'
 import { adviseOnUnreachableServer, serverError } from './server-failures.ts'
 
-export interface ServerLoginRequest {
+export interface ServerLoginRequest extends Pick<SshAccessOptions, 'onWarning'> {
   /** Each is "[USER@]ADDRESS[:PORT][=FINGERPRINT]". The defaults are root and 22. */
   readonly servers: readonly string[]
   /** The path of a private key. Defaults to using the ssh-agent. */
@@ -62,14 +63,15 @@ export interface VerifiedLogins {
 /** Logs in only to jump hosts. Throws a FailureError for the first server that cannot be verified. */
 export async function verifyServers(request: ServerLoginRequest): Promise<VerifiedLogins> {
   // The connector prints the warnings about the file.
-  const config = openUserSshConfig(process.env, () => {})
+  const config = openUserSshConfig()
   const servers = await Promise.all(
     request.servers.map((text) => resolveServerAlias(parseServerArgument(text), config)),
   )
   const routes = Object.fromEntries(servers.map(({ host, login }) => [host, directRoute(login)]))
   const verifiers = { ...(await readUserKnownHosts(request.knownHosts)), ask: request.ask }
   // There is no lab yet, so a temporary folder holds the known_hosts that the connector reads.
-  const access = { lab: await mkdtemp(join(tmpdir(), 'quorate-init-')), identity: request.identity }
+  const { identity, onWarning } = request
+  const access = { lab: await mkdtemp(join(tmpdir(), 'quorate-init-')), identity, onWarning }
   try {
     const verified: ServerWithHostKey[] = []
     const pins = () => verified.map((server) => formatPins(server, [])).join('')

@@ -7,11 +7,15 @@ import { unique } from '../../../../renderers/shared/collections.ts'
 import { alignPairs } from '../lists.ts'
 import { formatRoundedSeconds } from './duration-text.ts'
 
+export function listShutdownWarnings({ plans }: PowerSurvey): readonly string[] {
+  const checks = unique([...plans.values()].flatMap(({ cephChecks }) => cephChecks ?? ['no answer']))
+  return checks.length === 0 ? [] : [`Ceph is not healthy (${checks.join(', ')}), and may not be ready after the start`]
+}
+
 export function formatShutdownPlan(survey: PowerSurvey): string {
   const { lab, plans } = survey
   const all = [...plans.values()]
   const tasks = [...plans].flatMap(([node, plan]) => plan.tasks.map((task) => `${task} on ${node}`))
-  const checks = unique(all.flatMap(({ cephChecks }) => cephChecks ?? ['no answer']))
   const stages = listStages(survey, ({ isRunning }) => isRunning).toReversed()
   const steps = tasks.length === 0 ? [] : [`wait up to an hour for ${tasks.join(', ')}`]
   if (all.some(({ hasOsds }) => hasOsds)) steps.push("set noout on Ceph's OSDs")
@@ -26,8 +30,7 @@ export function formatShutdownPlan(survey: PowerSurvey): string {
     steps.push('run their replication jobs once more')
   steps.push(`power off ${[...plans.keys()].join(', ')}`)
   const lines = [`To shut down ${lab.name}, the nodes will:`, ...numberSteps(steps), '']
-  if (checks.length > 0)
-    lines.push(`warning: Ceph is not healthy (${checks.join(', ')}), and may not be ready after the start`, '')
+  for (const warning of listShutdownWarnings(survey)) lines.push(`warning: ${warning}`, '')
   lines.push(
     'The guests start by themselves once the nodes are on. quorate cannot switch the nodes on, so you will need:',
   )

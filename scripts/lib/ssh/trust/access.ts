@@ -19,6 +19,8 @@ export interface SshAccessOptions {
   readonly identity?: string | undefined
   /** The path of the pinned host keys. Defaults to known_hosts in the lab's folder. */
   readonly knownHosts?: string | undefined
+  /** Receives the warnings about the user's SSH configuration. */
+  readonly onWarning?: ((warning: string) => void) | undefined
 }
 
 /** `agent` is the socket of an ssh-agent, if there is one. Throws a FailureError (exit 2) if a file cannot be read. */
@@ -46,7 +48,8 @@ export async function createKeyScannerFromCliOptions(
 }
 
 async function loadUserAccess(options: SshAccessOptions, agent: string | undefined) {
-  return { identity: await loadIdentity(options.identity, agent), jumpAgent: agent, userConfig: openUserSshConfig() }
+  const userConfig = openUserSshConfig(process.env, options.onWarning)
+  return { identity: await loadIdentity(options.identity, agent), jumpAgent: agent, userConfig }
 }
 
 export function knownHostsPath({ knownHosts, lab }: Pick<SshAccessOptions, 'knownHosts' | 'lab'>): string {
