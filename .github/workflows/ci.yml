@@ -38,7 +38,7 @@ jobs:
       matrix:
         mode: [quick, rest 1/3, rest 2/3, rest 3/3]
     container:
-      image: node:20.20.2-bookworm
+      image: node:26.15.1-bookworm
       # The daemons and rehearsal hosts run in their own namespaces, which an unprivileged container cannot create.
       options: --privileged
     permissions:

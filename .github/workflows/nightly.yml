@@ -21,7 +21,7 @@ jobs:
       matrix:
         part: [1/8, 2/8, 3/8, 4/8, 5/8, 6/8, 7/8, 8/8]
     container:
-      image: node:20.20.2-bookworm
+      image: node:26.15.1-bookworm
       # The daemons and rehearsal hosts run in their own namespaces, which an unprivileged container cannot create.
       options: --privileged
     permissions:
@@ -43,7 +43,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
-      image: node:20.20.2-bookworm
+      image: node:26.15.1-bookworm
       # The daemons and rehearsal hosts run in their own namespaces, which an unprivileged container cannot create.
       options: --privileged
     permissions:
@@ -63,7 +63,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     container:
-      image: node:20.20.2-bookworm
+      image: node:26.15.1-bookworm
       # The jobs under test run in their own namespaces, which an unprivileged container cannot create.
       options: --privileged
     permissions:
@@ -85,7 +85,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 240 # the suite takes one to three hours on two cores
     container:
-      image: node:20.20.2-bookworm
+      image: node:26.15.1-bookworm
       # For mmdebstrap's mounts, a network namespace and a TAP device.
       options: --privileged
     permissions:

@@ -731,6 +731,15 @@ test('every workflow gets Node.js 26 from the setup action', () => {
   )
 })
 
+test('the container images of CI and of the manual have a Node.js that the launcher accepts', () => {
+  const read = (path: string) => readFileSync(join(repositoryRoot, path), 'utf8')
+  const required = Number(JSON.parse(read('package.json')).engines.node.replace('>=', ''))
+  for (const path of ['.github/workflows/ci.yml', '.github/workflows/nightly.yml', 'docs/operate/other-ci.md']) {
+    const majors = Array.from(read(path).matchAll(/image: node:(\d+)/g), ([, major]) => Number(major))
+    assert.ok(majors.length > 0 && majors.every((major) => major >= required), `${path} has ${majors.join(', ')}`)
+  }
+})
+
 test('CI runs the quick mode and every part of test:rest', () => {
   const { jobs } = parse(readFileSync(join(repositoryRoot, '.github/workflows/ci.yml'), 'utf8')) as {
     jobs: { debian: { strategy: { matrix: { mode: string[] } } } }
