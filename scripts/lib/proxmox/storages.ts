@@ -43,8 +43,23 @@ interface ContentFilter {
   readonly vmid?: number
 }
 
-/** Lists the enabled storages. The query activates them, so it mounts a network storage. */
+const mountedTypes = ['cephfs', 'cifs', 'nfs']
+
+/**
+ * Lists the enabled storages. The query activates them, so it mounts a network storage. It still reports that share as
+ * inactive, because Proxmox VE reads the mount table only once (pve-storage 9.1.7), so the node is then asked again.
+ */
 export async function listNodeStorages(
+  commands: PveQueryRunner,
+  node: string,
+  content?: 'backup',
+): Promise<readonly PveNodeStorage[]> {
+  const storages = await queryNodeStorages(commands, node, content)
+  const mayBeJustMounted = storages.some(({ type, isActive }) => !isActive && mountedTypes.includes(type))
+  return mayBeJustMounted ? await queryNodeStorages(commands, node, content) : storages
+}
+
+async function queryNodeStorages(
   commands: PveQueryRunner,
   node: string,
   content?: 'backup',
