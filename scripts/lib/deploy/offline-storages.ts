@@ -1,10 +1,9 @@
 /** Proxmox VE accepts any storage in storage.cfg. Only activating it shows a wrong export, password or mount point. */
 import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
-import { nullForFailure } from '../failure.ts'
 import { findBundleFile } from '../hosts/state/bundle-lookup.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
-import { listNodeStorages, prefetchStorages, type PveNodeStorage } from '../proxmox/storages.ts'
+import { queryStorages } from './health/storages.ts'
 import { isStorageSecret } from './refusals/config-changes.ts'
 import { listPlannedChanges } from './step-writes.ts'
 
@@ -34,26 +33,9 @@ async function listOfflineLabStorages(run: DeploymentRun, { target }: RolloutSta
   const ids = Object.keys((bundle && findBundleFile(bundle, configPath))?.entries ?? {})
   if (ids.length === 0 || bundle?.leaves === true) return []
 
-  const list = () =>
-    listNodeStorages(prefetchStorages(run.commands, new Map([[node, { volumesOf: 'none', images: [] }]])), node)
-  const storages = await findOfflineStorages(list, ids).catch(nullForFailure)
+  const storages = await queryStorages(run.commands, node)
   if (storages === null)
     reportWarningsOnce(run, [`${node} cannot list its storages, so they may be offline; see "pvesm status" there`])
 
-  return (storages ?? []).map(({ id }) => ({ node, id }))
-}
-
-type StorageStatus = Pick<PveNodeStorage, 'id' | 'type' | 'isActive'>
-
-/**
- * The query that mounts a share still reports it as inactive, because Proxmox VE reads the mount table only once
- * (pve-storage 9.1.7). So an inactive share is asked about again.
- */
-export async function findOfflineStorages(
-  list: () => Promise<readonly StorageStatus[]>,
-  ids: readonly string[],
-): Promise<readonly StorageStatus[]> {
-  const find = async () => (await list()).filter(({ id, isActive }) => ids.includes(id) && !isActive)
-  const offline = await find()
-  return offline.some(({ type }) => ['cephfs', 'cifs', 'nfs'].includes(type)) ? await find() : offline
+  return (storages ?? []).filter(({ id, isActive }) => ids.includes(id) && !isActive).map(({ id }) => ({ node, id }))
 }

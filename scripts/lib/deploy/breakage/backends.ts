@@ -1,7 +1,6 @@
 /** Finds the backends of proxies that had a working server before a run, and have none after it. */
-import type { BackendQuery, ProxyBackend, Renderer } from '../../../../renderers/renderer.ts'
-import { getOwn, unique } from '../../../../renderers/shared/collections.ts'
-import type { HostConfigBundle } from '../../bundle/rendering.ts'
+import type { BackendQuery, ProxyBackend } from '../../../../renderers/renderer.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import type { Breakage, DeployOutcome } from '../../engine/outcome.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
@@ -9,7 +8,13 @@ import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { abbreviateHostList } from '../../hosts/host-selection.ts'
 import { doublingPauses, pollUntil } from '../../hosts/poll-until.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import { queryProxy, type ProxyReading } from './backend-health.ts'
+import {
+  describeBackendFault,
+  findBackendFault,
+  findBackendQuery,
+  queryCheckedProxy,
+  queryProxy,
+} from '../health/backends.ts'
 
 /** One host's instance of a proxy. */
 interface ProxyInstance {
@@ -59,28 +64,17 @@ function listInstances({ renderers }: DeploymentRun, { facts, target }: RolloutS
   const instances: ProxyInstance[] = []
   for (const renderer of renderers.filter((each) => each.backendQuery !== undefined)) {
     for (const [host, { manifest }] of facts) {
-      const before = buildQuery(renderer, manifest)
-      const after = buildQuery(renderer, target.hosts[host])
+      const before = findBackendQuery(renderer, manifest)
+      const after = findBackendQuery(renderer, target.hosts[host])
       if (before !== null || after !== null) instances.push({ service: renderer.service, host, before, after })
     }
   }
   return instances
 }
 
-function buildQuery(renderer: Renderer, bundle: HostConfigBundle | null | undefined): BackendQuery | null {
-  const service = bundle?.services[renderer.service]
-  return service?.version === renderer.version ? (renderer.backendQuery?.(service.settings) ?? null) : null
-}
-
 /** Waits only if the proxy has just been reloaded. A proxy that does not answer has nothing that is known to work. */
-async function listWorkingBackends({ session, clock }: DeploymentRun, host: string, query: BackendQuery) {
-  const reading = await pollUntil(clock, {
-    awaited: `${host} to check the servers of its backends`,
-    poll: () => queryProxy(session, host, query),
-    isDone: ({ backends }) => [...backends.values()].every(({ state }) => state !== 'unknown'),
-    deadline: clock.now() + query.lagSeconds * 1000,
-    pauseMs: 500,
-  })
+async function listWorkingBackends(run: DeploymentRun, host: string, query: BackendQuery) {
+  const reading = await queryCheckedProxy(run, host, query)
   return query.backends.filter(({ name }) => reading.backends.get(name)?.state === 'up')
 }
 
@@ -109,7 +103,7 @@ async function findLastingFaults(run: DeploymentRun, proxy: ProxyBaseline, finis
     awaited: `the backends of ${service} on ${host} to have a working server`,
     async poll() {
       const reading = await queryProxy(session, host, query)
-      return expected.flatMap((backend) => findFault(backend, reading) ?? [])
+      return expected.flatMap((backend) => findBackendFault(backend, reading) ?? [])
     },
     isDone: ({ length }) => length === 0,
     deadline: clock.now() + finished.graceSeconds * 1000 * timeoutFactor(session, host),
@@ -133,20 +127,6 @@ function listExpectedBackends(current: readonly ProxyBackend[], working: readonl
   return current.filter(({ name, routes }) => names.has(name) || routes.some((route) => served.has(route)))
 }
 
-function findFault(
-  { name, servers }: ProxyBackend,
-  { backends, error }: ProxyReading,
-): Pick<BackendFault, 'name' | 'state' | 'reason'> | null {
-  const health = backends.get(name)
-  if (health === undefined) return { name, state: 'unknown', reason: error ?? 'it lists no server for this backend' }
-  if (health.state === 'up') return null
-
-  const details = health.servers.map(
-    (server) => `${server.name} at ${getOwn(servers, server.name) ?? 'an unknown address'}: ${server.detail}`,
-  )
-  return { name, state: health.state, reason: details.join('; ') }
-}
-
 /** `faults` has one backend's fault on each host. */
 function describeBrokenBackend(faults: readonly BackendFault[]): Breakage {
   const { service, name, state, advice } = faults[0]!
@@ -155,8 +135,6 @@ function describeBrokenBackend(faults: readonly BackendFault[]): Breakage {
   const reasons = unique(faults.map(({ reason }) => reason)).join('; ')
 
   const subject = { kind: 'backend', service, name, hosts, state } as const
-  if (state === 'down')
-    return { ...subject, what: `the backend "${name}" of ${proxy} has no working server (${reasons})`, next: advice }
-  const what = `${proxy} does not say whether the backend "${name}" has a working server (${reasons})`
-  return { ...subject, what, next: `check that ${proxy} is reachable and running, and read its journal` }
+  const next = state === 'down' ? advice : `check that ${proxy} is reachable and running, and read its journal`
+  return { ...subject, what: describeBackendFault({ name, state, reason: reasons }, proxy), next }
 }
