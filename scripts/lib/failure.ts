@@ -46,7 +46,7 @@ export function mergeSuggestions(all: readonly (SuggestedOptions | undefined)[])
 
 /** What a failure is about, for the code that reacts to it. Traits are neither printed nor stored. */
 export interface FailureTraits {
-  /** The files that it concerns. A host may name a staged copy, or append a line number. */
+  /** The files that it concerns. A host may name a staged copy, whose path ends with the real one. */
   readonly paths?: readonly string[]
   /** No connection to a host could be made, or it broke. */
   readonly isCutOff?: boolean
@@ -71,7 +71,8 @@ export function mergeTraits(causes: readonly Pick<Fault, 'traits'>[]): FailureTr
 
 /** For the place where a host's own words enter, because a daemon has no other way to name a file. */
 export function traitsOfHostOutput(output: string): FailureTraits {
-  return { paths: output.match(/\/[^\s"']+/g) ?? [] }
+  // Without the line number or the punctuation that follows.
+  return { paths: output.match(/\/[^\s"'`:;,()[\]<>]*[\p{L}\d_~+-]/gu) ?? [] }
 }
 
 /** Ends a run with a message for the user. The stack trace is only shown with --debug. */

@@ -11,17 +11,17 @@ import { customItemFiles } from '../deployment/labs/custom-items.ts'
 import { fakeCheckout } from '../tools/fake-checkout.ts'
 
 /** Two items on one host. They have an action, because a step that interrupts nothing is never held. */
-function render(wiki: string, blog: string): LabRendering {
+function render(wiki: string, blog: string, wikiPath = '/etc/wiki.conf'): LabRendering {
   const item = (path: string, text: string) => ({
     hosts: ['pve1'],
     layer: 'monitoring',
     files: { [path]: `${text}\n` },
     onChange: [{ run: ['true'] }],
-    probe: [{ title: `${path} is valid`, run: ['test', text, '!=', 'invalid'], withinSeconds: 0 }],
+    probe: [{ title: `${path}:3, the port, is valid`, run: ['test', text, '!=', 'invalid'], withinSeconds: 0 }],
   })
   return renderGuestLab({
     'services/hosts.yaml': null,
-    ...customItemFiles({ wiki: item('/etc/wiki.conf', wiki), blog: item('/etc/blog.conf', blog) }),
+    ...customItemFiles({ wiki: item(wikiPath, wiki), blog: item('/etc/blog.conf', blog) }),
   })
 }
 
@@ -49,6 +49,13 @@ test('if the failure names the file of one item, changing that item is a fix, an
   const next = [render('one', 'two'), render('invalid', 'three')]
   assert.equal(await judgeAfter(render('invalid', 'two'), next), [['wiki.conf'], ['fix', 'other']])
 })
+
+for (const path of ['/etc/blog.conf.d/wiki.conf', '/opt/wiki/etc/blog.conf'])
+  test(`a failure in ${path} does not concern /etc/blog.conf`, async () => {
+    const next = [render('one', 'two', path), render('invalid', 'three', path)]
+    const [, verdicts] = await judgeAfter(render('invalid', 'two', path), next)
+    assert.equal(verdicts, ['fix', 'other'])
+  })
 
 test('if the failure names no file, a change to any of the merged steps is a fix', async () => {
   const withProbe = (wiki: string) => withFailingProbe(render(wiki, 'two'), 'custom.blog')

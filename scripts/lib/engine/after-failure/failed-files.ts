@@ -60,9 +60,15 @@ export function hasStartedStep({ steps }: Pick<DeployOutcome, 'steps'>): boolean
 /** Merged steps fail together. If the failure concerns files, only the parts that have those files are suspected. */
 function listSuspectChanges({ writes }: MergedStep, { paths = [] }: FailureTraits = {}): readonly FileChange[] {
   const changes = writes.flatMap((write) => write.changes)
-  const concerned = changes.filter(({ path }) => paths.some((named) => named.includes(path)))
-  const parts = new Set(concerned.map(({ part }) => part))
+  const concerned = new Set(paths.map((named) => findNamedPath(named, changes)))
+  const parts = new Set(changes.filter(({ path }) => concerned.has(path)).map(({ part }) => part))
   return parts.size === 0 ? changes : changes.filter(({ part }) => parts.has(part))
+}
+
+/** The longest match counts, because /opt/app/etc/app.conf is not a staged copy of /etc/app.conf if both are changed. */
+function findNamedPath(named: string, changes: readonly FileChange[]): string | undefined {
+  const matches = changes.map(({ path }) => path).filter((path) => named.endsWith(path))
+  return matches.toSorted((a, b) => b.length - a.length)[0]
 }
 
 /** A step that did not start for another reason, such as an unhealthy group, did not fail because of its files. */
