@@ -1,5 +1,5 @@
 /** Leaves out of a run what must wait for a recovery, a maintenance or a major upgrade, and says so. */
-import { holdHaFiles } from '../proxmox/cluster/major-upgrade-hold.ts'
+import { excuseHeldHaFiles, findMajorUpgradeHold } from '../proxmox/cluster/major-upgrade-hold.ts'
 import {
   listIgnoredHaGuests,
   findMaintenance,
@@ -43,11 +43,14 @@ export async function applyHolds(run: DeploymentRun, inspected: LabFacts): Promi
     ...(await listHoldsOfRecoveringGuests(run, inspected)),
     { kind: 'ignored-by-ha', vmids: listIgnoredHaGuests(inspected, findMaintenance(inspected, run.target.hosts)) },
   ]
-  run.progress.holds = holds
-
+  const rest = holds.reduce(withholdParts, run.target)
   const absent = Object.keys(run.target.hosts).filter((host) => !inspected.has(host))
-  const { target, facts, reasons } = holdHaFiles(holds.reduce(withholdParts, run.target), inspected, absent)
-  reportWarningsOnce(run, [...reasons.values()])
+  const upgrade = findMajorUpgradeHold(rest, inspected, absent)
+  run.progress.holds = [...holds, upgrade]
+
+  const target = withholdParts(rest, upgrade)
+  const facts = excuseHeldHaFiles(inspected, upgrade)
+  reportWarningsOnce(run, [...upgrade.reasons.values()])
   for (const { host, hasNewerRepository } of facts.values()) {
     const warning = `the package sources of ${host} are left alone, because a Proxmox source is set to a later Debian release; finish the upgrade (see quorate's docs/operate/updates.md), or correct that source`
     if (hasNewerRepository === true) reportWarningsOnce(run, [warning])

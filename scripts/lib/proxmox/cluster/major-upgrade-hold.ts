@@ -12,29 +12,54 @@ import {
 } from '../../hosts/state/converted-ha-groups.ts'
 import { mapValues } from '../../../../renderers/shared/collections.ts'
 
-export interface HaFileHold {
+export interface MajorUpgradeHold {
+  readonly kind: 'major-upgrade'
+  /** The reason and the next step, by node. Empty if nothing is held. */
+  readonly reasons: ReadonlyMap<string, string>
+  /** By node, the HA files that it keeps. */
+  readonly deployed: ReadonlyMap<string, PartManifest | undefined>
+}
+
+export interface HaFileHold extends Pick<MajorUpgradeHold, 'reasons'> {
   /** Has the deployed HA files in place of the lab's. */
   readonly target: LabRendering
   /** Without drift in those files, because no run could repair it now. */
   readonly facts: LabFacts
-  /** The reason and the next step, by node. Empty if nothing is held. */
-  readonly reasons: ReadonlyMap<string, string>
+}
+
+/** The lab and the facts as a deployment would see them, for a command that only compares. */
+export function holdHaFiles(target: LabRendering, facts: LabFacts): HaFileHold {
+  const hold = findMajorUpgradeHold(target, facts, [])
+  return { target: withholdHaFiles(target, hold), facts: excuseHeldHaFiles(facts, hold), reasons: hold.reasons }
 }
 
 /** `absent` are the hosts that the run continues without. Their version is unknown. */
-export function holdHaFiles(target: LabRendering, facts: LabFacts, absent: readonly string[] = []): HaFileHold {
+export function findMajorUpgradeHold(
+  target: LabRendering,
+  facts: LabFacts,
+  absent: readonly string[],
+): MajorUpgradeHold {
   const nodes = [...facts.values()].filter(({ pveVersion }) => pveVersion !== undefined)
   const reasons = new Map<string, string>()
   for (const cluster of Map.groupBy(nodes, pmxcfsInstanceId).values()) {
     const reason = findHoldReason(target, cluster, absent)
     if (reason !== null) for (const { host } of cluster) reasons.set(host, `HA files are left alone, because ${reason}`)
   }
-  if (reasons.size === 0) return { target, facts, reasons }
+  const deployed = new Map(reasons.keys().map((host) => [host, findHaPart(facts.get(host)?.manifest)]))
+  return { kind: 'major-upgrade', reasons, deployed }
+}
+
+export function withholdHaFiles(target: LabRendering, { deployed }: MajorUpgradeHold): LabRendering {
+  if (deployed.size === 0) return target
   const hosts = mapValues(target.hosts, (bundle, host) =>
-    reasons.has(host) ? keepDeployedHaPart(bundle, facts.get(host)) : bundle,
+    deployed.has(host) ? keepDeployedHaPart(bundle, deployed.get(host)) : bundle,
   )
-  const excused = new Map([...facts].map(([host, fact]) => [host, reasons.has(host) ? excuseHaDrift(fact) : fact]))
-  return { target: { ...target, hosts }, facts: excused, reasons }
+  return { ...target, hosts }
+}
+
+export function excuseHeldHaFiles(facts: LabFacts, { reasons }: MajorUpgradeHold): LabFacts {
+  if (reasons.size === 0) return facts
+  return new Map([...facts].map(([host, fact]) => [host, reasons.has(host) ? excuseHaDrift(fact) : fact]))
 }
 
 /** What `status` and `drift` say about a node's HA files. */
@@ -80,8 +105,7 @@ function isHaUpToDate(bundle: HostConfigBundle | undefined, { manifest, managed 
 }
 
 /** A node that leaves the lab or loses the service writes no HA file anyway. */
-function keepDeployedHaPart(bundle: HostConfigBundle, fact: HostFacts | undefined): HostConfigBundle {
-  const deployed = findHaPart(fact?.manifest)
+function keepDeployedHaPart(bundle: HostConfigBundle, deployed: PartManifest | undefined): HostConfigBundle {
   const isKept = deployed !== undefined && bundle.leaves !== true && Object.hasOwn(bundle.services, deployed.service)
   const parts = [...bundle.parts.filter((part) => !isHaPart(part)), ...(isKept ? [deployed] : [])]
   return { ...bundle, parts: parts.toSorted((a, b) => (a.id < b.id ? -1 : 1)) }
