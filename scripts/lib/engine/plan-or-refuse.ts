@@ -5,12 +5,10 @@ import type { LabRendering } from '../bundle/rendering.ts'
 import { refused } from '../failure.ts'
 import { planRollout, type PlannerResult } from '../rollout/plan.ts'
 import type { PlannerOptions } from '../rollout/planner-options.ts'
-import { acceptAllOutagesHint } from '../rollout/refusals.ts'
-import type { PlanRefusal } from '../rollout/rollout.ts'
+import { listCombinedWaysOut } from '../rollout/refusals.ts'
 import { adviseToStart } from '../proxmox/guests/stopped-guests.ts'
 import { pmxcfsInstanceIdsByHost } from '../hosts/state/pmxcfs-sharing.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
-import { unique } from '../../../renderers/shared/collections.ts'
 import { resolveTransition } from '../rollout/steps/transition.ts'
 import { listProbeFailures } from '../hosts/probe.ts'
 import type { CommandFilter } from '../hosts/state/undeployed-commands.ts'
@@ -63,16 +61,8 @@ export function planSafeRolloutOrThrow(
   )
   throw refused('no-safe-order', result.refusals.map(({ part, host }) => `${part} on ${host}`).join(', '), {
     what: `no safe order exists: ${result.refusals.map(({ why }) => why).join('; ')}`,
-    next: [...starts, describeAlternatives(result.refusals)].join('; or '),
+    next: [...starts, ...listCombinedWaysOut(result.refusals)].join('; or '),
   })
-}
-
-/** Combines all --accept-outage hints into one command, because accepting only one of the outages would not help. */
-function describeAlternatives(refusals: readonly PlanRefusal[]): string {
-  const alternatives = unique(refusals.flatMap(({ waysOut }) => waysOut))
-  const acceptAllHint = acceptAllOutagesHint(refusals)
-  if (acceptAllHint === null) return alternatives.join('; or ')
-  return [...alternatives.filter((text) => !text.includes('--accept-outage')), acceptAllHint].join('; or ')
 }
 
 /**

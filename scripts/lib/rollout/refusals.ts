@@ -120,9 +120,21 @@ export function acceptOutageHint(group: Id): string {
  */
 export function acceptAllOutagesHint(refusals: readonly PlanRefusal[]): string | null {
   const groups = refusals.map(({ group, waysOut }) =>
-    group !== null && waysOut.some((hint) => hint.startsWith(acceptOutageHint(group))) ? group : null,
+    waysOut.some((hint) => isAcceptOutageHint(hint, group)) ? group : null,
   )
   const all = unique(groups)
   if (all.length < 2 || all.includes(null)) return null
   return `accept all these outages together with  deploy --accept-outage ${all.join(' ')}`
+}
+
+/** Has one hint for all outages, because accepting only one of them would not help. */
+export function listCombinedWaysOut(refusals: readonly PlanRefusal[]): readonly string[] {
+  const acceptAll = acceptAllOutagesHint(refusals)
+  if (acceptAll === null) return unique(refusals.flatMap(({ waysOut }) => waysOut))
+  const others = refusals.flatMap(({ group, waysOut }) => waysOut.filter((hint) => !isAcceptOutageHint(hint, group)))
+  return [...unique(others), acceptAll]
+}
+
+function isAcceptOutageHint(hint: string, group: Id | null): boolean {
+  return group !== null && hint.startsWith(acceptOutageHint(group))
 }
