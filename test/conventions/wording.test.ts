@@ -21,8 +21,8 @@ const foreignMessages = [
 ]
 
 /**
- * A host or another release prints these words, so there is no field to read instead. If you reword one, its reader must
- * still accept the old words. The readers are below scripts/lib.
+ * A host or another release prints these words, or a comment is built from a JSON document that has them, so there is no
+ * field to read instead. If you reword one, its reader must still accept the old words. The readers are below scripts/lib.
  */
 // prettier-ignore
 const fixedWords: readonly (readonly [words: string, writer: string, reader: string])[] = [
@@ -41,6 +41,13 @@ const fixedWords: readonly (readonly [words: string, writer: string, reader: str
   ['E: these packages are only partly installed, and cannot be configured:', 'scripts/lib/host-script/packages.sh', 'hosts/packages/install-errors.ts'],
   [' other than to kernel variables, nftables and the network', 'renderers/shared/units/infer-rollback.ts', 'review/text/failure-wording.ts'],
   [' of guest ', 'scripts/lib/host-script/state-restore.sh', 'review/text/outcome-text.ts'],
+  ['for more time, raise timeoutFactor in lab.yaml', 'scripts/lib/host-script/base.sh', 'ssh/too-slow.ts'],
+  [' changed last, because ', 'scripts/lib/rollout/ordering/reasons.ts', 'review/text/safety-text.ts'],
+  [' is changed after less critical services, ', 'scripts/lib/rollout/ordering/reasons.ts', 'review/text/safety-text.ts'],
+  [' is shared by all its hosts, ', 'scripts/lib/rollout/ordering/reasons.ts', 'review/text/safety-text.ts'],
+  [' change goes to ', 'scripts/lib/rollout/ordering/canary.ts', 'review/text/safety-text.ts'],
+  [' via ', 'scripts/lib/analysis/reachability.ts', 'review/actual-effects.ts'],
+  [' via ', 'scripts/lib/analysis/reachability.ts', 'review/headline.ts'],
   ['the lab has ', 'scripts/lib/bundle/load-lab.ts', 'bundle/revisions/render-with-own-version.ts'],
 ]
 
@@ -55,8 +62,7 @@ test('no code searches one of our messages for a phrase', () => {
   const readers = fixedWords.map(([, , reader]) => `scripts/lib/${reader}`)
 
   const found = files.filter((file) => file.endsWith('.ts') && !readers.includes(file) && hasSearch(file))
-  // The reasons for the order of steps are part of a plan's digest, and cannot be reworded.
-  assert.equal(found.toSorted(), [...foreignMessages, 'scripts/lib/review/text/safety-text.ts'].toSorted())
+  assert.equal(found.toSorted(), foreignMessages)
 })
 
 test('the words that code has to read are still written', () => {
