@@ -44,6 +44,11 @@ export function printWarning(terminal: Pick<TerminalOutput, 'note' | 'printedWar
   terminal.note(`warning: ${warning}\n`)
 }
 
+/** Keeps the warnings for the JSON document of a command whose text has them in place. */
+export function keepWarnings(terminal: TerminalOutput, warnings: readonly string[]): void {
+  for (const warning of warnings) terminal.printedWarnings?.add(warning)
+}
+
 /** Prints what happens on the hosts. A warning is kept as by `printWarning`. */
 export function printEvent(terminal: TerminalOutput, progress: DeployProgressFormatter, event: DeployEvent): void {
   if (event.kind === 'warning') terminal.printedWarnings?.add(event.detail)

@@ -26,7 +26,7 @@ import { doesRevertHelp } from '../lib/review/github/next-steps.ts'
 import { isFirstRunForWindow, upkeepWorkflowPath } from '../lib/repository/upkeep-schedule.ts'
 import { setStepFlag } from '../cli/workflow-step.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
-import { printJsonLine } from '../cli/print-result.ts'
+import { printJsonLine, printWarning } from '../cli/print-result.ts'
 
 export interface AnnounceCommandOptions {
   /** File with the output of `deploy --json`. */
@@ -120,8 +120,9 @@ async function reportDeployment(request: Announcement, file: string, terminal: T
   const isWorkflowOutdated = await isDeployWorkflowOutdated(environment)
   const context = { ...workflowContext(request), inputs: event?.inputs ?? {}, isWorkflowOutdated }
   if (doesRevertHelp(outcome)) setStepFlag('revert', environment)
+  const listener = { log, warn: (warning: string) => printWarning(terminal, warning) }
   if (!request.dryRun)
-    await reportDeploymentToGitHub(result, context, await resolveReportTarget(request), log, event?.queuedCommits)
+    await reportDeploymentToGitHub(result, context, await resolveReportTarget(request), listener, event?.queuedCommits)
   return deploymentSummaryMarkdown(result, context)
 }
 

@@ -18,10 +18,10 @@ import { addLiveStorageUsers } from '../lib/proxmox/storage-users.ts'
 import { inspectHaState } from '../lib/hosts/state/inspect.ts'
 import { listDebianReleases } from '../lib/procedures/upkeep/migration-targets.ts'
 import { asFailure, FailureError, usageError, type ExitCode } from '../lib/failure.ts'
-import { formatMaintenanceReport } from '../lib/review/text/maintenance-text.ts'
+import { formatMaintenanceReport, listMaintenanceWarnings } from '../lib/review/text/maintenance-text.ts'
 import { createDryRunFilter, filterHealthChecks } from '../lib/hosts/state/undeployed-commands.ts'
 import { createGroupHealthCheck } from '../lib/engine/step/soak.ts'
-import { printResult } from '../cli/print-result.ts'
+import { keepWarnings, printResult } from '../cli/print-result.ts'
 import type { InspectedHosts } from '../lib/procedures/inspected-hosts.ts'
 import { mapValues } from '../../renderers/shared/collections.ts'
 
@@ -85,6 +85,7 @@ export async function runMaintenanceCommand(
   const secondFailures = action === 'start' ? analyzeSecondFailures(lab, liveTarget, renderers, node, outcome) : []
   const withoutUps = action === 'start' ? listUpsDependants(lab, node) : []
   const report = { format: 1, lab: lab.name, node, action, apply, ...outcome, secondFailures, withoutUps } as const
+  keepWarnings(terminal, listMaintenanceWarnings(report))
   printResult(terminal, options.json && report, () => formatMaintenanceReport(report))
   if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
   return 0

@@ -6,6 +6,7 @@ import type { TerminalOutput } from '../cli/terminal.ts'
 import { estimateShutdown, planShutdown } from '../lib/procedures/power/plan-power.ts'
 import { judgeShutdown } from '../lib/procedures/power/follow-nodes.ts'
 import { refused, usageError, type ExitCode } from '../lib/failure.ts'
+import { keepWarnings } from '../cli/print-result.ts'
 import { formatShutdownPlan, listShutdownWarnings } from '../lib/review/text/power-text.ts'
 
 export async function runShutdownCommand(
@@ -31,8 +32,7 @@ export async function runShutdownCommand(
   const command: PowerCommand = {
     plan: planShutdown,
     describe(survey) {
-      // The plan prints them.
-      for (const warning of listShutdownWarnings(survey)) terminal.printedWarnings?.add(warning)
+      keepWarnings(terminal, listShutdownWarnings(survey))
       return `${formatShutdownPlan(survey)}${routeNote}`
     },
     estimate: estimateShutdown,

@@ -10,13 +10,14 @@ import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { pluralize } from '../../renderers/shared/words.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
-import { printResult } from '../cli/print-result.ts'
+import { keepWarnings, printResult } from '../cli/print-result.ts'
 
 /** Prints the updated files. On a FailureError (exit 2), nothing was written. */
 export async function runUpgradeCommand(options: LabCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const result = await upgradeRepository(findRepoRoot(options.lab), resolve(options.lab))
   const { from, to, changes, ...files } = result
   const document = { format: 1, lab: { from, to, changes }, ...files }
+  keepWarnings(terminal, listReplacementWarnings(result))
   return printResult(terminal, options.json && document, () => formatRepositoryUpgradeResult(result))
 }
 
@@ -35,6 +36,13 @@ export function formatRepositoryUpgradeResult(result: LabRepoUpgradeResult): str
     'next: review "git diff", and run "npx --no-install quorate diff" to see whether any host\'s files would change',
     '',
   ].join('\n')
+}
+
+function listReplacementWarnings({ replacedEdits = [], replacedPins = [] }: LabRepoUpgradeResult): readonly string[] {
+  return [
+    ...replacedEdits.map(({ file }) => `the edits of ${file} were replaced; to keep one, repeat it in the new file`),
+    ...replacedPins.map(({ file, action, from, to }) => `in ${file}, ${action} ${from} was replaced with ${to}`),
+  ]
 }
 
 const maxEditLines = 20

@@ -53,4 +53,20 @@ test('only print-result.ts prints a warning on standard error', () => {
   assert.equal(globSync('**/*.ts', { cwd: scripts }).filter(printsWarning), ['cli/print-result.ts'])
 })
 
+test('a command keeps each warning that its text has in place', () => {
+  const scripts = join(import.meta.dirname, '../../scripts')
+  const read = (file: string) => readFileSync(join(scripts, file), 'utf8')
+  const keepers = {
+    'commands/upgrade.ts': 'commands/upgrade.ts',
+    'lib/review/text/maintenance-text.ts': 'commands/maintenance.ts',
+    'lib/review/text/outcome-text.ts': 'cli/deploy-lab.ts',
+    'lib/review/text/power-text.ts': 'commands/shutdown.ts',
+  }
+  // What has stopped working has a key of its own.
+  const others = ['cli/print-result.ts', 'lib/review/text/breakage-text.ts']
+  const writers = globSync('**/*.ts', { cwd: scripts }).filter((file) => /[`'](?:\\n)?warning: /.test(read(file)))
+  assert.equal(writers.filter((file) => !others.includes(file)).toSorted(), Object.keys(keepers))
+  for (const file of Object.values(keepers)) assert.match(read(file), 'keepWarnings(terminal')
+})
+
 test.run()

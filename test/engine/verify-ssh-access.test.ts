@@ -146,8 +146,8 @@ test('the host that the deployer runs on is changed last, with a warning that th
     planned.map(({ writes }) => writes[0]?.host),
     ['n2', 'n3', 'n1'],
   )
-  const waiting = access.bench.events.flatMap((event) => (event.kind === 'waiting' ? [event.detail] : []))
-  assert.match(waiting.join('\n'), /connected through n1, so step 3 may kill it/)
+  const warnings = access.bench.events.flatMap((event) => (event.kind === 'warning' ? [event.detail] : []))
+  assert.match(warnings.join('\n'), /connected through n1, so step 3 may kill it/)
 })
 
 test('changing only the management port is refused if nothing listens there', async (access) => {

@@ -40,7 +40,7 @@ async function runUpgrade(folder: string, json = false): Promise<string> {
   const out = (text: string) => void (printed += text)
   await runUpgradeCommand(
     { lab: join(folder, 'lab'), json },
-    { colour: false, columns: 100, live: false, out, note: () => {} },
+    { colour: false, columns: 100, live: false, out, note: () => {}, printedWarnings: new Set() },
   )
   return printed
 }
@@ -105,6 +105,7 @@ test("the user's edits and newer pins are named, but not an older pin or quorate
   const document = JSON.parse(await runUpgrade(folder, true)) as Record<string, unknown[]>
   assertContract('upgrade', document)
   assert.equal([document['replacedEdits']?.length, document['replacedPins']?.length], [1, 1])
+  assert.is(document['warnings']?.length, 2)
 })
 
 test('an edit that was committed together with the generated file is named too', async ({ folder }) => {

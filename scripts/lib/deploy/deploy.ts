@@ -194,5 +194,5 @@ function warnIfRunAffectsItself({ deployerHosts = [], report }: DeploymentRun, {
   if (affectingSteps.length === 0) return
   const steps = `${inflect(affectingSteps, 'step')} ${affectingSteps.map(({ id }) => id).join(', ')}`
   const detail = `this run is running on or connected through ${deployerHosts.join(', ')}, so ${steps} may kill it. If that happens, the rollback timer rolls the step back, and "quorate deploy" resumes from there`
-  report({ kind: 'waiting', detail })
+  report({ kind: 'warning', detail })
 }

@@ -56,9 +56,10 @@ function reportHostStates({ apply, report, target }: DeploymentRun, hosts: reado
     const detail = `${host} needs ${names}, which none of its package lists has; --apply updates the lists first, and stops if the sources in /etc/apt lack a package`
     if (!apply && names !== '') note(detail)
   }
+  const warn = (detail: string) => report({ kind: 'warning', detail })
   const releaseWarning = describeDebianReleaseMismatches(hosts, target.hosts)
-  if (releaseWarning !== null) note(releaseWarning)
-  for (const detail of hosts.flatMap((fact) => describeUbuntuMismatch(fact, target.hosts[fact.host]))) note(detail)
+  if (releaseWarning !== null) warn(releaseWarning)
+  for (const detail of hosts.flatMap((fact) => describeUbuntuMismatch(fact, target.hosts[fact.host]))) warn(detail)
   const [lease] = hosts.flatMap((fact) => fact.lease ?? [])
   if (!apply && lease !== undefined)
     note(

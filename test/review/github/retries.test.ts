@@ -24,7 +24,7 @@ for (const isDropped of [false, true])
         const target = { github, repository: 'o/r', author: 'github-actions[bot]' }
         const context = { run: null, repository: null, revert: null }
         for (const name of ['reverted', 'applied'])
-          await reportDeploymentToGitHub({ ...sampleEndings[name]!, commit }, context, target, () => {})
+          await reportDeploymentToGitHub({ ...sampleEndings[name]!, commit }, context, target, { log() {}, warn() {} })
         assert.equal(
           [issues.map(({ state }) => state), comments.map(({ issue }) => issue), statuses.at(-1)?.state],
           [['closed'], [8, 10], 'success'],

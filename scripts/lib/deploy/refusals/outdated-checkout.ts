@@ -35,7 +35,7 @@ export async function refuseStaleGitCheckout(
     : (pullAdvice ?? (await adviseDeployment(request, checkout, changing)))
   const where = changing.map(({ host }) => host)
   if (apply) throw refused('hosts-ahead', abbreviateHostList(where), { what, next })
-  report({ kind: 'waiting', detail: `${what}, so --apply would refuse to start (${next})` })
+  report({ kind: 'warning', detail: `${what}, so --apply would refuse to start (${next})` })
 }
 
 /** If the clone has the hosts' commits and all of the origin's main branch, those commits come from another branch. */

@@ -31,7 +31,7 @@ export async function reportDeploymentToGitHub(
   result: DeploymentExit,
   context: ReportContext,
   target: ReportTarget,
-  log: (line: string) => void,
+  { log, warn }: ReportListener,
   queuedCommits: readonly string[] = [],
 ): Promise<void> {
   const status = classifyDeploymentResult(result)
@@ -47,11 +47,15 @@ export async function reportDeploymentToGitHub(
     const line = await commentOnPullRequest(announcement, number)
     return status.kind === 'broken' ? await commentOnBreakages(announcement, number) : line
   }
+  const warnOfMissingRecord = (error: unknown) => {
+    warn(describeMissingRecord(error))
+    return null
+  }
   const tasks = [() => updateIssue(announcement)]
   if (commit !== null) {
     tasks.push(() => commentOnce(commit))
     tasks.push(() => setCommitStatus(announcement, commit))
-    tasks.push(() => recordDeployment(announcement, commit).catch(describeMissingRecord))
+    tasks.push(() => recordDeployment(announcement, commit).catch(warnOfMissingRecord))
   }
   if (queuedCommits.at(-1) === commit)
     for (const earlier of queuedCommits.slice(0, -1)) tasks.push(() => commentOnce(earlier))
@@ -65,6 +69,12 @@ export async function reportDeploymentToGitHub(
     }
   }
   if (failures[0] !== undefined) throw failures[0]
+}
+
+export interface ReportListener {
+  /** Gets a sentence for each thing that was sent. */
+  readonly log: (line: string) => void
+  readonly warn: (warning: string) => void
 }
 
 interface Announcement extends ReportTarget {
@@ -150,7 +160,7 @@ async function recordDeployment(announcement: Announcement, commit: string): Pro
 /** GitHub does not promise the Deployments API on every plan, and nothing depends on the record. */
 function describeMissingRecord(error: unknown): string {
   const { what } = asFailure(error).failure
-  return `warning: GitHub's list of deployments lacks this result, which does not affect the hosts: ${what}`
+  return `GitHub's list of deployments lacks this result, which does not affect the hosts: ${what}`
 }
 
 function environmentName(result: DeploymentExit): string {

@@ -52,7 +52,7 @@ export function deployOutcomeMarkdownBlocks(
   isAdviceReplaced: FailureFilter = () => false,
 ): readonly string[] {
   const { logs = [], edits = [], snippets = [], stoppedGuests = {}, broken = [] } = outcome
-  const warnings = [...(outcome.warnings ?? []), ...describeFilesStillInEffect(outcome.left ?? [])]
+  const warnings = [...new Set([...(outcome.warnings ?? []), ...describeFilesStillInEffect(outcome.left ?? [])])]
   const commits = outcome.held?.carries ?? []
   const pending = formatPendingChanges(stoppedGuests)
   const pendingHead = Object.values(stoppedGuests).some(({ pendingRevocations }) => pendingRevocations.length > 0)

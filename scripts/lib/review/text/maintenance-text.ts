@@ -35,13 +35,19 @@ export function formatMaintenanceReport(report: MaintenanceReport): string {
 }
 
 function formatConsequences(report: MaintenanceReport, heldUntil: string): readonly string[] {
-  const { node, down, secondFailures, withoutUps } = report
-  const upsWarning = `warning: ${node} has the UPS's cable, so while it is off, a power failure does not shut down`
+  const { node, down, secondFailures } = report
   return [
     down.length === 0 ? 'no guest is down during the maintenance' : `down during the maintenance: ${down.join(', ')}`,
     ...secondFailures.map(formatSecondFailure),
-    ...(withoutUps.length === 0 ? [] : [`${upsWarning} ${withoutUps.join(', ')}`]),
+    ...listMaintenanceWarnings(report).map((warning) => `warning: ${warning}`),
     `alerts about ${node} are held back until ${formatUtcMinute(heldUntil)}`,
+  ]
+}
+
+export function listMaintenanceWarnings({ node, withoutUps }: MaintenanceReport): readonly string[] {
+  if (withoutUps.length === 0) return []
+  return [
+    `${node} has the UPS's cable, so while it is off, a power failure does not shut down ${withoutUps.join(', ')}`,
   ]
 }
 
