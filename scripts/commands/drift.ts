@@ -1,6 +1,7 @@
 /** `quorate drift`: compares the hosts with what was last deployed to them. Needs no secrets. */
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
-import { hasStuckRollback, haveAllHostsAnswered, type LabDriftStatus } from '../lib/procedures/status/drift.ts'
+import { hasStuckRollback, type LabDriftStatus } from '../lib/procedures/status/drift.ts'
+import { haveAllHostsAnswered } from '../lib/procedures/status/unanswered-hosts.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { formatDriftReport } from '../lib/review/text/lab-state-text.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'

@@ -1,6 +1,7 @@
 /** The table of guests and the verdicts of `status` agree, whatever the nodes answer. */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { mapValues } from '../../../renderers/shared/collections.ts'
 import type { LabDriftStatus } from '../../../scripts/lib/procedures/status/drift.ts'
 import type { HostCommandRunner } from '../../../scripts/lib/hosts/command-runner.ts'
 import { chooseBackup } from '../../../scripts/lib/deploy/restore/choose-backup.ts'
@@ -41,6 +42,8 @@ interface Cluster {
   readonly unreachable?: readonly string[]
   readonly more?: Partial<LabDriftStatus>
   readonly jobsCfg?: string
+  /** The nodes in /etc/pve/.members, each with 1 if it is online. */
+  readonly members?: Readonly<Record<string, number>>
   readonly target?: typeof rendering
 }
 
@@ -49,9 +52,11 @@ function createCommands({
   power = 'running',
   storageCfg = pbs,
   jobsCfg = '',
+  members = {},
   configs = { 'qemu-server/900.conf': 'name: base\ntemplate: 1\n' },
   content = { safe: [] },
 }: Cluster): PveQueryRunner {
+  const nodelist = mapValues(members, (online) => ({ online }))
   const answer = ([program, , path = '', ...rest]: readonly string[]): unknown => {
     if (program === 'pct') return `status: ${power}\n`
     if (program === 'pvesm') return `hostname: ${path.endsWith('-other') ? 'other' : 'wiki'}\n`
@@ -61,7 +66,7 @@ function createCommands({
     if (program !== 'pvesh')
       return Object.entries(configs)
         .map(([file, text]) => `\n==> nodes/pve1/${file}\n${text}`)
-        .concat(`\n==> jobs.cfg\n${jobsCfg}`)
+        .concat(`\n==> jobs.cfg\n${jobsCfg}`, `\n==> .members\n${JSON.stringify({ nodelist })}`)
         .join('')
     if (path === '/cluster/resources') return guests
     const listed = content[path.split('/')[4] ?? '']
@@ -244,6 +249,12 @@ test("the cluster's outdated list does not contradict the hosts that answer or f
   }
   const failed = await queryStatus({ guests: [{ ...wiki, status: 'stopped', hastate: 'error' }], power: 'stopped' })
   assert.match(failed.text, 'stopped on pve1 · HA error')
+})
+
+test('the guest of a node outside the lab is running only while the cluster sees that node', async () => {
+  const guests = [wiki, { vmid: 300, type: 'qemu', node: 'spare', status: 'running' }]
+  assert.match((await queryStatus({ guests, members: { pve1: 1, spare: 1 } })).text, /300 +running on spare/)
+  assert.match((await queryStatus({ guests, members: { pve1: 1, spare: 0 } })).text, /300 +unknown, because spare/)
 })
 
 test('a node in maintenance is not called safe to power off while the table has a guest running on it', async () => {

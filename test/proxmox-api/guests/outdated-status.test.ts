@@ -4,7 +4,11 @@ import { dirname } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
+import { buildStatusJsonOutput } from '../../../scripts/commands/status.ts'
 import { queryLabDriftStatus } from '../../../scripts/lib/procedures/status/drift.ts'
+import { haveAllHostsAnswered } from '../../../scripts/lib/procedures/status/unanswered-hosts.ts'
+import { formatDriftReport, formatLabStatus } from '../../../scripts/lib/review/text/lab-state-text.ts'
+import { assertContract } from '../../contracts/contract.ts'
 import { hostFilePath, startTestBench, type TestBench } from '../../deployment/bench.ts'
 import { renderGuestLab } from '../../deployment/labs/guest-lab.ts'
 import { createClusterDouble } from '../../procedures/maintenance/cluster-double.ts'
@@ -53,6 +57,23 @@ test('status and drift show what the node says, and "unknown" if it cannot say',
 
     writeFileSync(hostFilePath(bench, 'pve1', '../.lab/bin/pct'), '#!/bin/sh\nexit 255\n')
     assert.equal(await queryStates('running'), ['unknown', 'unknown'])
+  }))
+
+test("no report believes another node's list about the guest of a node that does not answer", () =>
+  withRunningGuest(async (bench) => {
+    const query = (only: readonly string[], isFull = false) =>
+      queryLabDriftStatus(render('pve1'), only, bench.connect, undefined, isFull)
+    listAs(bench, 'running')
+    assert.ok(haveAllHostsAnswered(await query(['wiki'])))
+
+    writeFileSync(hostFilePath(bench, 'pve1', 'run/sim/cut'), '')
+    for (const status of await Promise.all([query([], true), query([]), query(['wiki'])])) {
+      assert.is(status.otherGuests?.['wiki']?.state, 'unknown')
+      assert.not.ok(haveAllHostsAnswered(status))
+      assert.match(formatLabStatus(status, 0), 'wiki  unknown, because pve1 does not report it')
+      assertContract('status', buildStatusJsonOutput(status, null, null))
+    }
+    assert.match(formatDriftReport(await query(['wiki'])), /^wiki {2}unknown, .*\n.*1 host unreachable\n$/)
   }))
 
 test('a container that has just started migrates with a restart, unless restarts are postponed', () =>

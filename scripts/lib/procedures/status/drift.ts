@@ -297,12 +297,6 @@ function hasDiskGrown({ entry, wanted, actual }: SettingDifference): boolean {
   return findLargerDisks(`${entry}: ${wanted}\n`, `${entry}: ${actual}\n`).length > 0
 }
 
-/** Whether every host has answered, except stopped guests and the hosts that are down for maintenance. */
-export function haveAllHostsAnswered({ hosts, maintenance, stoppedGuests = {} }: LabDriftStatus): boolean {
-  const down = [...(maintenance?.hosts ?? []), ...Object.keys(stoppedGuests)]
-  return Object.entries(hosts).every(([host, { reachable }]) => reachable || down.includes(host))
-}
-
 export function hasStuckRollback({ hosts }: Pick<LabDriftStatus, 'hosts'>): boolean {
   return Object.values(hosts).some(({ stuckRollback }) => stuckRollback !== undefined)
 }

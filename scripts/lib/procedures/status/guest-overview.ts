@@ -8,6 +8,7 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { kindOf, pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
 import { findActiveLeavingJob } from '../../proxmox/cluster/config/leaving-jobs.ts'
+import { parsePmxcfsMembersFile } from '../../proxmox/cluster/quorum.ts'
 import { refreshGuestPower } from '../../proxmox/guest-power.ts'
 import { listClusterGuests, type GuestSummary } from '../../proxmox/guests.ts'
 import { describeHaError } from '../../proxmox/ha-states.ts'
@@ -166,16 +167,19 @@ async function listGuests(search: GuestSearch, node: string): Promise<readonly F
   const listed = await listClusterGuests(commands, node)
   if (listed.length === 0) return []
   const [texts, byNode] = await Promise.all([
-    readPmxcfsFiles(commands, node, [...listed.map(pmxcfsGuestPath), 'jobs.cfg']),
+    readPmxcfsFiles(commands, node, [...listed.map(pmxcfsGuestPath), 'jobs.cfg', '.members']),
     mapConcurrently([...Map.groupBy(listed, (guest) => guest.node)], async ([home, guests]) =>
       facts.has(home) ? await refreshGuestPower(commands, home, guests) : guests,
     ),
   ])
+  const { online } = parsePmxcfsMembersFile(texts.get('.members'))
+  // A node outside the lab is never contacted, so only the cluster can say whether it is alive.
+  const isSilent = (home: string) => unreachable.has(home) || !(facts.has(home) || online.includes(home))
   const toState = (guest: GuestSummary): Omit<OtherGuestStatus, 'node'> => {
     const name = guestOrder.find(({ vmid }) => vmid === guest.vmid)?.name ?? ''
     if (stopped.get(name)?.node === guest.node) return { state: 'stopped' }
     // The cluster's list keeps a dead node's guests running for five minutes (pmxcfs 9.1.6).
-    if (unreachable.has(guest.node)) return { state: facts.has(name) ? 'running' : 'unknown' }
+    if (isSilent(guest.node)) return { state: facts.has(name) ? 'running' : 'unknown' }
     return toGuestState(guest)
   }
   return byNode.flat().map((guest) => {

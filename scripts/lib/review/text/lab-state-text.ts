@@ -3,6 +3,7 @@ import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { CephStatus } from '../../proxmox/ceph/read-cluster.ts'
 import type { HostDriftStatus } from '../../procedures/status/host-drift.ts'
 import type { LabDriftStatus } from '../../procedures/status/drift.ts'
+import { listGuestsOfSilentNodes } from '../../procedures/status/unanswered-hosts.ts'
 import type { OtherGuestStatus } from '../../proxmox/guests/other-guest-status.ts'
 import type { GuestGroupStatus } from '../../hosts/groups/endpoint-probe.ts'
 import { adviseOnUnitDrift, describeUnitDrift } from '../../hosts/state/boot-units.ts'
@@ -27,13 +28,15 @@ export const driftKindLabels = { edited: 'edited', mode: 'mode or owner changed'
 export function formatDriftReport(status: LabDriftStatus): string {
   const { hosts, disks = [], missingGuests = [], replacedGuests = [], pausedPruning = [], stoppedGuests = {} } = status
   const checked = Object.values(filterValues(hosts, (_, host) => !Object.hasOwn(stoppedGuests, host)))
-  const unreachable = checked.filter(({ reachable }) => !reachable).length
+  const unknownGuests = listGuestsOfSilentNodes(status)
+  const unreachable = checked.filter(({ reachable }) => !reachable).length + unknownGuests.length
   const stopped = Object.keys(stoppedGuests).length
   const summary = [driftSummary(checked, missingGuests.length + replacedGuests.length, disks.length)]
   if (unreachable > 0) summary.push(`${pluralize(unreachable, 'host')} unreachable`)
   if (stopped > 0) summary.push(`${pluralize(stopped, 'guest')} stopped`)
   return [
     ...Object.keys(hosts).flatMap((host) => formatHostDrift(status, host)),
+    ...unknownGuests.map(([name, guest]) => `${name}  ${formatOtherGuestStatus(guest)}`),
     ...formatPendingChanges(stoppedGuests),
     ...pausedPruning.map(formatPausedJob),
     ...[...disks, ...replacedGuests].map(({ what, next }) => sanitizeForDisplay(`${what}; ${next}`)),
@@ -331,7 +334,8 @@ function formatExcludedData({ name, vmid, isInLab, lastBackup, excludedData }: G
   ]
 }
 
-export function formatOtherGuestStatus({ node, state, runState }: OtherGuestStatus): string {
+export function formatOtherGuestStatus({ node, state, runState, why }: OtherGuestStatus): string {
+  if (why !== undefined) return `unknown, because ${node} does not report it (${sanitizeForDisplay(why)})`
   if (state === 'unknown') return `unknown, because ${node} does not report it`
   return state === 'missing' ? `does not exist on ${node}` : `${sanitizeForDisplay(runState ?? state)} on ${node}`
 }
