@@ -53,6 +53,8 @@ export interface Lab {
   readonly upkeep?: UpkeepPolicy
   /** Set if `acceptWarnings` lets a deployment remove the last SSH key of a person from a node. */
   readonly acceptsLastSshKey?: true
+  /** The entries of `acceptWarnings` for what does not work on the hosts. Absent if there are none. */
+  readonly acceptedFaults?: readonly { readonly rule: string; readonly subject: string }[]
   readonly networks: Readonly<Record<string, Network>>
   /** Nodes and guests, keyed and sorted by name. */
   readonly hosts: Readonly<Record<string, Host>>

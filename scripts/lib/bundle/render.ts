@@ -85,6 +85,7 @@ export function renderLab(
     lab: lab.name,
     packages: lab.packages,
     acceptsLastSshKey: lab.acceptsLastSshKey,
+    acceptedFaults: lab.acceptedFaults,
     repositories: mergeHookResults(running, (renderer) => renderer.repositories?.(lab)),
     hosts,
     contents,

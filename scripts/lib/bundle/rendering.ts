@@ -8,6 +8,7 @@ import type {
   Host,
   Id,
   Json,
+  Lab,
   GuestCreationPlan,
   GuestPassthrough,
   Part,
@@ -62,6 +63,8 @@ export interface LabRendering {
   readonly traffic?: LabTraffic
   /** See `Lab`. */
   readonly acceptsLastSshKey?: true
+  /** See `Lab`. */
+  readonly acceptedFaults?: NonNullable<Lab['acceptedFaults']>
   /** Absent if every factor is 1. */
   readonly timeoutFactors?: TimeoutFactors
 }

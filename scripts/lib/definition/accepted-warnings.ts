@@ -4,6 +4,7 @@ import { findClosestName } from '../../../renderers/shared/did-you-mean.ts'
 import { lastSshKeyAcceptance } from '../../../renderers/shared/ssh-keys.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import { collectFindings } from '../../../renderers/shared/model/findings.ts'
+import { isFaultRule } from './accepted-faults.ts'
 import { showValue, sanitizeForDisplay } from './display-value.ts'
 
 export interface WarningAcceptance {
@@ -78,7 +79,7 @@ export function findUnusedAcceptances(
   return collectFindings({ file: labFile, path: ['acceptWarnings'] }, (report) => {
     for (const [index, acceptance] of acceptances.entries()) {
       const { rule, subject } = acceptance
-      if (acceptsLastSshKey(acceptance)) continue
+      if (acceptsLastSshKey(acceptance) || isFaultRule(rule)) continue
       // Only --daemons runs the checkers.
       if (rule.startsWith('checker-') || warnings.some((each) => acceptsWarning(acceptance, each))) continue
       const open = warnings.filter((each) => !acceptances.some((other) => acceptsWarning(other, each)))

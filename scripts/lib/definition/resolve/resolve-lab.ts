@@ -3,6 +3,7 @@ import type { Lab, ManagementAccess } from '../../../../renderers/shared/model/l
 import type { Finding, Renderer } from '../../../../renderers/renderer.ts'
 import { parseIpAddress, parseIpRange } from '../../../../renderers/shared/network/subnet.ts'
 import { nameFromYamlPath, hasNoErrors, errorFreeEntries, listWrittenTags, type DefinitionFile } from '../file-kind.ts'
+import { isFaultRule } from '../accepted-faults.ts'
 import { acceptsLastSshKey } from '../accepted-warnings.ts'
 import { sortKeysDeep } from '../sort-keys.ts'
 import { omitUndefined, filterValues } from '../../../../renderers/shared/collections.ts'
@@ -25,12 +26,14 @@ export function resolveLabFilesToDraft(
   const guestsToDestroy = resolveGuestsToDestroy(files, networks.networks)
   // If lab.yaml has errors, fallback values let the other rules run. Such a lab is never returned to callers.
   const { name = 'lab', domain = null, management = { network: '' }, upkeep, packages, timeoutFactor } = settings
+  const faults = settings.acceptWarnings?.filter(({ rule }) => isFaultRule(rule)) ?? []
   const lab: Lab = {
     name,
     domain,
     management: resolveManagement(management),
     ...omitUndefined({ upkeep, packages, timeoutFactor, guestsToDestroy }),
     ...(settings.acceptWarnings?.some(acceptsLastSshKey) === true && { acceptsLastSshKey: true }),
+    ...(faults.length > 0 && { acceptedFaults: faults.map(({ rule, subject }) => ({ rule, subject })) }),
     networks: networks.networks,
     hosts: Object.fromEntries(hosts.valid.map(({ host }) => [host.name, host])),
     services: collectServices(files, settings, renderers),
