@@ -147,7 +147,7 @@ export function checkFileLoaded(report: Reporter, name: string, path: string, ac
   const added = 'unit' in action && action.do === 'reload' ? startAndReloadActions(action.unit) : [action]
   const line = unique([...acts, ...added].map(formatActionAsYaml)).join(', ')
   const message = `"${name}" does not load ${path}, so a mistake in it could lock you out at the next boot, when nothing rolls it back`
-  const help = `a step loads only a file that changes, so edit the file too when you write  onChange: [${line}]`
+  const help = `write  onChange: [${line}]`
   report.warning('file-not-loaded', message, help)
 }
 

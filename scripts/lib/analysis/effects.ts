@@ -24,7 +24,7 @@ import { describeCloudInitKeys } from './cloud-init-key-effects.ts'
 import { describePorts } from './port-effects.ts'
 import { describeLeftoverFiles } from './leftover-effects.ts'
 import { describeHidingMounts } from './mount-effects.ts'
-import { describeIdleCommand, findIdleCommands } from '../rollout/idle-commands.ts'
+import { describeChangedProbe, findChangedProbes } from '../rollout/changed-probes.ts'
 import {
   listVmidsWithoutDefaultBackups,
   warnAboutDefaultBackups,
@@ -63,12 +63,13 @@ export function listLabChangeEffects(inputs: EffectInputs): readonly LabEffect[]
   const { before, after, renderings, rollout, renderers, isReencrypted } = inputs
   const steps = rollout.waves.flat()
   const detail = 'The secrets are encrypted with a new key. The deployment checks whether any value changed.'
-  const idle = renderings === undefined ? [] : findIdleCommands(renderings.before.hosts, renderings.after.hosts, steps)
+  const probes =
+    renderings === undefined ? [] : findChangedProbes(renderings.before.hosts, renderings.after.hosts, steps)
   const all = [
     ...(renderings === undefined ? [] : describeNewPrograms(renderings, abbreviate)),
     ...(before === null ? [] : describeLabsAsRendered(before, inputs)),
     ...(renderings === undefined ? [] : describeCloudInitKeys(renderings)),
-    ...idle.map((command) => describeIdleCommand(command, abbreviate)),
+    ...probes.map((probe) => describeChangedProbe(probe, abbreviate)),
     ...describeReplacedBackupKeys(steps),
     ...describeReboots(steps),
     ...listNextBootEffects(rollout),

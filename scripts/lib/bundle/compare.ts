@@ -1,6 +1,7 @@
 /** Compares two renderings file by file, and finds a bundle's files by path. */
 import { isGuestConfigPath, withWildcardNode } from '../../../renderers/shared/guests/config-path.ts'
 import { unique, getOwn } from '../../../renderers/shared/collections.ts'
+import { listPathsWithNewActions } from './item-actions.ts'
 import type { Sha256, HostConfigBundle, LabRendering, FileManifest } from './rendering.ts'
 
 export interface FileChange {
@@ -17,6 +18,8 @@ export interface FileChange {
    * "possible": the file is removed only if quorate created it, and the host was not asked.
    */
   readonly leftover?: 'certain' | 'possible'
+  /** Set on one file of a custom item whose `onChange` actions differ. It is written even if it is up to date. */
+  readonly hasNewActions?: true
   /** The file's renderHash before or after the change. Null if the file does not exist at that point. */
   readonly before: Sha256 | null
   readonly after: Sha256 | null
@@ -49,8 +52,9 @@ export function listRenderedFileChanges(
     const bundle = getOwn(after.hosts, host)
     const next = indexFiles(bundle)
     const old = followMigrations(indexFiles(getOwn(before.hosts, host)), next)
+    const withNewActions = listPathsWithNewActions(getOwn(before.hosts, host), bundle)
     for (const path of unique([...old.keys(), ...next.keys()]).toSorted()) {
-      const change = compareFile(host, path, old.get(path), next.get(path))
+      const change = compareFile(host, path, old.get(path), next.get(path), withNewActions.includes(path))
       if (change === null) continue
       if (change.kind !== 'removed' || !staysOnHost(old.get(path)!, bundle, services)) changes.push(change)
       else changes.push({ ...change, ...describeRemoval(old.get(path)!, bundle, wasCreated?.(host, path)) })
@@ -59,11 +63,18 @@ export function listRenderedFileChanges(
   return changes.some(isGuestConfigRemoval) ? dropMigratedGuests(changes, after) : changes
 }
 
-function compareFile(host: string, path: string, old?: BundleFile, next?: BundleFile): FileChange | null {
+function compareFile(
+  host: string,
+  path: string,
+  old: BundleFile | undefined,
+  next: BundleFile | undefined,
+  hasNewActions: boolean,
+): FileChange | null {
   const placed = (next ?? old)!
   // If a host has generated a new key, the file's text does not show it, because only manifests record the public key.
   const hasNewKey = Object.entries(next?.file.secrets ?? {}).some(([id, value]) => old?.file.secrets?.[id] !== value)
-  if (old?.file.renderHash === next?.file.renderHash && old?.part === next?.part && !hasNewKey) return null
+  const isSame = old?.file.renderHash === next?.file.renderHash && old?.part === next?.part
+  if (isSame && !hasNewKey && !hasNewActions) return null
   return {
     host,
     path,
@@ -74,7 +85,13 @@ function compareFile(host: string, path: string, old?: BundleFile, next?: Bundle
     after: next?.file.renderHash ?? null,
     contentBefore: old?.file.content ?? null,
     contentAfter: next?.file.content ?? null,
+    ...(hasNewActions && { hasNewActions }),
   }
+}
+
+/** Whether the file stays the same, and is only written so that its item's new actions run. */
+export function changesOnlyActions({ hasNewActions, before, after }: FileChange): boolean {
+  return hasNewActions === true && before === after
 }
 
 /** Re-keys the old files so that the configuration of a migrated guest is found under its new path. */

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module'
 import type { Id } from '../../../renderers/renderer.ts'
 import { compareStrings, unique, getOwn } from '../../../renderers/shared/collections.ts'
-import { findFileInHostBundle, type FileChange, type BundleFile } from './compare.ts'
+import { changesOnlyActions, findFileInHostBundle, type FileChange, type BundleFile } from './compare.ts'
 import type { LabRendering } from './rendering.ts'
 import { listSecretPlaceholders, formatWithPlaceholders } from './text.ts'
 import { createValueHider, hidePlaintextSecrets } from '../../../renderers/shared/plaintext-secrets/hide-secrets.ts'
@@ -196,6 +196,7 @@ function changeNotes(before: LabRendering, after: LabRendering, change: FileChan
   const old = findChangedFile(before, change)
   const next = findChangedFile(after, change)
   if (change.stays === true) return [staysNote]
+  if (changesOnlyActions(change)) return [`the file stays the same, but the onChange actions of ${change.part} differ`]
   const notes = (next ?? old)?.file.own === undefined ? [] : [sharedFileNote]
   if (old === undefined || next === undefined) return notes
   if (old.part !== next.part) notes.push(`now written by ${next.part} instead of ${old.part}`)

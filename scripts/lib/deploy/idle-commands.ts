@@ -1,4 +1,4 @@
-/** A commit that changes only an item's commands has no step. The run says so, and with --apply tries the changed probes. */
+/** A commit that changes only an item's checks or probes has no step. A dry run says so, and --apply tries the probes. */
 import { filterValues, unique } from '../../../renderers/shared/collections.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
@@ -7,17 +7,18 @@ import { listProbeFailures } from '../hosts/probe.ts'
 import { findBundlePart } from '../hosts/state/bundle-lookup.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { abbreviateHostList } from '../hosts/host-selection.ts'
-import { describeIdleCommand, findIdleCommands } from '../rollout/idle-commands.ts'
+import { describeChangedProbe, findChangedProbes } from '../rollout/changed-probes.ts'
 
 export async function warnAboutIdleCommands(run: DeploymentRun, state: RolloutState): Promise<void> {
   const { before, target, facts, rollout } = state
   const inspected = filterValues(target.hosts, ({ host }) => facts.has(host))
-  const idle = findIdleCommands(before, inspected, rollout.waves.flat())
-  for (const command of idle.filter(({ kind }) => !run.apply || kind === 'action'))
-    reportWarningsOnce(run, [describeIdleCommand(command, abbreviateHostList).detail])
-  if (!run.apply) return
+  const changed = findChangedProbes(before, inspected, rollout.waves.flat())
+  if (!run.apply) {
+    const warnings = changed.map((probe) => describeChangedProbe(probe, abbreviateHostList).detail)
+    return reportWarningsOnce(run, warnings)
+  }
 
-  const probes = idle.filter(({ kind }) => kind === 'probe')
+  const probes = changed.filter(({ kind }) => kind === 'probe')
   for (const item of unique(probes.map((probe) => probe.item))) {
     const hosts = unique(probes.flatMap((probe) => (probe.item === item ? probe.hosts : [])))
     const warnings = await mapConcurrently(hosts, async (host) => {

@@ -2,7 +2,7 @@
 import type { HostAction } from '../../../renderers/renderer.ts'
 import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
 import { isQuorateProgram } from '../../../renderers/shared/model/own-files.ts'
-import type { FileChange } from '../bundle/compare.ts'
+import { changesOnlyActions, type FileChange } from '../bundle/compare.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
 import { unique, sumBy } from '../../../renderers/shared/collections.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
@@ -93,6 +93,7 @@ function formatChange(change: FileChange, lines: LineCountLookup): string {
   if (guest !== null) return `guest ${guest.vmid} leaves the lab`
   if (change.stays === true) return `${path} stays`
   if (change.kind !== 'changed') return `${path} ${change.kind}`
+  if (changesOnlyActions(change)) return 'onChange changed'
   const count = lines(change)
   return count === null || count === 0 ? `${path} changed` : `${path} ~${count} ${count === 1 ? 'line' : 'lines'}`
 }

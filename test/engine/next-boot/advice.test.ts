@@ -24,12 +24,12 @@ test('a firewall that is not running is enabled only by a step, which tests its 
     const isEnabled = () => lstatSync(link, { throwIfNoEntry: false }) !== undefined
     rmSync(link, { force: true })
     await deploy(lab, firewall('one'), 0)
-    for (const files of [firewall('one', { onChange }), null]) {
+    for (const files of [firewall('one', { onChange: onChange.slice(0, 1) }), null]) {
       const output = await deploy(lab, files, 0)
       assert.not(isEnabled(), output)
       assert.match(output, /nftables.service was not enabled.*add a comment/)
     }
-    await deploy(lab, firewall('two', { onChange }), 0)
+    await deploy(lab, firewall('one', { onChange }), 0)
     assert.ok(isEnabled())
     rmSync(link)
     await deploy(lab, null, 0)

@@ -11,6 +11,8 @@ export interface GuestFiles {
   readonly commit: string | null
   /** By path. `hash` is the file's renderHash. */
   readonly files: Readonly<Record<string, { readonly service: string; readonly hash: string }>>
+  /** By part, a digest of each custom item's `onChange` actions. Absent if there are none, and in older records. */
+  readonly actions?: Readonly<Record<string, { readonly path: string; readonly digest: string }>>
   /** The settings of the services that control access. */
   readonly services: HostConfigBundle['services']
   readonly endpoints: readonly SshEndpoint[]

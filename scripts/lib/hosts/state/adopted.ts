@@ -66,7 +66,8 @@ export async function keepEquivalentHandWrittenFiles(
   secrets: SecretValueProvider | null,
   serials: Readonly<Record<Id, number>>,
 ): Promise<ChangeAssessment> {
-  const candidates = listCandidates(facts, target, assessment.changes, secrets, serials)
+  const avoidable = assessment.changes.filter(({ hasNewActions }) => hasNewActions !== true)
+  const candidates = listCandidates(facts, target, avoidable, secrets, serials)
   const equivalent = await filterEquivalent(session, candidates)
   if (equivalent.length === 0) return assessment
   const upToDateFiles = { ...assessment.upToDateFiles }

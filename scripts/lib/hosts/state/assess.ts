@@ -71,14 +71,17 @@ export function checkChangesAgainstHostState(
       const wanted = hasValuesForAllFileSecrets(file, secrets)
         ? (findAcceptedLink(fact, file) ?? buildDesiredFile(target, file, secrets ?? emptySecretSource, serials, live))
         : null
-      if (wanted !== null && isFileUpToDate(fact, wanted)) {
+      const isUpToDate = wanted !== null && isFileUpToDate(fact, wanted)
+      if (isUpToDate && change.hasNewActions !== true) {
         upToDateFiles[host] = [...(upToDateFiles[host] ?? []), wanted]
         continue
       }
       // The render hash does not cover keys. If the hash is the same before and after, the change is a new key and must
       // not be skipped.
-      if (wanted === null && change.before !== change.after && isReportedUpToDate(fact, file)) continue
-      const isForeign = !isAbsent && !isPackagedFile(fact, path) && wouldOverwriteUnmanagedFile(facts, file, host)
+      const isComparableByHash = wanted === null && change.before !== change.after && change.hasNewActions !== true
+      if (isComparableByHash && isReportedUpToDate(fact, file)) continue
+      const isReplaceable = isUpToDate || isAbsent || isPackagedFile(fact, path)
+      const isForeign = !isReplaceable && wouldOverwriteUnmanagedFile(facts, file, host)
       if (isForeign && file.unlessHandWritten === true) continue
       if (isForeign) foreign.push(formatHostPath(change))
     }
@@ -227,7 +230,9 @@ export function findOutdatedFiles(facts: LabFacts, target: LabRendering): readon
   const deployed: Record<string, HostConfigBundle> = {}
   for (const [host, { manifest }] of facts) if (manifest) deployed[host] = manifest
   // A rendering does not know which key a host generated, so a different key alone does not count as a change.
-  const changes = listRenderedFileChanges({ hosts: deployed }, target).filter(({ before, after }) => before !== after)
+  const changes = listRenderedFileChanges({ hosts: deployed }, target).filter(
+    ({ before, after, hasNewActions }) => before !== after || hasNewActions === true,
+  )
   const changed = new Set(changes.map(formatHostPath))
   const edited = findDriftedFiles(facts)
     .filter((file) => !changed.has(formatHostPath(file)))

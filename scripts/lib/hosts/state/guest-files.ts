@@ -1,5 +1,7 @@
 /** The nodes keep a summary of each guest's manifest, because a stopped guest cannot be asked for its own. */
 import type { Renderer } from '../../../../renderers/renderer.ts'
+import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
+import { listItemActions } from '../../bundle/item-actions.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { listSshRouteEndpoints } from '../../bundle/ssh-route.ts'
 import { computeShortDigest, type GuestFiles, type GuestFilesHeader } from '../client/guest-files.ts'
@@ -44,12 +46,17 @@ export function summarizeGuestFiles(
   renderers: readonly Renderer[],
 ): GuestFiles {
   const files: Record<string, GuestFiles['files'][string]> = {}
-  for (const part of bundle?.parts ?? [])
+  const actions: Record<string, NonNullable<GuestFiles['actions']>[string]> = {}
+  for (const part of bundle?.parts ?? []) {
     for (const { path, renderHash } of part.files) files[path] = { service: part.service, hash: renderHash }
+    if (isCustomPart(part.id) && part.files[0] !== undefined)
+      actions[part.id] = { path: part.files[0].path, digest: computeShortDigest(listItemActions(part)) }
+  }
   const services = filterValues(bundle?.services ?? {}, (_, name) =>
     renderers.some((renderer) => renderer.service === name && renderer.revokedAccess !== undefined),
   )
-  return { commit, files, services, endpoints: bundle === undefined ? [] : listSshRouteEndpoints(bundle.way) }
+  const endpoints = bundle === undefined ? [] : listSshRouteEndpoints(bundle.way)
+  return { commit, files, ...(Object.keys(actions).length > 0 && { actions }), services, endpoints }
 }
 
 /** By name. Omits a guest whose record is missing, damaged or unreadable. Asks no node if none of them has a record. */

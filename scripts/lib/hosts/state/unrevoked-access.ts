@@ -68,5 +68,11 @@ export function comparePendingFiles(
         .map(({ path, kind }) => `${path} ${kind === 'removed' ? 'is removed' : 'changes'}, which may revoke access`)
     },
   )
+
+  for (const [part, { path, digest }] of sortedEntries(wanted.actions ?? {})) {
+    const hasNewActions = (deployed.actions?.[part]?.digest ?? digest) !== digest
+    if (hasNewActions && !pendingChanges.some((change) => change.path === path))
+      pendingChanges.push({ path, service: 'custom', kind: 'changed' })
+  }
   return { pendingChanges, pendingRevocations }
 }

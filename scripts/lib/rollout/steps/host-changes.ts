@@ -50,7 +50,11 @@ function buildHostChange(model: PlannerModel, changes: readonly FileChange[], ov
   const override = Object.hasOwn(overrides, host) ? overrides[host]?.[part] : undefined
   if (override !== undefined) return { host, changes: sorted, kind, effects: [override], isHostSpecific: true }
   const applied = sorted.filter(({ leftover }) => leftover !== 'certain')
-  const declared = applied.map((change) => requireChangedFileManifest(model, change).onChange)
+  // A removed file brings the old actions with it, which must not undo what the new ones have done.
+  const hasNewActions = applied.some((change) => change.hasNewActions === true)
+  const rank = (change: FileChange) => Number(hasNewActions && change.kind !== 'removed')
+  const ordered = applied.toSorted((a, b) => rank(a) - rank(b))
+  const declared = ordered.map((change) => requireChangedFileManifest(model, change).onChange)
   const effects = addSshdReload(changes, declared)
   return { host, changes: sorted, kind, effects, isHostSpecific: false }
 }

@@ -1,6 +1,7 @@
 /** Adapts the effects of a rollback to what the steps that it undoes really did. */
 import { noEffect, type HostEffect } from '../../../../renderers/renderer.ts'
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
+import { changesOnlyActions } from '../../bundle/compare.ts'
 import type { Step, HostWrite } from '../rollout.ts'
 import { removalLeavesAllFilesOnHost, type PartChange } from './host-changes.ts'
 import { parseGuestPartId } from '../../../../renderers/shared/guests/part-id.ts'
@@ -27,6 +28,8 @@ export function matchEffectsToUndoneSteps(hostChange: PartChange, undone: readon
  * unless that commit has its own way to restore the same thing.
  */
 function repeatCustomActions(hostChange: PartChange, step: Step, write: HostWrite): PartChange {
+  if (write.changes.every(changesOnlyActions)) return hostChange
+
   const planned = hostChange.effects.flatMap((effect) => effect.acts)
   const removedUnits = hostChange.changes.flatMap(({ kind, path }) =>
     kind === 'removed' ? (/^\/etc\/systemd\/system\/([^/]+)$/.exec(path)?.[1] ?? []) : [],

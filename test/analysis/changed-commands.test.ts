@@ -22,22 +22,23 @@ const review = (edit: LabValues, base = before) =>
   reviewCommentBody(reviewEdit(base, applyMergePatch(base, edit)), null)
 const newAction = app({ onChange: [{ run: ['app', 'up', 'a b'] }] })
 
-test('a changed action, check or probe without a step gets a warning that shows it', () => {
-  assert.match(review(newAction), /^### ⚠️[^]*action of app does not run on pve1, pve2 .*`app up 'a b'`/m)
+test('a changed action is a step that shows the command, whether or not the item has files', () => {
+  const short = applyMergePatch(before, { ...app({ files: null, packages: ['app'] }), 'files/all/etc/app': null })
+  for (const comment of [review(newAction), review(newAction, short)]) {
+    assert.match(comment, /^### ✅[^]*app up \S*a b/m)
+    assert.not.match(comment, 'does not run')
+  }
+  assert.match(review(newAction), 'onChange changed')
+})
+
+test('a changed check or probe without a step gets a warning that shows it', () => {
   assert.match(review(app({ check: tests('new') })), /⚠️ The changed check .*`app new`/)
   assert.match(review(app({ probe: tests('new') })), /⚠️ The changed probe .*only a warning.*`app new`/)
 })
 
-test('the warning names only the hosts whose files stay the same', () => {
-  assert.match(review({ ...newAction, 'files/pve1/etc/app': 'two\n' }), 'does not run on pve2 until')
-})
-
-test('the action runs once a comment changes too, or if the item has no files', () => {
-  const short = applyMergePatch(before, { ...app({ files: null, packages: ['app'] }), 'files/all/etc/app': null })
-  for (const comment of [review({ ...newAction, 'files/all/etc/app': 'one\n# again\n' }), review(newAction, short)]) {
-    assert.match(comment, /^### ✅[^]*app up \S*a b/m)
-    assert.not.match(comment, 'does not run')
-  }
+test('the warning names only the hosts without a step', () => {
+  const edit = { ...app({ check: tests('new') }), 'files/pve1/etc/app': 'two\n' }
+  assert.match(review(edit), 'does not run on pve2 until')
 })
 
 test('a title, a time limit and an action for the removal are routine', () => {
