@@ -6,6 +6,7 @@ import type { Lab, GuestCreationPlan, PerHost } from '../../renderer.ts'
 import { firstDiskKind, bootDiskSlot } from '../../shared/guests/disks.ts'
 import { completeIdMap } from '../../shared/guests/id-map.ts'
 import { formatGuestLines, listUsedSlots } from '../../shared/guests/keys.ts'
+import { isInsideFolder } from '../../shared/guests/nested-mounts.ts'
 import { resolveHaDefinition } from '../ha/ha-guests.ts'
 import { haFailoverPolicy } from '../ha/failover.ts'
 import { pveStorageType } from '../storage.ts'
@@ -139,9 +140,13 @@ function planSubstitute(lab: Lab, guest: NewGuest): NonNullable<GuestCreationPla
 function containerCommand(guest: NewGuest): readonly string[] {
   const { host, spec } = guest
   const { vmid, os, create } = host.guest
-  const { features = ['nesting'], mounts = {} } = create
-  const disks = Object.entries(mounts).map(([folder, { storage = spec.storage, diskGiB, backup = true }], index) => {
-    return [`mp${index}`, `${storage}:${diskGiB},mp=${folder}${backup ? ',backup=1' : ''}`] as const
+  const { features = ['nesting'], mounts = {}, bindMounts = {} } = create
+  // Bind mounts are added afterwards. One that contains a disk needs a lower number, which stays free.
+  const folders = Object.keys(mounts)
+  const outer = Object.keys(bindMounts).filter((bound) => folders.some((folder) => isInsideFolder(folder, bound)))
+  const order = [...folders, ...outer].toSorted()
+  const disks = Object.entries(mounts).map(([folder, { storage = spec.storage, diskGiB, backup = true }]) => {
+    return [`mp${order.indexOf(folder)}`, `${storage}:${diskGiB},mp=${folder}${backup ? ',backup=1' : ''}`] as const
   })
   const options = {
     hostname: host.name,

@@ -10,7 +10,7 @@ import {
 } from '../../renderer.ts'
 import type { ProxmoxSettings } from '../settings.ts'
 import { parseGuestConfigPath, withWildcardNode } from '../../shared/guests/config-path.ts'
-import { hasCloudInitDrive, firstDiskKind, parseDiskSize } from '../../shared/guests/disks.ts'
+import { hasCloudInitDrive, firstDiskKind, mountKind, parseDiskSize } from '../../shared/guests/disks.ts'
 import {
   describeGuestKeyWithoutArticle,
   isDiskKey,
@@ -112,8 +112,10 @@ export function observedChangeEffect(
     canHotplug({ type: 'vm', lines: actual, options: [] }, 'network')
   const lines: string[] = []
   for (const [key, value] of actual) {
-    const isNic = parseGuestKey(key).kind === nicKind
-    if (next.has(key) || (old.has(key) && !(unplugsNics && isNic)))
+    const { kind } = parseGuestKey(key)
+    const isNic = kind === nicKind
+    // A new mount may contain a disk that the lab does not list.
+    if (next.has(key) || kind === mountKind || (old.has(key) && !(unplugsNics && isNic)))
       lines.push(`${key}: ${isNic && !readsAddresses ? (next.get(key) ?? value) : value}`)
   }
   const { readdresses: _, ...effect } = changeEffect({ ...current, lines }, current)

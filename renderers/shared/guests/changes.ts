@@ -1,8 +1,16 @@
 /** Compares two versions of a guest's lines, and applies each kind's `restart`. Steps and plans both start from here. */
 import { unique } from '../collections.ts'
 import type { GuestAddressChange } from '../model/host-effect.ts'
-import { parseGuestKey, describeGuestKey, deviceKinds, formatGuestKey, type GuestKey } from './keys.ts'
+import {
+  parseGuestKey,
+  describeGuestKey,
+  deviceKinds,
+  formatGuestKey,
+  listMountFolders,
+  type GuestKey,
+} from './keys.ts'
 import type { GuestLines, RunningGuest } from './kind.ts'
+import { isInsideFolder, outerMountKind } from './nested-mounts.ts'
 import { dhcpKind, macKind, nicKind } from './nics.ts'
 import { isPermanentSubOption } from './sub-options.ts'
 
@@ -49,7 +57,15 @@ export function listRestartCandidates(old: GuestLines, next: GuestLines): readon
     ...changed.filter((each) => each.kind !== nicKind && !isLive(each)).map(({ key }) => key),
     ...addedRemovedOrReaddressedNics(old, next),
     ...changedDhcpNics(old, next),
+    ...listNewOuterMounts(old, next),
   ]
+}
+
+function listNewOuterMounts(old: GuestLines, next: GuestLines): readonly string[] {
+  const existing = listMountFolders(old)
+  return listMountFolders(next)
+    .filter((folder) => !existing.includes(folder) && existing.some((other) => isInsideFolder(other, folder)))
+    .map((folder) => formatGuestKey(outerMountKind, folder))
 }
 
 export function isRestartOptional(key: string): boolean {

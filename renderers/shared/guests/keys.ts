@@ -13,6 +13,7 @@ import {
 } from './disks.ts'
 import { escapePath, unescapePath, type GuestItem, type GuestKeyKind, type GuestLines, type LabGuest } from './kind.ts'
 import { dhcpKind, macKind, nicAliasKind, nicKind } from './nics.ts'
+import { outerMountKind } from './nested-mounts.ts'
 import { optionKind } from './options.ts'
 import {
   coresKind,
@@ -70,6 +71,7 @@ export const guestKeyKinds: readonly GuestKeyKind[] = [
   nicKind,
   macKind,
   dhcpKind,
+  outerMountKind,
   nicAliasKind,
   pendingRemovalKind,
   subOptionKind,
@@ -137,6 +139,12 @@ export function isDiskKey(key: string): boolean {
 
 export function isFirstDiskKey(key: string): boolean {
   return parseGuestKey(key).kind === firstDiskKind
+}
+
+/** The mount points of a container's disks and bind mounts. */
+export function listMountFolders(lines: GuestLines): readonly string[] {
+  const keys = [...lines.keys()].map(parseGuestKey)
+  return keys.filter(({ kind }) => kind === mountKind || kind === bindMountKind).map(({ name }) => name)
 }
 
 /** Whether a key of the guest's configuration, such as "mp3", can be of this kind. */

@@ -84,6 +84,7 @@ import unitState from './unit-state.sh'
 import updateOptions from './update-options.sh'
 import updateGuest from './update-guest.sh'
 import updateHardware from './update-hardware.sh'
+import updateMounts from './update-mounts.sh'
 import validate from './validate.sh'
 import vendorFile from './vendor-file.sh'
 import vitalActions from './vital-actions.sh'
@@ -178,8 +179,9 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'download-image': { file: downloadImage, requires: ['storage-folder'] },
   'vendor-file': { file: vendorFile, verbs: ['vendor'], requires: ['guest-config', 'lease', 'storage-folder'] },
   'update-hardware': { file: updateHardware, requires: ['guest-hardware'] },
+  'update-mounts': { file: updateMounts, requires: ['update-guest'] },
   'update-options': { file: updateOptions, requires: ['guest-options'] },
-  'update-guest': { file: updateGuest, requires: ['container-mtu', 'guest-config', 'guest-nics', 'plan', 'pmxcfs-locks', 'replication', 'update-hardware', 'update-options', 'write-files'] },
+  'update-guest': { file: updateGuest, requires: ['container-mtu', 'guest-config', 'guest-nics', 'plan', 'pmxcfs-locks', 'replication', 'update-hardware', 'update-mounts', 'update-options', 'write-files'] },
   'restart-guest': { file: restartGuest, requires: ['guest-config'] },
   replication: { file: replication },
   'container-mtu': { file: containerMtu, requires: ['guest-config'] },

@@ -19,7 +19,7 @@ apply_guest_changes() {
   guest_args=$(print_guest_changes "$1" "$2" 2>"$T/err") || return 1
   guest_conflicts=${guest_args%%"$NL"*}
   guest_args=${guest_args#"$guest_conflicts"}
-  # After "|" come the other tasks: disks to grow ("rootfs=10G"), a container's reduced memory, and replication jobs.
+  # After "|" come the other tasks: disks to grow ("rootfs=10G"), a container's reduced memory, mounts to stage, and replication jobs.
   guest_sizes=${guest_conflicts#*|}
   guest_conflicts=${guest_conflicts%%|*}
   is_local_guest "$guest_at" || :
@@ -31,6 +31,11 @@ apply_guest_changes() {
     run_guest_command set config $guest_word --digest "$guest_digest" && ! is_protected "$guest_at" && apply_guest_changes "$@"
     return
   fi
+  case " $guest_sizes" in *' outer='*)
+    stage_outer_mounts && apply_guest_changes "$@"
+    return
+    ;;
+  esac
   if [ -n "$guest_args" ]; then
     IFS=$NL
     # shellcheck disable=SC2086
@@ -192,7 +197,7 @@ check_memory_fits() {
 
 # Prints the conflicting keys and, after "|", the other tasks in the first line. Then prints one line for each argument of "set".
 # shellcheck disable=SC2016 # awk's own variables
-guest_changes=$guest_properties$guest_nics$guest_nic_changes$guest_hardware_changes$guest_option_changes'
+guest_changes=$guest_properties$guest_nics$guest_nic_changes$guest_hardware_changes$guest_mount_changes$guest_option_changes'
 {
   key = $0
   sub(/[ \t]*:.*/, "", key)
@@ -205,6 +210,7 @@ guest_changes=$guest_properties$guest_nics$guest_nic_changes$guest_hardware_chan
   if (part != "now") next
   if (key ~ /^net[0-9]+$/) { choose_nic(key, text); taken[key] }
   note_disk(key, text)
+  note_mount(key, text)
 }
 function of(part, key) { return (part, key) in value ? "=" value[part, key] : "" }
 function free(kind,  number) { while ((kind number + 0) in taken) number++; taken[kind number + 0]; return number + 0 }
@@ -233,7 +239,7 @@ function remount(key, said,  folder, slot, storage, size) {
   if (current("bind" substr(key, 6)) != "" && ("to", "bind" substr(key, 6)) in value) refuse_change("the container has a bind mount at " folder ", which a disk would hide: use another mount point")
   storage = ("to", "storage/" key) in value ? value["to", "storage/" key] : value["now", "rootfs"]
   sub(/:.*/, "", storage)
-  say("mp" free("mp"), storage ":" mebibytes(size) / 1024 ",mp=" folder (property(said, "backup") == "" ? "" : ",backup=1"))
+  add_mount(storage ":" mebibytes(size) / 1024 ",mp=" folder (property(said, "backup") == "" ? "" : ",backup=1"), "")
 }
 function has_tags(all, some,  tags, i) {
   for (i = split(some, tags, ";"); i > 0; i--) if (!index(";" all ";", ";" tags[i] ";")) return 0
@@ -267,6 +273,7 @@ END {
       say(key, value["to", key])
     }
   }
+  place_mounts()
   change_nics()
   change_options()
   # After a boolean option, a separate value that starts with "-" would be read as another option.

@@ -35,8 +35,8 @@ function change_hardware(key, is_going) {
 function set_device(key, wanted,  kind, part, slot, text, all, count, i, name) {
   kind = key ~ /^bind/ ? "mp" : key ~ /^device/ ? "dev" : key ~ /^pci/ ? "hostpci" : "usb"
   part = ("now", key) in slot_of ? "now" : ("deleted", key) in slot_of ? "deleted" : ("to", key) in slot_of ? "to" : ""
-  slot = part == "" || (part == "to" && slot_of[part, key] in occupied) ? kind free(kind) : slot_of[part, key]
-  if (("to", key) in slot_of && device_value(kind, text_of["to", key]) == wanted) { say(slot, text_of["to", key]); return }
+  slot = part == "" || (part == "to" && slot_of[part, key] in occupied) ? "" : slot_of[part, key]
+  if (("to", key) in slot_of && device_value(kind, text_of["to", key]) == wanted) { put_device(kind, slot, text_of["to", key]); return }
   if (part != "") text = text_of[part, key]
   else if (kind == "mp") {
     text = decode_percent(substr(key, 5))
@@ -49,7 +49,12 @@ function set_device(key, wanted,  kind, part, slot, text, all, count, i, name) {
     if (name != "" && !index(" host= mapping= path= volume= " lab_properties(kind), " " name)) wanted = wanted "," all[i]
   }
   # Replication fails for a bind mount without this flag. Only a container whose bind mounts are shared can fail over.
-  say(slot, kind == "mp" && property(wanted, "shared") == "1" ? with_property(wanted, "replicate", "0") : wanted)
+  put_device(kind, slot, kind == "mp" && property(wanted, "shared") == "1" ? with_property(wanted, "replicate", "0") : wanted)
+}
+# `slot` is empty if the device needs a new one.
+function put_device(kind, slot, text) {
+  if (kind == "mp" && !(slot in occupied)) add_mount(text, slot)
+  else say(slot == "" ? kind free(kind) : slot, text)
 }
 function set_drive(key, slot, wanted,  size, text) {
   text = current(slot)

@@ -1,12 +1,7 @@
-/** Says what a deployment does about each disk of the lab whose volume is missing, moved or foreign. Pure. */
+/** Says what a deployment does about each disk of the lab whose volume is missing, moved, foreign or hidden. Pure. */
 import { findOtherOwner, parseGuestVolume } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { bindMountKind } from '../../../../renderers/shared/guests/devices.ts'
-import {
-  formatStorageKey,
-  formatDiskKey,
-  pendingRemovalKind,
-  tpmSlot,
-} from '../../../../renderers/shared/guests/disks.ts'
+import { formatStorageKey, formatDiskKey, tpmSlot } from '../../../../renderers/shared/guests/disks.ts'
 import { formatGuestKey, isFirstDiskKey, parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
 import {
   describeDiskPlace,
@@ -21,6 +16,7 @@ import { suspendProtection } from '../../../../renderers/shared/formats/guest-co
 import { quoteShellWord } from '../../../../renderers/shared/quote-shell-word.ts'
 import { listGuestHardwareStates, type GuestHardwareState } from './hardware-state.ts'
 import { locateDisk, type DiskLocation } from './locate-disk.ts'
+import { containsMount, findMountProblems, listSuitableSlots } from './mount-problems.ts'
 
 export interface DiskProblem {
   readonly guest: GuestHardwareState
@@ -65,6 +61,7 @@ export function findDiskProblems(guests: readonly GuestHardwareState[]): readonl
       const lab = { guest, place, key, title, isDeployed: deployed.has(place), wantedBytes, repaired }
       for (const finding of describeLocation(lab, locateDisk(guest, place))) problems.push({ guest, place, ...finding })
     }
+    for (const problem of findMountProblems(guest)) problems.push({ guest, ...problem })
   }
   return problems
 }
@@ -144,9 +141,11 @@ function describeDetachedDisk(lab: LabDisk, { disk, isPending }: Found<'detached
   const what = `${title} (${disk.source}) ${isPending ? 'will be detached at the next start' : 'is detached, and so not backed up'}`
   const bindMount = formatGuestKey(bindMountKind, place)
   const isTaken = tool === 'qm' ? actual.has(place) : actual.has(bindMount) && !deployed.has(bindMount)
-  if (isTaken || (tool === 'pct' && actual.get('protection') === '1')) {
+  // In a running container, the disk would hide the mounts inside it.
+  const isOuter = tool === 'pct' && !isPending && containsMount(actual, place)
+  if (isTaken || isOuter || (tool === 'pct' && actual.get('protection') === '1')) {
     const first = isTaken ? `remove what is in its place, then ` : ''
-    const next = `${first}attach it on ${guest.node}: ${formatAttachCommand(lab, disk)}; or remove the disk from guests/${guest.name}.yaml`
+    const next = `${first}${isOuter ? `shut ${guest.name} down and ` : ''}attach it on ${guest.node}: ${formatAttachCommand(lab, disk)}; or remove the disk from guests/${guest.name}.yaml`
     return { what, next, isDrift: isDeployed, isBlocking: true }
   }
   const options = formatAttachOptions({ ...guest, actual: repaired }, place, disk.value, disk.slot)
@@ -188,14 +187,13 @@ function describeNewDisk({ guest, place, key, title }: LabDisk): readonly Findin
   return [{ what: `${title} is created empty`, next }]
 }
 
-/** The options of "qm set" or "pct set" that attach a disk. `slot` is its last one, which a container keeps if it is free. */
+/** The options of "qm set" or "pct set" that attach a disk. `slot` is its last one, which a container keeps if that still suits. */
 function formatAttachOptions(guest: GuestHardwareState, place: string, value: string, slot = 'mp0'): AttachOptions {
   const { tool, actual, wanted, record } = guest
   if (tool === 'pct') {
-    const slots = [slot, ...Array.from({ length: 256 }, (_, index) => `mp${index}`)]
+    const slots = listSuitableSlots(actual, place)
     const used = [...listAttachedDisks(actual), ...listLeavingDisks(actual)].find((each) => each.place === place)
-    const isFree = (each: string) => !actual.has(each) && !actual.has(formatGuestKey(pendingRemovalKind, each))
-    return [`--${used?.slot ?? slots.find(isFree)}`, value]
+    return [`--${used?.slot ?? (slots.includes(slot) ? slot : (slots[0] ?? 'mpN'))}`, value]
   }
   const parseOrder = (boot: string | undefined) => /order=([^,]+)/.exec(boot ?? '')?.[1]?.split(';')
   const order = parseOrder(actual.get('boot'))
