@@ -24,7 +24,14 @@ export async function addLateFindings(loaded: ValidLab & Omit<LabLocation, 'fold
   ]
   const warnings = findings.filter(({ severity }) => severity === 'warning')
   const unused = findUnusedAcceptances(definition.acceptances, [...definition.warnings, ...warnings])
-  return { definition: definition.withFindings([...findings, ...unused]), evaluated }
+  const unusedForFaults = await faultAcceptanceProblems(loaded, renderers)
+  return { definition: definition.withFindings([...findings, ...unused, ...unusedForFaults]), evaluated }
+}
+
+async function faultAcceptanceProblems(loaded: ValidLab, renderers: readonly Renderer[]): Promise<readonly Finding[]> {
+  if (loaded.lab.acceptedFaults === undefined) return []
+  const { findUnusedFaultAcceptances } = await import('../lib/procedures/status/faults/unused-acceptances.ts')
+  return findUnusedFaultAcceptances(loaded.definition.acceptances, loaded.rendering, renderers)
 }
 
 async function secretProblems(loaded: ValidLab, renderers: readonly Renderer[]): Promise<readonly Finding[]> {

@@ -4,6 +4,7 @@ import { refuseUnknownHostNames } from '../lib/bundle/select-hosts.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import type { SecretsReader } from '../lib/procedures/status/rebuild-readiness.ts'
 import { nullForFailure } from '../lib/failure.ts'
+import { pollUntil } from '../lib/hosts/poll-until.ts'
 import { openGitHistory } from './git-history.ts'
 import { sshTransport, createLabConnector } from './host-transport.ts'
 import type { TerminalOutput } from './terminal.ts'
@@ -15,19 +16,44 @@ export interface StatusCommandOptions extends HostCommandOptions {
   readonly host: readonly string[]
 }
 
-/** Loads the lab and queries the state of its hosts. Throws a FailureError if it fails before contacting them. */
+/** The drift workflow has 15 minutes. */
+const maxWaitForRunMs = 5 * 60_000
+
+/**
+ * Loads the lab and queries the state of its hosts. Throws a FailureError if it fails before contacting them. With
+ * `isPatient`, a fault gets time to pass, which includes waiting for a run that is changing the hosts.
+ */
 export async function queryLabStatus(
   options: StatusCommandOptions,
   terminal: TerminalOutput,
   probesGroups = false,
   transport = sshTransport,
+  isPatient = false,
 ): Promise<QueriedLabStatus> {
   const { folder, renderers, rendering } = await loadLab(options.lab, withoutWarnings(terminal))
   const history = await openGitHistory(folder, renderers, terminal)
   refuseUnknownHostNames(rendering, options.host, '--host')
   const connect = await createLabConnector(rendering, options, transport)
   const readSecrets = () => tryReadSecrets(folder, rendering)
-  return queryLabDriftStatus(rendering, options.host, connect, history, probesGroups, renderers, readSecrets)
+  const { clock } = transport
+  const timing = { clock, isPatient }
+  const query = () =>
+    queryLabDriftStatus(rendering, options.host, connect, history, probesGroups, renderers, readSecrets, timing)
+
+  const first = await query()
+  if (!isPatient || !hasFaultDuringRun(first)) return first
+  return await pollUntil(clock, {
+    awaited: 'the run that is changing the hosts to end',
+    poll: query,
+    isDone: (status) => !hasFaultDuringRun(status),
+    deadline: clock.now() + maxWaitForRunMs,
+    pauseMs: 10_000,
+  })
+}
+
+/** A run restarts services, and a host keeps its old probes until its step is confirmed. */
+function hasFaultDuringRun({ faults, hosts }: QueriedLabStatus): boolean {
+  return faults !== undefined && Object.values(hosts).some(({ lease }) => lease !== null && lease.leftSeconds > 0)
 }
 
 /** `status` needs no age key, but uses one to identify a backup key that is not deployed yet. */

@@ -1,4 +1,4 @@
-/** `quorate drift`: compares the hosts with what was last deployed to them. Needs no secrets. */
+/** `quorate drift`: compares the hosts with what was last deployed to them, and checks that it works. Needs no secrets. */
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import { hasStuckRollback, type LabDriftStatus } from '../lib/procedures/status/drift.ts'
 import { haveAllHostsAnswered } from '../lib/procedures/status/unanswered-hosts.ts'
@@ -11,33 +11,33 @@ import { queryLabStatus, type StatusCommandOptions } from '../cli/query-status.t
 import { mapValues, omitUndefined } from '../../renderers/shared/collections.ts'
 
 /**
- * Returns 0 if every file and unit is as deployed, 1 if there is drift, and 4 if a host should answer and does not, or
- * its rollback is stuck.
+ * Returns 0 if everything is as deployed and works, 1 if there is drift or a fault, and 4 if a host should answer and
+ * does not, or its rollback is stuck.
  */
 export async function runDriftCommand(
   options: StatusCommandOptions,
   terminal: TerminalOutput,
   transport = sshTransport,
 ): Promise<ExitCode> {
-  const state = await queryLabStatus(options, terminal, false, transport)
+  const state = await queryLabStatus(options, terminal, false, transport, true)
   const document = options.json && sortKeysDeep(buildDriftJsonOutput(state))
   return printResult(terminal, document, () => formatDriftReport(state), toDriftExitCode(state))
 }
 
 function toDriftExitCode(state: LabDriftStatus): ExitCode {
   if (hasStuckRollback(state)) return 4
-  if ((state.missingGuests ?? state.replacedGuests ?? state.disks) !== undefined) return 1
+  if ((state.faults ?? state.missingGuests ?? state.replacedGuests ?? state.disks) !== undefined) return 1
   for (const { drift, units, behind } of Object.values(state.hosts))
     if (drift.length > 0 || units !== undefined || behind !== undefined) return 1
   return haveAllHostsAnswered(state) ? 0 : 4
 }
 
 export function buildDriftJsonOutput(state: LabDriftStatus) {
-  const { format, lab, settings, disks, missingGuests, replacedGuests, pausedPruning, stoppedGuests } = state
+  const { format, lab, faults, settings, disks, missingGuests, replacedGuests, pausedPruning, stoppedGuests } = state
   const hosts = mapValues(state.hosts, (host): unknown => {
     const { reachable, why, commit, drift, units, behind, stuckRollback } = host
     return { reachable, why, commit, drift, ...omitUndefined({ units, behind, stuckRollback }) }
   })
-  const details = { settings, disks, missingGuests, replacedGuests, pausedPruning, stoppedGuests }
+  const details = { faults, settings, disks, missingGuests, replacedGuests, pausedPruning, stoppedGuests }
   return { format, lab, hosts, ...omitUndefined(details) }
 }

@@ -1,6 +1,6 @@
 /**
- * `quorate status`: shows each host's deployed commit, its pending changes, and which run holds the lease (the
- * deployment lock).
+ * `quorate status`: shows each host's deployed commit, its pending changes, what does not work, and which run holds the
+ * lease (the deployment lock).
  */
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import { openGitRepository, unshallowAdvice, type GitRepository } from '../lib/bundle/revisions/git.ts'

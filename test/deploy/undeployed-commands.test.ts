@@ -55,8 +55,12 @@ test('a new or changed probe first runs with --apply, and the digest of the dry 
     assert.equal(takeTrace(lab.hosts, 'n2'), ['action', 'check', 'old'])
 
     await lab.commit(buildLab('old', 'new'))
-    for (const command of ['deploy', 'status', 'drift', 'upkeep', 'shutdown']) await quorate(command)
+    for (const command of ['deploy', 'upkeep', 'shutdown']) await quorate(command)
     assert.equal(takeTrace(lab.hosts, 'n2'), [])
+    for (const command of ['status', 'drift']) {
+      await quorate(command)
+      assert.equal(takeTrace(lab.hosts, 'n2'), ['old'], command)
+    }
     const { printed } = await quorate('maintenance start n1')
     assert.equal(takeTrace(lab.hosts, 'n2'), ['old'], printed)
     assert.match(printed, 'not checked yet: the state of custom.queue')

@@ -96,9 +96,12 @@ test('a cluster with HA has running and stopped guests, each with a backup', asy
   logStarts()
 })
 
-test('an idle deployment and drift start none', async () => {
+test('an idle deployment starts none, and drift one per node for the backup storage', async () => {
   assert.equal(await listStarts(() => bench.deploy()), [])
-  assert.equal(await listStarts(() => bench.run(runDriftCommand, { host: [] })), [])
+  assert.equal(
+    await listStarts(() => bench.run(runDriftCommand, { host: [] })),
+    nodes.map((node) => `pvesh get /nodes/${node}/storage`),
+  )
 })
 
 test('status starts one for the guests, one per node, and one per storage that has backups', async () => {

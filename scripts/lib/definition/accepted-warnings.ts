@@ -54,19 +54,26 @@ function describePlace({ subject, at: { file, path } }: Finding): string {
   return subject ?? [toFileSubject(file), ...path.slice(0, end === -1 ? undefined : end).slice(0, 2)].join('.')
 }
 
-function formatSubject(warning: Finding): string {
-  return sanitizeForDisplay(JSON.stringify(suggestSubject(warning)).replace(/^"([a-z][\w.-]*)"$/, '$1'))
+/** A subject as YAML. */
+export function quoteSubject(subject: string): string {
+  const isPlain = /^[a-z][\w.-]*$/.test(subject) && !/^(?:true|false|null)$/i.test(subject)
+  return isPlain ? subject : sanitizeForDisplay(JSON.stringify(subject))
+}
+
+/** An entry of `acceptWarnings` on one line. */
+export function formatAcceptanceEntry({ rule, subject }: Omit<WarningAcceptance, 'reason'>): string {
+  return `{ rule: ${rule}, subject: ${quoteSubject(subject)}, reason: WHY }`
 }
 
 /** The YAML that accepts a warning. */
 export function formatAcceptance(warning: Finding): string {
-  return `acceptWarnings:\n  - rule: ${warning.rule}\n    subject: ${formatSubject(warning)}\n    reason: WHY\n`
+  return `acceptWarnings:\n  - rule: ${warning.rule}\n    subject: ${quoteSubject(suggestSubject(warning))}\n    reason: WHY\n`
 }
 
 /** Turns a warning that needs to be accepted into an error, unless it is. Returns any other finding unchanged. */
 export function enforceAcceptance(finding: Finding, acceptances: readonly WarningAcceptance[]): Finding {
   if (finding.needsAcceptance !== true || acceptances.some((each) => acceptsWarning(each, finding))) return finding
-  const entry = `{ rule: ${finding.rule}, subject: ${formatSubject(finding)}, reason: WHY }`
+  const entry = formatAcceptanceEntry({ rule: finding.rule, subject: suggestSubject(finding) })
   const help = `${finding.help}. If this is intended, add  ${entry}  to the list "acceptWarnings" in lab.yaml`
   return { ...finding, severity: 'error', help }
 }

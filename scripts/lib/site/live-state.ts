@@ -23,13 +23,13 @@ export interface LiveLabState {
 /** For the front page. Lists every queried host, starting with those that need attention. */
 export function liveHostStatusHtmlTable({ at, state }: LiveLabState): Markup {
   const rows = Object.entries(state.hosts)
-    .toSorted(([, a], [, b]) => Number(isHealthy(a)) - Number(isHealthy(b)))
+    .toSorted(([a], [b]) => Number(isHealthy(state, a)) - Number(isHealthy(state, b)))
     .map(([name, host]) => [
       pageLink('host', name),
       reachableCell(host),
       commitCell(host),
       driftCell(host),
-      htmlPlainList(extraStatus(host)),
+      htmlPlainList(extraStatus(state, name)),
     ])
   return html`<h2 id="now">Host status</h2>
     <p>As of ${formatTimestamp(at)}.</p>
@@ -45,6 +45,7 @@ export function liveHostStatusHtmlSummary({ state }: LiveLabState): Markup {
     if (hosts.some(isAffected)) messages.push(`${text} ${hosts.filter(isAffected).length}`)
   }
   count('drift on', ({ drift, units }) => drift.length > 0 || units !== undefined)
+  if (state.faults !== undefined) messages.push(pluralize(state.faults.length, 'fault'))
   count('problems on', ({ troubles }) => troubles !== undefined)
   count('unfinished deployment on', ({ pending }) => pending.length > 0)
   count('nothing deployed yet on', ({ reachable, deployedAt }) => reachable && deployedAt === null)
@@ -68,7 +69,7 @@ export function liveHostStatusHtmlSection({ at, state }: LiveLabState, { name }:
     ...host.drift.map(({ path, kind }) => html`${monospaceSpan(path)} ${driftKindLabels[kind]}`),
     ...(host.units ?? []).map((each) => html`${monospaceSpan(each.unit)} ${describeUnitDrift(each)}`),
   ]
-  const others = extraStatus(host)
+  const others = extraStatus(state, name)
   return html`<h2>Status</h2>
     <p>As of ${formatTimestamp(at)}.</p>
     ${htmlDefinitionList([
@@ -80,7 +81,13 @@ export function liveHostStatusHtmlSection({ at, state }: LiveLabState, { name }:
     ])}`
 }
 
-function isHealthy({ reachable, drift, units, pending, troubles }: HostDriftStatus): boolean {
+function listFaults({ faults = [] }: LabDriftStatus, name: string): readonly string[] {
+  return faults.filter(({ hosts }) => hosts.includes(name)).map(({ what }) => what)
+}
+
+function isHealthy(state: LabDriftStatus, name: string): boolean {
+  const { reachable, drift, units, pending, troubles } = state.hosts[name]!
+  if (listFaults(state, name).length > 0) return false
   return reachable && drift.length === 0 && units === undefined && pending.length === 0 && troubles === undefined
 }
 
@@ -103,10 +110,11 @@ function driftCell({ reachable, drift, units }: HostDriftStatus): Markup {
 }
 
 /** Lists problems, unfinished deployment work, the lease holder, and whether HA would reset the node. */
-function extraStatus(host: HostDriftStatus): readonly HtmlValue[] {
+function extraStatus(state: LabDriftStatus, name: string): readonly HtmlValue[] {
+  const host = state.hosts[name]!
   const { pending, lease, ha } = host
   return [
-    ...formatTroubles(host).map((text) => html`<span class="bad">${text}</span>`),
+    ...[...listFaults(state, name), ...formatTroubles(host)].map((text) => html`<span class="bad">${text}</span>`),
     ...pending.map((text) => html`<span class="doubtful">${text}</span>`),
     ...(lease === null ? [] : [`${lease.owner} is deploying`]),
     ...(ha !== null && ['armed', 'disarming', 'disarmed'].includes(ha) ? [`HA ${ha}`] : []),

@@ -3,7 +3,7 @@ import type { Probe } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { asFailure, FailureError } from '../../failure.ts'
-import { describeProbeFailure } from '../../hosts/probe-failure.ts'
+import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
 import { runBatchedCommands } from '../../hosts/probe.ts'
 import type { Session } from '../../hosts/session.ts'
 import { isServicePartOfGroupMember } from '../../hosts/state/mid-rollout.ts'
@@ -20,6 +20,8 @@ export interface ProbeFault extends PartProbe {
   /** "unknown" if the host could not be asked. */
   readonly state: 'down' | 'unknown'
   readonly reason: string
+  /** Absent if the host could not be asked. */
+  readonly result?: CommandResult
 }
 
 /** The probes of the host's parts, and the further ones with which its groups check it. */
@@ -50,7 +52,8 @@ export async function findProbeFaults(
     return probes.map((each) => ({ ...each, state: 'unknown', reason: results.failure.what }))
 
   return probes.flatMap((each, index) => {
-    const reason = describeProbeFailure(each.probe, results[index]!)
-    return reason === null ? [] : { ...each, state: 'down', reason }
+    const result = results[index]!
+    const reason = describeProbeFailure(each.probe, result)
+    return reason === null ? [] : { ...each, state: 'down', reason, result }
   })
 }

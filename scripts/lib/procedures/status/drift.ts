@@ -66,12 +66,17 @@ import {
   type ReplacedGuest,
 } from '../../proxmox/guests/identity.ts'
 import { queryFinalBackups, type FinalBackup } from './final-backups.ts'
+import { wallClock, type Clock } from '../../clock.ts'
+import type { Fault } from './faults/describe-faults.ts'
+import { findFaults } from './faults/find-faults.ts'
 import { isMissing } from '../../hosts/state/guest-state.ts'
 
 export interface LabDriftStatus extends DriftDetails {
   readonly format: 1
   readonly lab: string
   readonly hosts: Readonly<Record<string, HostDriftStatus>>
+  /** What is deployed but does not work, unless `acceptWarnings` names it. Absent if there is none. */
+  readonly faults?: readonly Fault[]
   /** Absent unless a node is in maintenance. */
   readonly maintenance?: MaintenanceStatus
   /** Absent if there is none. */
@@ -133,6 +138,12 @@ export interface DriftDetails {
   readonly pausedPruning?: readonly PausedJob[]
 }
 
+export interface StatusTiming {
+  readonly clock?: Clock
+  /** See `FaultSearch`. */
+  readonly isPatient?: boolean
+}
+
 /**
  * Inspects the hosts without changing them. If `only` is empty, inspects the nodes and all hosts that have managed
  * files.
@@ -145,6 +156,7 @@ export async function queryLabDriftStatus(
   probesGroups = false,
   renderers: readonly Renderer[] = [],
   readSecrets?: SecretsReader,
+  { clock: graceClock = wallClock, isPatient = false }: StatusTiming = {},
 ): Promise<QueriedLabStatus> {
   return await withHosts(mergeSshRoutes(rendering, {}), { connect }, async ({ session, commands, clock }) => {
     const isOther = (host: string) => rendering.hosts[host]?.os === 'other'
@@ -175,7 +187,18 @@ export async function queryLabDriftStatus(
     const ceph = probesGroups ? await queryCephStatus(session, candidates) : null
     const pveNodes = nodes.flatMap((host) => facts.get(host) ?? []).filter(({ pve }) => pve !== null)
     const queries = cacheQueries(commands)
-    const [{ guests, rebuild, live }, storageProblems, finalBackups] = await Promise.all([
+    const [faults, { guests, rebuild, live }, storageProblems, finalBackups] = await Promise.all([
+      findFaults({
+        session,
+        clock: graceClock,
+        rendering,
+        renderers,
+        inspection: all,
+        selected: only.length > 0 ? only : null,
+        isPatient,
+        cachedQueries: probesGroups ? queries : undefined,
+        inspectNodes: () => inspectSelectedHosts(session, rendering, listNodes(rendering)),
+      }),
       probesGroups
         ? queryGuestsAndBackups(queries, rendering, inspected, pveNodes, clock.now(), readSecrets, history)
         : { guests: [], rebuild: null, live: [] },
@@ -210,6 +233,7 @@ export async function queryLabDriftStatus(
       lab: rendering.lab,
       hosts: states,
       commits,
+      faults: unlessEmpty(faults),
       groups: Object.keys(groups).length > 0 ? groups : undefined,
       ceph: ceph ?? undefined,
       rebuild: rebuild ?? undefined,
@@ -247,6 +271,10 @@ async function inspectSelectedHosts(
     .filter((node) => runsProxmox(rendering.hosts[node]) && selected?.includes(node) === false)
   const all = nodes.length === 0 ? found : await inspectLab(unique([...(selected ?? []), ...nodes]))
   return await findStoppedGuests(session, rendering, all)
+}
+
+function listNodes({ hosts }: LabRendering): readonly string[] {
+  return Object.keys(hosts).filter((host) => hosts[host]?.kind === 'node')
 }
 
 function describeMaintenance(facts: LabFacts, rendering: LabRendering): MaintenanceStatus | undefined {

@@ -1,4 +1,6 @@
-/** Reports drift on GitHub, in one issue that stays open while there is drift. */
+/** Reports drift and faults on GitHub, in one issue that stays open while there are any. */
+import { formatAcceptanceEntry } from '../../definition/accepted-warnings.ts'
+import type { Fault } from '../../procedures/status/faults/describe-faults.ts'
 import type { FileDrift } from '../../hosts/state/assess.ts'
 import type { UnitDrift } from '../../hosts/state/boot-units.ts'
 import { driftKindLabels } from '../text/lab-state-text.ts'
@@ -14,6 +16,7 @@ import { updateTrackingIssue, runArtifactHint, joinSummary, type ReportTarget } 
 export interface DriftJsonOutput extends DriftDetails {
   readonly lab: string
   readonly hosts: Readonly<Record<string, DriftedHost>>
+  readonly faults?: readonly Fault[]
   readonly stoppedGuests?: Readonly<Record<string, unknown>>
 }
 
@@ -35,7 +38,7 @@ export async function updateDriftIssue(
   run: string | null,
   target: ReportTarget,
 ): Promise<string> {
-  const { lab, missingGuests, replacedGuests, disks } = document
+  const { lab, faults, missingGuests, replacedGuests, disks } = document
   const hosts = listRunningHosts(document).map(([, state]) => state)
   const hasDrift = ({ drift, units, behind, stuckRollback }: DriftedHost) =>
     drift.length > 0 || units !== undefined || behind !== undefined || stuckRollback !== undefined
@@ -45,14 +48,19 @@ export async function updateDriftIssue(
   const line = await updateTrackingIssue(target, {
     lab,
     topic: 'drift',
-    state: isDrifted ? 'unresolved' : stateWithoutDrift,
-    title: `Drift on the hosts of ${safeLabNamePattern.test(lab) ? lab : 'the lab'}`,
+    state: isDrifted || faults !== undefined ? 'unresolved' : stateWithoutDrift,
+    title: formatTitle(safeLabNamePattern.test(lab) ? lab : 'the lab', isDrifted, faults !== undefined),
     summary: driftSummaryMarkdown(document, run),
-    closingComment: `All files on ${pluralize(hosts.length, 'host')} match what was deployed.\n`,
+    closingComment: `All files on ${pluralize(hosts.length, 'host')} match what was deployed, and no fault was found.\n`,
   })
   if (line !== null) return line
   if (unchecked === 0) return 'no drift, and no open drift issue'
   return `${unchecked} of ${pluralize(hosts.length, 'host')} could not be checked, and there is no open drift issue`
+}
+
+function formatTitle(lab: string, isDrifted: boolean, hasFaults: boolean): string {
+  if (hasFaults) return `${isDrifted ? 'Drift and faults' : 'Faults'} on the hosts of ${lab}`
+  return isDrifted ? `Drift on the hosts of ${lab}` : `Not all hosts of ${lab} could be checked`
 }
 
 const unitDriftLabels = {
@@ -62,25 +70,45 @@ const unitDriftLabels = {
 } as const
 
 const maxTableChars = 40_000
+const maxFaultChars = 15_000
 
 /**
- * GitHub-flavoured Markdown of at most about 50,000 characters, ending with a newline. `run` is the URL of the workflow
+ * GitHub-flavoured Markdown of at most about 60,000 characters, ending with a newline. `run` is the URL of the workflow
  * run, and must be safe to link.
  */
 export function driftSummaryMarkdown(document: DriftJsonOutput, run: string | null): string {
-  const { hosts, settings = [] } = document
+  const { hosts, settings = [], faults = [] } = document
   const blocks = [
     `### ${formatHeading(document)}`,
+    ...formatFaults(faults, run),
     truncatedTable(['host', 'file', 'drift'], listRows(document), maxTableChars, 'line', runArtifactHint('drift', run)),
   ]
   if (Object.values(hosts).some(({ drift }) => drift.length > 0)) blocks.push(nextSteps)
   if (settings.length > 0)
     blocks.push('`quorate pull` adds the edits of guests, users, permissions, pools and storage to the lab.')
+  if (faults.length > 0 || blocks.includes(nextSteps)) blocks.push(closingNote)
   return joinSummary(blocks, run)
 }
 
+function formatFaults(faults: readonly Fault[], run: string | null): readonly string[] {
+  if (faults.length === 0) return []
+  const rows = faults.map((fault) =>
+    [fault.what, fault.next, formatAcceptanceEntry(fault)].map((text) => truncatedSpan(text, 800)),
+  )
+  return [
+    truncatedTable(
+      ['not working', 'next step', 'exemption'],
+      rows,
+      maxFaultChars,
+      'fault',
+      runArtifactHint('drift', run),
+    ),
+    'If a fault is intended, add its exemption to the list `acceptWarnings` in `lab.yaml`.',
+  ]
+}
+
 function formatHeading(document: DriftJsonOutput): string {
-  const { hosts, disks = [], missingGuests = [], replacedGuests = [] } = document
+  const { hosts, faults = [], disks = [], missingGuests = [], replacedGuests = [] } = document
   const unreachable = listRunningHosts(document).filter(([, { reachable }]) => !reachable).length
   const note = unreachable === 0 ? '' : `; ${pluralize(unreachable, 'host')} unreachable`
   const files = sumBy(Object.values(hosts), ({ drift }) => drift.length)
@@ -91,9 +119,11 @@ function formatHeading(document: DriftJsonOutput): string {
   ])
   for (const [host, { stuckRollback, behind, units = [] }] of Object.entries(hosts))
     if (stuckRollback !== undefined || behind !== undefined || units.length > 0) others.add(host)
-  if (files > 0) return `⚠️ ${pluralize(files, 'file differs', 'files differ')} from what was deployed${note}`
-  if (others.size > 0)
-    return `⚠️ ${pluralize(others.size, 'host differs', 'hosts differ')} from what was deployed${note}`
+  const findings = faults.length > 0 ? [pluralize(faults.length, 'fault')] : []
+  if (files > 0) findings.push(`${pluralize(files, 'file differs', 'files differ')} from what was deployed`)
+  else if (others.size > 0)
+    findings.push(`${pluralize(others.size, 'host differs', 'hosts differ')} from what was deployed`)
+  if (findings.length > 0) return `⚠️ ${findings.join('; ')}${note}`
   if (unreachable === 0) return '✅ no drift'
   return `❓ ${Object.values(hosts).some(({ reachable }) => reachable) ? 'no drift found' : 'nothing was checked'}${note}`
 }
@@ -135,4 +165,6 @@ function listRunningHosts({ hosts, stoppedGuests = {} }: DriftJsonOutput): reado
 }
 
 const nextSteps = `**What now?** A deployment does not overwrite manual edits. Run \`quorate deploy\` to see the edit, then add it to the lab or overwrite it
-with \`--override HOST:PATH\`, or with the input \`override\` of the workflow "deploy". This issue closes automatically when a run finds no drift on any host.`
+with \`--override HOST:PATH\`, or with the input \`override\` of the workflow "deploy".`
+
+const closingNote = 'This issue closes automatically when a run finds neither drift nor a fault on any host.'

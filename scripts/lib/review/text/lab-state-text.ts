@@ -16,6 +16,7 @@ import { describePausedPruning, type PausedJob } from '../../proxmox/cluster/con
 import { formatCommandsToDeploy, type OpenWork } from '../../hosts/open-work/list.ts'
 import { isAboutOpenWork } from '../../hosts/state/host-problems.ts'
 import { unique, sumBy, filterValues } from '../../../../renderers/shared/collections.ts'
+import { formatFaults } from './faults-text.ts'
 import { formatUtcMinute } from './maintenance-text.ts'
 import { formatPendingChanges } from './stopped-guests-text.ts'
 import { describeHeldBackups } from '../../proxmox/backups.ts'
@@ -24,7 +25,7 @@ import type { FinalBackup } from '../../procedures/status/final-backups.ts'
 
 export const driftKindLabels = { edited: 'edited', mode: 'mode or owner changed', missing: 'removed' } as const
 
-/** Lists the hosts that have drift, have an unfinished step or are unreachable, followed by a summary line. */
+/** Lists the hosts that have drift, have an unfinished step or are unreachable, then the faults and a summary line. */
 export function formatDriftReport(status: LabDriftStatus): string {
   const { hosts, disks = [], missingGuests = [], replacedGuests = [], pausedPruning = [], stoppedGuests = {} } = status
   const checked = Object.values(filterValues(hosts, (_, host) => !Object.hasOwn(stoppedGuests, host)))
@@ -32,6 +33,7 @@ export function formatDriftReport(status: LabDriftStatus): string {
   const unreachable = checked.filter(({ reachable }) => !reachable).length + unknownGuests.length
   const stopped = Object.keys(stoppedGuests).length
   const summary = [driftSummary(checked, missingGuests.length + replacedGuests.length, disks.length)]
+  if (status.faults !== undefined) summary.push(pluralize(status.faults.length, 'fault'))
   if (unreachable > 0) summary.push(`${pluralize(unreachable, 'host')} unreachable`)
   if (stopped > 0) summary.push(`${pluralize(stopped, 'guest')} stopped`)
   return [
@@ -42,6 +44,7 @@ export function formatDriftReport(status: LabDriftStatus): string {
     ...[...disks, ...replacedGuests].map(({ what, next }) => sanitizeForDisplay(`${what}; ${next}`)),
     // A restore also brings back the guest's pool, jobs and HA, and nothing can be deployed before that.
     ...(missingGuests.length > 0 ? missingGuests.map(describeMissingGuest) : adviseOnSettings(status)),
+    ...formatFaults(status.faults),
     summary.join(', '),
     ...adviseOnStuckRollbacks(hosts),
     '',
@@ -139,6 +142,7 @@ export function formatLabStatus(status: LabDriftStatus, now: number): string {
   }
   return [
     ...lines,
+    ...formatFaults(status.faults),
     ...formatPendingChanges(status.stoppedGuests),
     ...(status.openWork ?? []).flatMap((work) => formatMaintenance(work, status, now) ?? formatOpenWork(work)),
     ...formatGuests(guests, otherGuests, now),
@@ -175,6 +179,8 @@ function formatHostStatus(status: LabDriftStatus, host: string, now: number): st
   const otherDisks = disks.filter((disk) => disk.host === host && !drift.some(({ path }) => path === disk.path))
   const drifted = drift.length + units.length + otherDisks.length
   facts.push(drifted === 0 ? 'no drift' : `${drifted} drifted`)
+  const faults = status.faults?.filter(({ hosts }) => hosts.includes(host)) ?? []
+  if (faults.length > 0) facts.push(pluralize(faults.length, 'fault'))
   if (otherRelease) facts.push(`runs Debian ${otherRelease.runs}, but the lab specifies ${otherRelease.lab}`)
   facts.push(...state.pending.filter((text) => !isLongNote(text)))
   if (lease !== null) facts.push(`locked by ${lease.owner} (${lease.run}), ${lease.leftSeconds} s left`)
