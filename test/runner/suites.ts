@@ -26,6 +26,7 @@ export const oneNodeFiles: readonly string[] = [
   'backup-server',
   'broken-services',
   'ceph-storage',
+  'faults',
   'final-backup',
   'final-backup-server',
   'guest-access',
