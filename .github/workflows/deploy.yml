@@ -144,19 +144,6 @@ jobs:
           if-no-files-found: ignore
           overwrite: true
 
-      # The job "deploy" cannot tell what worked before this job, so the job "announce" needs this outcome too.
-      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
-        if: always() && steps.deploy.outputs.broken == 'true'
-        with:
-          name: broken-${{ strategy.job-index }}
-          path: ${{ runner.temp }}/outcome.json
-          if-no-files-found: ignore
-          overwrite: true
-
-      - name: Write the job summary if these cells broke something
-        if: steps.deploy.outputs.broken == 'true'
-        run: node_modules/.bin/quorate announce --outcome "$RUNNER_TEMP/outcome.json" --dry-run >>"$GITHUB_STEP_SUMMARY"
-
   deploy:
     needs: cells
     if: "!cancelled() && (vars.QUORATE_DEPLOY == 'true' || (vars.QUORATE_DEPLOY == 'manual' && github.event_name == 'workflow_dispatch'))"
@@ -387,24 +374,6 @@ jobs:
         with:
           name: outcome
           path: ${{ runner.temp }}/outcome
-
-      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
-        if: vars.QUORATE_CELLS != ''
-        continue-on-error: true
-        with:
-          pattern: broken-*
-          path: ${{ runner.temp }}/broken
-
-      - name: Add what the cells have broken
-        if: vars.QUORATE_CELLS != ''
-        continue-on-error: true
-        run: |
-          shopt -s globstar nullglob
-          outcome=$RUNNER_TEMP/outcome/outcome.json
-          cells=("$RUNNER_TEMP"/broken/**/outcome.json)
-          [ -s "$outcome" ] && [ "${#cells[@]}" -gt 0 ] || exit 0
-          jq -s '.[0] + { broken: (map(.broken // []) | add | unique) }' "$outcome" "${cells[@]}" >"$outcome.new"
-          mv "$outcome.new" "$outcome"
 
       - name: Report the result
         env:

@@ -32,7 +32,7 @@ export function buildBackendQuery({ frontends, backends }: HaproxySettings): Bac
       routes: (routes.get(name) ?? []).map(({ route }) => route),
       servers: Object.fromEntries(servers.map((server) => [server.name, server.target])),
     })),
-    advice: `check that the servers listen where services/haproxy.yaml says, and that no firewall blocks them; with "needed: true" on the backend, a change to HAProxy that breaks it is rolled back`,
+    advice: 'check that the servers listen where services/haproxy.yaml says, and that no firewall blocks them',
   }
 }
 

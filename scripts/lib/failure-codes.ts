@@ -127,6 +127,8 @@ export const failureCodeDescriptions = {
   'group-unstable': "The state that a group's members share kept changing during the soak.",
   'ceph-not-ready': 'Ceph cannot spare a node, is unhealthy or does not answer.',
   'ceph-not-recovered': 'Ceph did not recover after a change.',
+  'stopped-working': 'A backend, storage, guest or probe worked before the run, and not after its last step.',
+  'not-working': 'A new backup storage is offline, or a guest does not answer at its new address.',
   'group-below-minimum': 'A group would fall below its minimum.',
   'step-too-long': 'A step does not fit into the time that its rollback timer or the HA watchdog allows.',
   'time-limit-reached': 'The run reached its --time-limit, and started no further work.',

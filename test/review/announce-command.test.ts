@@ -123,7 +123,7 @@ test('a failure is reported on the merged pull request and in one issue, which t
   )
 })
 
-test('what a successful deployment broke gets one comment, which a repeated run leaves in place', async (context) => {
+test('what does not work after a deployment is in its comment, and opens the issue', async (context) => {
   const outcome = join(context.folder, 'broken.json')
   const broken = ['no working server', ...hostileTexts].map((what) => ({
     kind: 'backend',
@@ -133,20 +133,16 @@ test('what a successful deployment broke gets one comment, which a repeated run 
     what,
     next: what,
   }))
-  await writeFile(outcome, JSON.stringify({ ...sampleEndings['applied']!.outcome, broken }))
+  await writeFile(outcome, JSON.stringify({ ...sampleEndings['reverted']!.outcome, exit: 4, broken }))
+  await runAnnounce(context, { outcome })
 
-  const { out: summary } = await runAnnounce(context, { outcome, dryRun: true })
-  assert.match(summary, /^### ⚠️ deployed, but 1 backend stopped answering[^]*no working server/)
-
-  assert.match(
-    (await runAnnounce(context, { outcome })).note,
-    /^the warning on pull request 8 was created\n.* success\n/,
+  const { comments, issues } = context.github.afterMerge
+  assert.equal(
+    issues.map(({ state }) => state),
+    ['open'],
   )
-  assert.match((await runAnnounce(context, { outcome })).note, 'pull request 8 was unchanged')
-  await announceEnding(context, 'applied')
-  const bodies = context.github.afterMerge.comments.map(({ body }) => body)
-  assert.equal(bodies, [`<!-- quorate broken of example -->\n${summary}`])
-  assertSafeMarkdown(bodies[0]!, 65_536)
+  assert.match(comments[0]!.body, /Not working now[^]*no working server/)
+  assertSafeMarkdown(comments[0]!.body, 65_536)
 })
 
 test('a blocked commit is reported in one comment on the open issue, and gets no deployment record', async (context) => {

@@ -8,7 +8,6 @@ import { readSourceTree, repositoryRoot } from '../conventions/source-tree.ts'
 import { createTemporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
 import { createTempFolder } from '../tools/folders.ts'
 import { refuseNewWorkflowFiles, runDeployedScript } from './deployed-script.ts'
-import { testUnlessSkipped } from '../tools/unless.ts'
 import { workflowProblems } from './workflow-rules.ts'
 
 const workflows = readSourceTree('.github/workflows')
@@ -129,14 +128,6 @@ echo "revert=$revert" >>"$GITHUB_OUTPUT"
     },
     runs: [
       ...checkedOut,
-      'actions/download-artifact',
-      `shopt -s globstar nullglob
-outcome=$RUNNER_TEMP/outcome/outcome.json
-cells=("$RUNNER_TEMP"/broken/**/outcome.json)
-[ -s "$outcome" ] && [ "\${#cells[@]}" -gt 0 ] || exit 0
-jq -s '.[0] + { broken: (map(.broken // []) | add | unique) }' "$outcome" "\${cells[@]}" >"$outcome.new"
-mv "$outcome.new" "$outcome"
-`,
       `node_modules/.bin/quorate announce --outcome "$RUNNER_TEMP/outcome/outcome.json" --commit "$COMMIT" --head "$HEAD" --exit "$EXIT" \\
   --revert "$REVERT"
 `,
@@ -582,23 +573,6 @@ const cellsNamed = async () => {
 // GitHub's runners have jq installed.
 if (spawnSync('jq', ['--version']).status === 0) test(cellsTitle, cellsNamed)
 else test.skip(`${cellsTitle} (skipped: jq not installed)`, cellsNamed)
-
-const testWithJq = testUnlessSkipped(spawnSync('jq', ['--version']).status === 0 ? null : 'jq not installed', test)
-
-testWithJq('what the cells have broken is added to the reported outcome', () => {
-  const folder = createTempFolder()
-  const addOutcome = (artifact: string, outcome: object): unknown => {
-    mkdirSync(join(folder, artifact), { recursive: true })
-    writeFileSync(join(folder, artifact, 'outcome.json'), JSON.stringify(outcome))
-    assert.is(stepOf('announce', 'Add what the cells have broken', 0, { RUNNER_TEMP: folder }).status, 0)
-    return JSON.parse(readFileSync(join(folder, 'outcome/outcome.json'), 'utf8'))
-  }
-
-  assert.equal(addOutcome('outcome', { exit: 0 }), { exit: 0 })
-  // A single artifact gets no folder of its own.
-  assert.equal(addOutcome('broken', { exit: 3, broken: ['a'] }), { exit: 0, broken: ['a'] })
-  assert.equal(addOutcome('broken/broken-1', { broken: ['b'] }), { exit: 0, broken: ['a', 'b'] })
-})
 
 test('the commit to deploy is resolved first, and an invalid input stops the job', async () => {
   const repository = await createTemporaryRepository()

@@ -43,8 +43,8 @@ export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
   deploy: {
     0: 'The change is deployed, there was nothing to do, or the dry run found no obstacle.',
     1: 'The lab has errors (`lab-invalid`), or a secret is missing or invalid (`secret-missing`, `secret-invalid`). No host was changed.',
-    3: 'A step failed, and the steps of the run were rolled back. Typical causes are a rejected file (`validation-failed`), a failed command (`command-failed`) and a failed health check (`group-unhealthy`).',
-    4: 'The run was refused (`unmanaged-files`, `files-drifted`, `no-safe-order`, `deployment-held`), stopped partway (`time-limit-reached`, `run-interrupted`, `manual-action-needed`), or failed and could not undo everything. Work after the last step can also fail (`task-failed`). These codes are examples. In the JSON document, `hosts` says which hosts were changed.',
+    3: 'A step failed, or something that worked before has stopped (`stopped-working`), and the steps of the run were rolled back. Typical causes are a rejected file (`validation-failed`), a failed command (`command-failed`) and a failed health check (`group-unhealthy`).',
+    4: 'The run was refused (`unmanaged-files`, `files-drifted`, `no-safe-order`, `deployment-held`), stopped partway (`time-limit-reached`, `run-interrupted`, `manual-action-needed`), or failed and could not undo everything. Work after the last step can also fail (`task-failed`), and a new backup storage can be offline (`not-working`). These codes are examples. In the JSON document, `hosts` says which hosts were changed.',
     ...locked,
   },
   diff: { 0: 'The comparison was printed, whether or not files differ.' },

@@ -48,20 +48,20 @@ async function deployOnce(request: DeployRequest): Promise<DeployOutcome> {
   const timing = trackDeploymentTimeByActivity(request.clock, request.report)
   return await withDeploymentRun({ ...request, report: timing.report }, async (run) => {
     const watch = watchForBreakages(run)
-    const outcome = await deployRun({ ...run, report: watch.report }, watch, timing.text).catch((error: unknown) => {
-      const { checks, rollout } = run.progress
-      // The steps help to understand a refusal that only concerns what comes around them.
-      if (checks.refusals.length > 0 && rollout !== null) reportPlan(run, rollout)
-      return buildDeploymentOutcome(run, toRunFailure(error))
-    })
+    const outcome = await deployRun({ ...run, report: watch.report }, watch, timing.text).catch(
+      async (error: unknown) => {
+        const { checks, rollout } = run.progress
+        // The steps help to understand a refusal that only concerns what comes around them.
+        if (checks.refusals.length > 0 && rollout !== null) reportPlan(run, rollout)
+        return buildDeploymentOutcome(run, await watch.finish(run, toRunFailure(error)))
+      },
+    )
 
-    const broken = await watch.findBreakages(outcome)
     const warnings = [...run.progress.warnings]
     return {
       ...outcome,
       ...run.progress.notices,
       ...(warnings.length > 0 && { warnings }),
-      ...(broken.length > 0 && { broken }),
     }
   })
 }
@@ -100,8 +100,8 @@ async function deployWithLease(
   await refuseIfPreflightCheckFails('ownership', { request: run, facts, command: nameCommand(run) }, progress.checks)
   const plan = await prepareRollout(run, facts, watch.recordBaseline)
   reportPlan(run, plan.state.rollout)
-  const { runFailure, hasRolloutFailed } = await executePlan(run, plan)
-  const outcome = buildDeploymentOutcome(run, runFailure)
+  const { runFailure, hasRolloutFailed } = await executePlan(run, plan, watch)
+  const outcome = buildDeploymentOutcome(run, await watch.finish(run, runFailure))
   if (hasRolloutFailed) {
     report({ kind: 'waiting', detail: `the run took ${describeTime()}` })
     return await recordFailedSteps(run, outcome)

@@ -2,16 +2,17 @@
 import { asFailure } from '../failure.ts'
 import type { MergedStep } from '../rollout/steps/merge-steps.ts'
 import type { OperationTiming } from '../hosts/operations/operation.ts'
-import type { RunFailure } from '../engine/outcome.ts'
+import type { Breakage, RunFailure } from '../engine/outcome.ts'
 import { rollBackConfirmedSteps } from '../engine/after-failure/roll-back-earlier-steps.ts'
-import { exitInfoForPendingManualSteps } from '../engine/exit-code.ts'
-import type { DeployOperation } from '../engine/operation-kind.ts'
+import { exitInfoForPendingManualSteps, type RolloutFailure } from '../engine/exit-code.ts'
+import type { DeployContext, DeployOperation } from '../engine/operation-kind.ts'
 import { addStoppedDependantsToFailure, createDependantsWrapper } from '../engine/storage-dependants.ts'
 import type { LockedRun } from '../engine/run.ts'
 import { isStop } from '../hosts/stop.ts'
 import { executeRollout } from '../engine/waves.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
-import { warnAboutOfflineStorages } from './offline-storages.ts'
+import { failAfterLastStep, failWithoutRollback, hasStoppedWorking } from './breakage/verdict.ts'
+import type { BreakageWatch } from './breakage/watch.ts'
 import { planAndCheckRun, planResumption, type RunPlan } from './plan-run.ts'
 import { refuseStepClosingUsedPorts } from './refusals/blocked-traffic.ts'
 import { refuseStepWithMissingPaths } from './refusals/node-resources.ts'
@@ -57,9 +58,12 @@ export interface RunEnding {
 }
 
 /** Throws the FailureError of an operation that fails before or after the rollout. */
-export async function executePlan(run: LockedRun, { state, operations }: RunPlan): Promise<RunEnding> {
+export async function executePlan(
+  run: LockedRun,
+  { state, operations }: RunPlan,
+  watch: BreakageWatch,
+): Promise<RunEnding> {
   const runner = run.progress.operations
-  const last = selectOperations(operations, 'after-rollout')
   const context = await runner.run(selectOperations(operations, 'before-rollout'), { run, state })
   const wrapStep = createDependantsWrapper(context)
   const beforeStep = async (step: MergedStep) => {
@@ -73,8 +77,7 @@ export async function executePlan(run: LockedRun, { state, operations }: RunPlan
     await refuseStepWithMissingPaths(run, state, step)
     return prepared.state
   }
-  const failed = await executeRollout(run, context.state, beforeStep, wrapStep)
-  if (failed !== null) {
+  const rollBack = async (failed: RolloutFailure): Promise<RunEnding> => {
     const rollbackBlocker = failed.rollbackBlocker ?? runner.rollbackBlocker()
     const cause = { ...failed, ...(rollbackBlocker !== null && { rollbackBlocker }) }
     const runFailure = await rollBackConfirmedSteps(run, context.state, cause, wrapStep)
@@ -84,14 +87,37 @@ export async function executePlan(run: LockedRun, { state, operations }: RunPlan
       await runner.run((kind.planCleanup?.(context) ?? []).filter(isNeeded), context).catch(toRunFailure)
     return { runFailure: await addStoppedDependantsToFailure(context, runFailure), hasRolloutFailed: true }
   }
-  const required = last.filter(({ isOptional }) => isOptional !== true)
-  const optional = last.filter(({ isOptional }) => isOptional === true)
-  const final = await runner.run(required, { run, state })
-  const failure = await runner.run(optional, final).then(() => null, toRunFailure)
+
+  const failed = await executeRollout(run, context.state, beforeStep, wrapStep)
+  if (failed !== null) return await rollBack(failed)
+
+  const last = selectOperations(operations, 'after-rollout')
+  const completing = last.filter(({ isFinal }) => isFinal !== true)
+  const completed = await runner.run(completing, { run, state })
+  const broken = await watch.compare(run)
+  if (hasStoppedWorking(broken)) return await rollBack({ step: null, runFailure: failAfterLastStep(broken), broken })
+
+  const final = last.filter(({ isFinal }) => isFinal === true)
+  return { runFailure: await runFinalOperations(final, completed, broken), hasRolloutFailed: false }
+}
+
+/** If something new is `broken`, the commit is recorded, but nothing optional follows, such as a destruction. */
+async function runFinalOperations(
+  operations: readonly DeployOperation[],
+  context: DeployContext,
+  broken: readonly Breakage[],
+): Promise<RunFailure | null> {
+  const { run, state } = context
+  const runner = run.progress.operations
+  const required = operations.filter(({ isOptional }) => isOptional !== true)
+  const optional = operations.filter(({ isOptional }) => isOptional === true)
+
+  const final = await runner.run(required, context)
+  const failure =
+    broken.length > 0 ? failWithoutRollback(broken) : await runner.run(optional, final).then(() => null, toRunFailure)
   warnAboutMissingAccounts(run, final.state.facts)
-  await warnAboutOfflineStorages(run, state)
   await warnAboutIdleCommands(run, state)
-  return { runFailure: exitInfoForPendingManualSteps(state.rollout) ?? failure, hasRolloutFailed: false }
+  return exitInfoForPendingManualSteps(state.rollout) ?? failure
 }
 
 function selectOperations(operations: readonly DeployOperation[], timing: OperationTiming): readonly DeployOperation[] {

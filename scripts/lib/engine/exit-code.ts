@@ -7,7 +7,7 @@ import { listIrreversibleChanges } from '../rollout/steps/rollback.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import { mergeSuggestions, type Failure } from '../failure.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
-import type { RunFailure } from './outcome.ts'
+import type { Breakage, RunFailure } from './outcome.ts'
 import type { RolloutState } from './step/rollout-state.ts'
 import type { StepResult, FailedStepResult } from './step/step-result.ts'
 import type { RunProgress } from './run.ts'
@@ -20,6 +20,8 @@ export interface RolloutFailure {
   readonly runFailure: RunFailure
   /** Why confirmed steps must not be rolled back now. Absent if they may be. */
   readonly rollbackBlocker?: string
+  /** What has stopped working after the last step. It counts as down in the rollback. */
+  readonly broken?: readonly Breakage[]
 }
 
 /** Builds the failure for a step that was not confirmed or that left HA disarmed. */

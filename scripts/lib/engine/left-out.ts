@@ -14,6 +14,8 @@ interface ReasonDetails {
   readonly replaced: unknown
   /** The run has created it, and has shut it down again because it got no files. */
   readonly 'shut-down': unknown
+  /** The run has made it unreachable, and first rolls back the steps on the other hosts. */
+  readonly 'cut-off': unknown
   /** It is named by --without, or by the command that runs the deployment. */
   readonly requested: { readonly why: string }
 }
@@ -34,6 +36,7 @@ const outcomes: { readonly [Of in Kind]: (reason: LeftOutReason<Of>) => HostDepl
   },
   replaced: () => ({ outcome: 'unknown', detail: 'skipped (another guest has its VMID)' }),
   'shut-down': () => null,
+  'cut-off': () => null,
   requested: ({ why }) => ({ outcome: 'unknown', detail: `skipped (${why})` }),
 }
 

@@ -14,7 +14,10 @@ export interface DeployContext extends LockedContext {
 }
 
 export type ResumeOperation = Operation<LockedContext> & { readonly when: 'first' }
-export type DeployOperation = Operation<DeployContext>
+export type DeployOperation = Operation<DeployContext> & {
+  /** For "after-rollout": it waits until the run has found that everything still works. */
+  readonly isFinal?: boolean
+}
 
 export interface ResumeInput {
   /** Has `keepLease` only if it holds the lease. */

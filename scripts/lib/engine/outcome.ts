@@ -78,20 +78,25 @@ export interface DeployOutcome {
   readonly snippets?: readonly ConfigSnippet[]
   /** Set if the run was refused because it would repeat a failed step. */
   readonly held?: UnfinishedDeployment
-  /** What worked before the run and does not work now. It does not affect `exit`. Absent if there is nothing. */
+  /** What does not work at the end of the run, also after any rollback. `exit` is then 4. Absent if there is nothing. */
   readonly broken?: readonly Breakage[]
 }
 
-/** A proxy's backend without a working server, or a guest that does not answer at the lab's address. */
+/**
+ * A proxy's backend without a working server, a guest that does not answer at the lab's address, an offline storage, or
+ * a part whose probe fails.
+ */
 export interface Breakage {
-  readonly kind: 'backend' | 'guest'
+  readonly kind: 'backend' | 'guest' | 'storage' | 'probe'
   readonly name: string
   /** For a backend, the service of its proxy. */
   readonly service?: string
-  /** The proxy's hosts on which the backend is broken, or the guest itself. */
+  /** The hosts on which it is broken, or the guest itself. */
   readonly hosts: readonly string[]
-  /** "unknown" if the proxy could not be asked, or has no result. */
+  /** "unknown" if the host could not be asked, or has no result. */
   readonly state: 'down' | 'unknown'
+  /** Set for what has never worked, such as a new backup storage. It is no reason to roll back. */
+  readonly isNew?: true
   readonly what: string
   readonly next: string
 }

@@ -53,7 +53,7 @@ export interface RunProgress extends LeftOutProgress {
   /** The run deploys an earlier commit. Determined only if nodes run Ceph. */
   isRollback?: boolean
   /** The findings of the checks. */
-  notices?: Pick<DeployOutcome, 'snippets' | 'held'>
+  notices?: Pick<DeployOutcome, 'snippets' | 'held' | 'broken'>
   /** Every warning that the run has reported. */
   readonly warnings: Set<string>
   /** By host, the units that were made to start at boot outside of a step, or would be in a dry run. */

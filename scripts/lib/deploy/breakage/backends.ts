@@ -1,20 +1,22 @@
 /** Finds the backends of proxies that had a working server before a run, and have none after it. */
 import type { BackendQuery, ProxyBackend } from '../../../../renderers/renderer.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
-import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import type { Breakage, DeployOutcome } from '../../engine/outcome.ts'
+import { getOwn, unique } from '../../../../renderers/shared/collections.ts'
+import type { Breakage } from '../../engine/outcome.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
-import type { RolloutState } from '../../engine/step/rollout-state.ts'
+import { isStepConfirmed, type RolloutState } from '../../engine/step/rollout-state.ts'
 import { abbreviateHostList } from '../../hosts/host-selection.ts'
-import { doublingPauses, pollUntil } from '../../hosts/poll-until.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
+import { writtenHosts } from '../../rollout/rollout.ts'
 import {
   describeBackendFault,
   findBackendFault,
   findBackendQuery,
   queryCheckedProxy,
   queryProxy,
+  type BackendFault,
 } from '../health/backends.ts'
+import { findLastingFaults, settleSeconds, type BaselineReader, type Moment } from './comparison.ts'
+import { findHostAt, type RunScope } from './scope.ts'
 
 /** One host's instance of a proxy. */
 interface ProxyInstance {
@@ -26,38 +28,39 @@ interface ProxyInstance {
   readonly after: BackendQuery | null
 }
 
-export interface ProxyBaseline extends ProxyInstance {
-  readonly working: readonly ProxyBackend[]
+interface ProxyBaseline extends ProxyInstance {
+  readonly working: readonly WorkingBackend[]
 }
 
-interface FinishedRun {
-  readonly outcome: DeployOutcome
-  readonly graceSeconds: number
-  /** The time of the last change that may have affected a backend. */
-  readonly lastChangeAt: number
+interface WorkingBackend extends ProxyBackend {
+  /** The address and port of each server that worked. */
+  readonly up: readonly string[]
 }
 
-interface BackendFault {
+interface InstanceFault extends BackendFault {
   readonly service: string
   readonly host: string
-  readonly name: string
-  readonly state: Breakage['state']
-  readonly reason: string
   readonly advice: string
 }
 
-/** An instance that is new on its host must serve what the other instances have served. */
-export async function readWorkingBackends(run: DeploymentRun, state: RolloutState): Promise<readonly ProxyBaseline[]> {
+export const watchBackends: BaselineReader = async (run, state, scope) => {
   const proxies = await mapConcurrently(listInstances(run, state), async (proxy) => ({
     ...proxy,
     working: proxy.before === null ? [] : await listWorkingBackends(run, proxy.host, proxy.before),
   }))
 
-  return proxies.map((proxy) => {
+  // An instance that is new on its host must serve what the other instances have served.
+  const baselines = proxies.map((proxy) => {
     if (proxy.before !== null) return proxy
     const peers = proxies.filter(({ service }) => service === proxy.service)
     return { ...proxy, working: peers.flatMap(({ working }) => working) }
   })
+
+  return async (moment) => {
+    const faults = await mapConcurrently(baselines, (proxy) => findInstanceFaults(moment, proxy, scope))
+    const byBackend = Map.groupBy(faults.flat(), ({ service, name, state: health }) => `${service} ${name} ${health}`)
+    return [...byBackend.values()].map(describeBrokenBackend)
+  }
 }
 
 function listInstances({ renderers }: DeploymentRun, { facts, target }: RolloutState): readonly ProxyInstance[] {
@@ -72,69 +75,69 @@ function listInstances({ renderers }: DeploymentRun, { facts, target }: RolloutS
   return instances
 }
 
-/** Waits only if the proxy has just been reloaded. A proxy that does not answer has nothing that is known to work. */
-async function listWorkingBackends(run: DeploymentRun, host: string, query: BackendQuery) {
-  const reading = await queryCheckedProxy(run, host, query)
-  return query.backends.filter(({ name }) => reading.backends.get(name)?.state === 'up')
+/** A proxy that does not answer has nothing that is known to work. */
+async function listWorkingBackends(run: DeploymentRun, host: string, query: BackendQuery): Promise<WorkingBackend[]> {
+  const { backends } = await queryCheckedProxy(run, host, query)
+  return query.backends.flatMap((backend) => {
+    const servers = backends.get(backend.name)?.servers.filter(({ state }) => state === 'up') ?? []
+    const up = servers.map(({ name }) => getOwn(backend.servers, name) ?? '')
+    return up.length === 0 ? [] : { ...backend, up }
+  })
 }
 
-export async function findBrokenBackends(
-  run: DeploymentRun,
-  proxies: readonly ProxyBaseline[],
-  finished: FinishedRun,
-): Promise<readonly Breakage[]> {
-  const faults = await mapConcurrently(proxies, (proxy) => findLastingFaults(run, proxy, finished))
-  const byBackend = Map.groupBy(faults.flat(), ({ service, name, state }) => `${service} ${name} ${state}`)
-  return [...byBackend.values()].map(describeBrokenBackend)
-}
-
-async function findLastingFaults(run: DeploymentRun, proxy: ProxyBaseline, finished: FinishedRun) {
-  const { session, clock } = run
+async function findInstanceFaults(moment: Moment, proxy: ProxyBaseline, scope: RunScope) {
+  const { run, state, lastChangeAt } = moment
   const { service, host } = proxy
-  const query = findCurrentQuery(run, proxy, finished.outcome)
-  const expected = listExpectedBackends(query?.backends ?? [], proxy.working)
-  if (query === null || expected.length === 0) return []
+  const query = findCurrentQuery(state, proxy)
+  const expected = listExpectedBackends(query?.backends ?? [], proxy.working, scope)
+  if (query === null || expected.length === 0 || lastChangeAt === null) return []
 
   // An earlier result may be from before the change. The soak of the last step has usually taken longer than this.
-  const staleMs = finished.lastChangeAt + query.lagSeconds * 1000 - clock.now()
-  if (staleMs > 0) await clock.sleep(staleMs)
+  const staleMs = lastChangeAt + query.lagSeconds * 1000 - run.clock.now()
+  if (staleMs > 0) await run.clock.sleep(staleMs)
 
-  const faults = await pollUntil(clock, {
+  const isRestarted = (endpoint: string) => scope.restarted.has(findHostAt(scope, endpoint) ?? '')
+  const faults = await findLastingFaults(moment, {
     awaited: `the backends of ${service} on ${host} to have a working server`,
-    async poll() {
-      const reading = await queryProxy(session, host, query)
-      return expected.flatMap((backend) => findBackendFault(backend, reading) ?? [])
+    host,
+    subjects: expected,
+    seconds: ({ servers }) => settleSeconds[Object.values(servers).some(isRestarted) ? 'afterRestart' : 'usual'],
+    async findFaults(backends) {
+      const reading = await queryProxy(run.session, host, query)
+      return backends.map((backend) => findBackendFault(backend, reading))
     },
-    isDone: ({ length }) => length === 0,
-    deadline: clock.now() + finished.graceSeconds * 1000 * timeoutFactor(session, host),
-    pauseMs: doublingPauses(500, 4000),
   })
-  return faults.map((fault): BackendFault => ({ ...fault, service, host, advice: query.advice }))
+  return faults.map((fault): InstanceFault => ({ ...fault, service, host, advice: query.advice }))
 }
 
 /** The host has its old settings unless a step of the service remains applied there. */
-function findCurrentQuery({ progress }: DeploymentRun, proxy: ProxyInstance, { steps }: DeployOutcome) {
-  const confirmed = new Set(steps.filter(({ outcome }) => outcome === 'confirmed').map(({ id }) => id))
-  const applied = progress.rollout?.waves.flat().filter(({ id }) => confirmed.has(id)) ?? []
-  const writes = applied.filter(({ service }) => service === proxy.service).flatMap((step) => step.writes)
-  return writes.some(({ host }) => host === proxy.host) ? proxy.after : proxy.before
+function findCurrentQuery(state: RolloutState, { service, host, before, after }: ProxyInstance): BackendQuery | null {
+  const steps = state.rollout.waves.flat().filter((step) => step.service === service && isStepConfirmed(state, step))
+  return steps.flatMap(writtenHosts).includes(host) ? after : before
 }
 
-/** A backend must work if it worked before, or if it now receives the requests of one that did. */
-function listExpectedBackends(current: readonly ProxyBackend[], working: readonly ProxyBackend[]) {
-  const names = new Set(working.map(({ name }) => name))
-  const served = new Set(working.flatMap(({ routes }) => routes))
-  return current.filter(({ name, routes }) => names.has(name) || routes.some((route) => served.has(route)))
+/**
+ * A backend must work if it worked before, or if it now receives the requests of one that did. It need not if the lab
+ * stops the servers that worked, and gives it no new one.
+ */
+function listExpectedBackends(current: readonly ProxyBackend[], working: readonly WorkingBackend[], scope: RunScope) {
+  return current.filter(({ name, routes, servers }) => {
+    const earlier = working.filter((each) => each.name === name || each.routes.some((route) => routes.includes(route)))
+    const isKnown = (endpoint: string) => earlier.some((each) => Object.values(each.servers).includes(endpoint))
+    const added = Object.values(servers).filter((endpoint) => !isKnown(endpoint))
+    const candidates = [...earlier.flatMap(({ up }) => up), ...added]
+    return earlier.length > 0 && candidates.some((endpoint) => !scope.stopped.has(findHostAt(scope, endpoint) ?? ''))
+  })
 }
 
 /** `faults` has one backend's fault on each host. */
-function describeBrokenBackend(faults: readonly BackendFault[]): Breakage {
+function describeBrokenBackend(faults: readonly InstanceFault[]): Breakage {
   const { service, name, state, advice } = faults[0]!
   const hosts = faults.map(({ host }) => host).toSorted()
   const proxy = `${service} on ${abbreviateHostList(hosts)}`
-  const reasons = unique(faults.map(({ reason }) => reason)).join('; ')
+  const reason = unique(faults.map((fault) => fault.reason)).join('; ')
 
-  const subject = { kind: 'backend', service, name, hosts, state } as const
+  const what = describeBackendFault({ name, state, reason }, proxy)
   const next = state === 'down' ? advice : `check that ${proxy} is reachable and running, and read its journal`
-  return { ...subject, what: describeBackendFault({ name, state, reason: reasons }, proxy), next }
+  return { kind: 'backend', service, name, hosts, state, what, next }
 }

@@ -1,35 +1,47 @@
 /** Finds the managed guests that answered before a run, and no longer answer at the lab's address. */
-import { parsePveSections } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
-import { haResourcesPath } from '../../bundle/guests/withhold-guests.ts'
-import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import {
   formatSshEndpoints,
   intersectOrSubtractSshEndpoints,
   listSshRouteEndpoints,
   type SshEndpoint,
 } from '../../bundle/ssh-route.ts'
-import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import type { Breakage, DeployOutcome } from '../../engine/outcome.ts'
+import type { Breakage } from '../../engine/outcome.ts'
+import { isLeftOut } from '../../engine/left-out.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { nullForFailure } from '../../failure.ts'
-import { doublingPauses, pollUntil } from '../../hosts/poll-until.ts'
 import { runBatchedCommands } from '../../hosts/probe.ts'
 import type { Session } from '../../hosts/session.ts'
-import { listGuestVmids } from '../../hosts/state/guest-files.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
-import { writtenHosts } from '../../rollout/rollout.ts'
+import { collectWrittenHosts } from '../step-writes.ts'
+import { findLastingFaults, settleSeconds, type BaselineReader, type Moment } from './comparison.ts'
+import type { RunScope } from './scope.ts'
 
-export interface AnsweringGuest extends Pick<HostConfigBundle, 'host' | 'way'> {
+interface AnsweringGuest extends Pick<HostConfigBundle, 'host' | 'way'> {
   /** The endpoints that the lab no longer has. */
   readonly oldEndpoints: readonly SshEndpoint[]
 }
 
+export const watchGuests: BaselineReader = async (run, state, scope) => {
+  const guests = await listAnsweringGuests(run, state, scope)
+  const written = collectWrittenHosts(state.rollout.waves.flat())
+
+  return async (moment) => {
+    const found = await mapConcurrently(guests, async (guest) => {
+      if (isLeftOut(moment.run, guest.host)) return []
+      if (!needsNewLogin(guest, written, moment) && (await canRunCommand(run.session, guest.host))) return []
+      return await findLoginFault(moment, guest, scope)
+    })
+    return found.flat()
+  }
+}
+
 /** A guest without files has not been inspected. It is asked only if its address changes. */
-export async function listAnsweringGuests(run: DeploymentRun, state: RolloutState): Promise<readonly AnsweringGuest[]> {
+async function listAnsweringGuests(run: DeploymentRun, state: RolloutState, scope: RunScope) {
   const { target, facts, rollout, lost, previousRoutes = {} } = state
   const created = (rollout.makes ?? []).map(({ host }) => host).filter((host) => !facts.has(host))
-  const skipped = new Set([...lost, ...created, ...listGuestsStoppedByLab(target)])
+  const skipped = new Set([...lost, ...created, ...scope.stopped])
 
   const guests = await mapConcurrently(Object.values(target.hosts), async ({ host, kind, way, leaves }) => {
     const isManaged = kind === 'guest' && leaves !== true && way.noLogin !== true && way.addresses.length > 0
@@ -38,8 +50,9 @@ export async function listAnsweringGuests(run: DeploymentRun, state: RolloutStat
     const fact = facts.get(host)
     const before = listSshRouteEndpoints(fact?.manifest?.way ?? previousRoutes[host] ?? way)
     const oldEndpoints = intersectOrSubtractSshEndpoints(before, 'subtract', listSshRouteEndpoints(way))
-    const guest = { host, way, oldEndpoints }
-    if (fact !== undefined) return fact.isUncreated === true ? [] : [guest]
+    const guest: AnsweringGuest = { host, way, oldEndpoints }
+    const isAffected = scope.affectsInfrastructure || scope.changed.has(host) || oldEndpoints.length > 0
+    if (fact !== undefined) return isAffected && fact.isUncreated !== true ? [guest] : []
 
     const isAtRisk = way.guest !== undefined && oldEndpoints.length > 0
     return isAtRisk && (await findLoginError(run.session, host, before)) === null ? [guest] : []
@@ -47,55 +60,31 @@ export async function listAnsweringGuests(run: DeploymentRun, state: RolloutStat
   return guests.flat()
 }
 
-/** Only the lab's HA state counts. A guest that is merely found stopped may have been stopped by a faulty step. */
-function listGuestsStoppedByLab(target: LabRendering): readonly string[] {
-  const files = Object.values(target.hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
-  const texts = files.flatMap(({ path, entries = {} }) => (path === haResourcesPath ? Object.values(entries) : []))
-  const stopped = texts
-    .flatMap(parsePveSections)
-    .filter(({ value }) => ['stopped', 'disabled'].includes(value('state')))
+async function findLoginFault(moment: Moment, guest: AnsweringGuest, scope: RunScope): Promise<readonly Breakage[]> {
+  const { session, only } = moment.run
+  const { host, way, oldEndpoints } = guest
+  const mustHaveMoved = moment.isDeployed && only.length === 0
+  const endpoints = [...(mustHaveMoved ? [] : oldEndpoints), ...listSshRouteEndpoints(way)]
 
-  const vmids = new Set(stopped.map(({ id }) => Number(id)))
-  return [...listGuestVmids(target)].filter(([, vmid]) => vmids.has(vmid)).map(([name]) => name)
-}
-
-export async function findUnreachableGuests(
-  run: DeploymentRun,
-  guests: readonly AnsweringGuest[],
-  outcome: DeployOutcome,
-  graceSeconds: number,
-): Promise<readonly Breakage[]> {
-  const { session, clock } = run
-  const written = new Set(run.progress.rollout?.waves.flat().flatMap(writtenHosts))
-  const isLabDeployed = outcome.failure === null && run.only.length === 0
-  const start = clock.now()
-
-  const found = await mapConcurrently(guests, async (guest) => {
-    const { host, way, oldEndpoints } = guest
-    if (!needsNewLogin(guest, written, outcome) && (await canRunCommand(session, host))) return []
-
-    const endpoints = [...(isLabDeployed ? [] : oldEndpoints), ...listSshRouteEndpoints(way)]
-    const error = await pollUntil(clock, {
-      awaited: `${host} to answer at ${formatSshEndpoints(endpoints)}`,
-      poll: () => findLoginError(session, host, endpoints),
-      isDone: (result) => result === null,
-      deadline: start + graceSeconds * 1000 * timeoutFactor(session, host),
-      pauseMs: doublingPauses(500, 4000),
-    })
-    if (error === null) return []
-
-    const hasOldAddress = isLabDeployed && (await findLoginError(session, host, oldEndpoints)) === null
-    return [describeUnreachableGuest(guest, error, hasOldAddress)]
+  const [error] = await findLastingFaults(moment, {
+    awaited: `${host} to answer at ${formatSshEndpoints(endpoints)}`,
+    host,
+    subjects: [host],
+    seconds: () => settleSeconds[scope.restarted.has(host) ? 'afterRestart' : 'usual'],
+    findFaults: async () => [await findLoginError(session, host, endpoints)],
   })
-  return found.flat()
+  if (error === undefined) return []
+
+  const hasOldAddress = mustHaveMoved && (await findLoginError(session, host, oldEndpoints)) === null
+  return [describeUnreachableGuest(guest, error, hasOldAddress)]
 }
 
 /**
  * The open connection is much cheaper than a login, but it may lead to an old address, and it outlives a change on a
  * node that blocks new ones. A guest's own step has already been confirmed over a new connection.
  */
-function needsNewLogin(guest: AnsweringGuest, written: ReadonlySet<string>, { failure }: DeployOutcome): boolean {
-  if (guest.oldEndpoints.length > 0 || failure !== null) return true
+function needsNewLogin(guest: AnsweringGuest, written: ReadonlySet<string>, { isDeployed }: Moment): boolean {
+  if (guest.oldEndpoints.length > 0 || !isDeployed) return true
   return !written.has(guest.host) && guest.way.via.some((node) => written.has(node))
 }
 
@@ -121,8 +110,9 @@ function describeUnreachableGuest(guest: AnsweringGuest, error: string, hasOldAd
 
   if (hasOldAddress) {
     const what = `${problem}, but still at ${formatSshEndpoints(oldEndpoints)}`
-    return { ...subject, what, next: `reboot ${host} if it uses DHCP, and otherwise change its address on its console` }
+    const next = `reboot ${host} if it uses DHCP, and otherwise change its address on its console`
+    return { ...subject, isNew: true, what, next }
   }
-  const next = `check that ${host} is running, and check its network and sshd on its console; until it answers, deploy with --without ${host}`
+  const next = `check what the change does to the network and the firewall of ${host}; if it still does not answer, check on its console that it and its sshd are running, and deploy with --without ${host} until then`
   return { ...subject, what: `${problem} (${error})`, next }
 }

@@ -1,65 +1,91 @@
-/** Finds what worked before a run changed the hosts, and does not work afterwards. It never changes the exit code. */
+/** Compares what works after a run with what worked before it, and turns a difference into the run's failure. */
 import { layers } from '../../../../renderers/shared/model/part.ts'
 import { listLabAuthoredServices } from '../../bundle/lab-authored-services.ts'
-import type { Breakage, DeployOutcome } from '../../engine/outcome.ts'
+import type { Breakage, RunFailure } from '../../engine/outcome.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
+import { markRolloutStepConfirmed, type RolloutState } from '../../engine/step/rollout-state.ts'
 import type { DeployEvent, DeployEventListener } from '../../hosts/event.ts'
 import { findStopReason } from '../../hosts/stop.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
 import type { RunPlan } from '../plan-run.ts'
-import { findBrokenBackends, readWorkingBackends, type ProxyBaseline } from './backends.ts'
-import { findUnreachableGuests, listAnsweringGuests, type AnsweringGuest } from './guests.ts'
+import { watchBackends } from './backends.ts'
+import type { Comparison, Moment } from './comparison.ts'
+import { watchEndpoints } from './endpoints.ts'
+import { watchGuests } from './guests.ts'
+import { watchProbes } from './probes.ts'
+import { findRunScope } from './scope.ts'
+import { watchStorages } from './storages.ts'
+import { addRemainingBreakages } from './verdict.ts'
 
 export interface BreakageWatch {
   /** Replaces the run's listener, to learn when the hosts change. */
   readonly report: DeployEventListener
   /** Call it before a plan is carried out. Asks the hosts only for the first plan that changes more than records. */
   readonly recordBaseline: (plan: RunPlan) => Promise<void>
-  /** Only reads, so it needs no lease. */
-  findBreakages(outcome: DeployOutcome): Promise<readonly Breakage[]>
+  /** Call it after the last step. */
+  compare(run: Moment['run']): Promise<readonly Breakage[]>
+  /**
+   * Call it last. Compares again if a step has failed, or if a rollback or a destruction has followed `compare`.
+   * Records what remains broken, and returns how the run ends in view of that. Needs no lease.
+   */
+  finish(run: Moment['run'], ending: RunFailure | null): Promise<RunFailure | null>
 }
 
-/** How long something may stay down before it is reported. The run waits only while something is down. */
-const graceSeconds = { usual: 10, afterBoot: 90 }
+const readers = [watchGuests, watchStorages, watchBackends, watchProbes, watchEndpoints]
 
-export function watchForBreakages(run: DeploymentRun): BreakageWatch {
-  let baseline: [readonly ProxyBaseline[], readonly AnsweringGuest[]] | null = null
+export function watchForBreakages(first: DeploymentRun): BreakageWatch {
+  let comparisons: readonly Comparison[] | null = null
+  let latest: RolloutState | null = null
   let ownServices: readonly string[] = []
-  let lastChangeAt = -Infinity
+  let lastChangeAt: number | null = null
+  let compared: readonly Breakage[] | null = null
+
+  const findBreakages = async (run: Moment['run'], isDeployed: boolean) => {
+    if (comparisons === null || latest === null || !hasStartedWork(run)) return []
+    const moment = { run, state: markAppliedSteps(run, latest), isDeployed, lastChangeAt }
+    return omitProbesOfUnreachableGuests((await mapConcurrently(comparisons, (compare) => compare(moment))).flat())
+  }
 
   return {
     report(event) {
-      run.report(event)
-      if (mayBreakBackends(run, event, ownServices)) lastChangeAt = run.clock.now()
+      first.report(event)
+      if (mayBreakBackends(first, event, ownServices)) lastChangeAt = first.clock.now()
     },
 
     async recordBaseline({ state, operations }) {
+      latest = state
       const hasWork = state.rollout.waves.length > 0 || operations.some(({ isRoutine }) => isRoutine !== true)
-      if (!hasWork || baseline !== null) return
+      if (!hasWork || comparisons !== null) return
 
-      const [proxies, guests] = await Promise.all([readWorkingBackends(run, state), listAnsweringGuests(run, state)])
-      baseline = [proxies, guests]
-      if (proxies.length > 0) ownServices = await listLabAuthoredServices(state.target)
+      const scope = findRunScope(state, operations)
+      comparisons = await mapConcurrently(readers, (read) => read(first, state, scope))
+      ownServices = await listLabAuthoredServices(state.target)
     },
 
-    async findBreakages(outcome) {
-      // With exit code 5, another run is changing the hosts.
-      const isAbandoned = outcome.exit === 5 || findStopReason(run)?.code === 'run-interrupted'
-      if (baseline === null || isAbandoned || !hasStartedWork(outcome)) return []
+    async compare(run) {
+      compared = await findBreakages(run, true)
+      return compared
+    },
 
-      const [proxies, guests] = baseline
-      const grace = mayBeBooting(run, outcome) ? graceSeconds.afterBoot : graceSeconds.usual
-      const found = await Promise.all([
-        findBrokenBackends(run, proxies, { outcome, graceSeconds: grace, lastChangeAt }),
-        findUnreachableGuests(run, guests, outcome, grace),
-      ])
-      return found.flat()
+    async finish(run, ending) {
+      const { operations, rollbackResults } = run.progress
+      // With exit code 5, another run is changing the hosts.
+      if (ending?.exit === 5 || findStopReason(run)?.code === 'run-interrupted') return ending
+
+      const isRolledBack = rollbackResults.size > 0
+      const hasDestroyed = operations.listRecords().some(({ destroyed }) => destroyed !== undefined)
+      const isCurrent = !isRolledBack && !hasDestroyed
+      const broken = (isCurrent ? compared : null) ?? (await findBreakages(run, compared !== null && !isRolledBack))
+
+      if (broken.length > 0) run.progress.notices = { ...run.progress.notices, broken }
+      return addRemainingBreakages(ending, broken)
     },
   }
 }
 
 /**
- * Whether a change is worth waiting for the proxies' next check. It may be on any host, such as a database or a router.
- * Nothing that worked depends on a new guest, and the built-in services of the access layer, such as sshd, serve no backend.
+ * Whether a change can affect a backend. It may be on any host, such as a database or a router. Nothing that worked
+ * depends on a new guest, and the built-in services of the access layer, such as sshd, serve no backend.
  */
 function mayBreakBackends({ progress }: DeploymentRun, event: DeployEvent, ownServices: readonly string[]): boolean {
   if (event.kind === 'guest' || event.kind === 'installing' || event.kind === 'reverted') return true
@@ -74,15 +100,23 @@ function mayBreakBackends({ progress }: DeploymentRun, event: DeployEvent, ownSe
   return steps.some(({ layer, service }) => layer !== layers.access || ownServices.includes(service))
 }
 
-function hasStartedWork({ steps, operations = [] }: DeployOutcome): boolean {
-  const work = [...steps, ...operations.filter(({ routine }) => routine !== true)]
-  return work.some(({ outcome }) => outcome !== 'not-started' && outcome !== 'nothing-to-do')
+function hasStartedWork({ progress }: DeploymentRun): boolean {
+  const operations = progress.operations.listRecords().filter(({ isRoutine }) => isRoutine !== true)
+  return (
+    progress.stepResults.values().some(({ kind }) => kind !== 'not-started') ||
+    operations.some(({ status }) => status === 'done' || status === 'failed')
+  )
 }
 
-function mayBeBooting({ progress }: DeploymentRun, { operations = [] }: DeployOutcome): boolean {
-  const steps = progress.rollout?.waves.flat() ?? []
-  return (
-    steps.some(({ id, restarts }) => restarts !== undefined && progress.stepResults.has(id)) ||
-    operations.some(({ interrupts, outcome }) => interrupts !== undefined && outcome !== 'not-started')
-  )
+function markAppliedSteps({ progress }: DeploymentRun, state: RolloutState): RolloutState {
+  const { stepResults, rollbackResults } = progress
+  const steps = state.rollout.waves.flat()
+  const applied = steps.filter(({ id }) => stepResults.get(id)?.kind === 'confirmed' && !rollbackResults.has(id))
+  return applied.reduce((each, { writes, part }) => markRolloutStepConfirmed(each, { writes, parts: [part] }), state)
+}
+
+/** They would only repeat that the guest does not answer. */
+function omitProbesOfUnreachableGuests(broken: readonly Breakage[]): readonly Breakage[] {
+  const guests = new Set(broken.filter(({ kind }) => kind === 'guest').map(({ name }) => name))
+  return broken.filter(({ kind, hosts }) => kind !== 'probe' || !hosts.every((host) => guests.has(host)))
 }

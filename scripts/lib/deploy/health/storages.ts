@@ -25,9 +25,13 @@ export function listLabStorages(bundle: Bundle): readonly PveSection[] {
 
 /** The IDs of the storages that the lab's jobs write to, and of those that it defines for backups. */
 export function listBackupStorages(bundle: Bundle): readonly string[] {
-  const used = listSections(bundle, backupJobsPath).flatMap(({ get }) => get('storage') ?? [])
   const defined = listLabStorages(bundle).filter(({ list }) => list('content').includes('backup'))
-  return unique([...used, ...defined.map(({ id }) => id)])
+  return unique([...listJobStorages(bundle), ...defined.map(({ id }) => id)])
+}
+
+/** The IDs of the storages that the lab's jobs write to. */
+export function listJobStorages(bundle: Bundle): readonly string[] {
+  return listSections(bundle, backupJobsPath).flatMap(({ get }) => get('storage') ?? [])
 }
 
 export function adviseOnOfflineStorage(id: string): string {

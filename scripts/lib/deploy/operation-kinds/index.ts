@@ -1,4 +1,4 @@
-import type { OperationKind } from '../../engine/operation-kind.ts'
+import type { OperationKind, PlanInput } from '../../engine/operation-kind.ts'
 import { aptSources, heldBackUnits, packageRetries, packages, packagesAfterSettings } from './packages.ts'
 import { backUpFirst, detachedDisks } from './guest-disks.ts'
 import { bootUnitsAfterRollout, bootUnitsBeforeRollout } from './boot-units.ts'
@@ -22,8 +22,8 @@ import { sshKeys } from './ssh-keys.ts'
 import { leavingJobs } from './leaving-jobs.ts'
 import { leavingNodes } from './leaving-nodes.ts'
 
-/** Every kind of change that `deploy` makes outside a step. Operations with the same timing run in this order. */
-export const operationKinds: readonly OperationKind[] = [
+/** After the last step, these complete the rollout. The run then compares what works with what worked before. */
+const changingKinds: readonly OperationKind[] = [
   killedRun,
   aptSources,
   packages,
@@ -44,6 +44,10 @@ export const operationKinds: readonly OperationKind[] = [
   packageRetries,
   programs,
   dependants,
+]
+
+/** These wait for that comparison, because they record the commit as deployed, or because no rollback undoes them. */
+const finalKinds: readonly OperationKind[] = [
   vendorFiles,
   hostRecords,
   sshKeys,
@@ -59,3 +63,11 @@ export const operationKinds: readonly OperationKind[] = [
   destructions,
   leavingJobs,
 ]
+
+/** Every kind of change that `deploy` makes outside a step. Operations with the same timing run in this order. */
+export const operationKinds: readonly OperationKind[] = [...changingKinds, ...finalKinds.map(markAsFinal)]
+
+function markAsFinal(kind: OperationKind): OperationKind {
+  const plan = async (input: PlanInput) => (await kind.plan?.(input))?.map((each) => ({ ...each, isFinal: true })) ?? []
+  return { ...kind, plan }
+}

@@ -40,12 +40,16 @@ export async function refuseRepeatedFailure(run: DeploymentRun, state: RolloutSt
   const failed = candidates.length === 0 ? null : ((await run.checkout?.render(record.commit)) ?? null)
   if (failed === null) return
 
-  const repeated: typeof candidates = []
-  for (const candidate of candidates) {
-    if (isCorrected(candidate.steps, state, { failed, next: hold.rendering })) continue
-    const interrupts = await mapConcurrently(candidate.steps, (step) => interruptsHealthyService(run, state, step))
-    if (interrupts.includes(true)) repeated.push(candidate)
+  const revisions = { failed, next: hold.rendering }
+  const wouldFailAgain = async (steps: readonly Step[]) => {
+    // The cause of a failure after the last step is not known, so any change may correct it.
+    if (record.isAfterLastStep === true) return isSameLab(revisions)
+    if (isCorrected(steps, state, revisions)) return false
+    return (await mapConcurrently(steps, (step) => interruptsHealthyService(run, state, step))).includes(true)
   }
+
+  const repeated: typeof candidates = []
+  for (const candidate of candidates) if (await wouldFailAgain(candidate.steps)) repeated.push(candidate)
   if (repeated.length === 0) return
 
   const files = abbreviateFileList(repeated.flatMap(({ names }) => names))
@@ -56,6 +60,12 @@ export async function refuseRepeatedFailure(run: DeploymentRun, state: RolloutSt
   if (progress.checks.refusals.length === 0) progress.notices = { ...progress.notices, held }
   const next = `correct or revert that change, commit, and deploy again; if the cause was elsewhere and is fixed, run "quorate deploy --apply --at ${commit.slice(0, 7)}"`
   throw refused('deployment-held', files, { what, next })
+}
+
+function isSameLab({ failed, next }: Revisions): boolean {
+  const describe = ({ hosts, guests, timeoutFactors }: LabRendering) =>
+    canonicalJson([hosts, guests ?? {}, timeoutFactors ?? {}])
+  return describe(failed) === describe(next)
 }
 
 /** A part outside a group declares no interruption, so any action counts as one while the deployed part is healthy. */

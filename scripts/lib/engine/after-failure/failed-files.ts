@@ -7,7 +7,7 @@ import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployOutcome } from '../outcome.ts'
 import type { StepResult, FailedStepResult } from '../step/step-result.ts'
 import { mapLeftOutHosts } from '../left-out.ts'
-import type { DeploymentRun } from '../run.ts'
+import type { DeploymentRun, RunProgress } from '../run.ts'
 import type { FailedDeploymentRecord } from '../../hosts/open-work/records.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { nullForFailure, type FailureTraits } from '../../failure.ts'
@@ -21,21 +21,34 @@ export async function recordFailedSteps(run: DeploymentRun, outcome: DeployOutco
   const { session, commit, progress } = run
   const { failure } = outcome
   if (commit === null || run.checkout === undefined || failure === null || !hasStartedStep(outcome)) return outcome
-  const changes = (progress.rollout?.waves ?? []).flatMap(mergeSameHostStepsInWave).flatMap((step) => {
-    const result = progress.stepResults.get(step.id)
-    return isCausedByFiles(result) ? [listSuspectChanges(step, result.traits)] : []
-  })
+  const isAfterLastStep = failure.code === 'stopped-working'
+  // If the rollback has not helped, the cause is probably elsewhere.
+  if (isAfterLastStep && outcome.exit !== 3) return outcome
+
+  const changes = isAfterLastStep ? [listAllChanges(progress)] : listChangesOfFailedSteps(progress)
   const steps = changes
     .filter(({ length }) => length > 0)
     .map((each) => Object.fromEntries(each.map((change) => [formatHostPath(change), change.after])))
-  const json = `${canonicalJson({ commit, fence: session.fence, steps })}\n`
+  const json = `${canonicalJson({ commit, fence: session.fence, steps, ...(isAfterLastStep && { isAfterLastStep }) })}\n`
   const hosts = unique(changes.flat().map(({ host }) => host)).filter((host) => isExpectedToAnswer(run, outcome, host))
   const store = (host: string) => storeFailedRunOnHost(session, host, json).then(() => true, nullForFailure)
   const stored = await mapConcurrently(hosts, store)
   if (!stored.includes(true)) return outcome
   const failedFiles = steps.flatMap((files) => Object.keys(files)).toSorted()
-  const hint = `a commit that reverts or corrects the step (${abbreviateFileList(failedFiles)}) is deployed as usual`
+  const cause = isAfterLastStep ? 'the change' : `the step (${abbreviateFileList(failedFiles)})`
+  const hint = `a commit that reverts or corrects ${cause} is deployed as usual`
   return { ...outcome, failedFiles, failure: { ...failure, next: `${failure.next}; ${hint}` } }
+}
+
+function listAllChanges({ rollout }: RunProgress): readonly FileChange[] {
+  return (rollout?.waves.flat() ?? []).flatMap(({ writes }) => writes.flatMap(({ changes }) => changes))
+}
+
+function listChangesOfFailedSteps({ rollout, stepResults }: RunProgress): readonly (readonly FileChange[])[] {
+  return (rollout?.waves ?? []).flatMap(mergeSameHostStepsInWave).flatMap((step) => {
+    const result = stepResults.get(step.id)
+    return isCausedByFiles(result) ? [listSuspectChanges(step, result.traits)] : []
+  })
 }
 
 /** The run would only wait for a host whose state is unknown, or for a new guest that it has shut down. */

@@ -123,15 +123,18 @@ export interface FailedDeploymentRecord {
   readonly fence: number
   /** For each failure, the intended renderHash by "host:path", or null for a file that was to be removed. */
   readonly steps: readonly Readonly<Record<string, Sha256 | null>>[]
+  /** Set if every step passed, and something had stopped working afterwards. `steps` then has one entry for them all. */
+  readonly isAfterLastStep?: true
 }
 
 /** Returns null for a record that is not in this version's format. */
 export function parseFailedRun(json: string): FailedDeploymentRecord | null {
   try {
-    const { commit, fence, steps } = JSON.parse(json) as Partial<FailedDeploymentRecord>
+    const { commit, fence, steps, isAfterLastStep } = JSON.parse(json) as Partial<FailedDeploymentRecord>
     const isValid = Array.isArray(steps) && steps.length > 0 && steps.every((files) => Object.keys(files).length > 0)
     const isCommit = typeof commit === 'string' && /^[0-9a-f]{40,64}$/.test(commit)
-    return isCommit && typeof fence === 'number' && isValid ? { commit, fence, steps } : null
+    if (!isCommit || typeof fence !== 'number' || !isValid) return null
+    return { commit, fence, steps, ...(isAfterLastStep === true && { isAfterLastStep }) }
   } catch {
     return null
   }

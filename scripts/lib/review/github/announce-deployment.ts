@@ -44,8 +44,7 @@ export async function reportDeploymentToGitHub(
     const number = await findMergedPullRequest(merged, target.repository, target.github)
     if (number === null || commented.has(number)) return null
     commented.add(number)
-    const line = await commentOnPullRequest(announcement, number)
-    return status.kind === 'broken' ? await commentOnBreakages(announcement, number) : line
+    return await commentOnPullRequest(announcement, number)
   }
   const warnOfMissingRecord = (error: unknown) => {
     warn(describeMissingRecord(error))
@@ -106,16 +105,6 @@ async function commentOnPullRequest(announcement: Announcement, number: number):
   return action === 'unchanged' ? null : `the comment on pull request ${number} was ${action}`
 }
 
-/** This comment has its own marker, because a repeated run finds nothing to do, and must not replace it with that. */
-async function commentOnBreakages({ result, context, ...target }: Announcement, number: number): Promise<string> {
-  const lab = deploymentLabName(result)
-  const find = (bodies: readonly string[]) => findByMarker(bodies, lab, 'broken')
-  const body = `${buildMarker(lab, null, 'broken')}\n${deploymentSummaryMarkdown(result, context)}`
-
-  const { action } = await upsertComment(target.github, { ...target, number, find }, () => body)
-  return `the warning on pull request ${number} was ${action}`
-}
-
 async function setCommitStatus(announcement: Announcement, commit: string): Promise<string> {
   const { github, repository, result, status, context } = announcement
   const state = toGitHubState(status)
@@ -169,7 +158,6 @@ function environmentName(result: DeploymentExit): string {
 
 const statusIcons: Readonly<Record<DeploymentStatus['kind'], string>> = {
   deployed: '✅',
-  broken: '⚠️',
   nothing: '✅',
   reverted: '↩️',
   'needs-attention': '❌',

@@ -12,7 +12,7 @@ export interface ReviewedChanges {
 }
 
 /** The topic of a comment or issue. Each topic has its own marker. */
-export type MarkerTopic = 'review' | 'deployment' | 'broken' | 'waiting' | 'drift' | 'upkeep'
+export type MarkerTopic = 'review' | 'deployment' | 'waiting' | 'drift' | 'upkeep'
 
 /** A valid lab name, which cannot terminate an HTML comment. */
 export const safeLabNamePattern = /^[a-z][a-z0-9-]{0,31}$/

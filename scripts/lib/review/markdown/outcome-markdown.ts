@@ -13,7 +13,7 @@ import {
   omitCause,
   shortenDeploymentFailure,
 } from '../text/outcome-text.ts'
-import { listBreakageLines, summarizeBreakages } from '../text/breakage-text.ts'
+import { listBreakageLines } from '../text/breakage-text.ts'
 import { formatPendingChanges } from '../text/stopped-guests-text.ts'
 import { formatCommitList } from '../text/deployed-commit-text.ts'
 import type { Failure } from '../../failure.ts'
@@ -59,13 +59,12 @@ export function deployOutcomeMarkdownBlocks(
     ? '⚠️ Changes are pending on stopped guests, and some of them revoke access:'
     : 'Changes are pending on stopped guests:'
   const commitsHead = `This would also deploy ${pluralize(commits.length, 'commit')}:`
-  const brokenHead = `⚠️ ${summarizeBreakages(broken)} during this run:`
   const codeBlock = (section: keyof typeof maxSectionChars, text: string) =>
     truncatedCodeBlock(text, maxSectionChars[section], artifactHint)
   return [
     failureBlock(outcome, artifactHint, isAdviceReplaced),
     furtherRefusalsBlock(outcome, artifactHint, isAdviceReplaced),
-    broken.length === 0 ? '' : `${brokenHead}\n\n${codeBlock('broken', listBreakageLines(outcome).join('\n'))}`,
+    broken.length === 0 ? '' : `⚠️ Not working now:\n\n${codeBlock('broken', listBreakageLines(outcome).join('\n'))}`,
     warnings.length === 0 ? '' : `Warnings:\n\n${codeBlock('warnings', warnings.join('\n'))}`,
     snippets.length === 0 ? '' : codeBlock('snippets', formatConfigSnippets(snippets).trim()),
     commits.length === 0 ? '' : `${commitsHead}\n\n${codeBlock('carries', formatCommitList(commits))}`,

@@ -1,6 +1,5 @@
 /** Classifies how a deployment ended, from its outcome or, if it left none, from the command's exit code. */
 import type { DeployOutcome } from '../../engine/outcome.ts'
-import { summarizeBreakages } from './breakage-text.ts'
 import {
   deploymentFailureHeading,
   formatNothingToDeploy,
@@ -23,7 +22,6 @@ export interface DeploymentExit {
 export interface DeploymentStatus {
   /**
    * The less obvious kinds:
-   * - broken: deployed, but something that worked before does not work now
    * - held: the commit would repeat a failed step
    * - superseded: the run of a later commit came first
    * - untouched: no host was contacted
@@ -31,23 +29,14 @@ export interface DeploymentStatus {
    * - unknown: the run was aborted
    */
   readonly kind:
-    | 'deployed'
-    | 'broken'
-    | 'nothing'
-    | 'reverted'
-    | 'needs-attention'
-    | 'held'
-    | 'busy'
-    | 'superseded'
-    | 'untouched'
-    | 'unknown'
+    'deployed' | 'nothing' | 'reverted' | 'needs-attention' | 'held' | 'busy' | 'superseded' | 'untouched' | 'unknown'
   /** Contains only fixed wording and numbers, and no untrusted text. */
   readonly description: string
 }
 
 /** True if the hosts were deployed or were already up to date. */
 export function isDeploymentSuccessful({ kind }: DeploymentStatus): boolean {
-  return kind === 'deployed' || kind === 'broken' || kind === 'nothing'
+  return kind === 'deployed' || kind === 'nothing'
 }
 
 /** A run without an outcome counts as unknown, unless it is certain that no host was touched. */
@@ -58,8 +47,6 @@ export function classifyDeploymentResult({ outcome, exit, commit, head }: Deploy
     return { kind: 'superseded', description: 'skipped: the hosts are ahead of this commit, and main has a later one' }
   if (outcome.held !== undefined) return { kind: 'held', description: deploymentFailureHeading(outcome) }
   if (outcome.exit !== 0) return { kind: kindsByExit[outcome.exit], description: deploymentFailureHeading(outcome) }
-  if (outcome.broken !== undefined)
-    return { kind: 'broken', description: `deployed, but ${summarizeBreakages(outcome.broken)}` }
   return hasChangedAnything(outcome)
     ? { kind: 'deployed', description: formatHostDeployResultCounts(outcome) }
     : { kind: 'nothing', description: formatNothingToDeploy(outcome.hosts) }

@@ -14,7 +14,7 @@ import { escapeInvisibleChars } from '../escape-invisible.ts'
 import type { ConfigSnippet } from '../../../../renderers/renderer.ts'
 import type { ManualFileEditDiff } from '../../hosts/state/manual-edits.ts'
 import { alignPairs, textSection, formatLabelCounts, limitList } from '../lists.ts'
-import { formatBreakages } from './breakage-text.ts'
+import { listBreakageLines } from './breakage-text.ts'
 import { formatPendingChanges } from './stopped-guests-text.ts'
 import { formatFurtherRefusals, formatFailure } from './error-text.ts'
 import { shortenFailure, simplifyWords } from './failure-wording.ts'
@@ -46,7 +46,7 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
     ),
     formatConfigSnippets(outcome.snippets ?? []),
   ].join('')
-  const broken = formatBreakages(outcome)
+  const broken = textSection('not working now:', listBreakageLines(outcome))
   if (failure === null)
     return `${apply ? formatHostDeployResultCounts(outcome) : formatDryRun(outcome)}\n${details}${broken}`
   const headline = `error: ${deploymentFailureHeading(outcome)} (exit ${exit})`
