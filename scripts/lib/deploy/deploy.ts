@@ -29,7 +29,7 @@ import { withLockedRun, inspectHostsBeforeLocking } from './start.ts'
 import { nameCommand } from './holds.ts'
 import { tryPlanWithoutLease } from './plan-run.ts'
 import { warnAboutStepObstacles } from './step-obstacles.ts'
-import { warnAboutIdleCommands } from './idle-commands.ts'
+import { warnAboutChangedProbes } from './changed-probes.ts'
 import { checkOutageNames } from './outage-names.ts'
 import { listGuestsToCreateEmpty } from '../hosts/open-work/destructions.ts'
 import { deployWithDeferredReturns } from './destruction/deferred-return.ts'
@@ -81,7 +81,7 @@ async function deployRun(
   if (plan !== null) {
     reportPlan(run, plan.state.rollout)
     if (run.apply) run.report({ kind: 'done', detail: nothingToDo })
-    else for (const warn of [warnAboutStepObstacles, warnAboutIdleCommands]) await warn(run, plan.state)
+    else for (const warn of [warnAboutStepObstacles, warnAboutChangedProbes]) await warn(run, plan.state)
     return buildDeploymentOutcome(run, run.apply ? exitInfoForPendingManualSteps(plan.state.rollout) : null)
   }
   await run.onFirstWrite?.()

@@ -16,7 +16,7 @@ import type { BreakageWatch } from './breakage/watch.ts'
 import { planAndCheckRun, planResumption, type RunPlan } from './plan-run.ts'
 import { refuseStepClosingUsedPorts } from './refusals/blocked-traffic.ts'
 import { refuseStepWithMissingPaths } from './refusals/node-resources.ts'
-import { warnAboutIdleCommands } from './idle-commands.ts'
+import { warnAboutChangedProbes } from './changed-probes.ts'
 import { operationKinds } from './operation-kinds/index.ts'
 import { warnAboutMissingAccounts } from './operation-kinds/ssh-keys.ts'
 
@@ -116,7 +116,7 @@ async function runFinalOperations(
   const failure =
     broken.length > 0 ? failWithoutRollback(broken) : await runner.run(optional, final).then(() => null, toRunFailure)
   warnAboutMissingAccounts(run, final.state.facts)
-  await warnAboutIdleCommands(run, state)
+  await warnAboutChangedProbes(run, state)
   return exitInfoForPendingManualSteps(state.rollout) ?? failure
 }
 

@@ -9,7 +9,7 @@ import { mapConcurrently } from '../map-concurrently.ts'
 import { abbreviateHostList } from '../hosts/host-selection.ts'
 import { describeChangedProbe, findChangedProbes } from '../rollout/changed-probes.ts'
 
-export async function warnAboutIdleCommands(run: DeploymentRun, state: RolloutState): Promise<void> {
+export async function warnAboutChangedProbes(run: DeploymentRun, state: RolloutState): Promise<void> {
   const { before, target, facts, rollout } = state
   const inspected = filterValues(target.hosts, ({ host }) => facts.has(host))
   const changed = findChangedProbes(before, inspected, rollout.waves.flat())
