@@ -8,8 +8,7 @@ sync_container_mtu() {
   container_mtus=$(awk "$guest_properties"'/^\[/ { exit }
     sub(/^net[0-9]+: */, "") && property($0, "mtu") != "" { printf "%s=%s ", property($0, "name"), property($0, "mtu") }' "$2") || return 1
   [ -n "$container_mtus" ] || return 0
-  # No command is run in a container with "os: other". The node's staged or deployed manifest marks those.
-  ! grep -qs "\"otherContainer\":$1[,}]" "${G:-$S}/manifest.json" "$S/manifest.json" || return 0
+  ! is_other_container "$1" || return 0
   case ${3:-$(run_pve 60 pct status "$1" </dev/null)} in *stopped*) return 0 ;; esac
   # shellcheck disable=SC2016,SC2086 # the container's shell gets one word for each NIC
   run_pve 120 pct exec "$1" -- sh -ec 'file=/etc/network/interfaces
@@ -26,3 +25,6 @@ sync_container_mtu() {
       [ "$(cat "/sys/class/net/${nic%=*}/mtu")" = "${nic#*=}" ] || ip link set dev "${nic%=*}" mtu "${nic#*=}"
     done' sh $container_mtus </dev/null >/dev/null
 }
+
+# $1 VMID. No command is run in a container with "os: other". The node's staged or deployed manifest marks those.
+is_other_container() { grep -qs "\"otherContainer\":$1[,}]" "${G:-$S}/manifest.json" "$S/manifest.json"; }

@@ -17,6 +17,7 @@ import clusterSettings from './cluster-settings.sh'
 import clusterSshKeys from './cluster-ssh-keys.sh'
 import clusterStatus from './cluster-status.sh'
 import confirm from './confirm.sh'
+import containerHosts from './container-hosts.sh'
 import containerMtu from './container-mtu.sh'
 import createGuest from './create-guest.sh'
 import creationSettings from './creation-settings.sh'
@@ -26,6 +27,7 @@ import enableUnits from './enable-units.sh'
 import fileOrigins from './file-origins.sh'
 import fileStatus from './file-status.sh'
 import generations from './generations.sh'
+import growDisk from './grow-disk.sh'
 import guestConfig from './guest-config.sh'
 import guestNics from './guest-nics.sh'
 import guestFiles from './guest-files.sh'
@@ -181,9 +183,11 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'update-hardware': { file: updateHardware, requires: ['guest-hardware'] },
   'update-mounts': { file: updateMounts, requires: ['update-guest'] },
   'update-options': { file: updateOptions, requires: ['guest-options'] },
-  'update-guest': { file: updateGuest, requires: ['container-mtu', 'guest-config', 'guest-nics', 'plan', 'pmxcfs-locks', 'replication', 'update-hardware', 'update-mounts', 'update-options', 'write-files'] },
+  'update-guest': { file: updateGuest, requires: ['container-hosts', 'container-mtu', 'grow-disk', 'guest-config', 'guest-nics', 'plan', 'pmxcfs-locks', 'replication', 'update-hardware', 'update-mounts', 'update-options', 'write-files'] },
   'restart-guest': { file: restartGuest, requires: ['guest-config'] },
   replication: { file: replication },
+  'container-hosts': { file: containerHosts, requires: ['container-mtu', 'guest-config'] },
+  'grow-disk': { file: growDisk, requires: ['cluster-record', 'guest-config', 'guest-hardware', 'update-guest'] },
   'container-mtu': { file: containerMtu, requires: ['guest-config'] },
   // Parts that manage the Proxmox VE cluster.
   'high-availability': { file: highAvailability, verbs: ['note-ha', 'disarm-ha', 'arm-ha', 'drop-ha', 'forget-ha', 'timer-ha'], requires: ['boot-guard', 'ha-status', 'lease', 'rollback-timer'] },

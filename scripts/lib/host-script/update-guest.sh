@@ -128,25 +128,6 @@ revert_pending() {
   printf '%s\n' "$revert_output" >"$T/err"
 }
 
-# $1 disk, $2 the requested size. "pct resize", "qm disk resize" and "pvesh set" exit 0 if their task fails, and pct only warns if the file system did not grow.
-grow_disk() {
-  run_guest_command resize resize "$1" "$2" || return 1
-  ! grep -q "Failed to update the container's filesystem" "$T/err" && has_disk_size "$1" "$2" && return
-  resize_output=$(tail -n 2 "$T/err")
-  # qm leaves an outdated size in the configuration if the volume is large enough already.
-  [ "$guest_tool" = qm ] && set_drive_again "$1" && has_disk_size "$1" "$2" && return
-  printf '%s of guest %s did not grow to %s: %s\n' "$1" "$guest_id" "$2" "$resize_output" >"$T/err"
-  return 1
-}
-
-# $1 disk, $2 its minimum size.
-has_disk_size() {
-  awk -v "disk=$1:" -v "wanted=$2" "$guest_properties"'
-    /^\[/ { exit }
-    $1 == disk { has_grown = mebibytes(property($0, "size")) >= mebibytes(wanted) }
-    END { exit !has_grown }' "$guest_at"
-}
-
 # $1 a drive of a VM. Sets it to what it will be anyway. qm then reads its size from the storage (API2/Qemu.pm create_disks), and tries to hotplug it again.
 set_drive_again() {
   write_guest_views "$f_path" 2>"$T/err" && run_guest_command set config "--$1" "$(sed -n "s/^$1: //p" "$T/guests/${f_path##*/}")"
@@ -293,7 +274,7 @@ update_guest() {
   [ "$guest_conflicts" = theirs: ] || refuse_concurrent_write "$f_path" staged
   case $guest_args in *"$NL--net"*) ! nics_need_restart "$G/old/$f_index" "$G/new/$f_index" || append_journal "nics $guest_id" ;; esac
   write_guest_views "$f_path"
-  check_applied || return 1
+  check_applied && sync_container_hosts "$G/old/$f_index" "$G/new/$f_index" || return 1
   show_pending_changes "$T/guests/${f_path##*/}.waits"
 }
 
@@ -318,7 +299,9 @@ check_applied() {
 restore_guest() {
   [ "$f_op" = put ] && [ -f "$G/old/$f_index" ] || return 0
   # restore_pmxcfs_files would take the record of a warning for a file that was not restored.
-  apply_guest_changes "$G/new/$f_index" "$G/old/$f_index" back >/dev/null
+  apply_guest_changes "$G/new/$f_index" "$G/old/$f_index" back >/dev/null || return 1
+  # A container that cannot write its /etc/hosts must not keep the rollback from finishing.
+  sync_container_hosts "$G/new/$f_index" "$G/old/$f_index" || :
 }
 
 # Used for timeouts, because each guest takes a second or more.

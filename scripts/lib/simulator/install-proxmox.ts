@@ -105,6 +105,9 @@ export function createSimulatedCluster(labFolder: string, name: string): Simulat
       const all = unique([...readFileLines(keys), ...ownKeys])
       cpSync(join(folder, localPmxcfsPath), tree, { recursive: true })
       writeFileLines(keys, all)
+      const node = basename(folder)
+      const [type, hostKey] = readFileSync(join(folder, 'etc/ssh/ssh_host_rsa_key.pub'), 'utf8').split(' ')
+      writeWithFolders(join(tree, 'nodes', node, 'ssh_known_hosts'), `${node} ${type} ${hostKey}`)
       linkEtcPve(folder, '../../.lab/forming')
     },
     finish() {

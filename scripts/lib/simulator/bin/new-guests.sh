@@ -239,7 +239,7 @@ run_inside() {
     name=$(sed -n 's/^hostname: *//p' "$conf" | head -n 1)
     [ -z "$lab" ] || [ ! -d "$lab/$name" ] || { mkdir -p "$lab/$name/root/.ssh" && cat >>"$lab/$name/root/.ssh/authorized_keys"; }
     ;;
-  'sh -ec user='*' home=/root;'* | 'sh -c '*' key-files '*)
+  'sh -ec user='*' home=/root;'* | 'sh -c '*' key-files '* | 'sh -s own-hosts-line '*)
     name=$(sed -n 's/^\(host\)*name: *//p' "$conf" | head -n 1)
     [ -z "$lab" ] || [ ! -d "$lab/$name" ] || QUORATE_ROOT=$lab/$name "$@"
     ;;
@@ -345,6 +345,7 @@ pct:resize | qm:disk)
   # A pending entry keeps the size that it was written with.
   ! grep -q '^\[PENDING' "$conf" || { mkdir -p "$SIM/sizes" && echo "$size" >"$stored"; }
   sed "1,/^\\[/s/^\\($disk: .*size=\\)[0-9]*G/\\1$size/" "$conf" >"$conf.tmp" && mv -f "$conf.tmp" "$conf"
+  [ "$program" != pct ] || [ ! -e "$SIM/fails-to-grow-file-system" ] || echo "Failed to update the container's filesystem: $(cat "$SIM/fails-to-grow-file-system")"
   ;;
 pct:mount)
   need_conf
