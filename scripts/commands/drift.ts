@@ -26,7 +26,8 @@ export async function runDriftCommand(
 
 function toDriftExitCode(state: LabDriftStatus): ExitCode {
   if (hasStuckRollback(state)) return 4
-  if ((state.faults ?? state.missingGuests ?? state.replacedGuests ?? state.disks) !== undefined) return 1
+  if ((state.faults ?? state.missingGuests ?? state.replacedGuests ?? state.disks ?? state.unapplied) !== undefined)
+    return 1
   for (const { drift, units, behind } of Object.values(state.hosts))
     if (drift.length > 0 || units !== undefined || behind !== undefined) return 1
   return haveAllHostsAnswered(state) ? 0 : 4
@@ -39,5 +40,5 @@ export function buildDriftJsonOutput(state: LabDriftStatus) {
     return { reachable, why, commit, drift, ...omitUndefined({ units, behind, stuckRollback }) }
   })
   const details = { faults, settings, disks, missingGuests, replacedGuests, pausedPruning, stoppedGuests }
-  return { format, lab, hosts, ...omitUndefined(details) }
+  return { format, lab, hosts, ...omitUndefined({ ...details, unapplied: state.unapplied }) }
 }

@@ -86,6 +86,8 @@ function planGuest(
   if (config?.survives !== undefined) extras.push('replication')
   const nics = spec.nics.length > 1 && source.kind !== 'existing' ? `; ${describeNicOrder(spec.nics)}` : ''
   const dhcpNetworks = Object.values(host.addresses).flatMap(({ network, byDhcp }) => (byDhcp === true ? network : []))
+  const { bootDisk, firmware, privileged, secureBoot, storage } = create
+  const fixed = omitUndefined({ bootDisk, firmware, privileged, secureBoot, storage })
   return {
     node,
     tool: isVm ? 'qm' : 'pct',
@@ -98,6 +100,7 @@ function planGuest(
     ...(getsCloudInitDrive(host, source) === false && { lacksCloudInit: true }),
     ...(!isSelfContained && { substitute: planSubstitute(lab, guest) }),
     ...(source.kind !== 'existing' && settings.length > 0 && { settings }),
+    ...(Object.keys(fixed).length > 0 && { fixed }),
     ...(create.idmap !== undefined && { idMap: completeIdMap(create.idmap) }),
     ...(lab.management.user !== 'root' && { keyUser: lab.management.user }),
     // The guest is added to the HA resources only once it exists. HA would otherwise look for a guest that is on no

@@ -1,4 +1,5 @@
 /** Converts between a container's `idmap` and the values of lxc.idmap. */
+import type { GuestLine, GuestLines } from './kind.ts'
 
 /** pve-container 6.1.10, LXC.pm parse_id_maps. */
 const defaultOffset = 100_000
@@ -30,6 +31,17 @@ export function completeIdMap(given: readonly string[]): readonly string[] {
     }
     return [...lines, ...fill(next, defaultCount)]
   })
+}
+
+/** A guest's view has the values of lxc.idmap in one line, because it has each key only once. */
+const viewKey = 'lxc/idmap'
+
+export function viewIdMap(values: readonly string[]): readonly GuestLine[] {
+  return values.length === 0 ? [] : [[viewKey, values.join(';').replaceAll(/[ \t]+/g, ' ')]]
+}
+
+export function readIdMap(view: GuestLines): readonly string[] {
+  return view.get(viewKey)?.split(';') ?? []
 }
 
 /** The inverse of `completeIdMap`. */

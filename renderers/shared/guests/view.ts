@@ -6,6 +6,7 @@
 import { parseGuestConfig } from '../formats/parse-guest-config.ts'
 import { firstDiskKind, mountKind, hasCloudInitDrive } from './disks.ts'
 import { guestKeyKinds, isProxmoxKeyOfKind } from './keys.ts'
+import { viewIdMap } from './id-map.ts'
 import { nicKind } from './nics.ts'
 import { viewDescription } from './options.ts'
 import { viewUnpinnedMachine } from './settings.ts'
@@ -28,15 +29,18 @@ export function normalizeGuestConfig(text: string): string {
       for (const kind of kinds.filter((each) => isProxmoxKeyOfKind(each, key)))
         for (const line of kind.view?.(key, value, config) ?? []) if (!derived.has(line[0])) derived.set(...line)
   const lines = settings.map(({ line }) => `${line}\n`)
-  for (const [key, value] of [...derived, ...viewUnpinnedMachine(config), ...viewDescription(comments)])
+  const idMap = viewIdMap(current.filter(({ key }) => key === 'lxc.idmap').map(({ value }) => value))
+  for (const [key, value] of [...derived, ...viewUnpinnedMachine(config), ...viewDescription(comments), ...idMap])
     lines.push(`${key}: ${value}\n`)
   return lines.join('')
 }
 
 /** The view of the settings that a guest has from its next start, which is what a deployment compares. */
 export function normalizePendingGuestConfig(text: string): string {
-  const { comments, values } = parseGuestConfig(text)
-  return normalizeGuestConfig([...comments, ...[...values].map(([key, value]) => `${key}: ${value}`)].join('\n'))
+  const { comments, current, values } = parseGuestConfig(text)
+  const settings = [...values].flatMap(([key, value]) => (key === 'lxc.idmap' ? [] : `${key}: ${value}`))
+  const idMap = current.filter(({ key }) => key === 'lxc.idmap').map(({ line }) => line)
+  return normalizeGuestConfig([...comments, ...settings, ...idMap].join('\n'))
 }
 
 /**

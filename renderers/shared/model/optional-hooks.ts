@@ -3,6 +3,7 @@ import type { OrderedGuest } from './ordered-guest.ts'
 import type { BackendQuery } from './backend-query.ts'
 import type { Flow } from './flow.ts'
 import type { PciDevice, UsbDevice } from './guest-create-options.ts'
+import type { GuestCreateOptions } from './guest-create-options.ts'
 import type { GuestSourcePlan } from './guest-source-plan.ts'
 import type { DebianRelease, Json, Lab, Id, PerHost, LabPath, Platform } from './lab.ts'
 import type { Listener, Relay } from './listener.ts'
@@ -182,6 +183,8 @@ export interface GuestCreationPlan extends GuestSourcePlan {
    * when an unfinished creation continues, which skips the commands.
    */
   readonly settings?: readonly string[]
+  /** The keys of `create` that only a new guest gets, as far as the lab sets them. Absent if it sets none. */
+  readonly fixed?: Pick<GuestCreateOptions, 'bootDisk' | 'firmware' | 'privileged' | 'secureBoot' | 'storage'>
   /** All values of a container's lxc.idmap. */
   readonly idMap?: readonly string[]
   /** The user that quorate logs in to the node as, unless that is root. The guest accepts this user's keys too. */

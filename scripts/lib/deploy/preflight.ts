@@ -42,6 +42,7 @@ import {
   refuseDiskProblems,
   refuseGuestHardwareConflict,
   refuseGuestStorageMismatch,
+  warnAboutUnappliedSettings,
 } from './refusals/guest-hardware.ts'
 import {
   refuseLinksAtManagedPaths,
@@ -110,6 +111,7 @@ const preflightChecks: { [Stage in keyof PreflightContexts]: readonly PreflightC
     ({ run, comparison }) => refuseLinksAtManagedPaths(run, comparison),
     ({ run, comparison }) => refuseNeedlessOverrides(run, comparison),
     ({ run, comparison }) => refuseDiskProblems(run, comparison),
+    ({ run, comparison }) => warnAboutUnappliedSettings(run, comparison),
     ({ run, comparison }) => refuseOverwritingUnmanagedFiles(run, comparison, 'edited'),
     ({ run, comparison }) => refuseOverwritingUnmanagedFiles(run, comparison, 'foreign'),
   ],

@@ -10,6 +10,7 @@ import {
   type GuestFilesUpdate,
   type VolumeRecordUpdate,
 } from '../hosts/client/guest-files.ts'
+import { findLeftoverSettings } from '../proxmox/guests/unapplied/leftover-settings.ts'
 import { listGuestHardwareStates } from '../proxmox/guests/hardware-state.ts'
 import { learnVolumes } from '../proxmox/guests/locate-disk.ts'
 import { formatVolumeRecord } from '../hosts/state/volume-record.ts'
@@ -55,7 +56,7 @@ async function containsCommit(run: DeploymentRun, guest: string, commit: string 
 
 /**
  * Returns the records that are outdated, as after a disk was moved by hand, or that an earlier release has not written.
- * `isUrgent` is set if the manifests will no longer tell which disks the guest had, or that the record is another guest's.
+ * `isUrgent` is set if the manifests will no longer tell which disks or settings the guest had, or that the record is another guest's.
  */
 export function listVolumeRecordUpdates(
   run: Pick<DeploymentRun, 'only' | 'progress'>,
@@ -67,7 +68,8 @@ export function listVolumeRecordUpdates(
 
   return listGuestHardwareStates(facts, target, Object.values(before)).flatMap((guest) => {
     if (guest.isUnfinished || replaced.includes(guest.vmid) || !isSelectedByOnly(run, guest.host)) return []
-    const learnt = learnVolumes(guest)
+    const leftovers = findLeftoverSettings(guest)
+    const learnt = { ...learnVolumes(guest), ...(Object.keys(leftovers).length > 0 && { leftovers }) }
     const volumes = formatVolumeRecord(learnt)
     const { host: node, vmid, tool, deployed, wanted, record } = guest
     const isKept =
@@ -75,7 +77,8 @@ export function listVolumeRecordUpdates(
     const isUrgent =
       deployed.size === 0
         ? record.identity !== undefined
-        : [...listLabDiskKeys(deployed, tool).values()].some((key) => !wanted.has(key))
+        : [...listLabDiskKeys(deployed, tool).values()].some((key) => !wanted.has(key)) ||
+          Object.keys(leftovers).some((key) => deployed.has(key))
     return isKept && volumes !== formatVolumeRecord(record) ? [{ node, vmid, volumes, isUrgent }] : []
   })
 }

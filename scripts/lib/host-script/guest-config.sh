@@ -6,6 +6,7 @@
 #   card/BRIDGE   the addresses and MTU on that bridge; guest-nics.sh has this and the other lines for NICs
 #   disk          the size of the first disk
 #   mount/FOLDER  the size of another disk, whose storage is in storage/mount/FOLDER
+#   lxc/idmap     all values of lxc.idmap
 #   copies        the nodes that have its disks, including its own. A migration reverses the jobs in replication.cfg, and leaves this line unchanged.
 #
 # guest-hardware.sh derives the lines for disks and devices, and guest-options.sh those for their options.
@@ -112,6 +113,7 @@ function done_with(  i) {
   }
   if (at ~ /\/qemu-server\//) printf "machine/unpinned: %s\n", unpinned_machine(value["machine"], value["ostype"]) >out
   print_description(comments)
+  if (id_map != "") printf "lxc/idmap: %s\n", substr(id_map, 2) >out
   printf "%s", deleted >out
   if (id in said) printf "copies: %s\n", copies() >out
   close(out)
@@ -180,7 +182,7 @@ FNR == 1 {
   split("", order)
   count = 0
   part = "own"
-  waits = comments = deleted = ""
+  waits = comments = deleted = id_map = ""
   at = out = FILENAME
   sub(/.*\//, "", out)
   id = out
@@ -195,6 +197,12 @@ part == "cloudinit" {
   next
 }
 part == "own" && /^#/ { comments = comments encode_comment($0) }
+part == "own" && sub(/^[ \t]*lxc\.idmap[ \t]*[:=][ \t]*/, "") {
+  sub(/[ \t\r]+$/, "")
+  gsub(/[ \t]+/, " ")
+  id_map = id_map ";" $0
+  next
+}
 part != "snapshot" && /^[a-z][a-z_-]*[0-9]*:/ {
   key = $0
   sub(/:.*/, "", key)

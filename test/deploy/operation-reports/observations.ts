@@ -163,6 +163,7 @@ export const observations: Readonly<Record<string, Observation>> = {
   'relocate-guest': guestPlace,
   'migrate-guest': guestPlace,
   'restore-cloud-init': { observe: ofGuest(({ config }) => match(config, /(\S+-cloudinit)/g)) },
+  'grow-file-system': clusterRecords('resizes'),
   'record-relocation': clusterRecords('relocations'),
   'finish-relocations': clusterRecords('relocations'),
 

@@ -37,6 +37,18 @@ test('a disk that is attached again, a backup before a change, and the records o
     })
   }))
 
+test('a file system is reported as grown only if that has worked', () =>
+  withUsedGuests(async (bench) => {
+    bench.write('pve1', 'run/sim/fails-to-grow-file-system', 'resize2fs failed')
+    await bench.commit(withWiki({ create: { mounts: { '/srv': { disk: '5GiB' } } } }))
+    assert.is((await bench.deploy()).exit, 3)
+    await checkReports(deployCommand(bench), { 'grow-file-system:wiki': 'failed' })
+
+    // A test double for the program that uses the modules of Proxmox VE.
+    bench.sh('pve1', `printf '#!/bin/sh\\n' >../.lab/bin/perl; chmod +x ../.lab/bin/perl`)
+    await checkReports(deployCommand(bench), { 'grow-file-system:wiki': 'done' })
+  }))
+
 test('a destruction and its revert are reported with the final backup', () =>
   withUsedGuests(async (bench) => {
     const last = { hosts: ['pve1'], files: { '/etc/motd': 'Hello\n' }, onChange: [{ run: ['false'] }] }

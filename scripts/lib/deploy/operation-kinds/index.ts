@@ -5,6 +5,7 @@ import { bootUnitsAfterRollout, bootUnitsBeforeRollout } from './boot-units.ts'
 import { clusterMembership } from './cluster-membership.ts'
 import { dependants } from './dependants.ts'
 import { finishedRecoveries, guestRecords, hostRecords, releasedGuests } from './records.ts'
+import { unfinishedResizes } from './file-systems.ts'
 import { hostKeys } from './host-keys.ts'
 import { killedRun } from './killed-run.ts'
 import { newGuests } from './new-guests.ts'
@@ -31,6 +32,7 @@ const changingKinds: readonly OperationKind[] = [
   earlierBackups,
   returningGuests,
   detachedDisks,
+  unfinishedResizes,
   relocations,
   quorumDevice,
   hostKeys,

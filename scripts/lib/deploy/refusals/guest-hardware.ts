@@ -32,6 +32,7 @@ import type { HostComparison } from '../compare-with-hosts.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { PerHost, GuestCreationPlan } from '../../../../renderers/renderer.ts'
+import { listUnappliedSettings } from '../../proxmox/guests/unapplied/list.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { findBalloonFault, findOptionFault } from '../../../../renderers/shared/guests/option-checks.ts'
 import { findRenamedOrMovedGuests, type GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
@@ -64,6 +65,12 @@ export function refuseDiskProblems(run: DeploymentRun, { facts, target, assessme
     what: blocking.map(({ what }) => what).join('; '),
     next: unique(blocking.map(({ next }) => next)).join('; '),
   })
+}
+
+/** They block nothing, because only an administrator can decide between the guest and its file. */
+export function warnAboutUnappliedSettings(run: DeploymentRun, { facts, target }: HostComparison): void {
+  const warnings = listUnappliedSettings(facts, target, 'deploy').map(({ what, next }) => `${what}; ${next}`)
+  reportWarningsOnce(run, warnings)
 }
 
 /**

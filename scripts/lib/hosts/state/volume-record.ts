@@ -16,23 +16,43 @@ export interface VolumeRecord {
   readonly boot?: string
   /** The guest's MAC addresses and UUID. The record outlasts the guest, and another one may get its VMID. */
   readonly identity?: readonly string[]
+  /** By key, a digest of each value that the guest has kept when its setting left the lab. */
+  readonly leftovers?: Readonly<Record<string, string>>
 }
 
 export const emptyVolumeRecord: VolumeRecord = { disks: {}, unrelated: [] }
 
-/** Returns the path of the record if `path` is a guest's configuration, so that the two are read together. */
+/** If `path` is a guest's configuration, returns the paths of this record and of a container's resizes, to read them with it. */
 export function listVolumeRecordPaths(path: string): readonly string[] {
-  const vmid = parseGuestConfigPath(path)?.vmid
-  return vmid === undefined ? [] : [`/etc/pve/quorate/volumes/${vmid}`]
+  const guest = parseGuestConfigPath(path)
+  if (guest === null) return []
+  const record = `/etc/pve/quorate/volumes/${guest.vmid}`
+  return guest.type === 'lxc' ? [record, formatResizeRecordPath(guest.vmid)] : [record]
+}
+
+/** See host-script/grow-disk.sh. */
+export function formatResizeRecordPath(vmid: number): string {
+  return `/etc/pve/quorate/resizes/${vmid}`
+}
+
+/** The requested sizes, by volume. */
+export function parseResizeRecord(text: string): ReadonlyMap<string, string> {
+  return new Map(text.matchAll(/^(\S+): (\S+)$/gm).map(([, volume = '', size = '']) => [volume, size]))
 }
 
 /** A damaged record counts as none, as for a guest that an earlier release has deployed. */
 export function parseVolumeRecord(text: string): VolumeRecord {
   try {
-    const { disks, unrelated, boot, identity } = JSON.parse(text) as VolumeRecord
+    const { disks, unrelated, boot, identity, leftovers } = JSON.parse(text) as VolumeRecord
     const values = [...Object.values(disks), ...unrelated, ...(identity ?? []), boot ?? '']
     if (values.some((each) => typeof each !== 'string')) return emptyVolumeRecord
-    return { disks, unrelated, ...(boot !== undefined && { boot }), ...(identity && { identity }) }
+    return {
+      disks,
+      unrelated,
+      ...(boot !== undefined && { boot }),
+      ...(identity && { identity }),
+      ...(leftovers && { leftovers }),
+    }
   } catch {
     return emptyVolumeRecord
   }

@@ -14,7 +14,9 @@ import type { Checkout } from '../../bundle/revisions/checkout.ts'
 import { queryRemovedGuests } from '../../proxmox/guests/removed-guests.ts'
 import { holdHaFiles } from '../../proxmox/cluster/major-upgrade-hold.ts'
 import { findDriftedFiles } from '../../hosts/state/assess.ts'
-import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
+import { filesOfBundle } from '../../hosts/state/bundle-lookup.ts'
+import { listVolumeRecordPaths } from '../../hosts/state/volume-record.ts'
+import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import type { SshHostConnector } from '../../ssh/remote.ts'
@@ -50,6 +52,7 @@ import { withHosts } from '../../hosts/hosts.ts'
 import { unique, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 import { findLargerDisks } from '../../bundle/guests/guest-disks.ts'
 import { describeDiskDrift, type DiskDrift } from '../../proxmox/guests/disk-problems.ts'
+import { listUnappliedSettings, type UnappliedSetting } from '../../proxmox/guests/unapplied/list.ts'
 import { describeSettingDifference } from '../../hosts/state/describe-setting.ts'
 import { compareDriftWithLab, indexCoManagedFiles, type SettingDifference } from '../../hosts/state/setting-drift.ts'
 import { listPausedJobs, type PausedJob } from '../../proxmox/cluster/config/backup-coverage.ts'
@@ -125,6 +128,7 @@ export interface DriftDetails {
     readonly isPermanent?: true
   }[]
   readonly disks?: readonly DiskDrift[]
+  readonly unapplied?: readonly UnappliedSetting[]
   /** The guests of the lab that once existed, and that no node has. */
   readonly missingGuests?: readonly string[]
   /** The guests of the lab that are gone, and whose VMID another guest has. They are not among `missingGuests`. */
@@ -255,12 +259,11 @@ async function inspectSelectedHosts(
   selected: readonly string[] | null,
 ): Promise<InspectionWithStoppedGuests> {
   const vmids = Object.values(rendering.guests ?? {}).map(({ vmid }) => vmid)
-  const hasJobs = (bundle?: HostConfigBundle) => bundle && findBundleFile(bundle, backupJobsPath) !== null
   const inspect = (hosts: readonly string[]) =>
     inspectHostsConcurrently(session, { ...rendering, hosts: {} }, hosts, (host) => ({
       ...buildUnitInspectionQuery(rendering, host),
       ...buildAccountInspectionQuery(rendering, host),
-      ...(hasJobs(rendering.hosts[host]) && { texts: [backupJobsPath] }),
+      texts: listPathsToRead(rendering.hosts[host]),
       ...(vmids.length > 0 && rendering.hosts[host]?.kind === 'node' && { guests: vmids }),
     }))
   const inspectLab = (hosts: readonly string[]) =>
@@ -275,6 +278,14 @@ async function inspectSelectedHosts(
 
 function listNodes({ hosts }: LabRendering): readonly string[] {
   return Object.keys(hosts).filter((host) => hosts[host]?.kind === 'node')
+}
+
+/** Even if they are as deployed, backup jobs may be paused, and a guest may differ from its file. */
+function listPathsToRead(bundle: HostConfigBundle | undefined): readonly string[] {
+  const paths = bundle === undefined ? [] : filesOfBundle(bundle).map(({ path }) => path)
+  return paths
+    .filter((path) => path === backupJobsPath || isGuestConfigPath(path))
+    .flatMap((path) => [path, ...listVolumeRecordPaths(path)])
 }
 
 function describeMaintenance(facts: LabFacts, rendering: LabRendering): MaintenanceStatus | undefined {
@@ -313,6 +324,7 @@ export function describeDrift(
   return omitUndefined({
     settings: unlessEmpty(settings),
     disks: unlessEmpty(describeDiskDrift(facts, lab)),
+    unapplied: unlessEmpty(listUnappliedSettings(facts, lab, 'drift')),
     pausedPruning: unlessEmpty(listPausedJobs(facts)),
     missingGuests: unlessEmpty(missing.map(({ name }) => name)),
     replacedGuests: unlessEmpty(

@@ -9,6 +9,7 @@ import {
   emptyVolumeRecord,
   listVolumeRecordPaths,
   omitEarlierGuest,
+  parseResizeRecord,
   parseVolumeRecord,
   type VolumeRecord,
 } from '../../hosts/state/volume-record.ts'
@@ -30,6 +31,8 @@ export interface GuestHardwareState extends Pick<GuestCreationPlan, 'tool' | 'vm
   readonly deployed: GuestLines
   readonly wanted: GuestLines
   readonly record: VolumeRecord
+  /** By volume, the size to which its file system has yet to grow. */
+  readonly resizes: ReadonlyMap<string, string>
 }
 
 /** Covers the existing guests with `create` whose configuration is among the facts. One that is losing it wants nothing. */
@@ -53,7 +56,9 @@ export function listGuestHardwareStates(
     const file = [...wanted, ...deployed].find(({ host, path }) => (facts.get(host)?.texts[path] ?? '') !== '')
     if (file === undefined) return []
     const { host, path } = file
-    const [text = '', recordText] = [path, ...listVolumeRecordPaths(path)].map((each) => facts.get(host)?.texts[each])
+    const [text = '', recordText, resizeText = ''] = [path, ...listVolumeRecordPaths(path)].map(
+      (each) => facts.get(host)?.texts[each],
+    )
     if (wanted.length === 0 && recordText === undefined) return []
     const lines = {
       actual: parseGuestLines(text),
@@ -68,7 +73,18 @@ export function listGuestHardwareStates(
     const record = isRestored(state)
       ? emptyVolumeRecord
       : omitEarlierGuest({ ...lines, record: parseVolumeRecord(recordText ?? '') })
-    return { ...guest, name, host, path, node, isUnfinished, isComingBack, ...lines, record }
+    return {
+      ...guest,
+      name,
+      host,
+      path,
+      node,
+      isUnfinished,
+      isComingBack,
+      ...lines,
+      record,
+      resizes: parseResizeRecord(resizeText),
+    }
   })
 }
 

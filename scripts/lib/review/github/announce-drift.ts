@@ -38,13 +38,13 @@ export async function updateDriftIssue(
   run: string | null,
   target: ReportTarget,
 ): Promise<string> {
-  const { lab, faults, missingGuests, replacedGuests, disks } = document
+  const { lab, faults, missingGuests, replacedGuests, disks, unapplied } = document
   const hosts = listRunningHosts(document).map(([, state]) => state)
   const hasDrift = ({ drift, units, behind, stuckRollback }: DriftedHost) =>
     drift.length > 0 || units !== undefined || behind !== undefined || stuckRollback !== undefined
   const unchecked = hosts.filter(({ reachable }) => !reachable).length
   const stateWithoutDrift = unchecked === 0 ? 'resolved' : 'unknown'
-  const isDrifted = (missingGuests ?? replacedGuests ?? disks) !== undefined || hosts.some(hasDrift)
+  const isDrifted = (missingGuests ?? replacedGuests ?? disks ?? unapplied) !== undefined || hosts.some(hasDrift)
   const line = await updateTrackingIssue(target, {
     lab,
     topic: 'drift',
@@ -116,6 +116,7 @@ function formatHeading(document: DriftJsonOutput): string {
     ...missingGuests,
     ...replacedGuests.map(({ name }) => name),
     ...disks.map(({ host }) => host),
+    ...(document.unapplied ?? []).map(({ guest }) => guest),
   ])
   for (const [host, { stuckRollback, behind, units = [] }] of Object.entries(hosts))
     if (stuckRollback !== undefined || behind !== undefined || units.length > 0) others.add(host)
@@ -140,7 +141,7 @@ function listRows(document: DriftJsonOutput): readonly string[][] {
     if (behind !== undefined) add(host, null, 'missed the last deployment: run `quorate deploy --apply`')
   for (const [host, { drift }] of hosts) for (const { path, kind } of drift) add(host, path, driftKindLabels[kind])
   for (const { host, path, what } of settings) rows.push([host, path, what].map((text) => truncatedSpan(text, 300)))
-  for (const { host, path, what, next } of disks)
+  for (const { host, path, what, next } of [...disks, ...(document.unapplied ?? [])])
     rows.push([host, path, `${what}; ${next}`].map((text) => truncatedSpan(text, 800)))
   for (const name of missingGuests)
     add(name, null, 'no longer exists: run `quorate restore`, or remove it from the lab')

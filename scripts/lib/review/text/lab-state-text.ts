@@ -32,7 +32,7 @@ export function formatDriftReport(status: LabDriftStatus): string {
   const unknownGuests = listGuestsOfSilentNodes(status)
   const unreachable = checked.filter(({ reachable }) => !reachable).length + unknownGuests.length
   const stopped = Object.keys(stoppedGuests).length
-  const summary = [driftSummary(checked, missingGuests.length + replacedGuests.length, disks.length)]
+  const summary = [driftSummary(checked, status)]
   if (status.faults !== undefined) summary.push(pluralize(status.faults.length, 'fault'))
   if (unreachable > 0) summary.push(`${pluralize(unreachable, 'host')} unreachable`)
   if (stopped > 0) summary.push(`${pluralize(stopped, 'guest')} stopped`)
@@ -41,7 +41,9 @@ export function formatDriftReport(status: LabDriftStatus): string {
     ...unknownGuests.map(([name, guest]) => `${name}  ${formatOtherGuestStatus(guest)}`),
     ...formatPendingChanges(stoppedGuests),
     ...pausedPruning.map(formatPausedJob),
-    ...[...disks, ...replacedGuests].map(({ what, next }) => sanitizeForDisplay(`${what}; ${next}`)),
+    ...[...disks, ...(status.unapplied ?? []), ...replacedGuests].map(({ what, next }) =>
+      sanitizeForDisplay(`${what}; ${next}`),
+    ),
     // A restore also brings back the guest's pool, jobs and HA, and nothing can be deployed before that.
     ...(missingGuests.length > 0 ? missingGuests.map(describeMissingGuest) : adviseOnSettings(status)),
     ...formatFaults(status.faults),
@@ -105,14 +107,18 @@ function formatBehind({ hosts, openWork = [] }: LabDriftStatus, host: string): s
   return `is behind: it ${commitText}, but should be at ${behind.slice(0, 7)}. Run ${formatCommandsToDeploy(openWork, host)} to update it`
 }
 
-function driftSummary(states: readonly HostDriftStatus[], missingGuests: number, disks: number): string {
+function driftSummary(states: readonly HostDriftStatus[], status: LabDriftStatus): string {
+  const { disks = [], unapplied = [] } = status
+  const missingGuests = (status.missingGuests?.length ?? 0) + (status.replacedGuests?.length ?? 0)
   const files = sumBy(states, ({ drift }) => drift.length)
   const reachable = states.filter((state) => state.reachable).length
   const behind = states.filter((state) => state.behind !== undefined).length
   const units = states.flatMap((state) => state.units ?? []).length
   const unitNote = `${pluralize(units, 'unit')} would not start at boot`
   if (files === 0 && missingGuests > 0) return `${pluralize(missingGuests, 'guest')} missing`
-  if (files === 0 && disks > 0) return `${pluralize(disks, 'disk')} replaced`
+  if (files === 0 && disks.length > 0) return `${pluralize(disks.length, 'disk needs', 'disks need')} attention`
+  if (files === 0 && unapplied.length > 0)
+    return `${pluralize(unapplied.length, 'change is', 'changes are')} not applied`
   if (files === 0 && units > 0) return unitNote
   if (files === 0 && behind > 0) return `${pluralize(behind, 'host is', 'hosts are')} behind`
   if (states.length > 0 && reachable === 0) return 'nothing was checked'
@@ -148,7 +154,9 @@ export function formatLabStatus(status: LabDriftStatus, now: number): string {
     ...formatGuests(guests, otherGuests, now),
     ...formatFinalBackups(status.finalBackups ?? []),
     ...missingGuests.map((name) => `! ${describeMissingGuest(name)}`),
-    ...[...(status.replacedGuests ?? []), ...disks].map(({ what, next }) => sanitizeForDisplay(`! ${what}; ${next}`)),
+    ...[...(status.replacedGuests ?? []), ...disks, ...(status.unapplied ?? [])].map(({ what, next }) =>
+      sanitizeForDisplay(`! ${what}; ${next}`),
+    ),
     ...guests
       .filter(({ areBackupsHeld }) => areBackupsHeld)
       .map((guest) => `! ${describeHeldBackups(guest, pruningRisk)}`),
@@ -177,7 +185,8 @@ function formatHostStatus(status: LabDriftStatus, host: string, now: number): st
   if (deployedAt === null) facts.push('nothing deployed yet')
   else facts.push(`${commit?.slice(0, 7) ?? 'no commit'}, ${formatAge(now - Date.parse(deployedAt))} ago`)
   const otherDisks = disks.filter((disk) => disk.host === host && !drift.some(({ path }) => path === disk.path))
-  const drifted = drift.length + units.length + otherDisks.length
+  const unapplied = status.unapplied?.filter((each) => each.host === host || each.guest === host) ?? []
+  const drifted = drift.length + units.length + otherDisks.length + unapplied.length
   facts.push(drifted === 0 ? 'no drift' : `${drifted} drifted`)
   const faults = status.faults?.filter(({ hosts }) => hosts.includes(host)) ?? []
   if (faults.length > 0) facts.push(pluralize(faults.length, 'fault'))
