@@ -101,7 +101,7 @@ export async function executePlan(
   return { runFailure: await runFinalOperations(final, completed, broken), hasRolloutFailed: false }
 }
 
-/** If something new is `broken`, the commit is recorded, but nothing optional follows, such as a destruction. */
+/** If something new is `broken`, the commit is recorded, but no guest is destroyed. */
 async function runFinalOperations(
   operations: readonly DeployOperation[],
   context: DeployContext,
@@ -110,14 +110,15 @@ async function runFinalOperations(
   const { run, state } = context
   const runner = run.progress.operations
   const required = operations.filter(({ isOptional }) => isOptional !== true)
-  const optional = operations.filter(({ isOptional }) => isOptional === true)
+  const isHeld = ({ kind }: DeployOperation) => kind === 'destroy-guest' && broken.length > 0
+  const optional = operations.filter((operation) => operation.isOptional === true && !isHeld(operation))
 
   const final = await runner.run(required, context)
-  const failure =
-    broken.length > 0 ? failWithoutRollback(broken) : await runner.run(optional, final).then(() => null, toRunFailure)
+  const failure = await runner.run(optional, final).then(() => null, toRunFailure)
   warnAboutMissingAccounts(run, final.state.facts)
   await warnAboutChangedProbes(run, state)
-  return exitInfoForPendingManualSteps(state.rollout) ?? failure
+  const unfinished = broken.length > 0 ? failWithoutRollback(broken) : null
+  return exitInfoForPendingManualSteps(state.rollout) ?? failure ?? unfinished
 }
 
 function selectOperations(operations: readonly DeployOperation[], timing: OperationTiming): readonly DeployOperation[] {

@@ -75,4 +75,17 @@ scenario(
   renderBackups,
 )
 
+scenario(
+  'a recovery goes on although a new backup storage is offline',
+  async (bench) => {
+    serveOnly(bench, 'attic', '/asleep')
+    const outcome = await bench.deployOnce(renderBackups({ vault: '/dumps', attic: '/copies' }), {
+      outerCommand: 'rebuild',
+    })
+    assertEnding(outcome, 0)
+    assert.match(outcome.warnings?.join('\n') ?? '', '"attic" is deployed, but offline on pve1')
+  },
+  renderBackups,
+)
+
 test.run()

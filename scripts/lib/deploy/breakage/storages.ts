@@ -22,6 +22,7 @@ import {
   listBackupStorages,
   listJobStorages,
   listLabStorages,
+  listStorageServers,
   queryStorages,
   storageConfigPath,
 } from '../health/storages.ts'
@@ -95,15 +96,17 @@ function hasExternalStorage({ facts, target }: RolloutState, node: string): bool
 async function findOfflineStorages(moment: Moment, baseline: NodeBaseline, scope: RunScope) {
   const { run, state, isDeployed } = moment
   const { node } = baseline
-  const servers = state.target.guestOrder?.filter(({ serves }) => serves !== undefined) ?? []
-  const isServedBy = (guests: ReadonlySet<string>, id: string) =>
-    servers.some(({ name, serves }) => guests.has(name) && serves?.includes(id) === true)
+  const isServedBy = (hosts: ReadonlySet<string>, id: string) =>
+    listStorageServers(state.target, id).some((host) => hosts.has(host))
 
   const online = baseline.storages?.filter(({ isActive }) => isActive).map(({ id }) => id) ?? []
   const defined = isDeployed ? listLabStorages(state.target.hosts[node]).map(({ id }) => id) : []
+  // A recovery must go on without it, and a server that the run leaves out is known to be down.
+  const needsBackups = isDeployed && run.outerCommand === undefined
+  const backups = needsBackups ? listNewBackupStorages(state, baseline).filter((id) => !isServedBy(state.lost, id)) : []
   const kinds = new Map<string, OfflineStorage['kind']>([
     ...defined.map((id) => [id, 'other'] as const),
-    ...(isDeployed ? listNewBackupStorages(state, baseline) : []).map((id) => [id, 'backup'] as const),
+    ...backups.map((id) => [id, 'backup'] as const),
     ...online.map((id) => [id, 'was-online'] as const),
   ])
 

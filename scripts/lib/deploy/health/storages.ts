@@ -2,7 +2,7 @@
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { parsePveSections, type PveSection } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { backupJobsPath } from '../../bundle/guests/withhold-guests.ts'
-import type { HostConfigBundle } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { nullForFailure } from '../../failure.ts'
 import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
@@ -32,6 +32,15 @@ export function listBackupStorages(bundle: Bundle): readonly string[] {
 /** The IDs of the storages that the lab's jobs write to. */
 export function listJobStorages(bundle: Bundle): readonly string[] {
   return listSections(bundle, backupJobsPath).flatMap(({ get }) => get('storage') ?? [])
+}
+
+/** The guest or node of the lab that serves the storage. Empty if there is none. */
+export function listStorageServers(
+  { guestOrder = [], storageNodes = {} }: LabRendering,
+  id: string,
+): readonly string[] {
+  const guests = guestOrder.filter(({ serves }) => serves?.includes(id)).map(({ name }) => name)
+  return Object.hasOwn(storageNodes, id) ? [...guests, storageNodes[id]!] : guests
 }
 
 export function adviseOnOfflineStorage(id: string): string {

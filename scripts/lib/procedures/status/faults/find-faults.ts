@@ -1,4 +1,5 @@
 /** Finds what is deployed but does not work, for `status` and `drift`. Changes nothing. */
+import { listStorageServers } from '../../../deploy/health/storages.ts'
 import type { Renderer } from '../../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../../bundle/rendering.ts'
 import { timeoutFactor } from '../../../bundle/timeout-factors.ts'
@@ -97,12 +98,9 @@ function listPeers(check: Check): readonly string[] {
   return 'probe' in check ? (check.probe.peers ?? []) : []
 }
 
-function listServers(check: Check, { guestOrder = [], storageNodes = {} }: LabRendering): readonly string[] {
+function listServers(check: Check, rendering: LabRendering): readonly string[] {
   if (check.kind === 'backend') return Object.keys(check.backend.servers)
-  if (check.kind !== 'storage') return []
-
-  const guests = guestOrder.filter(({ serves }) => serves?.includes(check.name)).map(({ name }) => name)
-  return Object.hasOwn(storageNodes, check.name) ? [...guests, storageNodes[check.name]!] : guests
+  return check.kind === 'storage' ? listStorageServers(rendering, check.name) : []
 }
 
 /** Repeats only the checks that still fail, and returns those that have not recovered in time. */
