@@ -50,12 +50,18 @@ test('a first deployment keeps all backups in a place that it cannot list, and t
   listOnlyWith(bench, fingerprint, monthly)
   const paused = /quorate-daily prunes nothing \(keep-all=1\) until a deployment has listed the backups on "safe"/
   const { seen, report } = watchRetention(bench)
-  assert.match((await bench.deployLab({}, { report })).warnings?.join() ?? '', paused)
+  const { exit, warnings } = await bench.deployLab({}, { report })
+  assert.is(exit, 4)
+  assert.match(warnings?.join() ?? '', paused)
   assert.equal([[...seen], readRetention(bench)], [['keep-all=1'], 'keep-all=1'])
   assert.match((await bench.deployLab({}, { apply: false })).warnings?.join() ?? '', paused)
   const state = await queryLabDriftStatus(renderBackupLab({}).rendering, [], bench.connect)
   assert.match(formatLabStatus(state, 0), paused)
-  assert.match(formatDriftReport(state), new RegExp(`${paused.source}[^]*no drift on 2 hosts`))
+  assert.match(formatDriftReport(state), paused)
+  assert.equal(
+    state.faults?.map(({ rule, subject }) => `${rule} ${subject}`),
+    ['storage-offline safe'],
+  )
   assertContract('drift', buildDriftJsonOutput(state))
 })
 
@@ -96,7 +102,8 @@ test('another datastore is checked like a new storage, and a revert needs no opt
   assert.equal([exit, bench.read('etc/pve/storage.cfg').includes('archive')], [3, false])
   assert.match(failure?.what ?? '', /age-3.*--accept-loss backups@110/)
   listOnlyWith(bench, 'datastore vms', [1, 2, 3])
-  await expectSuccess(bench.deployLab(archive))
+  assert.equal([(await bench.deployLab(archive)).exit, readRetention(bench)], [3, usual])
+  assert.is((await bench.deployLab(archive, { keep: true })).exit, 4)
   assert.is(readRetention(bench), 'keep-all=1')
   await expectSuccess(bench.deployLab(trusted))
   assert.is(readRetention(bench), usual)
@@ -121,7 +128,7 @@ test('an existing job gets its own retention and comment back', async ({ bench }
     'vzdump: mine\n\tcomment Mine\n\tprune-backups keep-last=9\n\tschedule 02:30\n\tstorage safe\n\tvmid 110\n\n'
   bench.write('etc/pve/jobs.cfg', bench.read('etc/pve/jobs.cfg') + own)
   const backups = { jobs: { daily: 'mine' } }
-  await expectSuccess(bench.deployLab({ ...archive, backups }))
+  assert.is((await bench.deployLab({ ...archive, backups }, { keep: true })).exit, 4)
   assert.is(readRetention(bench), 'keep-all=1')
   listOnlyWith(bench, 'archive', [])
   await expectSuccess(bench.deployLab({ ...archive, backups }))
@@ -169,6 +176,7 @@ test('a guest that joins a job whose place is offline is named in a warning', as
 })
 
 test('a backup that the job creates during the run does not keep it paused', async ({ bench }) => {
+  bench.setOffline(null)
   bench.haveBackups([])
   const report = (event: DeployEvent) => {
     if (event.kind === 'phase' && event.phase === 'confirmed') bench.haveBackups([0])
