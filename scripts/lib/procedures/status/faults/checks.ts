@@ -100,7 +100,7 @@ function listEnabledUnits(bundle: HostConfigBundle): readonly string[] {
 }
 
 function listStoragesOfNode(bundle: HostConfigBundle): readonly string[] {
-  const unused = listLabStorages(bundle).filter((each) => !isStorageOnNode(each, bundle.host) || each.isSet('disable'))
+  const unused = listLabStorages(bundle).filter((each) => !isStorageOnNode(each, bundle.host))
   return listBackupStorages(bundle).filter((id) => !unused.some((each) => each.id === id))
 }
 
