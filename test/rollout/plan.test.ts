@@ -422,6 +422,29 @@ test('a group keeps its old votes and minimum until it changes itself', () => {
   assert.match(expectRefusals(pool(2, 'old'), pool(1, 'new'))[0]?.why ?? '', 'from 2 to 1 of 2 members (needs 2)')
 })
 
+test("a service's lower minimum applies at once, and a higher one after the run", () => {
+  const side = (minimum: number, files: string, member: object = {}) => {
+    const parts = ['a', 'b'].map((host) => ({ host, part: 'dns', files, effect: { interrupts: [`dns@${host}`] } }))
+    return sketchRendering(parts, [
+      { id: 'dns', minimum, members: parts.map(({ host }) => ({ id: `dns@${host}`, ...member })) },
+    ])
+  }
+  const probed = { endpoint: { address: '192.0.2.1', port: 53, nodes: [] } }
+  for (const member of [{}, probed]) {
+    assert.is(expectRollout(side(1, 'old', member), side(2, 'new', member)).waves.length, 2)
+    assert.is(expectRollout(side(2, 'old', member), side(1, 'new', member)).waves.length, 2)
+    assert.match(expectRefusals(side(2, 'old', member), side(2, 'new', member))[0]?.why ?? '', '(needs 2)')
+  }
+})
+
+test('a group that never had a member does not keep what it needs', () => {
+  const proxy = { host: 'a', part: 'proxy', onRemove: { interrupts: ['unit:proxy@a'] } }
+  const router = { id: 'router', minimum: 1, members: [{ id: 'router@a', needs: [['unit:proxy@a']] }] }
+  const rest = { host: 'a', part: 'motd' }
+  const rollout = expectRollout(sketchRendering([proxy, rest], [router]), sketchRendering([rest]))
+  assert.equal(rolloutShape(rollout), [['proxy@a']])
+})
+
 test('a shrinking pool uses its new minimum from the step that removes a member', () => {
   const side = (...hosts: string[]) => vpn('x', Object.fromEntries(hosts.map((host) => [host, 'x'])))
   const [two, one] = [side('a', 'b'), side('a')]

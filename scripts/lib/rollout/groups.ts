@@ -35,7 +35,7 @@ function mergeGroupVersions(known: Group, reported: Group, host: string): Group 
 
 /**
  * Returns the groups that exist before the first step. A group without files has its new definition from then on, for
- * the hosts that already exist.
+ * the hosts that already exist, but a higher minimum applies only after the run.
  */
 export function applyGroupsWithoutFiles(
   before: GroupsById,
@@ -45,10 +45,42 @@ export function applyGroupsWithoutFiles(
   const current = [...after.values()]
     .filter(isGroupWithoutFiles)
     .map((group) => omitNewGuestsFromGroup(group, newGuests))
+    .map((group) => ({ ...group, minimum: Math.min(group.minimum, findOldMinimum(group, before)) }))
   const others = [...before.values()].filter((group) => !isGroupWithoutFiles(group))
   if (current.length === 0 && others.length === before.size) return before
   const all = [...others, ...current.filter(({ members }) => members.length > 0)]
   return new Map(all.toSorted((a, b) => (a.id < b.id ? -1 : 1)).map((group) => [group.id, group]))
+}
+
+function findOldMinimum(group: Group, before: GroupsById): number {
+  return (isServicePool(group) ? before.get(group.id)?.minimum : undefined) ?? group.minimum
+}
+
+/** False for a group that votes, for a network and for Ceph. */
+export function isServicePool({ kind, external, members }: Group): boolean {
+  if (kind === 'quorum' || external !== undefined) return false
+  return members.every(({ provides }) => provides.every((id) => id.startsWith('unit:')))
+}
+
+/**
+ * The minimum of `group` in a run that changes it into `other`, or back. For a service it is the lower one, so that
+ * whatever deploys can also be reverted. A minimum that falls with the number of members waits for the first to leave.
+ */
+export function chooseMinimumDuringChange(group: Group, other: Group | undefined): number {
+  const { minimum, members } = group
+  if (other === undefined || other.minimum >= minimum || !isServicePool(group)) return minimum
+
+  const keepsAllMembers = members.every(({ id }) => other.members.some((member) => member.id === id))
+  return keepsAllMembers ? other.minimum : minimum
+}
+
+/** Gives the groups the minimums that apply while a run changes them into `others`, or back. */
+export function applyMinimumsDuringChange<G extends Group>(
+  groups: readonly G[],
+  others: readonly Group[],
+): readonly G[] {
+  const byId = new Map(others.map((group) => [group.id, group]))
+  return groups.map((group) => ({ ...group, minimum: chooseMinimumDuringChange(group, byId.get(group.id)) }))
 }
 
 /** Whether the group is defined by the lab alone, and not by files on its hosts. */

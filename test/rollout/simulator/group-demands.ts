@@ -19,10 +19,21 @@ export interface RolloutInstant {
  * Returns the demands that must all hold. A group has its old definition until the first job that creates one of its
  * members starts, and its new definition once the last such job ends.
  * In between, each voter of a quorum follows whichever definition it has, so both must hold. A pool must keep the
- * smaller minimum, but only once something has changed or a member is leaving. A new member does not count until the
- * whole group is in place, because it is not checked before then.
+ * smaller minimum. If it shrinks or is a network, that holds only once something has changed or a member is leaving. A new member does not
+ * count until the whole group is in place, because it is not checked before then. A service without a present member
+ * needs none.
  */
 export function groupDemandsAtInstant(
+  facts: SimulatorFacts,
+  group: GroupPair,
+  instant: RolloutInstant,
+): readonly SimulatedDemand[] {
+  const demands = listDemands(facts, group, instant)
+  if (!isService(group)) return demands
+  return demands.map((demand) => (demand.standing.size === 0 ? { ...demand, needs: 0 } : demand))
+}
+
+function listDemands(
   facts: SimulatorFacts,
   group: GroupPair,
   { done, active }: RolloutInstant,
@@ -30,7 +41,7 @@ export function groupDemandsAtInstant(
   const own = groupJobs(facts, group)
   const finished = own.filter((job) => done.has(job)).length
   const running = own.filter((job) => active.includes(job))
-  const old = buildDemand(facts, group.before, group.kind, done)
+  const old = lowerMinimumAtOnce(group, buildDemand(facts, group.before, group.kind, done))
   if (finished === 0 && running.length === 0) return [old]
   const all = buildDemand(facts, group.after, group.kind, done)
   if (finished === own.length) return [all]
@@ -40,6 +51,17 @@ export function groupDemandsAtInstant(
   const leaves = running.some((job) => job.own.some((id) => group.ids.has(id) && isLeaving(facts, id)))
   const needs = finished === 0 && !leaves ? old.needs : Math.min(old.needs, next.needs)
   return [{ standing: new Map([...next.standing, ...old.standing]), needs }]
+}
+
+function isService({ kind, before }: GroupPair): boolean {
+  const provided = before?.members.flatMap(({ provides }) => provides) ?? []
+  return kind === 'pool' && before?.external === undefined && provided.every((id) => id.startsWith('unit:'))
+}
+
+function lowerMinimumAtOnce(group: GroupPair, old: SimulatedDemand): SimulatedDemand {
+  const { after, ids } = group
+  const keepsItsMembers = isService(group) && after?.members.length === ids.size
+  return keepsItsMembers ? { ...old, needs: Math.min(old.needs, after.minimum) } : old
 }
 
 function groupJobs({ jobs }: SimulatorFacts, { ids }: GroupPair): readonly SimulatorJob[] {

@@ -7,7 +7,7 @@ import { runBatchedCommands } from '../../hosts/probe.ts'
 import { createCommandFilter } from '../../hosts/state/undeployed-commands.ts'
 import { isLeftOut } from '../../engine/left-out.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
-import { omitNewGuestsFromGroup } from '../../rollout/groups.ts'
+import { chooseMinimumDuringChange, collectAvailabilityGroups, omitNewGuestsFromGroup } from '../../rollout/groups.ts'
 import { findGroupsAtRiskOnAnyNode, isProbedMemberInterrupted } from '../../hosts/groups/moved-members.ts'
 import { listClusterGuests, type GuestSummary } from '../../proxmox/guests.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
@@ -61,11 +61,13 @@ export function isRiskOfReturningGuest(
  */
 export async function refuseOutageOfMovedGuests(run: DeploymentRun, state: RolloutState): Promise<void> {
   const { rollout, target } = state
+  const deployed = collectAvailabilityGroups({ ...target, hosts: state.before })
   const unrepaired = new Set(state.downMembers)
   let live: readonly GuestSummary[] | undefined
   for (const step of rollout.waves.flat()) {
     for (const group of findGroupsAtRiskOnAnyNode(target, step.interrupts)) {
-      const { id, members, minimum } = omitNewGuestsFromGroup(group, rollout.makes?.map(({ host }) => host) ?? [])
+      const { id, members } = omitNewGuestsFromGroup(group, rollout.makes?.map(({ host }) => host) ?? [])
+      const minimum = chooseMinimumDuringChange(group, deployed.get(id))
       const endpoint = members.find((member) => member.endpoint?.vmid !== undefined)?.endpoint
       const queriedNode = endpoint?.nodes.find((node) => !isLeftOut(run, node))
       if (queriedNode === undefined || members.length < minimum || run.acceptOutage.includes(id)) continue

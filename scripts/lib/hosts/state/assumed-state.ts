@@ -11,6 +11,7 @@ import type { HostFacts, LabFacts } from './facts.ts'
 import type { ChangeAssessment } from './assess.ts'
 import { createDryRunFilter, type CommandFilter } from './undeployed-commands.ts'
 import { mapBundleFiles } from './bundle-lookup.ts'
+import { isServicePartOfGroupMember } from './mid-rollout.ts'
 
 /** By host, the IDs of parts that are not in its manifest but pass the target's probes. */
 export type RunningParts = ReadonlyMap<string, ReadonlySet<string>>
@@ -73,7 +74,9 @@ export function addAssumedServiceParts(
   for (const [host, parts] of running) {
     const wanted = target.hosts[host]
     if (wanted === undefined || parts.size === 0) continue
-    hosts[host] = addRunningParts(hosts[host] ?? { ...wanted, services: {}, parts: [], groups: [] }, wanted, parts)
+    const groups = wanted.groups.filter((group) => !isServiceOfOtherHosts(group, host, target))
+    const known = hosts[host] ?? { ...wanted, services: {}, parts: [], groups: [] }
+    hosts[host] = addRunningParts(known, { ...wanted, groups }, parts)
   }
   const others = Object.values(hosts).filter(({ host }) => !lost.includes(host))
   const partIds = new Set(others.flatMap(({ parts }) => parts.map(({ id }) => id)))
@@ -85,6 +88,12 @@ export function addAssumedServiceParts(
     hosts[host] = { ...wanted, parts, groups: wanted.groups.filter(({ id }) => groupIds.has(id)) }
   }
   return { ...deployed, hosts: Object.fromEntries(sortedEntries(hosts)) }
+}
+
+/** A node's bundle also has the groups of its guests' services. Only those guests show what is deployed of them. */
+function isServiceOfOtherHosts({ members }: Group, host: string, { hosts }: LabRendering): boolean {
+  if (members.some((member) => member.host === host)) return false
+  return members.some((member) => hosts[member.host]?.parts.some(({ id }) => isServicePartOfGroupMember(id, member.id)))
 }
 
 function addRunningParts(

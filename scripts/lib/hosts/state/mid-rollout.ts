@@ -28,9 +28,18 @@ export function buildMidRolloutHostBundle(
     const current = waiting.has(service) ? (before?.services[service] ?? settingsIfDeployed) : after.services[service]
     if (current !== undefined) services[service] = current
   }
-  const groups = before?.groups.map((group) => intermediateGroup(group, after, changed, done)) ?? after.groups
+  const groups =
+    before?.groups.map((group) => intermediateGroup(group, after, changed, done)) ??
+    after.groups.filter((group) => !isYetToJoin(group, after.host, changed, done))
   // Keep the old route, because the host may be reachable only there until the last step is done.
   return { ...after, way: before?.way ?? after.way, parts, services, groups }
+}
+
+/** Whether steps have to bring the host into the group, and none of them is confirmed. */
+function isYetToJoin(group: Group, host: string, changed: ReadonlySet<string>, done: ReadonlySet<string>): boolean {
+  const own = group.members.filter((member) => member.host === host)
+  const parts = [...changed].filter((part) => own.some(({ id }) => isServicePartOfGroupMember(part, id)))
+  return parts.length > 0 && !parts.some((part) => done.has(part))
 }
 
 /**

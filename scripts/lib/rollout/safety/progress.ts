@@ -6,6 +6,8 @@ import { sumBy } from '../../../../renderers/shared/collections.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { hasGuestSshAddressBeenRemoved } from '../../bundle/ssh-route.ts'
 import { guestsLosingAddress } from '../rollout.ts'
+import { chooseMinimumDuringChange } from '../groups.ts'
+import { needsAllMembers } from './down-members.ts'
 
 export interface GroupStateMidRollout {
   /**
@@ -51,6 +53,21 @@ export function computeGroupStateMidRollout(
     if (wasDeployed && willBeDeployed) return true
     return wasDeployed ? pending.has(id) && !started.has(id) : willBeDeployed && started.has(id) && !pending.has(id)
   }
+  const listDemands = (group: Id, draft: DraftStep): readonly GroupDemand[] => {
+    const [old, after] = [model.before.groups.get(group), model.after.groups.get(group)]
+    const before = old && { ...old, minimum: chooseMinimumDuringChange(old, after) }
+    const ids = [before, after].flatMap((side) => side?.members.map(({ id }) => id) ?? [])
+    const isUntouched = !ids.some((id) => started.has(id))
+    const ownMembers = draft.ownMembers.filter((id) => ids.includes(id))
+    if (isUntouched && ownMembers.length === 0) return [groupDemand(before, isDeployed)]
+    if (!ids.some((id) => pending.has(id))) return [groupDemand(after, isDeployed)]
+    const known = new Set(before?.members.map(({ id }) => id))
+    const isCounted = (id: Id) => isDeployed(id) && known.has(id)
+    const both = [groupDemand(before, isCounted), groupDemand(after, isCounted)] as const
+    if ((before ?? after)?.kind === 'quorum') return both
+    const removesMember = ownMembers.some((id) => model.before.deployed.has(id) && !model.after.deployed.has(id))
+    return [transitionalPoolDemand(both, (isUntouched && !removesMember) || model.danglingAddresses.has(group))]
+  }
   return {
     isDeployed,
     missingMembers: (group, draft) => {
@@ -60,21 +77,14 @@ export function computeGroupStateMidRollout(
       const ids = model.before.groups.get(group)?.members.map(({ id }) => id) ?? []
       return ids.filter((id) => isDown(id) || (!model.before.deployed.has(id) && !isDeployed(id)))
     },
-    demands: (group, draft) => {
-      const [before, after] = [model.before.groups.get(group), model.after.groups.get(group)]
-      const ids = [before, after].flatMap((side) => side?.members.map(({ id }) => id) ?? [])
-      const isUntouched = !ids.some((id) => started.has(id))
-      const ownMembers = draft.ownMembers.filter((id) => ids.includes(id))
-      if (isUntouched && ownMembers.length === 0) return [groupDemand(before, isDeployed)]
-      if (!ids.some((id) => pending.has(id))) return [groupDemand(after, isDeployed)]
-      const known = new Set(before?.members.map(({ id }) => id))
-      const isCounted = (id: Id) => isDeployed(id) && known.has(id)
-      const both = [groupDemand(before, isCounted), groupDemand(after, isCounted)] as const
-      if ((before ?? after)?.kind === 'quorum') return both
-      const removesMember = ownMembers.some((id) => model.before.deployed.has(id) && !model.after.deployed.has(id))
-      return [transitionalPoolDemand(both, (isUntouched && !removesMember) || model.danglingAddresses.has(group))]
-    },
+    demands: (group, draft) => listDemands(group, draft).map((demand) => waiveEmptyPool(model, group, demand)),
   }
+}
+
+/** No step can make a pool worse that has no member left, or never had one. */
+function waiveEmptyPool({ before, after }: PlannerModel, id: Id, demand: GroupDemand): GroupDemand {
+  const group = demand.available.size === 0 ? before.groups.get(id) : undefined
+  return group === undefined || needsAllMembers(group, after.rendering) ? demand : { ...demand, needs: 0 }
 }
 
 /**
