@@ -34,10 +34,14 @@ test('a reviewed change repairs the members that are down, and then changes the 
     assert.equal([activated(bench), bodies(bench)], ['n3,n4,n1,n2', 'two,two,two,two'])
   }))
 
-test('the run stops at the first member that stays down', () =>
+test('a member that stays down does not block the repair of another, but keeps the change from the healthy ones', () =>
   withDown(['n3', 'n4'], async (bench) => {
-    const { exit } = await bench.deploy(render('two', { n3: broken }))
-    assert.equal([exit, activated(bench), bodies(bench)], [3, 'n3', 'one,one,one,one'])
+    const { exit, failure } = await bench.deploy(render('two', { n3: broken }))
+    assert.equal([exit, activated(bench), bodies(bench)], [4, 'n3,n4,n3', 'one,one,one,two'])
+    assert.match(failure?.where ?? '', 'web on n3')
+
+    const again = await bench.deploy(render('two', { n3: broken }))
+    assert.equal([again.exit, bodies(bench)], [3, 'one,one,one,two'])
   }))
 
 test('a repair is not rolled back if a later step fails, and the correction then deploys', () =>

@@ -56,6 +56,24 @@ test('a step of another service waits for the repair before it interrupts the he
   assert.is(await course([{ changed: 'b' }, agent], 'dns@b'), 'b a')
 })
 
+test('repairs come before all other steps, and the more critical layer first', async () => {
+  const services: Service[] = [
+    { name: 'agent', hosts: 'c', layer: 1, group: { minimum: 0 } },
+    { name: 'app', hosts: 'de', layer: 1 },
+    { hosts: 'ab' },
+  ]
+  assert.is(await course(services, 'app@e dns@b'), 'b e c a d')
+})
+
+test('a healthy member is interrupted last, because any other step may repair the one that is down', async () => {
+  const services: Service[] = [
+    { changed: 'a', layer: 1 },
+    { name: 'route', hosts: 'b', group: { minimum: 0 } },
+  ]
+  const failing = new Set(['dns@b'])
+  assert.is(await course(services, '', { failing, onWave: () => failing.clear() }), 'b a')
+})
+
 test('a healthy member is interrupted only if its group keeps its minimum', async () => {
   assert.is(await course([{ hosts: 'abc', changed: 'a' }], 'dns@b'), 'a')
   assert.is(await course([{ changed: 'a', interrupts: [] }], 'dns@b'), 'a')

@@ -40,7 +40,7 @@ const tested: GuardTable['tested'] = {
   ],
   'deploy/destruction/pool-gate': [
     ['passGate', 'a guest is not destroyed while the other member is stopped'],
-    ['backUpFirst', '--backup-first does not suspend the last healthy member'],
+    ['findStepsToPrecede', '--backup-first does not suspend the last healthy member'],
     ['checkOutageNames', 'a misspelled outage changes nothing'],
     ['assertGuestSafeToInterrupt', 'the last healthy member is not migrated'],
     ['destroyGuest: refuseIfStillNeeded #1', 'a guest is not shut down if the other member fails during the steps'],
@@ -105,9 +105,16 @@ const tested: GuardTable['tested'] = {
   ],
   'engine/down-members': [
     ['assertStepSafeToStart: «throw outage»', 'a healthy member is interrupted only if its group keeps its minimum'],
-    ['needsAllMembers: «kind === \'quorum\'» → false', 'groups that vote, networks, Ceph and storage servers'],
+    ['isServicePool: «kind === \'quorum\'» → false', 'groups that vote, networks, Ceph and storage servers'],
     ['summarizeWithExcuses: «isDown === true» → true', 'a member that cannot be asked is unknown'],
     ['summarizeWithExcuses: «!mayBeDown.has(member.id)» → false', 'a member that goes down during the run stops it'],
+  ],
+  'deploy/last-healthy-member': [
+    ['mustWaitForRepairs', 'a migration waits for the repair'],
+    ['buildGateSpecs: «readdressed.length === 0» → true', 'the last healthy member gets a new address only after'],
+  ],
+  'deploy/repair-dependencies': [
+    ['executeRollout: «await finishRepairs(null)»', 'a run fails if a later step breaks a member that it has repaired'],
   ],
   'deploy/repair': [
     ['rollBackConfirmedSteps: «repaired.length > 0» → false', 'a repair is not rolled back if a later step fails'],
@@ -683,7 +690,7 @@ const tested: GuardTable['tested'] = {
     ['waitOrFail', 'a VM that does not start again'],
     ['planRelocations: refusal.why', 'does not rename a member of etcd'],
     ['planRelocations: node-excluded', 'a guest does not migrate to a node that is excluded from the run'],
-    ['planRelocations: refuseOutage', 'takes a group below its minimum'],
+    ['mustFollowSteps', 'takes a group below its minimum'],
     ['planRelocations: «await refuseObstacles(run, relocation, relocations, selected, removed)» → []', 'to a node that cannot take it'],
     ['applyRestartPolicy', 'a VM with an unknown status is not renamed'],
     ['refuseOutage', 'takes a group below its minimum'],

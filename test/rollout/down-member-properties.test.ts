@@ -33,9 +33,11 @@ async function deployWithFailures(lab: PlannerCase, seed: number, kinds: readonl
   const members = facts.groups.flatMap(({ kind, before }) => (kinds.includes(kind) ? (before?.members ?? []) : []))
   const candidates = members.filter(({ id, provides }) => provides.length === 0 && facts.isIn('before', id))
   const failing = new Set(candidates.filter(() => dice.chance(1, 3)).map(({ id }) => id))
-  const downAtFirst = failing.size
+  const downAtFirst = new Set(failing)
 
   const done = new Set<SimulatorJob>()
+  const tried = new Set<string>()
+  const judged = new Set<string>()
   const onWave: GateScene['onWave'] = (steps) => {
     const active = facts.jobs.filter(({ part, hosts }) =>
       steps.some(({ parts, writes }) => parts.includes(part) && hosts.includes(writes[0]!.host)),
@@ -47,11 +49,20 @@ async function deployWithFailures(lab: PlannerCase, seed: number, kinds: readonl
         assert.ok(availableWeight(demand, during) >= least, `seed ${seed}: step ${steps[0]?.id} breaks ${group.id}`)
       }
     for (const job of active) done.add(job)
+
+    // A healthy member gets a change only once the repairs in its group are known to have worked.
+    for (const { awaits = [] } of steps) for (const id of awaits) judged.add(id)
+    const touched = active.flatMap(({ own, away }) => [...own, ...away])
+    const healthy = touched.filter((id) => facts.isIn('before', id) && !downAtFirst.has(id))
+    for (const { ids } of facts.groups.filter((group) => healthy.some((id) => group.ids.has(id))))
+      for (const id of tried.intersection(ids)) assert.ok(judged.has(id), `seed ${seed}: ${id} is not judged in time`)
+    for (const { repairs = [], mayStayDown = [] } of steps)
+      for (const id of repairs) (mayStayDown.includes(id) ? tried : judged).add(id)
   }
 
   const sides = { before: withProbes(lab.before), after: withProbes(lab.after) }
   const { failure } = await runGates({ ...lab, ...sides, failing, onWave })
-  return { code: failure?.code, repaired: downAtFirst - failing.size }
+  return { code: failure?.code, repaired: downAtFirst.size - failing.size, deferred: tried.size }
 }
 
 test("no step lowers the number of healthy members below a group's minimum, unless that outage was accepted", async () => {
@@ -59,6 +70,7 @@ test("no step lowers the number of healthy members below a group's minimum, unle
   for (const seed of seeds) results.push(await deployWithFailures(randomPlannerCase(seed), seed, ['pool', 'quorum']))
 
   assert.ok(results.some(({ repaired }) => repaired > 0))
+  assert.ok(results.some(({ deferred }) => deferred > 0))
   assert.ok(results.some(({ code }) => code === 'group-unhealthy'))
 })
 

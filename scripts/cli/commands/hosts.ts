@@ -44,7 +44,7 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
     )
     .option('--accept-key <name...>', 'accept that these host-generated keys have changed since they were deployed', [])
     .option('--postpone-restarts', 'do not reboot guests; list the changes that need a reboot instead', false)
-    .option('--backup-first', 'back up guests whose disks change, before the first step', false)
+    .option('--backup-first', 'back up guests before their disks change', false)
     .option(
       '--create-empty <guest...>',
       'create these guests without their data, although they are lost or may have backups',

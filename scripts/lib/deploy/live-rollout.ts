@@ -9,12 +9,20 @@ import { listLeftOutHosts } from '../engine/left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import { omitAbsentGroupMembers } from '../engine/step/group-specs.ts'
 import type { RolloutState } from '../engine/step/rollout-state.ts'
-import { addNewProbes, describeDownMembers, findDownMembers } from '../hosts/groups/find-down-members.ts'
+import { groupMembersOnReaddressedGuests } from '../engine/step/changed-guests.ts'
+import { findBundlePart } from '../hosts/state/bundle-lookup.ts'
+import { isServicePartOfGroupMember } from '../hosts/state/mid-rollout.ts'
+import {
+  addNewProbes,
+  buildPartCheck,
+  describeDownMembers,
+  findDownMembers,
+} from '../hosts/groups/find-down-members.ts'
 import type { HealthCheckSpec } from '../hosts/groups/group-health.ts'
 import { findGroupsAtRiskOnAnyNode } from '../hosts/groups/moved-members.ts'
 import { buildGroupHealthCheckSpec, type RolloutProgressLookup } from '../hosts/groups/rollout-checks.ts'
 import type { Rollout } from '../rollout/rollout.ts'
-import { needsAllMembers } from '../rollout/safety/down-members.ts'
+import { isServiceLayer, needsAllMembers } from '../rollout/safety/down-members.ts'
 import type { HostComparison } from './compare-with-hosts.ts'
 import { collectWrittenHosts } from './step-writes.ts'
 
@@ -32,7 +40,10 @@ export async function planLiveRollout(
 ): Promise<PlannedSteps & { readonly downMembers: readonly Id[] }> {
   const own = planRolloutOnHosts(run, input)
   const outlook = own.kind === 'rollout' ? own : planWithOutages(run, input)
-  const specs = listChecksBeforeRollout(run, input, found, outlook.rollout)
+  const specs = [
+    ...listChecksBeforeRollout(run, input, found, outlook.rollout),
+    ...listChecksOfSingleParts(found, outlook.rollout),
+  ]
   const down = await findDownMembers(run.session, specs, new Set(listLeftOutHosts(run)))
   reportWarningsOnce(run, describeDownMembers(down))
 
@@ -93,9 +104,35 @@ function listChecksBeforeRollout(
     const undeployed = spec.members
       .filter(({ host }) => facts.get(host)?.isUncreated === true)
       .map((member) => member.id)
-    const missing = [...undeployed, ...(steps.find(({ gate }) => gate.includes(id))?.missing ?? [])]
+    const first = steps.find(({ gate }) => gate.includes(id))
+    // A member that goes missing with its address is still there before that step.
+    const readdressed = first === undefined ? [] : groupMembersOnReaddressedGuests(first)
+    const missing = [...undeployed, ...(first?.missing ?? []).filter((member) => !readdressed.includes(member))]
     const present = omitAbsentGroupMembers(spec, { missing, removedMembers: [], lost })
     specs.push(apply ? addNewProbes(present) : present)
   }
+  return specs
+}
+
+/**
+ * The parts without a group that the steps change or restart, each as a group of one. Whether such a part is down matters
+ * only if the step of another part may repair it.
+ */
+function listChecksOfSingleParts({ before, target }: HostComparison, { waves }: Rollout): readonly HealthCheckSpec[] {
+  const steps = waves.flat()
+  if (unique(steps.map(({ part }) => part)).length < 2) return []
+
+  const written = new Set(steps.flatMap(({ part, writes }) => writes.map(({ host }) => `${part}@${host}`)))
+  const restarted = new Set(steps.flatMap(({ restarts = [] }) => restarts))
+  const specs: HealthCheckSpec[] = []
+  for (const { host, parts, groups } of Object.values(before.hosts))
+    for (const { id: part, layer, probe } of parts) {
+      const id = `${part}@${host}`
+      if (probe.length === 0 || !isServiceLayer(layer) || !(written.has(id) || restarted.has(host))) continue
+      if (findBundlePart(target.hosts[host], part) === undefined) continue
+
+      const members = groups.flatMap((group) => group.members).filter((member) => member.host === host)
+      if (!members.some((member) => isServicePartOfGroupMember(part, member.id))) specs.push(buildPartCheck(id, probe))
+    }
   return specs
 }

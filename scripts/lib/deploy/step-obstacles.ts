@@ -8,7 +8,12 @@ import { parseGuestLines } from '../../../renderers/shared/guests/keys.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../engine/run.ts'
 import { buildGateSpecs } from '../engine/step/job.ts'
 import { findOutageBesideDownMembers } from '../engine/step/quorum-gate.ts'
-import { markRolloutStepConfirmed, listUnrepairedMembers, type RolloutState } from '../engine/step/rollout-state.ts'
+import {
+  markMembersRepaired,
+  markRolloutStepConfirmed,
+  listUnrepairedMembers,
+  type RolloutState,
+} from '../engine/step/rollout-state.ts'
 import { diagnoseProbeFailures } from '../hosts/groups/diagnosis.ts'
 import { probeGroupHealth, type HealthCheckSpec } from '../hosts/groups/group-health.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
@@ -56,7 +61,7 @@ function describeOutages(planned: RolloutState): readonly string[] {
     )
     const outage = findOutageBesideDownMembers({ step, gateHealthChecks, acceptOutage }, down)?.failure
     if (outage !== undefined) return [`--apply would refuse step ${step.id}, because ${outage.what}; ${outage.next}`]
-    state = markRolloutStepConfirmed(state, step)
+    state = markMembersRepaired(markRolloutStepConfirmed(state, step), step.repairs)
   }
   return []
 }

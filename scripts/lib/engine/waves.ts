@@ -1,6 +1,6 @@
 /**
  * Runs a rollout's waves in order within each independent sequence of waves. No further step starts
- * after the first failure, or once the run has to stop.
+ * after the first failure, or once the run has to stop. Only a failed repair waits for the others; see repairs.ts.
  */
 import pLimit from 'p-limit'
 import { mergeSameHostStepsInWave, type MergedStep } from '../rollout/steps/merge-steps.ts'
@@ -14,6 +14,7 @@ import { unique } from '../../../renderers/shared/collections.ts'
 import { asFailure } from '../failure.ts'
 import { retryOnConcurrentWrite } from './step/files/concurrent-writes.ts'
 import { createNextStepFileUploader, type NextStepFileUploader } from './stage-ahead.ts'
+import { createRepairTracker } from './repairs.ts'
 import { createCephStepScheduler } from './ceph-gate.ts'
 import { isQuorumAtRisk } from './step/deadline.ts'
 import { prepareRolloutStep } from './step/job.ts'
@@ -52,6 +53,8 @@ export async function executeRollout(
     confirmedParts: current.confirmedParts,
   })
   const prestager = createNextStepFileUploader(run.session)
+  const repairs = createRepairTracker(run, state)
+  const attemptsByStep = new Map<number, number>()
   // With an annotation instead of the cast, TypeScript would miss that recordFailure assigns it.
   let failed = null as RolloutFailure | null
   let hasThrown = false
@@ -79,7 +82,9 @@ export async function executeRollout(
     }
     const context = { ...run, report, onSoakStart, ...(ceph !== undefined && { ceph }) }
     const execute = () =>
-      wrapStep(step, current, (inner) => runStepWithRetry(context, inner, prestager, () => prepareState(step, current)))
+      wrapStep(repairs.prepare(step), current, (inner) =>
+        runStepWithRetry(context, inner, { prestager, attemptsByStep }, () => prepareState(step, current)),
+      )
     const running = isQuorumAtRisk(step) ? quorumRiskLimit(execute) : execute()
     const { result, runFailure } = await running.catch((error: unknown) => {
       hasThrown = true
@@ -87,7 +92,8 @@ export async function executeRollout(
     })
     for (const id of step.ids) run.progress.stepResults.set(id, result)
     if (result.kind === 'confirmed') warnOfFailedActions(run, result.failures)
-    if (result.ha?.kind === 'disarmed' || result.kind !== 'confirmed')
+    const isPostponed = repairs.recordResult(step, result) === 'postponed'
+    if (result.ha?.kind === 'disarmed' || (result.kind !== 'confirmed' && !isPostponed))
       recordFailure(stepResultToRolloutFailure(step, result))
     if (runFailure !== undefined) recordFailure({ step: step.id, runFailure })
     return result.kind === 'confirmed'
@@ -104,11 +110,22 @@ export async function executeRollout(
       if (isConfirmed) for (const part of step.parts) confirmedParts.add(part)
       return isConfirmed
     })
+  /** Returns the postponed steps that are confirmed now. `next` are the steps that wait, or null at the end. */
+  const finishRepairs = async (next: readonly MergedStep[] | null): Promise<readonly MergedStep[]> => {
+    const retried: MergedStep[] = []
+    for (const step of repairs.takeRetries(next))
+      if (await runWithinLimit(step, repairs.currentState(), soleSlot)) retried.push(step)
+
+    const failure = failed === null && !hasThrown ? await repairs.judge(next) : null
+    if (failure !== null) recordFailure(failure)
+    return retried
+  }
   const runSequence = async (waves: StepSequence): Promise<void> => {
     let current = state
     for (const [index, wave] of waves.entries()) {
-      const before = current
       const steps = mergeSameHostStepsInWave(wave)
+      current = (await finishRepairs(steps)).reduce(markRolloutStepConfirmed, current)
+      const before = current
       const prestageNextWave = () => {
         if (failed !== null || findStopReason(run) !== null) return
         const next = mergeSameHostStepsInWave(waves[index + 1] ?? [])
@@ -126,6 +143,7 @@ export async function executeRollout(
   // If one sequence throws, the others still finish before the deployment lease is released.
   try {
     await mapConcurrently(state.sequences, runSequence)
+    await finishRepairs(null)
   } finally {
     await prestager.discardUnused()
   }
@@ -145,6 +163,8 @@ interface WaveSlot {
   /** Called when everything that this step changed is healthy. */
   onSoakStart(): void
 }
+
+const soleSlot: WaveSlot = { earlierSteps: [], onActivated() {}, onSoakStart() {} }
 
 /** `onAllHealthy` is called once every step of the wave has become healthy. */
 function createWaveSlots(
@@ -166,14 +186,22 @@ function createWaveSlots(
   })
 }
 
+interface StepStaging {
+  readonly prestager: NextStepFileUploader
+  /** Each attempt of a step stores its files under another name. */
+  readonly attemptsByStep: Map<number, number>
+}
+
 async function runStepWithRetry(
   run: LockedRun,
   step: MergedStep,
-  prestager: NextStepFileUploader,
+  { prestager, attemptsByStep }: StepStaging,
   prepareState: () => Promise<RolloutState>,
 ): Promise<StepResult> {
   try {
-    return await retryOnConcurrentWrite(run, async (previousAttempts) => {
+    return await retryOnConcurrentWrite(run, async () => {
+      const previousAttempts = attemptsByStep.get(step.id) ?? 0
+      attemptsByStep.set(step.id, previousAttempts + 1)
       await run.keepLease()
       // Discards files that were uploaded in advance for later steps, because the retry may need the same hosts.
       if (previousAttempts > 0) await prestager.discardUnused()

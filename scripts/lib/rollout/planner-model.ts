@@ -11,6 +11,7 @@ import {
   indexIdsLostWithEachHost,
   createOutagePropagationModel,
   excludeAlreadyDownFromOutages,
+  extractHostFromMemberId,
   type OutageModel,
 } from './safety/interruption.ts'
 import {
@@ -39,7 +40,10 @@ export interface PlannerModel {
   readonly danglingAddresses: ReadonlyMap<Id, RemovedButReferencedIps>
   /** Everything that is down because of the lost hosts. */
   readonly lostIds: ReadonlySet<Id>
-  /** The deployed members that fail their probes before the first step. Only a deployment knows them. */
+  /**
+   * The deployed members that fail their probes before the first step. A part without a group counts as the member
+   * "PART@HOST". Only a deployment knows them.
+   */
   readonly downMembers: ReadonlySet<Id>
 }
 
@@ -100,7 +104,7 @@ export function buildPlannerModel(
     abandonedAddresses,
     danglingAddresses: findRemovedButReferencedIps(abandonedAddresses, nextGroups, after),
     lostIds,
-    downMembers: new Set(downMembers.filter((id) => deployedBefore.has(id))),
+    downMembers: new Set(downMembers.filter((id) => deployedBefore.has(id) || isPartOfRendering(before, id))),
   }
 }
 
@@ -213,6 +217,11 @@ export function hasDeployedFiles({ before }: PlannerModel, host: string): boolea
 
 export function findServicePartOnHost(rendering: LabRendering, host: string, part: string): PartManifest | undefined {
   return findHostBundle(rendering, host)?.parts.find(({ id }) => id === part)
+}
+
+/** `id` has the form "PART@HOST". */
+export function isPartOfRendering(rendering: LabRendering, id: Id): boolean {
+  return findServicePartOnHost(rendering, extractHostFromMemberId(id), memberName(id)) !== undefined
 }
 
 /** Whether none of the group's members was deployed before, so that nothing relies on the group yet. */

@@ -118,10 +118,14 @@ export interface Step {
    */
   readonly missing: readonly Id[]
   /**
-   * Members that were down before the run, and must be healthy after this step. Sorted, and absent if there are none.
-   * Only a deployment knows them, so they are never in the output of `plan`.
+   * Members that were down before the run, and that no later step changes. Sorted, and absent if there are none. Only a
+   * deployment knows them, so this field and the next two are never in the output of `plan`.
    */
   readonly repairs?: readonly Id[]
+  /** Members that were down before the run, and may still be after the step has changed them. They are judged later. */
+  readonly mayStayDown?: readonly Id[]
+  /** Members that earlier steps may have left down, and that must be healthy before this step changes their group. */
+  readonly awaits?: readonly Id[]
   /**
    * Members of the `gate` groups that other steps of the same batch change, sorted. Those steps probe them, and `groups`
    * counts their interruptions too. Absent if there are none.

@@ -29,17 +29,18 @@ export const itemFile = (hosts: readonly string[], content = 'one') => {
 
 export const destroyCache2 = { ...memberFile('cache2', { destroy: 'cache2' }), ...itemFile(['cache1']) }
 
+export const poolLabFiles = {
+  ...guestLabFiles,
+  'guests/wiki.yaml': null,
+  'services/hosts.yaml': null,
+  'services/proxmox.yaml': proxmoxFile({ pools: undefined }),
+  ...memberFile('cache1'),
+  ...memberFile('cache2'),
+  ...itemFile(['cache1', 'cache2']),
+}
+
 export async function startPoolLab(more: Readonly<Record<string, string | null>> = {}) {
-  const bench = await startBenchForLab({
-    ...guestLabFiles,
-    'guests/wiki.yaml': null,
-    'services/hosts.yaml': null,
-    'services/proxmox.yaml': proxmoxFile({ pools: undefined }),
-    ...memberFile('cache1'),
-    ...memberFile('cache2'),
-    ...itemFile(['cache1', 'cache2']),
-    ...more,
-  })
+  const bench = await startBenchForLab({ ...poolLabFiles, ...more })
   const { failure } = await bench.deploy()
   assert.is(failure, null)
 

@@ -13,11 +13,18 @@ import { isDiskKey } from '../../../../renderers/shared/guests/keys.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { backUpGuest, findBackupJob } from '../../proxmox/guests/back-up-guest.ts'
 import { isSuspendedByBackup } from '../../proxmox/guests/backup-suspends.ts'
-import { assertGuestSafeToInterrupt, describeGuestInterruption, refuseOutage } from '../../engine/guest-gate.ts'
+import {
+  assertGuestSafeToInterrupt,
+  describeGuestInterruption,
+  mustWaitForRepairs,
+  refuseOutage,
+} from '../../engine/guest-gate.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
-import { listPlannedChanges } from '../step-writes.ts'
-import { filterValues } from '../../../../renderers/shared/collections.ts'
+import { createBundleLookup, markStepsConfirmed, type RolloutState } from '../../engine/step/rollout-state.ts'
+import type { Step } from '../../rollout/rollout.ts'
+import { listChangesOfStep, listPlannedChanges } from '../step-writes.ts'
+import { filterValues, mapValues } from '../../../../renderers/shared/collections.ts'
 import { defineOperation } from './define.ts'
 
 export const attachDiskKind = 'attach-disk'
@@ -61,47 +68,91 @@ export const detachedDisks: OperationKind = {
 
 /** Implements `deploy --backup-first`: backs up the guests whose disks the rollout changes. */
 export const backUpFirst: OperationKind = {
-  plan({ run, facts, state }) {
+  async plan({ run, facts, state, checks }) {
     if (run.backupFirst !== true || state === null) return []
     const existing = [...facts.values()].flatMap(({ guests = [] }) => guests).filter(({ tool }) => tool !== null)
-    return Object.entries(state.target.guests ?? {}).flatMap(([host, { node, vmid }]) => {
+    const backups: DeployOperation[] = []
+
+    for (const [host, { node, vmid }] of Object.entries(state.target.guests ?? {})) {
       const isChanged = listDiskLines(state.before, vmid) !== listDiskLines(state.target.hosts, vmid)
       const live = existing.find((guest) => guest.vmid === vmid)
       const backupNode = facts.has(node) ? node : live?.node
-      if (!isChanged || live === undefined || backupNode == null) return []
-      return defineOperation('back-up-guest', host, {
-        title: 'back up before its disks change',
-        done: 'backed up',
-        when: 'before-rollout',
-        queue: 'backups',
-        duration: transferTime('backup', host),
-        async check() {
-          const suspension = await findSuspension(run, facts, { host, node: backupNode, vmid })
-          if (suspension !== null) refuseOutage(run, suspension)
-        },
-        async run({ run: locked }) {
-          const suspension = await findSuspension(locked, facts, { host, node: backupNode, vmid })
-          if (suspension !== null) await assertGuestSafeToInterrupt(locked, suspension)
+      if (!isChanged || live === undefined || backupNode == null) continue
 
-          locked.report({ kind: 'guest', host, detail: 'backing up before its disks are changed' })
-          await backUpGuest(locked.commands, backupNode, vmid)
-        },
-      })
-    })
+      const guest = { host, node: backupNode, vmid }
+      const steps = (await checks.attempt(() => findStepsToPrecede(run, facts, state, guest))) ?? []
+      backups.push(
+        defineOperation('back-up-guest', host, {
+          title: 'back up before its disks change',
+          done: 'backed up',
+          ...(steps.length === 0 ? { when: 'before-rollout' } : { when: 'before-step', steps }),
+          queue: 'backups',
+          duration: transferTime('backup', host),
+          async run({ run: locked }) {
+            const reached = steps.length === 0 ? undefined : listReachedBundles(locked, state)
+            const suspension = await findSuspension(locked, facts, guest, reached)
+            if (suspension !== null) await assertGuestSafeToInterrupt(locked, suspension)
+
+            locked.report({ kind: 'guest', host, detail: 'backing up before its disks are changed' })
+            await backUpGuest(locked.commands, backupNode, vmid)
+          },
+        }),
+      )
+    }
+    return backups
   },
+}
+
+interface GuestToBackUp {
+  readonly host: string
+  readonly node: string
+  readonly vmid: number
+}
+
+/**
+ * If the backup has to wait for repairs, returns the steps that change the guest's disks. Otherwise it precedes all steps.
+ * Throws a FailureError if the guest's groups cannot spare it.
+ */
+async function findStepsToPrecede(
+  run: DeploymentRun,
+  facts: LabFacts,
+  { rollout }: RolloutState,
+  guest: GuestToBackUp,
+): Promise<readonly number[]> {
+  const suspension = await findSuspension(run, facts, guest)
+  if (suspension === null) return []
+  refuseOutage(run, suspension)
+
+  const changesDisks = (step: Step) => listChangesOfStep(step).some(({ path }) => isConfigOfGuest(path, guest.vmid))
+  const position = rollout.waves.findIndex((wave) => wave.some(changesDisks))
+  const earlier = rollout.waves.slice(0, Math.max(position, 0)).flat()
+  if (!(await mustWaitForRepairs(run, facts, suspension, earlier))) return []
+  return rollout.waves.flat().flatMap((step) => (changesDisks(step) ? [step.id] : []))
+}
+
+function listReachedBundles({ progress }: DeploymentRun, state: RolloutState): PerHost<HostConfigBundle> {
+  const confirmed = state.rollout.waves.flat().filter(({ id }) => progress.stepResults.get(id)?.kind === 'confirmed')
+  return mapValues(state.target.hosts, createBundleLookup(markStepsConfirmed(state, confirmed)))
 }
 
 /** Null if the backup does not interrupt the guest. Throws a FailureError if no job covers the guest. */
 async function findSuspension(
   run: DeploymentRun,
   facts: LabFacts,
-  { host, node, vmid }: { readonly host: string; readonly node: string; readonly vmid: number },
+  { host, node, vmid }: GuestToBackUp,
+  reached?: PerHost<HostConfigBundle>,
 ) {
   const { guest } = await findBackupJob(run.commands, node, vmid)
   if (!(await isSuspendedByBackup(run.commands, guest))) return null
 
   const action = `back up ${host}, which vzdump suspends because a storage of its disks has no snapshots`
-  return describeGuestInterruption(run, facts, { guest: host, action, node: guest.node, affectsDependants: true })
+  return describeGuestInterruption(run, facts, {
+    guest: host,
+    action,
+    node: guest.node,
+    affectsDependants: true,
+    reached,
+  })
 }
 
 /** Looks on every node, because the same commit may move the guest. */

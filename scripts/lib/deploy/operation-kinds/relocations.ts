@@ -1,6 +1,6 @@
 /**
  * Renames and migrates guests, one at a time. That happens before the first step, unless the steps provide something
- * that a migration needs.
+ * that a migration needs, or have to repair the other members of the guest's groups first.
  */
 import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
@@ -44,7 +44,9 @@ export const relocations: OperationKind = {
       if (restarts) await checks.attempt(() => refuseUnstoppableDependants(run, node, host))
 
     // The check of the hardware has counted on these migrations to come before the first step.
-    const late = planned.filter(({ storages, needsMove, waitsFor }) => storages && (!needsMove || waitsFor))
+    const late = planned.filter(
+      (relocation) => relocation.storages && (!relocation.needsMove || followsSteps(relocation)),
+    )
     const moving = findRenamedOrMovedGuests(facts, run.target).filter(({ host }) =>
       late.every((each) => each.host !== host),
     )
@@ -116,8 +118,12 @@ async function logInUnlessStopped(run: DeploymentRun, facts: LabFacts, host: str
   }
 }
 
+function followsSteps({ waitsFor, waitsForGroups }: Relocation): boolean {
+  return waitsFor !== undefined || waitsForGroups === true
+}
+
 function planRelocation(target: LabRendering, facts: LabFacts, relocation: Relocation): readonly DeployOperation[] {
-  const { host, needsMove, needsRename, restarts, guest, waitsFor } = relocation
+  const { host, needsMove, needsRename, restarts, guest, waitsFor, waitsForGroups } = relocation
   const beforeRollout = (change: Relocation) =>
     defineOperation('relocate-guest', host, {
       ...describeOperation(target, change),
@@ -125,14 +131,18 @@ function planRelocation(target: LabRendering, facts: LabFacts, relocation: Reloc
       needsFreshFacts: true,
       run: ({ run }) => migrateOrRenameGuest({ ...run, target }, facts, change),
     })
-  if (waitsFor === undefined) return needsMove || needsRename ? [beforeRollout(relocation)] : []
+  if (!followsSteps(relocation)) return needsMove || needsRename ? [beforeRollout(relocation)] : []
   // A VM restarts for its name, and a container to migrate.
-  const rename = { ...relocation, needsMove: false, restarts: restarts && guest.tool === 'qm' }
-  const move = { ...relocation, needsRename: false, restarts: restarts && guest.tool === 'pct' }
+  const rebootsLate = restarts && guest.tool === 'qm' && waitsForGroups === true
+  const rename = { ...relocation, needsMove: false, restarts: restarts && guest.tool === 'qm' && !rebootsLate }
+  const move = { ...relocation, needsRename: rebootsLate, restarts: rebootsLate || (restarts && guest.tool === 'pct') }
   const migration = defineOperation('migrate-guest', host, {
     ...describeOperation(target, move),
     when: 'after-rollout',
-    unchecked: `whether the steps remove what prevents its migration: ${waitsFor.join('; ')}`,
+    unchecked:
+      waitsFor === undefined
+        ? 'whether its groups can spare it after the steps, which they cannot now'
+        : `whether the steps remove what prevents its migration: ${waitsFor.join('; ')}`,
     run: ({ run, state }) => checkAgainAndMigrate({ run: { ...run, target }, state }, facts, move),
   })
   return needsRename ? [beforeRollout(rename), migration] : [migration]
@@ -159,14 +169,12 @@ async function checkAgainAndMigrate(
   planned: Relocation,
 ): Promise<OperationEffect<DeployContext> | void> {
   const live = (await findCurrentGuest(run.commands, planned.node, planned.guest.vmid)) ?? planned.live
-  if (live.node === planned.guest.node) return 'nothing-to-do'
-  const move = { ...planned, live, node: live.node }
-  await refuseObstacles(run, move, [], [move])
-  // The steps may have changed the groups, and the probes that show their health. New guests may not exist yet.
-  const deployed = [...facts]
-    .filter(([, { isUncreated }]) => isUncreated !== true)
-    .map(([host, fact]) => [host, { ...fact, manifest: state.target.hosts[host] ?? null }] as const)
-  await migrateOrRenameGuest(run, new Map(deployed), move)
+  const needsMove = planned.needsMove && live.node !== planned.guest.node
+  if (!needsMove && !planned.needsRename) return 'nothing-to-do'
+
+  const move = { ...planned, live, node: live.node, needsMove, reached: state.target.hosts }
+  if (needsMove) await refuseObstacles(run, move, [], [move])
+  await migrateOrRenameGuest(run, facts, move)
 }
 
 /**

@@ -1,4 +1,6 @@
 /** Renames and migrates guests. These changes run without a rollback timer and are never rolled back. */
+import type { PerHost } from '../../../../renderers/renderer.ts'
+import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { failed, nullForFailure, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { kindOf, pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
@@ -34,6 +36,10 @@ export interface Relocation extends GuestRenameOrMove {
   readonly storages?: TargetStorages
   /** The obstacles that the rollout removes. The guest migrates after it. */
   readonly waitsFor?: readonly string[]
+  /** Set if its groups can spare the guest only after the rollout. It then also restarts for its name afterwards. */
+  readonly waitsForGroups?: true
+  /** The hosts' bundles, once the rollout has run. */
+  readonly reached?: PerHost<HostConfigBundle>
 }
 
 /** Call for one guest at a time. After a FailureError or a killed run, the next run does the remaining work. */
@@ -41,20 +47,30 @@ export async function migrateOrRenameGuest(run: DeploymentRun, facts: LabFacts, 
   const { host, guest, node, needsMove, needsRename, restarts, live } = relocation
   if (!needsMove && !needsRename) return
 
-  // A VM that is paused stays so when it migrates, and does not answer.
-  const isServing = live.isRunning && live.runState === undefined
-  const groups = isServing ? await assertGuestSafeToInterrupt(run, describeInterruption(run, facts, relocation)) : []
+  const groups = canInterruptServices(relocation)
+    ? await assertGuestSafeToInterrupt(run, describeInterruption(run, facts, relocation))
+    : []
 
   run.report({ kind: 'guest', host, detail: describeRelocation(relocation, 'gets its new name', 'migrates') })
   const relocate = () => renameAndMigrate(run, relocation)
   await (restarts ? withDependantsStopped({ run }, node, host, relocate) : relocate())
   run.session.reconnect(host)
-  if (!isServing) return
+  if (!isServing(live)) return
 
   if (facts.has(host)) await requireLogin(run, host)
   const unhealthy = `the services of ${host} are not healthy on ${needsMove ? guest.node : node}`
   const lost = listLeftOutHosts(run)
   await waitOrFail(run, host, unhealthy, 180, () => createGroupHealthCheck(run.session, run.clock)(groups, lost))
+}
+
+/** A VM that is paused stays so when it migrates, and does not answer. */
+function isServing({ isRunning, runState }: GuestSummary): boolean {
+  return isRunning && runState === undefined
+}
+
+/** A new name without a restart interrupts nothing. */
+export function canInterruptServices({ live, needsMove, restarts }: Relocation): boolean {
+  return isServing(live) && (needsMove || restarts)
 }
 
 async function renameAndMigrate(run: DeploymentRun, relocation: Relocation): Promise<void> {
@@ -93,10 +109,10 @@ export function deployedLab({ target }: DeploymentRun, facts: LabFacts) {
 }
 
 export function describeInterruption(run: DeploymentRun, facts: LabFacts, relocation: Relocation): GuestInterruption {
-  const { host, node, restarts } = relocation
+  const { host, node, restarts, reached } = relocation
   const action = `${restarts ? 'restart' : 'migrate or rename'} ${host}`
   // The guests that use its storage do not notice a live migration.
-  return describeGuestInterruption(run, facts, { guest: host, action, node, affectsDependants: restarts })
+  return describeGuestInterruption(run, facts, { guest: host, action, node, affectsDependants: restarts, reached })
 }
 
 /** `rename` and `migrate` are the verbs, in the tense that the message needs. */

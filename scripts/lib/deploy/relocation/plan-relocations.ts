@@ -6,7 +6,7 @@ import type { Rollout } from '../../rollout/rollout.ts'
 import { uncollectedChecks, type Checks } from '../../hosts/operations/checks.ts'
 import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import { findCurrentGuest, type GuestSummary } from '../../proxmox/guests.ts'
-import { refuseOutage } from '../../engine/guest-gate.ts'
+import { mustWaitForNewGroups, mustWaitForRepairs, refuseOutage } from '../../engine/guest-gate.ts'
 import { isLeftOut } from '../../engine/left-out.ts'
 import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import {
@@ -20,8 +20,15 @@ import type { MigrationObstacleKind, MigrationObstacle } from '../../proxmox/gue
 import { createMigrationCheck } from '../../proxmox/guests/mobility/migration-check.ts'
 import type { ResumeInput } from '../../engine/operation-kind.ts'
 import { formatMigrateCommand } from '../../proxmox/migrate-guest.ts'
+import { formatGuestPartId } from '../../../../renderers/shared/guests/part-id.ts'
 import { listPlannedChanges } from '../step-writes.ts'
-import { deployedLab, describeInterruption, isRunningUnderOldName, type Relocation } from './migrate-and-rename.ts'
+import {
+  canInterruptServices,
+  deployedLab,
+  describeInterruption,
+  isRunningUnderOldName,
+  type Relocation,
+} from './migrate-and-rename.ts'
 import { planTargetStorages } from './target-storages.ts'
 
 /**
@@ -55,8 +62,9 @@ export async function planRelocations(
         next: 'bring the nodes back online, or undo the change',
       })
     const storages = edit.needsMove ? await planTargetStorages(run, facts, edit) : undefined
-    const relocation = applyRestartPolicy(run, { ...edit, ...(storages && { storages }) }, live)
-    if (relocation.restarts) refuseOutage(run, describeInterruption(run, facts, relocation))
+    const allowed = applyRestartPolicy(run, { ...edit, ...(storages && { storages }) }, live)
+    const waitsForGroups = await mustFollowSteps(run, facts, allowed, rollout)
+    const relocation: Relocation = waitsForGroups ? { ...allowed, waitsForGroups } : allowed
     if (!relocation.needsMove) return relocation
     const removed = listObstaclesThatStepsMayRemove(rollout, guest.node)
     const waitsFor = await refuseObstacles(run, relocation, relocations, selected, removed)
@@ -68,6 +76,23 @@ export async function planRelocations(
     if (relocation !== undefined) relocations.push(relocation)
   }
   return relocations
+}
+
+/** Whether its groups can spare the guest only after the steps. Throws a FailureError if they cannot at all. */
+async function mustFollowSteps(
+  run: DeploymentRun,
+  facts: LabFacts,
+  relocation: Relocation,
+  { waves }: Pick<Rollout, 'waves'>,
+): Promise<boolean> {
+  const { host, node, restarts } = relocation
+  if (!restarts && !canInterruptServices(relocation)) return false
+
+  const interruption = describeInterruption(run, facts, relocation)
+  if (restarts && mustWaitForNewGroups(run, interruption, node)) return true
+  if (restarts) refuseOutage(run, interruption)
+  const steps = waves.flat().filter(({ part }) => part !== formatGuestPartId(host))
+  return canInterruptServices(relocation) && (await mustWaitForRepairs(run, facts, interruption, steps))
 }
 
 /** Includes the VMs that an earlier run renamed but did not reboot. Renaming a VM again only reboots it. */

@@ -10,7 +10,7 @@ import { addAssumedServiceParts } from '../../hosts/state/assumed-state.ts'
 import type { ConfigGenerationState } from '../../hosts/state/facts.ts'
 import { inspectHostsConcurrently } from '../../hosts/state/survey.ts'
 import { discardStagedFiles } from '../step/files/stage-step.ts'
-import { markRolloutStepConfirmed, createBundleLookup, type RolloutState } from '../step/rollout-state.ts'
+import { markStepsConfirmed, createBundleLookup, type RolloutState } from '../step/rollout-state.ts'
 import type { StepResults } from '../step/step-result.ts'
 import { unique, mapValues } from '../../../../renderers/shared/collections.ts'
 import { formatHostPath } from '../../hosts/host-path.ts'
@@ -24,7 +24,7 @@ export async function planRollback(
   confirmed: readonly Step[],
 ): Promise<RolloutState | string> {
   const { target } = state
-  const current = { ...target, hosts: mapValues(target.hosts, createBundleLookup(stateAfterSteps(state, applied))) }
+  const current = { ...target, hosts: mapValues(target.hosts, createBundleLookup(markStepsConfirmed(state, applied))) }
   const previousBundle = (bundle: HostConfigBundle, host: string) =>
     state.before[host] ?? { ...bundle, services: {}, parts: [], groups: [] }
   const before = { ...target, hosts: mapValues(target.hosts, previousBundle) }
@@ -72,13 +72,6 @@ export async function planRollback(
     readBacks: [],
     commit: null,
   }
-}
-
-export function stateAfterSteps(state: RolloutState, steps: readonly Step[]): RolloutState {
-  return steps.reduce(
-    (current, { writes, part }) => markRolloutStepConfirmed(current, { writes, parts: [part] }),
-    state,
-  )
 }
 
 /** Includes failed steps, whose own rollback cannot restore a lease while the server has the new reservation. */

@@ -8,7 +8,7 @@ import { executeRollout } from '../waves.ts'
 import type { LockedRun, DeploymentRun } from '../run.ts'
 import { buildGroupSpecs } from '../step/group-specs.ts'
 import { waitUntilGroupsStayHealthy, type GroupHealthCheckFailure } from '../step/soak.ts'
-import type { RolloutState } from '../step/rollout-state.ts'
+import { markStepsConfirmed, type RolloutState } from '../step/rollout-state.ts'
 import type { StepResult, HostRollbackOutcome, StepResults } from '../step/step-result.ts'
 import type { Breakage } from '../outcome.ts'
 import {
@@ -22,7 +22,7 @@ import {
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
-import { listChangedFiles, listStartedRenewals, planRollback, stateAfterSteps } from './plan-rollback.ts'
+import { listChangedFiles, listStartedRenewals, planRollback } from './plan-rollback.ts'
 
 interface RollbackResult {
   readonly rollbackFailure: RolloutFailure | null
@@ -47,7 +47,7 @@ export async function undoConfirmedSteps(
   broken: readonly Breakage[],
   wrapStep: StepWrapper,
 ): Promise<RollbackResult | string> {
-  const brokenMembers = await listBrokenMembers(run, stateAfterSteps(before, confirmed), broken)
+  const brokenMembers = await listBrokenMembers(run, markStepsConfirmed(before, confirmed), broken)
   const state = markAsDown(before, brokenMembers)
   const cutOff = listCutOffGuests(broken)
   const later = listStepsOnGuests(confirmed, cutOff)
@@ -79,7 +79,7 @@ async function undoSteps(
   const { progress } = run
   const healthProblem = await waitForHealthyGroups(run, state, applied)
   if (healthProblem !== null) {
-    const broken = await listMembersBrokenBySteps(run, stateAfterSteps(state, applied), applied)
+    const broken = await listMembersBrokenBySteps(run, markStepsConfirmed(state, applied), applied)
     if (broken.length === 0) return `a rollback is not safe (${healthProblem.why})`
     const undone = await undoSteps(run, markAsDown(state, broken), applied, steps, wrapStep)
     return typeof undone === 'string'
@@ -125,7 +125,7 @@ function waitForHealthyGroups(
   // A guest keeps the lease that it got in a failed step, so its services may be down until the rollback.
   const onNewLease = listStartedRenewals(run, state).filter((step) => !confirmed.includes(step))
   const missing = [...confirmed.flatMap((step) => step.missing), ...onNewLease.flatMap(({ interrupts }) => interrupts)]
-  const groups = buildGroupSpecs(stateAfterSteps(state, confirmed), ids, () => missing)
+  const groups = buildGroupSpecs(markStepsConfirmed(state, confirmed), ids, () => missing)
   const until = run.clock.now() + 120_000 * timeoutFactor(run.session)
   return waitUntilGroupsStayHealthy(run, { groups, lost: state.lost, until })
 }

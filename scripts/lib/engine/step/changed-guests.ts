@@ -68,7 +68,7 @@ export async function restartFailedGuestUnits(
  * The group members on guests that lose an address. They may already be down because of that address, and the step
  * interrupts them anyway.
  */
-export function groupMembersOnReaddressedGuests(step: MergedStep): readonly Id[] {
+export function groupMembersOnReaddressedGuests(step: Pick<MergedStep, 'readdresses' | 'interrupts'>): readonly Id[] {
   return guestsLosingAddress(step).flatMap((guest) => step.interrupts.filter((id) => id.endsWith(`@${guest}`)))
 }
 

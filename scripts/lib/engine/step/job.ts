@@ -36,7 +36,9 @@ import {
   currentRolloutPosition,
   createBundleLookup,
   isStepConfirmed,
+  listJudgedMembers,
   listUnrepairedMembers,
+  markMembersRepaired,
   type RolloutState,
 } from './rollout-state.ts'
 import { listAccessFileChecks } from './access/access-checks.ts'
@@ -63,6 +65,8 @@ export interface StepJob {
   readonly hostHealthChecks: readonly HealthCheckSpec[]
   readonly gateHealthChecks: readonly HealthCheckSpec[]
   readonly verifyHealthChecks: readonly HealthCheckSpec[]
+  /** Set if earlier steps may have repaired a member that has yet to pass its probes. */
+  readonly followsSteps?: boolean
   /** The hosts that are considered down. */
   readonly lost: ReadonlySet<string>
   /** The groups that may fall below their minimum. */
@@ -113,10 +117,11 @@ export async function prepareRolloutStep(
     hostHealthChecks: [...writes.map((write) => buildHostCheck(state, step, write)), ...guestChecks],
     gateHealthChecks: buildGateSpecs(state, step),
     verifyHealthChecks: buildGroupSpecs(
-      markRolloutStepConfirmed(state, step),
+      markMembersRepaired(markRolloutStepConfirmed(state, step), listJudgedMembers(step)),
       unique([...step.whole, ...unplanned]),
       ({ id }) => (step.completes.includes(id) ? [] : unprobed),
     ),
+    followsSteps: state.confirmedParts.size > 0,
     lost: state.lost,
     acceptOutage: state.acceptOutage ?? [],
     haHosts: [...state.facts.values()].filter(({ ha }) => ha !== 'none').map(({ host }) => host),
@@ -136,16 +141,25 @@ export async function prepareRolloutStep(
 /** The groups that must be healthy before the step starts. */
 export function buildGateSpecs(state: RolloutState, step: MergedStep): readonly HealthCheckSpec[] {
   const writes = step.writes.filter(({ changes }) => changes.length > 0)
-  const absent = [...step.missing, ...(step.beside ?? []), ...groupMembersOnReaddressedGuests(step)]
+  const readdressed = groupMembersOnReaddressedGuests(step)
+  const absent = [...step.missing, ...(step.beside ?? []), ...readdressed]
   const restartsStorageServer = step.dependants !== undefined
-  const gated = restartsStorageServer ? { ...state, downMembers: [] } : state
+  const gated = restartsStorageServer ? { ...state, downMembers: [] } : markMembersRepaired(state, step.awaits)
 
-  return buildGroupSpecs(gated, [...step.gate, ...listUnplannedGroups(state, step)], (group) => {
+  const specs = buildGroupSpecs(gated, [...step.gate, ...listUnplannedGroups(state, step)], (group) => {
     if (!restartsStorageServer && !needsAllMembers(group, state.target)) return absent
     // The restart may be what repairs a probed guest.
     const restarted = probedMembersOnGuests(state.target, step.restarts ?? [])
     return [...absent, ...restarted, ...membersUnderRepair(state, writtenHosts({ writes }), group.id)]
   })
+  return readdressed.length === 0 ? specs : specs.map((spec) => addReaddressedMembers(gated, spec, readdressed))
+}
+
+/** If a member of the group is down, the one that gets a new address may be the last healthy one. */
+function addReaddressedMembers(state: RolloutState, spec: HealthCheckSpec, ids: readonly Id[]): HealthCheckSpec {
+  const [whole] = buildGroupSpecs(state, [spec.group.id])
+  if (whole?.mayBeDown === undefined) return spec
+  return { ...spec, readdressed: whole.members.filter(({ id }) => ids.includes(id)) }
 }
 
 /** A probed guest may be on any node. Groups that the plan already covers are left to the plan. */
@@ -169,10 +183,14 @@ function listWrittenParts(state: RolloutState, step: MergedStep, host: string): 
 }
 
 function buildHostCheck(state: RolloutState, step: MergedStep, write: HostWrite): HealthCheckSpec {
-  const { host, acts } = write
+  const { host } = write
   // After an interrupted update, the gate does not require the daemon to be running.
   const reloaded = state.facts.get(host)?.isUpkeepOpen === true ? [] : step.reloaded
-  const probes = listWrittenParts(state, step, host).flatMap((part) => listPartProbes(state, host, part))
+  const judged = listWrittenParts(state, step, host).filter(({ id }) => !mayPartStayDown(step, host, id))
+  const probes = judged.flatMap((part) => listPartProbes(state, host, part))
+  // A repair must at least start its units, because nothing would start them later. A rollback need not.
+  const isExcused = state.rollbackSources !== null && step.parts.every((part) => mayPartStayDown(step, host, part))
+  const acts = isExcused ? [] : write.acts
   // If nothing was ever deployed to the host and none of the parts runs there, there is nothing to roll back to.
   const isRunning = (part: string) => findBundlePart(state.assumed[host], part) !== undefined
   const isFresh = state.before[host] === undefined && !step.parts.some(isRunning)
@@ -181,8 +199,12 @@ function buildHostCheck(state: RolloutState, step: MergedStep, write: HostWrite)
   return { ...buildHostHealthCheckSpec(host, probes, acts, isFresh, reloaded), endsSoak }
 }
 
+function mayPartStayDown({ mayStayDown = [] }: MergedStep, host: string, part: string): boolean {
+  return mayStayDown.some((id) => extractHostFromMemberId(id) === host && isServicePartOfGroupMember(part, id))
+}
+
 /** Omits the probes that need another member of the service, which is still down. */
-function listPartProbes(state: RolloutState, host: string, { id, probe }: PartManifest): readonly Probe[] {
+export function listPartProbes(state: RolloutState, host: string, { id, probe }: PartManifest): readonly Probe[] {
   const down = listUnrepairedMembers(state).filter((member) => isServicePartOfGroupMember(id, member))
   return omitProbesOfPeers(probe, host, down.map(extractHostFromMemberId))
 }
@@ -195,7 +217,7 @@ async function listGuestChecks(session: Session, state: RolloutState, step: Merg
     if (target === undefined || target.parts.length === 0) continue
     // The services of a guest that loses an address are probed in their own steps.
     const bundle = guestsLosingAddress(step).includes(guest) ? null : createBundleLookup(state)(target, guest)
-    const working = bundle && (await omitPartsAwaitingRepair(session, state, bundle))
+    const working = bundle && (await omitPartsAwaitingRepair(session, state, step, bundle))
     checks.push(buildRestartedGuestHealthCheck(guest, target.way.guest?.tool ?? 'pct', working))
   }
   return checks
@@ -208,6 +230,7 @@ async function listGuestChecks(session: Session, state: RolloutState, step: Merg
 async function omitPartsAwaitingRepair(
   session: Session,
   state: RolloutState,
+  restart: MergedStep,
   bundle: HostConfigBundle,
 ): Promise<HostConfigBundle> {
   const { host } = bundle
@@ -216,6 +239,7 @@ async function omitPartsAwaitingRepair(
     .flat()
     .filter((step) => writtenHosts(step).includes(host) && !isStepConfirmed(state, step))
   const parts = await mapConcurrently(bundle.parts, async (part) => {
+    if (mayPartStayDown(restart, host, part.id)) return []
     if (!isRollback && !pending.some((step) => step.part === part.id)) return [part]
     const failures = await listProbeFailures(host, session, part.probe).catch(nullForFailure)
     return failures !== null && failures.length > 0 ? [] : [part]

@@ -5,7 +5,12 @@ import { preserveVmSshHostKeys } from './changed-guests.ts'
 import { isConcurrentWriteError } from './files/concurrent-writes.ts'
 import { findWorkingPeerLogins, type PeerLogin } from './access/peer-logins.ts'
 import { computeDeadlineDisarmingHaIfNeeded, type HaDisarmWindow, type StepTimer } from './proxmox-ha/disarm.ts'
-import { assertStepSafeToStart, listChecksAfterGate, UnhealthyGroupError } from './quorum-gate.ts'
+import {
+  assertStepSafeToStart,
+  LastHealthyMemberError,
+  listChecksAfterGate,
+  UnhealthyGroupError,
+} from './quorum-gate.ts'
 import { discardStagedFiles, stageStepFiles, validateStepFiles } from './files/stage-step.ts'
 import { sshEndpointsRequiredAfterStep, type RequiredSshEndpoints } from './access/deployer-logins.ts'
 import type { StepContext } from './context.ts'
@@ -62,5 +67,6 @@ export async function abortBeforeActivation(context: StepContext, job: StepJob, 
   reportStepFailure(context, job, why)
   await discardStagedFiles(context.session, job.stages)
   const faults = error instanceof UnhealthyGroupError ? error.faults : []
-  return { ...toNotStarted(asFailure(error)), faults, hadConcurrentWrite: isConcurrentWriteError(error) }
+  const result = { ...toNotStarted(asFailure(error)), faults, hadConcurrentWrite: isConcurrentWriteError(error) }
+  return error instanceof LastHealthyMemberError ? { ...result, needsRepair: true } : result
 }

@@ -47,7 +47,10 @@ export interface RolloutState {
   /** The files that are already correct and only need to be recorded, by host. */
   readonly upToDateFiles: Readonly<Record<string, readonly DesiredFile[]>>
   readonly lost: ReadonlySet<string>
-  /** The members that were down before the first step, except in groups that need all their members. */
+  /**
+   * The members that were down before the first step, except in groups that need all their members. A part without a
+   * group counts as the member "PART@HOST".
+   */
   readonly downMembers?: readonly Id[]
   /** The values of --accept-outage. */
   readonly acceptOutage?: readonly Id[]
@@ -93,17 +96,35 @@ export function markRolloutStepConfirmed(
   return { ...state, confirmedParts }
 }
 
+export function markStepsConfirmed(state: RolloutState, steps: readonly Step[]): RolloutState {
+  return steps.reduce(
+    (current, { writes, part }) => markRolloutStepConfirmed(current, { writes, parts: [part] }),
+    state,
+  )
+}
+
 export function isStepConfirmed({ confirmedParts }: RolloutState, { writes, part }: Step): boolean {
   return writes.every(({ host }) => confirmedParts.get(host)?.has(part) === true)
 }
 
-/** The members that were down before the run, and that no confirmed step has repaired. */
+/** The members that were down before the run, and that no confirmed step has found healthy. */
 export function listUnrepairedMembers(state: RolloutState): readonly Id[] {
   const { downMembers = [], rollout } = state
   if (downMembers.length === 0) return []
 
-  const repaired = rollout.waves.flat().flatMap((step) => (isStepConfirmed(state, step) ? (step.repairs ?? []) : []))
+  const repaired = rollout.waves.flat().flatMap((step) => (isStepConfirmed(state, step) ? listJudgedMembers(step) : []))
   return downMembers.filter((id) => !repaired.includes(id))
+}
+
+/** The members that were down before the run, and that must be healthy for this step to be confirmed. */
+export function listJudgedMembers(step: Pick<Step, 'repairs' | 'mayStayDown' | 'awaits'>): readonly Id[] {
+  const { repairs = [], mayStayDown = [], awaits = [] } = step
+  return [...repairs.filter((id) => !mayStayDown.includes(id)), ...awaits]
+}
+
+/** Returns the state in which these members may no longer fail their probes. */
+export function markMembersRepaired(state: RolloutState, ids: readonly Id[] = []): RolloutState {
+  return { ...state, downMembers: state.downMembers?.filter((id) => !ids.includes(id)) ?? [] }
 }
 
 export function currentRolloutPosition(state: RolloutState): RolloutProgressLookup {

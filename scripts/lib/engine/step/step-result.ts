@@ -51,6 +51,8 @@ interface NotStartedStep extends StepFailure, Pick<Failure, 'suggests'> {
   readonly kind: 'not-started'
   readonly exit: ExitCode
   readonly next: string
+  /** The gate has refused only because other members are still down. */
+  readonly needsRepair?: true
 }
 
 export interface UndoneStep extends StepFailure {

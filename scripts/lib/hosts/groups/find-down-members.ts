@@ -2,6 +2,7 @@
 import type { GroupMember, Id, Probe } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
+import { extractHostFromMemberId } from '../../rollout/safety/interruption.ts'
 import type { Session } from '../session.ts'
 import { probeGroupHealth, type HealthCheckSpec } from './group-health.ts'
 
@@ -26,6 +27,12 @@ export async function findDownMembers(
     return failing.size > 0 && hasPeers ? await probeWithout(await probeWithout(all)) : failing
   })
   return new Map(found.flatMap((members) => [...members]))
+}
+
+/** Checks a part as a group of its own. `id` has the form "PART@HOST". */
+export function buildPartCheck(id: Id, up: readonly Probe[]): HealthCheckSpec {
+  const members = [{ id, host: extractHostFromMemberId(id), votes: 1, needs: [], provides: [], up }]
+  return { group: { id, kind: 'pool', minimum: 0, soakSeconds: 0, members, agree: [] }, members }
 }
 
 export function describeDownMembers(down: DownMembers): readonly string[] {

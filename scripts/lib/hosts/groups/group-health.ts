@@ -30,6 +30,8 @@ export interface HealthCheckSpec {
   readonly newProbes?: ReadonlyMap<Id, readonly Probe[]>
   /** The members that may fail their probes. One that cannot be asked is still a fault. */
   readonly mayBeDown?: ReadonlySet<Id>
+  /** Members that need not answer, because the step changes their address. Unless they fail a probe, they are healthy. */
+  readonly readdressed?: readonly GroupMember[]
   /** Set if no member has to be the active one, because the group is being removed. Two active ones remain a fault. */
   readonly mayBeVacant?: true
   /** Probes whose failure is no fault. They run on every member. */

@@ -1,7 +1,7 @@
 /** Defines which steps should, and which must, come before others, and sorts them into their default order. */
 import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
-import { listRepairCandidates } from '../safety/down-members.ts'
+import { listRepairCandidates } from '../safety/repairs.ts'
 import { stepRiskRank } from '../safety/step-risk.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import { compareStrings } from '../../../../renderers/shared/collections.ts'

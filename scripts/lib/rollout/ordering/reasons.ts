@@ -7,7 +7,7 @@ import { explainGuestRestart } from '../steps/guest-restarts.ts'
 import { requireServicePartManifest } from '../steps/host-changes.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { writtenHosts, firstHost } from '../rollout.ts'
-import { listRepairCandidates } from '../safety/down-members.ts'
+import { listRepairCandidates } from '../safety/repairs.ts'
 import { hasSingleMaster } from '../groups.ts'
 
 /** `steps` has all steps of the rollout, in order. */

@@ -7,7 +7,7 @@ import { sumBy, unique, omitUndefined, unlessEmpty, filterValues } from '../../.
 import { findBatchPeers } from '../ordering/batches.ts'
 import { explainCanarySteps } from '../ordering/canary.ts'
 import { stepAffectedHosts, groupsAffectedByStep } from '../safety/claims.ts'
-import { findRepairSteps } from '../safety/down-members.ts'
+import { planRepairs } from '../safety/repairs.ts'
 import { isGroupOutageAccepted, labelExternalGroup } from '../groups.ts'
 import { estimateRolloutStepSeconds } from '../duration.ts'
 import { findSshLockoutRefusals, findSshAccessChanges } from '../safety/ssh-access.ts'
@@ -47,8 +47,7 @@ export function finalizeDraftRolloutSteps(
   const refusals = findSshLockoutRefusals(model, accessChanges, acceptOutage)
   const isOutage = ({ margin }: MarginWithTotal) =>
     margin.during < margin.needs && !isGroupOutageAccepted(acceptOutage, margin.group, margin.external)
-  // A rollback restores the files with which the member was down.
-  const repairSteps = [...findRepairSteps(model, undoneSteps === undefined ? all : [])]
+  const findRepairFields = planRepairs(model, waves, undoneSteps !== undefined)
   const stillDown = new Set(model.downMembers)
   const done = new Set<DraftStep>()
   const steps = waves.map((wave) => {
@@ -89,8 +88,8 @@ export function finalizeDraftRolloutSteps(
         completes: unique(completes).toSorted(),
         ways: accessChanges.get(draft) ?? [],
         because: explainStepOrder(model, draft, all, last).concat(canaryReasons.get(draft) ?? []),
+        ...findRepairFields(draft),
         ...omitUndefined({
-          repairs: unlessEmpty(repairSteps.flatMap(([id, step]) => (step === draft ? [id] : [])).toSorted()),
           restarts: unlessEmpty(restartedGuestNames(draft.restarts)),
           dependants: unlessEmpty(stoppedDependantNames(draft.restarts)),
           renews: unlessEmpty(draft.restarts.flatMap(({ guest, renewsLease }) => (renewsLease ? [guest] : []))),

@@ -40,6 +40,8 @@ function mergeSteps(steps: readonly Step[]): MergedStep {
   const readdresses = unlessEmpty(steps.flatMap((step) => step.readdresses ?? []))
   const renews = unlessEmpty(union((step) => step.renews ?? []))
   const repairs = unlessEmpty(union((step) => step.repairs ?? []))
+  const mayStayDown = unlessEmpty(union((step) => step.mayStayDown ?? []))
+  const awaits = unlessEmpty(union((step) => step.awaits ?? []))
   const beside = unlessEmpty(union((step) => step.beside ?? []))
   const batchGroups = unlessEmpty(union((step) => step.batchGroups ?? []))
   // A reload check says nothing about another step's files for the same unit.
@@ -67,7 +69,7 @@ function mergeSteps(steps: readonly Step[]): MergedStep {
     groups: smallestMargins(steps.flatMap(({ groups }) => groups)),
     gate: union(({ gate }) => gate),
     missing: union(({ missing }) => missing),
-    ...omitUndefined({ repairs, beside, batchGroups, reloaded: unlessEmpty(reloaded) }),
+    ...omitUndefined({ repairs, mayStayDown, awaits, beside, batchGroups, reloaded: unlessEmpty(reloaded) }),
     whole: union(({ whole }) => whole),
     completes: union(({ completes }) => completes),
     ways: steps.flatMap(({ ways }) => ways),
