@@ -87,7 +87,7 @@ test('zsh gets the same candidates as bash, and fish gets a description for each
   assert.match(scripts.zsh, 'compdef _quorate quorate')
   assert.match(
     scripts.fish,
-    "-n '__fish_use_subcommand' -f -a drift -d 'find changes made on the hosts since the last deployment'",
+    "-n '__fish_use_subcommand' -f -a drift -d 'find changes made on the hosts, and what does not work'",
   )
   assert.match(scripts.fish, "-n '__fish_seen_subcommand_from plan' -l format -x -a 'text mermaid json'")
   assert.match(scripts.fish, String.raw`-d 'write the hosts\' files to a folder'`)

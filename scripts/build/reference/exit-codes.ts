@@ -49,9 +49,9 @@ export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
   },
   diff: { 0: 'The comparison was printed, whether or not files differ.' },
   drift: {
-    0: 'No drift was found. Stopped guests and hosts that are down for maintenance are not checked.',
-    1: 'There is drift, a guest is missing, or a host has missed a deployment. Errors in the lab also give 1, but no JSON document.',
-    4: 'A rollback is stuck, or a host does not answer and the others have no drift.',
+    0: 'Neither drift nor a fault was found. Stopped guests and hosts that are down for maintenance are not checked.',
+    1: 'There is drift or a fault, a guest is missing, or a host has missed a deployment. Errors in the lab also give 1, but no JSON document.',
+    4: 'A rollback is stuck, or a host does not answer and the others have neither drift nor a fault.',
   },
   explain: { 0: 'The description or the search results were printed.', 2: 'No file, service or key matches.' },
   failures: { 0: 'The analysis was printed, even if it found single points of failure.' },
@@ -151,7 +151,7 @@ export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
     ...locked,
   },
   status: {
-    0: 'Every host that should be running has answered. Drift and warnings do not change the exit code.',
+    0: 'Every host that should be running has answered. Drift, faults and warnings do not change the exit code.',
     4: 'A host does not answer, or its rollback is stuck.',
   },
   trust: { 0: 'Every key that is needed is pinned.', 4: 'A key is not pinned yet, has changed, or could not be read.' },

@@ -60,7 +60,7 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
     )
 
   const loadDrift = async () => (await import('../../commands/drift.ts')).runDriftCommand
-  const drift = add('drift', 'find changes made on the hosts since the last deployment', 'drift', loadDrift)
+  const drift = add('drift', 'find changes made on the hosts, and what does not work', 'drift', loadDrift)
   drift.option('--host <name...>', 'limit to these hosts', [])
 
   const loadPull = async () => (await import('../../commands/pull.ts')).runPullCommand
@@ -79,7 +79,7 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
     .option('--known-hosts <file>', "pinned SSH host keys (default: known_hosts in the new lab's folder)")
 
   const loadStatus = async () => (await import('../../commands/status.ts')).runStatusCommand
-  const status = add('status', 'show what is deployed on each host', 'status', loadStatus)
+  const status = add('status', 'show what is deployed, and what does not work', 'status', loadStatus)
   status.option('--host <name...>', 'limit to these hosts', [])
 
   const loadTrust = async (): Promise<CliCommandHandler<TrustCommandOptions>> => {

@@ -129,7 +129,7 @@ export function registerGitHubCliCommands(add: RegisterCliCommand): void {
       '--outcome <file>',
       'output of "deploy --json"; sets the commit status, records a deployment, and opens an issue on failure',
     )
-    .option('--drift <file>', 'output of "drift --json"; keeps an issue open while there is drift')
+    .option('--drift <file>', 'output of "drift --json"; keeps an issue open while there is drift or a fault')
     .option('--upkeep <file>', 'output of "upkeep --json"; keeps an issue open while updates are pending')
     .option('--commit <hash>', 'the commit being deployed, if the outcome file does not name it')
     .option('--head <hash>', 'the head of the main branch; a commit that a later one has overtaken is not reported')
