@@ -30,21 +30,25 @@ export const pruning: OperationKind = {
 
 /** A change of storage.cfg alone moves a job, so it is not enough that a step writes jobs.cfg with the pause. */
 function pauseMovingJobs({ state: planned }: PlanInput, plan: PruningPlan): readonly DeployOperation[] {
-  const { node, formerJobs, leaving, checks } = plan
+  const { node, formerJobs, leaving, uncovered, checks } = plan
+  const records = [...leaving, ...uncovered]
   const movesPausedJob = checks.some(({ newJobs, pausedJobs }) => newJobs.some((id) => pausedJobs.includes(id)))
-  if (leaving.length === 0 && !movesPausedJob) return []
+  const isMoving = leaving.length > 0 || movesPausedJob
+  if (!isMoving && records.length === 0) return []
   const steps = planned?.rollout.waves.flat().filter(({ writes }) => findStorageWriter(plan, writes) !== undefined)
   const pause = defineBookkeeping('pause-pruning', node, {
-    title: 'pause the pruning of the backup jobs that move',
-    done: 'paused the pruning of the backup jobs that move',
+    title: isMoving ? 'pause the pruning of the backup jobs that move' : 'record which guests leave a backup job',
+    done: isMoving ? 'paused the pruning of the backup jobs that move' : 'recorded which guests leave a backup job',
     when: 'before-step',
     steps: (steps ?? []).map(({ id }) => id),
     async run({ run: { session }, state }) {
-      if (leaving.length > 0) await writeFormerJobs(session, node, formatFormerJobs(formerJobs, leaving))
+      if (records.length > 0) await writeFormerJobs(session, node, formatFormerJobs(formerJobs, records))
+      if (!isMoving) return {}
+
       const { 'jobs.cfg': jobs } = await readPveConfigFiles(session, node)
       const paused = pauseNewJobs(jobs, plan, state.deployedAt)
       if (paused !== jobs) await replaceJobsFile(session, node, jobs, paused)
-      return paused === jobs && leaving.length === 0 ? 'nothing-to-do' : {}
+      return paused === jobs && records.length === 0 ? 'nothing-to-do' : {}
     },
   })
   return [pause]

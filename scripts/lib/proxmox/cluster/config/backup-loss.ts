@@ -45,6 +45,8 @@ export interface FormerJob {
   /** As in jobs.cfg. */
   readonly retention: string
   readonly vmids: readonly string[]
+  /** Set if only this guest has left the job. Its newest backup was then from this Unix time in seconds. */
+  readonly guest?: { readonly name: string; readonly newestBackupAt: number }
 }
 
 /** A guest whose backups in a place get a new or shorter retention. */
@@ -66,6 +68,8 @@ export interface BackupRetentionChange {
   readonly pausedAt?: number | undefined
   /** Unix time in seconds at which "destroy" took the guest out of the lab. Set if it may have had this job until then. */
   readonly leftAt?: number
+  /** Unix time in seconds. A job that kept no more than this one has covered the backups up to then. */
+  readonly coveredUntil?: number
   /** Replaces the usual advice. */
   readonly fix?: string
 }
@@ -152,7 +156,8 @@ export function findBackupRetentionChanges(
       const selecting = oldJobs.filter((old) => selectsGuest(old.section, guest))
       const former: PrunedPlace[] = selecting.filter((old) => old.pausedAt === null)
       for (const old of formerJobs)
-        if (old.vmids.includes(vmid)) former.push({ place: old.place, retention: parseBackupRetention(old.retention) })
+        if (old.guest === undefined && old.vmids.includes(vmid))
+          former.push({ place: old.place, retention: parseBackupRetention(old.retention) })
       const formerJob =
         jobRules.length > 0 ? undefined : classifyFormerJobs(former, { place, retention }, unreachedPlace)
       const pausedAt = selecting.find((old) => old.place === place && old.pausedAt !== null)?.pausedAt ?? undefined
@@ -185,14 +190,17 @@ const recentSeconds = 8 * 86_400
  * Returns null if no backup is lost.
  */
 export function findBackupsLostToRetention(
-  { vmid, storage, job, retention, rules, formerJob, pausedAt = Infinity, leftAt, fix }: BackupRetentionChange,
+  change: BackupRetentionChange,
   backups: readonly ExistingBackup[] | null,
   now: number,
 ): PveConfigProblem | null {
+  const { vmid, storage, job, retention, rules, formerJob, pausedAt = Infinity, leftAt, coveredUntil, fix } = change
   const all = backups?.filter((backup) => backup.vmid === vmid).toSorted((a, b) => a.time - b.time)
   // The backups since the pause are the job's own.
   const guestBackups = all?.filter(({ time }) => time < pausedAt)
   const times = (guestBackups ?? []).map(({ time }) => time)
+  if (coveredUntil !== undefined && backups !== null && times.every((time) => time <= coveredUntil)) return null
+
   const isRecent = (times.at(-1) ?? 0) > Math.min(now / 1000, pausedAt) - recentSeconds
   // A few monthly backups fit any counts, but the job would not have kept them for so long.
   const fitsPeriod = (times.at(-1) ?? 0) - (times[0] ?? 0) <= estimateRetentionSeconds(retention)

@@ -29,6 +29,8 @@ export interface PruningPlan {
   readonly protections: readonly BackupProtection[]
   /** The lab's jobs that this run takes away from their place. */
   readonly leaving: readonly FormerJob[]
+  /** The guests that this run takes out of a job, and that have backups. */
+  readonly uncovered: readonly FormerJob[]
   /** What the nodes have stored about the jobs that did so earlier. */
   readonly formerJobs: readonly FormerJob[]
 }
@@ -137,12 +139,14 @@ export async function readFormerJobs(session: Session, node: string): Promise<re
 }
 
 function isFormerJob(value: unknown): value is FormerJob {
-  const { id, place, retention, vmids } = (value ?? {}) as Partial<Record<keyof FormerJob, unknown>>
-  return [id, place, retention].every((text) => typeof text === 'string') && Array.isArray(vmids)
+  const { id, place, retention, vmids, guest } = (value ?? {}) as Partial<Record<keyof FormerJob, unknown>>
+  const hasValidGuest = guest === undefined || typeof (guest as FormerJob['guest'] | null)?.newestBackupAt === 'number'
+  return [id, place, retention].every((text) => typeof text === 'string') && Array.isArray(vmids) && hasValidGuest
 }
 
-/** A job that leaves a place again replaces its earlier entry. */
+/** A job that leaves a place again, or a guest that leaves a job again, replaces its earlier entry. */
 export function formatFormerJobs(earlier: readonly FormerJob[], leaving: readonly FormerJob[]): string {
-  const all = new Map([...earlier, ...leaving].map((job) => [`${job.id} ${job.place}`, job]))
+  const toKey = ({ id, place, vmids, guest }: FormerJob) => [id, place, ...(guest === undefined ? [] : vmids)].join(' ')
+  const all = new Map([...earlier, ...leaving].map((job) => [toKey(job), job]))
   return JSON.stringify([...all.values()])
 }
