@@ -311,6 +311,7 @@ const tested: GuardTable['tested'] = {
     ['verb_confirm: overtaken "generation', 'was rolled back is not confirmed'],
     ['finalize_generation: cannot save the original files in', 'a step stays unfinished if an adopted'],
     ['finalize_generation: which files quorate created', 'a step stays unfinished if the origin'],
+    ['finalize_generation: which units were enabled', 'a step stays unfinished if the earlier state'],
     ['finalize_generation: the list of managed', 'a step stays unfinished if the list'],
     ['finalize_generation: cannot write $each', 'a step stays unfinished if the manifest'],
     ['finalize_generation: cannot record the deployed state', 'a step stays unfinished if the new'],

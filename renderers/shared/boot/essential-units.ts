@@ -23,6 +23,22 @@ export function isEssentialUnit(unit: string): boolean {
   return accessProvidedByUnit(unit) !== null || essentialUnitPatterns.some((pattern) => pattern.test(unit))
 }
 
+const accessHelperPatterns = [
+  // VPNs, tunnels and uplinks.
+  /^(?:openvpn|wireguard|wg-|tailscale|headscale|netbird|netclient|nebula|innernet|newt|cloudflared|strongswan|ipsec|xl2tpd|autossh|teleport|ppp|iwd|hostapd|ModemManager|dhclient)/,
+  // Routing, and the lookup of hosts and accounts.
+  /^(?:frr|bird6?|keepalived|systemd-resolved|sssd|nslcd|winbind|systemd-logind)[@.-]/,
+  // Consoles, and the way to a VM that its node cannot reach.
+  /getty|^qemu-guest-agent\./,
+  // Proxmox VE, its guests and their storage.
+  /^(?:pve|corosync|ceph|lxc|watchdog-mux|open-iscsi|iscsid|multipathd|quorate-)/,
+]
+
+/** Whether a host may be unreachable without the unit, or open to others, as it is without its firewall. */
+export function canStoppingCostAccess(unit: string): boolean {
+  return isEssentialUnit(unit) || canUnitBlockAccess(unit) || accessHelperPatterns.some((pattern) => pattern.test(unit))
+}
+
 const accessBlockerPatterns = [
   /^(?:nftables|netfilter-persistent|ip6?tables|ufw|ferm|shorewall6?|(?!quorate-).*firewall.*)\.service$/,
   /^(?:systemd-networkd|NetworkManager|dhcpcd|openvpn(?:-client)?)[@.]/,

@@ -15,6 +15,7 @@ import {
 import { parseBackupKeyPath } from '../../../renderers/shared/model/backups.ts'
 import { getOwn, unique } from '../../../renderers/shared/collections.ts'
 import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
+import { listUnusedUnitEffects } from '../rollout/unused-unit-effects.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
 import { typicalSeconds } from '../rollout/typical-times.ts'
@@ -75,6 +76,7 @@ export function listLabChangeEffects(inputs: EffectInputs): readonly LabEffect[]
     ...listNextBootEffects(rollout),
     ...describeInterruptions(steps),
     ...describeLeftoverFiles(steps, abbreviate),
+    ...listUnusedUnitEffects(rollout, abbreviate),
     ...(isReencrypted === true ? [reencrypted('the secrets', detail)] : []),
   ]
   return addStorageEffects(after, renderers, all).toSorted(

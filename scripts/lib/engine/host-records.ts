@@ -16,6 +16,7 @@ import { formatGenerationName } from './step/job.ts'
 import type { DeploymentRun } from './run.ts'
 import { stageUnchangedFile, listAdoptedFilePaths } from './step/files/staged-files.ts'
 import { buildDeployedRecord, type RolloutState } from './step/rollout-state.ts'
+import { planUnitTracking } from './step/unit-origins.ts'
 import { isDiskFull } from '../hosts/state/readiness.ts'
 
 /**
@@ -44,6 +45,7 @@ export async function updateHostManifests(
         generation,
         files: stale.files.map(stageUnchangedFile),
         unmanaged: listAdoptedFilePaths(stale.files),
+        unitTracking: planUnitTracking(state, fact, stale.bundle),
         actions: [],
         copyRestoreActions: [],
         record: { manifest: `${canonicalJson(stale.bundle)}\n`, deployed: `${canonicalJson(deployed)}\n` },

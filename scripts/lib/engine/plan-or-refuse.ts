@@ -29,12 +29,16 @@ export interface RolloutPlannerInput {
 
 type PlanningRun = LeftOutInput & Pick<DeploymentRun, 'renderers' | 'acceptOutage' | 'postponeRestarts' | 'deployLast'>
 
-/** The observations without which a rollout, or its rollback, would write to the wrong nodes or start a guest. */
+/** The observations without which a rollout, or its rollback, would write to the wrong nodes, start a guest, or stop a unit. */
 export function observeHosts(
   { progress }: Pick<DeploymentRun, 'progress'>,
   facts: LabFacts,
 ): RolloutPlannerInput['observed'] {
-  return { pmxcfsByHost: pmxcfsInstanceIdsByHost(facts), stoppedGuests: [...mapStoppedGuests(progress).keys()] }
+  return {
+    pmxcfsByHost: pmxcfsInstanceIdsByHost(facts),
+    stoppedGuests: [...mapStoppedGuests(progress).keys()],
+    unitOrigins: Object.fromEntries(facts.values().map(({ host, unitOrigins = {} }) => [host, unitOrigins])),
+  }
 }
 
 export function planRolloutOnHosts(

@@ -7,11 +7,11 @@ stop_removed_units() {
   run_unit_actions act is_early_action
 }
 
-# $1 … an action. A user's unit keeps its place behind a command, which may need the unit.
+# $1 … an action. A user's unit keeps its place behind a command, which may need the unit, unless quorate has added the action.
 is_early_action() {
   [ "$1" = systemctl ] || follows_command=yes
   case "$# $1 ${2-}" in '3 systemctl stop' | '3 systemctl disable') ;; *) return 1 ;; esac
-  case $follows_command:$3 in :* | *:quorate-*) ;; *) return 1 ;; esac
+  case $follows_command:$3 in :* | *:quorate-*) ;; *) plan_has "stops$TAB$3" || return 1 ;; esac
   is_unit_file_removed "$3" || is_unit_file_removed "${3%%@*}@.${3##*.}" || return 1
   early_actions="$early_actions $number "
 }

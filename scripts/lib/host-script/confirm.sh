@@ -42,6 +42,7 @@ finalize_generation() {
   lock
   archive_adopted_files || refuse state 'cannot save the original files in /var/lib/quorate/adopted'
   record_file_origins || refuse state 'cannot record which files quorate created'
+  record_unit_origins || refuse state 'cannot record which units were enabled before'
   print_managed_files >"$S/files.tmp" || refuse state 'cannot write the list of managed files'
   set -- "$S/files"
   for each in manifest.json deployed; do

@@ -31,6 +31,7 @@ verb_inspect() {
   [ ! -e "$R/etc/network/interfaces.new" ] || record interfaces-new
   # The same test as sd_booted(3).
   [ -d "$R/run/systemd/system" ] || record no-systemd
+  [ ! -e "$R/etc/quorate/wait-for-addresses.sh" ] || record address-wait
   verb_fencing
   if read_rearm_marker; then record rearm "$ha_step" "$ha_left"; fi
   show_held_units
@@ -40,6 +41,7 @@ verb_inspect() {
   show_ceph
   show_files all
   show_file_origins
+  show_unit_origins
   show_all_pending_changes
   show_next_boot_changes
   show_health
@@ -79,6 +81,17 @@ show_file_origins() {
     "$S"/created:/*) record created "$origin_path" ;;
     "$S"/left:/*) ! has_hash "$R$origin_path" "$origin_hash" || record leftover "$origin_path" ;;
     esac
+  done
+}
+
+# Reports the markers of unit-origins.sh. A damaged one counts as absent.
+show_unit_origins() {
+  set +f
+  set -- "$S"/units/*
+  set -f
+  for origin_marker; do
+    { [ -f "$origin_marker" ] && IFS= read -r unit_origin <"$origin_marker"; } || continue
+    case $unit_origin:$origin_marker in *.tmp) ;; disabled:* | enabled:* | stopped:*) record unit-origin "${origin_marker##*/}" "$unit_origin" ;; esac
   done
 }
 

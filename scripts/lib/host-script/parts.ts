@@ -82,6 +82,7 @@ import swapFiles from './swap-files.sh'
 import task from './task.sh'
 import traffic from './traffic.sh'
 import unarchive from './unarchive.sh'
+import unitOrigins from './unit-origins.sh'
 import unitState from './unit-state.sh'
 import updateOptions from './update-options.sh'
 import updateGuest from './update-guest.sh'
@@ -152,10 +153,11 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'write-files': { file: writeFiles, requires: ['backup-keys', 'file-status', 'pmxcfs-locks', 'swap-files'] },
   sshd: { file: sshd, requires: ['plan', 'unit-state'] },
   'file-origins': { file: fileOrigins, requires: ['plan'] },
+  'unit-origins': { file: unitOrigins, requires: ['plan'] },
   'vital-actions': { file: vitalActions },
   actions: { file: actions, requires: ['generations', 'plan', 'restart-guest', 'sshd', 'state-snapshot', 'unit-state', 'vital-actions'] },
   activate: { file: activate, verbs: ['begin', 'activate'], requires: ['actions', 'ceph-keys', 'file-status', 'generations', 'guest-config', 'next-boot', 'plan', 'pmxcfs-locks', 'sshd', 'state-restore', 'state-snapshot', 'swap-files', 'unit-state', 'update-guest', 'write-files'] },
-  confirm: { file: confirm, verbs: ['prepare', 'confirm', 'settle', 'prune'], requires: ['file-origins', 'file-status', 'generations', 'lease', 'lockstep', 'managed-files', 'packaged-files', 'plan', 'rollback-timer', 'write-files'] },
+  confirm: { file: confirm, verbs: ['prepare', 'confirm', 'settle', 'prune'], requires: ['file-origins', 'file-status', 'generations', 'lease', 'lockstep', 'managed-files', 'packaged-files', 'plan', 'rollback-timer', 'unit-origins', 'write-files'] },
   lockstep: { file: lockstep, verbs: ['hold'], requires: ['generations', 'lease', 'plan', 'rollback-units'] },
   record: { file: record, verbs: ['record', 'failed'], requires: ['confirm', 'generations', 'lease', 'plan'] },
   // Parts that roll a step back.

@@ -41,6 +41,9 @@ remove_sudo_upload_folder() { [ -n "$R" ] || rm -rf "/run/quorate-upload-${G##*/
 #   strange PATH       the old content is archived, for example because it was edited by hand
 #   among PATH         the file is co-managed: other programs or users also write it
 #   origin KIND …      see for_each_origin
+#   track UNIT         record whether the unit was enabled before the step; see unit-origins.sh
+#   stops UNIT         the actions that stop and disable the unit are quorate's own
+#   untrack UNIT       no item uses the unit any more
 #   made PATH          a folder that must exist before the actions run
 #   state KIND …       running state that the step may change
 #   boot SUBJECT       a file or unit whose change takes effect at the next boot
@@ -72,8 +75,8 @@ verb_stage() {
     fence) ;;
     sum) expect_hash "$G/$2" "$3" ;;
     undoes) stage_undo "$2" >>"$G/plan" || refuse state 'cannot write the plan' ;;
-    new | optional | replaced | cleanup | essential | act | copied | first | lockstep | made | strange | among | origin | state | boot | rerun | renew) printf '%s\n' "$line" >>"$G/plan" || refuse state 'cannot write the plan' ;;
-    *) refuse input 'the stage command accepts only file, act, copied, first, new, optional, replaced, cleanup, essential, lockstep, made, strange, among, origin, state, boot, rerun, renew, undoes and sum' ;;
+    new | optional | replaced | cleanup | essential | act | copied | first | lockstep | made | strange | among | origin | track | stops | untrack | state | boot | rerun | renew) printf '%s\n' "$line" >>"$G/plan" || refuse state 'cannot write the plan' ;;
+    *) refuse input 'the stage command accepts only file, act, copied, first, new, optional, replaced, cleanup, essential, lockstep, made, strange, among, origin, track, stops, untrack, state, boot, rerun, renew, undoes and sum' ;;
     esac
   done
   save_old_files

@@ -10,7 +10,7 @@ save_unit_states() {
     # shellcheck disable=SC2086
     set -- $line
     unset IFS
-    case $1:${2-}:$# in act:systemctl:4 | first:systemctl:4) ;; *) continue ;; esac
+    case $1:${2-}:$# in act:systemctl:4 | first:systemctl:4) ;; track:*) set -- - - - "$2" ;; *) continue ;; esac
     ! has_line "$4" "$remembered" || continue
     remembered=$remembered$4$NL
     if unit_is active "$4"; then unit_active=active; else unit_active=inactive; fi

@@ -30,6 +30,7 @@ import { splitIntoSequences, type StepSequence } from './ordering/step-sequences
 import { assumeGuestsWithoutCloudInit, resolveTransition } from './steps/transition.ts'
 import { keepServicesAtOldRevision, omitFilesOfOtherGuests } from './steps/withheld-changes.ts'
 import { buildPlannerModel, type PlannerModel } from './planner-model.ts'
+import { stopUnusedUnits } from './steps/unused-units.ts'
 import { buildWaves } from './ordering/waves.ts'
 import { addRenewalChanges, findLeaseRenewals } from './steps/lease-renewals.ts'
 
@@ -81,7 +82,10 @@ export function planRollout(
   const finalized = finalizeDraftRolloutSteps(model, packed, renderers, options)
   if (finalized.refusals.length > 0) return refusedPlan(finalized.refusals)
 
-  const waves = addRollbackScopes(finalized.waves, { before, after }, renderers)
+  // A rollback leaves each unit as the undone steps found it.
+  const isRollback = options.undoneSteps !== undefined
+  const completed = isRollback ? finalized.waves : stopUnusedUnits(finalized.waves, before, target, options.unitOrigins)
+  const waves = addRollbackScopes(completed, { before, after }, renderers)
   const makes = unlessEmpty(Object.entries(guests).map(([host, { title }]) => ({ host, what: title })))
   const content = omitUndefined({ format: 1, lab: after.lab, waves, byHand: unlessEmpty(byHand), makes })
   // A destruction may have no step, but --reviewed must not accept one that the review has not seen.

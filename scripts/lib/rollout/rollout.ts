@@ -202,6 +202,14 @@ export interface HostWrite {
   readonly acts: readonly HostAction[]
   /** What a rollback restores besides files and units, and what it cannot undo. Absent if there is neither. */
   readonly rollback?: RollbackScope
+  /** Absent if there are none. */
+  readonly unusedUnits?: readonly UnusedUnit[]
+}
+
+/** A custom item's unit that nothing in the lab uses after the step. A plan that has not asked the host lacks its record. */
+export interface UnusedUnit {
+  readonly unit: string
+  readonly outcome: 'stopped' | 'stopped-if-recorded' | 'kept-for-access' | 'kept-without-record'
 }
 
 /**

@@ -95,6 +95,15 @@ refuses('a step stays unfinished if the origin of a file cannot be recorded', {
   says: 'state: cannot record which files quorate created',
 })
 
+refuses('a step stays unfinished if the earlier state of a unit cannot be recorded', {
+  given: [
+    ...givenActivated({ unitTracking: { track: ['web.service'], untrack: [] } }),
+    givenFolder(`${hostStateFolder}/units/web.service.tmp`),
+  ],
+  ...unfinished,
+  says: 'state: cannot record which units were enabled before',
+})
+
 refuses('a step stays unfinished if its marker cannot be renamed', {
   given: [...givenActivated(), givenFailingProgram('mv', `*${generationFolder}/done`)],
   ...unfinished,

@@ -1,6 +1,7 @@
 /** Makes the lab's units start at boot. A repair restarts nothing, and remains if the run is rolled back. */
 import { canUnitBlockAccess } from '../../../../renderers/shared/boot/essential-units.ts'
 import { typicalTime } from '../../rollout/typical-times.ts'
+import { listLeftUnitWarnings } from '../../rollout/unused-unit-effects.ts'
 import { repairUnitsOnHost } from '../../hosts/client/units.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployOperation, OperationKind, DeployContext } from '../../engine/operation-kind.ts'
@@ -72,6 +73,7 @@ async function enableDeployedUnits({ run, state }: DeployContext): ReturnType<De
     return { host: fact.host, isRepaired: repaired.length > 0, hasFailed }
   })
   warnAboutUnrepairableUnits(run, state.facts)
+  reportWarningsOnce(run, listLeftUnitWarnings(state.rollout))
 
   const hosts = results.filter(({ isRepaired }) => isRepaired).map(({ host }) => host)
   if (hosts.length > 0) return { hosts }

@@ -58,7 +58,7 @@ interface PartVersions {
 /** Compares the actions with those of the two commits, which decides what happens if one of them fails. */
 export function buildActionNotes(
   { before, target, facts, rollbackSources }: RolloutState,
-  { parts, layer }: MergedStep,
+  { parts, layer, writes }: MergedStep,
   host: string,
   actions: Actions,
 ): ActionNotes {
@@ -70,13 +70,18 @@ export function buildActionNotes(
   const select = (isWanted: (action: HostAction) => boolean) =>
     actions.flatMap((action, index) => (isWanted(action) ? [index] : []))
   const added = select((action) => isNewAction(versions, action))
-  const retired = select((action) => isRetiredAction(versions, action))
+  const unused = writes.flatMap((write) => (write.host === host ? (write.unusedUnits ?? []) : []))
+  const stoppedUnits = unused.flatMap(({ unit, outcome }) => (outcome === 'stopped' ? unit : []))
+  // The unit may no longer exist, and no commit could correct that.
+  const isAutomaticStop = (action: HostAction) => 'unit' in action && stoppedUnits.includes(action.unit)
+  const retired = select((action) => isRetiredAction(versions, action) || isAutomaticStop(action))
   const restored =
     rollbackSources === null ? [] : select((action) => versions.some((part) => part.isCustom && has(part.next, action)))
   const replaced = versions.flatMap((part) => listReplacedCommands(part, actions, added))
   const cleanup =
     rollbackSources === null ? versions.flatMap((part) => listCleanupCommands(part, actions, facts.get(host))) : []
-  return { isEssential: layer === layers.allowing || layer >= layers.vpn, added, retired, restored, replaced, cleanup }
+  const isEssential = layer === layers.allowing || layer >= layers.vpn
+  return { isEssential, added, retired, restored, replaced, cleanup, ...(stoppedUnits.length > 0 && { stoppedUnits }) }
 }
 
 /** A built-in service derives some actions from the change, so all of them count as known once it is deployed. */

@@ -37,6 +37,7 @@ export interface FileStagingRequest extends GenerationRef {
    */
   readonly lockstep?: { readonly preActions: readonly HostAction[] }
   readonly origins?: readonly FileOrigin[]
+  readonly unitTracking?: UnitTracking
   /** Files whose old content is kept permanently, such as those that were edited by hand after their deployment. */
   readonly unmanaged?: readonly string[]
   /** What the host records when the change is confirmed. Null for a host that only gets a rollback timer. */
@@ -57,6 +58,8 @@ export interface ActionNotes {
   readonly replaced: readonly { readonly after: number; readonly action: HostAction }[]
   /** The commands that remove a new item. A rollback runs them last, if the action `after` had started. */
   readonly cleanup?: ActionNotes['replaced']
+  /** The units that the step stops because no item uses them. */
+  readonly stoppedUnits?: readonly string[]
 }
 
 /** What a host remembers about a user's essential file. See host-script/file-origins.sh. */
@@ -65,6 +68,14 @@ export interface FileOrigin {
   readonly origin: 'created' | 'left' | 'none'
   /** The hash of the file before the step, or "absent". */
   readonly hash: string
+}
+
+/** The units of custom items. See host-script/unit-origins.sh. */
+export interface UnitTracking {
+  /** The host records whether they were enabled before. */
+  readonly track: readonly string[]
+  /** No item uses them any more. */
+  readonly untrack: readonly string[]
 }
 
 export interface HostDeploymentRecord {
@@ -164,6 +175,9 @@ function planLines(request: FileStagingRequest): readonly TabSeparatedFields[] {
     ...stateLines(request),
     ...unmanaged.map((path) => ['strange', path]),
     ...origins.map(originLine),
+    ...(['track', 'untrack'] as const).flatMap(
+      (kind) => request.unitTracking?.[kind].map((unit) => [kind, unit]) ?? [],
+    ),
     ...files.filter(({ isCoManaged }) => isCoManaged).map(({ path }) => ['among', path]),
   ]
 }
@@ -181,6 +195,7 @@ function actionNoteLines(notes: ActionNotes): readonly TabSeparatedFields[] {
     ...(['replaced', 'cleanup'] as const).flatMap((kind) =>
       (notes[kind] ?? []).map(({ after, action }) => [kind, `act ${after}`, ...actionLine('act', action).slice(1)]),
     ),
+    ...(notes.stoppedUnits ?? []).map((unit) => ['stops', unit]),
     ...(notes.isEssential ? [['essential']] : []),
   ]
 }

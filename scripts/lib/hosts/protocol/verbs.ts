@@ -163,6 +163,7 @@ const hostStatus = {
   debian: { ...optionalRecord({ version: nonEmptyField }), endsInText: true as const },
   'interfaces-new': flag,
   'no-systemd': flag,
+  'address-wait': flag,
   rearm: optionalRecord({ step: nonEmptyField, leftSeconds: integerField }),
   held: heldUnits,
   // "starts" at boot for certain. Otherwise "installable" if "systemctl enable" would link it, and "static" if not.
@@ -195,6 +196,7 @@ const hostStatus = {
   'next-boot': repeatedRecord({ subject: nonEmptyField }),
   created: repeatedRecord({ path: nonEmptyField }),
   leftover: repeatedRecord({ path: nonEmptyField }),
+  'unit-origin': repeatedRecord({ unit: nonEmptyField, origin: enumField('disabled', 'enabled', 'stopped') }),
   'sshd-reduced': flag,
   'task-running': flag,
   'upkeep-open': optionalRecord({ json: base64TextField }),

@@ -2,6 +2,7 @@
 import type { GuestChangeAwaitingRestart } from '../client/generation.ts'
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import type { GuestRenames } from '../../bundle/guests/guest-renames.ts'
+import type { UnitOrigins } from '../../bundle/item-units.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import type { GuestFilesHeader, MissedDeployment } from '../client/guest-files.ts'
 import type { StartedRelocation } from '../client/proxmox-guests.ts'
@@ -42,6 +43,8 @@ export interface HostFacts {
   readonly hasPendingNetworkChange: boolean
   /** Set if PID 1 is not systemd, so that no rollback timer can run. */
   readonly withoutSystemd?: true
+  /** Set for a guest that has the units of proxmox/guests/address-wait.ts. */
+  readonly waitsForAddresses?: true
   readonly ha: HostStatusReply['ha']['state']
   /** HA is armed and its version supports disarming. */
   readonly canDisarm: boolean
@@ -103,6 +106,8 @@ export interface HostFacts {
   readonly hasFailedInstallation?: true
   /** Units from packages that quorate installed and that no step has enabled yet. Absent if there are none. */
   readonly heldBack?: readonly string[]
+  /** What the host has recorded about the units of custom items. Absent if there is no record. */
+  readonly unitOrigins?: UnitOrigins
   /** What starts the requested units at boot. Absent if all of them clearly start. */
   readonly units?: UnitGraph
   /** The serial number in each live file, by path. 0 if the file has none. */

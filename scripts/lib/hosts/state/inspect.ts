@@ -104,6 +104,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
   })
   const daemons = status['ceph-daemon'].map(({ name }) => name)
   const states = Object.fromEntries(units.map(({ name, state }) => [name, state]))
+  const origins = status['unit-origin'].map(({ unit, origin }) => [unit, origin] as const)
   const relocations = status.relocation.map(({ vmid, kind, names, slot }) => ({
     vmid,
     isMove: kind === 'move',
@@ -116,6 +117,8 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
     createdFiles: unlessEmpty(status.created.map(({ path }) => path)),
     rearm: status.rearm,
     withoutSystemd: flag('no-systemd'),
+    waitsForAddresses: flag('address-wait'),
+    unitOrigins: origins.length > 0 ? Object.fromEntries(origins) : undefined,
     hasPveFirewall: flag('pve-firewall'),
     pveVersion: status['major-version']?.number,
     hasHaGroups: flag('ha-groups'),

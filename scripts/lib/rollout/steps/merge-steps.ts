@@ -4,7 +4,7 @@
  */
 import type { Id, HostAction } from '../../../../renderers/renderer.ts'
 import { compareStrings, unique, sumBy, unlessEmpty, omitUndefined } from '../../../../renderers/shared/collections.ts'
-import type { GroupFailureMargin, Rollout, Step } from '../rollout.ts'
+import type { GroupFailureMargin, HostWrite, Rollout, Step } from '../rollout.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { mergeRollbackScopes } from './rollback.ts'
 
@@ -57,7 +57,8 @@ function mergeSteps(steps: readonly Step[]): MergedStep {
       {
         host: writes[0]?.host ?? '',
         changes: writes.flatMap(({ changes }) => changes),
-        acts: mergeSystemdUnitActions(writes.map(({ acts }) => acts)),
+        acts: mergeSystemdUnitActions(sortRemovalsFirst(writes).map(({ acts }) => acts)),
+        ...omitUndefined({ unusedUnits: unlessEmpty(writes.flatMap(({ unusedUnits = [] }) => unusedUnits)) }),
         ...mergeRollbackScopes(writes.flatMap(({ rollback }) => rollback ?? [])),
       },
     ],
@@ -76,6 +77,13 @@ function mergeSteps(steps: readonly Step[]): MergedStep {
     ...omitUndefined({ restarts, renews, readdresses }),
     because: unique(steps.flatMap(({ because }) => because)),
   }
+}
+
+/** A unit that loses its item must free its port before the unit of a new item starts. */
+function sortRemovalsFirst(writes: readonly HostWrite[]): readonly HostWrite[] {
+  if (writes.every(({ unusedUnits }) => unusedUnits === undefined)) return writes
+  const isRemoval = ({ changes }: HostWrite) => changes.every(({ kind }) => kind === 'removed')
+  return writes.toSorted((a, b) => Number(isRemoval(b)) - Number(isRemoval(a)))
 }
 
 function smallestMargins(margins: readonly GroupFailureMargin[]): readonly GroupFailureMargin[] {

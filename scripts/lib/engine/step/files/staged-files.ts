@@ -41,6 +41,7 @@ import { findBundleFile, findBundlePart } from '../../../hosts/state/bundle-look
 import { isPmxcfsPath } from '../../../proxmox/cluster/plan-membership.ts'
 import type { FailureError } from '../../../failure.ts'
 import { buildActionNotes, addBootUnitActions, addFirstStartUnitActions } from '../host-actions.ts'
+import { planUnitTracking, resumeStoppedUnits } from '../unit-origins.ts'
 import { selectEntryFormat } from '../../../bundle/entries/pve-formats.ts'
 import { unique, mapValues } from '../../../../../renderers/shared/collections.ts'
 import { notStartedError, type CoManagedFileWrite } from '../step-result.ts'
@@ -76,7 +77,11 @@ export async function buildStagingRequest(
   const facts = state.facts.get(host)
   const actions =
     state.rollbackSources === null
-      ? addBootUnitActions(addFirstStartUnitActions(acts, facts?.heldBack ?? []), facts, target)
+      ? addBootUnitActions(
+          addFirstStartUnitActions(resumeStoppedUnits(acts, facts), facts?.heldBack ?? []),
+          facts,
+          target,
+        )
       : acts
   const loginFiles = await stageUserLoginFiles(session, state, host, files)
   const findPart = (id: string) => findBundlePart(target, id) ?? findBundlePart(state.before[host], id)
@@ -93,6 +98,7 @@ export async function buildStagingRequest(
     copyRestoreActions: [],
     ...(step.lockstep !== undefined && { lockstep: { preActions: step.lockstep.stop[host] ?? [] } }),
     origins: essential.flatMap(({ change, file }) => describeFileOrigin(change, file, fresh)),
+    unitTracking: planUnitTracking(state, facts, manifest, write),
     unmanaged: [
       ...essential.flatMap(({ file }) => (file.op === 'remove' && state.rollbackSources === null ? [file.path] : [])),
       ...findDriftedFiles(state.facts)
