@@ -1,6 +1,7 @@
 /** The reports of the operations that create a container and give it its packages. Each test continues the last. */
-import { existsSync, mkdirSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync, unlinkSync } from 'node:fs'
 import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { DeployEvent } from '../../../scripts/lib/hosts/event.ts'
@@ -63,6 +64,20 @@ test('a creation is reported, also if the guest is shut down again for lack of i
 
   rmSync(obstacle, { recursive: true })
   await checkReports(onBench(bench, render({ motd })), { 'create-guest:wiki': 'done' })
+})
+
+test('a guest of an earlier release gets the wait for its addresses with the next change', async ({ bench }) => {
+  const onGuest = (path: string) => hostFilePath(bench, 'wiki', path)
+  const links = 'etc/systemd/system/multi-user.target.wants'
+  const units = ['quorate-wait-network.service', 'quorate-wait-online.service']
+  for (const path of ['etc/quorate/wait-for-addresses.sh', ...units.map((unit) => `${links}/${unit}`)])
+    unlinkSync(onGuest(path))
+  assert.equal((await bench.deploy(render({ motd }))).operations ?? [], [])
+
+  const changed = render({ motd: { ...motd, files: { '/etc/motd': 'other\n' } } })
+  await checkReports(onBench(bench, changed), { 'wait-for-addresses:wiki': 'done' })
+  const { operations = [] } = await bench.deploy(render({ motd }))
+  assert.not.ok(operations.some(({ id }) => id.startsWith('wait-for-addresses')))
 })
 
 test("a new package's unit is reported as disabled again after a rollback", async ({ bench }) => {

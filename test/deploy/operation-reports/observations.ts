@@ -121,6 +121,7 @@ export const observations: Readonly<Record<string, Observation>> = {
   'hold-back-units': heldBackUnits,
   'enable-units': { observe: (root, host) => listEnabledUnits(join(root, host)), names: 'added' },
   'enable-deployed-units': { observe: (root) => onEachHost(root, listEnabledUnits) },
+  'wait-for-addresses': { observe: (root, host) => listEnabledUnits(join(root, host)) },
   tasks: { observe: (root) => onEachHost(root, (folder) => list(folder, 'var/cache/tasks')) },
 
   'host-keys': {

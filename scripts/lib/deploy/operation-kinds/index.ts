@@ -1,4 +1,5 @@
 import type { OperationKind, PlanInput } from '../../engine/operation-kind.ts'
+import { addressWait } from './address-wait.ts'
 import { aptSources, heldBackUnits, packageRetries, packages, packagesAfterSettings } from './packages.ts'
 import { backUpFirst, detachedDisks } from './guest-disks.ts'
 import { bootUnitsAfterRollout, bootUnitsBeforeRollout } from './boot-units.ts'
@@ -59,6 +60,7 @@ const finalKinds: readonly OperationKind[] = [
   finishedRecoveries,
   bootUnitsAfterRollout,
   heldBackUnits,
+  addressWait,
   pruning,
   realmSync,
   partTasks,

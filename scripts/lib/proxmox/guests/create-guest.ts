@@ -22,6 +22,7 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { formatGuestLabel } from '../guest-kinds.ts'
+import { installAddressWait } from './address-wait.ts'
 import { disableHostKeyRegeneration, installGuestAgent, disableSshSocket } from './prepare-system.ts'
 import {
   listCreationChecks,
@@ -88,6 +89,7 @@ export async function createAndStartGuest(
     })
   await waitForSsh(tools, host, guest)
   await (guest.tool === 'qm' ? prepareNewVm(tools, host) : disableSshSocket(session, host))
+  await installAddressWait(session, host)
   report({
     kind: 'guest',
     host,
