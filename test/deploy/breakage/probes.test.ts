@@ -40,6 +40,31 @@ scenario(
 )
 
 scenario(
+  'an item that a later step has broken does not block its own rollback',
+  async (bench) => {
+    assertRolledBack(await bench.deployOnce(renderShop({ ...badDatabase, ...newShop }), {}), /custom\.shop/)
+    assert.equal(
+      [readHostFile(bench, 'shop', '/etc/db'), readHostFile(bench, 'shop', '/etc/shop')],
+      ['good\n', 'one\n'],
+    )
+  },
+  renderShop,
+)
+
+scenario(
+  'neither does a pool that has no healthy member left',
+  async (bench) => {
+    const hosts = ['shop', 'wiki']
+    assertRolledBack(await bench.deployOnce(renderShop({ ...badDatabase, ...newShop }, pool, hosts), {}), /shop, wiki/)
+    assert.equal(
+      hosts.map((host) => readHostFile(bench, host, '/etc/db')),
+      ['good\n', 'good\n'],
+    )
+  },
+  () => renderShop({}, pool, ['shop', 'wiki']),
+)
+
+scenario(
   'if the broken pool stops a later step, the earlier steps are rolled back too',
   async (bench) => {
     const outcome = await bench.deployOnce(
