@@ -31,24 +31,24 @@ export async function resumeEarlierRuns(run: LockedRun, kinds = operationKinds):
 
 /**
  * Plans and checks the whole run, and then runs the operations that the rollout's plan depends on. Returns the plan
- * that follows from their results. `onPlanned` receives each plan before any part of it runs.
+ * that follows from their results. `beforeChanges` receives each earlier plan before any part of it runs.
  */
 export async function prepareRollout(
   run: LockedRun,
   facts: LabFacts,
-  onPlanned: (plan: RunPlan) => Promise<void>,
+  beforeChanges: (plan: RunPlan) => Promise<void>,
 ): Promise<RunPlan> {
   const runner = run.progress.operations
   const { state, operations } = await planAndCheckRun(run, facts)
-  await onPlanned({ state, operations })
 
   const pending = selectOperations(operations, 'before-rollout').filter((operation) => !runner.hasStarted(operation))
   const preparation = pending.slice(0, pending.findLastIndex(({ needsFreshFacts }) => needsFreshFacts === true) + 1)
   if (preparation.length === 0) return { state, operations }
+  await beforeChanges({ state, operations })
   run.progress.rollout = null
   await runner.run(preparation, { run, state })
   const reviewed = preparation.some(({ supersedesReview }) => supersedesReview === true) ? null : run.reviewed
-  return await prepareRollout({ ...run, reviewed }, await run.inspectHosts(), onPlanned)
+  return await prepareRollout({ ...run, reviewed }, await run.inspectHosts(), beforeChanges)
 }
 
 export interface RunEnding {
@@ -64,6 +64,7 @@ export async function executePlan(
   watch: BreakageWatch,
 ): Promise<RunEnding> {
   const runner = run.progress.operations
+  await watch.recordBaseline({ state, operations })
   const context = await runner.run(selectOperations(operations, 'before-rollout'), { run, state })
   const wrapStep = createDependantsWrapper(context)
   const beforeStep = async (step: MergedStep) => {
