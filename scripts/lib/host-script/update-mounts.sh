@@ -4,7 +4,8 @@
 # A new mount that contains an existing one would hide it in the running container. So it is first added below staging_folder. Proxmox VE keeps the change to
 # its real mount point pending until the next start.
 
-staging_folder=/run/quorate-mounts
+# On the root disk, because the node's root cannot create a folder in a tmpfs of an unprivileged container, such as /run.
+staging_folder=/.quorate-mounts
 
 # Adds the mounts that guest_sizes lists as "outer=SLOT" below staging_folder.
 stage_outer_mounts() {
