@@ -213,8 +213,9 @@ async function listGuestChecks(session: Session, state: RolloutState, step: Merg
   const checks: HealthCheckSpec[] = []
   for (const guest of step.restarts ?? []) {
     const target = state.target.hosts[guest]
-    // For a guest without files, it is enough that its node has seen it start.
-    if (target === undefined || target.parts.length === 0) continue
+    // For a guest without files, it is enough that its node has seen it start. One that loses its last files needs SSH.
+    const hasFiles = [target, state.before[guest]].some((bundle) => (bundle?.parts.length ?? 0) > 0)
+    if (target === undefined || target.os === 'other' || !hasFiles) continue
     // The services of a guest that loses an address are probed in their own steps.
     const bundle = guestsLosingAddress(step).includes(guest) ? null : createBundleLookup(state)(target, guest)
     const working = bundle && (await omitPartsAwaitingRepair(session, state, step, bundle))
