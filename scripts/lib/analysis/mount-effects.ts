@@ -7,6 +7,7 @@ import {
   type LabEffect,
   type Renderer,
 } from '../../../renderers/renderer.ts'
+import { isInsideFolder } from '../../../renderers/shared/guests/nested-mounts.ts'
 import { cachedServiceSettings, enabledRenderers } from '../definition/service-settings.ts'
 import { isInAnyFolder } from '../rollout/ordering/guest-settings.ts'
 
@@ -19,7 +20,9 @@ export function describeHidingMounts(before: Lab, after: Lab, renderers: readonl
     if (old?.guest?.create === undefined) continue
 
     for (const folder of setDifference(listMountPoints(next), listMountPoints(old))) {
-      const content = findDeployedContent(before, next.name, folder, renderers)
+      const inner = listMountPoints(old).filter((other) => isInsideFolder(other, folder))
+      const isHidden = (path: string) => isInAnyFolder(path, [folder]) && !isInAnyFolder(path, inner)
+      const content = findDeployedContent(before, next.name, isHidden, renderers)
       if (content === undefined) continue
 
       const detail = `The new mount at ${folder} in ${next.name} hides ${content}. The files stay on the old disk, so copy them elsewhere before the deployment, and back afterwards (cp -a).`
@@ -36,7 +39,7 @@ function listMountPoints({ guest }: Host): readonly string[] {
 function findDeployedContent(
   lab: Lab,
   host: string,
-  folder: string,
+  isHidden: (path: string) => boolean,
   renderers: readonly Renderer[],
 ): string | undefined {
   const parts = enabledRenderers(lab, renderers).flatMap((renderer) => {
@@ -48,11 +51,11 @@ function findDeployedContent(
     ...files.map(({ path }) => path),
     ...Object.values(needs.packages),
   ])
-  const path = paths.find((each) => isInAnyFolder(each, [folder]))
+  const path = paths.find(isHidden)
   if (path !== undefined) return `${path} and any other file there`
 
   // Debian's packages keep their data in /var/lib/PACKAGE.
   const packages = parts.flatMap(({ needs }) => Object.keys(needs.packages))
-  const owner = packages.find((name) => isInAnyFolder(`/var/lib/${name}`, [folder]))
+  const owner = packages.find((name) => isHidden(`/var/lib/${name}`))
   return owner && `any data that ${owner} has there`
 }

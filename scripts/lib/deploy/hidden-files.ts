@@ -9,7 +9,9 @@ import { runInGuest } from '../proxmox/guests.ts'
 import { listGuestHardwareStates, type GuestHardwareState } from '../proxmox/guests/hardware-state.ts'
 import { findGuestSettingsChanges, isInAnyFolder } from '../rollout/ordering/guest-settings.ts'
 
-const firstFileScript = '[ ! -d "$1" ] || find "$1/" ! -type d | head -n 1'
+/** The mounts inside the folder stay visible. */
+const firstFileScript =
+  '[ ! -d "$1" ] || find "$1/" -mindepth 1 -type d -exec mountpoint -q {} ";" -prune -o ! -type d -print | head -n 1'
 
 export async function warnAboutHiddenFiles(run: DeploymentRun, state: RolloutState): Promise<void> {
   const { before, target, facts, rollout } = state
