@@ -120,8 +120,9 @@ function describeUnmanagedEdits(old: VmOrContainerHost, next: VmOrContainerHost)
 function describeRename(old: GuestWithCreateOptions, next: GuestWithCreateOptions): readonly LabEffect[] {
   const { name } = next
   if (old.name === name) return []
+  const when = next.guest.type === 'lxc' && next.guest.os !== 'other' ? 'at once' : 'at its next start'
   const rename = isDeepStrictEqual(old.addresses, next.addresses)
-    ? renamed(old.name, `${old.name} is renamed to ${name}. The new host name takes effect at its next start.`)
+    ? renamed(old.name, `${old.name} is renamed to ${name}. The new host name takes effect ${when}.`)
     : reused(old.name, `${name} has the VMID of ${old.name}, so that guest is renamed and keeps its data.`)
   if (!isRebootedByRename(old, next)) return [rename]
   return [rename, rebooted(name, `${name} reboots to apply its new name, and keeps its SSH host keys.`, restartSeconds)]

@@ -1,7 +1,8 @@
 /** Renames and migrates guests. These changes run without a rollback timer and are never rolled back. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import { failed, nullForFailure, type FailureError } from '../../failure.ts'
+import { failed, nullForFailure, reasonOf, type FailureError } from '../../failure.ts'
+import { renameRunningContainer } from '../../proxmox/guests/container-name.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { kindOf, pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
 import type { GuestSummary } from '../../proxmox/guests.ts'
@@ -15,7 +16,7 @@ import {
   type GuestInterruption,
 } from '../../engine/guest-gate.ts'
 import { listLeftOutHosts } from '../../engine/left-out.ts'
-import type { DeploymentRun } from '../../engine/run.ts'
+import { reportWarningsOnce, type DeploymentRun } from '../../engine/run.ts'
 import type { GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
 import { rebuildDeployedState } from '../../hosts/state/deployed-rendering.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
@@ -78,6 +79,7 @@ async function renameAndMigrate(run: DeploymentRun, relocation: Relocation): Pro
   const cluster = new Cluster(run, node)
   const renamesVm = needsRename && guest.tool === 'qm'
   if (renamesVm && run.target.hosts[host]?.os !== 'other') await disableHostKeyRegeneration(run.session, host)
+  if (needsRename && guest.tool === 'pct') await renameInsideContainer(run, relocation)
   if (needsRename) await cluster.configure({ ...guest, node }, [`--${kindOf(guest).nameKey}`, host])
   if (renamesVm && restarts) {
     await cluster.rebootVm({ ...live, node }, 60 * timeoutFactor(run.session, host))
@@ -86,6 +88,17 @@ async function renameAndMigrate(run: DeploymentRun, relocation: Relocation): Pro
     )
   }
   if (needsMove) await migrateWithDisks(run, relocation)
+}
+
+/** Comes before the rename in Proxmox VE, after which no later run would try again. A restart applies the name too. */
+async function renameInsideContainer(
+  run: DeploymentRun,
+  { host, guest, node, live, restarts }: Relocation,
+): Promise<void> {
+  if (!live.isRunning || restarts || guest.unmanaged === true) return
+  await renameRunningContainer(run.commands, node, guest.vmid, host).catch((error: unknown) =>
+    reportWarningsOnce(run, [`${host} keeps its old host name until its next start, because ${reasonOf(error)}`]),
+  )
 }
 
 async function migrateWithDisks(run: DeploymentRun, { host, guest, node, live, storages }: Relocation): Promise<void> {
