@@ -49,6 +49,7 @@ export const oneNodeFiles: readonly string[] = [
   'published-guest',
   'realms',
   'restore-test',
+  'unapplied-changes',
   'revert-destruction',
   'spared-guests',
   'status',
