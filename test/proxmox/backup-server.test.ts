@@ -129,7 +129,7 @@ test('a datastore that cannot be listed is not pruned, even after an edit of the
   server.stop()
   commitStorage({ datastore: 'archive' })
   const paused = /quorate-daily\s+prunes\s+nothing/
-  assert.match((await user.deploy()).output, paused)
+  assert.match(await say('deploy --apply', 4), paused)
   await sh('pvesh set /cluster/backup/quorate-daily --storage safe --notes-template kept')
   await reboot()
   await server.start()
