@@ -96,7 +96,11 @@ export async function executePlan(
   const completing = last.filter(({ isFinal }) => isFinal !== true)
   const completed = await runner.run(completing, { run, state })
   const broken = await watch.compare(run)
-  if (hasStoppedWorking(broken)) return await rollBack({ step: null, runFailure: failAfterLastStep(broken), broken })
+  if (hasStoppedWorking(broken)) {
+    const runFailure = failAfterLastStep(broken)
+    run.report({ kind: 'waiting', detail: `after the last step, ${runFailure.failure.what}` })
+    return await rollBack({ step: null, runFailure, broken })
+  }
 
   const final = last.filter(({ isFinal }) => isFinal === true)
   return { runFailure: await runFinalOperations(final, completed, broken), hasRolloutFailed: false }

@@ -17,7 +17,8 @@ export function hasStoppedWorking(broken: readonly Breakage[]): boolean {
 export function failAfterLastStep(broken: readonly Breakage[]): RunFailure {
   const stopped = broken.filter(({ isNew }) => isNew !== true)
   const failure = describeBreakages(stopped, 'it worked before this run')
-  const slow = 'if it only needs longer to start, give its item a probe with withinSeconds, or raise timeoutFactor'
+  const slow =
+    'if it only needs longer to start, allow for that with withinSeconds in a probe of its item, or raise timeoutFactor'
   const mayBeSlow = stopped.some(({ kind }) => kind === 'backend' || kind === 'probe')
   return { failure: { ...failure, next: mayBeSlow ? `${failure.next}; ${slow}` : failure.next }, exit: 3 }
 }

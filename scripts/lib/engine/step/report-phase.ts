@@ -38,9 +38,13 @@ export function describeGateHealth({ step }: StepJob, down: readonly string[]): 
   return step.beside === undefined ? health : `${health}, in a batch with ${step.beside.join(', ')}`
 }
 
-export function describeProbedGroups(specs: readonly HealthCheckSpec[]): string {
+export function describeProbedGroups(
+  { step: { mayStayDown = [] } }: StepJob,
+  specs: readonly HealthCheckSpec[],
+): string {
+  const probes = mayStayDown.length === 0 ? 'probes ok' : `${mayStayDown.join(', ')} will be probed later`
   const excused = specs.flatMap(({ mayBeDown = [] }) => [...mayBeDown])
-  return specs.length === 0 ? 'probes ok' : `probes ok, ${formatGroupNames(specs)} ${describeHealth(excused)}`
+  return specs.length === 0 ? probes : `${probes}, ${formatGroupNames(specs)} ${describeHealth(excused)}`
 }
 
 function describeHealth(exceptions: readonly string[]): string {

@@ -143,7 +143,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
       const result = await rollBack(joinFaults('validation-failed', reasons))
       return { ...result, next: adviseOnPveConfigProblems(losses) }
     }
-    reportPhase(context, job, 'probed', describeProbedGroups(groupChecks))
+    reportPhase(context, job, 'probed', describeProbedGroups(job, groupChecks))
 
     try {
       if (lockstep !== undefined) await confirmLockstepChange(context, chooseLockstepLeader(job, lockstep))
