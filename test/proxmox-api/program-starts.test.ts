@@ -126,14 +126,14 @@ test('status says the same if only the programs can tell', async () => {
   writeFileSync(shared('bin/lxc-ls'), lxcLs)
 })
 
-test('a network change starts eight for each time that it disarms HA', async () => {
+test('a network change starts eight for each time that it disarms HA, and lists the storages before and after', async () => {
   await bench.commit({ 'networks.yaml': formatNetworks(1400) })
   const starts = await listStarts(() => bench.deploy())
   const counts = { 'crm-command arm-ha': 3, 'crm-command disarm-ha freeze': 3, status: 18 }
-  assert.equal(
-    starts,
-    Object.entries(counts).flatMap(([words, count]) => Array(count).fill(`ha-manager ${words}`)),
-  )
+  assert.equal(starts, [
+    ...Object.entries(counts).flatMap(([words, count]) => Array(count).fill(`ha-manager ${words}`)),
+    ...nodes.flatMap((node) => Array(2).fill(`pvesh get /nodes/${node}/storage`)),
+  ])
 })
 
 test.after(() => bench.close())
