@@ -33,10 +33,14 @@ test('the restore that replace suggests leaves out a guest without a backup', ()
     without: [],
     labGuests: new Map(Object.entries({ 110: 'wiki', 120: 'shop' })),
   } as unknown as ReplacementPlan
-  const report = formatNodeReplacementReport(buildNodeReplacementJsonOutput('small', plan, 0))
+  const report = formatNodeReplacementReport(buildNodeReplacementJsonOutput('small', plan, { deployment: 0 }))
   assert.match(report, 'next, run: quorate restore wiki --apply\n')
   assert.match(report, 'no backup was found; to see your options, run: quorate restore shop (')
-  const offline = buildNodeReplacementJsonOutput('small', { ...plan, queryErrors: ['"nas" is disabled'] }, 0)
+  const offline = buildNodeReplacementJsonOutput(
+    'small',
+    { ...plan, queryErrors: ['"nas" is disabled'] },
+    { deployment: 0 },
+  )
   assert.match(offline.guests[1]?.next ?? '', 'its disks are lost, and its backups are unknown')
 })
 
