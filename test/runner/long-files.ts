@@ -30,6 +30,8 @@ export const longFiles: readonly string[] = [
   'deployment/histories/clones-and-backups',
   'deployment/histories/random',
   'deployment/histories/regressions',
+  'deployment/histories/reverts',
+  'deployment/histories/services',
   'procedures/maintenance/commands',
   'procedures/maintenance/deploy',
   'procedures/maintenance/storage-servers',

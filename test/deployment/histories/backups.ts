@@ -35,7 +35,7 @@ export const backUpByHand = (vmid: ModelVmid): HistoryCommand =>
 
       const options = ['--storage', 'safe', '--remove', 0, '--prune-backups', 'keep-all=1']
       assert.ok(system.bench.type(node, 'vzdump', vmid, ...options), `guest ${vmid} cannot be backed up`)
-      if (listBackupJobs(before).some((job) => job.vmids.includes(vmid))) return
+      if (listBackupJobs(before).some((job) => job.storage === 'safe' && job.vmids.includes(vmid))) return
       for (const name of Object.keys(readClusterState(system.bench.hosts).backups))
         if (!Object.hasOwn(before.backups, name)) model.uncoveredBackups.set(name, vmid)
     },

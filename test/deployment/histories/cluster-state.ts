@@ -108,13 +108,20 @@ export const nameKey = (vmid: ModelVmid): string => (guestSlots[vmid].type === '
 /** 0 if there is no such disk. */
 export const diskGiB = (setting = ''): number => Number(/\bsize=(\d+)G/.exec(setting)?.[1] ?? 0)
 
-/** The backup jobs, each with its VMIDs and the number of days that it keeps. */
-export function listBackupJobs({ files }: ClusterState): readonly { vmids: readonly number[]; days: number }[] {
+interface BackupJob {
+  readonly vmids: readonly number[]
+  readonly storage: string | undefined
+  /** For how long it keeps backups. */
+  readonly days: number
+}
+
+export function listBackupJobs({ files }: ClusterState): readonly BackupJob[] {
   return (files['cluster:/etc/pve/jobs.cfg'] ?? '')
     .split(/^(?=vzdump:)/m)
     .filter((section) => section.startsWith('vzdump:'))
     .map((section) => ({
       vmids: (/^\s+vmid (.*)/m.exec(section)?.[1] ?? '').split(',').map(Number),
+      storage: /^\s+storage (.*)/m.exec(section)?.[1],
       days: Number(/keep-daily=(\d+)/.exec(section)?.[1] ?? Infinity),
     }))
 }

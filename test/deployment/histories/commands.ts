@@ -18,6 +18,7 @@ import {
   type ModelVmid,
 } from './lab-model.ts'
 import { deployRepair, recover } from './recovery.ts'
+import { deployRevert } from './reverts.ts'
 import type { DeployerFlags, RunFault } from './run-deployer.ts'
 import { setMemberState } from './pool.ts'
 import { pullAndCheck } from './pull.ts'
@@ -128,7 +129,8 @@ export const editFileByHand = (host: ModelNode | ModelVmid): HistoryCommand =>
     'editFileByHand',
     [host],
     () => true,
-    (_model, { bench }) => {
+    (model, { bench }) => {
+      model.wasEditedByHand = true
       const path = join(bench.hosts.folder(typeof host === 'number' ? guestSlots[host].names[0] : host), 'etc/hosts')
       if (existsSync(path)) appendFileSync(path, '192.0.2.99 printer\n')
     },
@@ -164,6 +166,7 @@ export const editGuestByHand = (vmid: ModelVmid, change: (typeof manualChanges)[
       commits.slice(0, deployed + 1).some((lab) => findModelGuest(lab, vmid) !== undefined) &&
       commits.slice(deployed).every((lab) => findDoomedGuest(lab, vmid) === undefined),
     async (model, system) => {
+      model.wasEditedByHand = true
       const node = readClusterState(system.bench.hosts).guests.get(vmid)?.node ?? 'pve1'
       const { tool } = guestSlots[vmid]
       const live = tool === 'pct' ? ['--restart'] : ['--online', '--with-local-disks']
@@ -201,6 +204,7 @@ export const editDiskByHand = (vmid: ModelVmid, change: (typeof diskChanges)[num
       const { node = '', settings = {}, isRunning } = readClusterState(system.bench.hosts).guests.get(vmid) ?? {}
       const key = change.includes('first') ? firstDiskKey(vmid) : secondDiskKey(vmid)
       if (settings[key] === undefined) return
+      model.wasEditedByHand = true
       const { tool } = guestSlots[vmid]
       const storages = join(system.bench.hosts.folder(node), 'etc/pve/storage.cfg')
       if (!readFileSync(storages, 'utf8').includes('dir: spare'))
@@ -252,9 +256,12 @@ export const revertCommit = (): HistoryCommand =>
     ({ commits }) => commits.length > 1,
     async (model, system) => {
       const undoesFailure = model.failed !== null && model.deployed === model.commits.length - 2
+      const wasDeployed = model.failed === null && model.deployed === model.commits.length - 1
       model.lab = model.commits.at(-2) ?? model.lab
       await commitLab(model, system)
-      await (undoesFailure ? deployRepair(model, system, {}) : deployAndCheck(model, system, {}, null))
+      if (wasDeployed) await deployRevert(model, system)
+      else if (undoesFailure) await deployRepair(model, system, {})
+      else await deployAndCheck(model, system, {}, null)
       await settleAndCheck(model, system)
     },
   )
@@ -293,7 +300,7 @@ export const anyFault: fc.Arbitrary<RunFault | null> = fc.oneof(
 )
 const anyFlags = fc.constantFrom<DeployerFlags[]>({}, {}, {}, { backupFirst: true }, { postponeRestarts: true })
 
-const weighted = (weight: number, arbitrary: fc.Arbitrary<HistoryCommand>) =>
+export const weighted = (weight: number, arbitrary: fc.Arbitrary<HistoryCommand>): fc.Arbitrary<HistoryCommand>[] =>
   Array.from({ length: weight }, () => arbitrary)
 
 export const everydayArbitraries: fc.Arbitrary<HistoryCommand>[] = [

@@ -1,4 +1,6 @@
 /** Written histories of a lab on simulated hosts. After every run, invariants.ts and recovery.ts must hold. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -8,7 +10,9 @@ import { destructionArbitraries } from './destruction.ts'
 import { findLosses, findViolations, type ObservedRun } from './invariants.ts'
 import { initialLab } from './lab-model.ts'
 import { findFalseReports, type ReportedRun } from './report.ts'
+import { revertExceptions } from './reverts.ts'
 import { listCommandNames, runWrittenHistory, type HistoryCounts } from './run-histories.ts'
+import { changeSite, deployWithExit } from './services.ts'
 import { writtenHistories } from './written-histories.ts'
 
 const counts: HistoryCounts = new Map()
@@ -24,6 +28,18 @@ test('the written histories reach every everyday command, every fault, and the e
   const faults = await fc.sample(anyFault, { numRuns: 1000 })
   assert.equal(reached('faults'), distinct(faults.flatMap((fault) => fault?.how ?? [])))
   assert.equal(reached('exit codes'), ['exit 0', 'exit 3', 'exit 4', 'killed'])
+})
+
+test('a run that takes a site down is rolled back, and the site works again', () =>
+  runWrittenHistory([changeSite("mistype the backend's port"), deployWithExit(3)]))
+
+test('the manual names exactly the reverts that may fail', () => {
+  const page = readFileSync(join(import.meta.dirname, '../../../docs/repair/failed-deployment.md'), 'utf8')
+  const list = /^The revert of a deployed commit .*\n\n((?:- .*\n)+)/m.exec(page)?.[1] ?? ''
+  assert.equal(
+    list.match(/(?<=^- \*\*)[^*]+/gm),
+    revertExceptions.map(({ name }) => name),
+  )
 })
 
 test('a written history fails if one of its commands is not possible', async () => {

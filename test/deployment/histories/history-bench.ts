@@ -13,6 +13,7 @@ import { removeHostFolders } from '../remove-hosts.ts'
 import { renderLabFiles } from '../../definition/valid-lab.ts'
 import { readClusterState } from './cluster-state.ts'
 import { formatLabFiles, guestSlots, initialLab, newModelGuest, nodeNames, vmids, type ModelLab } from './lab-model.ts'
+import { setNasState } from './nas.ts'
 import { installProxmoxFaultSwitch } from './proxmox-fault.ts'
 import { runDeployer } from './run-deployer.ts'
 
@@ -109,6 +110,7 @@ async function startBench(copyFrom?: BenchFolders): Promise<HistoryBench> {
   const hosts = bench.lab
   installProxmoxFaultSwitch(hosts)
   for (const node of nodeNames) writeFileSync(join(hosts.folder(node), 'run/sim/bridges'), 'vmbr0\n')
+  setNasState(hosts, 'up')
   const repositories = [repository]
   return {
     ...openClone(repository),

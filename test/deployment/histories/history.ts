@@ -4,9 +4,11 @@ import { findEmptiedDisks, forgetWaivedData, rememberDiskData, type DiskData } f
 import type { HistoryBench } from './history-bench.ts'
 import { findLosses, findViolations, isMoveReportedAsPending } from './invariants.ts'
 import { findModelGuest, initialLab, type ModelLab, type ModelNode, type ModelVmid } from './lab-model.ts'
+import { readNasStorage } from './nas.ts'
 import { findPoolOutages } from './pool.ts'
 import { findFalseReports, toBackupFileName } from './report.ts'
 import { runDeployer, type DeployerFlags, type DeployerRun, type RunFault } from './run-deployer.ts'
+import { findBreakages, findIgnoredChanges, observeWorking, type Working } from './working.ts'
 
 export interface HistoryModel {
   /** The working tree. */
@@ -15,6 +17,10 @@ export interface HistoryModel {
   readonly commits: ModelLab[]
   /** The index of the commit whose run last ended with 0. */
   deployed: number
+  /** The value that `deployed` had before its current one. */
+  deployedBefore: number
+  /** Whether an administrator has ever changed a file or a guest. */
+  wasEditedByHand: boolean
   /**
    * For a guest that an administrator has moved, or was told to move, the values of `node` that leave it where it is:
    * quorate moves it "only when you next change node" (docs/guides/guests.md).
@@ -39,12 +45,14 @@ export interface HistoryModel {
   isQuiet: boolean
   /** The hosts before the last run that began while they were quiet. */
   lastQuietState?: ClusterState
+  /** What has worked then, and before each run since. */
+  worked: Working
 }
 
 export interface HistorySystem {
   readonly bench: HistoryBench
   /** Counts an event for the summary. */
-  count(group: 'commands' | 'faults' | 'exit codes' | 'failure codes' | 'backups', name: string): void
+  count(group: 'commands' | 'faults' | 'exit codes' | 'failure codes' | 'backups' | 'reverts', name: string): void
   /** Adds a line to the account that a failed test prints. */
   note(line: string): void
 }
@@ -54,6 +62,8 @@ export function createHistoryModel(): HistoryModel {
     lab: initialLab,
     commits: [initialLab],
     deployed: 0,
+    deployedBefore: 0,
+    wasEditedByHand: false,
     staysWith: new Map(),
     mayKeepName: new Set(),
     diskData: new Map(),
@@ -64,6 +74,7 @@ export function createHistoryModel(): HistoryModel {
     failed: null,
     hasFaultFailedStep: false,
     isQuiet: true,
+    worked: new Set(),
   }
 }
 
@@ -85,6 +96,9 @@ export async function deployAndCheck(
   await commitLab(model, system)
   const before = readClusterState(bench.hosts)
   if (model.isQuiet) model.lastQuietState = before
+  const working = observeWorking(bench.hosts, before)
+  model.worked = model.isQuiet ? working : model.worked.intersection(working)
+  const hadNas = readNasStorage(bench.hosts) !== 'absent'
   if (model.deployed === 0) rememberDiskData(model.diskData, initialLab, before)
   for (const { vmid, finalBackup } of model.lab.doomed ?? []) model.doomed.set(vmid, finalBackup)
   const run = await runDeployer(bench, flags, fault)
@@ -113,6 +127,7 @@ export async function deployAndCheck(
     else if (run.printed.includes(`qm reboot ${vmid}`)) mayKeepName.add(vmid)
   }
   forgetWaivedData(model.diskData, model.doomed, after)
+  const exit = run.outcome?.exit
   const violations = findViolations({
     ...run,
     doomed: model.doomed,
@@ -125,6 +140,8 @@ export async function deployAndCheck(
     after,
     wasAlone: model.isQuiet,
   }).concat(findEmptiedDisks(model.diskData, after), findPoolOutages(bench.hosts), falseReports)
+  violations.push(...(await findBreakages(bench, { exit, lab, doomed: model.doomed, worked: model.worked, hadNas })))
+  if (exit === 0) violations.push(...(await findIgnoredChanges(bench, lab)))
   if (violations.length > 0) throw new Error(`${violations.join('\n')}\n\nThe run printed:\n${run.printed}`)
   for (const { vmid } of lab.doomed ?? []) if (before.guests.has(vmid)) model.unreported.add(vmid)
   for (const { vmid } of Object.values(run.outcome?.destroyed ?? {})) model.unreported.delete(vmid as ModelVmid)
@@ -138,6 +155,7 @@ export async function deployAndCheck(
     else if (model.failed === null) model.staysWith.delete(guest.vmid)
   }
   if (model.failed !== null) return run
+  if (model.deployed !== model.commits.length - 1) model.deployedBefore = model.deployed
   model.deployed = model.commits.length - 1
   rememberDiskData(model.diskData, lab, after)
   for (const { vmid } of lab.guests) model.doomed.delete(vmid)

@@ -1,4 +1,4 @@
-/** What must hold after every run. Each function returns the violations in words. recovery.ts has the fifth invariant. */
+/** What must hold after every run. Each function returns the violations in words. working.ts, recovery.ts and reverts.ts have further invariants. */
 import type { DeployOutcome } from '../../../scripts/lib/engine/outcome.ts'
 import {
   diskGiB,
@@ -20,6 +20,7 @@ import {
   type ModelVmid,
 } from './lab-model.ts'
 import type { DeployerRun } from './run-deployer.ts'
+import { formatSiteFiles } from './site.ts'
 
 export interface ObservedRun extends DeployerRun {
   readonly lab: ModelLab
@@ -160,6 +161,9 @@ function compareFiles({ lab, deployed, outcome, after: { files, guests } }: Obse
     ...nodeNames.flatMap((node) =>
       differ(`${node}:/etc/pool.conf`, files[`${node}:/etc/pool.conf`], lab.pool && `${lab.pool[node]}\n`),
     ),
+    ...['/etc/app.conf', '/etc/database.conf'].flatMap((path) =>
+      differ(`pve2:${path}`, files[`pve2:${path}`], formatSiteFiles(lab.site)[`files/pve2${path}`]),
+    ),
     ...nodeNames.flatMap((node) => differ(`${node}:/etc/late`, files[`${node}:/etc/late`], undefined)),
   ].filter((difference) => !pending.some((file) => difference.startsWith(file)))
 }
@@ -197,7 +201,7 @@ function listLastingFacts({ failure, operations = [] }: DeployOutcome, { vmid, n
     ...(isNamed && operations.some(({ id, outcome }) => id.startsWith(`attach-disk:${name} `) && outcome === 'done')
       ? [`${vmid} ${secondDiskKey(vmid)}:`, `${vmid} unused`]
       : []),
-    ...(has('back-up-guest') ? [`backup safe.vzdump-${type}-${vmid}-`] : []),
+    ...(has('back-up-guest') ? ['safe', 'nas'].map((id) => `backup ${id}.vzdump-${type}-${vmid}-`) : []),
     ...(now.includes(`the larger disk of guest ${vmid}`) ? [`${vmid} ${firstDiskKey(vmid)}:`] : []),
     ...(new RegExp(`the new disk[^;]* of guest ${vmid}`).test(now)
       ? [`${vmid} ${secondDiskKey(vmid)}:`, `${vmid} volume `]
@@ -224,7 +228,7 @@ export function findLosses(before: ClusterState, after: ClusterState, doomed: Do
   })
   const backups = Object.keys(before.backups).filter((name) => after.backups[name] !== before.backups[name])
   const pruned = listBackupJobs(after)
-    .filter(({ days }) => days <= oldBackupDays)
+    .filter(({ storage, days }) => storage === 'safe' && days <= oldBackupDays)
     .flatMap(({ vmids }) => initialLab.guests.filter(({ vmid }) => vmids.includes(vmid)))
     .map(({ vmid }) => `the old backups of guest ${vmid}, at the next run of its job`)
   return [...guests, ...backups, ...pruned].map((text) => `lost: ${text}`)

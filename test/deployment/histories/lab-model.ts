@@ -1,5 +1,7 @@
 /** The lab that histories edit, as plain values, and its files. */
+import { describeNasStorage } from './nas.ts'
 import { poolItem } from './pool.ts'
+import { describeSiteItems, formatSiteFiles, type ModelSite } from './site.ts'
 
 export const nodeNames = ['pve1', 'pve2'] as const
 export type ModelNode = (typeof nodeNames)[number]
@@ -24,6 +26,7 @@ export interface ModelGuest {
   readonly hasExtra: boolean
   /** An option that Proxmox VE rejects. */
   readonly hasBadOption: boolean
+  readonly isPrivileged?: boolean
   /** Absent means "daily". With "default", the file has no such key. */
   readonly backup?: 'daily' | 'default' | 'none'
 }
@@ -43,7 +46,12 @@ export interface ModelLab {
   readonly hostsOn: 'nodes' | 'all'
   readonly motd: { readonly on: 'nodes' | 'all'; readonly text: string } | null
   /** By node, the version of the file of pool.ts. */
-  readonly pool?: Readonly<Record<ModelNode, number>>
+  readonly pool?: Readonly<Record<ModelNode, number>> | undefined
+  /** Absent means 1. */
+  readonly poolMinimum?: 1 | 2
+  readonly site?: ModelSite
+  /** If it is set, the backups go to the storage of nas.ts. */
+  readonly nasExport?: string | undefined
   /** The mistakes: a late step that fails, an SSH port on which nothing listens, and a retention that prunes backups. */
   readonly hasFailingProbe: boolean
   readonly hasClosedPort: boolean
@@ -88,7 +96,8 @@ export function formatLabFiles(lab: ModelLab): Readonly<Record<string, string>> 
     ...(lab.motd !== null && {
       motd: { title: 'The greeting', layer: 'monitoring', hosts: [lab.motd.on], files: ['/etc/motd'] },
     }),
-    ...(lab.pool !== undefined && { pool: poolItem }),
+    ...(lab.pool !== undefined && { pool: { ...poolItem, minimum: lab.poolMinimum ?? 1 } }),
+    ...describeSiteItems(lab.site),
     ...(lab.hasFailingProbe && { late: failingItem }),
   }
   const documents = {
@@ -105,8 +114,11 @@ export function formatLabFiles(lab: ModelLab): Readonly<Record<string, string>> 
     'services/hosts.yaml': { network: 'public', hosts: [lab.hostsOn] },
     'services/proxmox.yaml': {
       version: 9,
-      storage: { safe: { dir: '/mnt/safe', shared: true, mountpoint: true, content: ['backup'] } },
-      backups: { storage: 'safe', keep: { days: lab.hasShortRetention ? 1 : 7 } },
+      storage: {
+        safe: { dir: '/mnt/safe', shared: true, mountpoint: true, content: ['backup'] },
+        ...(lab.nasExport !== undefined && { nas: describeNasStorage(lab.nasExport) }),
+      },
+      backups: { storage: lab.nasExport === undefined ? 'safe' : 'nas', keep: { days: lab.hasShortRetention ? 1 : 7 } },
     },
     ...(Object.keys(custom).length > 0 && { 'services/custom.yaml': custom }),
   }
@@ -116,6 +128,7 @@ export function formatLabFiles(lab: ModelLab): Readonly<Record<string, string>> 
     ...Object.fromEntries(
       Object.entries(lab.pool ?? {}).map(([node, version]) => [`files/${node}/etc/pool.conf`, `${version}\n`]),
     ),
+    ...formatSiteFiles(lab.site),
     ...(lab.hasFailingProbe && { 'files/all/etc/late': 'late\n' }),
   }
 }
@@ -146,6 +159,7 @@ function describeGuest(guest: ModelGuest): object {
     type === 'lxc'
       ? {
           features: hasExtra ? ['keyctl', 'nesting'] : ['nesting'],
+          ...(guest.isPrivileged === true && { privileged: true }),
           ...(hasSecondDisk && { mounts: { '/srv': second } }),
         }
       : {

@@ -15,7 +15,6 @@ export const poolItem = {
   title: 'A pool',
   hosts: ['nodes'],
   layer: 'names',
-  minimum: 1,
   soak: 0,
   files: ['/etc/pool.conf'],
   onChange: [{ run: ['sh', '-c', restart] }],
@@ -27,6 +26,10 @@ export function setMemberState(hosts: SimulatedLab, node: string, state: 'up' | 
   const path = join(hosts.folder(node), 'var/pool-up')
   if (state === 'up') writeFileSync(path, '')
   else rmSync(path, { force: true })
+}
+
+export function isMemberUp(hosts: SimulatedLab, node: string): boolean {
+  return existsSync(join(hosts.folder(node), 'var/pool-up'))
 }
 
 export function findPoolOutages(hosts: SimulatedLab): readonly string[] {

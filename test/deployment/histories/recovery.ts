@@ -10,8 +10,10 @@ import { diskGiB, firstDiskKey, readClusterState } from './cluster-state.ts'
 import type { HistoryBench } from './history-bench.ts'
 import { deployAndCheck, settleAndCheck, type HistoryModel, type HistorySystem } from './history.ts'
 import { keepDoomedGuests, nodeNames, type ModelLab } from './lab-model.ts'
+import { nasExport } from './nas.ts'
 import { setMemberState } from './pool.ts'
 import type { DeployerFlags, DeployerRun } from './run-deployer.ts'
+import { correctSite } from './site.ts'
 
 interface Advice {
   /** Must match the failure's `next`, so that the test does only what the user is told. */
@@ -87,11 +89,21 @@ const adviceAfterFaults: Readonly<Partial<Record<FailureCode, Advice>>> = {
   'deployment-held': { says: /--at \w+/, flags: (next) => ({ at: /--at (\w+)/.exec(next)?.[1] ?? '' }) },
 }
 
+function correctServices(lab: ModelLab): ModelLab {
+  return { ...lab, ...(lab.site && { site: correctSite(lab.site) }), nasExport: lab.nasExport && nasExport }
+}
+
+/** Whether the lab cannot work on any hosts. */
+export function hasMistake(lab: ModelLab): boolean {
+  const hasBrokenService = JSON.stringify(correctServices(lab)) !== JSON.stringify(lab)
+  return hasBrokenService || lab.hasFailingProbe || lab.hasClosedPort || lab.guests.some((guest) => guest.hasBadOption)
+}
+
 /** Returns the same object if the lab has no mistake. Reads no advice. */
 function correctMistakes(lab: ModelLab, { hosts }: HistoryBench): ModelLab {
   const observed = readClusterState(hosts).guests
   const corrected = {
-    ...lab,
+    ...correctServices(lab),
     guests: lab.guests.map((guest) => ({
       ...guest,
       name: (observed.has(guest.vmid) ? undefined : readDestroyedName(hosts, guest.vmid)) ?? guest.name,
@@ -111,7 +123,7 @@ function readDestroyedName(hosts: HistoryBench['hosts'], vmid: number): string |
   return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as { name: string }).name : undefined
 }
 
-function listFailures({ outcome }: DeployerRun): readonly Failure[] {
+export function listFailures({ outcome }: DeployerRun): readonly Failure[] {
   return outcome?.refusals ?? (outcome?.failure == null ? [] : [outcome.failure])
 }
 

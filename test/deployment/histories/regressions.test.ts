@@ -1,5 +1,6 @@
 /** The shortest histories that showed a fault. */
 import { test } from 'uvu'
+import { setBackup } from './backups.ts'
 import {
   addGuest,
   changeService,
@@ -8,11 +9,13 @@ import {
   moveGuest,
   removeGuest,
   renameGuest,
+  revertCommit,
   editAndPull,
   changeGuest,
   editGuestByHand,
 } from './commands.ts'
 import { runWrittenHistory } from './run-histories.ts'
+import { deployWithExit } from './services.ts'
 
 test('a wrong SSH port can be corrected if its refused commit also renamed a guest', () =>
   runWrittenHistory([
@@ -97,5 +100,8 @@ test("a postponed restart is still reported while the guest is not on the lab's 
     deploy({ postponeRestarts: true }, null, 'recover'),
     deploy({}, null, 'recover'),
   ]))
+
+test('a revert takes a guest back into the job that has made its backups', () =>
+  runWrittenHistory([setBackup(110, 'none'), removeGuest(120), deployWithExit(0), revertCommit(), deployWithExit(0)]))
 
 test.run()

@@ -7,6 +7,7 @@ import { deployPending, everydayArbitraries, type HistoryCommand } from './comma
 import { destructionArbitraries } from './destruction.ts'
 import { startHistoryBench } from './history-bench.ts'
 import { createHistoryModel, type HistorySystem } from './history.ts'
+import { serviceArbitraries } from './services.ts'
 
 /** fast-check chooses among these with equal chances. */
 const commandArbitraries = [
@@ -14,6 +15,7 @@ const commandArbitraries = [
   ...destructionArbitraries,
   ...cloneArbitraries,
   ...backupArbitraries,
+  ...serviceArbitraries,
 ]
 
 /** Sorted, and each name once. */
