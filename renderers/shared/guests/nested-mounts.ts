@@ -14,5 +14,6 @@ export const outerMountKind: GuestKeyKind = {
   labKeys: [],
   proxmoxKeys: [],
   lines: ['outer/PATH'],
-  restart: { when: 'lxc', label: (folder) => `the mount at ${folder}` },
+  label: (folder) => `the mount at ${folder}`,
+  restart: { when: 'lxc' },
 }

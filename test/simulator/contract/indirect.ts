@@ -1,4 +1,5 @@
 /** The cases that the scan cannot decide by itself. Paths are suffixes of source paths. */
+import growDisk from '../../../scripts/lib/host-script/grow-disk.sh'
 import { shellWords } from './scan.ts'
 
 /**
@@ -15,7 +16,7 @@ const findShellCalls = (code: string, name: string) =>
 const forBothKinds = (words: (kind: string) => readonly string[]) => ['lxc', 'qemu'].map(words)
 
 const guestChanges: CallResolver = (code) =>
-  findShellCalls(code, 'run_guest_command').flatMap(([command = '*', api = '*', ...options]) => [
+  findShellCalls(`${code}\n${growDisk.text}`, 'run_guest_command').flatMap(([command = '*', api = '*', ...options]) => [
     ['pct', command, ...options],
     command === 'resize' ? ['qm', 'disk', 'resize'] : ['qm', command, ...options],
     ...forBothKinds((kind) => ['pvesh', 'set', `/nodes/*/${kind}/*/${api}`, ...options]),
@@ -122,7 +123,8 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'proxmox/guests/creation-checks.ts': ['pvesm status'],
   'proxmox/storage-problem.ts': ['pvesm set', 'pvesm status'],
   'guest-needs/check-needs.ts': ['pvesm status'],
-  'deploy/offline-storages.ts': ['pvesm list', 'pvesm status'],
+  'health/storages.ts': ['pvesm list'],
+  'faults/describe-faults.ts': ['pvesm status'],
   'destruction/destroy-guest.ts': ['tool unlock'],
   'backup/scan-volume.sh': ['pct fsck'],
   'guests/guest-references.ts': ['pvesr status'],
@@ -134,6 +136,7 @@ export const commandsInMessages: Readonly<Record<string, readonly string[]>> = {
   'cli/advice-notes.ts': ['qmrestore', 'ha-manager'],
   'host-script/create-guest.sh': ['pct or'],
   'host-script/update-guest.sh': ['qm resize'],
+  'host-script/update-mounts.sh': ['pct reported'],
   'host-script/high-availability.sh': ['ha-manager failed'],
   'health/health.py': ['ha-manager set', 'pvesr status'],
   'health/storage-health.py': ['pvesm status'],
