@@ -142,7 +142,9 @@ export const observations: Readonly<Record<string, Observation>> = {
   'ssh-keys': { observe: (root) => onEachHost(root, (folder) => [read(folder, 'root/.ssh/authorized_keys')]) },
   'realm-sync': { observe: (root) => match(read(pve(root, 'user.cfg')), /^user:([^:]+)/gm) },
 
-  'pause-pruning': retention,
+  'pause-pruning': {
+    observe: (root, subject) => [...retention.observe(root, subject), read(pve(root, 'quorate/former-backup-jobs'))],
+  },
   'resume-pruning': retention,
   'undo-pause': retention,
   'keep-backups': backupJobs,
