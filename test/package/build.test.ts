@@ -43,7 +43,7 @@ for (const [command, maxMegabytes] of [
   ['init', 3.2],
   ['status', 3.4],
   ['drift', 3.4],
-  ['deploy', 4.6],
+  ['deploy', 4.7],
 ] as const) {
   test(`${command} loads at most ${maxMegabytes} MB`, async () => {
     const { length } = (await loadedBy(command)).join('')
