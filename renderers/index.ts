@@ -1,5 +1,6 @@
 /** The registry of all renderers, sorted by service name. A service is listed nowhere else. */
 import { acme } from './acme/index.ts'
+import { apps } from './apps/index.ts'
 import { ceph } from './ceph/index.ts'
 import { corosync } from './corosync/index.ts'
 import { custom } from './custom/index.ts'
@@ -29,6 +30,7 @@ import { zerotier } from './zerotier/index.ts'
 
 export const renderers: readonly Renderer[] = [
   acme,
+  apps,
   ceph,
   corosync,
   custom,

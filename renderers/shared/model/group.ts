@@ -7,6 +7,12 @@ export interface Probe {
   readonly title: string
   readonly run: readonly string[]
   readonly exit: readonly number[]
+  /** The exit code with which the command says that waiting will not help. */
+  readonly finalExit?: number
+  /** For `Part.probe`: what differs in the step that changes the part, which may ask for more or excuse what was down before. */
+  readonly inOwnStep?: { readonly run: readonly string[]; readonly withinSeconds: number }
+  /** For `Part.probe`: a command that prints log lines for the report if the part's step fails. It runs before the rollback. */
+  readonly logs?: readonly string[]
   /** A regular expression (flags "m") that standard output must match. */
   readonly stdout?: string
   /**

@@ -69,6 +69,8 @@ export interface Lab {
    * The user's text files in lab/files/, keyed by relative path with "/", such as "nodes/etc/sysctl.d/60-router.conf".
    */
   readonly files: Readonly<Record<string, string>>
+  /** The files in lab/apps/, keyed by relative path with "/", such as "photos/compose.yaml". Absent if there are none. */
+  readonly appFiles?: Readonly<Record<string, CopiedFile>>
   /**
    * Files imported from hosts, keyed by host and path, such as "pve1/etc/tinc/cluster/tinc.conf". Each overrides the
    * file that a service would render there. Absent if there are none.
@@ -79,6 +81,9 @@ export interface Lab {
   /** Like `flows`, but set only if one of the lab's services has `needsGuestOrder`. */
   readonly guestOrder?: readonly OrderedGuest[]
 }
+
+/** A file that reaches its host byte for byte. Text keeps its byte order mark and its line ends. */
+export type CopiedFile = string | { readonly base64: string }
 
 /** The update policy from lab.yaml. */
 export interface UpkeepPolicy {

@@ -24,6 +24,8 @@ export interface SecretPlaceholder {
   readonly without?: string
   /** The form that the value must have. `quorate secrets generate` creates such a value. */
   readonly format?: SecretFormat
+  /** "dotenv": the value may have any characters, and is written in double quotes with the escapes that Compose reads. */
+  readonly quoting?: 'dotenv'
 }
 
 /** A password can be any text, but only the lab's own hosts need to know it. */
@@ -50,6 +52,10 @@ export interface ManagedFile {
   readonly owner: string
   readonly store: 'disk' | 'pmxcfs'
   readonly text: FileContent
+  /** Set for a copy of a file that others wrote. It may be empty, or lack a final newline. */
+  readonly isVerbatim?: true
+  /** Set if the file is not UTF-8 text. `text` then has its bytes as one string in base64. */
+  readonly isBinary?: true
   /** The lab paths that the file was rendered from. */
   readonly from: readonly LabPath[]
   readonly onChange: HostEffect

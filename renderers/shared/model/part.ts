@@ -2,6 +2,7 @@
 import type { HostEffect } from './host-effect.ts'
 import type { ManagedFile } from './managed-file.ts'
 import type { Probe } from './group.ts'
+import type { Application } from './application.ts'
 import type { GuestDhcp } from './dhcp.ts'
 
 /** The files of one service on one host that are deployed together in one step. */
@@ -34,6 +35,8 @@ export interface Part {
   readonly task?: PartTask
   /** Set for the configuration of a guest that uses DHCP. Absent in manifests that predate this field. */
   readonly dhcpClient?: GuestDhcp
+  /** Set for a Compose project. */
+  readonly application?: Application
 }
 
 /** Whether the user wrote the part's commands, so that quorate cannot know what they do. */
@@ -134,6 +137,8 @@ export interface PartPrerequisites {
   readonly hasVendorProgram?: true
   /** Folders that a package fails to create. They are created before the part's actions run, and are never removed. */
   readonly made?: readonly string[]
+  /** Folders that the lab describes, parents first. They are created before the part's files, and are never removed. */
+  readonly folders?: readonly ManagedFolder[]
   /**
    * Files that only the administrator can create. Maps each path to the command that creates the file. If the command
    * must run on another machine, its text says so.
@@ -141,6 +146,15 @@ export interface PartPrerequisites {
   readonly byHand?: Readonly<Record<string, string>>
   /** For paths of `byHand`: how a deployment installs the program instead, if the lab has `packages: install`. */
   readonly installers?: Readonly<Record<string, ProgramInstaller>>
+}
+
+/** It is only created if its parent exists, because a missing parent may be a disk that is not mounted. */
+export type ManagedFolder = {
+  readonly path: string
+  /** User and group, by name or number. If absent, a new folder belongs to root, and an existing one keeps its owner. */
+  readonly owner?: string
+  /** Four octal digits. If absent, a new folder gets 0755, and an existing one keeps its mode. */
+  readonly mode?: string
 }
 
 /** Installs a program that has no package. Like a package, the program stays after a rollback and after its part is removed. */

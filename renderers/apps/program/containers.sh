@@ -1,0 +1,195 @@
+# Starts and stops containers. A rollback restores the files and repeats the step's command, so each verb goes by the files that it finds.
+
+# $1 name.
+verb_up() {
+  lock_app "$1"
+  if [ -f "$definition" ]; then start_app; else restore_found_project; fi
+}
+
+# $1 name, $2 project.
+verb_down() {
+  lock_app "$1"
+  if [ -f "$definition" ]; then
+    start_app
+  else
+    stop_project "$2"
+    rm -rf "$state"
+  fi
+}
+
+# Docker starts only the containers that have a restart policy. An application that fails here shows in its health.
+verb_boot() {
+  find "$definitions" -maxdepth 1 -name '*.conf' 2>/dev/null | while IFS= read -r each; do
+    each=${each##*/}
+    start_after_boot "${each%.conf}" &
+  done | cat
+}
+
+start_after_boot() {
+  lock_app "$1"
+  list_containers "$project"
+  idle=$(for_each_container print_idle_service)
+  # shellcheck disable=SC2086
+  [ -z "$idle" ] || { select_compose_files && run_compose start $idle; }
+}
+
+# Jobs run again too, as with "docker compose up", because a server that has shut down cleanly looks the same.
+print_idle_service() {
+  case $status:$policy in exited:no | exited:on-failure) has_line "$service" "$(print_values service "$definition" | cut -d ' ' -f 1)" && echo "$service" ;; esac
+}
+
+lock_app() {
+  select_app "$1"
+  mkdir -p "$state" && exec 8>"$state/lock" && flock 8 || exit 1
+}
+
+# Sets what run_compose needs. The files are named, so that no other Compose file in the folder takes their place.
+select_compose_files() {
+  compose_folder=$R$path compose_files=$(print_values compose "$definition") compose_env=
+}
+
+# $1 … arguments. Sets `output`.
+try_compose() {
+  output=$(
+    cd "$compose_folder" 2>&1 || exit
+    IFS=$NL
+    # shellcheck disable=SC2046
+    run_docker compose --ansi never --project-name "$project" --project-directory "$compose_folder" \
+      $(printf '%s\n' "$compose_files" | sed -n 's/^./--file=&/p') $(printf '%s\n' "$compose_env" | sed -n 's/^./--env-file=&/p') "$@" 2>&1
+  )
+}
+
+run_compose() { try_compose "$@" || fail_with_output; }
+
+# Compose prints its progress first, and the cause last.
+fail_with_output() { fail "Compose: $(printf '%s\n' "$output" | grep -vE '^ *(Container|Network|Volume) |level=warning|^ *$' | tail -n 3)"; }
+
+start_app() {
+  select_compose_files
+  run_compose config --services
+  services=$output
+  list_containers "$project"
+  earlier=$(print_values project "$state/project")
+  [ -f "$state/found" ] || describe_found_project | write_record found || exit 1
+
+  remove_undone_files
+  seeded=$(write_initial_files) || fail "cannot write the initial files in $path"
+  before=$containers excused=$(for_each_container print_failing_service)
+  write_last_record
+
+  if [ -n "$earlier" ] && [ "$earlier" != "$project" ]; then stop_project "$earlier"; fi
+  echo "project $project" | write_record project || exit 1
+  containers=$before
+  for_each_container retire_unless_wanted
+  stale=$(for_each_container print_stale_service | sort -u)
+  create_containers
+
+  list_containers "$project"
+  for_each_container print_loaded_line | write_record loaded || exit 1
+  write_last_record
+}
+
+# Needs `stale`, the services that must get new containers even if their definition is the same.
+create_containers() {
+  # shellcheck disable=SC2086
+  [ -z "$stale" ] || run_compose up --no-start --no-build --pull never --no-deps --force-recreate $stale
+  try_compose up --detach --no-build --pull never && return
+  list_containers "$project"
+  # Compose does not start what waits for an unhealthy container, even if that was unhealthy all along.
+  case $output in *'dependency failed to start'* | *"didn't complete successfully"*) ;; *) fail_with_output ;; esac
+  for service in $(for_each_container print_failing_service); do has_line "$service" "$excused" || fail_with_output; done
+  for_each_container start_if_waiting
+}
+
+start_if_waiting() {
+  [ "$status" != created ] || run_docker start "$id" >/dev/null || exit 1
+}
+
+write_last_record() {
+  {
+    printf 'time %s\npath %s\n%s\n' "$(date +%s)" "$path" "$seeded"
+    grep '^file ' "$definition"
+    for service in $excused; do echo "excused $service"; done
+    printf '%s\n' "$before" | while read_container; do printf 'image %s %s\nstarted %s %s\n' "$service" "$image" "$id" "$started"; done
+  } | write_record last || exit 1
+}
+
+print_loaded_line() { [ -z "$(print_if_wanted)" ] || echo "$id $(print_loaded_hash)"; }
+print_if_wanted() { ! has_line "$service" "$services" || echo "$service"; }
+
+# A container without a record may have read anything. If it is stopped too, it may be one that retire_container has kept.
+print_stale_service() {
+  has_line "$service" "$services" || return 0
+  if [ -f "$state/loaded" ] && grep -q "^$id " "$state/loaded"; then
+    [ "$(print_values "$id" "$state/loaded")" != "$(print_loaded_hash)" ] || return 0
+  elif [ "$status" = running ] && [ -z "$(print_loaded_hash)" ]; then
+    return 0
+  fi
+  echo "$service"
+}
+
+retire_unless_wanted() { has_line "$service" "$services" || retire_container; }
+
+# Only its container leads back to an anonymous volume. Such a container is therefore kept, but frees its name and does not start at boot.
+retire_container() {
+  run_docker stop "$id" >/dev/null || exit 1
+  mounts=$(print_mounts "$id") || exit 1
+  if printf '%s\n' "$mounts" | grep -qE '^volume [0-9a-f]{64}$'; then
+    run_docker update --restart no "$id" >/dev/null || exit 1
+    run_docker rename "$id" "stopped-$service-$(printf %.12s "$id")" 2>/dev/null
+  else
+    run_docker rm "$id" >/dev/null || exit 1
+  fi
+  [ ! -f "$state/loaded" ] || grep -v "^$id " "$state/loaded" | write_record loaded || exit 1
+}
+
+# $1 project. Does nothing if another application has taken it over.
+stop_project() {
+  [ -z "$(find "$definitions" -maxdepth 1 -name '*.conf' -exec grep -lx "project $1" {} + 2>/dev/null)" ] || return 0
+  # Compose knows the order. It looks for no file in the root folder.
+  (cd "$R/" && run_docker compose --project-name "$1" stop >/dev/null 2>&1)
+  list_containers "$1"
+  for_each_container retire_container
+  # Docker refuses to remove a network that others still use.
+  for network in $(run_docker network ls --quiet --filter "label=com.docker.compose.project=$1"); do run_docker network rm "$network" >/dev/null 2>&1; done
+  return 0
+}
+
+describe_found_project() {
+  running=$(printf '%s\n' "$containers" | grep -E '^[^ ]+ [^ ]+ (running|restarting|paused) ') || return 0
+  printf '%s\n' "$containers" | while read_container; do printf 'container %s\nservice %s\n' "$id" "$service"; done
+  printf '%s\n' "$running" | while read_container; do echo "running $service"; done
+  labels='{{with .Config.Labels}}folder {{index . "com.docker.compose.project.working_dir"}}{{println}}'
+  labels=$labels'files {{index . "com.docker.compose.project.config_files"}}{{println}}env {{index . "com.docker.compose.project.environment_file"}}{{end}}'
+  run_docker container inspect --format "$labels" "${running%% *}"
+}
+
+# Undoes the first deployment. A project that was taken over runs from its own files again, and any other is stopped.
+restore_found_project() {
+  project=$(print_values project "$state/project")
+  running=$(print_values running "$state/found")
+  if [ -n "$project" ] && [ -z "$running" ]; then stop_project "$project"; fi
+  remove_undone_files
+  if [ -n "$project" ] && [ -n "$running" ]; then restart_found_services; fi
+  rm -rf "$state"
+}
+
+restart_found_services() {
+  compose_folder=$(print_values folder "$state/found")
+  compose_files=$(print_values files "$state/found" | tr , '\n') compose_env=$(print_values env "$state/found" | tr , '\n')
+  # The default file need not exist.
+  [ "$compose_env" != "$compose_folder/.env" ] || compose_env=
+  services=$(print_values service "$state/found") kept=$(print_values container "$state/found")
+  list_containers "$project"
+  for_each_container retire_unless_wanted
+  stale=$(for_each_container print_replaced_service | sort -u)
+  # shellcheck disable=SC2086
+  [ -z "$stale" ] || run_compose up --no-start --no-build --pull never --no-deps --force-recreate $stale
+  # shellcheck disable=SC2086
+  run_compose up --detach --no-build --pull never $running
+}
+
+print_replaced_service() {
+  has_line "$service" "$running" || return 0
+  if ! has_line "$id" "$kept" || [ "$status" != running ]; then echo "$service"; fi
+}

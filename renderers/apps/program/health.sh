@@ -1,0 +1,119 @@
+# Reports on containers. The probes print one line for each problem, and exit with 1 if it may pass, or with 3 if it will not.
+
+# $1 name. Whether the application works now.
+verb_health() {
+  select_containers "$1"
+  report_problems "$(print_missing_services)$NL$(for_each_wanted print_lasting_problem)"
+}
+
+# $1 name. Whether the last "up" has ended well.
+verb_settled() {
+  select_containers "$1"
+  report_problems "$(print_missing_services)$NL$(for_each_wanted print_step_problem)"
+}
+
+# $1 name. Prints the last lines of the containers that have a problem, or else of those that the last "up" has started.
+verb_logs() {
+  select_containers "$1"
+  logs=$(for_each_wanted print_log_if is_failing)
+  [ -n "$logs" ] || logs=$(for_each_wanted print_log_if is_started_by_step)
+  [ -z "$logs" ] || printf '%s\n' "$logs"
+}
+
+select_containers() {
+  select_app "$1"
+  [ -f "$definition" ] || fail "$1 is not deployed on this host"
+  wanted=$(print_values service "$definition")
+  services=$(printf '%s\n' "$wanted" | cut -d ' ' -f 1)
+  excused=$(print_values excused "$state/last")
+  list_containers "$project"
+}
+
+for_each_wanted() { for_each_container run_if_wanted "$@"; }
+run_if_wanted() { ! has_line "$service" "$services" || "$@"; }
+
+# $1 lines that start with "waiting" or "final".
+report_problems() {
+  problems=$(printf '%s\n' "$1" | grep '^final ') && exit_code=3 || { problems=$(printf '%s\n' "$1" | grep '^waiting ') && exit_code=1; } || return 0
+  printf '%s\n' "$problems" | cut -d ' ' -f 2-
+  exit "$exit_code"
+}
+
+print_missing_services() {
+  existing=$(printf '%s\n' "$containers" | cut -d ' ' -f 2)
+  for service in $services; do has_line "$service" "$existing" || echo "final $service has no container"; done
+}
+
+# A job publishes no port, and Docker does not restart it once it has succeeded.
+is_finished_job() {
+  case $status:$code:$ports:$policy in exited:0:0:no | exited:0:0:on-failure) ;; *) false ;; esac
+}
+
+# Sets `problem` for the current container, and fails if it has none.
+find_problem() {
+  case $status:$health in
+  running:healthy | running:none) return 1 ;;
+  running:starting) problem='has not passed its health check yet' ;;
+  running:*) problem='fails its health check' ;;
+  restarting:*) problem="keeps restarting, and last exited with $code" ;;
+  exited:*) ! is_finished_job && problem="has exited with $code" ;;
+  created:*) problem='was not started' ;;
+  *) problem="is $status" ;;
+  esac
+}
+
+# Unlike a container that is still starting, or that somebody has stopped with SIGTERM or SIGKILL.
+print_failing_service() {
+  case $status:$health:$code in running:unhealthy:* | restarting:*) ;; exited:*:0 | exited:*:137 | exited:*:143) return 0 ;; exited:*) ;; *) return 0 ;; esac
+  echo "$service"
+}
+
+print_lasting_problem() {
+  if find_problem; then
+    echo "waiting $service $problem"
+  elif ! has_line "$service $reference" "$wanted"; then
+    echo "final $service runs $reference instead of $(print_values "service $service" "$definition")"
+  fi
+}
+
+print_step_problem() {
+  ! has_line "$service" "$excused" || return 0
+  if has_crashed; then
+    find_problem || problem="has restarted $restarts times"
+    echo "final $service $problem"
+  elif find_problem; then
+    case $status in running | restarting) echo "waiting $service $problem" ;; *) echo "final $service $problem" ;; esac
+  elif is_soaking; then
+    echo "waiting $service has run for only $age of $soak s"
+  fi
+}
+
+is_started_by_step() { ! has_line "$id $started" "$(print_values started "$state/last")"; }
+is_failing() { ! has_line "$service" "$excused" && [ "$status" != created ] && { find_problem || { is_started_by_step && [ "$restarts" -gt 0 ]; }; }; }
+
+# Without a health check, only running counts. In a project with several containers, one may exit at first because another is not ready.
+has_crashed() {
+  [ "$health" = none ] && [ "$restarts" -gt 0 ] && is_started_by_step && ! is_finished_job || return 1
+  case $containers in *"$NL"*) ;; *) return 0 ;; esac
+  if [ "$status" = running ]; then crashed_at=$(date -d "$started" +%s); else crashed_at=$(date +%s); fi
+  [ "$crashed_at" -gt $(($(print_values time "$state/last") + 30)) ]
+}
+
+# Sets `age` and `soak`.
+is_soaking() {
+  [ "$status:$health" = running:none ] && is_started_by_step || return 1
+  if has_line "$service $image" "$(print_values image "$state/last")"; then soak=$soak_seconds; else soak=$new_image_soak_seconds; fi
+  age=$(($(date +%s) - $(date -d "$started" +%s)))
+  [ "$age" -lt "$soak" ]
+}
+soak_seconds=10 new_image_soak_seconds=60
+
+# $1 a test of the current container. Each line starts with the service's name.
+print_log_if() {
+  "$1" || return 0
+  {
+    run_docker logs --tail 15 "$id" 2>&1
+    [ "$health" = none ] || [ "$health" = healthy ] ||
+      run_docker container inspect --format '{{range .State.Health.Log}}{{.Output}}{{println}}{{end}}' "$id" | grep . | tail -n 1 | sed 's/^/health check: /'
+  } | sed "s/^/$service | /"
+}

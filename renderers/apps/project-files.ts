@@ -1,0 +1,83 @@
+/** The files of an application on its host: the lab's own, .env with the secrets, and the definition for the program. */
+import { createHash } from 'node:crypto'
+import { sortedEntries } from '../shared/collections.ts'
+import type { CopiedFile, FileContent, ManagedFile } from '../renderer.ts'
+import type { AppSettings } from './settings.ts'
+
+type ProjectFile = Pick<ManagedFile, 'path' | 'mode' | 'text' | 'isVerbatim' | 'isBinary'> & {
+  /** The path in lab/apps/NAME/, if the file has one. */
+  readonly source?: string
+}
+
+const definitionsFolder = '/etc/quorate/apps'
+
+export function listProjectFiles(app: AppSettings): readonly ProjectFile[] {
+  const { name, path } = app.application
+  const envFile = renderEnvFile(app)
+  const copies = sortedEntries(app.files).flatMap(([source, content]) => {
+    if (source === '.env' && envFile !== null) return []
+    const folder = app.initial.includes(source) ? `${definitionsFolder}/${name}.initial` : path
+    return { path: `${folder}/${source}`, source, ...copyFile(content) }
+  })
+  const files = envFile === null ? copies : [...copies, envFile]
+  const inProject = files.flatMap((file) => (file.path.startsWith(`${path}/`) ? file.path.slice(path.length + 1) : []))
+  const definition = renderDefinition(app, inProject.toSorted())
+  return [...files, { path: `${definitionsFolder}/${name}.conf`, mode: '0644', text: [definition] }]
+}
+
+/** The content decides the mode, because a checkout on Windows or an upload to GitHub loses git's executable bit. */
+function copyFile(content: CopiedFile): Omit<ProjectFile, 'path'> {
+  if (typeof content === 'string')
+    return { mode: content.startsWith('#!') ? '0755' : '0644', text: [content], isVerbatim: true }
+
+  const start = Buffer.from(content.base64.slice(0, 8), 'base64').toString('latin1')
+  const isProgram = start.startsWith('#!') || start.startsWith('\u007FELF')
+  return { mode: isProgram ? '0755' : '0644', text: [content.base64], isVerbatim: true, isBinary: true }
+}
+
+/** Null if the lab's own .env will do. The added lines come first, because the lab's lines may refer to them. */
+function renderEnvFile({ application, files, secrets, needsProjectName }: AppSettings): ProjectFile | null {
+  if (secrets.length === 0 && !needsProjectName) return null
+
+  const added = new Map<string, FileContent>()
+  if (needsProjectName) added.set('COMPOSE_PROJECT_NAME', [application.project])
+  for (const name of secrets)
+    added.set(name, [{ secret: `apps.${application.name}.${name}`, kind: 'text', half: 'whole', quoting: 'dotenv' }])
+
+  const own = typeof files['.env'] === 'string' ? files['.env'] : ''
+  const text: FileContent = [
+    '# Written by quorate: edit the lab, not this file.\n',
+    ...[...added].flatMap(([name, value]) => [`${name}=`, ...value, '\n']),
+    omitVariables(own, [...added.keys()]),
+  ]
+  const mode = secrets.length > 0 ? '0600' : '0644'
+  return { path: `${application.path}/.env`, mode, text, ...(own !== '' && { source: '.env' }) }
+}
+
+function omitVariables(text: string, names: readonly string[]): string {
+  const assignment = new RegExp(`^[ \\t]*(?:export[ \\t]+)?(?:${names.join('|')})[ \\t]*[=:].*\\r?\\n`, 'gm')
+  const lines = text.replace(/^\uFEFF/, '')
+  return (lines === '' || lines.endsWith('\n') ? lines : `${lines}\n`).replaceAll(assignment, '')
+}
+
+/** Also has what the program does not read, because a step needs a file that changes. */
+function renderDefinition(app: AppSettings, files: readonly string[]): string {
+  const { name, project, path, services } = app.application
+  const copied = sortedEntries(app.copied).flatMap(([service, { definitions, secrets }]) => [
+    `copies ${service} ${createHash('sha256').update(definitions).digest('hex')}`,
+    ...(secrets.length === 0 ? [] : [`secrets ${service} ${secrets.join(' ')}`]),
+  ])
+  const lines = [
+    `# Managed by quorate: "${name}" in services/apps.yaml.`,
+    `project ${project}`,
+    `path ${path}`,
+    ...app.composeFiles.map((file) => `compose ${file}`),
+    ...services.map((service) => `service ${service.name} ${service.image}`),
+    ...files.map((file) => `file ${file}`),
+    ...app.initial.map((file) => `initial ${file}`),
+    ...copied,
+    ...app.folders.map((folder) => `folder ${folder.path} ${folder.owner ?? '-'} ${folder.mode ?? '-'}`),
+    ...app.probe.map((probe) => `probe ${JSON.stringify(probe)}`),
+  ]
+  return `${lines.join('\n')}\n`
+}

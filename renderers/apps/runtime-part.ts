@@ -1,0 +1,43 @@
+/** What all applications of a host share: the program that drives Compose, and the unit that starts them at boot. */
+import { noEffect, serviceLabPath, type Part } from '../renderer.ts'
+import { applicationRuntimePartId } from '../shared/model/application.ts'
+import { hostPart, plainFile, stopAndDisableActions, unitFile } from '../shared/units/systemd.ts'
+import base from './program/base.sh'
+import containers from './program/containers.sh'
+import files from './program/files.sh'
+import health from './program/health.sh'
+import main from './program/main.sh'
+
+export const programName = 'quorate-app'
+const programPath = `/usr/local/sbin/${programName}`
+const unit = 'quorate-apps.service'
+
+/** Docker is only wanted, so that it keeps running when this unit is removed. */
+const unitText = `[Unit]
+Description=Start the applications that have no restart policy
+Wants=docker.service
+After=docker.service
+
+[Service]
+Type=exec
+RemainAfterExit=yes
+ExecStart=-${programPath} boot
+
+[Install]
+WantedBy=multi-user.target
+`
+
+export function runtimePart(): Part {
+  const origin = serviceLabPath('apps')
+  const program = [base, files, containers, health, main].map(({ text }) => text).join('\n')
+  const start = (['enable', 'start'] as const).map((verb) => ({ unit, do: verb }))
+  const boot = unitFile(origin, unit, unitText, start)
+  return hostPart(
+    applicationRuntimePartId,
+    [
+      { ...plainFile(origin, programPath, program), mode: '0755' },
+      { ...boot, onChange: { ...noEffect, acts: boot.onChange.acts, maxSeconds: 60 } },
+    ],
+    stopAndDisableActions(unit),
+  )
+}

@@ -1,0 +1,58 @@
+/** What a deployment, a review and the site know about a Compose project. It is stored in the hosts' manifests. */
+
+export type Application = {
+  /** The key in services/apps.yaml. */
+  readonly name: string
+  /** The Compose project name, which Docker has as a label on containers, volumes and networks. */
+  readonly project: string
+  /** The project's folder on the host. */
+  readonly path: string
+  /** The services that Compose starts, sorted by name. Those of inactive profiles are left out. */
+  readonly services: readonly ApplicationService[]
+  /** Docker's names of the networks that the project creates, including its default network. */
+  readonly networks: readonly string[]
+  /** Docker's names of the networks that must exist before the project starts. */
+  readonly externalNetworks: readonly string[]
+}
+
+/** Values are interpolated. A secret is never resolved, and appears as `${NAME}`. */
+export type ApplicationService = {
+  readonly name: string
+  /** As the Compose file has it, such as "postgres:17.6". */
+  readonly image: string
+  readonly platform?: string
+  readonly containerName?: string
+  readonly mounts: readonly ApplicationMount[]
+  readonly ports: readonly PublishedPort[]
+}
+
+export type ApplicationMount = {
+  /** `external` is a volume that the project does not create. */
+  readonly kind: 'bind' | 'volume' | 'external' | 'anonymous'
+  /** The absolute path on the host, or Docker's name of the volume. Empty for an anonymous volume. */
+  readonly source: string
+  /** The path in the container. */
+  readonly target: string
+  readonly isWritable: boolean
+}
+
+/** Ports of the host. Those that Docker chooses at random are left out. */
+export type PublishedPort = {
+  readonly protocol: string
+  /** Null for all addresses. */
+  readonly address: string | null
+  readonly first: number
+  readonly last: number
+}
+
+/** The part that has what all applications of a host need. It is deployed before them, and removed after them. */
+export const applicationRuntimePartId = 'apps'
+
+export function applicationPartId(name: string): string {
+  return `apps.${name}`
+}
+
+/** Returns the application's name, or null for any other part. */
+export function parseApplicationPartId(id: string): string | null {
+  return id.startsWith('apps.') ? id.slice('apps.'.length) : null
+}
