@@ -159,16 +159,18 @@ export function renderCustomFile(lab: Lab, host: Host, item: string, entry: Cust
   return template({ name: `files/${source}`, text }, values) as RenderedText
 }
 
-const templateLabCache = new WeakMap<Lab, Omit<Lab, 'files' | 'asFound'>>()
+type TemplateLab = Omit<Lab, 'files' | 'asFound' | 'appFiles'>
+
+const templateLabCache = new WeakMap<Lab, TemplateLab>()
 
 /**
  * Returns the lab as templates see it, without the sources of other files. Cached per lab, so that it is searched for
  * placeholders only once.
  */
-function labForTemplates(lab: Lab): Omit<Lab, 'files' | 'asFound'> {
+function labForTemplates(lab: Lab): TemplateLab {
   const cached = templateLabCache.get(lab)
   if (cached !== undefined) return cached
-  const { files: _, asFound: __, ...rest } = lab
+  const { files: _, asFound: __, appFiles: ___, ...rest } = lab
   templateLabCache.set(lab, rest)
   return rest
 }

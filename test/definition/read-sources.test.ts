@@ -3,6 +3,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { errorFinding } from '../../renderers/shared/model/findings.ts'
 import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { readLabSourceFiles } from '../../scripts/lib/definition/read-sources.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
@@ -44,6 +45,27 @@ test('hidden files are ignored, except below files/', async ({ lab }) => {
     readLabSourceFiles(lab).map(({ path }) => path),
     ['files/all/root/.bashrc'],
   )
+})
+
+test("an application's files are read byte for byte, with hidden files and without .git", ({ lab }) => {
+  put(lab, 'apps/.DS_Store', new Uint8Array([0xff]))
+  put(lab, 'apps/wiki/.git/config', '[core]\n')
+  put(lab, 'apps/wiki/.env', '\uFEFFA=1\r\nB=2')
+  put(lab, 'apps/wiki/data/.gitkeep', '')
+  put(lab, 'apps/wiki/logo.png', new Uint8Array([0x89, 0x50, 0, 0xff]))
+  assert.equal(parseAndValidateLab(readLabSourceFiles(lab), 'lab', []).draft.lab.appFiles, {
+    'wiki/.env': '\uFEFFA=1\r\nB=2',
+    'wiki/data/.gitkeep': '',
+    'wiki/logo.png': { base64: 'iVAA/w==' },
+  })
+})
+
+test("a finding in an application's file is located by its span, or else by its path", ({ lab }) => {
+  put(lab, 'apps/wiki/compose.yaml', 'services:\n  web:\n    image: wiki\n')
+  const { locate } = parseAndValidateLab(readLabSourceFiles(lab), 'lab', [])
+  const finding = errorFinding('rule', { file: 'apps/wiki/compose.yaml', path: ['services', 'web', 'image'] }, '', '')
+  assert.is(locate(finding).line, 3)
+  assert.is(locate({ ...finding, span: { start: 12, end: 15 } }).line, 2)
 })
 
 test('a file with invalid UTF-8 or a NUL byte is reported', async ({ lab }) => {

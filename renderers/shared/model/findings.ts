@@ -12,6 +12,8 @@ export interface Finding {
   readonly help: string
   /** Report the problem at the YAML key instead of at its value. */
   readonly onKey?: boolean
+  /** The place in the text of `at.file`, as offsets in UTF-16 units. For a file that is not one of the lab's definitions. */
+  readonly span?: { readonly start: number; readonly end: number }
   /** What the lab can accept this warning for, besides its location. For a warning whose location may change. */
   readonly subject?: string
   /** Tells this warning from others with the same subject, so that the lab can accept it alone as "SUBJECT:DETAIL". */

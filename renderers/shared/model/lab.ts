@@ -247,6 +247,9 @@ export type PerHost<T> = Readonly<Record<string, T>>
 export const networksFile = 'networks.yaml'
 export const labFile = 'lab.yaml'
 
+/** The lab folder that has a folder for each application. */
+export const appsFolder = 'apps/'
+
 /** The lab folder for files that were imported from hosts unchanged. */
 export const asFoundFolder = 'as-found/'
 

@@ -54,9 +54,9 @@ export function checkRenderedFile(report: Reporter, host: string, service: strin
     reject('unfit-among-others', `is shared with other programs, but ${sharingProblem}`, help)
   }
   const isEmpty = text.every((segment) => segment === '')
-  if (isEmpty) reject('empty-file', 'is empty', 'remove the file, or add content to it')
+  if (isEmpty && file.isVerbatim !== true) reject('empty-file', 'is empty', 'remove the file, or add content to it')
   // Files imported into as-found/ are exempt from the final-newline rule, because they must remain unchanged.
-  if (!isEmpty && file.asFound !== true && !endsWithNewline(text))
+  if (!isEmpty && file.asFound !== true && file.isVerbatim !== true && !endsWithNewline(text))
     reject('no-final-newline', 'does not end with a newline', 'add a newline at the end of the file')
   if (store === 'pmxcfs' && maxBytesWithPlaceholdersFilled(text) > maxPmxcfsBytes) {
     const fault = `is larger than 1 MiB, the maximum file size in /etc/pve: it can have ${maxBytesWithPlaceholdersFilled(text)} bytes`

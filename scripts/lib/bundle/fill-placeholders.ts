@@ -4,6 +4,7 @@ import type { Id, SecretPlaceholder, SecretKind, FileContent } from '../../../re
 import { findWholeFileSecret, isOwnFileSecret } from '../../../renderers/shared/model/whole-file-secret.ts'
 import { failed, type FailureError } from '../failure.ts'
 import { getOwn } from '../../../renderers/shared/collections.ts'
+import { quoteForDotenv } from './dotenv-quoting.ts'
 import { isPemPlaceholder, isX25519Key, maxSecretBytes } from './text.ts'
 
 /** Provides the values of secrets. */
@@ -67,6 +68,7 @@ function formatSerial(id: Id, serials: Readonly<Record<Id, number>>): string {
 
 /** A PEM value ends with exactly one newline, regardless of what follows it in the template. */
 function formatSecret(placeholder: SecretPlaceholder, value: string, after: FileContent[number] | undefined): string {
+  if (placeholder.quoting === 'dotenv') return quoteForDotenv(requireValidSecret(placeholder, value))
   if (!isPemPlaceholder(placeholder)) return requireValidSecret(placeholder, value)
   const pem = requireValidSecret(placeholder, `${value.replaceAll('\r\n', '\n').trim()}\n`)
   return typeof after === 'string' && after.startsWith('\n') ? pem.slice(0, -1) : pem
@@ -102,6 +104,8 @@ function secretValueProblem(placeholder: SecretPlaceholder, value: string): stri
   if (placeholder.kind === 'x25519-key-pair') return isX25519Key(value) ? null : 'is not 32 bytes in base64'
   if (placeholder.kind === 'certificate-and-key')
     return placeholder.half === 'public' ? publicCertificateProblem(value) : certificateProblem(value)
+  if (placeholder.quoting === 'dotenv')
+    return value.includes('\0') ? 'contains a NUL character, which no environment variable can have' : null
   if (/[\p{Cc}\p{Zl}\p{Zp}]/u.test(value)) return 'contains a newline or another control character'
   const forbidden = (placeholder.without ?? '').split('')
   if (forbidden.some((character) => value.includes(character)))

@@ -73,8 +73,8 @@ function formatSegment(segment: FileContent[number]): string {
 
 function normalizePlaceholder(placeholder: SecretPlaceholder | SerialPlaceholder): typeof placeholder {
   if ('serial' in placeholder) return { serial: placeholder.serial }
-  const { secret, kind, half, madeOn, without, format } = placeholder
-  return omitUndefined({ secret, kind, half, madeOn, without, format })
+  const { secret, kind, half, madeOn, without, format, quoting } = placeholder
+  return omitUndefined({ secret, kind, half, madeOn, without, format, quoting })
 }
 
 /** Whether the placeholder's value is PEM, which has several lines and ends with a newline. */

@@ -1,5 +1,12 @@
 /** Builds the lab from its source files, and collects all problems. */
-import { asFoundFolder, labFile, type Lab, type LabPath, type Json } from '../../../renderers/shared/model/lab.ts'
+import {
+  appsFolder,
+  asFoundFolder,
+  labFile,
+  type Lab,
+  type LabPath,
+  type Json,
+} from '../../../renderers/shared/model/lab.ts'
 import type { Finding, Renderer } from '../../../renderers/renderer.ts'
 import { errorFinding } from '../../../renderers/shared/model/findings.ts'
 import type { LabDraft } from './resolve/draft.ts'
@@ -9,7 +16,7 @@ import { checkLabFormatVersion } from './format-migrations.ts'
 import { sortAndLimitProblems, type Problem } from './problem.ts'
 import { textSpanToSourcePosition, spanAt } from './source-position.ts'
 import { parseLabFiles, type LocatableFile } from './parse-lab-files.ts'
-import { resolveLabFilesToDraft, readLabSettings } from './resolve/resolve-lab.ts'
+import { resolveLabFilesToDraft, readLabSettings, type LabFiles } from './resolve/resolve-lab.ts'
 import { reportJoinedEntries } from './joined-entries.ts'
 import { getSchemaDefinitions } from './schema/schema-validator.ts'
 import { findTagsInAnotherCase } from './rules/tag-spellings.ts'
@@ -87,7 +94,7 @@ export function parseAndValidateLab(
   const sizeError = checkLabSizeLimits(allSources.map(({ path }) => path))
   const sources = sizeError === null ? allSources : allSources.filter(({ path }) => path === labFile)
   const files = parseLabFiles(sources, renderers)
-  const { draft, findings } = resolveLabFilesToDraft(files.definitions, collectTextFiles(sources), renderers)
+  const { draft, findings } = resolveLabFilesToDraft(files.definitions, collectFiles(sources), renderers)
   const valueAt = (location: LabPath) => valueAtPath(files.byPath.get(location.file)?.value, location.path)
   const secrets = readSecretsMetadata(files.byPath.get(secretsFileName)?.value)
   const general = files.findings.concat(findUnusedDefaults(files), findings, secrets.findings, runLabRules(draft))
@@ -136,13 +143,18 @@ function isError({ severity }: Finding): boolean {
   return severity === 'error'
 }
 
-function collectTextFiles(sources: readonly LabSourceFile[]): Pick<Lab, 'files' | 'asFound'> {
-  const filesBelow = (folder: string) => {
-    const texts = sources.filter(({ path, readError }) => path.startsWith(folder) && readError === undefined)
-    return toSortedMap(texts.map(({ path, text }) => [path.slice(folder.length), text]))
+function collectFiles(sources: readonly LabSourceFile[]): LabFiles {
+  const filesBelow = <T>(folder: string, toContent: (source: LabSourceFile) => T) => {
+    const found = sources.filter(({ path, readError }) => path.startsWith(folder) && readError === undefined)
+    return toSortedMap(found.map((source) => [source.path.slice(folder.length), toContent(source)]))
   }
-  const asFound = filesBelow(asFoundFolder)
-  return { files: filesBelow('files/'), ...(Object.keys(asFound).length > 0 && { asFound }) }
+  const asFound = filesBelow(asFoundFolder, ({ text }) => text)
+  const appFiles = filesBelow(appsFolder, ({ text, base64 }) => (base64 === undefined ? text : { base64 }))
+  return {
+    files: filesBelow('files/', ({ text }) => text),
+    ...(Object.keys(asFound).length > 0 && { asFound }),
+    ...(Object.keys(appFiles).length > 0 && { appFiles }),
+  }
 }
 
 function toProblem(

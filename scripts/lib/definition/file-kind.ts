@@ -1,5 +1,5 @@
 /** The kinds of files in a lab's folder, which follow from their paths, and what a parsed definition file holds. */
-import { asFoundFolder } from '../../../renderers/shared/model/lab.ts'
+import { appsFolder, asFoundFolder } from '../../../renderers/shared/model/lab.ts'
 import { findClosestName } from '../../../renderers/shared/did-you-mean.ts'
 import { filterValues, asMap, getOwn } from '../../../renderers/shared/collections.ts'
 
@@ -15,6 +15,8 @@ export type LabFileKind =
   | { readonly kind: 'secrets' }
   /** A custom file, an as-found file or the pinned host keys. */
   | { readonly kind: 'text' }
+  /** A file in an application's folder. */
+  | { readonly kind: 'application' }
   | { readonly kind: 'unexpected'; readonly suggestedPath: string | null }
 
 const folders: Readonly<Record<string, 'node' | 'guest' | 'service'>> = {
@@ -36,6 +38,7 @@ export function classifyLabFile(path: string): LabFileKind {
   if (topLevel !== undefined) return { kind: 'definition', def: topLevel, defines: topLevel }
   if (path === 'secrets.yaml') return { kind: 'secrets' }
   if (path === 'known_hosts' || path.startsWith('files/') || path.startsWith(asFoundFolder)) return { kind: 'text' }
+  if (path.startsWith(appsFolder)) return { kind: 'application' }
   const [folder = '', file = '', ...subpath] = path.split('/')
   const defines = getOwn(folders, folder)
   if (defines === undefined || subpath.length > 0 || !file.endsWith('.yaml'))
@@ -56,8 +59,8 @@ function suggestPath(path: string): string | null {
   const parts = path.split('/')
   const file = parts.at(-1)!.replace(/\.(yml|json|ya?ml~|yaml\.\w+)$/i, '.yaml')
   if (parts.length === 1) return findClosestName(file, [...Object.keys(topLevelFiles), 'secrets.yaml', 'known_hosts'])
-  const folder = findClosestName(parts[0]!, [...Object.keys(folders), 'files'])
-  if (folder === 'files') return ['files', ...parts.slice(1)].join('/')
+  const folder = findClosestName(parts[0]!, [...Object.keys(folders), 'files', 'apps'])
+  if (folder === 'files' || folder === 'apps') return [folder, ...parts.slice(1)].join('/')
   return folder === null || !file.endsWith('.yaml') ? null : `${folder}/${file}`
 }
 

@@ -100,7 +100,8 @@ function parseFile(source: LabSourceFile, renderers: readonly Renderer[], defaul
   const unusable = kind.kind === 'definition' ? { definition: { path, kind, value: undefined, invalidKeys: null } } : {}
   const plain = { text, value: undefined, span: () => spanAt(0) }
   if (readError !== undefined) return { path, file: plain, ...unusable, findings: [toError(readError)] }
-  if (kind.kind === 'text') return { path, file: plain, findings: [] }
+  if (kind.kind === 'text' || kind.kind === 'application')
+    return { path, file: { ...plain, span: createTextLocator(text) }, findings: [] }
   if (kind.kind === 'unexpected')
     return { path, file: plain, findings: [unexpectedFileWarning(path, kind.suggestedPath)] }
 
@@ -159,6 +160,12 @@ function createSpanLocator(text: string, faults: ReadonlyMap<Finding, TextSpan>)
     faults.get(finding) ?? (parsed ??= parseYaml(text)).locate(finding.at.path, finding.onKey ?? false)
 }
 
+/** For a file that need not be YAML. */
+function createTextLocator(text: string): LocatableFile['span'] {
+  const locateInYaml = createSpanLocator(text, new Map())
+  return (finding) => finding.span ?? (finding.at.path.length === 0 ? spanAt(0) : locateInYaml(finding))
+}
+
 /**
  * Returns two lists. `findings` is for display, and omits schema errors at paths that already have a control-character
  * error. `all` includes those schema errors, because they still make the file invalid.
@@ -181,7 +188,7 @@ function findInvalidKeys(findings: readonly Finding[]): ReadonlySet<string> | nu
 function unexpectedFileWarning(path: string, suggestion: string | null): Finding {
   let message = `quorate ignores ${path}`
   let help =
-    'move it out of the lab, which may contain only lab.yaml, networks.yaml, guest-defaults.yaml, requirements.yaml, secrets.yaml, known_hosts, nodes/, guests/, services/, files/ and as-found/'
+    'move it out of the lab, which may contain only lab.yaml, networks.yaml, guest-defaults.yaml, requirements.yaml, secrets.yaml, known_hosts, nodes/, guests/, services/, apps/, files/ and as-found/'
   if (suggestion === `${path.replace(/\.[^./]*$/, '')}.yaml`) {
     message += ', because the name does not end in .yaml'
     help = `rename it to ${suggestion}, or move its content there if that file exists`

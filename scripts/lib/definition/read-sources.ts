@@ -1,16 +1,19 @@
-/** Reads the files of a lab's folder as text. */
+/** Reads the files of a lab's folder */
 import { isUtf8 } from 'node:buffer'
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
+import { appsFolder } from '../../../renderers/shared/model/lab.ts'
 import { failed, type FailureError } from '../failure.ts'
 import { sanitizeForDisplay } from './display-value.ts'
 
 export interface LabSourceFile {
   /** Relative to the lab's folder, with "/". */
   readonly path: string
-  /** Empty if the file could not be read. */
+  /** Empty if the file is binary, or could not be read. */
   readonly text: string
-  /** Why the file could not be read as text. */
+  /** The bytes of a binary file, in a folder that may have such files. */
+  readonly base64?: string
+  /** Why the file could not be read. */
   readonly readError?: LabFileReadError
 }
 
@@ -25,7 +28,7 @@ const maxFileBytes = 1024 * 1024
 const legalName = /^(?:[A-Za-z0-9._@:+-]|\\x[0-9a-f]{2})+$/
 
 /**
- * Reads every file below the lab's folder, sorted by path. Hidden files are only read below files/. Throws a
+ * Reads every file below the lab's folder, sorted by path. Hidden files are only read below files/ and apps/. Throws a
  * FailureError if there is no lab. The reads are synchronous, because nothing else runs meanwhile and concurrent reads
  * take twice as long.
  */
@@ -37,7 +40,10 @@ export function readLabSourceFiles(labFolder: string): readonly LabSourceFile[] 
 
 /** Whether a file is read as part of the lab. `path` is relative to the lab's folder. */
 export function isLabSourcePath(path: string): boolean {
-  return path.startsWith('files/') || !path.split('/').some((name) => name.startsWith('.'))
+  const names = path.split('/')
+  // An application may be a copy of its vendor's checkout. Git never stores a path with ".git".
+  if (path.startsWith(appsFolder)) return !names[1]!.startsWith('.') && !names.includes('.git')
+  return path.startsWith('files/') || !names.some((name) => name.startsWith('.'))
 }
 
 function readFolder(root: string, folder: string): readonly LabSourceFile[] {
@@ -76,7 +82,10 @@ function readSource(root: string, path: string): LabSourceFile {
     return unreadableSource(path, 'file-size', message, help)
   }
   const bytes = readFileSync(join(root, path))
-  if (isUtf8(bytes) && !bytes.includes(0)) return { path, text: new TextDecoder().decode(bytes) }
+  const isVerbatim = path.startsWith(appsFolder)
+  if (isUtf8(bytes) && !bytes.includes(0))
+    return { path, text: new TextDecoder('utf-8', { ignoreBOM: isVerbatim }).decode(bytes) }
+  if (isVerbatim) return { path, text: '', base64: bytes.toString('base64') }
   const help = 'save it as UTF-8; binary files cannot be deployed'
   return unreadableSource(path, 'file-text', `${path} is not UTF-8 text`, help)
 }

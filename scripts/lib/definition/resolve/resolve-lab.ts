@@ -13,10 +13,13 @@ import { resolveHosts } from './resolve-hosts.ts'
 import { resolveNetworks } from './resolve-networks.ts'
 import { checkDestroyKeys, isFileOfGuestToDestroy, resolveGuestsToDestroy } from '../guests-to-destroy.ts'
 
-/** `texts` are the lab's non-YAML files. Anything that cannot be resolved is left out, and listed in `unresolved`. */
+/** The lab's files that are not definitions. */
+export type LabFiles = Pick<Lab, 'files' | 'asFound' | 'appFiles'>
+
+/** Anything that cannot be resolved is left out, and listed in `unresolved`. */
 export function resolveLabFilesToDraft(
   files: readonly DefinitionFile[],
-  texts: Pick<Lab, 'files' | 'asFound'>,
+  texts: LabFiles,
   renderers: readonly Renderer[],
 ): { readonly draft: LabDraft; readonly findings: readonly Finding[] } {
   const settings = readLabSettings(files)
