@@ -63,6 +63,11 @@ export interface Renderer<S extends Json = Json> extends OptionalRendererHooks<S
   /** Returns the settings of each host that runs the service. Equal settings must render equal files. */
   settings(lab: Lab): PerHost<S>
   /**
+   * Returns the settings as renderings and hosts keep them, with digests in place of large contents. Different settings
+   * must stay different. Only `parts` and `groups` ever get the complete settings.
+   */
+  storedSettings?(settings: S): S
+  /**
    * Renders the files of one host, grouped into parts. A part is a set of files that is deployed together in its own
    * step.
    */

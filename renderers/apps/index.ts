@@ -3,7 +3,7 @@ import type { Renderer } from '../renderer.ts'
 import { appParts } from './parts.ts'
 import { validateApps } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { appsSettingsByHost, type AppsSettings } from './settings.ts'
+import { appsSettingsByHost, omitFileContents, type AppsSettings } from './settings.ts'
 
 export const apps: Renderer<AppsSettings> = {
   service: 'apps',
@@ -11,6 +11,7 @@ export const apps: Renderer<AppsSettings> = {
   schema,
   problems: validateApps,
   settings: appsSettingsByHost,
+  storedSettings: omitFileContents,
   parts: appParts,
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),

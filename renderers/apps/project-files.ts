@@ -4,7 +4,7 @@ import { sortedEntries } from '../shared/collections.ts'
 import type { CopiedFile, FileContent, ManagedFile } from '../renderer.ts'
 import type { AppSettings } from './settings.ts'
 
-type ProjectFile = Pick<ManagedFile, 'path' | 'mode' | 'text' | 'isVerbatim' | 'isBinary'> & {
+type ProjectFile = Pick<ManagedFile, 'path' | 'mode' | 'text' | 'isVerbatim'> & {
   /** The path in lab/apps/NAME/, if the file has one. */
   readonly source?: string
 }
@@ -32,7 +32,7 @@ function copyFile(content: CopiedFile): Omit<ProjectFile, 'path'> {
 
   const start = Buffer.from(content.base64.slice(0, 8), 'base64').toString('latin1')
   const isProgram = start.startsWith('#!') || start.startsWith('\u007FELF')
-  return { mode: isProgram ? '0755' : '0644', text: [content.base64], isVerbatim: true, isBinary: true }
+  return { mode: isProgram ? '0755' : '0644', text: [content], isVerbatim: true }
 }
 
 /** Null if the lab's own .env will do. The added lines come first, because the lab's lines may refer to them. */

@@ -1,5 +1,6 @@
 /** Resolves the entries of services/apps.yaml for each host. */
 import { isServiceHost, type CopiedFile, type Lab, type PerHost, type Probe } from '../renderer.ts'
+import { computeContentDigest } from '../shared/content-digest.ts'
 import { normalizePath } from '../shared/formats/normalize-path.ts'
 import type { Application } from '../shared/model/application.ts'
 import type { ManagedFolder } from '../shared/model/part.ts'
@@ -17,6 +18,8 @@ export type AppSettings = {
   readonly secrets: readonly string[]
   /** By path in the project's folder. */
   readonly files: Readonly<Record<string, CopiedFile>>
+  /** Only in stored settings, whose `files` is empty. */
+  readonly filesDigest?: string
   /** The keys of `files` that are written only if they are missing. */
   readonly initial: readonly string[]
   /** The folders that must exist already. */
@@ -35,6 +38,11 @@ export function appsSettingsByHost(lab: Lab): PerHost<AppsSettings> {
     if (apps.length > 0) byHost[host.name] = { apps }
   }
   return byHost
+}
+
+/** Every inspection of a host reads its stored settings. */
+export function omitFileContents({ apps }: AppsSettings): AppsSettings {
+  return { apps: apps.map((app) => ({ ...app, files: {}, filesDigest: computeContentDigest(app.files) })) }
 }
 
 function resolveApp(app: AppDefinition): AppSettings {

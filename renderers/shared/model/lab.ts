@@ -83,7 +83,10 @@ export interface Lab {
 }
 
 /** A file that reaches its host byte for byte. Text keeps its byte order mark and its line ends. */
-export type CopiedFile = string | { readonly base64: string }
+export type CopiedFile = string | BinaryContent
+
+/** All bytes of a file that is not UTF-8 text. */
+export type BinaryContent = { readonly base64: string }
 
 /** The update policy from lab.yaml. */
 export interface UpkeepPolicy {

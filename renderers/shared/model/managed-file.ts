@@ -1,10 +1,10 @@
 /** Types for a file that a service deploys to a host, and for how that file is compared and merged. */
-import type { Id, LabPath } from './lab.ts'
+import type { BinaryContent, Id, LabPath } from './lab.ts'
 import type { HostEffect, HostAction } from './host-effect.ts'
 import type { ConfigFileNormalizerName } from '../formats/normalizers.ts'
 
-/** Text, with placeholders for values that are known only at deployment time. */
-export type FileContent = readonly (string | SecretPlaceholder | SerialPlaceholder)[]
+/** Text, with placeholders for values that are known only at deployment time, or one `BinaryContent`. */
+export type FileContent = readonly (string | SecretPlaceholder | SerialPlaceholder | BinaryContent)[]
 
 /** Replaced with the secret's value when a step is staged. */
 export interface SecretPlaceholder {
@@ -52,10 +52,8 @@ export interface ManagedFile {
   readonly owner: string
   readonly store: 'disk' | 'pmxcfs'
   readonly text: FileContent
-  /** Set for a copy of a file that others wrote. It may be empty, or lack a final newline. */
+  /** Set for a copy of a file that others wrote. It may be empty or lack a final newline, and its name may have spaces. */
   readonly isVerbatim?: true
-  /** Set if the file is not UTF-8 text. `text` then has its bytes as one string in base64. */
-  readonly isBinary?: true
   /** The lab paths that the file was rendered from. */
   readonly from: readonly LabPath[]
   readonly onChange: HostEffect

@@ -1,7 +1,7 @@
 /**
  * Passes placeholders through a template. They are printed between sentinel characters and recovered from the output.
  */
-import type { SecretPlaceholder, SerialPlaceholder, FileContent } from '../model/managed-file.ts'
+import type { SecretPlaceholder, SerialPlaceholder } from '../model/managed-file.ts'
 
 export type Placeholder = SecretPlaceholder | SerialPlaceholder
 
@@ -71,7 +71,7 @@ function collectPlaceholders(value: unknown, found: Placeholder[]): number {
 }
 
 /** Splits template output into text and placeholders. Returns null if a placeholder was truncated. */
-export function splitOutputAtPlaceholders(output: string): FileContent | null {
+export function splitOutputAtPlaceholders(output: string): readonly (string | Placeholder)[] | null {
   const text: (string | Placeholder)[] = []
   for (const [index, piece] of output.split(startSentinel).entries()) {
     const [inside, after, ...more] = index === 0 ? ['', piece] : piece.split(endSentinel)

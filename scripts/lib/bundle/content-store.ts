@@ -46,7 +46,7 @@ export function createContentStore(fingerprints: SecretFingerprints): ContentSto
   const findings: Finding[] = []
   // Each text is analyzed only once, because in a full mesh every host has a file for every other host, and many files
   // are identical on all hosts.
-  const analyses = new Map<FileContent | string, AnalyzedText>()
+  const analyses = new Map<FileContent | FileContent[number], AnalyzedText>()
   const declare = (service: string, file: Omit<ManagedFile, 'text'>, id: string, secret: RenderedSecretMetadata) => {
     const { kind } = secrets.get(id) ?? secret
     if (kind !== secret.kind) {
@@ -56,7 +56,7 @@ export function createContentStore(fingerprints: SecretFingerprints): ContentSto
     } else if (!secrets.has(id) || secret.format !== undefined) secrets.set(id, secret)
   }
   const addFile = (part: ServicePart, file: RenderedServiceFile): FileManifest => {
-    const key = file.text.length === 1 && typeof file.text[0] === 'string' ? file.text[0] : file.text
+    const key = file.text.length === 1 ? file.text[0]! : file.text
     const analyzed = analyses.getOrInsertComputed(key, () => analyzeText(file.text, fingerprints))
     contents.set(analyzed.content, analyzed.text)
     for (const [id, secret] of analyzed.declared) declare(part.service, file, id, secret)

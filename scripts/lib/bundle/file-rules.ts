@@ -6,6 +6,7 @@ import {
   type FileContent,
   type LabPath,
 } from '../../../renderers/renderer.ts'
+import { isAllowedFileName } from '../../../renderers/shared/formats/file-names.ts'
 import type { Reporter } from '../../../renderers/shared/model/findings.ts'
 import { isSecretFieldValue } from './entries/format.ts'
 import type { RenderedServiceFile, ServicePart, PartManifest } from './rendering.ts'
@@ -24,7 +25,7 @@ export function checkRenderedFile(report: Reporter, host: string, service: strin
     report
       .about(file.from[0] ?? serviceLabPath(service))
       .error(rule, `${JSON.stringify(path)} on ${host} ${fault}`, help)
-  const isLegal = isSafeFilePath(path)
+  const isLegal = file.isVerbatim === true ? isSafeVerbatimPath(path) : isSafeFilePath(path)
   if (!isLegal) {
     const help =
       'use an absolute path of letters, digits and . _ @ : + - /, with no ".", ".." or empty components and at most 255 characters per component'
@@ -53,6 +54,8 @@ export function checkRenderedFile(report: Reporter, host: string, service: strin
       "write only entries in the file's format, in ASCII and with unique names; put secrets in separate files"
     reject('unfit-among-others', `is shared with other programs, but ${sharingProblem}`, help)
   }
+  if (text.length > 1 && text.some((segment) => typeof segment === 'object' && 'base64' in segment))
+    throw new Error(`the renderer "${service}" mixes text and binary content in ${path}`)
   const isEmpty = text.every((segment) => segment === '')
   if (isEmpty && file.isVerbatim !== true) reject('empty-file', 'is empty', 'remove the file, or add content to it')
   // Files imported into as-found/ are exempt from the final-newline rule, because they must remain unchanged.
@@ -95,6 +98,11 @@ function isOnDisk(path: string): boolean {
 /** Whether the path is absolute, uses only allowed characters and has no "." or ".." segment. */
 export function isSafeFilePath(path: string): boolean {
   return path.length <= 1024 && /^(?:\/(?!\.{1,2}(?:\/|$))(?:[A-Za-z0-9._@:+-]|\\x[0-9a-f]{2}){1,255})+$/.test(path)
+}
+
+/** Others have named such a file, so it may also have spaces, brackets and the letters of any language. */
+export function isSafeVerbatimPath(path: string): boolean {
+  return path.length <= 1024 && path.startsWith('/') && path.slice(1).split('/').every(isAllowedFileName)
 }
 
 /** Finds paths on a host that two service parts both write, and paths that treat another part's file as a folder. */

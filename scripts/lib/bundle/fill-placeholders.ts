@@ -5,7 +5,7 @@ import { findWholeFileSecret, isOwnFileSecret } from '../../../renderers/shared/
 import { failed, type FailureError } from '../failure.ts'
 import { getOwn } from '../../../renderers/shared/collections.ts'
 import { quoteForDotenv } from './dotenv-quoting.ts'
-import { isPemPlaceholder, isX25519Key, maxSecretBytes } from './text.ts'
+import { decodeBinaryFile, isPemPlaceholder, isX25519Key, maxSecretBytes } from './text.ts'
 
 /** Provides the values of secrets. */
 export interface SecretValueProvider {
@@ -20,6 +20,15 @@ export interface SecretValueProvider {
    * keys.
    */
   hashOnHost?(id: Id): string
+}
+
+/** Like `fillPlaceholders`, for a file that may be binary. */
+export function buildFileBytes(
+  content: FileContent,
+  secrets: SecretValueProvider,
+  serials: Readonly<Record<Id, number>>,
+): Buffer {
+  return decodeBinaryFile(content) ?? Buffer.from(fillPlaceholders(content, secrets, serials))
 }
 
 /**
@@ -43,6 +52,7 @@ export function fillPlaceholders(
     .map((segment, index) => {
       if (typeof segment === 'string') return segment
       if ('serial' in segment) return formatSerial(segment.serial, serials)
+      if ('base64' in segment) throw new Error('a binary file has no text')
       return formatSecret(segment, secrets.value(segment.secret, segment.kind, segment.half), text[index + 1])
     })
     .join('')

@@ -19,8 +19,8 @@ import type { FileManifest, LabRendering, PartManifest } from './rendering.ts'
 import { formatWithPlaceholders } from './text.ts'
 
 /** Whether the user has written the file's text, instead of a service. */
-export function isOwnText({ id }: PartManifest, { asFound }: FileManifest): boolean {
-  return isCustomPart(id) || asFound === true
+export function isOwnText({ id, application }: PartManifest, { asFound }: FileManifest): boolean {
+  return isCustomPart(id) || application !== undefined || asFound === true
 }
 
 const valuesByRendering = new WeakMap<LabRendering, readonly string[]>()
@@ -59,7 +59,7 @@ export function hideSecretsInRendering(rendering: LabRendering): LabRendering {
   const hiddenObjects = new Map<object, unknown>()
   const hide = (value: unknown, key: string, path: string): unknown => {
     if (typeof value === 'string') return value.length < 8 && path === '' ? value : hideText(value, path)
-    if (typeof value !== 'object' || value === null) return value
+    if (typeof value !== 'object' || value === null || 'base64' in value) return value
     return hiddenObjects.getOrInsertComputed(value, () => {
       if (Array.isArray(value))
         return (key === 'run' ? hideSecretsInCommand(value.map(String)) : value).map((item) => hide(item, '', path))

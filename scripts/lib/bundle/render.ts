@@ -170,8 +170,9 @@ function renderServices(
     const settings = getOwn(byHost, host)
     if (settings === undefined) continue
     const previous = earlier?.services[service]
-    const isSame = earlier !== undefined && previous !== undefined && isEqual(previous.settings, settings)
-    services[service] = { version, settings: isSame ? previous.settings : settings }
+    const stored = renderer.storedSettings === undefined ? settings : sortKeysDeep(renderer.storedSettings(settings))
+    const isSame = earlier !== undefined && previous !== undefined && isEqual(previous.settings, stored)
+    services[service] = { version, settings: isSame ? previous.settings : stored }
     if (isSame) reused.push(...earlier.parts.filter((part) => part.service === service))
     else rendered.push(...renderServiceParts(report, host, renderer, settings))
   }

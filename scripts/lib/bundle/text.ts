@@ -1,5 +1,6 @@
 /** Helpers for a file's text before its placeholders are filled. */
-import type { SecretPlaceholder, SerialPlaceholder, FileContent } from '../../../renderers/renderer.ts'
+import { hash } from 'node:crypto'
+import type { BinaryContent, SecretPlaceholder, SerialPlaceholder, FileContent } from '../../../renderers/renderer.ts'
 import { compareStrings, unique, omitUndefined } from '../../../renderers/shared/collections.ts'
 
 /** Large enough for a PEM with a full certificate chain. */
@@ -10,10 +11,10 @@ export const maxBytesOfAllSecrets = 384 * 1024
 
 /** Joins adjacent strings and drops empty ones. */
 export function mergeAdjacentTextSegments(text: FileContent): FileContent {
-  const joined: (string | SecretPlaceholder | SerialPlaceholder)[] = []
+  const joined: FileContent[number][] = []
   for (const segment of text) {
     const last = joined.at(-1)
-    if (typeof segment !== 'string') joined.push(normalizePlaceholder(segment))
+    if (typeof segment !== 'string') joined.push('base64' in segment ? segment : normalizePlaceholder(segment))
     else if (typeof last === 'string') joined[joined.length - 1] = last + segment
     else if (segment !== '') joined.push(segment)
   }
@@ -30,9 +31,14 @@ export function listSecretPlaceholders(text: FileContent): readonly SecretPlaceh
   return [...byName].toSorted(([a], [b]) => compareStrings(a, b)).map(([, placeholder]) => placeholder)
 }
 
-/** Formats a text for display. A placeholder is shown by name, never by value. */
+/** Formats a text for display. A placeholder is shown by name, never by value, and a binary file by size and hash. */
 export function formatWithPlaceholders(text: FileContent): string {
   return text.map(formatSegment).join('')
+}
+
+/** Returns the bytes of a binary file, and null for a text. */
+export function decodeBinaryFile([first]: FileContent): Buffer | null {
+  return typeof first === 'object' && 'base64' in first ? Buffer.from(first.base64, 'base64') : null
 }
 
 /**
@@ -57,6 +63,7 @@ export function maxBytesWithPlaceholdersFilled(text: FileContent): number {
 /** In bytes. Null for a secret whose kind and format do not limit its size. */
 function findFixedSize(segment: FileContent[number]): number | null {
   if (typeof segment === 'string') return Buffer.byteLength(segment)
+  if ('base64' in segment) return Buffer.byteLength(segment.base64, 'base64')
   if ('serial' in segment) return String(Number.MAX_SAFE_INTEGER).length
   if (segment.format === 'uuid') return 36
   if (segment.kind === 'vrrp-password') return 8
@@ -66,9 +73,20 @@ function findFixedSize(segment: FileContent[number]): number | null {
 function formatSegment(segment: FileContent[number]): string {
   if (typeof segment === 'string') return segment
   if ('serial' in segment) return '<serial>'
+  if ('base64' in segment) return describeBinaryFile(segment)
   const { secret, half, madeOn } = segment
   if (madeOn !== undefined) return `<key ${secret} (${half}), made on ${madeOn}>`
   return half === 'whole' ? `<secret ${secret}>` : `<secret ${secret} (${half})>`
+}
+
+const binaryDescriptions = new WeakMap<BinaryContent, string>()
+
+/** One line, so that a diff shows whether the file has changed. */
+function describeBinaryFile(content: BinaryContent): string {
+  return binaryDescriptions.getOrInsertComputed(content, () => {
+    const bytes = Buffer.from(content.base64, 'base64')
+    return `<binary file, ${bytes.length} bytes, sha256 ${hash('sha256', bytes).slice(0, 12)}>\n`
+  })
 }
 
 function normalizePlaceholder(placeholder: SecretPlaceholder | SerialPlaceholder): typeof placeholder {

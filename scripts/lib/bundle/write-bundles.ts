@@ -7,10 +7,10 @@ import { dirname, join } from 'node:path'
 import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import { sumBy } from '../../../renderers/shared/collections.ts'
-import { isSafeFilePath } from './file-rules.ts'
+import { isSafeVerbatimPath } from './file-rules.ts'
 import { sortKeysDeep } from './canonical.ts'
 import type { HostConfigBundle, LabRendering } from './rendering.ts'
-import { formatWithPlaceholders } from './text.ts'
+import { decodeBinaryFile, formatWithPlaceholders } from './text.ts'
 
 /** Marks a folder as written by quorate, and lists the sub-folders that may be replaced. */
 const markerFile = '.quorate-bundles.json'
@@ -43,7 +43,7 @@ async function writeBundle(rendering: LabRendering, bundle: HostConfigBundle, fo
     if (text === undefined) throw new Error(`the rendering lacks the content of ${bundle.host}:${file.path}`)
     const target = join(root, file.path)
     await mkdir(dirname(target), { recursive: true })
-    await writeFile(target, formatWithPlaceholders(text), { flag: 'wx' })
+    await writeFile(target, decodeBinaryFile(text) ?? formatWithPlaceholders(text), { flag: 'wx' })
   }
   await writeFile(join(root, 'manifest.json'), `${JSON.stringify(sortKeysDeep(bundle), null, 2)}\n`, { flag: 'wx' })
   return files.length
@@ -68,7 +68,7 @@ function refuseUnsafePaths(bundle: HostConfigBundle): void {
   if (!isHostName(bundle.host))
     throw writeError('unsafe-path', `${JSON.stringify(bundle.host)} is not a valid host name`, 'the rendered files')
   const paths = bundle.parts.flatMap((part) => part.files.map((file) => file.path))
-  const illegal = paths.find((path) => !isSafeFilePath(path) || path === '/manifest.json')
+  const illegal = paths.find((path) => !isSafeVerbatimPath(path) || path === '/manifest.json')
   if (illegal !== undefined)
     throw writeError('unsafe-path', `${JSON.stringify(illegal)} cannot be written`, bundle.host)
 }

@@ -1,7 +1,8 @@
-/** Reads the files of a lab's folder */
+/** Reads the files of a lab's folder. */
 import { isUtf8 } from 'node:buffer'
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
+import { allowedFileNameCharacters, isAllowedFileName } from '../../../renderers/shared/formats/file-names.ts'
 import { appsFolder } from '../../../renderers/shared/model/lab.ts'
 import { failed, type FailureError } from '../failure.ts'
 import { sanitizeForDisplay } from './display-value.ts'
@@ -41,19 +42,29 @@ export function readLabSourceFiles(labFolder: string): readonly LabSourceFile[] 
 /** Whether a file is read as part of the lab. `path` is relative to the lab's folder. */
 export function isLabSourcePath(path: string): boolean {
   const names = path.split('/')
-  // An application may be a copy of its vendor's checkout. Git never stores a path with ".git".
-  if (path.startsWith(appsFolder)) return !names[1]!.startsWith('.') && !names.includes('.git')
-  return path.startsWith('files/') || !names.some((name) => name.startsWith('.'))
+  if (!isCopiedToHosts(path)) return !names.some((name) => name.startsWith('.'))
+  // A folder may be a copy of its vendor's checkout. The Finder of macOS writes .DS_Store into every folder that it shows.
+  if (names.includes('.git') || names.at(-1) === '.DS_Store') return false
+  return !path.startsWith(`${appsFolder}.`)
+}
+
+/** Such a file may come from a vendor. */
+export function isCopiedToHosts(path: string): boolean {
+  return path.startsWith(appsFolder) || path.startsWith('files/')
 }
 
 function readFolder(root: string, folder: string): readonly LabSourceFile[] {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
     const path = folder === '' ? entry.name : `${folder}/${entry.name}`
     if (!isLabSourcePath(path)) return []
-    if (!legalName.test(entry.name)) {
+    const isCopied = isCopiedToHosts(path)
+    if (!(isCopied ? isAllowedFileName(entry.name) : legalName.test(entry.name))) {
       const shown = sanitizeForDisplay(path)
       const message = `the file name ${JSON.stringify(shown)} contains characters that are not allowed in a lab`
-      return unreadableSource(shown, 'file-name', message, 'use only letters, digits and . _ @ : + -')
+      const help = isCopied
+        ? `rename it, or delete it if it is not needed; use only ${allowedFileNameCharacters}, with no space at either end`
+        : 'use only letters, digits and . _ @ : + -'
+      return unreadableSource(shown, 'file-name', message, help)
     }
     if (entry.isSymbolicLink() && leadsOutside(root, path)) {
       const message = `${path} is a symlink that is broken or points outside the lab folder`
@@ -78,7 +89,9 @@ function readSource(root: string, path: string): LabSourceFile {
   }
   if (stats.size > maxFileBytes) {
     const message = `${path} is ${stats.size} bytes, but the maximum is ${maxFileBytes}`
-    const help = 'quorate deploys only configuration files; install large files another way, for example as a package'
+    const help = path.startsWith(appsFolder)
+      ? 'delete it if the containers do not need it; otherwise put it into an image, or into a data folder on the host'
+      : 'quorate deploys only configuration files; install large files another way, for example as a package'
     return unreadableSource(path, 'file-size', message, help)
   }
   const bytes = readFileSync(join(root, path))

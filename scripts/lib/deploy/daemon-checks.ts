@@ -16,7 +16,7 @@ import {
   type Lab,
   type Probe,
 } from '../../../renderers/renderer.ts'
-import { fillPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
+import { buildFileBytes, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import type { PartManifest, LabRendering } from '../bundle/rendering.ts'
 import { failed, type FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
@@ -175,8 +175,8 @@ async function writeHostFiles(
     const serials: Record<Id, number> = {}
     for (const segment of segments) if (typeof segment === 'object' && 'serial' in segment) serials[segment.serial] = 1
     await mkdir(dirname(join(root, path)), { recursive: true })
-    const text = fillPlaceholders(segments, secrets, serials)
-    await writeFile(join(root, path), text, { mode: Number.parseInt(mode, 8) })
+    const bytes = buildFileBytes(segments, secrets, serials)
+    await writeFile(join(root, path), bytes, { mode: Number.parseInt(mode, 8) })
   }
 }
 

@@ -89,6 +89,7 @@ function renderWithFoundValues(text: FileContent, existing: string, secrets: Sec
   const serials: Record<string, number> = {}
   const pieces = text.map((piece, index) => {
     if (typeof piece === 'string') return piece
+    if ('base64' in piece) return formatWithPlaceholders([piece])
     if ('secret' in piece) return resolvePlaceholder(piece, values) === null ? formatWithPlaceholders([piece]) : piece
     serials[piece.serial] = findExistingSerial(text.slice(0, index), existing)
     return piece

@@ -42,7 +42,7 @@ export function writeFileLines(file: string, lines: readonly string[]): void {
   writeFileSync(file, lines.map((line) => `${line}\n`).join(''))
 }
 
-export function writeWithFolders(file: string, text: string): void {
+export function writeWithFolders(file: string, content: string | Uint8Array): void {
   mkdirSync(dirname(file), { recursive: true })
-  writeFileSync(file, text)
+  writeFileSync(file, content)
 }

@@ -9,7 +9,7 @@ import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import type { UnpackagedProgram } from '../bundle/unpackaged-programs.ts'
 import { listLabUnits } from '../hosts/state/boot-units.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
-import { fillPlaceholders, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
+import { buildFileBytes, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import { replaceDhcpWithStaticAddresses } from '../../../renderers/shared/formats/interfaces.ts'
 import { isCloudVm } from './bundles.ts'
 import { ensureSymlink, simStateFolder, writeFileLines, writeWithFolders } from './host-folder.ts'
@@ -160,7 +160,7 @@ export function preconfigureSimulatedHost(
     const text = rendering.contents[content] ?? []
     const serials: Record<string, number> = {}
     for (const piece of text) if (typeof piece === 'object' && 'serial' in piece) serials[piece.serial] = 1
-    writeWithFolders(join(folder, path), fillPlaceholders(text, secrets, serials))
+    writeWithFolders(join(folder, path), buildFileBytes(text, secrets, serials))
     chmodSync(join(folder, path), Number.parseInt(mode, 8))
   }
   for (const action of files.flatMap(({ onChange }) => onChange.acts))

@@ -133,15 +133,16 @@ export async function doLabFilesMatchCommit(
   const blobs = await git.blobs(commit, labPath === '' ? ['.'] : [labPath])
   const committed = [...blobs].filter(([path]) => isLabSourcePath(path.slice(folder.length)))
   if (committed.length !== sources.length) return false
-  return sources.every(({ path, text, readError }) => {
-    return readError === undefined && blobs.get(`${folder}${path}`) === gitBlobHash(text, commit.length)
+  return sources.every(({ path, text, base64, readError }) => {
+    const bytes = base64 === undefined ? Buffer.from(text) : Buffer.from(base64, 'base64')
+    return readError === undefined && blobs.get(`${folder}${path}`) === gitBlobHash(bytes, commit.length)
   })
 }
 
 /**
- * Computes git's object ID for a file with this text (gitformat-pack(5)). `length` is 40 for SHA-1 and 64 for SHA-256.
+ * Computes git's object ID for a file with these bytes (gitformat-pack(5)). `length` is 40 for SHA-1 and 64 for SHA-256.
  */
-function gitBlobHash(text: string, length: number): string {
+function gitBlobHash(bytes: Buffer, length: number): string {
   const hash = createHash(length === 64 ? 'sha256' : 'sha1')
-  return hash.update(`blob ${Buffer.byteLength(text)}\0${text}`).digest('hex')
+  return hash.update(`blob ${bytes.length}\0`).update(bytes).digest('hex')
 }

@@ -1,7 +1,7 @@
 /** Builds the desired content of a bundle's files by filling their placeholders, in memory only. */
 import type { Id, SerialPlaceholder, FileContent } from '../../../../renderers/renderer.ts'
 import { fillEntrySecrets } from '../../bundle/entries/format.ts'
-import { fillPlaceholders, type SecretValueProvider } from '../../bundle/fill-placeholders.ts'
+import { buildFileBytes, type SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import { findHostGeneratedKeyPairId } from '../../bundle/host-generated-keys.ts'
 import type { FileManifest, LabRendering } from '../../bundle/rendering.ts'
 import { selectEntryFormat } from '../../bundle/entries/pve-formats.ts'
@@ -50,7 +50,7 @@ export function buildDesiredFile(
   const key = findHostGeneratedKeyPairId(content)
   if (key !== null && secrets.hashOnHost !== undefined)
     return { file, source: `keys/${key}.pem`, hash: secrets.hashOnHost(key), serial: null }
-  const bytes = Buffer.from(fillPlaceholders(content, secrets, serials))
+  const bytes = buildFileBytes(content, secrets, serials)
   return { file, source: bytes, hash: sha256Hex(bytes), serial: findFileSerialNumber(content) }
 }
 

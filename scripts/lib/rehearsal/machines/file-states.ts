@@ -1,8 +1,9 @@
 /** Determines whether each machine ends up with the files of the old or the new revision. */
 import { readFile, readlink } from 'node:fs/promises'
 import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { listRenderedFileChanges } from '../../bundle/compare.ts'
-import { fillPlaceholders, type SecretValueProvider } from '../../bundle/fill-placeholders.ts'
+import { buildFileBytes, fillPlaceholders, type SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import { isEquivalentConfig } from '../../bundle/equivalent-config.ts'
 import type { FileManifest, LabRendering } from '../../bundle/rendering.ts'
 import { filesOfBundle } from '../../hosts/state/bundle-lookup.ts'
@@ -64,14 +65,19 @@ function diskFiles({ rendering, secrets }: RenderedLabWithSecrets, host: string)
 
 /** Returns null if the file is the same in both revisions, or is a link that is left alone. */
 async function classifyFile(path: string, before?: ExpectedFile, after?: ExpectedFile): Promise<FileState | null> {
-  const old = before && expectedPattern(before)
-  const next = after && expectedPattern(after)
-  if (old?.source === next?.source) return null
+  const old = before && describeExpectedContent(before)
+  const next = after && describeExpectedContent(after)
+  if (isDeepStrictEqual(old, next)) return null
   if ((after ?? before)?.acceptedLinks?.includes(await readlink(path).catch(() => ''))) return null
 
-  const content = await readFile(path, 'utf8').catch(() => null)
-  const matches = (pattern?: RegExp) => (content === null ? pattern === undefined : pattern?.test(content))
-  if (matches(next) && !(matches(old) && next?.source.includes(anyRsaKeyPattern))) return 'new'
+  const bytes = await readFile(path).catch(() => null)
+  const content = bytes?.toString() ?? null
+  const matches = (expected?: Buffer | RegExp) => {
+    if (bytes === null || expected === undefined) return bytes === null && expected === undefined
+    return expected instanceof RegExp ? expected.test(bytes.toString()) : expected.equals(bytes)
+  }
+  const hasAnyKey = next instanceof RegExp && next.source.includes(anyRsaKeyPattern)
+  if (matches(next) && !(matches(old) && hasAnyKey)) return 'new'
   if (matches(old)) return 'old'
   // A file with equivalent content is not rewritten, so the machine may still have its original version.
   if (isEquivalent(after, content)) return 'new'
@@ -87,13 +93,15 @@ function summarizeStates(states: ReadonlyMap<string, FileState>): string {
 /** Matches a key that the machine generated itself. */
 const anyRsaKeyPattern = String.raw`-----BEGIN RSA \w+ KEY-----[^-]+-----END RSA \w+ KEY-----\n?`
 
-/** Returns a pattern for the file's content that accepts any serial number. */
-function expectedPattern({ text, secrets }: ExpectedFile): RegExp {
+/** A pattern if only the machine knows a serial number or a key. A large file would exceed the size limit of patterns. */
+function describeExpectedContent({ text, secrets }: ExpectedFile): Buffer | RegExp {
+  if (!text.some(isKnownOnlyOnHost)) return buildFileBytes(text, secrets, {})
+
   const quote = (literal: string) => literal.replaceAll(/[.*+?^${}()|[\]\\]/g, String.raw`\$&`)
   const pieces = text.map((piece, index) => {
     if (typeof piece === 'string') return quote(piece)
     if ('serial' in piece) return String.raw`\d+`
-    if (piece.madeOn !== undefined) return piece.kind === 'x25519-key-pair' ? '[A-Za-z0-9+/]{43}=' : anyRsaKeyPattern
+    if ('madeOn' in piece) return piece.kind === 'x25519-key-pair' ? '[A-Za-z0-9+/]{43}=' : anyRsaKeyPattern
     const next = text[index + 1]
     if (typeof next !== 'string') return quote(fillPlaceholders([piece], secrets, {}))
     return quote(fillPlaceholders([piece, next], secrets, {}).slice(0, -next.length))
@@ -101,10 +109,14 @@ function expectedPattern({ text, secrets }: ExpectedFile): RegExp {
   return new RegExp(`^${pieces.join('')}$`)
 }
 
+function isKnownOnlyOnHost(piece: FileContent[number]): boolean {
+  return typeof piece !== 'string' && ('serial' in piece || 'madeOn' in piece)
+}
+
 /** Whether the content has the same meaning as the revision's file, even if the text differs. */
 function isEquivalent(file: ExpectedFile | undefined, content: string | null): boolean {
   if (file?.syntax === undefined || content === null) return false
   const { text, syntax, secrets } = file
-  if (text.some((piece) => typeof piece !== 'string' && ('serial' in piece || piece.madeOn !== undefined))) return false
+  if (text.some(isKnownOnlyOnHost)) return false
   return isEquivalentConfig(syntax, fillPlaceholders(text, secrets, {}), content)
 }
