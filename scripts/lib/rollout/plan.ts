@@ -10,6 +10,7 @@ import {
 } from '../../../renderers/shared/collections.ts'
 import type { FileChange } from '../bundle/compare.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
+import { orderApplications } from './ordering/applications/order.ts'
 import { findSafeStepOrder } from './ordering/find-safe-order.ts'
 import { draftRolloutStepsForService, type DraftStep, type PlannedTransition } from './steps/draft.ts'
 import { isNewGuestConfig, findNewGuests } from './steps/new-guests.ts'
@@ -73,13 +74,14 @@ export function planRollout(
   const { refusals, steps } = draftAllSteps(model, due, transitions, renderers, { ...options, leaseRenewals })
   if (refusals.length > 0) return refusedPlan(refusals)
 
-  const precedence = buildStepOrderingRules(model, steps, options.last)
+  const applications = orderApplications(model, steps, buildStepOrderingRules(model, steps, options.last))
+  const precedence = applications.rules
   const byRisk = sortStepsByOrderingRules(precedence)
   const phases = assignRetryPhases(model, byRisk, precedence, options)
   const defaultOrder = byRisk.toSorted((a, b) => (phases.get(a) ?? 0) - (phases.get(b) ?? 0))
   const order = findSafeStepOrder(model, defaultOrder, precedence, options) ?? defaultOrder
-  const packed = buildWaves(model, order, phases, options)
-  const finalized = finalizeDraftRolloutSteps(model, packed, renderers, options)
+  const packed = buildWaves(model, order, phases, options, applications.locks)
+  const finalized = finalizeDraftRolloutSteps(model, packed, renderers, options, applications.explain)
   if (finalized.refusals.length > 0) return refusedPlan(finalized.refusals)
 
   // A rollback leaves each unit as the undone steps found it.

@@ -6,6 +6,7 @@
 import { groupsOfMembers, type PlannerModel } from '../planner-model.ts'
 import { findRepairSteps, listHealthyPeers, listRepairCandidates, touchesAny } from '../safety/repairs.ts'
 import type { PlannerOptions } from '../planner-options.ts'
+import { isPartOfApps } from '../steps/application-steps.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import { createNeededGuestLookup } from '../steps/new-guests.ts'
 import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
@@ -41,7 +42,8 @@ export function assignRetryPhases(
   if (retried + repairs.size + waiting.size === 0) return phaseByStep
   const findNeededGuests = createNeededGuestLookup(model.after.rendering.guests ?? {})
   // Steps that may be merged with a failed one, such as those of a node's guests, stay with it.
-  const mergeKey = ({ service, layer, writes }: DraftStep) => `${service} ${layer} ${writes[0]?.host}`
+  const mergeKey = ({ service, part, layer, writes }: DraftStep) =>
+    `${isPartOfApps(part) ? part : service} ${layer} ${writes[0]?.host}`
   const failed = new Set(ordered.filter(({ part }) => failedParts.includes(part)).map(mergeKey))
   const findOwnPhase = (draft: DraftStep) => {
     const { part, layer, writes } = draft

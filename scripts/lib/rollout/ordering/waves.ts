@@ -34,6 +34,7 @@ export function buildWaves(
   safeOrder: readonly DraftStep[],
   retryPhases: ReadonlyMap<DraftStep, number>,
   options: PlannerOptions,
+  applicationLocks: LockLookup,
 ): DraftWaves {
   const cells = computeIndependentHostCells(model)
   const relatedGuestLocks = relatedGuestOrderingLocks(model)
@@ -57,6 +58,7 @@ export function buildWaves(
       ...jumpHostOrderingLocks(model, touched),
       ...addressLocks(draft),
       ...settingsLocks(draft),
+      ...applicationLocks(draft),
     ])
     if (retryPhases.has(draft)) locks.set('retry', `phase ${retryPhases.get(draft)}`)
     claims.set(draft, locks)

@@ -2,6 +2,7 @@
 import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { HostCells } from '../ordering/cells.ts'
+import { isPartOfApps } from '../steps/application-steps.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import { stoppedDependantNames } from '../steps/guest-restarts.ts'
 import { listFulfilledIds } from '../steps/new-guests.ts'
@@ -111,7 +112,7 @@ function isAffected(member: GroupMember, draft: DraftStep): boolean {
  * Steps with the same key may be merged, because they are on one host and interrupt the same things or nothing. Returns
  * `exclusiveMode`, which prevents merging, if the step:
  * - involves several hosts
- * - should be seen to fail in isolation, or
+ * - should be seen to fail in isolation, as an application should, or
  * - may break SSH access
  */
 export function rolloutStepMergeKey(model: PlannerModel, draft: DraftStep, affectsSshAccess: boolean): string {
@@ -119,5 +120,6 @@ export function rolloutStepMergeKey(model: PlannerModel, draft: DraftStep, affec
   const [write, ...others] = writes
   const isPlain = reach === 'host' && others.length === 0 && lockstep === null && unknownTransition === null
   if (write === undefined || !isPlain || !isLowRiskStep(draft) || affectsSshAccess) return exclusiveMode
+  if (isPartOfApps(draft.part)) return exclusiveMode
   return canonicalJson([write.host, isNonDisruptiveStep(model, draft) ? [] : [...draft.down].toSorted()])
 }

@@ -37,6 +37,7 @@ export function finalizeDraftRolloutSteps(
   { waves, batchByStep }: DraftWaves,
   renderers: readonly Renderer[],
   { last, lost = [], acceptOutage = [], undoneSteps }: PlannerOptions,
+  explainApplicationOrder: (draft: DraftStep) => readonly string[],
 ): FinalizedRolloutWaves {
   const all = waves.flat()
   const reloadChecks = findReloadChecks(model, waves, renderers)
@@ -87,7 +88,10 @@ export function finalizeDraftRolloutSteps(
         whole: unique([...gate, ...completes]).toSorted(),
         completes: unique(completes).toSorted(),
         ways: accessChanges.get(draft) ?? [],
-        because: explainStepOrder(model, draft, all, last).concat(canaryReasons.get(draft) ?? []),
+        because: explainStepOrder(model, draft, all, last).concat(
+          canaryReasons.get(draft) ?? [],
+          explainApplicationOrder(draft),
+        ),
         ...findRepairFields(draft),
         ...omitUndefined({
           restarts: unlessEmpty(restartedGuestNames(draft.restarts)),

@@ -1,5 +1,6 @@
 /** Adapts the effects of a rollback to what the steps that it undoes really did. */
 import { noEffect, type HostEffect } from '../../../../renderers/renderer.ts'
+import { parseApplicationPartId } from '../../../../renderers/shared/model/application.ts'
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
 import { changesOnlyActions } from '../../bundle/compare.ts'
 import type { Step, HostWrite } from '../rollout.ts'
@@ -14,6 +15,9 @@ export function matchEffectsToUndoneSteps(hostChange: PartChange, undone: readon
   if (step === undefined || write === undefined) return hostChange
   if (write.acts.length === 0 && removalLeavesAllFilesOnHost(write.changes)) return { ...hostChange, effects: [] }
   if (isCustomPart(step.part)) return repeatCustomActions(hostChange, step, write)
+  // Without its definition, the step's own action returns a project to how it ran before. `onRemove` would stop it.
+  if (parseApplicationPartId(step.part) !== null && hostChange.kind === 'removed')
+    return { ...hostChange, effects: [{ ...noEffect, acts: write.acts, maxSeconds: step.maxSeconds }] }
   const guest = parseGuestPartId(step.part)
   if (guest === null) return hostChange
   const effects = hostChange.effects.map((effect) => renameGuest(effect, guest))
