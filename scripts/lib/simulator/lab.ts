@@ -16,6 +16,7 @@ import { quoratePackageRoot } from '../roots.ts'
 import { sumBy, filterValues } from '../../../renderers/shared/collections.ts'
 import { createSimulatedClock, type SimulatedClock } from './clock.ts'
 import { preconfigureSimulatedHost, installSimulatedDebian } from './install-debian.ts'
+import { provideSimulatedDocker } from './install-docker.ts'
 import { createSimulatedCluster, loadOrCreateSshHostKey, installSimulatedProxmox } from './install-proxmox.ts'
 import { simStateFolder, readFileLines } from './host-folder.ts'
 import { isAuthorizedRootKey } from './authorized-keys.ts'
@@ -212,6 +213,7 @@ function installHosts(labFolder: string, options: SimulatedLabOptions, loginKey:
     const routed = (options.extraEndpoints?.[name] ?? []).map(({ address }) => address)
     const isNew = Object.hasOwn(guests, name) && isUncreated(name)
     installSimulatedDebian(folder, bundle, rendering, routed, listAbsentPrograms(options, { name, isNew }))
+    provideSimulatedDocker(folder, bundle, hasPreparedDocker(options, isNew))
     if (isProxmoxNodeBundle(bundle)) {
       installSimulatedProxmox(folder, name, loginKey)
       provideGuestImages(folder, rendering)
@@ -235,6 +237,12 @@ function listAbsentPrograms(
   const programs = listUnpackagedPrograms(rendering, name)
   if (manualInstalls === 'none' || isNew) return programs
   return configured === undefined ? programs.filter(({ installer }) => installer !== null) : []
+}
+
+/** Follows the rule for the programs that have no package. */
+function hasPreparedDocker({ rendering, configured, manualInstalls }: SimulatedLabOptions, isNew: boolean): boolean {
+  if (manualInstalls !== undefined) return manualInstalls === 'all'
+  return !isNew && (configured !== undefined || rendering.packages !== 'install')
 }
 
 function hasCorosync({ hosts }: LabRendering): boolean {

@@ -1,0 +1,45 @@
+/** Debian 13's packages of Docker on a simulated host. Their programs are the test double in bin/docker. */
+import { chmodSync, existsSync, mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import type { HostConfigBundle } from '../bundle/rendering.ts'
+import { simStateFolder, writeFileLines, writeWithFolders } from './host-folder.ts'
+import { enableSimulatedUnit } from './install-debian.ts'
+
+const unit = 'docker.service'
+
+/** With the program of each. */
+const packages = {
+  'docker.io': '/usr/sbin/dockerd',
+  containerd: '/usr/bin/containerd',
+  'docker-cli': '/usr/bin/docker',
+  'docker-compose': '/usr/libexec/docker/cli-plugins/docker-compose',
+}
+
+/**
+ * Makes the packages available to the simulated apt. They are installed if a part names them, or if the host has
+ * applications and `isPrepared` says that its administrator has seen to Docker. A reused folder is left as it is.
+ */
+export function provideSimulatedDocker(folder: string, { parts }: HostConfigBundle, isPrepared: boolean): void {
+  const sim = join(folder, simStateFolder)
+  if (existsSync(join(sim, 'docker'))) return
+
+  mkdirSync(join(sim, 'docker'))
+  for (const [name, path] of Object.entries(packages))
+    writeFileLines(join(sim, 'archive', name), [`path ${path}`, ...(name === 'docker.io' ? [`unit ${unit}`] : [])])
+  const certificates = join(sim, 'archive/ca-certificates')
+  if (!existsSync(certificates)) writeFileLines(certificates, [])
+
+  const hasApplications = parts.some(({ application }) => application !== undefined)
+  if (existsSync(join(sim, 'dpkg/docker.io')) || (hasApplications && isPrepared)) installSimulatedDocker(folder)
+}
+
+/** The daemon starts at the next boot. */
+export function installSimulatedDocker(folder: string): void {
+  for (const [name, path] of Object.entries(packages)) {
+    writeWithFolders(join(folder, path), '#!/bin/sh\n')
+    chmodSync(join(folder, path), 0o755)
+    writeFileLines(join(folder, simStateFolder, 'dpkg', name), ['ii'])
+  }
+  writeFileLines(join(folder, 'lib/systemd/system', unit), ['[Install]', 'WantedBy=multi-user.target'])
+  enableSimulatedUnit(folder, unit)
+}

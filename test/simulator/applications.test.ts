@@ -1,0 +1,33 @@
+/** Simulated hosts run the deployed program of the service "apps" against the test double of Docker. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderAppLab, withDeployedApps, withoutShop } from '../deployment/labs/app-lab.ts'
+import { listContainers, runOnSimulatedHost } from '../deployment/simulated-docker.ts'
+import { expectSuccess } from '../tools/succeeded.ts'
+
+const listStates = (folder: string) => listContainers(folder).map(({ name, state }) => `${name} ${state}`)
+
+test('an application is created, changed, started at boot and removed', () =>
+  withDeployedApps(renderAppLab(), async (bench, folder) => {
+    const running = ['shop-db-1 running', 'shop-web-1 running']
+    assert.equal(listStates(folder), running)
+
+    const before = listContainers(folder)
+    await expectSuccess(bench.deploy(renderAppLab({ 'apps/shop/web.conf': 'workers 2\n' })))
+    const kept = listContainers(folder).filter(({ id }) => before.some((each) => each.id === id))
+    assert.equal(
+      kept.map(({ service }) => service),
+      ['db'],
+    )
+
+    await bench.lab.node('docker').kill()
+    assert.throws(() => listContainers(folder), /Cannot connect to the Docker daemon/)
+    await bench.lab.node('docker').boot()
+    assert.equal(listStates(folder), running)
+
+    await expectSuccess(bench.deploy(renderAppLab(withoutShop)))
+    assert.equal(listStates(folder), [])
+    assert.is(runOnSimulatedHost(folder, ['docker', 'volume', 'ls', '--quiet']), 'shop_data\n')
+  }))
+
+test.run()
