@@ -53,6 +53,7 @@ function listFolders({ application: { path }, folders }: AppSettings): readonly 
 function containerProbe({ application: { name }, healthyWithinSeconds }: AppSettings): Probe {
   return {
     title: `the containers of ${name} are healthy`,
+    subject: name,
     run: [programName, 'health', name],
     exit: [0],
     finalExit: 3,

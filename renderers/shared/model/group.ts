@@ -7,11 +7,18 @@ export interface Probe {
   readonly title: string
   readonly run: readonly string[]
   readonly exit: readonly number[]
+  /**
+   * The name of an application. The command then prints one sentence for each problem, which starts with the name of the
+   * service that has it, and messages quote those sentences. The time of other probes starts once this one passes.
+   */
+  readonly subject?: string
+  /** With `subject`: the services whose problems do not count. A run sets it to those that had one before. */
+  readonly excused?: readonly string[]
   /** The exit code with which the command says that waiting will not help. */
   readonly finalExit?: number
   /** For `Part.probe`: what differs in the step that changes the part, which may ask for more or excuse what was down before. */
   readonly inOwnStep?: { readonly run: readonly string[]; readonly withinSeconds: number }
-  /** For `Part.probe`: a command that prints log lines for the report if the part's step fails. It runs before the rollback. */
+  /** For `Part.probe`: prints log lines as "SERVICE | TEXT" for the report of a failure. It runs before the rollback. */
   readonly logs?: readonly string[]
   /** A regular expression (flags "m") that standard output must match. */
   readonly stdout?: string

@@ -1,7 +1,9 @@
 /** Builds the outcome of a run from its progress so far. Pure. */
 import { leftoverFileCommand } from '../bundle/leftover-files.ts'
 import { isFileMissing } from '../hosts/state/assess.ts'
-import { omitUndefined, unlessEmpty } from '../../../renderers/shared/collections.ts'
+import { omitUndefined, unique, unlessEmpty } from '../../../renderers/shared/collections.ts'
+import { parseApplicationPartId } from '../../../renderers/shared/model/application.ts'
+import { findBundlePart } from '../hosts/state/bundle-lookup.ts'
 import { isConfigOfGuest } from '../../../renderers/shared/guests/config-path.ts'
 import type { Step, Rollout } from '../rollout/rollout.ts'
 import { mapStoppedGuests } from '../engine/left-out.ts'
@@ -59,10 +61,10 @@ export function buildDeploymentOutcome(run: DeploymentOutcomeInput, end: RunFail
   })
   const refusals = checks.refusals.map((error) => ({ ...withState(error.failure), exit: error.exit }))
   const unchecked = apply && refusals.length === 0 ? [] : [...checks.unchecked, ...listUncheckedOperations(records)]
-  const logs = steps.flatMap(({ id, writes }) => {
-    const result = stepResults.get(id)
-    return result?.kind === 'undone' ? buildJournalctlCommands(writes, result.armedAt) : []
-  })
+  const logs = steps.flatMap((step) => listLogCommands(progress, step))
+  // Merged steps share their result.
+  const undone = unique([...stepResults.values()]).filter((result) => result.kind === 'undone')
+  const containerLogs = undone.flatMap((result) => result.containerLogs ?? [])
   const destroyed = records.flatMap((record) => (record.destroyed ? [[record.subject, record.destroyed] as const] : []))
   const isDeleted = (path: string) => destroyed.some(([, { vmid }]) => isConfigOfGuest(path, vmid))
   return omitUndefined({
@@ -80,12 +82,25 @@ export function buildDeploymentOutcome(run: DeploymentOutcomeInput, end: RunFail
     unchecked: unlessEmpty(unchecked),
     estimate: apply || rollout === null ? undefined : estimateRemainingRun(progress, rollout),
     logs: unlessEmpty(logs),
+    containerLogs: unlessEmpty(containerLogs),
     adopted: unlessEmpty(progress.adopted),
     left: unlessEmpty(listReleasedFiles(progress, steps).filter(({ path }) => !isDeleted(path))),
     ...toStoppedGuestsKey(mapStoppedGuests(progress)),
     packages: unlessEmpty(listPackageOutcomes(run)),
     repairedUnits: repairedUnits && Object.fromEntries([...repairedUnits].toSorted(([a], [b]) => (a < b ? -1 : 1))),
     edits: progress.edits,
+  })
+}
+
+/** Containers do not log to the journal, and those of a new application are gone after the rollback. */
+function listLogCommands({ stepResults, facts }: RunProgress, { id, part, writes }: Step): readonly string[] {
+  const result = stepResults.get(id)
+  if (result?.kind !== 'undone') return []
+  if (parseApplicationPartId(part) === null) return buildJournalctlCommands(writes, result.armedAt)
+
+  return writes.flatMap(({ host }) => {
+    const project = findBundlePart(facts.get(host)?.manifest ?? undefined, part)?.application?.project
+    return project === undefined ? [] : `${host}: docker compose --project-name ${project} logs --tail 50`
   })
 }
 

@@ -11,6 +11,7 @@ import type { Breakage, RunFailure } from './outcome.ts'
 import type { RolloutState } from './step/rollout-state.ts'
 import type { StepResult, FailedStepResult } from './step/step-result.ts'
 import type { RunProgress } from './run.ts'
+import { parseApplicationPartId } from '../../../renderers/shared/model/application.ts'
 import { isCustomPart } from '../../../renderers/shared/model/part.ts'
 import { nameItemTimeLimit } from './step/deadline.ts'
 
@@ -60,10 +61,7 @@ function stepExitInfo({ ids, parts, writes }: MergedStep, result: FailedStepResu
   ]
   const unresolved = Object.keys(result.hosts).filter((host) => result.hosts[host]?.state !== 'reverted')
   const isRolledBack = unresolved.length === 0
-  const remedy =
-    result.code === 'host-too-slow'
-      ? `give the step more time${parts.some(isCustomPart) ? ' with maxSeconds' : ''}, or wait until the host is less busy`
-      : 'fix the problem in the lab or on the host'
+  const remedy = suggestRemedy(result, parts)
   const toCheck = Object.keys(result.hosts).filter((host) => result.hosts[host]?.needsCheck === true)
   const advice =
     result.next ??
@@ -73,6 +71,17 @@ function stepExitInfo({ ids, parts, writes }: MergedStep, result: FailedStepResu
     : `check ${unresolved.join(', ')}, then deploy again; quorate first finishes any pending work there`
   // The failure's `code` says why the step failed. The exit code says whether the step's rollback worked.
   return { failure: { ...cause, now: now.join('; '), next }, exit: isRolledBack && toCheck.length === 0 ? 3 : 4 }
+}
+
+function suggestRemedy({ code }: FailedStepResult, parts: readonly string[]): string {
+  const hasApplication = parts.some((part) => parseApplicationPartId(part) !== null)
+  if (code !== 'host-too-slow')
+    return hasApplication
+      ? 'correct or revert the commit, or fix the problem on the host'
+      : 'fix the problem in the lab or on the host'
+
+  const key = hasApplication ? ' with healthyWithinSeconds' : parts.some(isCustomPart) ? ' with maxSeconds' : ''
+  return `give the step more time${key}, or wait until the host is less busy`
 }
 
 /** The start of the advice if something that used to work failed in a rollback. Empty without `hosts`. */

@@ -50,6 +50,8 @@ export interface DeployOutcome {
    * if there are none.
    */
   readonly logs?: readonly string[]
+  /** The last lines of the containers that have failed, read before the rollback. Absent if there are none. */
+  readonly containerLogs?: readonly ContainerLog[]
   /** Files that existed before quorate managed them and were adopted unchanged. Absent if there are none. */
   readonly adopted?: readonly AdoptedExistingFile[]
   /**
@@ -80,6 +82,15 @@ export interface DeployOutcome {
   readonly held?: UnfinishedDeployment
   /** What does not work at the end of the run, also after any rollback. `exit` is then 4. Absent if there is nothing. */
   readonly broken?: readonly Breakage[]
+}
+
+export interface ContainerLog {
+  readonly host: string
+  readonly application: string
+  /** The name in the Compose file. */
+  readonly service: string
+  /** Masked, shortened, and without control characters. */
+  readonly lines: readonly string[]
 }
 
 /**

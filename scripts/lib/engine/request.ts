@@ -7,6 +7,7 @@ import type { CheckedOutBranch } from '../bundle/revisions/main-branch.ts'
 import type { Clock } from '../clock.ts'
 import type { DeployEventListener } from '../hosts/event.ts'
 import type { UnfinishedDeployment } from './outcome.ts'
+import type { DecryptedSopsSecrets } from '../secrets/sources.ts'
 import type { SshHostConnector } from '../ssh/remote.ts'
 import type { HostSelection } from '../hosts/host-selection.ts'
 import type { LeaseRequest } from '../hosts/lease/with-lease.ts'
@@ -16,7 +17,7 @@ import type { LabInspection } from '../hosts/state/survey.ts'
 export interface DeployRequest extends HostSelection, LeaseRequest {
   readonly renderers: readonly Renderer[]
   /** Null if the secrets cannot be read, which is allowed only in a dry run. */
-  readonly secrets: SecretValueProvider | null
+  readonly secrets: (SecretValueProvider & Partial<Pick<DecryptedSopsSecrets, 'allValues'>>) | null
   /** The commit that the target was rendered from, if any. */
   readonly commit: string | null
   /** If false, this is a dry run that writes nothing on any host. */

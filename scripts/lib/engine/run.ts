@@ -21,7 +21,7 @@ import type { StepContext } from './step/context.ts'
 import type { StepResults } from './step/step-result.ts'
 import type { ReplacedGuest } from '../proxmox/guests/identity.ts'
 
-export interface DeploymentRun extends DeployRequest, Hosts, StepContext {
+export interface DeploymentRun extends DeployRequest, Hosts, Omit<StepContext, 'secrets'> {
   readonly progress: RunProgress
 }
 

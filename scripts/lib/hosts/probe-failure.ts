@@ -36,16 +36,60 @@ export function describeProbeFailure(
   result: CommandResult,
   command = displayCommand(probe.run),
 ): string | null {
+  const problems = listServiceProblems(probe, result)
+  if (problems !== null) return problems.length === 0 ? null : `${probe.subject}: ${joinServiceProblems(problems)}`
+
   const finding = describeFinding(probe, result)
   return finding === null ? null : `expected "${probe.title}", but ${command} ${finding}`
 }
 
+/** Makes the messages of a probe with a `subject` say where it has run. */
+export function locateProbe(probe: Probe, host: string): Probe {
+  return probe.subject === undefined ? probe : { ...probe, subject: `${probe.subject} on ${host}` }
+}
+
+export interface ServiceProblem {
+  readonly service: string
+  /** Starts with the service's name. */
+  readonly text: string
+}
+
 /**
- * Whether a failed probe would fail however long it was given: it has to pass at once, its program is missing, or its
- * unit has ended.
+ * The problems that a failed probe with a `subject` lists, without the excused ones. Null for any other result, such as
+ * that of a command that could not ask Docker.
  */
-export function isProbeFailureFinal({ run, withinSeconds }: Probe, result: CommandResult): boolean {
+export function listServiceProblems(probe: Probe, result: CommandResult): readonly ServiceProblem[] | null {
+  const { subject, exit, excused = [] } = probe
+  if (subject === undefined || exit.includes(result.exit) || hasTimedOut(result)) return null
+
+  const lines = unique(result.stdout.split('\n').flatMap((line) => lastLine(line) ?? []))
+  const problems = lines.map((text) => ({ service: text.split(' ')[0]!, text }))
+  return problems.length === 0 ? null : problems.filter(({ service }) => !excused.includes(service))
+}
+
+const maxNamedProblems = 4
+
+export function joinServiceProblems(problems: readonly ServiceProblem[]): string {
+  const named = problems.slice(0, maxNamedProblems).map(({ text }) => text)
+  return [...named, ...(problems.length > named.length ? [`and ${problems.length - named.length} more`] : [])].join(
+    '; ',
+  )
+}
+
+/** Whether the command itself says that waiting will not help. It may mean an excused service, if it lists one. */
+export function hasProbeGivenUp(probe: Probe, result: CommandResult): boolean {
+  const countProblems = (each: Probe) => listServiceProblems(each, result)?.length
+  return result.exit === probe.finalExit && countProblems(probe) === countProblems({ ...probe, excused: [] })
+}
+
+/**
+ * Whether a failed probe would fail however long it was given: it says so, it has to pass at once, its program is
+ * missing, or its unit has ended.
+ */
+export function isProbeFailureFinal(probe: Probe, result: CommandResult): boolean {
   if (hasTimedOut(result)) return false
+  if (hasProbeGivenUp(probe, result)) return true
+  const { run, withinSeconds } = probe
   const hasUnitEnded = run[0] === 'systemctl' && /^(?:ActiveState=)?(?:failed|inactive)$/m.test(result.stdout)
   return withinSeconds === 0 || result.exit === 126 || result.exit === 127 || hasUnitEnded
 }

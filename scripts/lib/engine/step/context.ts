@@ -1,4 +1,5 @@
 /** The dependencies that every phase of a step uses. */
+import type { DeployRequest } from '../request.ts'
 import type { Session } from '../../hosts/session.ts'
 import type { CephStepGuard } from '../../proxmox/ceph/step-guard.ts'
 import type { Clock } from '../../clock.ts'
@@ -8,6 +9,8 @@ export interface StepContext {
   readonly session: Session
   readonly clock: Clock
   readonly report: DeployEventListener
+  /** For masking what a host has logged. */
+  readonly secrets?: DeployRequest['secrets']
   /**
    * Called when everything that a step changed is healthy, and only the soak (the wait that shows it stays healthy)
    * remains.

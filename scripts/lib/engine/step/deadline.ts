@@ -2,6 +2,7 @@
 import type { Probe } from '../../../../renderers/renderer.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import type { HealthCheckSpec } from '../../hosts/groups/group-health.ts'
+import { findProbeLimits } from '../../hosts/groups/healthy-deadline.ts'
 import { disarmAnyHaVersionAdvice } from '../../proxmox/disarm-advice.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import type { FailureTraits } from '../../failure.ts'
@@ -9,6 +10,7 @@ import type { FailureCode } from '../../failure-codes.ts'
 import type { Session } from '../../hosts/session.ts'
 import { replaceTimeoutAdvice, timeoutAdvice } from '../../ssh/too-slow.ts'
 import { parseGuestPartId } from '../../../../renderers/shared/guests/part-id.ts'
+import { parseApplicationPartId } from '../../../../renderers/shared/model/application.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
 import type { StepJob } from './job.ts'
 
@@ -61,13 +63,14 @@ export interface DeadlineOptions {
 
 /**
  * Adds up the time for unit actions, the longest probe timeout and the soak. Only the longest timeout counts, because
- * probes wait concurrently. Within a group, only the probes of members that the step changes or interrupts are
- * considered.
+ * probes wait concurrently, after the wait for containers. Within a group, only the probes of members that the step
+ * changes or interrupts are considered.
  */
 export function computeStepRollbackDeadline(step: TimedStep, options: DeadlineOptions): StepRollbackDeadline {
   const { healthChecks, watchdogHosts, pace, guestSeconds = 0, cephSeconds = 0, factor = 1 } = options
   const soakSeconds = Math.max(0, ...healthChecks.map(({ group }) => group.soakSeconds))
-  const probeSeconds = Math.max(0, ...awaitedProbes(step, healthChecks).map((probe) => probe.withinSeconds))
+  const { subjectSeconds, otherSeconds } = findProbeLimits(awaitedProbes(step, healthChecks))
+  const probeSeconds = (subjectSeconds ?? 0) + otherSeconds
   const paceAllowance = (pace - 1) * 0.8
   const actionSeconds = step.maxSeconds + (options.hasOptionalActions ? optionalActionSeconds : 0)
   const needed = (actionSeconds + probeSeconds + guestSeconds + cephSeconds) * factor + soakSeconds + paceAllowance
@@ -141,14 +144,18 @@ export function adviseOnSlowStep(why: string, timing: FailedStepTiming): string 
 
   // A single command of a probe has a limit of its own, which no key of the item changes.
   if (phase === 'activating' || timing.isLate) return nameItemTimeLimit(why + timeNote, parts)
-  return why + nameItemTimeLimit(timeNote, parts, "maxSeconds and the probes' withinSeconds")
+  return why + nameItemTimeLimit(timeNote, parts, " and the probes' withinSeconds")
 }
 
-/** Extends the advice for a timeout with the keys of the lab's own items among `parts`. */
-export function nameItemTimeLimit(text: string, parts: readonly string[], keys = 'maxSeconds'): string {
+/** Extends the advice for a timeout with the keys of the lab's own items and applications among `parts`. */
+export function nameItemTimeLimit(text: string, parts: readonly string[], otherKeys = ''): string {
+  const describe = (key: string, names: readonly string[], service: string) =>
+    names.length === 0 ? [] : [`${key}${otherKeys} of ${names.join(' or ')} in services/${service}.yaml`]
   const items = parts.flatMap((part) => /^custom\.(.+)/.exec(part)?.[1] ?? [])
-  const advice = `for more time, raise ${keys} of ${items.join(' or ')} in services/custom.yaml, or timeoutFactor in lab.yaml`
-  return items.length === 0 ? text : replaceTimeoutAdvice(text, advice)
+  const applications = parts.flatMap((part) => parseApplicationPartId(part) ?? [])
+  const keys = [...describe('maxSeconds', items, 'custom'), ...describe('healthyWithinSeconds', applications, 'apps')]
+  const advice = `for more time, raise ${keys.join(', ')}, or timeoutFactor in lab.yaml`
+  return keys.length === 0 ? text : replaceTimeoutAdvice(text, advice)
 }
 
 /** What follows the reason. Empty if nothing suggests that time was short. */

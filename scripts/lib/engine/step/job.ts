@@ -203,10 +203,11 @@ function mayPartStayDown({ mayStayDown = [] }: MergedStep, host: string, part: s
   return mayStayDown.some((id) => extractHostFromMemberId(id) === host && isServicePartOfGroupMember(part, id))
 }
 
-/** Omits the probes that need another member of the service, which is still down. */
+/** The probes for the part's own step, without those that need another member of the service, which is still down. */
 export function listPartProbes(state: RolloutState, host: string, { id, probe }: PartManifest): readonly Probe[] {
   const down = listUnrepairedMembers(state).filter((member) => isServicePartOfGroupMember(id, member))
-  return omitProbesOfPeers(probe, host, down.map(extractHostFromMemberId))
+  const inOwnStep = probe.map((each) => ({ ...each, ...each.inOwnStep }))
+  return omitProbesOfPeers(inOwnStep, host, down.map(extractHostFromMemberId))
 }
 
 async function listGuestChecks(session: Session, state: RolloutState, step: MergedStep): Promise<HealthCheckSpec[]> {

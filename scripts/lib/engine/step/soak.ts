@@ -1,5 +1,6 @@
 /** Waits until groups are healthy, and then verifies that they stay healthy for the soak time. */
 import { probeGroupHealth, describeUnhealthyGroup, type HealthCheckSpec } from '../../hosts/groups/group-health.ts'
+import { findProbeLimits, trackHealthyDeadline, type SubjectState } from '../../hosts/groups/healthy-deadline.ts'
 import type { Session } from '../../hosts/session.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
@@ -31,6 +32,9 @@ export function describeGroupUnhealthyAgain(why: string): string {
 /** The initial polling interval is short, because most daemons are healthy almost immediately. */
 const firstPauseMs = 250
 const pauseMs = 1000
+/** Containers that are not ready after the first polls may take minutes. */
+const quickPolls = 8
+const containerPauseMs = 3000
 /** How long members may still list a peer that is down. Measured: a node drops out 7 s after its VPN is stopped. */
 const failureDetectionMs = 10_000
 /**
@@ -48,18 +52,26 @@ export async function waitUntilGroupsStayHealthy(
   { session, clock, onSoakStart }: Omit<StepContext, 'report'>,
   request: HealthSoakRequest,
 ): Promise<GroupHealthCheckFailure | null> {
-  const limits = request.groups.flatMap(({ members }) =>
-    members.flatMap(({ up, endpoint }) => [endpoint?.bootSeconds ?? 0, ...up.map((probe) => probe.withinSeconds)]),
-  )
-  const factor = timeoutFactor(session, ...request.groups.flatMap(({ members }) => members.map(({ host }) => host)))
-  const timeoutMs = Math.max(0, ...limits) * 1000 * factor
-  const deadline = Math.min(request.until, clock.now() + timeoutMs)
+  const members = request.groups.flatMap((spec) => spec.members)
+  const probes = members.flatMap(({ up, endpoint }) => [{ withinSeconds: endpoint?.bootSeconds ?? 0 }, ...up])
+  const factor = timeoutFactor(session, ...members.map(({ host }) => host))
+  const updateDeadline = trackHealthyDeadline(findProbeLimits(probes), clock.now(), factor)
+  let deadline = request.until
+  let awaited: readonly string[] = []
   let snapshot = await pollUntil(clock, {
-    awaited: 'the changed services to become healthy',
-    poll: () => checkAllGroups(session, request),
-    isDone: ({ why }) => why === null,
-    deadline,
-    pauseMs: doublingPauses(firstPauseMs, clock.maxPollIntervalMs ?? pauseMs),
+    awaited: () => (awaited.length > 0 ? awaited.join('; ') : 'the changed services to become healthy'),
+    async poll() {
+      const found = await checkAllGroups(session, request)
+      deadline = Math.min(request.until, updateDeadline(found.subjects, clock.now()))
+      awaited = found.awaited
+      return found
+    },
+    isDone: ({ why, hasGivenUp }) => why === null || hasGivenUp,
+    deadline: () => deadline,
+    pauseMs(count) {
+      const maxMs = awaited.length > 0 && count >= quickPolls ? containerPauseMs : pauseMs
+      return doublingPauses(firstPauseMs, clock.maxPollIntervalMs ?? maxMs)(count)
+    },
   })
   if (snapshot.why !== null)
     return { code: 'group-unhealthy', why: snapshot.why, ...(snapshot.isFinal && { isFinal: true }) }
@@ -85,7 +97,7 @@ export async function waitUntilGroupsStayHealthy(
         if (noticedAt !== null) stableSince = clock.now()
         return checkAllGroups(session, request)
       },
-      isDone: ({ why }) => why === null,
+      isDone: ({ why, hasGivenUp }) => why === null || hasGivenUp,
       deadline({ toleratedSeconds }) {
         noticedAt ??= clock.now()
         const pauseDeadline = toleratedSeconds === 0 ? 0 : noticedAt + toleratedSeconds * 1000 * factor
@@ -121,6 +133,10 @@ interface HealthSnapshot {
   /** Why something is unhealthy, or null if everything is healthy. */
   readonly why: string | null
   readonly isFinal: boolean
+  readonly hasGivenUp: boolean
+  readonly subjects: SubjectState
+  /** Why the probes with a `subject` fail. */
+  readonly awaited: readonly string[]
   /** How long the failure in `why` may be tolerated. */
   readonly toleratedSeconds: number
   /** The values that all members must agree on and that must stay stable, keyed by their description. */
@@ -147,7 +163,12 @@ async function checkAllGroups(session: Session, { groups, lost }: HealthSoakRequ
     toleratedSeconds = Math.min(toleratedSeconds, health.toleratedSeconds ?? 0)
   }
   const isFinal = results.some(({ health }) => health.hasFinalFailure === true)
-  return { why: reasons.length === 0 ? null : reasons.join('; '), isFinal, toleratedSeconds, agreedValues, finished }
+  const hasGivenUp = results.some(({ health }) => health.hasGivenUp === true)
+  const awaited = results.flatMap(({ health }) => health.awaited ?? [])
+  const isUnanswered = results.some(({ health }) => health.unreachable.size > 0)
+  const subjects = awaited.length > 0 ? 'waiting' : isUnanswered ? 'unknown' : 'ready'
+  const why = reasons.length === 0 ? null : reasons.join('; ')
+  return { why, isFinal, hasGivenUp, subjects, awaited, toleratedSeconds, agreedValues, finished }
 }
 
 /**

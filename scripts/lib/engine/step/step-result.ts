@@ -11,6 +11,7 @@ import type { FailureCode } from '../../failure-codes.ts'
 import type { ActionFailure, GuestChangeAwaitingRestart } from '../../hosts/client/generation.ts'
 import type { EntryOwnership } from '../../../../renderers/renderer.ts'
 import type { DeployedEntryVersions } from '../../bundle/entries/merge.ts'
+import type { ContainerLog } from '../outcome.ts'
 import type { PerHost } from '../../../../renderers/shared/model/lab.ts'
 
 export type StepResult = ConfirmedStep | FailedStepResult
@@ -61,6 +62,8 @@ export interface UndoneStep extends StepFailure {
   readonly armedAt: string
   /** The known state of each host. */
   readonly hosts: PerHost<HostRollbackOutcome>
+  /** Read before the rollback. Absent if there are none. */
+  readonly containerLogs?: readonly ContainerLog[]
   /** Replaces the general advice if the step was rolled back. */
   readonly next?: string
 }

@@ -16,6 +16,7 @@ import { describeGuestChangeNeedingRestart } from '../../hosts/state/guest-optio
 import { diagnoseProbeFailures, recordGroupHealth } from '../../hosts/groups/diagnosis.ts'
 import { restartFailedGuestUnits } from './changed-guests.ts'
 import { isConcurrentWriteError, detectOverwrittenConfigEntries } from './files/concurrent-writes.ts'
+import { readContainerLogs, type HostProbe } from './container-logs.ts'
 import { confirmStepOnHost } from './confirm.ts'
 import { secondsReservedForStepConfirm, adviseOnSlowStep } from './deadline.ts'
 import { withHaDisarmWindow, type HaDisarmWindow } from './proxmox-ha/disarm.ts'
@@ -66,6 +67,8 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
     const { parts } = job.step
     const why = adviseOnSlowStep(text, { code, traits, parts, phase, seconds, isLate, isFinal, isAtHaLimit })
     reportStepFailure(context, job, why)
+    const canReadLogs = phase !== 'arming' && traits.isCutOff !== true && !isLate
+    const containerLogs = canReadLogs ? await readContainerLogs(context, listHostProbes(job)) : []
     const timed = { ...context, timer: { seconds, actionSeconds: job.step.maxSeconds } }
     const rollback =
       lockstep === undefined
@@ -73,7 +76,8 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
         : rollBackLockstepChange(timed, job, lockstep, until)
     const reverted = await rollback
     for (const { host } of job.guests) session.reconnect(host)
-    return { kind: 'undone', code, why, traits, faults, armedAt, hosts: reverted, hadConcurrentWrite, rebooted }
+    const result = { code, why, traits, faults, armedAt, hosts: reverted, hadConcurrentWrite, rebooted }
+    return { kind: 'undone', ...result, ...(containerLogs.length > 0 && { containerLogs }) }
   }
 
   try {
@@ -163,6 +167,11 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
       pendingGuestChanges,
     }
   }
+}
+
+function listHostProbes({ hostHealthChecks }: StepJob): readonly HostProbe[] {
+  const members = hostHealthChecks.flatMap((spec) => spec.members)
+  return members.flatMap(({ host, up }) => up.map((probe) => ({ host, probe })))
 }
 
 /** `seconds` is the time until the timers fire. Throws a FailureError if a host fails to arm its timer. */

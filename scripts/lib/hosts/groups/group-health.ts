@@ -11,7 +11,13 @@ import type {
 import { asFailure, FailureError, traitsOfHostOutput, type FailureTraits } from '../../failure.ts'
 import { matchRegexWithTimeout } from '../regex-timeout.ts'
 import { runBatchedCommands } from '../probe.ts'
-import { describeProbeFailure, isProbeFailureFinal, type CommandResult } from '../probe-failure.ts'
+import {
+  describeProbeFailure,
+  hasProbeGivenUp,
+  isProbeFailureFinal,
+  locateProbe,
+  type CommandResult,
+} from '../probe-failure.ts'
 import type { Session } from '../session.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
 import { probeGuestEndpoints } from './endpoint-probe.ts'
@@ -71,6 +77,10 @@ export interface GroupHealth {
   readonly toleratedSeconds?: number
   /** Set if a probe has failed in a way that more time would not change. */
   readonly hasFinalFailure?: true
+  /** Set if a probe's command has said that waiting will not help. */
+  readonly hasGivenUp?: true
+  /** Why the probes with a `subject` fail. Absent if none does. */
+  readonly awaited?: readonly string[]
 }
 
 /**
@@ -108,6 +118,8 @@ interface MemberResult {
   readonly isUnreachable?: true
   readonly isOnLostNode?: boolean
   readonly isFinal?: boolean
+  readonly hasGivenUp?: boolean
+  readonly awaited?: readonly string[]
   /** By the title of the agreement check. */
   readonly values?: ReadonlyMap<string, string>
   /** For each failed probe, the seconds for which it may fail. */
@@ -142,9 +154,13 @@ async function probeMember(
   if (outputs instanceof FailureError)
     return { member, fault: outputs.failure.what, traits: outputs.traits, isUnreachable: true }
   const outputOf = (check: Probe | AgreementCheck) => outputs[checks.indexOf(check)] as CommandResult
-  const failures = up
-    .map((probe) => ({ probe, reason: describeProbeFailure(probe, outputOf(probe)) }))
-    .filter(({ reason }) => reason !== null)
+  const all = up.flatMap((probe) => {
+    const reason = describeProbeFailure(locateProbe(probe, host), outputOf(probe))
+    return reason === null ? [] : { probe, reason }
+  })
+  // The other probes are expected to fail until then.
+  const awaited = all.filter(({ probe }) => probe.subject !== undefined)
+  const failures = awaited.length > 0 ? awaited : all
   const fault = failures.length > 0 ? failures.map(({ reason }) => reason).join('; ') : null
   return {
     member,
@@ -152,6 +168,8 @@ async function probeMember(
     traits: fault === null ? undefined : traitsOfHostOutput(fault),
     isDown: failures.length > 0,
     isFinal: failures.some(({ probe }) => isProbeFailureFinal(probe, outputOf(probe))),
+    hasGivenUp: failures.some(({ probe }) => hasProbeGivenUp(probe, outputOf(probe))),
+    awaited: awaited.map(({ reason }) => reason),
     values: new Map(agreements.map((check) => [check.title, extractAgreedValue(check, outputOf(check))])),
     pauses: failures.map(({ probe }) => probe.pausesSeconds ?? 0),
     passed: optionalProbes.filter((probe) => describeProbeFailure(probe, outputOf(probe)) === null),
@@ -216,6 +234,7 @@ function summarizeHealth(spec: HealthCheckSpec, results: readonly MemberResult[]
   const isOnlyPausing = unreachable.size === 0 && disagreements.length === 0 && down.size > 0
   const traits = new Map(results.flatMap((each) => (each.traits ? [[each.member.id, each.traits] as const] : [])))
   const passed = spec.optionalProbes?.filter((probe) => results.every((each) => each.passed?.includes(probe))) ?? []
+  const awaited = results.flatMap((each) => each.awaited ?? [])
   return {
     down,
     unreachable,
@@ -225,6 +244,8 @@ function summarizeHealth(spec: HealthCheckSpec, results: readonly MemberResult[]
     ...(passed.length > 0 && { passedOptionalProbes: new Set(passed.map(({ title }) => title)) }),
     ...(isOnlyPausing && toleratedSeconds > 0 && { toleratedSeconds }),
     ...(results.some((each) => each.isFinal === true || each.traits?.isDenied === true) && { hasFinalFailure: true }),
+    ...(results.some((each) => each.hasGivenUp === true) && { hasGivenUp: true }),
+    ...(awaited.length > 0 && { awaited }),
     ...(onLostNodes.size > 0 && { onLostNodes }),
   }
 }

@@ -10,6 +10,7 @@ import {
   listNotableOperations,
   describeInstallState,
   formatConfigSnippets,
+  formatContainerLogTitle,
   omitCause,
   shortenDeploymentFailure,
 } from '../text/outcome-text.ts'
@@ -19,8 +20,8 @@ import { formatCommitList } from '../text/deployed-commit-text.ts'
 import type { Failure } from '../../failure.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 import { formatLabelCounts } from '../lists.ts'
-import { truncatedCodeBlock, truncatedLines, truncatedTable } from './size-limits.ts'
-import { truncatedSpan, withHeading, collapsedSection } from './markdown.ts'
+import { truncatedCodeBlock, truncatedLines, truncatedTable, truncationNote } from './size-limits.ts'
+import { truncatedSpan, withHeading, collapsedSection, joinBlocks } from './markdown.ts'
 import { shortenFailure } from '../text/failure-wording.ts'
 
 /** The size limit of each section. Their sum stays below GitHub's limit for a comment. */
@@ -33,9 +34,10 @@ const maxSectionChars = {
   snippets: 2000,
   pending: 2500,
   hosts: 10_500,
-  steps: 10_000,
+  steps: 7500,
   operations: 2000,
-  logs: 4000,
+  logs: 1500,
+  containerLogs: 5000,
   edits: 8000,
   packages: 3000,
 }
@@ -64,6 +66,7 @@ export function deployOutcomeMarkdownBlocks(
   return [
     failureBlock(outcome, artifactHint, isAdviceReplaced),
     furtherRefusalsBlock(outcome, artifactHint, isAdviceReplaced),
+    containerLogsBlock(outcome, artifactHint),
     broken.length === 0 ? '' : `⚠️ Not working now:\n\n${codeBlock('broken', listBreakageLines(outcome).join('\n'))}`,
     warnings.length === 0 ? '' : `Warnings:\n\n${codeBlock('warnings', warnings.join('\n'))}`,
     snippets.length === 0 ? '' : codeBlock('snippets', formatConfigSnippets(snippets).trim()),
@@ -90,6 +93,21 @@ function failureBlock({ failure }: DeployOutcome, artifactHint: string, isAdvice
   }
   const lines = Object.entries(fields).map(([name, text]) => `- **${name}** ${truncatedSpan(text, 1200)}`)
   return truncatedLines(lines, maxSectionChars.failure, 'line', artifactHint)
+}
+
+const maxContainers = 4
+
+/** The containers share the space, and each keeps its last lines, which usually have the cause. */
+function containerLogsBlock({ containerLogs = [] }: DeployOutcome, artifactHint: string): string {
+  const shown = containerLogs.slice(0, maxContainers)
+  const maxChars = Math.floor(maxSectionChars.containerLogs / shown.length) - 200
+  const blocks = shown.map((log) => {
+    const first = log.lines.findIndex((_, index) => log.lines.slice(index).join('\n').length < maxChars - 20)
+    const block = truncatedCodeBlock(log.lines.slice(first).join('\n'), maxChars, artifactHint)
+    return `Last log lines of ${truncatedSpan(formatContainerLogTitle(log), 100)}:\n\n${block}`
+  })
+  const omitted = containerLogs.length - shown.length
+  return joinBlocks([...blocks, omitted === 0 ? '' : truncationNote(omitted, 'container', artifactHint)])
 }
 
 function furtherRefusalsBlock(outcome: DeployOutcome, artifactHint: string, isAdviceReplaced: FailureFilter): string {

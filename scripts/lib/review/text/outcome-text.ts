@@ -1,6 +1,7 @@
 /** Formats a deployment's outcome for a terminal: its hosts, operations and packages, and the files that it left. */
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type {
+  ContainerLog,
   DeployOutcome,
   HostDeployOutcome,
   OperationOutcome,
@@ -53,7 +54,16 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
   const words = shortenDeploymentFailure(failure)
   const error = formatFailure(headline, { ...words, why: words.what, logs })
   const diffs = edits.map(formatManualFileEditDiff).join('')
-  return [...error, ...formatFurtherRefusals(refusals), `${details}${diffs}${broken}`].join('\n')
+  const lastLines = (outcome.containerLogs ?? []).map(formatContainerLog).join('')
+  return [...error, ...formatFurtherRefusals(refusals), `${details}${diffs}${broken}${lastLines}`].join('\n')
+}
+
+export function formatContainerLogTitle({ host, application, service }: ContainerLog): string {
+  return `${service} of ${application} on ${host}`
+}
+
+function formatContainerLog(log: ContainerLog): string {
+  return textSection(`last log lines of ${formatContainerLogTitle(log)}:`, log.lines.map(sanitizeForDisplay))
 }
 
 export function shortenDeploymentFailure(failure: Failure): Failure {

@@ -3,7 +3,6 @@
  * generates those that never existed.
  */
 import type { Id } from '../../../../../renderers/shared/model/lab.ts'
-import type { SecretValueProvider } from '../../../bundle/fill-placeholders.ts'
 import {
   publicKeyToFingerprint,
   publicKeyFromFingerprint,
@@ -146,7 +145,7 @@ function pinPublicKeys(target: LabRendering, keys: KeyPairs): LabRendering {
   return { ...target, hosts: mapValues(target.hosts, (bundle) => mapBundleFiles(bundle, pin)) }
 }
 
-function addKeysToSecrets({ secrets, target }: KeyPairRequest, keys: KeyPairs): SecretValueProvider {
+function addKeysToSecrets({ secrets, target }: KeyPairRequest, keys: KeyPairs): NonNullable<DeployRequest['secrets']> {
   const labSecrets = secrets ?? emptySecretSource
   const requireKey = (id: Id) => {
     const key = keys.get(id)
@@ -162,6 +161,7 @@ function addKeysToSecrets({ secrets, target }: KeyPairRequest, keys: KeyPairs): 
       throw new Error(`the private key "${id}" never leaves its host`)
     },
     usedValues: labSecrets.usedValues,
+    allValues: secrets?.allValues ?? [],
     has: (id) => (isGenerated(id) ? keys.has(id) : secrets !== null),
     hashOnHost: (id) => requireKey(id).hash,
   }
