@@ -49,7 +49,7 @@ jobs:
           persist-credentials: false
           fetch-depth: 2 # the parent commit is needed to find the changed files
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # Needed to install sops, which Debian does not package, and the pinned act, ruff and mypy.
+      # Needed to install sops, which Debian does not package, docker-compose, and the pinned act, ruff and mypy.
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none

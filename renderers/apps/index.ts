@@ -2,6 +2,7 @@
 import type { Renderer } from '../renderer.ts'
 import { appParts } from './parts.ts'
 import { validateApps } from './problems.ts'
+import { listSecretRecipes } from './secrets.ts'
 import schema from './schema.json' with { type: 'json' }
 import { appsSettingsByHost, omitFileContents, type AppsSettings } from './settings.ts'
 
@@ -18,4 +19,5 @@ export const apps: Renderer<AppsSettings> = {
   // Docker starts the containers of an unconfirmed step at boot, so its rollback must run after that.
   rollback: () => ({ rerun: true }),
   hasIndependentSecrets: true,
+  secretRecipes: listSecretRecipes,
 }

@@ -21,6 +21,7 @@ function outcomeOf(
   program('dpkg-query', `printf 'install ok installed'`)
   program('act', 'echo act version 0.2.87')
   program('sops', 'true')
+  program('docker-compose', 'echo Docker Compose version 5.5.1')
   program('ruff', 'echo ruff 0.16.9')
   program('mypy', 'echo mypy 2.3.0 compiled')
   program('micromamba', 'exit 1')

@@ -1,5 +1,6 @@
 /** Finds secret values in a text, in all their encodings, and masks them before the text is shown. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
+import { escapeForDotenv } from '../bundle/dotenv-quoting.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 
@@ -80,7 +81,7 @@ function listSearchTerms({ id, value }: SecretValueToMask): readonly SearchTerm[
   if (!isFile) return terms
 
   // Where a file is printed completely, its short lines are masked too.
-  for (const text of [value.trim(), jsonEncoding(value.trim())])
+  for (const text of [value.trim(), jsonEncoding(value.trim()), escapeForDotenv(value.trim())])
     terms.push({ id, text, isBase64: false, isLineOfFile: false, minMasked: text.length, minReported: text.length })
   return terms
 }
@@ -139,7 +140,7 @@ function widenBase64Match(text: string, from: number, to: number): { start: numb
   return { start: isBase64Char(from - 1) ? from - 1 : from, end }
 }
 
-/** An encoding of a secret in a text: verbatim, line by line, as displayed, JSON, URL or base64. */
+/** An encoding of a secret in a text: verbatim, line by line, as displayed, JSON, .env, URL or base64. */
 export interface EncodedFormOfSecret {
   readonly text: string
   /** In base64, the neighbouring characters may contain some bits of the secret. */
@@ -160,7 +161,13 @@ export function listEncodedFormsOfSecret(value: string): readonly EncodedFormOfS
   const trimmed = value.split(/\r?\n/).map((line) => line.trim())
   const minLength = hasSeveralLines(value) ? minMaskableLineLength : minMaskableSecretLength
   const lines = trimmed.filter((line) => line.length >= minLength && isDistinctive(line))
-  const plain = lines.flatMap((line) => [line, sanitizeForDisplay(line), jsonEncoding(line), ...urlEncodings(line)])
+  const plain = lines.flatMap((line) => [
+    line,
+    sanitizeForDisplay(line),
+    jsonEncoding(line),
+    escapeForDotenv(line),
+    ...urlEncodings(line),
+  ])
   const encoded = [value, value.trim(), ...lines].filter(isDistinctive).flatMap(base64Encodings)
   const plainForms = unique(plain.filter(isDistinctive)).map((text) => ({ text, isBase64: false }))
   return [...plainForms, ...unique(encoded).map((text) => ({ text, isBase64: true }))]

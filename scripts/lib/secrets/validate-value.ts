@@ -2,7 +2,7 @@
 import type { FileContent, Id } from '../../../renderers/renderer.ts'
 import { findWholeFileSecret, isOwnFileSecret } from '../../../renderers/shared/model/whole-file-secret.ts'
 import { fillPlaceholders } from '../bundle/fill-placeholders.ts'
-import { maxBytesOfAllSecrets } from '../bundle/text.ts'
+import { listSecretPlaceholders, maxBytesOfAllSecrets } from '../bundle/text.ts'
 import { asFailure, failed, reworded } from '../failure.ts'
 import { requireSecretFormat } from './audit.ts'
 import type { LabSecretsReport } from './lab-secrets.ts'
@@ -18,7 +18,10 @@ export function validateSecretValue(lab: LabSecretsReport, id: Id, value: string
   requireSecretFormat(id, value, lab.declared)
   requireRoomInFile(lab, id, value)
 
-  const placeholder = { secret: id, kind, half: kind === 'rsa-key-pair' ? 'private' : 'whole' } as const
+  const half = kind === 'rsa-key-pair' ? 'private' : 'whole'
+  const uses = Object.values(lab.rendering.contents).flatMap(listSecretPlaceholders)
+  const { quoting } = uses.find(({ secret }) => secret === id) ?? {}
+  const placeholder = { secret: id, kind, half, ...(quoting !== undefined && { quoting }) } as const
   const stored = createSecretSource(() => value)
   const mixedFile = isOwnFileSecret(placeholder) ? findFileWithOtherContent(lab, id) : null
   // The file's real content would need the values of its other secrets.
