@@ -43,7 +43,7 @@ const externalImporters: Readonly<Record<string, readonly RegExp[]>> = {
   'simple-git': [/^scripts\/lib\/bundle\/revisions\/git\.ts$/],
   'ssh2-sftp-client': [/^scripts\/lib\/ssh\/[a-z-]+\.ts$/],
   ssh2: [/^scripts\/lib\/ssh\/[a-z0-9-]+\.ts$/, /^scripts\/lib\/simulator\/[a-z-]+\.ts$/],
-  yaml: [/^scripts\/lib\/definition\//],
+  yaml: [/^scripts\/lib\/definition\//, /^renderers\/shared\/yaml\//, /^renderers\/apps\/compose\/parse-file\.ts$/],
 }
 
 /** Besides the command list in cli/commands/, the only file that may import commands. It runs three of them whole. */

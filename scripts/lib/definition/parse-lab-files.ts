@@ -10,7 +10,7 @@ import { findRepeatedPaths } from './resolve/resolve-creation.ts'
 import { checkControlCharacters } from './rules/text-rules.ts'
 import { getSchemaDefinitions, getSchemaValidator, type SchemaValidator } from './schema/schema-validator.ts'
 import type { LabSourceFile, LabFileReadError } from './read-sources.ts'
-import type { YamlProblem } from './yaml/yaml-errors.ts'
+import type { YamlProblem } from '../../../renderers/shared/yaml/yaml-errors.ts'
 import { parseYaml, type ParsedYaml } from './yaml/parse-yaml.ts'
 import {
   applyGuestDefaults,
@@ -23,7 +23,7 @@ import {
 } from './guest-defaults/defaults.ts'
 import { reportTypingMistakes, reviewTypedText, type TypedTextContext } from './yaml/review-typed-text.ts'
 import type { SeparableText } from './yaml/typed-text.ts'
-import { spanAt, type TextSpan } from './source-position.ts'
+import { spanAt, type TextSpan } from '../../../renderers/shared/text-span.ts'
 
 export interface ParsedLabFiles {
   readonly definitions: readonly DefinitionFile[]

@@ -1,15 +1,6 @@
 /** Turns offsets in a source text into a line, a column and an excerpt that is safe to show. */
-import { sanitizeForDisplay } from './display-value.ts'
-
-/** A part of a source text, as offsets in UTF-16 units. `end` is exclusive. */
-export interface TextSpan {
-  readonly start: number
-  readonly end: number
-}
-
-export function spanAt(start: number, length = 1): TextSpan {
-  return { start, end: start + length }
-}
+import { sanitizeForDisplay } from '../../../renderers/shared/display-value.ts'
+import type { TextSpan } from '../../../renderers/shared/text-span.ts'
 
 export interface SourcePosition {
   /** Starts at 1. */

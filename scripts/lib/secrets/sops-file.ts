@@ -1,6 +1,7 @@
 /** Parses what a SOPS file reveals without a key: its values in order, which are encrypted, and its recipients. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
-import { textSpanToSourcePosition, type TextSpan } from '../definition/source-position.ts'
+import type { TextSpan } from '../../../renderers/shared/text-span.ts'
+import { textSpanToSourcePosition } from '../definition/source-position.ts'
 import { parseYaml } from '../definition/yaml/parse-yaml.ts'
 import { invalidSopsFileError, missingSopsMacError, modifiedSopsMacError } from './errors.ts'
 import { compileGoRegExp } from './go-regexp.ts'

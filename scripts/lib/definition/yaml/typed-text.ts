@@ -1,7 +1,12 @@
 /** Finds the places where a YAML document's value no longer shows what was typed. Keys are always read as typed. */
 import { isMap, isScalar, isSeq, type Document, type Node, type Pair, type Scalar, type YAMLMap } from 'yaml'
 import type { YamlPath } from './format-yaml.ts'
-import { isYamlMergeKey, resolveYamlAlias, listMergeSources, type AliasTargets } from './yaml-nodes.ts'
+import {
+  isYamlMergeKey,
+  resolveYamlAlias,
+  listMergeSources,
+  type AliasTargets,
+} from '../../../../renderers/shared/yaml/yaml-nodes.ts'
 
 export interface TypedScalar {
   readonly path: YamlPath

@@ -12,9 +12,9 @@ import {
   type Pair,
   type YAMLMap,
 } from 'yaml'
-import { spanAt, type TextSpan } from '../source-position.ts'
-import { normalizePathKey } from '../../../../renderers/shared/formats/normalize-path.ts'
-import type { YamlPath } from './format-yaml.ts'
+import { spanAt, type TextSpan } from '../text-span.ts'
+import { normalizePathKey } from '../formats/normalize-path.ts'
+import type { LabPath } from '../model/lab.ts'
 
 /**
  * Maps each alias to its target. It is built in one pass, because yaml's own Alias.resolve() walks the whole document
@@ -52,7 +52,12 @@ export function resolveYamlAlias(targets: AliasTargets, node: Node | null): Node
 }
 
 /** Locates a value or its key. A missing value is located at its parent. */
-export function locateYamlPath(root: Node | null, targets: AliasTargets, path: YamlPath, onKey: boolean): TextSpan {
+export function locateYamlPath(
+  root: Node | null,
+  targets: AliasTargets,
+  path: LabPath['path'],
+  onKey: boolean,
+): TextSpan {
   let found: ChildNodes = { key: null, value: root }
   let depth = 0
   for (; depth < path.length; depth += 1) {

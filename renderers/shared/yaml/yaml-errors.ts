@@ -1,8 +1,8 @@
 /** The errors that make a file invalid as YAML, and the typos that usually cause them. */
 import { isMap, isScalar, isSeq, visit, type CST, type Document, type Node, type YAMLError } from 'yaml'
 import { showValue, sanitizeForDisplay } from '../display-value.ts'
-import { spanAt, type TextSpan } from '../source-position.ts'
-import { formatCodePoint } from '../../../../renderers/shared/formats/name-character.ts'
+import { spanAt, type TextSpan } from '../text-span.ts'
+import { formatCodePoint } from '../formats/name-character.ts'
 import { yamlNodeSpan, isYamlMergeKey, listMergeSources, type AliasTargets } from './yaml-nodes.ts'
 
 export interface YamlProblem {
@@ -13,13 +13,12 @@ export interface YamlProblem {
 }
 
 /** Returns only the first syntax error, because later ones are usually caused by it. */
-export function findYamlSyntaxError(document: Document.Parsed, tokens: CST.Token[], text: string): YamlProblem | null {
-  const version = document.directives.yaml.version
-  if (version !== '1.2') {
-    const message = `the file declares YAML ${sanitizeForDisplay(version)}, in which "no" means false, but quorate reads YAML 1.2`
-    return { rule: 'yaml-version', at: spanAt(0), message, help: 'remove the %YAML line' }
-  }
-  const errors = [...document.errors, ...document.warnings].toSorted((a, b) => a.pos[0] - b.pos[0])
+export function findYamlSyntaxError(
+  reported: readonly YAMLError[],
+  tokens: readonly CST.Token[],
+  text: string,
+): YamlProblem | null {
+  const errors = reported.toSorted((a, b) => a.pos[0] - b.pos[0])
   const [first] = errors
   if (first === undefined) return null
   const fence = text.search(/^(?:```|~~~)/m)
@@ -27,8 +26,7 @@ export function findYamlSyntaxError(document: Document.Parsed, tokens: CST.Token
     const message = 'this line is a Markdown code fence, which is not YAML'
     return yamlSyntaxError(spanAt(fence, 3), message, 'remove the opening and the closing fence')
   }
-  const missingCharOffsets = errors.filter(({ code }) => code === 'MISSING_CHAR').map(({ pos }) => pos[0])
-  const unclosed = findUnclosed(tokens, missingCharOffsets)
+  const unclosed = findUnclosedQuoteOrBracket(tokens, errors)
   if (unclosed !== null) {
     const message = 'this quote or bracket is not closed, or closed in the wrong place'
     const start = findMismatchedBracket(text, unclosed)
@@ -69,9 +67,10 @@ const messagesByCode: Readonly<Record<string, { readonly words?: string; readonl
 
 /**
  * Returns the offset of the first unclosed quote or bracket, or null. The composer only reports where it gave up, which
- * is often the end of the file. `missingQuoteOffsets` are the offsets at which it expected a closing quote.
+ * is often the end of the file.
  */
-function findUnclosed(tokens: readonly CST.Token[], missingQuoteOffsets: readonly number[]): number | null {
+export function findUnclosedQuoteOrBracket(tokens: readonly CST.Token[], errors: readonly YAMLError[]): number | null {
+  const missingQuoteOffsets = errors.filter(({ code }) => code === 'MISSING_CHAR').map(({ pos }) => pos[0])
   let first: number | null = null
   const pending = [...tokens]
   for (let token = pending.pop(); token !== undefined; token = pending.pop()) {
