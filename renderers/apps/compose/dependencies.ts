@@ -1,0 +1,36 @@
+/** Which services need which others. */
+import { compareStrings } from '../../shared/collections.ts'
+import type { ComposeService } from './services.ts'
+import { getText, getValue, listEntries, listTexts, parseBoolean, toMap, type Value } from './values.ts'
+
+export type Dependency = {
+  readonly service: string
+  readonly on: string
+  /** Whether Compose restarts `service` when it replaces `on`. */
+  readonly restarts: boolean
+}
+
+/** Only those between the given services. */
+export function listDependencies(services: readonly ComposeService[]): readonly Dependency[] {
+  const names = new Set(services.map(({ summary }) => summary.name))
+  return services.flatMap(({ summary, definition }) =>
+    [...readDependencies(definition)]
+      .filter(([on]) => names.has(on))
+      .toSorted(([a], [b]) => compareStrings(a, b))
+      .map(([on, restarts]) => ({ service: summary.name, on, restarts })),
+  )
+}
+
+/** The first key that names a service decides whether it restarts. */
+function readDependencies(service: Value): ReadonlyMap<string, boolean> {
+  const dependencies = new Map<string, boolean>()
+  const listNames = (key: string) => listTexts(getValue(service, key)).map(({ text }) => text.split(':'))
+
+  for (const [name, options] of listEntries(toMap(getValue(service, 'depends_on'))))
+    dependencies.set(name, parseBoolean(getText(options, 'restart')) === true)
+  for (const [name = ''] of listNames('links')) dependencies.getOrInsert(name, true)
+  for (const [kind, name = ''] of ['network_mode', 'ipc', 'pid', 'uts', 'cgroup'].flatMap(listNames))
+    if (kind === 'service') dependencies.getOrInsert(name, true)
+  for (const [name = ''] of listNames('volumes_from')) if (name !== 'container') dependencies.getOrInsert(name, false)
+  return dependencies
+}

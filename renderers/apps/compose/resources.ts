@@ -1,0 +1,133 @@
+/** The volumes, networks, configs and secrets that a service uses. */
+import { posix } from 'node:path'
+import { unique } from '../../shared/collections.ts'
+import type { ApplicationMount } from '../../shared/model/application.ts'
+import type { Place } from './interpolate.ts'
+import type { Scope } from './parse-file.ts'
+import { resolveHostPath, type ProjectReader } from './reader.ts'
+import { getText, getValue, listEntries, listItems, parseBoolean, toMap, type Value } from './values.ts'
+
+/** A project whose files are merged. */
+export interface LoadedProject {
+  readonly reader: ProjectReader
+  readonly name: string
+  readonly model: Value | undefined
+  readonly scope: Scope
+}
+
+/** A volume or a network. */
+export interface Resource {
+  /** Docker's name. */
+  readonly name: string
+  readonly isExternal: boolean
+  /** Undefined if the project does not declare it. */
+  readonly definition: Value | undefined
+}
+
+export interface ServiceMount {
+  readonly mount: ApplicationMount
+  readonly place: Place
+  /** Set for a config or a secret. */
+  readonly isFile?: true
+}
+
+export function resolveResource(
+  { reader, name, model }: LoadedProject,
+  section: 'volumes' | 'networks',
+  key: string,
+): Resource {
+  const definition = getValue(model, section, key)
+  const isExternal =
+    getValue(definition, 'external')?.kind === 'map' || parseBoolean(getText(definition, 'external')) === true
+  const own = getText(definition, 'name') ?? getText(definition, 'external', 'name')
+  if (own !== undefined) reader.reportUnset(own)
+  return { name: reader.resolve(own, 'this name') || (isExternal ? key : `${name}_${key}`), isExternal, definition }
+}
+
+export function readNetworks(project: LoadedProject, service: Value): readonly Resource[] {
+  if (project.reader.resolve(getText(service, 'network_mode'), 'the network mode') !== '') return []
+  const keys = listEntries(toMap(getValue(service, 'networks'))).map(([key]) => key)
+  return (keys.length > 0 ? keys : ['default']).map((key) => resolveResource(project, 'networks', key))
+}
+
+/** Of two mounts with one target, the later one counts. Compose mounts the configs and secrets that are files. */
+export function readMounts(project: LoadedProject, service: Value): readonly ServiceMount[] {
+  const mounts = new Map<string, ServiceMount>()
+  for (const item of listItems(getValue(service, 'volumes'))) {
+    const { type, source, isWritable, ...fields } = readVolumeFields(project.reader, item)
+    const target = posix.resolve('/', fields.target)
+    const add = (kind: ApplicationMount['kind'], name: string) =>
+      mounts.set(target, { mount: { kind, source: name, target, isWritable }, place: item.place })
+    if (type === 'bind') add('bind', resolveHostPath(item.folder, source))
+    else if (type !== 'volume') mounts.delete(target)
+    else if (source === '') add('anonymous', '')
+    else {
+      const { name, isExternal } = resolveResource(project, 'volumes', source)
+      add(isExternal ? 'external' : 'volume', name)
+    }
+  }
+
+  for (const { target, definition } of listConfigsAndSecrets(project, service)) {
+    const file = getText(definition, 'file')
+    if (file === undefined) continue
+    const source = resolveHostPath(file.folder, project.reader.resolve(file, 'this path'))
+    mounts.set(target, { mount: { kind: 'bind', source, target, isWritable: false }, place: file.place, isFile: true })
+  }
+  return [...mounts.values()]
+}
+
+function readVolumeFields(
+  reader: ProjectReader,
+  item: Value,
+): Record<'type' | 'source' | 'target', string> & { isWritable: boolean } {
+  if (item.kind !== 'text') {
+    const read = (key: string) => reader.resolve(getText(item, key), 'this mount')
+    const isWritable = parseBoolean(getText(item, 'read_only')) !== true
+    return { type: read('type'), source: read('source'), target: read('target'), isWritable }
+  }
+
+  const [first = '', target, options = ''] = reader.resolve(item, 'this mount').split(':')
+  if (target === undefined) return { type: 'volume', source: '', target: first, isWritable: true }
+  const isWritable = options.split(',').findLast((option) => option === 'ro' || option === 'rw') !== 'ro'
+  return { type: /^[./~]/.test(first) ? 'bind' : 'volume', source: first, target, isWritable }
+}
+
+/** With the path of each in the container. */
+export function listConfigsAndSecrets(
+  { model }: LoadedProject,
+  service: Value,
+): readonly { readonly target: string; readonly definition: Value | undefined }[] {
+  const byTarget = new Map<string, Value | undefined>()
+  for (const [section, folder] of [
+    ['configs', '/'],
+    ['secrets', '/run/secrets'],
+  ] as const) {
+    for (const item of listItems(getValue(service, section))) {
+      const key = (item.kind === 'text' ? item : getText(item, 'source'))?.text ?? ''
+      byTarget.set(posix.resolve(folder, getText(item, 'target')?.text || key), getValue(model, section, key))
+    }
+  }
+  return [...byTarget].map(([target, definition]) => ({ target, definition }))
+}
+
+/** The configs and secrets that Compose copies into the container. Null if there are none. */
+export function readCopies(
+  project: LoadedProject,
+  service: Value,
+): { readonly definitions: string; readonly secrets: readonly string[] } | null {
+  const { reader, scope } = project
+  const copies = listConfigsAndSecrets(project, service).flatMap(({ target, definition }) => {
+    const variable = getText(definition, 'environment')
+    if (variable === undefined) {
+      const content = getText(definition, 'content')
+      return content === undefined ? [] : [{ target, ...content }]
+    }
+    const name = reader.resolve(variable, 'this name')
+    return [{ target, ...reader.requireVariable(name, variable.place, scope.lookUp) }]
+  })
+  if (copies.length === 0) return null
+
+  for (const copy of copies) reader.reportUnset(copy)
+  const definitions = JSON.stringify(copies.map(({ target, text }) => [target, text]))
+  return { definitions, secrets: unique(copies.flatMap(({ secrets }) => secrets)).toSorted() }
+}
