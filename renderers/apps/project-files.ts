@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import { sortedEntries } from '../shared/collections.ts'
 import type { CopiedFile, FileContent, ManagedFile } from '../renderer.ts'
+import { omitVariables } from './compose/dotenv.ts'
 import type { AppSettings } from './settings.ts'
 
 type ProjectFile = Pick<ManagedFile, 'path' | 'mode' | 'text' | 'isVerbatim'> & {
@@ -52,12 +53,6 @@ function renderEnvFile({ application, files, secrets, needsProjectName }: AppSet
   ]
   const mode = secrets.length > 0 ? '0600' : '0644'
   return { path: `${application.path}/.env`, mode, text, ...(own !== '' && { source: '.env' }) }
-}
-
-function omitVariables(text: string, names: readonly string[]): string {
-  const assignment = new RegExp(`^[ \\t]*(?:export[ \\t]+)?(?:${names.join('|')})[ \\t]*[=:].*\\r?\\n`, 'gm')
-  const lines = text.replace(/^\uFEFF/, '')
-  return (lines === '' || lines.endsWith('\n') ? lines : `${lines}\n`).replaceAll(assignment, '')
 }
 
 /** Also has what the program does not read, because a step needs a file that changes. */
