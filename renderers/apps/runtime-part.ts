@@ -12,11 +12,12 @@ export const programName = 'quorate-app'
 const programPath = `/usr/local/sbin/${programName}`
 const unit = 'quorate-apps.service'
 
-/** Docker is only wanted, so that it keeps running when this unit is removed. */
+/** It runs whenever Docker starts. Docker keeps running when this unit is removed. */
 const unitText = `[Unit]
 Description=Start the applications that have no restart policy
 Wants=docker.service
 After=docker.service
+PartOf=docker.service
 
 [Service]
 Type=exec
@@ -24,7 +25,7 @@ RemainAfterExit=yes
 ExecStart=-${programPath} boot
 
 [Install]
-WantedBy=multi-user.target
+WantedBy=multi-user.target docker.service
 `
 
 export function runtimePart(): Part {

@@ -9,6 +9,7 @@
 
 set -fu
 umask 077
+cd / || exit
 R=${QUORATE_ROOT-}
 NL='
 '
@@ -21,6 +22,7 @@ fail() {
 
 # $1 name. Sets `project` and `path`, which are empty if the host has no definition.
 select_app() {
+  case $1 in '' | *[!a-z0-9_-]*) fail "\"$1\" is not the name of an application" ;; esac
   app=$1 definition=$definitions/$1.conf state=$R/var/lib/quorate/apps/$1
   project=$(print_values project "$definition")
   path=$(print_values path "$definition")
@@ -40,7 +42,7 @@ write_record() {
 }
 
 # Compose prefers variables of the environment to those in .env, and a login has others than a timer.
-run_docker() { env -i PATH="$PATH" HOME=/root PWD="$PWD" ${R:+"QUORATE_ROOT=$R"} docker "$@" </dev/null 8>&-; }
+run_docker() { env -i PATH="$PATH:/snap/bin" HOME=/root PWD="$PWD" ${R:+"QUORATE_ROOT=$R"} docker "$@" </dev/null 8>&-; }
 
 # A line of `containers` has these fields. `image` is an ID, and `reference` is the name from the Compose file.
 container_format='{{.ID}} {{index .Config.Labels "com.docker.compose.service"}} {{.State.Status}} {{.State.ExitCode}}'

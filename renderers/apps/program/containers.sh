@@ -81,18 +81,41 @@ start_app() {
   echo "project $project" | write_record project || exit 1
   containers=$before
   for_each_container retire_unless_wanted
-  stale=$(for_each_container print_stale_service | sort -u)
-  create_containers
+  stale=$(for_each_container print_stale_service)
+  replace_containers
+  start_containers
 
   list_containers "$project"
   for_each_container print_loaded_line | write_record loaded || exit 1
   write_last_record
 }
 
-# Needs `stale`, the services that must get new containers even if their definition is the same.
-create_containers() {
+# Needs `stale`, the services that must get new containers even if their definition is the same. Services go one at a time, because Compose 2.26 would also
+# recreate everything that depends on a changed one. `services` has dependencies first.
+replace_containers() {
+  existing=$(printf '%s\n' "$before" | cut -d ' ' -f 2)
+  needed=$(print_values needed "$definition")
+  for service in $services; do
+    if has_line "$service" "$stale"; then
+      create_service --force-recreate "$service"
+    elif has_line "$service" "$existing" && has_line "$service" "$needed"; then
+      create_service "$service"
+    fi
+  done
+  grep -q '^follows ' "$definition" || return 0
+  list_containers "$project"
+  followers=$(for_each_container print_followers)
   # shellcheck disable=SC2086
-  [ -z "$stale" ] || run_compose up --no-start --no-build --pull never --no-deps --force-recreate $stale
+  [ -z "$followers" ] || run_compose stop $followers
+}
+
+# With --no-deps, Compose 2.26 would give the container another hash, and recreate it again.
+create_service() { run_compose up --no-start --no-build --pull never "$@"; }
+
+# The services that have asked to restart with the current container, if that is new.
+print_followers() { [ "$status" != created ] || print_values "follows $service" "$definition"; }
+
+start_containers() {
   try_compose up --detach --no-build --pull never && return
   list_containers "$project"
   # Compose does not start what waits for an unhealthy container, even if that was unhealthy all along.
@@ -114,8 +137,7 @@ write_last_record() {
   } | write_record last || exit 1
 }
 
-print_loaded_line() { [ -z "$(print_if_wanted)" ] || echo "$id $(print_loaded_hash)"; }
-print_if_wanted() { ! has_line "$service" "$services" || echo "$service"; }
+print_loaded_line() { ! has_line "$service" "$services" || echo "$id $(print_loaded_hash)"; }
 
 # A container without a record may have read anything. If it is stopped too, it may be one that retire_container has kept.
 print_stale_service() {
@@ -146,8 +168,8 @@ retire_container() {
 # $1 project. Does nothing if another application has taken it over.
 stop_project() {
   [ -z "$(find "$definitions" -maxdepth 1 -name '*.conf' -exec grep -lx "project $1" {} + 2>/dev/null)" ] || return 0
-  # Compose knows the order. It looks for no file in the root folder.
-  (cd "$R/" && run_docker compose --project-name "$1" stop >/dev/null 2>&1)
+  # Compose knows the order from the containers' labels.
+  run_docker compose --project-name "$1" stop >/dev/null 2>&1
   list_containers "$1"
   for_each_container retire_container
   # Docker refuses to remove a network that others still use.
@@ -182,9 +204,7 @@ restart_found_services() {
   services=$(print_values service "$state/found") kept=$(print_values container "$state/found")
   list_containers "$project"
   for_each_container retire_unless_wanted
-  stale=$(for_each_container print_replaced_service | sort -u)
-  # shellcheck disable=SC2086
-  [ -z "$stale" ] || run_compose up --no-start --no-build --pull never --no-deps --force-recreate $stale
+  for service in $(for_each_container print_replaced_service | sort -u); do create_service --force-recreate "$service"; done
   # shellcheck disable=SC2086
   run_compose up --detach --no-build --pull never $running
 }
