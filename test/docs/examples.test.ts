@@ -96,7 +96,9 @@ for (const page of pagesWithExamples)
         continue
       }
       applyExample(block)
-      for (const [, path = '', text = ''] of readPage(page).matchAll(/^```text\n# (lab\/files\/\S+)\n([^`]*)/gm)) {
+      for (const [, path = '', text = ''] of readPage(page).matchAll(
+        /^```text\n# (lab\/(?:files|apps)\/\S+)\n([^`]*)/gm,
+      )) {
         mkdirSync(dirname(path), { recursive: true })
         writeFileSync(path, useOwnValues(text))
       }

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
+import { recipeFiles } from '../applications/real/recipe.ts'
 import { mergeSystemdUnitActions } from '../../scripts/lib/rollout/steps/merge-steps.ts'
 import { requireValidLabState } from '../settings/state.ts'
 import { createTempFolder } from '../tools/folders.ts'
@@ -93,10 +94,10 @@ test('a variable works once its command has moved into a script, which is made e
   assert.equal([file!.mode, check(fixed, script).rendering.contents[file!.content]], ['0755', ['echo n1\n']])
 })
 
-test("the help for removing a Compose project gives the manual's command", () => {
+test('the help for removing a Compose project gives the command that has run with real Docker', () => {
   const path = '/opt/grafana/compose.yaml'
   const advice = readAdvice(`files: [${path}], onRemove: [{ run: [docker, compose, -f, ${path}, down] }]`, source(path))
-  assert.match(readFileSync('docs/guides/docker-compose.md', 'utf8'), `onRemove:\n    - { ${advice} }`)
+  assert.match(recipeFiles['services/custom.yaml'], `onRemove:\n    - { ${advice} }`)
   assert.equal(renderCleanly(`files: [${path}], onRemove: [{ ${advice} }]`, source(path)).onRemove.acts, [
     parse(advice),
   ])
