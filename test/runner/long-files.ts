@@ -62,6 +62,8 @@ export const longFiles: readonly string[] = [
   'rehearsal/machines/acme',
   'rehearsal/machines/alerts',
   'rehearsal/machines/compose',
+  'rehearsal/machines/applications-guide',
+  'rehearsal/machines/applications-projects',
   'rehearsal/machines/forwards',
   'rehearsal/machines/published-ports',
   'rehearsal/machines/k3s-install',

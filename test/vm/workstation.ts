@@ -2,7 +2,7 @@
  * The administrator's workstation, with a lab repository and quorate's command line, which runs in the VM's network
  * namespace.
  */
-import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { runProcess } from '../../scripts/lib/rehearsal/run-process.ts'
 import { execute } from './harness/execute.ts'
@@ -16,9 +16,11 @@ export type LabFiles = Readonly<Record<string, string>>
 export class Workstation {
   readonly #home: string
   readonly #repository: string
-  readonly #network: Network
+  readonly #network: Pick<Network, 'inside'>
+  readonly #log: NodeJS.WritableStream
 
-  constructor(home: string, network: Network) {
+  constructor(home: string, network: Pick<Network, 'inside'>, log: NodeJS.WritableStream = process.stdout) {
+    this.#log = log
     this.#home = home
     this.#repository = join(home, 'my-lab')
     this.#network = network
@@ -38,7 +40,7 @@ export class Workstation {
       this.#commandLine(this.#repository, [process.execPath, launcher, ...args]),
     )
     const output = `$ quorate ${args.join(' ')}\n${stdout}${stderr}exit ${exit}\n`
-    process.stdout.write(`\n${output}`)
+    this.#log.write(`\n${output}`)
     return { exit, output }
   }
 
@@ -46,16 +48,25 @@ export class Workstation {
     await execute(this.#commandLine(this.#repository, [process.execPath, launcher, 'secrets', 'set', name]), value)
   }
 
+  async getSecret(name: string): Promise<string> {
+    const argv = [process.execPath, launcher, 'secrets', 'get', name]
+    return (await execute(this.#commandLine(this.#repository, argv))).trim()
+  }
+
+  read(path: string): Promise<string> {
+    return readFile(join(this.#repository, 'lab', path), 'utf8')
+  }
+
   async git(...args: readonly string[]): Promise<string> {
     return (await execute(this.#commandLine(this.#repository, ['git', ...args]))).trim()
   }
 
-  /** Returns the commit's hash. */
-  async commit(message: string, files: LabFiles): Promise<string> {
+  /** Null deletes a file or folder. Returns the commit's hash. */
+  async commit(message: string, files: Readonly<Record<string, string | Buffer | null>>): Promise<string> {
     for (const [path, text] of Object.entries(files)) {
       const file = join(this.#repository, 'lab', path)
       await mkdir(dirname(file), { recursive: true })
-      await writeFile(file, text)
+      await (text === null ? rm(file, { recursive: true, force: true }) : writeFile(file, text))
     }
     await this.git('add', '--all')
     await this.git('commit', '--message', message)

@@ -1,11 +1,11 @@
-/** A program for `runTwinProgram`. Takes the item and its files from the manual, and deploys them unchanged. */
-import { execFileSync } from 'node:child_process'
+/** A program for `runTwinProgram`. Deploys the Compose recipe of release 0.3.0, which labs still use. */
 import * as assert from 'uvu/assert'
 import { runProcessOrThrow } from '../../../../scripts/lib/rehearsal/run-process.ts'
-import { readPage } from '../../../docs/manual.ts'
+import { recipeComposePath, recipeFiles } from '../../../applications/real/recipe.ts'
+import { ownNetwork, startRegistry } from '../../../applications/real/start-registry.ts'
 import { useOnlyArchiveScript } from '../../../tools/debian-archive.ts'
 import type { LabEdit } from '../../edited-lab.ts'
-import { configureDocker, startRegistry } from './docker-host.ts'
+import { configureDocker, registryAddress } from './docker-host.ts'
 import { local, startOperatedTwin } from './operator.ts'
 import type { TwinProgramInput } from './test-twin.ts'
 import { waitUntil } from './wait-until.ts'
@@ -20,22 +20,10 @@ const operator = await startOperatedTwin(async (stage) => {
 const { context, twin, base, changed, sideOf, setSecret, pass } = operator
 const sh = (script: string) => operator.sh('n1', script)
 
-/** Answers with its version, its password, and the first version that used the volume. */
-const serve = (version: string) => [
-  '/bin/busybox',
-  'sh',
-  '-ec',
-  `cd /var/lib/grafana; busybox mkdir -p api; [ -e first ] || echo ${version} >first; read first <first
-  printf '%s %s %s' ${version} "$GF_SECURITY_ADMIN_PASSWORD" "$first" >api/health; exec busybox httpd -f -p 3000`,
-]
-const layer = execFileSync('tar', ['-C', `${images['n1']!.folder}/usr`, '-c', 'bin/busybox'], { maxBuffer: 2 ** 24 })
-await startRegistry(layer, { '12.1.0': serve('old'), '12.1.1': serve('new'), crashes: ['/bin/busybox', 'false'] })
+await startRegistry(ownNetwork, registryAddress, images['archive']!.folder)
 
-const blocks = readPage('docs/guides/docker-compose.md').matchAll(
-  /^```\w+\n# lab\/((?:services|files)\/\S+)\n([^`]*)/gm,
-)
-const recipe = [...blocks].map(([, path = '', text = '']): LabEdit => [path, null, text])
-const withTag = (tag: string): LabEdit[] => [...recipe, ['files/docker/opt/grafana/compose.yaml', '12.1.0', tag]]
+const recipe = Object.entries(recipeFiles).map(([path, text]): LabEdit => [path, null, text])
+const withTag = (tag: string): LabEdit[] => [...recipe, [recipeComposePath, '12.1.0', tag]]
 const password = 'a$HOME #"b'
 
 async function deploy(edits: readonly LabEdit[], exit = 0) {
@@ -55,7 +43,7 @@ const listContainers = () => sh('docker ps --all --quiet')
 context.reportStage('a first deployment with a bad image leaves no container')
 await sh('! command -v docker')
 setSecret('text', 'custom.grafana.password', password)
-assert.match((await deploy(withTag('crashes'), 3)).failure?.what ?? '', 'Grafana answers')
+assert.match((await deploy(withTag('12.6.6'), 3)).failure?.what ?? '', 'Grafana answers')
 assert.is(await sh('ls /var/lib/docker/containers'), '')
 
 context.reportStage('the recipe runs the application, and a second run has nothing to do')
@@ -74,7 +62,7 @@ await deploy(withTag('missing'), 3)
 assert.is(await listContainers(), container)
 
 context.reportStage('an image that crashes is rolled back, and the old one starts after a power cut')
-assert.match((await deploy(withTag('crashes'), 3)).failure?.what ?? '', 'Grafana answers')
+assert.match((await deploy(withTag('12.6.6'), 3)).failure?.what ?? '', 'Grafana answers')
 await expectAnswer(`new ${password} old`)
 await twin.powerOff('n1')
 await twin.powerOn('n1')

@@ -1,0 +1,4 @@
+import { projectSteps } from '../../../applications/real/projects.ts'
+import { runApplicationSteps } from './applications.ts'
+
+await runApplicationSteps(projectSteps)
