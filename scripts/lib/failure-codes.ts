@@ -202,6 +202,14 @@ export const failureCodeDescriptions = {
   'restore-unsafe': 'The restored guest is not isolated, or is not from this run.',
   'restore-unhealthy': 'A probe fails in the restored guest.',
 
+  // Applications
+  'docker-missing': 'A host with applications lacks Docker with Compose 2, and quorate cannot install it.',
+  'docker-unavailable': "A host's Docker daemon does not start, or does not answer.",
+  'image-pull-failed': 'An image of an application cannot be pulled.',
+  'application-dependency-missing': 'An external network or volume of an application is missing, or would be.',
+  'application-conflict': 'A container outside the lab has a port, a name or the data of an application.',
+  'data-left-behind': 'An application would start without the data that it has now.',
+
   // Packages and updates
   'package-sources-failed': '"apt-get update" failed.',
   'package-plan-refused': 'apt would remove or change packages that it must not.',

@@ -97,6 +97,25 @@ const tested: GuardTable['tested'] = {
     ['createCephStepScheduler', 'the time limit ends the wait'],
     ['preflightChecks: «refuseStepsThatCephCannotSpare» → () => {}', 'a run is refused before any change if Ceph is degraded'],
   ],
+  'deploy/apps/installation': [
+    ['chooseDockerPackages: fromVendor)', 'another Docker is never replaced'],
+    ['chooseDockerPackages: install the Compose plugin', 'another Docker is never replaced'],
+    ['chooseDockerPackages: deploy that item', 'another Docker is never replaced'],
+    ['chooseDockerPackages: has only Compose 1', 'Debian 12 is refused'],
+    ['chooseDockerPackages: --reinstall', 'packages that are installed but do not work'],
+  ],
+  'deploy/operation-reports/applications': [
+    ["chooseDockerPackages: policy !== 'install'", 'a host without Docker is refused with the command'],
+    ['pullImages', 'a wrong tag changes nothing'],
+    ['setUpDocker', 'one that does not answer stops the run'],
+  ],
+  'deploy/apps/refusals': [
+    ['pullMissingImages: isRechecked', 'a new Docker is checked before the first application'],
+    ['planHost', 'a missing network is refused'],
+    ['refuseMissingObjects', 'a missing network is refused'],
+    ['refuseProblems', 'a missing network is refused'],
+    ['refuseContainerConflicts', 'a port of another container is refused'],
+  ],
   'deployment/services/k3s-install': [['runInstaller', 'a new guest gets no k3s with a wrong checksum']],
   'deployment/services/resolver-links': [
     ['refuseLinksAtManagedPaths', 'another link is refused by a dry run'],
@@ -1172,6 +1191,8 @@ const tested: GuardTable['tested'] = {
 /** Each guard, and why it has no test. */
 // prettier-ignore
 const untested: GuardTable['untested'] = [
+  ['pullMissingImages: dockerSilentError', 'needs a daemon that stops between the plan and the pull, which would then fail too'],
+  ['surveyDocker', 'needs a Docker that prints invalid JSON; without it the run ends with an internal error'],
   ['runHostChecks', 'needs a machine that allows namespaces and denies mounts in them'],
   ['planDependantsStop', 'the step itself is refused next, and only the needless shutdown shows the difference'],
   ['resumeWithoutGuests', 'needs stopped guests on hosts of another lab; deploy.ts repeats this check before any file changes'],

@@ -18,9 +18,9 @@ export interface HostCommandRunner {
   query(host: string, argv: TabSeparatedFields): Promise<CommandResult>
   /**
    * Runs a command that changes the host. It requires the lease, and keeps running if the connection breaks or this run
-   * is killed. All its output is in `stdout`. `whileRunning` is called repeatedly.
+   * is killed. All its output is in `stdout`. `whileRunning` is called repeatedly, with the end of the output so far.
    */
-  run(host: string, argv: TabSeparatedFields, whileRunning?: () => Promise<void>): Promise<CommandResult>
+  run(host: string, argv: TabSeparatedFields, whileRunning?: (log: string) => Promise<void>): Promise<CommandResult>
 }
 
 export function createQueryRunner(session: Session): Pick<HostCommandRunner, 'query'> {
@@ -43,8 +43,10 @@ export function createHostCommandRunner(
         // The command may have started even if the response was lost.
         if (error instanceof HostRefusedCallError || !(error instanceof FailureError)) throw error
       })
-      const keepLease = () => onPoll().then(whileRunning)
-      const end = await waitForHostTask({ session, clock, keepLease }, host, name, describeCommand(argv))
+      let log = ''
+      const keepLease = () => onPoll().then(() => whileRunning?.(log))
+      const context = { session, clock, keepLease }
+      const end = await waitForHostTask(context, host, name, describeCommand(argv), (tail) => (log = tail))
       if (end === undefined) throw unfinishedTaskError('command-unfinished', host, 'a command did not finish')
       return end
     },
@@ -59,6 +61,7 @@ export async function waitForHostTask(
   host: string,
   name: string,
   title = 'a running command',
+  onLog?: (log: string) => void,
 ): Promise<CommandResult | undefined> {
   const hours = longJobHours * timeoutFactor(context.session, host)
   const status = await waitForHostJob(context, {
@@ -66,7 +69,11 @@ export async function waitForHostTask(
     activity: `finish ${title}`,
     query: () => queryHostTask(context.session, host, name),
     isRunning: ({ kind }) => kind === 'running',
-    readLog: (found) => (found.kind === 'running' ? found.log : ''),
+    readLog(found) {
+      const log = found.kind === 'running' ? found.log : ''
+      onLog?.(log)
+      return log
+    },
     limitMs: hours * 3_600_000,
     ifUnreachable: adviseOnUnfinishedTask(host),
   })

@@ -1,6 +1,7 @@
 /** Lists the packages that hosts newly need after a change, for plans that do not query the hosts. Pure. */
 import type { PerHost } from '../../../renderers/renderer.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
+import { listDockerPackages } from '../bundle/docker-packages.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import type { AptPackagesToInstall, RolloutPlan } from './rollout.ts'
 
@@ -22,5 +23,7 @@ export function addNeededAptPackagesToPlan<P extends RolloutPlan>(
 }
 
 function packageNames(bundle: HostConfigBundle | undefined): readonly string[] {
-  return bundle?.parts.flatMap(({ needs }) => Object.keys(needs.packages)) ?? []
+  const parts = bundle?.parts ?? []
+  const docker = parts.some(({ application }) => application !== undefined) ? listDockerPackages(bundle?.os) : []
+  return [...parts.flatMap(({ needs }) => Object.keys(needs.packages)), ...docker]
 }

@@ -85,6 +85,13 @@ const heldBackUnits: Observation = {
     ),
 }
 
+const pulledImages: Observation = {
+  observe: (root, host) => [
+    ...new Set(match(read(root, host, 'run/sim/docker/objects'), /RepoTags\W1\t.*?([^/\n]+)$/gm)),
+  ],
+  names: 'added',
+}
+
 const installedPackages: Observation = { observe: listInstalledPackages }
 const stoppedGuests: Observation = { observe: listRunningGuests, names: 'removed' }
 const startedGuests: Observation = { observe: listRunningGuests, names: 'added' }
@@ -116,6 +123,10 @@ export const observations: Readonly<Record<string, Observation>> = {
   'early-packages': installedPackages,
   'retry-packages': installedPackages,
   programs: { observe: (root, host) => list(root, host, 'usr/local/bin'), names: 'added' },
+
+  docker: { observe: (root, host) => match(read(root, host, 'run/sim/units/docker.service'), /=(active)$/gm) },
+  'pull-images': pulledImages,
+  'retry-pulls': pulledImages,
 
   'held-back-units': heldBackUnits,
   'hold-back-units': heldBackUnits,

@@ -6,7 +6,6 @@ import type { LabValues } from '../../settings/lab-files.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { startTestBench, type TestBench } from '../bench.ts'
-import { installDockerByHand, runOnSimulatedHost } from '../simulated-docker.ts'
 
 export const shopCompose = `services:
   web:
@@ -51,8 +50,6 @@ export function withAppHosts(rendering: LabRendering, use: AppHostsUser): Promis
 
 export function withDeployedApps(rendering: LabRendering, use: AppHostsUser): Promise<void> {
   return withAppHosts(rendering, async (bench, folder) => {
-    installDockerByHand(folder)
-    runOnSimulatedHost(folder, ['docker', 'pull', 'shop/web:1.0', 'shop/db:1.0'])
     await expectSuccess(bench.deploy(rendering))
     await use(bench, folder)
   })

@@ -1,5 +1,6 @@
 import type { OperationKind, PlanInput } from '../../engine/operation-kind.ts'
 import { addressWait } from './address-wait.ts'
+import { applicationNeeds, earlyImagePulls } from './applications.ts'
 import { aptSources, heldBackUnits, packageRetries, packages, packagesAfterSettings } from './packages.ts'
 import { backUpFirst, detachedDisks } from './guest-disks.ts'
 import { bootUnitsAfterRollout, bootUnitsBeforeRollout } from './boot-units.ts'
@@ -27,6 +28,7 @@ import { leavingNodes } from './leaving-nodes.ts'
 /** After the last step, these complete the rollout. The run then compares what works with what worked before. */
 const changingKinds: readonly OperationKind[] = [
   killedRun,
+  earlyImagePulls,
   aptSources,
   packages,
   subordinateIds,
@@ -46,6 +48,7 @@ const changingKinds: readonly OperationKind[] = [
   packagesAfterSettings,
   packageRetries,
   programs,
+  applicationNeeds,
   dependants,
 ]
 

@@ -1,0 +1,98 @@
+/** Finds what would keep an application from starting: a missing network or volume, or another container. Pure. */
+import type { Application, PublishedPort } from '../../../../renderers/shared/model/application.ts'
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { isResolved, type ApplicationChanges } from './changes.ts'
+import type { Container, DockerObjects } from './survey.ts'
+
+export interface ApplicationProblem {
+  readonly what: string
+  readonly next: string
+}
+
+export interface MissingObject extends ApplicationProblem {
+  /** The network or volume. */
+  readonly name: string
+}
+
+export function findMissingObjects(host: string, changes: ApplicationChanges, objects: DockerObjects): MissingObject[] {
+  const { changed } = changes
+  const known = {
+    network: [...objects.networks.keys(), ...changed.flatMap(({ networks }) => networks)],
+    volume: [...objects.volumes.map(({ name }) => name), ...changed.flatMap((app) => listVolumes(app, 'volume'))],
+  }
+  const missing = changed.flatMap((app) =>
+    (['network', 'volume'] as const).flatMap((kind) => {
+      const needed = kind === 'network' ? app.externalNetworks : listVolumes(app, 'external')
+      return needed
+        .filter((name) => isResolved(name) && !known[kind].includes(name))
+        .map((name) => ({
+          name,
+          what: `${app.name} needs the external ${kind} ${name}, which ${host} does not have`,
+          next: `define it in one application with "name: ${name}" and without "external", or run on ${host}: docker ${kind} create ${name}`,
+        }))
+    }),
+  )
+  return [...missing, ...findVanishingNetworks(host, changes, objects)]
+}
+
+function listVolumes({ services }: Application, kind: 'volume' | 'external'): readonly string[] {
+  const mounts = services.flatMap((service) => service.mounts)
+  return unique(mounts.filter((mount) => mount.kind === kind).map(({ source }) => source))
+}
+
+/** Docker keeps a network while it is in use, but nothing would create it again. */
+function findVanishingNetworks(host: string, changes: ApplicationChanges, objects: DockerObjects): MissingObject[] {
+  const { deployed, wanted } = changes
+  const defined = new Set(wanted.flatMap(({ networks }) => networks))
+  return deployed.flatMap((owner) =>
+    owner.networks.flatMap((name) => {
+      const users = wanted.filter(({ externalNetworks }) => externalNetworks.includes(name)).map((app) => app.name)
+      if (users.length === 0 || defined.has(name) || objects.networks.get(name) !== owner.project) return []
+      return {
+        name,
+        what: `${owner.name} would no longer define the network ${name} on ${host}, which is needed by ${users.join(', ')}`,
+        next: `define it in ${users[0]} with "name: ${name}" and without "external", or keep it in ${owner.name}`,
+      }
+    }),
+  )
+}
+
+/** `foreign` are the containers that no application manages, and that the run leaves alone. */
+export function findContainerConflicts(
+  host: string,
+  changed: readonly Application[],
+  foreign: readonly Container[],
+): readonly ApplicationProblem[] {
+  return changed.flatMap((app) =>
+    foreign.flatMap((container) => {
+      const claim = describeClaim(app, container)
+      if (claim === null) return []
+
+      const { name, project } = container
+      const takeOver = `if ${app.name} is to take it over, set "project: ${project}" in services/apps.yaml; otherwise `
+      return {
+        what: `${app.name} needs ${claim.what} on ${host}, which the container ${name} has`,
+        next: `${project === '' ? '' : takeOver}choose another one in apps/${app.name}/, or run on ${host}: ${claim.command}`,
+      }
+    }),
+  )
+}
+
+function describeClaim({ services }: Application, container: Container): { what: string; command: string } | null {
+  const { name, isRunning } = container
+  if (services.some(({ containerName }) => containerName === name))
+    return { what: `the name ${name}`, command: `docker stop ${name} && docker rename ${name} ${name}-old` }
+
+  const wanted = services.flatMap(({ ports }) => ports)
+  const port = isRunning ? container.ports.find((held) => wanted.some((each) => takesPort(each, held))) : undefined
+  return port === undefined ? null : { what: `port ${port.first}/${port.protocol}`, command: `docker stop ${name}` }
+}
+
+function takesPort(wanted: PublishedPort, held: PublishedPort): boolean {
+  if (wanted.protocol !== held.protocol || held.first < wanted.first || held.first > wanted.last) return false
+  return coversAddress(wanted.address, held.address) || coversAddress(held.address, wanted.address)
+}
+
+function coversAddress(address: string | null, other: string | null): boolean {
+  return address === null || address === other || address === (other?.includes(':') === true ? '::' : '0.0.0.0')
+}

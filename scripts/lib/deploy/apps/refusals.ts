@@ -1,0 +1,54 @@
+/** Refuses a change of applications that would fail, or would leave data behind. Changes nothing. */
+import { unique } from '../../../../renderers/shared/collections.ts'
+import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
+import type { DeploymentRun } from '../../engine/run.ts'
+import type { RolloutState } from '../../engine/step/rollout-state.ts'
+import type { FailureCode } from '../../failure-codes.ts'
+import { refused } from '../../failure.ts'
+import type { Checks } from '../../hosts/operations/checks.ts'
+import type { HostWrite } from '../../rollout/rollout.ts'
+import type { ApplicationHost } from './changes.ts'
+import { findContainerConflicts, findMissingObjects, type ApplicationProblem } from './conflicts.ts'
+import type { Container, DockerObjects } from './survey.ts'
+
+export interface SurveyedHost {
+  readonly run: DeploymentRun
+  readonly state: RolloutState
+  readonly apps: ApplicationHost
+  readonly objects: DockerObjects
+}
+
+export async function refuseApplicationChanges(surveyed: SurveyedHost, checks: Checks): Promise<void> {
+  await checks.attempt(() => refuseMissingObjects(surveyed))
+  await checks.attempt(() => refuseContainerConflicts(surveyed))
+}
+
+function refuseMissingObjects({ apps, objects }: SurveyedHost): void {
+  // An item of the lab may create it first.
+  const words = JSON.stringify(listEarlierItemWrites(apps).map(({ acts }) => acts)).split(/[^\w.-]+/)
+  const isCreated = (name: string) => words.includes('create') && words.includes(name)
+  const missing = findMissingObjects(apps.host, apps, objects).filter(({ name }) => !isCreated(name))
+  refuseProblems('application-dependency-missing', apps.host, missing)
+}
+
+function refuseContainerConflicts({ apps, objects }: SurveyedHost): void {
+  const projects = new Set([...apps.deployed, ...apps.wanted].map(({ project }) => project))
+  // An item of the lab may change or stop its own containers first.
+  const writes = listEarlierItemWrites(apps).filter(({ acts }) => acts.length > 0)
+  const paths = writes.flatMap(({ changes }) => changes.map(({ path }) => path))
+  const isForeign = ({ project, composeFiles }: Container) =>
+    !projects.has(project) && !composeFiles.some((file) => paths.includes(file))
+  const conflicts = findContainerConflicts(apps.host, apps.changed, objects.containers.filter(isForeign))
+  refuseProblems('application-conflict', apps.host, conflicts)
+}
+
+function listEarlierItemWrites({ host, earlier }: ApplicationHost): readonly HostWrite[] {
+  const writes = earlier.flatMap((step) => (isCustomPart(step.part) ? step.writes : []))
+  return writes.filter((write) => write.host === host)
+}
+
+function refuseProblems(code: FailureCode, host: string, problems: readonly ApplicationProblem[]): void {
+  if (problems.length === 0) return
+  const join = (key: keyof ApplicationProblem) => unique(problems.map((problem) => problem[key])).join('; ')
+  throw refused(code, host, { what: join('what'), next: `${join('next')}; then deploy again` })
+}

@@ -1,0 +1,51 @@
+/** The refusals for applications, on one simulated host with a test double of Docker. Each test continues the last. */
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { Failure } from '../../../scripts/lib/failure.ts'
+import { startTestBench, type TestBench } from '../../deployment/bench.ts'
+import { renderAppLab, shopCompose } from '../../deployment/labs/app-lab.ts'
+import { listContainers, runOnSimulatedHost, runProjectByHand } from '../../deployment/simulated-docker.ts'
+
+const test = suite<{ bench: TestBench; folder: string }>('the refusals for applications')
+test.before(async (context) => {
+  context.bench = await startTestBench(renderAppLab(), 20, renderers, { proxmox: 'clustered' })
+  context.folder = context.bench.lab.folder('docker')
+})
+test.after(({ bench }) => bench.close())
+
+/** The dry run and the deployment must agree. */
+async function expectRefusal(bench: TestBench, lab: LabRendering, code: Failure['code']): Promise<Failure> {
+  const { failure } = await bench.deploy(lab)
+  assert.equal([failure?.code, failure?.now], [code, 'nothing was changed on any host'], JSON.stringify(failure))
+  assert.equal((await bench.deploy(lab, { apply: false })).failure, failure)
+  return failure!
+}
+
+const onProxy = { 'apps/shop/compose.yaml': `${shopCompose}networks:\n  default: { name: proxy, external: true }\n` }
+
+test('a new Docker is checked before the first application starts', async ({ bench, folder }) => {
+  const { failure } = await bench.deploy(renderAppLab(onProxy))
+  assert.is(failure?.code, 'application-dependency-missing')
+  assert.equal(listContainers(folder), [])
+})
+
+test('a missing network is refused, with a command that creates it', async ({ bench, folder }) => {
+  const { next } = await expectRefusal(bench, renderAppLab(onProxy), 'application-dependency-missing')
+  runOnSimulatedHost(folder, /docker network create \w+/.exec(next)![0].split(' '))
+  assert.is((await bench.deploy(renderAppLab(onProxy), { apply: false })).failure, null)
+})
+
+test('a port of another container is refused while that runs', async ({ bench, folder }) => {
+  runProjectByHand(folder, '/srv/stats', {
+    'compose.yaml': "services:\n  ui: { image: stats:3, ports: ['8080:3000'] }\n",
+  })
+  const { what, next } = await expectRefusal(bench, renderAppLab(), 'application-conflict')
+  assert.is(what, 'shop needs port 8080/tcp on docker, which the container stats-ui-1 has')
+
+  runOnSimulatedHost(folder, /docker stop [\w-]+/.exec(next)![0].split(' '))
+  assert.is((await bench.deploy(renderAppLab(), { apply: false })).failure, null)
+})
+
+test.run()
