@@ -84,7 +84,7 @@ async function listRulesOfGeneratedLabs(): Promise<readonly string[]> {
   ].flatMap((added) => parseAndValidateLab([...exampleSources(), ...added], 'lab', renderers).problems)
 
   const unreadable = await checkEditedExample((lab) => {
-    writeFileSync(join(lab, 'files/a name'), '')
+    writeFileSync(join(lab, 'files/a|name'), '')
     writeFileSync(join(lab, 'files/large'), 'a'.repeat(1024 * 1024 + 1))
     writeFileSync(join(lab, 'files/binary'), '\0')
     symlinkSync('nothing', join(lab, 'files/dangling'))

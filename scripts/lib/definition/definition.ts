@@ -18,6 +18,7 @@ import { spanAt } from '../../../renderers/shared/text-span.ts'
 import { textSpanToSourcePosition } from './source-position.ts'
 import { parseLabFiles, type LocatableFile } from './parse-lab-files.ts'
 import { resolveLabFilesToDraft, readLabSettings, type LabFiles } from './resolve/resolve-lab.ts'
+import { findUnparsableFiles } from './own-file-syntax.ts'
 import { reportJoinedEntries } from './joined-entries.ts'
 import { getSchemaDefinitions } from './schema/schema-validator.ts'
 import { findTagsInAnotherCase } from './rules/tag-spellings.ts'
@@ -102,9 +103,10 @@ export function parseAndValidateLab(
   // If the lab is in another format or too large to read completely, the other findings may be wrong.
   const unreadable = sizeError ?? checkLabFormatVersion(files.byPath.get(labFile)?.value)
   const warnings = files.warnings.concat(findTagsInAnotherCase(draft.lab, valueAt))
-  const found = unreadable
+  const checked = unreadable
     ? [unreadable]
     : general.concat(findServiceProblems(draft, renderers, general, valueAt), warnings)
+  const found = checked.concat(findUnparsableFiles(files, checked))
   const lab = found.some(isError) ? null : sortKeysDeep(addServiceNetworkFlowsToLab(draft.lab, renderers))
   const plaintextSecrets = listPlaintextSecrets(files)
   const conceal = createFindingConcealer(files, plaintextSecrets)
