@@ -1,6 +1,9 @@
 /** `quorate check`: reports all problems of a lab in one run. */
 import { collectFaultToleranceAdvice } from '../lib/analysis/evaluate-requirements.ts'
 import { renderLabFolder } from '../lib/bundle/load-lab.ts'
+import type { LabRendering } from '../lib/bundle/rendering.ts'
+import { isCopiedToHosts } from '../lib/definition/read-sources.ts'
+import { unique } from '../../renderers/shared/collections.ts'
 import type { LabDefinition } from '../lib/definition/definition.ts'
 import { formatLabProblems, type Problem } from '../lib/definition/problem.ts'
 import type { ExitCode } from '../lib/failure.ts'
@@ -57,7 +60,7 @@ async function runChecks(options: CheckCommandOptions): Promise<CheckResult> {
   const { lab, locate } = definition
   if (lab === null || rendering === null) return { definition, requirements: null, advice: [] }
   const late = await addLateFindings({ lab, definition, rendering, sources, repoRoot, renderers })
-  let checked = late.definition
+  let checked = await addGitFindings(late.definition, rendering, folder)
   if (daemons || requireCheckers) {
     const { runDaemonCheckers } = await import('../lib/deploy/daemon-checks.ts')
     const findings = await runDaemonCheckers(lab, rendering, requireCheckers)
@@ -67,6 +70,21 @@ async function runChecks(options: CheckCommandOptions): Promise<CheckResult> {
   const advice = checked.lab === null ? [] : collectFaultToleranceAdvice(lab, definition.requirements, renderers)
   const requirements = buildLabRequirementReports(late.evaluated, locate)
   return { definition: checked, requirements, advice: advice.map(locate) }
+}
+
+/** Only asks git if the lab copies whole folders. */
+async function addGitFindings(
+  definition: LabDefinition,
+  { hosts }: LabRendering,
+  folder: string,
+): Promise<LabDefinition> {
+  const files = Object.values(hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
+  const copied = unique(files.map(({ from }) => from[0]?.file ?? '')).filter(isCopiedToHosts)
+  if (copied.length === 0) return definition
+
+  const { findFilesHiddenFromGit } = await import('../lib/repository/untracked-sources.ts')
+  const findings = await findFilesHiddenFromGit(folder, copied)
+  return findings.length === 0 ? definition : definition.withFindings(findings)
 }
 
 function formatSummary({ lab, files, problems, warnings, acceptances }: LabDefinition): string {

@@ -93,7 +93,7 @@ async function generateRepositoryFiles(
     ),
     'package.json': json({ private: true, dependencies: { quorate: `file:${packageFile}` } }),
     [npmSettingsPath]: addNpmSettings(''),
-    '.gitignore': ['node_modules/', 'out/', 'quorate-demo/', 'quorate-site/', ''].join('\n'),
+    '.gitignore': ['node_modules/', '/out/', 'quorate-demo/', 'quorate-site/', ''].join('\n'),
     '.sops.yaml': formatSopsConfig('lab/secrets.yaml', answers.recipients),
     '.vscode/extensions.json': json({ recommendations: ['redhat.vscode-yaml'] }),
     [editorSettingsPath]: formatEditorSettings(),

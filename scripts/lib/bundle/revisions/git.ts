@@ -31,6 +31,8 @@ export interface GitRepository {
    * assume-unchanged files. The files must exist, and paths are relative to the folder.
    */
   unrecoverableFiles(commit: string, paths: readonly string[]): Promise<readonly string[]>
+  /** Lists the files below the folder that git tracks, or that "git add" would add. Paths are relative to the folder. */
+  visibleFiles(): Promise<readonly string[]>
   /** Returns the full hash of a revision. Throws a FailureError (exit 2) if there is no such commit. */
   resolve(revision: string): Promise<string>
   /**
@@ -181,6 +183,7 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
       const hashes = (await git.raw('hash-object', '--', ...paths)).split('\n')
       return paths.filter((path, index) => committed.get(path) !== hashes[index])
     },
+    visibleFiles: () => readRecords(git.raw('ls-files', '--cached', '--others', '--exclude-standard', '-z')),
     resolve: (revision) => resolveRevision(git, revision),
     mergeBase: () => mergeBase(git),
     deployedCommit: () => findRecordedCommit(git, lastDeployedCommitGitRef),
