@@ -71,14 +71,13 @@ inLab('a NUL character is refused when it is set', async () => {
   await assertRefused(set('a\0b'), 'secret-invalid', ['NUL'], 1)
 })
 
-for (const selection of [id, '--all']) {
-  inLab(`"secrets generate ${selection}" creates a value of letters and digits`, async () => {
-    await runCommand('secrets check', 1)
-    await runCommand(`secrets generate ${selection}`)
-    await runCommand('secrets check')
-    assert.match(await runCommand(`secrets get ${id}`), /^[a-z0-9]{32,}\n$/)
-  })
-}
+inLab('a value of letters and digits is generated, but only by name, because it may come from outside', async () => {
+  assert.match(await runCommand('secrets generate --all'), id)
+  await runCommand('secrets check', 1)
+  await runCommand(`secrets generate ${id}`)
+  await runCommand('secrets check')
+  assert.match(await runCommand(`secrets get ${id}`), /^[a-z0-9]{32,}\n$/)
+})
 
 test('simulated hosts get a fake value', () => {
   assert.match(fillLine(createFakeSecrets()), /^"\w+"$/)

@@ -8,7 +8,7 @@ interface ServiceFile {
 
 /** A test compares these with the scripts that the renderers copy. */
 const programPaths = [
-  /^\/etc\/quorate\/.*\.(?:py|sh)$/,
+  /^\/etc\/quorate\/(?!apps\/).*\.(?:py|sh)$/,
   /^\/etc\/(?:keepalived|rancher\/k3s)\/quorate-[^/]+\.sh$/,
   /^\/etc\/wireguard\/[^/]+\.d\/(?:start|stop|sync)\.sh$/,
   /^\/etc\/(?:haproxy\/acme-placeholders\.sh|nut\/quorate-handle-event)$/,

@@ -14,8 +14,11 @@ export interface PlaintextSecret {
   readonly value: string
   /** The name of the setting, or a word such as "password" if it has none. */
   readonly name: string
-  /** "default" is a password that everybody knows, and "commented" is a setting that is commented out. */
-  readonly kind: 'private-key' | 'password' | 'default' | 'commented'
+  /**
+   * "default" is a password that everybody knows, and "commented" is a setting that is commented out. A service sets
+   * "overridden" if a stored secret replaces the value.
+   */
+  readonly kind: 'private-key' | 'password' | 'default' | 'commented' | 'overridden'
 }
 
 /** Every pattern needs one of these, so most texts are searched no further. */

@@ -10,6 +10,12 @@ const descriptions = {
   password: 'looks like a plaintext secret, which everyone who can read the repository could use',
   default: 'has a default password, which everyone knows',
   commented: 'looks like a plaintext secret that is commented out',
+  overridden: 'looks like a plaintext secret, although a stored secret replaces it',
+}
+
+const removalHelp: Partial<Record<PlaintextSecret['kind'], string>> = {
+  commented: 'remove the value from the comment',
+  overridden: 'remove the value',
 }
 
 /** `place` is a phrase such as "line 3 of lab/files/a". `storing` says how to store the value as a secret. */
@@ -20,10 +26,10 @@ export function plaintextSecretFinding(
   storing: string,
 ): Finding {
   const message = `${place} ${descriptions[kind]}`
-  const steps = kind === 'commented' ? 'remove the value from the comment' : storing
+  const steps = removalHelp[kind] ?? storing
   const help = kind === 'default' ? steps : `${steps}. Replace a pushed secret afterwards`
   // An accepted warning must not cover a real secret that the same setting gets later.
-  if (kind === 'commented' || kind === 'default')
+  if (kind !== 'password' && kind !== 'private-key')
     return { ...warningFinding(plaintextSecretRule, at, message, help), detail: `${name}:${kind}` }
   return { ...acceptableErrorFinding(plaintextSecretRule, at, message, help), detail: name }
 }

@@ -12,7 +12,8 @@ export interface Candidate {
 /** The results may overlap. `path` is the file's, or empty. */
 export function findSettings(text: string, path: string): readonly Candidate[] {
   const isProgram =
-    /\.(?:py|[cm]?js|ts|rb|php|pl|go|lua)$/.test(path) || /^#!.*(?:python|node|perl|ruby|php)/.test(text)
+    /\.(?:py|[cm]?js|[jt]sx|ts|rb|php|pl|go|lua|rs|java|cs)$/.test(path) ||
+    /^#!.*(?:python|node|perl|ruby|php)/.test(text)
   return [...findAssignments(text, isProgram), ...findByPatterns(text), ...findInGuestNotes(text)]
 }
 

@@ -38,7 +38,7 @@ export function toSnakeCase(name: string): string {
 
 const references = [
   // Variables and templates of shells, Compose, Nunjucks, Python, Windows, Kubernetes and others.
-  /\$[{(]|\{[{%]|<%|^`|^\$+[A-Za-z_]\w*(?:$|[/$:.[{\s])|^\$[\d@*]$|^%(?:env)?\(|^%\w+%$|^%[a-z](?:$|\W)|^\{[\w.$]*\}$/,
+  /\$[{(]|\{[{%]|<%|^`|^\$+[A-Za-z_]\w*(?:$|[/$:.[{\s])|^\$[\d@*]$|^%(?:env)?\(|^%\w+%$|^%[\w.]+%\/|^%[a-z](?:$|\W)|^\{[\w.$]*\}$/,
   // What a program or the reader is meant to replace.
   /^<|<(?:secret|key) |^@\w+@$|^__\w+|^[*x.…_-]+$|^YOUR[_-]|^(?:redacted|todo)$/i,
   /^[A-Z][A-Z_]*_(?:PASSWORD|PASS|SECRET|TOKEN|KEY)$/,

@@ -19,7 +19,7 @@ import {
   plaintextSecretFinding,
   plaintextSecretRule,
 } from '../../../renderers/shared/plaintext-secrets/report-secret.ts'
-import { asFoundFolder } from '../../../renderers/shared/model/lab.ts'
+import { appsFolder, asFoundFolder } from '../../../renderers/shared/model/lab.ts'
 import { classifyLabFile } from './file-kind.ts'
 import { guestDefaultsFile } from './guest-defaults/defaults.ts'
 import type { LocatableFile, ParsedLabFiles } from './parse-lab-files.ts'
@@ -42,7 +42,7 @@ function listSecretsOfFile(path: string, file: LocatableFile): readonly LabSecre
   return secretsByFile.getOrInsertComputed(file, () => {
     const { kind } = classifyLabFile(path)
     const at = { file: path, path: [] }
-    if (kind !== 'text') return kind === 'definition' ? findInValue(file.value, at) : []
+    if (kind !== 'text' && kind !== 'application') return kind === 'definition' ? findInValue(file.value, at) : []
     return limitSecrets(findPlaintextSecrets(file.text, path)).map((secret) => ({
       secret,
       at,
@@ -65,9 +65,9 @@ export function reportPlaintextSecrets(secrets: readonly LabSecret[], reported: 
   const known = reported.filter(({ rule }) => rule === plaintextSecretRule || rule === 'secret-in-url')
   const isKnown = ({ at }: LabSecret) => known.some((other) => other.subject === at.file || isWithin(at, other))
 
-  // The guests have inherited the values of guest-defaults.yaml.
+  // The guests have inherited the values of guest-defaults.yaml, and the service apps knows which of its values do harm.
   return secrets
-    .filter((each) => each.at.file !== guestDefaultsFile && !isKnown(each))
+    .filter((each) => each.at.file !== guestDefaultsFile && !each.at.file.startsWith(appsFolder) && !isKnown(each))
     .map(({ secret, at, line }) => {
       const place = line === undefined ? 'this value' : `line ${line} of lab/${at.file}`
       return plaintextSecretFinding(secret, at, place, at.file.startsWith(asFoundFolder) ? asFoundHelp : generalHelp)

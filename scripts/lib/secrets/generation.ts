@@ -1,6 +1,7 @@
 /** Decides which secrets `secrets generate` can create, and how the user has to ask for each. */
 import type { Id, Lab, Renderer, SecretFormat, SecretKind } from '../../../renderers/renderer.ts'
 import { mapValues } from '../../../renderers/shared/collections.ts'
+import { parseApplicationPartId } from '../../../renderers/shared/model/application.ts'
 import type { SecretRecipe } from '../../../renderers/shared/model/secret-recipe.ts'
 import { isOwnFileSecret } from '../../../renderers/shared/model/whole-file-secret.ts'
 import type { RenderedSecretMetadata } from '../bundle/rendering.ts'
@@ -52,5 +53,6 @@ function findGeneration(
 
   const recipe = recipes.get(id) ?? recipesByKind[kind]
   if (recipe !== undefined) return { recipe, selectedBy: 'all' }
-  return isOwnFileSecret({ secret: id, kind, half: 'whole' }) ? { recipe: { type: 'token' }, selectedBy: 'name' } : null
+  const isOwn = isOwnFileSecret({ secret: id, kind, half: 'whole' }) || parseApplicationPartId(id) !== null
+  return isOwn ? { recipe: { type: 'token' }, selectedBy: 'name' } : null
 }
