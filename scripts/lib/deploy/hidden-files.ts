@@ -8,6 +8,7 @@ import { nullForFailure } from '../failure.ts'
 import { runInGuest } from '../proxmox/guests.ts'
 import { listGuestHardwareStates, type GuestHardwareState } from '../proxmox/guests/hardware-state.ts'
 import { findGuestSettingsChanges, isInAnyFolder } from '../rollout/ordering/guest-settings.ts'
+import { encodeHostPathArgument } from '../hosts/host-path.ts'
 
 /** The mounts inside the folder stay visible. */
 const firstFileScript =
@@ -53,7 +54,7 @@ async function checkFolder(
   const rewrite =
     managed.length === 0
       ? ''
-      : `; if the lab's own files are then missing, deploy with --override ${managed.map(({ path }) => `${name}:${path}`).join(' ')}`
+      : `; if the lab's own files are then missing, deploy with --override ${managed.map(({ path }) => encodeHostPathArgument(`${name}:${path}`)).join(' ')}`
   reportWarningsOnce(run, [
     `the new mount at ${folder} in ${name} ${what}; they stay on the old disk, so copy them elsewhere before the deployment and back afterwards (cp -a)${rewrite}`,
   ])

@@ -25,6 +25,7 @@ import { stepNumbers } from './report-phase.ts'
 import type { StepJob } from './job.ts'
 import type { StepContext } from './context.ts'
 import type { HostRollbackOutcome } from './step-result.ts'
+import { encodeHostPathArgument } from '../../hosts/host-path.ts'
 
 /** How long a timer's rollback may take, including its unit actions, before the host's state counts as unknown. */
 function graceSeconds({ session, timer }: StepContext, host: string): number {
@@ -176,7 +177,7 @@ export function describeIncompleteRollback(host: string, rollback: CompletedRoll
     texts.push(`quorate's entries in ${conflictingFiles.join(', ')}, which were left unchanged because ${reason}`)
   }
   if (unrestorableFiles.length > 0) {
-    const overrides = unrestorableFiles.map((path) => `--override ${host}:${path}`).join(' ')
+    const overrides = unrestorableFiles.map((path) => `--override ${host}:${encodeHostPathArgument(path)}`).join(' ')
     const result = `the new ${inflect(unrestorableFiles, 'file stays', 'files stay')} in place until you deploy with ${overrides}`
     texts.push(`${unrestorableFiles.join(', ')}: the saved previous content is damaged, so ${result}`)
   }

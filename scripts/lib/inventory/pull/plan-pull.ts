@@ -21,6 +21,7 @@ import { pullServiceFile } from './service-edits.ts'
 import { hideOtherGuests } from '../../proxmox/guests/hide-other-guests.ts'
 import { describeReplacedGuest, findReplacedGuests } from '../../proxmox/guests/identity.ts'
 import { applyRecoveriesToFacts } from '../../hosts/state/excused-drift.ts'
+import { encodeHostPathArgument } from '../../hosts/host-path.ts'
 
 export interface PullPlan {
   /** `before` is null for a new file. */
@@ -99,7 +100,7 @@ function reportRemainingDrift(state: PullState, start: WorkingTree): readonly st
     const all = file === undefined ? [] : listSettingDifferences(file, text)
     const differences = all.filter(({ entry, field }) => drifted.has(`${entry} ${field}`))
     const isBlocked = disks.some((disk) => disk.path === path && disk.needsDecision)
-    const override = isBlocked ? '' : ` (--override ${host}:${path})`
+    const override = isBlocked ? '' : ` (--override ${host}:${encodeHostPathArgument(path)})`
     if (differences.length === 0) left.push(`${path} on ${host} was changed${override}`)
     const versions = { deployed: cluster.deployed.get(key), working: before.get(key), text }
     for (const each of differences) {

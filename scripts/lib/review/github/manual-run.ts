@@ -3,6 +3,7 @@ import type { DeployOutcome } from '../../engine/outcome.ts'
 import type { Failure } from '../../failure.ts'
 import { codeSpan, truncatedSpan } from '../markdown/markdown.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
+import { encodeHostPathArgument } from '../../hosts/host-path.ts'
 
 export const manualRunInputNames = ['at', 'adopt', 'override', 'without'] as const
 
@@ -18,7 +19,7 @@ export function findAnsweringInputs(
   if (code === 'unmanaged-files') return { adopt: commit }
   if (code === 'deployment-held' || code === 'hosts-ahead') return { at: commit }
 
-  const files = suggests?.override ?? []
+  const files = suggests?.override?.map(encodeHostPathArgument) ?? []
   const down = suggests?.without?.filter((host) => Object.hasOwn(outcome.hosts, host)) ?? []
   return mergeManualRunInputs([{ override: files.join(' '), without: down.join(' ') }])
 }
