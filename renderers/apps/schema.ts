@@ -7,7 +7,7 @@ export type AppsService = {
     readonly secrets?: readonly string[]
     readonly initial?: readonly string[]
     readonly directories?: readonly (
-      string | { readonly path: string; readonly owner?: string; readonly mode?: string }
+      string | { readonly path: string; readonly owner?: string | number; readonly mode?: string }
     )[]
     readonly healthyWithinSeconds?: number
     readonly probe?: readonly {

@@ -1,6 +1,7 @@
 /** Resolves the entries of services/apps.yaml for each host. */
 import { isServiceHost, type CopiedFile, type Lab, type PerHost, type Probe } from '../renderer.ts'
 import { computeContentDigest } from '../shared/content-digest.ts'
+import { resolveDirectories } from '../shared/directory-entries.ts'
 import { normalizePath } from '../shared/formats/normalize-path.ts'
 import type { Application } from '../shared/model/application.ts'
 import type { ManagedFolder } from '../shared/model/part.ts'
@@ -48,9 +49,6 @@ export function omitFileContents({ apps }: AppsSettings): AppsSettings {
 function resolveApp(app: AppDefinition): AppSettings {
   const { entry, files, path } = app
   const { application, composeFiles, copied, nameByHand } = resolveComposeProject(app)
-  const toAbsolute = (folder: string) => normalizePath(folder.startsWith('/') ? folder : `${path}/${folder}`)
-  const directories = entry.directories ?? []
-  const folders = directories.filter((each) => typeof each !== 'string')
   return {
     application,
     composeFiles,
@@ -59,8 +57,7 @@ function resolveApp(app: AppDefinition): AppSettings {
     secrets: (entry.secrets ?? []).toSorted(),
     files,
     initial: Object.keys(files).filter((file) => entry.initial?.some((each) => coversFile(each, file))),
-    directories: directories.filter((each) => typeof each === 'string').map(toAbsolute),
-    folders: folders.map((folder) => ({ ...folder, path: toAbsolute(folder.path) })),
+    ...resolveDirectories(entry.directories, path),
     healthyWithinSeconds: entry.healthyWithinSeconds ?? 300,
     probe: (entry.probe ?? []).map((probe) => ({ exit: [0], withinSeconds: 10, ...probe })),
   }

@@ -53,7 +53,7 @@ function itemPart(host: string, kind: 'node' | 'guest', name: string, item: Cust
     layer: item.layer,
     files: item.files.map((file) => defineFile({ ...file, from, onChange, ...removalPolicy(file.path) })),
     onRemove: itemEffect(host, name, item, item.onRemove),
-    needs: { packages: item.packages, directories: item.directories },
+    needs: { packages: item.packages, directories: item.directories, ...(item.folders && { folders: item.folders }) },
     check: item.check,
     probe: item.probe,
   })

@@ -46,8 +46,13 @@ function checkItem(report: Reporter, lab: Lab, name: string, item: CustomItem): 
   const paths = item.files.map(destinationPath)
   const file = (index: number) => report.at('files', index)
   report.add(unknownHostErrors(lab, item.hosts, report.at('hosts').location))
-  if (paths.length + Object.keys(item.packages).length === 0) {
-    const help = 'add  packages: [htop]  or  files: [/etc/motd], or remove the item'
+  const hasFolders = item.directories?.some((entry) => typeof entry !== 'string') === true
+  if (paths.length + Object.keys(item.packages).length === 0 && !hasFolders) {
+    const [path] = item.directories ?? []
+    const help =
+      typeof path === 'string'
+        ? `to create the folder, write  { path: ${path} }`
+        : 'add  packages: [htop]  or  files: [/etc/motd], or remove the item'
     report.keyError('item-empty', `"${name}" has neither files nor packages`, help)
   }
 

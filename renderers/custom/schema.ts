@@ -6,10 +6,17 @@ export type CustomService = {
     readonly layer?: 'monitoring' | 'names' | 'router' | 'vpn' | 'access' | 'interfaces'
     readonly files?: readonly (
       | string
-      | { readonly path: string; readonly mode?: string; readonly owner?: string; readonly secrets?: readonly string[] }
+      | {
+          readonly path: string
+          readonly mode?: string
+          readonly owner?: string | number
+          readonly secrets?: readonly string[]
+        }
     )[]
     readonly packages?: readonly string[] | { readonly [name: string]: string }
-    readonly directories?: readonly string[]
+    readonly directories?: readonly (
+      string | { readonly path: string; readonly owner?: string | number; readonly mode?: string }
+    )[]
     readonly check?: readonly {
       readonly title: string
       readonly run: readonly string[]

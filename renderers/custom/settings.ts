@@ -14,9 +14,10 @@ import {
   type ManagedFile,
 } from '../renderer.ts'
 import { slapdCertificate } from '../shared/certificates.ts'
-import { normalizePath } from '../shared/formats/normalize-path.ts'
+import { resolveDirectories } from '../shared/directory-entries.ts'
+import { normalizeOwner } from '../shared/model/owner.ts'
 import { markAsPlainData } from '../shared/templates/placeholder.ts'
-import { dpkgRequirement, layers } from '../shared/model/part.ts'
+import { dpkgRequirement, itemRecordFolder, layers, type ManagedFolder } from '../shared/model/part.ts'
 import { sortedEntries, mapValues, unique } from '../shared/collections.ts'
 import { findCustomFileSource } from './source-lookup.ts'
 import type { CustomService } from './schema.ts'
@@ -32,6 +33,8 @@ export type CustomItemSettings = {
   readonly files: readonly RenderedCustomFile[]
   readonly packages: Readonly<Record<string, string>>
   readonly directories: readonly string[]
+  /** Absent if there are none. */
+  readonly folders?: readonly ManagedFolder[]
   readonly check: readonly ItemProbe[]
   readonly probe: readonly ItemProbe[]
   readonly onChange: readonly HostAction[]
@@ -91,7 +94,8 @@ export function customFilesSettingsByHost(lab: Lab): PerHost<CustomFilesSettings
  */
 function createItemRenderer(lab: Lab, name: string, item: CustomItem): (host: Host) => CustomItemSettings {
   const common = sharedItemSettings(item)
-  if (item.files.length === 0) return () => ({ ...common, files: [renderItemRecord(name, item)] })
+  const records =
+    item.files.length === 0 || common.folders !== undefined ? [renderItemRecord(name, item, common.folders)] : []
 
   const staticFiles = new Map<string, RenderedCustomFile>()
   const hostFile = (host: Host, entry: CustomFileEntry): RenderedCustomFile => {
@@ -99,31 +103,43 @@ function createItemRenderer(lab: Lab, name: string, item: CustomItem): (host: Ho
     const source = findCustomFileSource(lab, host, path) ?? ''
     const defaultMode = secretNamesOfSource(lab, name, entry, source).length > 0 ? '0600' : '0644'
     const { mode = defaultMode, owner = 'root:root' } = typeof entry === 'string' ? {} : entry
-    const rendered = staticFiles.get(source) ?? { mode, owner, path, text: renderCustomFile(lab, host, name, entry) }
+    const rendered = staticFiles.get(source) ?? {
+      mode,
+      owner: normalizeOwner(owner),
+      path,
+      text: renderCustomFile(lab, host, name, entry),
+    }
     if (source !== '' && !source.endsWith('.njk')) staticFiles.set(source, rendered)
     return rendered
   }
-  return (host) => ({ ...common, files: item.files.map((entry) => hostFile(host, entry)) })
+  return (host) => ({ ...common, files: [...item.files.map((entry) => hostFile(host, entry)), ...records] })
 }
 
-/** A step needs a file that changes. With this one, an item without files has actions, probes and a removal like any other. */
-function renderItemRecord(name: string, { packages, onChange = [] }: CustomItem): RenderedCustomFile {
+/**
+ * A step needs a file that changes. With this one, a changed folder causes a step, and an item without files has actions,
+ * probes and a removal like any other.
+ */
+function renderItemRecord(name: string, item: CustomItem, folders: readonly ManagedFolder[] = []): RenderedCustomFile {
+  const { packages = {}, onChange = [] } = item.files.length === 0 ? item : {}
   const lines = [
     `# Managed by quorate: "${name}" in services/custom.yaml.`,
     ...sortedEntries(packages).map(([each]) => `package ${each}`),
+    ...folders.map(({ path, owner = '-', mode = '-' }) => `folder ${path} ${owner} ${mode}`),
     ...onChange.map((action) =>
       'run' in action ? `run ${JSON.stringify(action.run)}` : `${action.do} ${action.unit}`,
     ),
   ]
-  return { mode: '0644', owner: 'root:root', path: `/etc/quorate/items/${name}`, text: [`${lines.join('\n')}\n`] }
+  return { mode: '0644', owner: 'root:root', path: `${itemRecordFolder}${name}`, text: [`${lines.join('\n')}\n`] }
 }
 
 /** Returns the settings of an item that are the same on all its hosts. */
 function sharedItemSettings(definition: CustomItem): Omit<CustomItemSettings, 'files'> {
+  const { directories, folders } = resolveDirectories(definition.directories)
   return {
     layer: layersByName[definition.layer],
     packages: definition.packages,
-    directories: definition.directories?.map(normalizePath) ?? [],
+    directories,
+    ...(folders.length > 0 && { folders }),
     check: (definition.check ?? []).map((probe) => ({ exit: [0], withinSeconds: 0, ...probe })),
     probe: (definition.probe ?? []).map((probe) => ({ exit: [0], withinSeconds: 10, ...probe })),
     onChange: definition.onChange ?? [],

@@ -37,7 +37,7 @@ services/custom.yaml:
     hosts: [n1]
     files: [{ path: /etc/other-page, mode: '0640', owner: 'root:mail', secrets: [word, other] }]
     packages: { systemd: /bin/sh }
-    directories: [/root]
+    directories: [/root, { path: /var/other-pages, owner: 1000, mode: '0770' }]
     check: [{ title: It exists, run: [test, -d, /etc], exit: [0, 1], stdout: ^\s*$, stderrNot: fault }]
     onChange: [{ run: ['/bin/true'] }, { unit: other.service, do: restart }]
     onRemove: [{ run: ['/bin/true'] }, { unit: other.service, do: stop }]

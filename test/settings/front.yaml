@@ -67,7 +67,7 @@ services/custom.yaml:
     layer: names
     files: [{ path: /etc/page, mode: '0600', owner: 'root:daemon', secrets: [word] }]
     packages: { systemd: /bin/systemctl }
-    directories: [/etc]
+    directories: [/etc, { path: /var/pages, owner: 'root:daemon', mode: '0750' }]
     check: [{ title: It is there, run: [test, -e, /etc], exit: [0], stdout: ^$, stderrNot: error, withinSeconds: 1 }]
     onChange: [{ run: ['true'] }, { unit: page.service, do: restart }]
     onRemove: [{ run: ['true'] }, { unit: page.service, do: stop }]

@@ -44,6 +44,9 @@ export function isCustomPart(id: string): boolean {
   return id.startsWith('custom.')
 }
 
+/** Has a file for each custom item with folders or without files, because a step needs a file that changes. */
+export const itemRecordFolder = '/etc/quorate/items/'
+
 /**
  * Work that needs the whole rollout to be finished and that no rollback may repeat, such as ordering a certificate. A
  * deployment runs it after its last step, on one host at a time. If it fails, the deployment fails, but nothing is

@@ -22,6 +22,7 @@ import { typicalSeconds } from '../rollout/typical-times.ts'
 import { cachedServiceSettings, enabledRenderers } from '../definition/service-settings.ts'
 import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
 import { describeCloudInitKeys } from './cloud-init-key-effects.ts'
+import { describeFolders } from './folder-effects.ts'
 import { describePorts } from './port-effects.ts'
 import { describeLeftoverFiles } from './leftover-effects.ts'
 import { describeHidingMounts } from './mount-effects.ts'
@@ -68,6 +69,7 @@ export function listLabChangeEffects(inputs: EffectInputs): readonly LabEffect[]
     renderings === undefined ? [] : findChangedProbes(renderings.before.hosts, renderings.after.hosts, steps)
   const all = [
     ...(renderings === undefined ? [] : describeNewPrograms(renderings, abbreviate)),
+    ...(renderings === undefined ? [] : describeFolders(renderings, abbreviate)),
     ...(before === null ? [] : describeLabsAsRendered(before, inputs)),
     ...(renderings === undefined ? [] : describeCloudInitKeys(renderings)),
     ...probes.map((probe) => describeChangedProbe(probe, abbreviate)),

@@ -8,6 +8,7 @@ import {
 } from '../../../renderers/renderer.ts'
 import { isAllowedFileName } from '../../../renderers/shared/formats/file-names.ts'
 import type { Reporter } from '../../../renderers/shared/model/findings.ts'
+import { isValidOwner } from '../../../renderers/shared/model/owner.ts'
 import { isSecretFieldValue } from './entries/format.ts'
 import type { RenderedServiceFile, ServicePart, PartManifest } from './rendering.ts'
 import { endsWithNewline, maxBytesWithPlaceholdersFilled, formatWithPlaceholders } from './text.ts'
@@ -41,7 +42,7 @@ export function checkRenderedFile(report: Reporter, host: string, service: strin
     const help = 'write four octal digits, for example "0644"; setuid and setgid are not allowed'
     reject('illegal-mode', `has the mode ${JSON.stringify(mode)}`, help)
   }
-  if (!/^[a-z_][a-z0-9._-]{0,31}:[a-z_][a-z0-9._-]{0,31}$/.test(owner))
+  if (!isValidOwner(owner))
     reject('illegal-owner', `has the owner ${JSON.stringify(owner)}`, 'write user:group, for example "root:root"')
   if (copy !== undefined && !(store === 'pmxcfs' && hasSerial(file) && isOnDisk(copy.path))) {
     const help =

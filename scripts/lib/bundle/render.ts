@@ -30,6 +30,7 @@ import { buildSshRoute } from './ssh-route.ts'
 import { listGuestBridges } from './guests/guest-bridges.ts'
 import { collectTimeoutFactors } from './timeout-factors.ts'
 import { checkRenderedFile, checkPathConflicts } from './file-rules.ts'
+import { checkFolders } from './folder-rules.ts'
 import { planDestructions } from './guests/destruction-plans.ts'
 
 /** A lab and its rendering, which must have been produced by the same renderers and without errors. */
@@ -180,6 +181,7 @@ function renderServices(
   // Reused parts have been validated before, so they are only checked for path conflicts.
   for (const { service, files } of parts) for (const file of files) checkRenderedFile(report, host, service, file)
   checkPathConflicts(report, host, [...reused, ...parts])
+  checkFolders(report, host, [...reused, ...parts])
   for (const part of reused) store.addFromRendering(part, reusable)
   return { services, parts: sortById([...reused, ...parts.map(store.add)]) }
 }

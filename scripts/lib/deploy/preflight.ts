@@ -53,6 +53,7 @@ import {
 import { refuseUnreviewedRollout } from './refusals/unreviewed.ts'
 import { refuseLockoutAtNextBoot, refuseSshKeyLockout } from './refusals/lockout.ts'
 import { refuseLostRootParameter } from './refusals/lost-root.ts'
+import { checkFolderCreation, refuseLostFolders } from './refusals/folders.ts'
 import { checkNodeNics } from './refusals/missing-nics.ts'
 import { checkStandaloneHostNames, refuseHostNameMismatch, refuseNodeAddressChange } from './refusals/node-identity.ts'
 import { refuseClusterDamage } from './refusals/cluster-damage.ts'
@@ -112,6 +113,7 @@ const preflightChecks: { [Stage in keyof PreflightContexts]: readonly PreflightC
     ({ run, comparison }) => refuseNeedlessOverrides(run, comparison),
     ({ run, comparison }) => refuseDiskProblems(run, comparison),
     ({ run, comparison }) => warnAboutUnappliedSettings(run, comparison),
+    ({ run, comparison }) => refuseLostFolders(run, comparison.facts),
     ({ run, comparison }) => refuseOverwritingUnmanagedFiles(run, comparison, 'edited'),
     ({ run, comparison }) => refuseOverwritingUnmanagedFiles(run, comparison, 'foreign'),
   ],
@@ -133,6 +135,7 @@ const preflightChecks: { [Stage in keyof PreflightContexts]: readonly PreflightC
     },
     ({ run, state }) => checkNodeNics(run, state),
     ({ run, state }) => refuseMissingGuestBridges(run, state),
+    ({ run, state }) => checkFolderCreation(run, state),
     ({ run, state }) => checkGuestPaths(run, state),
     ({ run, state }) => warnAboutHiddenFiles(run, state),
     ({ run, state }) => refuseOutageOfMovedGuests(run, state),

@@ -24,6 +24,7 @@ verb_activate() {
   append_journal activating || refuse state 'cannot write the journal'
   activating=yes
   stop_removed_units
+  apply_folders
   read_plan
   for line in $plan; do
     parse_file_line "$line" || continue

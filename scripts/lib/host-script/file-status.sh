@@ -23,18 +23,33 @@ is_recorded_link() {
   [ -L "$1" ] && [ "link:$(readlink "$1")" = "$2" ]
 }
 
+ACCESS_FORMAT='%a %U:%G:%u:%g'
+
 # $1 file. Sets `access` to its mode and owner, such as "0644 root:root". Only root can change owners, so on a simulated host without root every file counts as
 # root's.
 read_access() {
-  access=$(stat -c '%a %U:%G' "$1") || return 1
+  access=$(stat -c "$ACCESS_FORMAT" "$1") || return 1
   format_access "${access%% *}" "${access#* }"
 }
 
-# $1 mode as stat prints it, $2 owner. Sets `access`.
+# The two words of ACCESS_FORMAT. Sets `access`, which has a number where the host has no name, and access_ids, such as "1000:1000".
 format_access() {
   access_mode=$1
   while [ "${#access_mode}" -lt 4 ]; do access_mode=0$access_mode; done
-  if [ "$AM_ROOT" = yes ]; then access="$access_mode $2"; else access="$access_mode root:root"; fi
+  [ "$AM_ROOT" = yes ] || set -- "$1" root:root:0:0
+  access_ids=${2#*:*:} access_user=${2%%:*} access_group=${2#*:}
+  access_group=${access_group%%:*}
+  [ "$access_user" != UNKNOWN ] || access_user=${access_ids%:*}
+  [ "$access_group" != UNKNOWN ] || access_group=${access_ids#*:}
+  access="$access_mode $access_user:$access_group"
+}
+
+# $1 mode, $2 owner, by name or number. Whether the file that `access` describes has them.
+has_access() {
+  case "$1 $2" in
+  "$access" | "$access_mode $access_ids" | "$access_mode $access_user:${access_ids#*:}" | "$access_mode ${access_ids%:*}:$access_group") ;;
+  *) return 1 ;;
+  esac
 }
 
 # $1 file. Sets `access` from the next line of `accesses`, and consumes that line. Fails if the line is about another file.

@@ -55,7 +55,7 @@ cache_file_status() {
     [ -L "$path" ] || [ ! -f "$path" ] || set -- "$@" "$path"
   done
   sums='' accesses=''
-  [ $# -eq 0 ] || { sums=$(sha256sum -- "$@") && accesses=$(stat -c '%n %a %U:%G' -- "$@"); }
+  [ $# -eq 0 ] || { sums=$(sha256sum -- "$@") && accesses=$(stat -c "%n $ACCESS_FORMAT" -- "$@"); }
 }
 
 # $1 path. Sets seen_content like hash_file, and seen_access like read_access, or to empty if it is not a regular file. Uses the next cached entry if that is
@@ -86,15 +86,32 @@ show_managed() {
     intact=yes
   elif [ "$seen_content" != "$6" ]; then
     intact=edited
-  elif [ "$4" != pmxcfs ] && [ "$seen_access" != "$2 $3" ]; then
+  elif [ "$4" != pmxcfs ] && { [ -z "$seen_access" ] || ! has_access "$2" "$3"; }; then
     intact=mode
   else
     intact=yes
   fi
   if [ "$intact" != yes ] && has_line "$1$TAB$seen_content" "$pending_files"; then intact=pending; fi
   record managed "$1" "$2" "$3" "$4" "$5" "$intact"
+  case $1 in */systemd/system/*) show_if_overridden "$1" ;; esac
 }
 pending_files=$NL
+
+# $1 a managed file. Reports its unit if that would still be defined without the file.
+show_if_overridden() {
+  unit_name=${1##*/} unit_template=${1##*/}
+  case $unit_name in *@*) unit_template=${unit_name%%@*}@.${unit_name##*.} ;; esac
+  for unit_folder in /usr/lib/systemd/system /lib/systemd/system /usr/local/lib/systemd/system /etc/systemd/system /run/systemd/generator /etc/init.d; do
+    [ "$unit_folder" != /etc/init.d ] || unit_name=${unit_name%.service}
+    for unit_file in "$unit_name" "$unit_template"; do
+      # shellcheck disable=SC3013 # dash has -ef
+      if [ -f "$R$unit_folder/$unit_file" ] && ! [ "$R$unit_folder/$unit_file" -ef "$R$1" ]; then
+        record packaged-unit "${1##*/}"
+        return
+      fi
+    done
+  done
+}
 
 show_if_packaged() {
   case $seen_access:$path in :* | *:/etc/pve/*) return 0 ;; esac
@@ -104,7 +121,11 @@ show_if_packaged() {
 show_path() {
   case $seen_content in
   absent | other) record path "$path" "$seen_content" ;;
-  *) record path "$path" "$seen_content" "${seen_access% *}" "${seen_access#* }" ;;
+  *)
+    set -- "${seen_access% *}" "${seen_access#* }"
+    [ -z "$seen_access" ] || [ "$access_ids" = 0:0 ] || set -- "$@" "$access_ids"
+    record path "$path" "$seen_content" "$@"
+    ;;
   esac
   [ ! -L "$resolved_path" ] || record symlink "$path" "$(readlink -n "$resolved_path" | base64 -w0)"
 }
@@ -138,6 +159,7 @@ answer_query() {
     show_key
     ;;
   account) getent passwd "$2" >/dev/null 2>&1 </dev/null || record no-account "$2" ;;
+  folder) show_folder "$2" "$3" ;;
   unit) show_boot_unit "$2" ;;
   text) show_text "$2" ;;
   guest) show_guest "$2" ;;

@@ -26,6 +26,8 @@ import downloadImage from './download-image.sh'
 import enableUnits from './enable-units.sh'
 import fileOrigins from './file-origins.sh'
 import fileStatus from './file-status.sh'
+import folderStatus from './folder-status.sh'
+import folders from './folders.sh'
 import generations from './generations.sh'
 import growDisk from './grow-disk.sh'
 import guestConfig from './guest-config.sh'
@@ -115,6 +117,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   // Helpers that many commands share.
   'managed-files': { file: managedFiles },
   'file-status': { file: fileStatus },
+  'folder-status': { file: folderStatus },
   job: { file: job },
   serials: { file: serials },
   generations: { file: generations, requires: ['lease'] },
@@ -134,7 +137,7 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'ha-status': { file: haStatus, verbs: ['fencing'] },
   'cluster-status': { file: clusterStatus, requires: ['job'] },
   'next-boot': { file: nextBoot, requires: ['file-status', 'plan'] },
-  'inspect-files': { file: inspectFiles, verbs: ['look'], requires: ['boot-units', 'file-status', 'guest-config', 'guest-status', 'keys', 'managed-files', 'package-status', 'packaged-files', 'repository', 'serials'] },
+  'inspect-files': { file: inspectFiles, verbs: ['look'], requires: ['boot-units', 'file-status', 'folder-status', 'guest-config', 'guest-status', 'keys', 'managed-files', 'package-status', 'packaged-files', 'repository', 'serials'] },
   inspect: { file: inspect, verbs: ['inspect'], requires: ['cluster-status', 'file-status', 'generations', 'guest-config', 'guest-status', 'ha-status', 'inspect-files', 'lease', 'managed-files', 'next-boot', 'package-status', 'plan', 'task'] },
   'show-files': { file: showFiles, verbs: ['show'], requires: ['file-status', 'generations', 'managed-files'] },
   probe: { file: probe, verbs: ['probe'] },
@@ -151,17 +154,18 @@ export const hostScriptSectionDeclarations: Readonly<Record<string, PartDeclarat
   'ceph-keys': { file: cephKeys, requires: ['write-files'] },
   'backup-keys': { file: backupKeys },
   'write-files': { file: writeFiles, requires: ['backup-keys', 'file-status', 'pmxcfs-locks', 'swap-files'] },
+  folders: { file: folders, requires: ['folder-status', 'plan'] },
   sshd: { file: sshd, requires: ['plan', 'unit-state'] },
   'file-origins': { file: fileOrigins, requires: ['plan'] },
   'unit-origins': { file: unitOrigins, requires: ['plan'] },
   'vital-actions': { file: vitalActions },
   actions: { file: actions, requires: ['generations', 'plan', 'restart-guest', 'sshd', 'state-snapshot', 'unit-state', 'vital-actions'] },
-  activate: { file: activate, verbs: ['begin', 'activate'], requires: ['actions', 'ceph-keys', 'file-status', 'generations', 'guest-config', 'next-boot', 'plan', 'pmxcfs-locks', 'sshd', 'state-restore', 'state-snapshot', 'swap-files', 'unit-state', 'update-guest', 'write-files'] },
+  activate: { file: activate, verbs: ['begin', 'activate'], requires: ['actions', 'ceph-keys', 'file-status', 'folders', 'generations', 'guest-config', 'next-boot', 'plan', 'pmxcfs-locks', 'sshd', 'state-restore', 'state-snapshot', 'swap-files', 'unit-state', 'update-guest', 'write-files'] },
   confirm: { file: confirm, verbs: ['prepare', 'confirm', 'settle', 'prune'], requires: ['file-origins', 'file-status', 'generations', 'lease', 'lockstep', 'managed-files', 'packaged-files', 'plan', 'rollback-timer', 'unit-origins', 'write-files'] },
   lockstep: { file: lockstep, verbs: ['hold'], requires: ['generations', 'lease', 'plan', 'rollback-units'] },
   record: { file: record, verbs: ['record', 'failed'], requires: ['confirm', 'generations', 'lease', 'plan'] },
   // Parts that roll a step back.
-  rollback: { file: rollback, verbs: ['revert', 'timer'], requires: ['generations', 'lease', 'lockstep', 'plan', 'rollback-at-boot', 'rollback-failures', 'rollback-files', 'rollback-local-copies', 'rollback-timer', 'rollback-units', 'state-restore', 'unit-state'] },
+  rollback: { file: rollback, verbs: ['revert', 'timer'], requires: ['folders', 'generations', 'lease', 'lockstep', 'plan', 'rollback-at-boot', 'rollback-failures', 'rollback-files', 'rollback-local-copies', 'rollback-timer', 'rollback-units', 'state-restore', 'unit-state'] },
   'rollback-failures': { file: rollbackFailures, requires: ['plan', 'restart-guest', 'rollback-units', 'unit-state', 'vital-actions'] },
   'rollback-files': { file: rollbackFiles, requires: ['backup-keys', 'ceph-keys', 'file-status', 'guest-config', 'plan', 'pmxcfs-locks', 'serials', 'swap-files', 'update-guest', 'write-files'] },
   'rollback-units': { file: rollbackUnits, requires: ['generations', 'plan', 'restart-guest', 'rollback-failures', 'rollback-sshd', 'sshd', 'unit-state', 'vital-actions'] },

@@ -59,6 +59,7 @@ roll_back() {
   [ -n "$later" ] || undo_actions_before_files "$2"
   lock
   restore_files "$2" disk
+  restore_folder_access
   unlock
   # The local copies come first, because the quorum may depend on them and the next call may have to wait for pmxcfs.
   restore_local_copies "$2"

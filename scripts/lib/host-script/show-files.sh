@@ -17,7 +17,7 @@ verb_show() {
   # shellcheck disable=SC2086
   set -- $shown_files
   [ $# -gt 0 ] || return 0
-  shown_facts=$(stat -c '%a %U:%G %s' -- "$@" 2>"$T/err") || refuse state "cannot read the current files: $(print_excerpt "$T/err")"
+  shown_facts=$(stat -c "$ACCESS_FORMAT %s" -- "$@" 2>"$T/err") || refuse state "cannot read the current files: $(print_excerpt "$T/err")"
   for line in $shown; do
     IFS=' ' read -r shown_mode shown_owner shown_size
     [ "$shown_size" -gt 65536 ] || with_fields "$line" show_file_content

@@ -44,6 +44,7 @@ remove_sudo_upload_folder() { [ -n "$R" ] || rm -rf "/run/quorate-upload-${G##*/
 #   track UNIT         record whether the unit was enabled before the step; see unit-origins.sh
 #   stops UNIT         the actions that stop and disable the unit are quorate's own
 #   untrack UNIT       no item uses the unit any more
+#   folder PATH …      a folder that is created before the files; see folders.sh
 #   made PATH          a folder that must exist before the actions run
 #   state KIND …       running state that the step may change
 #   boot SUBJECT       a file or unit whose change takes effect at the next boot
@@ -75,8 +76,8 @@ verb_stage() {
     fence) ;;
     sum) expect_hash "$G/$2" "$3" ;;
     undoes) stage_undo "$2" >>"$G/plan" || refuse state 'cannot write the plan' ;;
-    new | optional | replaced | cleanup | essential | act | copied | first | lockstep | made | strange | among | origin | track | stops | untrack | state | boot | rerun | renew) printf '%s\n' "$line" >>"$G/plan" || refuse state 'cannot write the plan' ;;
-    *) refuse input 'the stage command accepts only file, act, copied, first, new, optional, replaced, cleanup, essential, lockstep, made, strange, among, origin, track, stops, untrack, state, boot, rerun, renew, undoes and sum' ;;
+    new | optional | replaced | cleanup | essential | act | copied | first | lockstep | folder | made | strange | among | origin | track | stops | untrack | state | boot | rerun | renew) printf '%s\n' "$line" >>"$G/plan" || refuse state 'cannot write the plan' ;;
+    *) refuse input 'the stage command accepts only file, act, copied, first, new, optional, replaced, cleanup, essential, lockstep, folder, made, strange, among, origin, track, stops, untrack, state, boot, rerun, renew, undoes and sum' ;;
     esac
   done
   save_old_files
@@ -113,7 +114,7 @@ cache_input_access() {
   done
   unset IFS
   accesses=
-  [ $# -eq 0 ] || accesses=$(stat -c '%n %a %U:%G' -- "$@")
+  [ $# -eq 0 ] || accesses=$(stat -c "%n $ACCESS_FORMAT" -- "$@")
 }
 
 # refuse_hash_mismatch checks the hashes later, all at once. It checks the saved copies, which also reveals a live file that has changed since it was inspected.

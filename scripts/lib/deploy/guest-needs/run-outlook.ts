@@ -85,7 +85,7 @@ const unrelatedUnits =
   /^(?:nftables|sshd?|systemd-(?:sysctl|journald)|chrony|fail2ban|postfix|rsyslog)(?:\.service|\.socket)?$/
 
 /** A program or unit that is not known may do anything. */
-function mayAddResources(action: HostAction): boolean {
+export function mayAddResources(action: HostAction): boolean {
   const [program = '', verb = '', ...rest] = 'unit' in action ? ['systemctl', action.do, action.unit] : action.run
   if (basename(program) !== 'systemctl') return !unrelatedPrograms.test(basename(program))
 

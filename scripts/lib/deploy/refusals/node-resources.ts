@@ -1,5 +1,7 @@
 /** Checks that the nodes have the bridges, folders and devices that their guests need. */
 import { isBridgeAdded, isBridgeDefined, isBridgeGenerated } from '../../bundle/guests/guest-bridges.ts'
+import type { GuestNodePath } from '../../../../renderers/shared/model/optional-hooks.ts'
+import { providesFolder } from '../../bundle/folders.ts'
 import { refused, type ExitCode } from '../../failure.ts'
 import { runBatchedCommands } from '../../hosts/probe.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
@@ -56,8 +58,8 @@ export async function refuseMissingGuestBridges({ session, commands }: Run, stat
 }
 
 /**
- * Checks the folders and devices that containers get from their nodes. quorate never creates such a folder, because its
- * file system may be unmounted. A problem that the run may resolve is reported as unchecked, and is checked again right
+ * Checks the folders and devices that containers get from their nodes. Only a folder that the lab describes is created,
+ * because the file system of another may be unmounted. A problem that the run may resolve is reported as unchecked, and is checked again right
  * before the container is created or changed. Asks no node unless a container is new or changes.
  */
 export async function checkGuestPaths(run: Run, state: RolloutState): Promise<void> {
@@ -92,11 +94,12 @@ function refusePath(name: string, { what, next }: PathProblem, exit: ExitCode): 
 /** `step` is undefined for a new container. Warns about the problems that only a later start would have. */
 async function findBlockingProblems(
   run: Run,
-  { facts, target, before }: RolloutState,
+  state: RolloutState,
   name: string,
   step: GuestStep | undefined,
-  includesFailover = false,
+  isBeforeRun = false,
 ): Promise<readonly PathProblem[]> {
+  const { facts, target, before } = state
   const { vmid = 0, node: home = '', nodePaths: paths = [] } = target.guests?.[name] ?? {}
   if (paths.length === 0) return []
   const guest = listGuestHardwareStates(facts, target, Object.values(before)).find((each) => each.vmid === vmid)
@@ -107,10 +110,14 @@ async function findBlockingProblems(
   const needed = paths.filter(({ key }) => isStarted || guest?.actual.get(key) !== guest?.wanted.get(key))
   const warn = ({ what, next }: PathProblem, when: string) =>
     reportWarningsOnce(run, [`${name} cannot start ${when} while ${what}; ${next}`])
-  const shared = includesFailover ? needed.filter(({ sharedWith }) => sharedWith.length > 0) : []
+  const findProblems = async (host: string, wanted: readonly GuestNodePath[]) => {
+    const found = await findPathProblems(commands, host, wanted)
+    return found.filter(({ isMissing, path }) => !(isBeforeRun && isMissing && isCreatedByStep(state, host, path)))
+  }
+  const shared = isBeforeRun ? needed.filter(({ sharedWith }) => sharedWith.length > 0) : []
   for (const other of shared[0]?.sharedWith.filter((each) => each !== node && facts.has(each)) ?? [])
-    for (const problem of await findPathProblems(commands, other, shared)) warn(problem, `on ${other}`)
-  const problems = await findPathProblems(commands, node, needed)
+    for (const problem of await findProblems(other, shared)) warn(problem, `on ${other}`)
+  const problems = await findProblems(node, needed)
   if (problems.length === 0) return []
   const isOff = step !== undefined && isStopped(await queryGuestPower(commands, { node, vmid, type: 'lxc' }))
   // A hook script may provide the path at a start. A running container gets a new path at once, and a changed one later.
@@ -118,6 +125,11 @@ async function findBlockingProblems(
     !isOff && (isStarted ? guest?.actual.has('hookscript') !== true : guest?.actual.has(key) !== true)
   for (const problem of problems) if (!isBlocking(problem)) warn(problem, 'again')
   return problems.filter(isBlocking)
+}
+
+function isCreatedByStep({ rollout, target }: RolloutState, node: string, folder: string): boolean {
+  const providers = target.hosts[node]?.parts.filter((part) => providesFolder(part, folder)) ?? []
+  return listPlannedChanges(rollout).some(({ host, part }) => host === node && providers.some(({ id }) => id === part))
 }
 
 /** Whether the run may bring the path about: by a file below it, a storage or its server, a new service or a command. */

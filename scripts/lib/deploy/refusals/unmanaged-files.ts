@@ -115,6 +115,8 @@ function findBlockingFiles(run: DeploymentRun, comparison: HostComparison): Reco
     (file) =>
       isSelectedByOnly(run, file.host) &&
       !isWanted(file.host, file.path) &&
+      // A lost folder has a refusal of its own.
+      facts.get(file.host)?.folders?.[file.path] === undefined &&
       !areEditsKept(facts, target, file) &&
       !overridden.has(clusterWideFileIdentity(facts, file)),
   )

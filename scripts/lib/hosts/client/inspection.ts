@@ -31,6 +31,8 @@ export interface HostStatusQuery extends HostFileStatusQuery {
   readonly units?: readonly string[]
   /** Accounts that should exist. */
   readonly accounts?: readonly string[]
+  /** The folders that the lab describes. */
+  readonly folders?: readonly { readonly path: string; readonly base: string }[]
 }
 
 const timeoutMs = 30_000
@@ -69,6 +71,7 @@ function queryLines(query: HostStatusQuery): readonly (readonly string[])[] {
     ...keys.map((id) => ['key', id]),
     ...units.map((unit) => ['unit', unit]),
     ...accounts.map((user) => ['account', user]),
+    ...(query.folders ?? []).map(({ path, base }) => ['folder', path, base]),
     ...guests.map((vmid) => ['guest', String(vmid)]),
     ...(repository === undefined ? [] : [['repository', repository]]),
   ]

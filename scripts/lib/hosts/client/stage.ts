@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path/posix'
 import type { HostAction, RollbackScope } from '../../../../renderers/renderer.ts'
+import type { ManagedFolder } from '../../../../renderers/shared/model/part.ts'
 import { setScriptTimeoutFactor, fullHostShellScript } from '../../host-script/host-script.ts'
 import type { TabSeparatedFields } from '../script-call.ts'
 import { callVerb } from '../protocol/call.ts'
@@ -30,6 +31,8 @@ export interface FileStagingRequest extends GenerationRef {
   readonly renewedVmids?: readonly number[]
   /** Folders that are created before any action runs, and are never removed. */
   readonly folders?: readonly string[]
+  /** The folders that the lab describes, parents first. They are created before the files. */
+  readonly managedFolders?: readonly StagedFolder[]
   /** Actions to run if a rollback had to restore a file of kind "copy", which is a local copy of a pmxcfs file. */
   readonly copyRestoreActions: readonly HostAction[]
   /**
@@ -42,6 +45,14 @@ export interface FileStagingRequest extends GenerationRef {
   readonly unmanaged?: readonly string[]
   /** What the host records when the change is confirmed. Null for a host that only gets a rollback timer. */
   readonly record: HostDeploymentRecord | null
+}
+
+/** See host-script/folders.sh. */
+export interface StagedFolder extends ManagedFolder {
+  readonly base: string
+  /** Whether a folder that exists already gets the owner and the mode. */
+  readonly setsAccess: boolean
+  readonly createsParents: boolean
 }
 
 /** What decides how a failed action is handled. The numbers are indexes in `actions`. */
@@ -167,6 +178,7 @@ function planLines(request: FileStagingRequest): readonly TabSeparatedFields[] {
   return [
     ...files.map(fileLine),
     ...(lockstep ? [['lockstep'], ...lockstep.preActions.map((action) => actionLine('first', action))] : []),
+    ...(request.managedFolders ?? []).map(folderLine),
     ...folders.map((path) => ['made', path]),
     ...(request.renewedVmids ?? []).map((vmid) => ['renew', String(vmid)]),
     ...request.actions.map((action) => actionLine('act', action)),
@@ -179,6 +191,18 @@ function planLines(request: FileStagingRequest): readonly TabSeparatedFields[] {
       (kind) => request.unitTracking?.[kind].map((unit) => [kind, unit]) ?? [],
     ),
     ...files.filter(({ isCoManaged }) => isCoManaged).map(({ path }) => ['among', path]),
+  ]
+}
+
+function folderLine({ path, base, owner = '-', mode = '-', ...folder }: StagedFolder): TabSeparatedFields {
+  return [
+    'folder',
+    path,
+    base,
+    owner,
+    mode,
+    folder.setsAccess ? 'set' : 'keep',
+    folder.createsParents ? 'create' : 'require',
   ]
 }
 

@@ -1,4 +1,5 @@
 /** Finds the files whose content quorate did not write, and which it adopts unchanged or overwrites. */
+import { hasOwner } from '../../../../renderers/shared/model/owner.ts'
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import { isEquivalentConfig } from '../../bundle/equivalent-config.ts'
 import type { FileManifest, LabRendering, HostConfigBundle } from '../../bundle/rendering.ts'
@@ -15,6 +16,7 @@ import {
   hasValuesForAllFileSecrets,
   emptySecretSource,
   findDriftedFiles,
+  needsStep,
   isPackagedFile,
   type ChangeAssessment,
 } from './assess.ts'
@@ -66,7 +68,7 @@ export async function keepEquivalentHandWrittenFiles(
   secrets: SecretValueProvider | null,
   serials: Readonly<Record<Id, number>>,
 ): Promise<ChangeAssessment> {
-  const avoidable = assessment.changes.filter(({ hasNewActions }) => hasNewActions !== true)
+  const avoidable = assessment.changes.filter((change) => !needsStep(facts, target, change))
   const candidates = listCandidates(facts, target, avoidable, secrets, serials)
   const equivalent = await filterEquivalent(session, candidates)
   if (equivalent.length === 0) return assessment
@@ -133,15 +135,15 @@ async function filterEquivalent(session: Session, candidates: readonly Candidate
  * The file must grant others no more access than ours would, and its owner must have the same read and execute rights.
  * Stricter permissions are fine, because the file's readers have worked with them so far.
  */
-function hasSafePermissions({ mode, owner }: Candidate['onDisk'], file: FileManifest): boolean {
+function hasSafePermissions(onDisk: Candidate['onDisk'], file: FileManifest): boolean {
   if (file.store === 'pmxcfs') return true
-  const [actual, wanted] = [Number.parseInt(mode, 8), Number.parseInt(file.mode, 8)]
-  return owner === file.owner && (actual & ~wanted & 0o7077) === 0 && (actual & 0o500) === (wanted & 0o500)
+  const [actual, wanted] = [Number.parseInt(onDisk.mode, 8), Number.parseInt(file.mode, 8)]
+  return hasOwner(onDisk, file.owner) && (actual & ~wanted & 0o7077) === 0 && (actual & 0o500) === (wanted & 0o500)
 }
 
 function describePermissionFix({ path, wanted: { file }, onDisk }: Candidate): string {
   const access: string[] = []
-  if (onDisk.owner !== file.owner) access.push(`chown ${file.owner} ${path}`)
+  if (!hasOwner(onDisk, file.owner)) access.push(`chown ${file.owner} ${path}`)
   if (onDisk.mode !== file.mode) access.push(`chmod ${file.mode} ${path}`)
   return `its content is equivalent, but it is ${onDisk.mode} ${onDisk.owner} instead of ${file.mode} ${file.owner}; run "${access.join(' && ')}" on the host, and quorate adopts it unchanged`
 }

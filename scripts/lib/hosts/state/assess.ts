@@ -1,5 +1,7 @@
 /** Determines which changes are still needed, which files have drifted, and which files quorate does not own. */
 import type { Id } from '../../../../renderers/renderer.ts'
+import { hasOwner } from '../../../../renderers/shared/model/owner.ts'
+import { listHostFolders } from '../../bundle/folders.ts'
 import { listRenderedFileChanges, type FileChange } from '../../bundle/compare.ts'
 import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import type { FileManifest, PartManifest, LabRendering, HostConfigBundle } from '../../bundle/rendering.ts'
@@ -59,6 +61,9 @@ export function checkChangesAgainstHostState(
     (file) => (override.includes(formatHostPath(file)) || isAcceptedLink(file)) && !changed.has(formatHostPath(file)),
   )
   const rewrites = [...overrideChanges(facts, target, overridden), ...newlyCreatedFileChanges(facts, target, changed)]
+  for (const change of overridden.flatMap((folder) => folderChanges(target, folder)))
+    if (![...changes, ...rewrites].some(({ host, part }) => host === change.host && part === change.part))
+      rewrites.push(change)
   for (const change of [...changes, ...rewrites]) {
     const { host, path } = change
     const fact = facts.get(host)
@@ -72,13 +77,14 @@ export function checkChangesAgainstHostState(
         ? (findAcceptedLink(fact, file) ?? buildDesiredFile(target, file, secrets ?? emptySecretSource, serials, live))
         : null
       const isUpToDate = wanted !== null && isFileUpToDate(fact, wanted)
-      if (isUpToDate && change.hasNewActions !== true) {
+      const isAvoidable = !needsStep(facts, target, change)
+      if (isUpToDate && isAvoidable) {
         upToDateFiles[host] = [...(upToDateFiles[host] ?? []), wanted]
         continue
       }
       // The render hash does not cover keys. If the hash is the same before and after, the change is a new key and must
       // not be skipped.
-      const isComparableByHash = wanted === null && change.before !== change.after && change.hasNewActions !== true
+      const isComparableByHash = wanted === null && change.before !== change.after && isAvoidable
       if (isComparableByHash && isReportedUpToDate(fact, file)) continue
       const isReplaceable = isUpToDate || isAbsent || isPackagedFile(fact, path)
       const isForeign = !isReplaceable && wouldOverwriteUnmanagedFile(facts, file, host)
@@ -88,6 +94,21 @@ export function checkChangesAgainstHostState(
     remaining.push(change)
   }
   return { changes: remaining, upToDateFiles, foreign, drifted, exposed: {} }
+}
+
+/** Whether the file is written even if it is up to date, because its step runs new actions or creates a folder. */
+export function needsStep(facts: LabFacts, { hosts }: LabRendering, change: FileChange): boolean {
+  const { folders } = facts.get(change.host) ?? {}
+  const wanted = folders && hosts[change.host]?.parts.find(({ id }) => id === change.part)?.needs.folders
+  return change.hasNewActions === true || wanted?.some(({ path }) => folders?.[path]?.state !== 'folder') === true
+}
+
+/** A step consists of file changes, so the parts that describe the folder write one of their files again. */
+function folderChanges({ hosts }: LabRendering, { host, path }: PathOnHost): FileChange[] {
+  return listHostFolders(hosts[host]).flatMap(({ part, ...folder }) => {
+    const file = part.files.findLast((each) => each.path.startsWith('/etc/quorate/')) ?? part.files[0]
+    return folder.path === path && file !== undefined ? rewriteChange(host, part, file, file.renderHash) : []
+  })
 }
 
 function overrideChanges(facts: LabFacts, target: LabRendering, drifted: readonly FileDrift[]): FileChange[] {
@@ -147,7 +168,7 @@ export function isFileUpToDate(host: HostFacts, wanted: DesiredFile): boolean {
   const fact = host.paths[wanted.file.path]
   if (fact?.kind === 'other') return findAcceptedLink(host, wanted.file)?.hash === wanted.hash
   if (fact?.kind !== 'file' || fact.content !== wanted.hash) return false
-  return wanted.file.store === 'pmxcfs' || (fact.mode === wanted.file.mode && fact.owner === wanted.file.owner)
+  return wanted.file.store === 'pmxcfs' || (fact.mode === wanted.file.mode && hasOwner(fact, wanted.file.owner))
 }
 
 function isReportedUpToDate({ managed }: HostFacts, { path, renderHash }: FileManifest): boolean {
@@ -194,8 +215,8 @@ export function highestDeployedSerialNumbers(facts: LabFacts, ids: Readonly<Reco
 }
 
 /**
- * Returns all files that differ from what quorate wrote. A file on pmxcfs is intact if any node that shares it reports
- * it intact.
+ * Returns all files that differ from what quorate wrote, and the lost folders. A file on pmxcfs is intact if any node
+ * that shares it reports it intact.
  */
 export function findDriftedFiles(facts: LabFacts): readonly FileDrift[] {
   const intactShared = new Set<string>()
@@ -209,7 +230,16 @@ export function findDriftedFiles(facts: LabFacts): readonly FileDrift[] {
       if (intact !== 'yes' && intact !== 'pending') drifted.push({ host: fact.host, path, kind: intact })
     }
   }
-  return drifted
+  return [...drifted, ...findLostFolders(facts)]
+}
+
+/** The deployed folders that the lab still describes, and that have gone. Another owner or mode is not drift. */
+export function findLostFolders(facts: LabFacts): readonly FileDrift[] {
+  return [...facts.values()].flatMap(({ host, manifest, folders = {} }) => {
+    const gone = Object.keys(folders).filter((path) => folders[path]?.state !== 'folder')
+    const isDeployed = (path: string) => listHostFolders(manifest).some((folder) => folder.path === path)
+    return gone.filter(isDeployed).map((path) => ({ host, path, kind: 'missing' as const }))
+  })
 }
 
 /** Whether a managed file has been removed by hand. */

@@ -93,6 +93,10 @@ export interface HostFacts {
   readonly paths: Readonly<Record<string, InspectedPathState>>
   /** The requested file contents by path, one character per byte. Empty if the file does not exist. */
   readonly texts: Readonly<Record<string, string>>
+  /** The state of the folders that the lab describes, by path. Absent if there are none. */
+  readonly folders?: Readonly<Record<string, Omit<HostStatusReply['managed-folder'][number], 'path'>>>
+  /** The units that would still be defined without their managed files. Absent if there are none. */
+  readonly packagedUnits?: readonly string[]
   /** Required paths that do not exist. */
   readonly missing: readonly string[]
   /**
@@ -206,6 +210,8 @@ export type InspectedPathState =
       readonly content: string
       readonly mode: string
       readonly owner: string
+      /** The numbers of `owner`, such as "1000:1000". Absent for root. */
+      readonly ownerIds?: string
       /** Set for an unmanaged configuration file that is still as its package installed it. */
       readonly isPackaged?: true
     }

@@ -105,6 +105,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
   const daemons = status['ceph-daemon'].map(({ name }) => name)
   const states = Object.fromEntries(units.map(({ name, state }) => [name, state]))
   const origins = status['unit-origin'].map(({ unit, origin }) => [unit, origin] as const)
+  const folders = status['managed-folder'].map(({ path, ...folder }) => [path, folder] as const)
   const relocations = status.relocation.map(({ vmid, kind, names, slot }) => ({
     vmid,
     isMove: kind === 'move',
@@ -119,6 +120,8 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
     withoutSystemd: flag('no-systemd'),
     waitsForAddresses: flag('address-wait'),
     unitOrigins: origins.length > 0 ? Object.fromEntries(origins) : undefined,
+    folders: folders.length > 0 ? Object.fromEntries(folders) : undefined,
+    packagedUnits: unlessEmpty(status['packaged-unit'].map(({ name }) => name)),
     hasPveFirewall: flag('pve-firewall'),
     pveVersion: status['major-version']?.number,
     hasHaGroups: flag('ha-groups'),
@@ -167,12 +170,19 @@ function toFileFacts(host: string, status: FileStatusReply): InspectedHostFiles 
 
 function toPathFact(
   host: string,
-  { path, content, mode, owner }: FileStatusReply['path'][number],
+  { path, content, mode, owner, ownerIds }: FileStatusReply['path'][number],
   packaged: ReadonlySet<string>,
 ): InspectedPathState {
   if (content === 'absent' || content === 'other') return { kind: content }
   if (mode === null || owner === null) throw malformedReplyError(host, `the mode or owner of ${path} is missing`)
-  return { kind: 'file', content, mode, owner, ...(packaged.has(path) && { isPackaged: true }) }
+  return {
+    kind: 'file',
+    content,
+    mode,
+    owner,
+    ...(ownerIds !== null && { ownerIds }),
+    ...(packaged.has(path) && { isPackaged: true }),
+  }
 }
 
 function toPveNodeClusterFacts(record: NonNullable<HostStatusReply['pve']>): PveNodeClusterFacts {

@@ -1,5 +1,6 @@
 /** Decides whether the hosts are ready for a deployment, and which packages it must install first. Pure. */
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
+import { listHostFolders } from '../../bundle/folders.ts'
 import { listUnpackagedPrograms } from '../../bundle/unpackaged-programs.ts'
 import { mergeSuggestions, refused, type FailureError, type Failure } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
@@ -104,7 +105,7 @@ function refuseMissingPrerequisites(facts: LabFacts, target: LabRendering): void
 
     const installable = listUnpackagedPrograms(target, host).filter(({ installer }) => installer !== null)
     for (const path of missing) {
-      if (installable.some((program) => program.path === path)) continue
+      if ([...installable, ...listHostFolders(target.hosts[host])].some((each) => each.path === path)) continue
       const { what, next } = describeMissingPath(host, path, target.hosts[host])
       problems.push({ host, what })
       remedies.push(next)

@@ -4,9 +4,10 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { reasonOf } from '../../failure.ts'
 import { UnusableHostError } from '../../ssh/remote.ts'
 import type { Session } from '../session.ts'
-import { unique, omitUndefined } from '../../../../renderers/shared/collections.ts'
+import { unique, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints } from '../../bundle/ssh-route.ts'
 import { readListedSshKeys } from '../../bundle/listed-ssh-keys.ts'
+import { listHostFolders } from '../../bundle/folders.ts'
 import { hostsToInspect } from '../../bundle/select-hosts.ts'
 import {
   excuseIgnoredHaGuests,
@@ -85,6 +86,7 @@ function buildInspectionQuery(target: LabRendering, host: string): HostInspectio
     texts: files.filter(isCoManagedFile).flatMap(({ path }) => [path, ...listVolumeRecordPaths(path)]),
     requiredPaths: unique([...Object.keys(packagesByPath), ...otherPaths]).toSorted(),
     packages: target.packages === 'install' ? packagesByPath : undefined,
+    folders: unlessEmpty(listHostFolders(bundle).map(({ path, base }) => ({ path, base }))),
     serials: serials.map(([path, { prefix }]) => ({ path, prefix })),
     keys: secretIds.filter((id) => target.secrets[id]?.madeOn === bundle.host).toSorted(),
     vmid: bundle.way.guest?.vmid,

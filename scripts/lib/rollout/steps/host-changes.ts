@@ -1,6 +1,7 @@
 /** Splits a part's changes by host and works out the effects on each. */
 import type { HostEffect, PerHost } from '../../../../renderers/renderer.ts'
 import { compareStrings } from '../../../../renderers/shared/collections.ts'
+import { itemRecordFolder } from '../../../../renderers/shared/model/part.ts'
 import { findFileInHostBundle, type FileChange } from '../../bundle/compare.ts'
 import type { FileManifest, PartManifest } from '../../bundle/rendering.ts'
 import { findServicePartOnHost, type PlannerModel } from '../planner-model.ts'
@@ -72,7 +73,8 @@ function addSshdReload(changes: readonly FileChange[], effects: readonly HostEff
 
 /** Whether a removed part leaves all its files in place and keeps running, because the host may need it. */
 export function removalLeavesAllFilesOnHost(changes: readonly FileChange[]): boolean {
-  return changes.every(({ stays }) => stays === true)
+  const files = changes.length > 1 ? changes.filter(({ path }) => !path.startsWith(itemRecordFolder)) : changes
+  return files.every(({ stays }) => stays === true)
 }
 
 /** The part's new manifest, or its old one if the part is removed. Throws if neither revision has the part. */

@@ -5,6 +5,7 @@ import { interfacesMemberId } from '../../../../renderers/shared/network/option-
 import type { FileChange } from '../../bundle/compare.ts'
 import { isBridgeAdded } from '../../bundle/guests/guest-bridges.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
+import { listBindMountProviders, listFolderProviders, type PartOnHost } from '../ordering/folder-providers.ts'
 import type { HostWrite } from '../rollout.ts'
 import { findServicePartOnHost, partMemberIds, type PlannerModel } from '../planner-model.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
@@ -51,8 +52,8 @@ export function createNeededGuestLookup(
 /**
  * Returns a function that lists the prerequisites for creating a step's new guests: their attachments to the node's
  * networks, their router and DHCP servers, and their other dependencies. A step that creates or changes a guest also
- * needs the new bridges of its node, and one that restarts a guest needs its DHCP servers. The set is empty for any
- * other step.
+ * needs the new bridges of its node, and one that restarts a guest needs its DHCP servers. Any step needs the parts that
+ * create the folders which it uses.
  */
 export function createNewGuestPrerequisiteLookup(model: PlannerModel): (draft: DraftStep) => ReadonlySet<Id> {
   const { before, after } = model
@@ -63,21 +64,25 @@ export function createNewGuestPrerequisiteLookup(model: PlannerModel): (draft: D
       .map(({ node }) => [node, new Set([interfacesMemberId(node)])]),
   )
   const routing = listNewRoutingParts(model, Object.keys(newGuests))
+  const renderings = { before: before.rendering, after: after.rendering }
+  const toIds = (parts: readonly PartOnHost[]) =>
+    parts.flatMap(({ host, part }) => unlessEmpty(partMemberIds(model, host, part)) ?? partId(host, part))
   const prerequisites = new Map(
     Object.entries(newGuests).map(([name, { needs, node, dhcpNetworks = [] }]) => {
       const attachments = after.groups.get(`guest@${name}`)?.members.map(({ id }) => id) ?? []
       const dhcp = dhcpNetworks.flatMap((network) => listDhcpServers(model, network, name))
-      return [name, new Set([...attachments, ...needs, ...(newBridges.get(node) ?? []), ...routing, ...dhcp])] as const
+      const onNode = [...(newBridges.get(node) ?? []), ...toIds(listBindMountProviders(renderings, name))]
+      return [name, new Set([...attachments, ...needs, ...onNode, ...routing, ...dhcp])] as const
     }),
   )
   const requiredGuests = createNeededGuestLookup(newGuests)
   return (draft) => {
     const { writes } = draft
-    const forLease = listLeasePrerequisites(model, draft)
+    const own = [...listLeasePrerequisites(model, draft), ...toIds(listFolderProviders(renderings, draft))]
     const changed = newBridges.size === 0 ? [] : writes.flatMap(({ changes }) => changes)
     const [first = none, ...more] = [
       ...requiredGuests(writes).flatMap((guest) => prerequisites.get(guest) ?? []),
-      ...(forLease.length === 0 ? [] : [new Set(forLease)]),
+      ...(own.length === 0 ? [] : [new Set(own)]),
       ...changed.flatMap(({ path }) => newBridges.get(parseGuestConfigPath(path)?.node ?? '') ?? []),
     ]
     return more.length === 0 ? first : new Set([first, ...more].flatMap((ids) => [...ids]))

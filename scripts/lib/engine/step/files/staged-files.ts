@@ -46,6 +46,7 @@ import { selectEntryFormat } from '../../../bundle/entries/pve-formats.ts'
 import { unique, mapValues } from '../../../../../renderers/shared/collections.ts'
 import { notStartedError, type CoManagedFileWrite } from '../step-result.ts'
 import { layers } from '../../../../../renderers/shared/model/part.ts'
+import { listStagedFolders } from './staged-folders.ts'
 import { stageUserLoginFiles, listPreviousLoginTexts } from './user-logins.ts'
 
 export async function buildStagingRequest(
@@ -93,6 +94,7 @@ export async function buildStagingRequest(
     actionNotes: buildActionNotes(state, step, host, actions),
     ...(step.renews && { renewedVmids: step.renews.flatMap((guest) => state.target.guests?.[guest]?.vmid ?? []) }),
     folders: step.parts.flatMap((part) => findPart(part)?.needs.made ?? []),
+    managedFolders: listStagedFolders(state, host, step.parts),
     ...(write.rollback !== undefined && { rollback: write.rollback }),
     undoneGenerations: undoneGenerations(state, step.layer, write),
     copyRestoreActions: [],

@@ -9,7 +9,7 @@ import { listNodeStorages } from '../../storages.ts'
 import { queryOrFail } from '../../../hosts/command-runner.ts'
 import type { PassthroughProblem } from './node-devices.ts'
 
-export type PathProblem = PassthroughProblem & GuestNodePath
+export type PathProblem = PassthroughProblem & GuestNodePath & { readonly isMissing: boolean }
 
 /** Long enough for an automount, or for disks to spin up. */
 const answerSeconds = 60
@@ -39,7 +39,7 @@ export async function findPathProblems(
     const asked = lines.includes('hangs') ? paths.slice(0, lines.indexOf('hangs') + 1) : paths
     return asked.flatMap((path, index) => {
       const problem = describeProblem(node, path, lines[index] ?? '')
-      return problem === null ? [] : [{ ...path, ...problem }]
+      return problem === null ? [] : [{ ...path, ...problem, isMissing: lines[index] === 'missing' }]
     })
   }
   const problems = paths.length === 0 ? [] : await query()
@@ -66,6 +66,6 @@ function describeProblem(node: string, { resource, path }: GuestNodePath, found:
     return { what, next: `write  source: ${JSON.stringify(found.slice('folder'.length))}` }
   }
   if (found !== 'missing') return { what: `${path} on ${node} is not a folder`, next: 'use a folder as "source"' }
-  const next = `correct "source", or mount its file system on ${node}; if the folder is new, create it there: mkdir -p ${quoteShellWord(path)}`
+  const next = `correct "source", or mount its file system on ${node}; if the folder is new, add it to "directories" in services/custom.yaml as  { path: … }, or create it there: mkdir -p ${quoteShellWord(path)}`
   return { what: `${node} has no folder ${path}`, next }
 }
