@@ -14,6 +14,14 @@ export type UnitOrigin = 'disabled' | 'enabled' | 'stopped'
 
 export type UnitOrigins = Readonly<Record<string, UnitOrigin>>
 
+/** The units that a host has besides the lab's files. */
+export interface PackagedUnits {
+  /** Those for which a managed file overrides another definition. */
+  readonly units: readonly string[]
+  /** The paths of packages that are yet to be installed. */
+  readonly missing: readonly string[]
+}
+
 type Contents = LabRendering['contents']
 
 function listActions({ files }: PartManifest) {
@@ -36,12 +44,19 @@ export function mayEnableUnit(part: PartManifest, unit: string): boolean {
 
 /** Whether the part names the unit in an action, a probe, or a dependency of its own units. */
 export function namesUnit(part: PartManifest, unit: string, contents: Contents = {}): boolean {
-  if (listNamedUnits(part).includes(unit)) return true
-  if (listSystemctlCalls(listActions(part)).some((call) => call.unit === unit)) return true
-  const unitFiles = part.files.filter(({ path }) => (unitOfFile(path) ?? unit) !== unit)
-  const text = unitFiles.flatMap(({ content }) => contents[content] ?? []).filter((piece) => typeof piece === 'string')
-  const dependencies = text.join('\n').matchAll(/^\s*(?:Requires|Requisite|Wants|BindsTo|Upholds|After)\s*=(.*)/gm)
-  return dependencies.some(([, units = '']) => units.split(/\s+/).includes(unit))
+  if (listNeededUnits(part, contents).includes(unit)) return true
+  return listSystemctlCalls(listActions(part)).some((call) => call.unit === unit)
+}
+
+/** Like `namesUnit`, but without the units that the part only turns off. */
+export function listNeededUnits(part: PartManifest, contents: Contents): readonly string[] {
+  const dependencies = part.files.flatMap(({ path, content }) => {
+    const own = unitOfFile(path)
+    const text = own === null ? [] : (contents[content] ?? []).filter((piece) => typeof piece === 'string')
+    const lines = [...text.join('\n').matchAll(/^\s*(?:Requires|Requisite|Wants|BindsTo|Upholds|After)\s*=(.*)/gm)]
+    return lines.flatMap(([, units = '']) => units.split(/\s+/)).filter((unit) => unit !== own)
+  })
+  return [...listNamedUnits(part), ...dependencies]
 }
 
 /** Whether the part has a file of the unit, or has the package, the settings or the commands of its daemon. */

@@ -38,6 +38,9 @@ export function observeHosts(
     pmxcfsByHost: pmxcfsInstanceIdsByHost(facts),
     stoppedGuests: [...mapStoppedGuests(progress).keys()],
     unitOrigins: Object.fromEntries(facts.values().map(({ host, unitOrigins = {} }) => [host, unitOrigins])),
+    packagedUnits: Object.fromEntries(
+      facts.values().map(({ host, packagedUnits: units = [], missing }) => [host, { units, missing }]),
+    ),
   }
 }
 

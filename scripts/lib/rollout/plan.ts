@@ -32,6 +32,7 @@ import { assumeGuestsWithoutCloudInit, resolveTransition } from './steps/transit
 import { keepServicesAtOldRevision, omitFilesOfOtherGuests } from './steps/withheld-changes.ts'
 import { buildPlannerModel, type PlannerModel } from './planner-model.ts'
 import { stopUnusedUnits } from './steps/unused-units.ts'
+import { findNeededUnitFileRefusals } from './unit-file-refusals.ts'
 import { buildWaves } from './ordering/waves.ts'
 import { addRenewalChanges, findLeaseRenewals } from './steps/lease-renewals.ts'
 
@@ -72,6 +73,9 @@ export function planRollout(
   const model = buildPlannerModel(before, target, options.lost, Object.keys(guests), options.downMembers)
   const due = changes.filter((change) => !postponed.includes(change.service) && !isNewGuestConfig(change, guests))
   const { refusals, steps } = draftAllSteps(model, due, transitions, renderers, { ...options, leaseRenewals })
+  // A rollback leaves each unit as the undone steps found it.
+  const isRollback = options.undoneSteps !== undefined
+  if (!isRollback) refusals.push(...findNeededUnitFileRefusals(target, due, options.packagedUnits))
   if (refusals.length > 0) return refusedPlan(refusals)
 
   const applications = orderApplications(model, steps, buildStepOrderingRules(model, steps, options.last))
@@ -84,8 +88,6 @@ export function planRollout(
   const finalized = finalizeDraftRolloutSteps(model, packed, renderers, options, applications.explain)
   if (finalized.refusals.length > 0) return refusedPlan(finalized.refusals)
 
-  // A rollback leaves each unit as the undone steps found it.
-  const isRollback = options.undoneSteps !== undefined
   const completed = isRollback ? finalized.waves : stopUnusedUnits(finalized.waves, before, target, options.unitOrigins)
   const waves = addRollbackScopes(completed, { before, after }, renderers)
   const makes = unlessEmpty(Object.entries(guests).map(([host, { title }]) => ({ host, what: title })))

@@ -1,6 +1,6 @@
 /** The planner's inputs besides the two renderings. */
 import type { Id, PerHost } from '../../../renderers/renderer.ts'
-import type { UnitOrigins } from '../bundle/item-units.ts'
+import type { PackagedUnits, UnitOrigins } from '../bundle/item-units.ts'
 import type { HostConfigBundle, LabRendering } from '../bundle/rendering.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import type { Step } from './rollout.ts'
@@ -27,6 +27,8 @@ export interface PlannerOptions {
   readonly liveGuestSettings?: Readonly<Record<string, readonly string[]>>
   /** What each host has recorded about the units of custom items. Absent if the hosts were not asked. */
   readonly unitOrigins?: PerHost<UnitOrigins>
+  /** Absent if the hosts were not asked. */
+  readonly packagedUnits?: PerHost<PackagedUnits>
   /** Parts whose step has failed with the same files. Their steps run as late as possible. */
   readonly failedParts?: readonly string[]
   /** Guests whose creation an earlier run did not finish. Their steps run as late as possible. */

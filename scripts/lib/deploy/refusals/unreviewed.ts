@@ -21,8 +21,8 @@ export function refuseUnreviewedRollout(
   const asReviewed = { ...request, postponeRestarts: false }
   // The reviewed plan was made without contacting the nodes, so it could not know whether they share /etc/pve, which
   // guests exist, or what settings they have.
-  const { pmxcfsByHost, existingHosts, completedManualServices } = input.observed
-  const unobserved = { completedManualServices, pmxcfsByHost: {}, stoppedGuests: [] }
+  const { pmxcfsByHost, existingHosts, completedManualServices, packagedUnits } = input.observed
+  const unobserved = { completedManualServices, packagedUnits, pmxcfsByHost: {}, stoppedGuests: [] }
   const variants = [
     input.observed,
     { ...unobserved, existingHosts, pmxcfsByHost },
