@@ -13,6 +13,8 @@ const launcher = join(import.meta.dirname, '../../scripts/launcher.js')
 /** Contents by path below `lab/`. */
 export type LabFiles = Readonly<Record<string, string>>
 
+export type LabChanges = Readonly<Record<string, string | Buffer | null>>
+
 export class Workstation {
   readonly #home: string
   readonly #repository: string
@@ -61,13 +63,18 @@ export class Workstation {
     return (await execute(this.#commandLine(this.#repository, ['git', ...args]))).trim()
   }
 
-  /** Null deletes a file or folder. Returns the commit's hash. */
-  async commit(message: string, files: Readonly<Record<string, string | Buffer | null>>): Promise<string> {
+  /** Null deletes a file or folder. */
+  async write(files: LabChanges): Promise<void> {
     for (const [path, text] of Object.entries(files)) {
       const file = join(this.#repository, 'lab', path)
       await mkdir(dirname(file), { recursive: true })
       await (text === null ? rm(file, { recursive: true, force: true }) : writeFile(file, text))
     }
+  }
+
+  /** Returns the commit's hash. */
+  async commit(message: string, files: LabChanges): Promise<string> {
+    await this.write(files)
     await this.git('add', '--all')
     await this.git('commit', '--message', message)
     return await this.git('rev-parse', 'HEAD')

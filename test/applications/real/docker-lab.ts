@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert'
 import { waitUntil } from '../../rehearsal/machines/inside/wait-until.ts'
 import { execute } from '../../vm/harness/execute.ts'
 import type { Network } from '../../vm/harness/network.ts'
-import type { Workstation } from '../../vm/workstation.ts'
+import type { LabChanges, Workstation } from '../../vm/workstation.ts'
 
 /** A VM or a rehearsal host. It has no Docker at first. */
 export interface DockerServer {
@@ -36,9 +36,14 @@ export function openDockerLab(server: DockerServer, workstation: Workstation) {
     quorate,
     deploy,
     /** Commits the files, and deploys them. */
-    async merge(files: Parameters<Workstation['commit']>[1], exit = 0, ...options: string[]): Promise<string> {
+    async merge(files: LabChanges, exit = 0, ...options: string[]): Promise<string> {
       await workstation.commit('Change the lab', files)
       return await deploy(exit, ...options)
+    },
+    /** Writes the files, and sets the secrets that they use. */
+    async edit(files: LabChanges, secrets: Record<string, string>): Promise<void> {
+      await workstation.write(files)
+      for (const [id, value] of Object.entries(secrets)) await workstation.setSecret(id, value)
     },
     revert: () => workstation.git('revert', '--no-edit', 'HEAD'),
     /** `path` starts with the port. */

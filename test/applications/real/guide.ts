@@ -23,8 +23,9 @@ const byHandEntry = (keys: string) => ({
 export const guideSteps: Record<string, (lab: DockerLab) => Promise<void>> = {
   async 'the example installs Docker and runs, and a second run has nothing to do'(lab) {
     await lab.sh('! command -v docker')
+    await lab.workstation.write(example)
     assert.is((await lab.workstation.quorate('secrets', 'generate', secret)).exit, 0)
-    await lab.merge(example)
+    await lab.merge({})
     await lab.expectAnswer(health, `old ${await lab.workstation.getSecret(secret)} old`)
     await lab.expectAnswer('3000/api/settings', example[settingsFile]!)
 

@@ -71,9 +71,8 @@ async function changeSecret(lab: DockerLab, name: string, value: string): Promis
 /** Each builds on the one before. */
 export const projectSteps: Record<string, (lab: DockerLab) => Promise<void>> = {
   async 'an item of custom.yaml is taken over with its volume, and a revert hands it back'(lab) {
-    for (const id of ['custom.grafana.password', 'apps.grafana.PASSWORD'])
-      await lab.workstation.setSecret(id, 'sesame-1')
-    await lab.merge(recipeFiles)
+    await lab.edit(recipeFiles, { 'custom.grafana.password': 'sesame-1' })
+    await lab.merge({})
     await lab.expectAnswer('3000/api/health', 'old sesame-1 old')
 
     const withSecret = 'environment: { GF_SECURITY_ADMIN_PASSWORD: "${PASSWORD}" }'
@@ -84,12 +83,14 @@ export const projectSteps: Record<string, (lab: DockerLab) => Promise<void>> = {
       'services/apps.yaml': 'grafana: { hosts: [docker], secrets: [PASSWORD] }\n',
       'apps/grafana/compose.yaml': compose.replace('12.1.0', tag),
     })
-    await lab.merge(takeover('12.6.6'), 3)
+    await lab.edit(takeover('12.6.6'), { 'apps.grafana.PASSWORD': 'sesame-1' })
+    await lab.merge({}, 3)
     await lab.expectAnswer('3000/api/health', 'old sesame-1 old')
     await lab.revert()
 
     const containers = await lab.listContainers()
-    await lab.merge(takeover('12.1.0'))
+    await lab.edit(takeover('12.1.0'), { 'apps.grafana.PASSWORD': 'sesame-1' })
+    await lab.merge({})
     assert.equal(await lab.listContainers(), containers, 'an unchanged container keeps running')
     await lab.revert()
     await lab.deploy()
@@ -98,16 +99,16 @@ export const projectSteps: Record<string, (lab: DockerLab) => Promise<void>> = {
   },
 
   async 'a project starts after the one with its network, with its job, its folder and its files'(lab) {
-    await lab.workstation.setSecret('apps.notes.DB_PASSWORD', 'db-password-1')
-    await lab.workstation.setSecret('apps.notes.TOKEN', 'token-value-1')
-    await lab.merge({
+    const files = {
       'services/apps.yaml': entries,
       'apps/proxy/docker-compose.yml': proxy,
       'apps/notes/compose.yaml': notes(),
       'apps/notes/logo.png': logo,
       'apps/notes/config/settings.ini': 'theme = light\n',
       'apps/notes/scripts/migrate.sh': '#!/bin/busybox sh\necho migrated\n',
-    })
+    }
+    await lab.edit(files, { 'apps.notes.DB_PASSWORD': 'db-password-1', 'apps.notes.TOKEN': 'token-value-1' })
+    await lab.merge({})
     assert.is(await inContainer(lab, 'web', 'busybox base64 /logo.png'), logo.toString('base64'))
     await inContainer(lab, 'web', 'echo own = yes >>/config/settings.ini')
     await inContainer(lab, 'db', 'echo row >/rows/table')
@@ -155,9 +156,9 @@ export const projectSteps: Record<string, (lab: DockerLab) => Promise<void>> = {
 
   async 'a rename that would leave data behind is refused, and its printed keys keep the data'(lab) {
     await lab.workstation.git('mv', 'lab/apps/notes', 'lab/apps/wiki')
-    await lab.workstation.setSecret('apps.wiki.DB_PASSWORD', 'db-password-2')
-    await lab.workstation.setSecret('apps.wiki.TOKEN', 'token-value-2')
-    await lab.workstation.commit('Rename the application', { 'services/apps.yaml': entries.replace('notes', 'wiki') })
+    const secrets = { 'apps.wiki.DB_PASSWORD': 'db-password-2', 'apps.wiki.TOKEN': 'token-value-2' }
+    await lab.edit({ 'services/apps.yaml': entries.replace('notes', 'wiki') }, secrets)
+    await lab.workstation.commit('Rename the application', {})
     const { exit, output } = await lab.quorate('deploy', '--apply')
     assert.is.not(exit, 0)
     for (const key of ['project: notes', 'path: /opt/notes']) assert.match(output, key)
