@@ -17,6 +17,19 @@ const tested: GuardTable['tested'] = {
   'proxmox-api/guests/guest-addresses': [
     ['withDeploymentRun: «progress.warnings.add(event.detail)» → undefined', 'the outcome warns about its host keys'],
   ],
+  'deploy/folders': [
+    ['refuseLostFolders', 'a folder that has disappeared'],
+    ['preflightChecks: «refuseLostFolders» → () => {}', 'a folder that has disappeared'],
+    ['refuseFolder', 'the dry run refuses a missing parent'],
+  ],
+  'host-script/folders': [
+    ['apply_folders', 'an undone mode that cannot be restored'],
+    ['apply_folder: is missing', 'a folder whose parent is missing'],
+    ['apply_folder: symbolic link', 'a folder below a link'],
+    ['apply_folder: is not a folder', 'a folder in the place of a file'],
+    ['apply_folder: cannot set up', 'a mode that cannot be set'],
+    ['change_folder_access', 'no owner is changed once'],
+  ],
   'cli/warnings-in-json': [
     ['printWarning: «terminal.printedWarnings?.add(warning)» → undefined', 'is in the document of status and drift'],
     ['printEvent: «terminal.printedWarnings?.add(event.detail)» → undefined', 'a warning about the hosts is in the document once'],
