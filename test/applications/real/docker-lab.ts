@@ -67,6 +67,7 @@ export function listReplaced(before: Record<string, string>, after: Record<strin
 
 /** The tag lets the server take the place of the guide's VM. */
 export async function tagAsDockerHost(workstation: Workstation, node: string, ports: string): Promise<void> {
+  assert.is((await workstation.quorate('secrets', 'keygen')).exit, 0)
   const nodeFile = `nodes/${node}.yaml`
   await workstation.commit('Prepare the server for applications', {
     [nodeFile]: `${await workstation.read(nodeFile)}tags: [docker]\n`,
