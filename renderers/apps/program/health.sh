@@ -1,9 +1,9 @@
 # Reports on containers. The probes print one line for each problem, and exit with 1 if it may pass, or with 3 if it will not.
 
-# $1 name. Whether the application works now.
+# $1 name. Whether the application works now. It names every service with a problem, because a deployment compares them.
 verb_health() {
   select_containers "$1"
-  report_problems "$(print_missing_services)$NL$(for_each_wanted print_lasting_problem)"
+  report_problems "$(print_missing_services)$NL$(for_each_wanted print_lasting_problem)" all
 }
 
 # $1 name. Whether the last "up" has ended well.
@@ -32,9 +32,10 @@ select_containers() {
 for_each_wanted() { for_each_container run_if_wanted "$@"; }
 run_if_wanted() { ! has_line "$service" "$services" || "$@"; }
 
-# $1 lines that start with "waiting" or "final".
+# $1 lines that start with "waiting" or "final". The former are left out if there is a final one, unless $2 is "all".
 report_problems() {
   problems=$(printf '%s\n' "$1" | grep '^final ') && exit_code=3 || { problems=$(printf '%s\n' "$1" | grep '^waiting ') && exit_code=1; } || return 0
+  [ "${2-}" != all ] || problems=$(printf '%s\n' "$1" | grep .)
   printf '%s\n' "$problems" | cut -d ' ' -f 2-
   exit "$exit_code"
 }
@@ -73,7 +74,14 @@ print_lasting_problem() {
     echo "waiting $service $problem"
   elif ! has_line "$service $reference" "$wanted"; then
     echo "final $service runs $reference instead of $(print_values "service $service" "$definition")"
+  elif is_between_crashes; then
+    echo "waiting $service keeps restarting, $restarts times so far"
   fi
+}
+
+# Docker restarts a container at once if it has run for ten seconds, so such a crash loop rarely shows as "restarting".
+is_between_crashes() {
+  [ "$status" = running ] && [ "$restarts" -ge 5 ] && [ $(($(date +%s) - $(date -d "$started" +%s))) -lt 60 ]
 }
 
 print_step_problem() {

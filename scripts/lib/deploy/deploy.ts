@@ -21,6 +21,7 @@ import { refuseStartedGuests } from '../engine/stopped-guests.ts'
 import { listBackedUpVmids, type BackedUpVmids } from '../bundle/guests/backed-up-vmids.ts'
 import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
 import type { Rollout } from '../rollout/rollout.ts'
+import { warnAboutFailingContainers } from './breakage/containers.ts'
 import { watchForBreakages, type BreakageWatch } from './breakage/watch.ts'
 import { executePlan, prepareRollout, resumeEarlierRuns, toRunFailure } from './execute-run.ts'
 import { buildDeploymentOutcome, estimateRemainingRun } from './outcome.ts'
@@ -80,6 +81,7 @@ async function deployRun(
   const plan = await tryPlanWithoutLease(run, facts)
   if (plan !== null) {
     reportPlan(run, plan.state.rollout)
+    if (plan.state.rollout.waves.length === 0) await warnAboutFailingContainers(run, facts)
     if (run.apply) run.report({ kind: 'done', detail: nothingToDo })
     else for (const warn of [warnAboutStepObstacles, warnAboutChangedProbes]) await warn(run, plan.state)
     return buildDeploymentOutcome(run, run.apply ? exitInfoForPendingManualSteps(plan.state.rollout) : null)

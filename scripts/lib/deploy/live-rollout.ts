@@ -23,6 +23,7 @@ import { findGroupsAtRiskOnAnyNode } from '../hosts/groups/moved-members.ts'
 import { buildGroupHealthCheckSpec, type RolloutProgressLookup } from '../hosts/groups/rollout-checks.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import { isServiceLayer, needsAllMembers } from '../rollout/safety/down-members.ts'
+import { isContainerProbe } from '../hosts/container-problems.ts'
 import type { HostComparison } from './compare-with-hosts.ts'
 import { collectWrittenHosts } from './step-writes.ts'
 
@@ -126,9 +127,12 @@ function listChecksOfSingleParts({ before, target }: HostComparison, { waves }: 
   const restarted = new Set(steps.flatMap(({ restarts = [] }) => restarts))
   const specs: HealthCheckSpec[] = []
   for (const { host, parts, groups } of Object.values(before.hosts))
-    for (const { id: part, layer, probe } of parts) {
+    for (const { id: part, layer, probe: all, application } of parts) {
       const id = `${part}@${host}`
-      if (probe.length === 0 || !isServiceLayer(layer) || !(written.has(id) || restarted.has(host))) continue
+      // Containers are excused one by one, and so are the probes of an application whose guest restarts.
+      const probe = all.filter((each) => !isContainerProbe(each))
+      const isChanged = written.has(id) || (restarted.has(host) && application === undefined)
+      if (probe.length === 0 || !isServiceLayer(layer) || !isChanged) continue
       if (findBundlePart(target.hosts[host], part) === undefined) continue
 
       const members = groups.flatMap((group) => group.members).filter((member) => member.host === host)

@@ -17,6 +17,7 @@ import type { LeftOutProgress } from './left-out.ts'
 import type { DeployEventListener } from '../hosts/event.ts'
 import type { DeployOutcome } from './outcome.ts'
 import type { DeployRequest } from './request.ts'
+import type { FailingServices } from '../hosts/container-problems.ts'
 import type { StepContext } from './step/context.ts'
 import type { StepResults } from './step/step-result.ts'
 import type { ReplacedGuest } from '../proxmox/guests/identity.ts'
@@ -53,7 +54,9 @@ export interface RunProgress extends LeftOutProgress {
   /** The run deploys an earlier commit. Determined only if nodes run Ceph. */
   isRollback?: boolean
   /** The findings of the checks. */
-  notices?: Pick<DeployOutcome, 'snippets' | 'held' | 'broken'>
+  notices?: Pick<DeployOutcome, 'snippets' | 'held' | 'broken' | 'containerLogs'>
+  /** By host, the containers that had a problem before the first change. */
+  failingServices?: Readonly<Record<string, FailingServices>>
   /** Every warning that the run has reported. */
   readonly warnings: Set<string>
   /** By host, the units that were made to start at boot outside of a step, or would be in a dry run. */

@@ -4,10 +4,12 @@ import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
 import { isLeftOut } from '../../engine/left-out.ts'
 import type { Breakage } from '../../engine/outcome.ts'
 import { createBundleLookup, type RolloutState } from '../../engine/step/rollout-state.ts'
+import { isContainerProbe } from '../../hosts/container-problems.ts'
 import { abbreviateHostList } from '../../hosts/host-selection.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { findProbeFaults, listPartProbes, type PartProbe, type ProbeFault } from '../health/probes.ts'
 import { findLastingFaults, settleSeconds, type BaselineReader, type Moment } from './comparison.ts'
+import { findBrokenContainers, recordContainerBaseline } from './containers.ts'
 import type { RunScope } from './scope.ts'
 
 interface HostBaseline {
@@ -16,24 +18,34 @@ interface HostBaseline {
   readonly failed: readonly PartProbe[]
 }
 
-export const watchProbes: BaselineReader = async ({ session }, state, scope) => {
+export const watchProbes: BaselineReader = async (run, state, scope) => {
   const verified = findVerifiedPart(state)
-  const isWatched = ({ part }: PartProbe) => part !== verified
+  const isWatched = ({ part, probe }: PartProbe) => part !== verified && !isContainerProbe(probe)
   const hosts = [...scope.changed].filter((host) => !state.lost.has(host) && !scope.stopped.has(host))
 
   const baselines = await mapConcurrently(hosts, async (host): Promise<HostBaseline> => {
     const manifest = state.facts.get(host)?.manifest
     const probes = manifest == null ? [] : listPartProbes(manifest).filter(isWatched)
-    const failed = await findProbeFaults(session, host, probes)
+    const [failed] = await Promise.all([
+      findProbeFaults(run.session, host, probes),
+      recordContainerBaseline(run, state.facts, host),
+    ])
     return { host, failed, passed: probes.filter(({ probe }) => failed.every((fault) => fault.probe !== probe)) }
   })
 
   return async (moment) => {
-    const faults = await mapConcurrently(baselines, async (baseline) => {
-      const probes = listExpectedProbes(moment, baseline, scope).filter(isWatched)
-      return await findHostFaults(moment, baseline.host, probes)
+    const found = await mapConcurrently(baselines, async (baseline) => {
+      // The time of the other probes starts once the containers are up.
+      const broken = await findBrokenContainers(moment, baseline.host)
+      const isJudged = (each: PartProbe) => isWatched(each) && broken.every(({ name }) => name !== each.part)
+      const probes = listExpectedProbes(moment, baseline, scope).filter(isJudged)
+      return { broken, faults: await findHostFaults(moment, baseline.host, probes) }
     })
-    return [...Map.groupBy(faults.flat(), ({ part }) => part).values()].map(describeBrokenPart)
+    const byPart = Map.groupBy(
+      found.flatMap(({ faults }) => faults),
+      ({ part }) => part,
+    )
+    return [...found.flatMap(({ broken }) => broken), ...byPart.values().map(describeBrokenPart)]
   }
 }
 

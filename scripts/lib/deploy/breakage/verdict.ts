@@ -1,5 +1,6 @@
 /** How a run ends if something does not work after it. Pure. */
 import { unique } from '../../../../renderers/shared/collections.ts'
+import { parseApplicationPartId } from '../../../../renderers/shared/model/application.ts'
 import { requireAdminCheck } from '../../engine/exit-code.ts'
 import type { Breakage, RunFailure } from '../../engine/outcome.ts'
 import type { Failure } from '../../failure.ts'
@@ -19,7 +20,9 @@ export function failAfterLastStep(broken: readonly Breakage[]): RunFailure {
   const failure = describeBreakages(stopped, 'it worked before this run')
   const slow =
     'if it only needs longer to start, allow for that with withinSeconds in a probe of its item, or raise timeoutFactor'
-  const mayBeSlow = stopped.some(({ kind }) => kind === 'backend' || kind === 'probe')
+  const mayBeSlow = stopped.some(
+    ({ kind, name }) => kind === 'backend' || (kind === 'probe' && parseApplicationPartId(name) === null),
+  )
   return { failure: { ...failure, next: mayBeSlow ? `${failure.next}; ${slow}` : failure.next }, exit: 3 }
 }
 

@@ -69,6 +69,7 @@ export async function planRollback(
     sharedWrites: unique(run.progress.stepResults.values()).flatMap((stepResult) =>
       stepResult.kind === 'confirmed' ? (stepResult.sharedWrites ?? []) : [],
     ),
+    failingServices: run.progress.failingServices ?? {},
     readBacks: [],
     commit: null,
   }

@@ -12,14 +12,16 @@ import { buildHostHealthCheckSpec, buildRestartedGuestHealthCheck } from '../../
 import type { Session } from '../../hosts/session.ts'
 import type { FileStagingRequest, StagedFile } from '../../hosts/client/stage.ts'
 import { findBundlePart } from '../../hosts/state/bundle-lookup.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
+import { getOwn, unique } from '../../../../renderers/shared/collections.ts'
 import type { HostConfigBundle, PartManifest } from '../../bundle/rendering.ts'
 import { nullForFailure } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { needsAllMembers } from '../../rollout/safety/down-members.ts'
 import { extractHostFromMemberId } from '../../rollout/safety/interruption.ts'
 import { omitProbesOfPeers } from '../../hosts/groups/find-down-members.ts'
-import { listProbeFailures } from '../../hosts/probe.ts'
+import { excuseFailingServices, isContainerProbe, listFailingServices } from '../../hosts/container-problems.ts'
+import { describeProbeFailure } from '../../hosts/probe-failure.ts'
+import { listProbeFailures, runBatchedCommands } from '../../hosts/probe.ts'
 import { isServicePartOfGroupMember } from '../../hosts/state/mid-rollout.ts'
 import {
   findChangedGuests,
@@ -206,8 +208,14 @@ function mayPartStayDown({ mayStayDown = [] }: MergedStep, host: string, part: s
 /** The probes for the part's own step, without those that need another member of the service, which is still down. */
 export function listPartProbes(state: RolloutState, host: string, { id, probe }: PartManifest): readonly Probe[] {
   const down = listUnrepairedMembers(state).filter((member) => isServicePartOfGroupMember(id, member))
-  const inOwnStep = probe.map((each) => ({ ...each, ...each.inOwnStep }))
+  const inOwnStep = probe.map((each) => ({ ...allowEarlierProblems(state, host, each), ...each.inOwnStep }))
   return omitProbesOfPeers(inOwnStep, host, down.map(extractHostFromMemberId))
+}
+
+/** A rollback may restore what made a container fail before the run. */
+function allowEarlierProblems({ failingServices = {} }: RolloutState, host: string, probe: Probe): Probe {
+  const earlier = getOwn(getOwn(failingServices, host) ?? {}, probe.subject ?? '') ?? []
+  return earlier.length === 0 ? probe : { ...probe, excused: [...(probe.excused ?? []), ...earlier] }
 }
 
 async function listGuestChecks(session: Session, state: RolloutState, step: MergedStep): Promise<HealthCheckSpec[]> {
@@ -242,11 +250,25 @@ async function omitPartsAwaitingRepair(
     .filter((step) => writtenHosts(step).includes(host) && !isStepConfirmed(state, step))
   const parts = await mapConcurrently(bundle.parts, async (part) => {
     if (mayPartStayDown(restart, host, part.id)) return []
+    if (part.application !== undefined) return [{ ...part, probe: await listWorkingProbes(session, state, host, part) }]
     if (!isRollback && !pending.some((step) => step.part === part.id)) return [part]
     const failures = await listProbeFailures(host, session, part.probe).catch(nullForFailure)
     return failures !== null && failures.length > 0 ? [] : [part]
   })
   return { ...bundle, parts: parts.flat() }
+}
+
+/** What an application must pass after a restart, which is no more than it passes now. */
+async function listWorkingProbes(session: Session, state: RolloutState, host: string, { probe: all }: PartManifest) {
+  const commands = all.map(({ run }) => run)
+  const results = await runBatchedCommands(host, session, commands).catch(nullForFailure)
+  // The comparison after the last step still knows what worked before the run.
+  if (results === null) return []
+
+  const passes = (probe: Probe, index: number) => describeProbeFailure(probe, results[index]!) === null
+  const working = all.filter((probe, index) => isContainerProbe(probe) || passes(probe, index))
+  const excused = excuseFailingServices(working, listFailingServices(all, results))
+  return excused.map((probe) => allowEarlierProblems(state, host, probe))
 }
 
 /** A rollback gets only the declared checks, because it must also restore a file that was invalid. */

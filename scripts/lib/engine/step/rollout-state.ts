@@ -12,6 +12,7 @@ import type { SecretValueProvider } from '../../bundle/fill-placeholders.ts'
 import type { FileSerialNumber, DesiredFile } from '../../hosts/state/desired-file.ts'
 import type { DeployedCommitRecord, LabFacts, UndoneCommit } from '../../hosts/state/facts.ts'
 import { isServicePartOfGroupMember, buildMidRolloutHostBundle } from '../../hosts/state/mid-rollout.ts'
+import type { FailingServices } from '../../hosts/container-problems.ts'
 import type { RolloutProgressLookup } from '../../hosts/groups/rollout-checks.ts'
 import { omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 import type { CoManagedFileWrite } from './step-result.ts'
@@ -52,6 +53,8 @@ export interface RolloutState {
    * group counts as the member "PART@HOST".
    */
   readonly downMembers?: readonly Id[]
+  /** In a rollback, by host, the containers that had a problem before the run. They may have it again. */
+  readonly failingServices?: PerHost<FailingServices>
   /** The values of --accept-outage. */
   readonly acceptOutage?: readonly Id[]
   /**

@@ -195,7 +195,8 @@ export function createGroupHealthCheck(session: Session, clock: Clock): GroupHea
       const agree = group.agree.filter(({ across }) => allMembersPresent || across === 'same')
       return { group: { ...group, agree }, members: group.members }
     })
-    const until = clock.now() + 300_000 * timeoutFactor(session)
+    const { subjectSeconds } = findProbeLimits(groups.flatMap(({ members }) => members).flatMap(({ up }) => up))
+    const until = clock.now() + (300 + (subjectSeconds ?? 0)) * 1000 * timeoutFactor(session)
     const problem = await waitUntilGroupsStayHealthy({ session, clock }, { groups: specs, lost: new Set(lost), until })
     if (problem?.isFinal === true) onFinalFailure?.()
     return problem?.why ?? null

@@ -48,7 +48,9 @@ async function isRunning(
   part: PartManifest,
   mayRun: CommandFilter,
 ): Promise<boolean> {
-  const { id, files, probe } = part
+  const { id, files, probe, application } = part
+  // Its own probe needs the deployed files, and the user's probes must not run before they are deployed.
+  if (application !== undefined) return false
   if (probe.length === 0) return files.some(({ path }) => fact.paths[path]?.kind === 'file')
   if (!probe.every(({ run }) => mayRun(fact.host, id, run))) return false
   return (await listProbeFailures(fact.host, session, probe)).length === 0

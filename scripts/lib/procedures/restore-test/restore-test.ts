@@ -1,7 +1,7 @@
 /** Tests that the newest backup of a guest can be restored, that it boots, and that its services work. */
 import { isManagedHost, type Host, type Probe } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
-import { failed, FailureError, type Failure } from '../../failure.ts'
+import { failed, FailureError, nullForFailure, type Failure } from '../../failure.ts'
 import { kindOf } from '../../proxmox/guest-kinds.ts'
 import {
   listClusterGuests,
@@ -13,6 +13,7 @@ import {
 import type { OpenWork } from '../../hosts/open-work/list.ts'
 import { refuseOpenWork } from '../../hosts/open-work/rules.ts'
 import type { HostCommands } from '../../hosts/hosts.ts'
+import { excuseFailingServices, isContainerProbe, listFailingServices } from '../../hosts/container-problems.ts'
 import { describeProbeFailure, type CommandResult } from '../../hosts/probe-failure.ts'
 import type { HostCommandRunner } from '../../hosts/command-runner.ts'
 import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
@@ -74,7 +75,7 @@ export async function runRestoreTest(request: RestoreTestRequest, host: Host): P
       await restoreTestGuest(request, testGuest, backup)
       await isolateAndStartTestGuest(request, testGuest)
       reportProgress(host.name, 'the restored guest is running without a network')
-      if (isManagedHost(host)) return { ...result, ...(await probeRestoredGuest(request, testGuest, host)) }
+      if (isManagedHost(host)) return { ...result, ...(await probeRestoredGuest(request, testGuest, host, guest)) }
       await requireRestoredGuestKeepsRunning(request, testGuest, host.name)
       return { ...result, passed: ['it starts and keeps running'], otherSystem: true }
     } finally {
@@ -121,7 +122,12 @@ type ProbeTitles = Pick<RestoreTestResult, 'passed' | 'skipped'>
  * Throws a FailureError if the restored guest does not become healthy in time. The probes run through its node, because
  * the guest has no network.
  */
-async function probeRestoredGuest(request: RestoreTestRequest, testGuest: TestGuest, host: Host): Promise<ProbeTitles> {
+async function probeRestoredGuest(
+  request: RestoreTestRequest,
+  testGuest: TestGuest,
+  host: Host,
+  original: GuestSummary,
+): Promise<ProbeTitles> {
   const { node, type } = testGuest
   const { commands, target } = request
   const subject = `the guest restored from the backup of ${host.name}`
@@ -129,7 +135,7 @@ async function probeRestoredGuest(request: RestoreTestRequest, testGuest: TestGu
   const waitForProbe = (probe: Probe, seconds: number, runProbe: () => Promise<CommandResult>) =>
     waitUntilClear(request, subject, seconds, async () => describeProbeFailure(probe, await runProbe()), hosts)
   const requireProbe = async (probe: Probe, advice: string, runProbe: () => Promise<CommandResult>) => {
-    const what = await waitForProbe(probe, bootTimeoutSeconds, runProbe)
+    const what = await waitForProbe(probe, Math.max(bootTimeoutSeconds, probe.withinSeconds), runProbe)
     const next = `${advice}; ${ifOnlyTooSlow}`
     if (what !== null) throw failed('restore-unhealthy', subject, { what, now: 'the restored guest was removed', next })
   }
@@ -150,11 +156,24 @@ async function probeRestoredGuest(request: RestoreTestRequest, testGuest: TestGu
   const serviceHint =
     'check that the backup includes all disks that the service needs, and that the service starts without a network'
   for (const probe of probes)
-    await requireProbe(probe, serviceHint, async () => {
+    await requireProbe(await excuseAsInOriginal(request, original, probe), serviceHint, async () => {
       await runInGuest(commands, testGuest, ['sh', '-c', localRoutesScript, 'sh', ...addresses])
       return await runInGuest(commands, testGuest, probe.run)
     })
   return { passed: [bootProbe, ...probes].map(({ title }) => title) }
+}
+
+/** A container that fails in the original guest too says nothing about the backup. */
+async function excuseAsInOriginal(
+  { commands }: RestoreTestRequest,
+  original: GuestSummary,
+  probe: Probe,
+): Promise<Probe> {
+  if (!isContainerProbe(probe)) return probe
+  const result = await runInGuest(commands, original, probe.run).catch(nullForFailure)
+  const [excused = probe] =
+    result === null ? [] : excuseFailingServices([probe], listFailingServices([probe], [result]))
+  return excused
 }
 
 /**

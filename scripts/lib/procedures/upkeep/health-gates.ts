@@ -1,5 +1,5 @@
 /** What a host's downtime affects, and the health checks that must pass before its update may continue. */
-import type { Group, PerHost } from '../../../../renderers/renderer.ts'
+import type { Group, PerHost, Probe } from '../../../../renderers/renderer.ts'
 import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import { asFailure, failed, type FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
@@ -7,6 +7,13 @@ import { quoteShellWord } from '../../../../renderers/shared/quote-shell-word.ts
 import { createHostDowntimeModel, type HostDowntimeImpact } from '../../rollout/safety/host-downtime.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
 import { waitUntilClear } from '../../hosts/wait-until-clear.ts'
+import {
+  excuseFailingServices,
+  isContainerProbe,
+  listFailingServices,
+  type FailingServices,
+} from '../../hosts/container-problems.ts'
+import type { CommandResult } from '../../hosts/probe-failure.ts'
 import { runOrFail } from '../../hosts/command-runner.ts'
 import { findStorageDependants, listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
@@ -68,25 +75,47 @@ export function describeUnacceptedGroupOutages(
 
 /**
  * Requires that the host's own services and all groups that depend on the host are healthy. The hosts in `absent` may
- * be down.
+ * be down. Of the containers, only those count that worked when `containers` was recorded.
  */
 export async function requireHostAndGroupsHealthy(
   request: DowntimeRequest,
   host: string,
   what: string,
   absent: readonly string[] = [],
+  containers: FailingServices = {},
 ): Promise<void> {
   const { target, without } = request
   const allGroups = listRenderedGroups(target)
   const impact = createHostDowntimeModel(allGroups, await locateLabGuests(request), without)(host)
   const touched = new Set(impact.groups.map(({ group }) => group))
-  const up = (target.hosts[host]?.parts ?? []).flatMap(({ probe }) => probe)
+  const up = excuseFailingServices(listHostProbes(target, host), containers)
   const members = [{ id: host, host, votes: 1, needs: [], provides: [], up }]
   const hostGroup: Group = { id: host, kind: 'pool', minimum: 0, soakSeconds: 10, members, agree: [] }
   const groups = [hostGroup, ...allGroups.filter(({ id }) => touched.has(id))]
   const check = (onFinalFailure: () => void) =>
     request.checkGroupHealth(groups, [...without, ...absent], onFinalFailure)
   await waitOrAbort(request, what, 60, check, 'group-unhealthy')
+}
+
+function listHostProbes({ hosts }: LabRendering, host: string): readonly Probe[] {
+  return (hosts[host]?.parts ?? []).flatMap(({ probe }) => probe)
+}
+
+/** Undefined if the host has no applications. */
+export async function queryFailingServices(
+  request: DowntimeRequest,
+  host: string,
+): Promise<FailingServices | undefined> {
+  const probes = listHostProbes(request.target, host).filter(isContainerProbe)
+  if (probes.length === 0) return undefined
+
+  const results: CommandResult[] = []
+  for (const { run } of probes) results.push(await request.commands.query(host, run))
+  const failing = listFailingServices(probes, results)
+  const names = Object.entries(failing).flatMap(([name, services]) => services.map((each) => `${each} of ${name}`))
+  if (names.length > 0)
+    request.reportProgress(host, `not healthy before the update, and so not checked: ${names.join(', ')}`)
+  return failing
 }
 
 /** `known` had failed before. Only a person can tell whether a failure is harmless, as that of zfs-import@POOL often is. */

@@ -26,6 +26,7 @@ import {
   bootTimeoutSeconds,
   listReasonsToWait,
   waitOrAbort,
+  queryFailingServices,
   requireHostAndGroupsHealthy,
   requireHostCanGoDown,
   requireNoNewFailedUnits,
@@ -97,7 +98,8 @@ export async function beginHostUpdate(
   if (progress.kept !== undefined) await runUpkeepAction(request, host, 'check_room')
   const programs = Object.fromEntries(request.programs.map(({ name, version }) => [name, version]))
   const turn = { boot, failed, programs, ...guests, ...(cephDaemons.length > 0 && { cephDaemons }) }
-  await saveProgress(request, host, { ...progress, turn })
+  const containers = await queryFailingServices(request, host)
+  await saveProgress(request, host, { ...progress, turn: { ...turn, ...(containers && { containers }) } })
 }
 
 /** Adds the guests that were started on the node, or migrated to it, since the run that began its update. */
@@ -144,7 +146,13 @@ export async function completeHostUpdate(
     await requireCephDaemonsUp(request, host, lateDaemons)
     await removeNooutFromNode(request, host)
   }
-  await requireHostAndGroupsHealthy(request, host, `health checks failed after the update of ${host}`)
+  await requireHostAndGroupsHealthy(
+    request,
+    host,
+    `health checks failed after the update of ${host}`,
+    [],
+    turn.containers,
+  )
   return await recordUpdateResult(request, host)
 }
 
@@ -267,7 +275,7 @@ async function requireHealthyAfterChange({ request, host, turn }: HostUpdate, wh
   await waitUntilHostIsReady(request, host, what)
   const down =
     turn.isCleared === true ? listGuestsDownWithHost(request.target, await locateLabGuests(request), host) : []
-  await requireHostAndGroupsHealthy(request, host, what, down)
+  await requireHostAndGroupsHealthy(request, host, what, down, turn.containers)
   await requireNoNewFailedUnits(request, host, what, turn.failed)
 }
 

@@ -3,6 +3,7 @@
  * resume.
  */
 import { malformedReplyError } from '../../hosts/call-errors.ts'
+import type { FailingServices } from '../../hosts/container-problems.ts'
 import type { Dependant } from '../../proxmox/guests/dependants.ts'
 import type { HeldPackageUpdate } from './pending-updates.ts'
 
@@ -34,6 +35,8 @@ export interface UnfinishedUpdate extends Omit<DrainedGuests, 'leftStopped'> {
   readonly boot: string
   /** The units that had already failed before the update. */
   readonly failed: readonly string[]
+  /** The containers that already had a problem. Absent if the host has no applications. */
+  readonly containers?: FailingServices
   /** By name, the planned versions of programs that are not installed from a package. */
   readonly programs?: Readonly<Record<string, string>>
   /** The Ceph daemons that were up before the update, such as "osd.3". Absent if there were none. */
@@ -73,6 +76,7 @@ export function parseUpdateProgress(host: string, text: string): UpdateProgress 
     const numbers = [kept, round, updated, restarted]
     if (turn !== undefined)
       numbers.push(...listDrainedVmids(turn), turn.failed.length, turn.cephDaemons?.map(String).length ?? 0)
+    numbers.push(...Object.values(turn?.containers ?? {}).map((services) => services.map(String).length))
     if (!numbers.every(Number.isFinite) || turn?.unmovable?.some((id) => !/^(?:vm|ct):\d+$/.test(id)) === true)
       throw new Error('not a number')
     return note
