@@ -1,10 +1,12 @@
 /** Matches `acceptWarnings` in lab.yaml against what does not work on the hosts. Pure. */
 import type { Lab } from '../../../renderers/renderer.ts'
+import { applicationRuntimePartId } from '../../../renderers/shared/model/application.ts'
 
 /** The rule under which `acceptWarnings` names each kind of fault. */
 export const faultRules = {
   probe: 'probe-failed',
   unit: 'unit-failed',
+  container: 'container-failed',
   backend: 'backend-down',
   storage: 'storage-offline',
 } as const
@@ -13,9 +15,9 @@ export const faultRules = {
 export interface CheckedItem {
   readonly kind: keyof typeof faultRules
   readonly host: string
-  /** The probe's part, such as "custom.wiki", the unit, the proxy's service, such as "haproxy", or the storage's ID. */
+  /** The part, such as "custom.wiki" or "apps.photos", the unit, the proxy's service, such as "haproxy", or the storage's ID. */
   readonly name: string
-  /** The probe's title, or the backend's name. */
+  /** The probe's title, the container's service, or the backend's name. */
   readonly detail?: string
 }
 
@@ -32,6 +34,7 @@ export function isFaultAccepted({ acceptedFaults = [] }: Pick<Lab, 'acceptedFaul
 /** The subjects that cover the item, the narrowest first. */
 export function listFaultSubjects(item: CheckedItem): readonly string[] {
   const names = item.detail === undefined ? [item.name] : [formatItemName(item), item.name]
+  if (item.kind === 'container') names.push(applicationRuntimePartId)
   return names.flatMap((name) => [`${item.host}:${name}`, name])
 }
 

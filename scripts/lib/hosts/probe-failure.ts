@@ -156,7 +156,8 @@ function extractMatches(pattern: string, output: string): string | null {
   return text === '' ? null : truncateOutput(text, 400)
 }
 
-function lastLine(output: string): string | null {
+/** Masked and shortened. Null if there is no text. */
+export function lastLine(output: string): string | null {
   const last = output.trim().split('\n').at(-1)?.trim()
   return last === undefined || last === '' ? null : truncateOutput(hidePlaintextSecrets(last), 200)
 }

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import type { Lab } from '../../../renderers/renderer.ts'
 import type { RolloutPlan } from '../rollout/rollout.ts'
 import { addressAllocationHtmlPage, networkDetailHtmlPage, networkListHtmlPage } from './network-pages.ts'
+import { applicationListHtmlPages } from './application-pages.ts'
 import type { SiteData, SitePage } from './site-data.ts'
 import { failureAnalysisHtmlPage } from './failures-page.ts'
 import { labOverviewHtmlPage } from './front-page.ts'
@@ -26,6 +27,7 @@ export function generateDocsSitePages(data: SiteData): readonly DocsSiteHtmlFile
     ...Object.values(lab.networks).map((network) => networkDetailHtmlPage(site, network)),
     serviceListHtmlPage(site, services),
     ...services.map((service) => serviceDetailHtmlPage(site, service)),
+    ...applicationListHtmlPages(site),
     addressAllocationHtmlPage(site),
     failureAnalysisHtmlPage(site),
     ...(plan === null ? [] : [rolloutPlanHtmlPage(lab, plan)]),
@@ -59,6 +61,7 @@ const docsSiteNavigationPages: Readonly<Record<string, string>> = {
   'hosts.html': 'Hosts',
   'networks.html': 'Networks',
   'services.html': 'Services',
+  'applications.html': 'Applications',
   'addresses.html': 'Addresses',
   'failures.html': 'Failures',
   'rollout.html': 'Rollout',

@@ -7,6 +7,7 @@ import { unique } from '../../../renderers/shared/collections.ts'
 import type { FailureImpact } from '../analysis/analyze-failures.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import type { SiteData, SitePage } from './site-data.ts'
+import { hostApplicationsSection } from './application-pages.ts'
 import { failureImpactHtmlTable } from './failures-page.ts'
 import { createGuestSectionLookup } from './guest-sections.ts'
 import { htmlLinkToHostFile, pageLink, pageLinks } from './links.ts'
@@ -64,7 +65,7 @@ function hostPage(
     ${guestSections}
     <h2>If this host fails</h2>
     ${dependentHosts(host, failures)} ${failures.length === 0 ? null : failureImpactHtmlTable(site, failures)}
-    ${bundle === undefined || bundle.parts.length === 0 ? noServicesSection : [partsSection(bundle), filesSection(site, bundle, shared)]}`
+    ${bundle === undefined || bundle.parts.length === 0 ? noServicesSection : [hostApplicationsSection(bundle), partsSection(bundle), filesSection(site, bundle, shared)]}`
   return { file: `host-${host.name}.html`, title: host.name, navSection: 'hosts.html', content }
 }
 

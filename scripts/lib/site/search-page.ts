@@ -3,13 +3,21 @@ import type { Lab } from '../../../renderers/renderer.ts'
 import { listServiceConfigValues } from '../analysis/address-plan.ts'
 import type { SiteData, SitePage } from './site-data.ts'
 import type { ServiceOverview } from './service-pages.ts'
+import { applicationLink, listApplicationOverviews } from './application-pages.ts'
 import { html } from './markup.ts'
 import { htmlTable, type HtmlRow } from './table.ts'
 import { pageLink, htmlLinkToHostFile, settingLabel } from './links.ts'
 import { findSecretsInSetting } from '../../../renderers/shared/plaintext-secrets/find-secrets.ts'
 
-export function docsSiteSearchPage({ lab }: SiteData, services: readonly ServiceOverview[]): SitePage {
-  const rows = listEntries(lab, services)
+export function docsSiteSearchPage({ lab, rendering }: SiteData, services: readonly ServiceOverview[]): SitePage {
+  const applications = listApplicationOverviews(Object.values(rendering.hosts)).map(
+    ({ name, hosts, images, ports }) => [
+      applicationLink(name),
+      'application',
+      [...hosts, ...images, ...ports].join(', '),
+    ],
+  )
+  const rows = [...applications, ...listEntries(lab, services)]
   const content = html`<h1>Search</h1>
     <p class="lead" role="status">${rows.length} entries</p>
     ${htmlTable({ label: 'Everything', kind: 'index' }, ['Name', 'Kind', 'Details'], rows)}`

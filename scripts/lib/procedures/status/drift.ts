@@ -59,6 +59,7 @@ import { listPausedJobs, type PausedJob } from '../../proxmox/cluster/config/bac
 import { dedupeFilesSharedByPmxcfs } from '../../hosts/state/pmxcfs-sharing.ts'
 import type { RebuildReadiness, SecretsReader } from './rebuild-readiness.ts'
 import { queryGuestsAndBackups, type GuestOverview } from './guest-overview.ts'
+import { listApplications, type ApplicationStatus } from './applications.ts'
 import { toHostStatus, type HostDriftStatus } from './host-drift.ts'
 import { hideOtherGuests } from '../../proxmox/guests/hide-other-guests.ts'
 import {
@@ -80,6 +81,8 @@ export interface LabDriftStatus extends DriftDetails {
   readonly hosts: Readonly<Record<string, HostDriftStatus>>
   /** What is deployed but does not work, unless `acceptWarnings` names it. Absent if there is none. */
   readonly faults?: readonly Fault[]
+  /** Absent if the hosts have none. */
+  readonly applications?: readonly ApplicationStatus[]
   /** Absent unless a node is in maintenance. */
   readonly maintenance?: MaintenanceStatus
   /** Absent if there is none. */
@@ -191,7 +194,7 @@ export async function queryLabDriftStatus(
     const ceph = probesGroups ? await queryCephStatus(session, candidates) : null
     const pveNodes = nodes.flatMap((host) => facts.get(host) ?? []).filter(({ pve }) => pve !== null)
     const queries = cacheQueries(commands)
-    const [faults, { guests, rebuild, live }, storageProblems, finalBackups] = await Promise.all([
+    const [{ faults, failed }, { guests, rebuild, live }, storageProblems, finalBackups] = await Promise.all([
       findFaults({
         session,
         clock: graceClock,
@@ -238,6 +241,7 @@ export async function queryLabDriftStatus(
       hosts: states,
       commits,
       faults: unlessEmpty(faults),
+      applications: unlessEmpty(listApplications(rendering, facts, hosts, failed)),
       groups: Object.keys(groups).length > 0 ? groups : undefined,
       ceph: ceph ?? undefined,
       rebuild: rebuild ?? undefined,

@@ -16,6 +16,7 @@ import { describePausedPruning, type PausedJob } from '../../proxmox/cluster/con
 import { formatCommandsToDeploy, type OpenWork } from '../../hosts/open-work/list.ts'
 import { isAboutOpenWork } from '../../hosts/state/host-problems.ts'
 import { unique, sumBy, filterValues } from '../../../../renderers/shared/collections.ts'
+import { formatApplications } from './applications-text.ts'
 import { formatFaults } from './faults-text.ts'
 import { formatUtcMinute } from './maintenance-text.ts'
 import { formatPendingChanges } from './stopped-guests-text.ts'
@@ -152,6 +153,7 @@ export function formatLabStatus(status: LabDriftStatus, now: number): string {
     ...formatPendingChanges(status.stoppedGuests),
     ...(status.openWork ?? []).flatMap((work) => formatMaintenance(work, status, now) ?? formatOpenWork(work)),
     ...formatGuests(guests, otherGuests, now),
+    ...formatApplications(status.applications),
     ...formatFinalBackups(status.finalBackups ?? []),
     ...missingGuests.map((name) => `! ${describeMissingGuest(name)}`),
     ...[...(status.replacedGuests ?? []), ...disks, ...(status.unapplied ?? [])].map(({ what, next }) =>

@@ -1,6 +1,7 @@
 /** Lists what `status` and `drift` expect to work. Pure. */
-import type { BackendQuery, GuestEndpoint, ProxyBackend, Renderer } from '../../../../../renderers/renderer.ts'
+import type { BackendQuery, GuestEndpoint, Probe, ProxyBackend, Renderer } from '../../../../../renderers/renderer.ts'
 import { isStorageOnNode } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
+import type { Application } from '../../../../../renderers/shared/model/application.ts'
 import { isCustomPart } from '../../../../../renderers/shared/model/part.ts'
 import { unique } from '../../../../../renderers/shared/collections.ts'
 import { listRenderedGroups } from '../../../bundle/list-groups.ts'
@@ -9,13 +10,22 @@ import type { CheckedItem } from '../../../definition/accepted-faults.ts'
 import { findBackendQuery } from '../../../deploy/health/backends.ts'
 import { listPartProbes, type PartProbe } from '../../../deploy/health/probes.ts'
 import { listBackupStorages, listLabStorages } from '../../../deploy/health/storages.ts'
+import { isContainerProbe } from '../../../hosts/container-problems.ts'
 import { isFileOfUnit, listLabUnits } from '../../../hosts/state/boot-units.ts'
 import { isProbedGuestGroup } from '../../../rollout/groups.ts'
 
-export type Check = ProbeCheck | EndpointCheck | UnitCheck | BackendCheck | StorageCheck
+export type Check = ProbeCheck | ContainerCheck | EndpointCheck | UnitCheck | BackendCheck | StorageCheck
 
 export interface ProbeCheck extends CheckedItem, PartProbe {
   readonly kind: 'probe'
+}
+
+/** One service of an application. All of them share the command that lists their problems. */
+export interface ContainerCheck extends CheckedItem {
+  readonly kind: 'container'
+  readonly detail: string
+  readonly application: Application
+  readonly health: Probe
 }
 
 /** A probe of services/groups.yaml, which the guest's node runs. */
@@ -45,10 +55,11 @@ export function listHostChecks(bundle: HostConfigBundle, renderers: readonly Ren
   // A proxy's group probes the backends that have "needed: true" once more.
   const isOfBackend = ({ part, probe }: PartProbe) =>
     probe.peers !== undefined && backends.some(({ name }) => name === part)
-  const probes = listPartProbes(bundle).filter((each) => !isOfBackend(each))
+  const probes = listPartProbes(bundle).filter((each) => !isOfBackend(each) && !isContainerProbe(each.probe))
 
   return [
     ...listEnabledUnits(bundle).map((name): UnitCheck => ({ kind: 'unit', host, name })),
+    ...listContainerChecks(bundle),
     ...probes.map((each): ProbeCheck => ({
       ...each,
       kind: 'probe',
@@ -76,6 +87,17 @@ function nameProbe(own: PartProbe, all: readonly PartProbe[]): string {
   const { title } = own.probe
   const index = all.filter(({ part, probe }) => part === own.part && probe.title === title).indexOf(own)
   return index === 0 ? title : `${title}:${index + 1}`
+}
+
+function listContainerChecks({ host, parts }: HostConfigBundle): readonly ContainerCheck[] {
+  const checks: ContainerCheck[] = []
+  for (const { id, application, probe } of parts) {
+    const health = probe.find(isContainerProbe)
+    if (application === undefined || health === undefined) continue
+    for (const { name } of application.services)
+      checks.push({ kind: 'container', host, name: id, detail: name, application, health })
+  }
+  return checks
 }
 
 function listBackendChecks(bundle: HostConfigBundle, renderers: readonly Renderer[]): readonly BackendCheck[] {

@@ -34,14 +34,23 @@ interface Absences {
 /** How long a check may fail before it counts. Nothing waits while all checks pass. */
 const graceSeconds = { moment: 3, patient: 15, sinceBoot: 60 }
 
-export async function findFaults(search: FaultSearch): Promise<readonly Fault[]> {
+export interface FaultReport {
+  readonly faults: readonly Fault[]
+  /** Includes the containers whose faults are accepted. */
+  readonly failed: readonly FailedCheck[]
+}
+
+export async function findFaults(search: FaultSearch): Promise<FaultReport> {
   const checks = listChecks(search)
   const byHost = [...Map.groupBy(checks, ({ host }) => host)]
   const first = (await mapConcurrently(byHost, ([host, own]) => runChecks(search, host, own, []))).flat()
+  const isAccepted = ({ check }: FailedCheck) => isFaultAccepted(search.rendering, check)
+  const { accepted = [], other = [] } = Object.groupBy(first, (each) => (isAccepted(each) ? 'accepted' : 'other'))
 
-  const unexplained = Map.groupBy(await omitExplainedFailures(search, first), ({ check }) => check.host)
+  const unexplained = Map.groupBy(await omitExplainedFailures(search, other), ({ check }) => check.host)
   const lasting = await mapConcurrently([...unexplained], ([host, failed]) => awaitRecovery(search, host, failed))
-  return describeFaults(lasting.flat(), checks, search.inspection.stopped)
+  const faults = describeFaults(lasting.flat(), checks, search.inspection.stopped)
+  return { faults, failed: [...lasting.flat(), ...accepted] }
 }
 
 function listChecks({ rendering, inspection, renderers, selected }: FaultSearch): readonly Check[] {
@@ -58,8 +67,10 @@ function listChecks({ rendering, inspection, renderers, selected }: FaultSearch)
   // The report names a host that does not answer, so the probes with which the others miss it would add nothing.
   const lacksPeer = (check: Check) => listPeers(check).some((peer) => unreachable.has(peer) && isReported(peer))
   const absences = { inMaintenance: listHostsInMaintenance(facts, rendering), stopped: [...stopped.keys()] }
+  // The state of an application is reported either way.
+  const isWanted = (check: Check) => check.kind === 'container' || !isFaultAccepted(rendering, check)
   return all
-    .filter((check) => isReported(check.host) && !isFaultAccepted(rendering, check))
+    .filter((check) => isReported(check.host) && isWanted(check))
     .filter((check) => !lacksPeer(check) && !isExplained(check, absences, rendering))
 }
 
@@ -68,7 +79,8 @@ async function omitExplainedFailures(search: FaultSearch, failed: readonly Faile
   const { session, rendering, inspection, selected } = search
   const guests = failed.flatMap(({ check }) => ('endpoint' in check ? [check.host] : listPeers(check)))
   const uninspected = guests.filter((name) => rendering.hosts[name]?.kind === 'guest' && !inspection.facts.has(name))
-  const lacksNodes = selected !== null && failed.some(({ check }) => check.kind !== 'unit')
+  const lacksNodes =
+    selected !== null && failed.some(({ check }) => check.kind !== 'unit' && check.kind !== 'container')
   if (uninspected.length === 0 && !lacksNodes) return failed
 
   const nodes = lacksNodes ? await search.inspectNodes() : inspection
@@ -136,5 +148,6 @@ function findGraceSeconds({ isPatient, inspection }: FaultSearch, check: Check):
   if (!isPatient) return graceSeconds.moment
   const uptime = inspection.facts.get(check.host)?.clock.uptimeSeconds ?? Infinity
   const { withinSeconds = 0, pausesSeconds = 0 } = 'probe' in check ? check.probe : {}
-  return Math.max(graceSeconds.patient, graceSeconds.sinceBoot - uptime, withinSeconds, pausesSeconds)
+  const bootSeconds = Math.max(graceSeconds.sinceBoot, check.kind === 'container' ? check.health.withinSeconds : 0)
+  return Math.max(graceSeconds.patient, bootSeconds - uptime, withinSeconds, pausesSeconds)
 }

@@ -1,5 +1,7 @@
-/** Runs the checks of one host once. Its units, probes and backends share one call. */
+/** Runs the checks of one host once. Its units, probes, containers and backends share one call. */
+import { unique } from '../../../../../renderers/shared/collections.ts'
 import { isStorageOnNode } from '../../../../../renderers/shared/formats/parse-storage-cfg.ts'
+import { parseApplicationPartId } from '../../../../../renderers/shared/model/application.ts'
 import { displayCommand } from '../../../../../renderers/shared/plaintext-secrets/hide-secrets.ts'
 import { belongsToService, listLabAuthoredServices } from '../../../bundle/lab-authored-services.ts'
 import type { LabRendering } from '../../../bundle/rendering.ts'
@@ -10,14 +12,22 @@ import { queryStorages } from '../../../deploy/health/storages.ts'
 import { nullForFailure } from '../../../failure.ts'
 import { runReadOnlyHostCommand } from '../../../hosts/client/commands.ts'
 import { probeGuestEndpoints } from '../../../hosts/groups/endpoint-probe.ts'
-import { hasTimedOut } from '../../../hosts/probe-failure.ts'
+import { hasTimedOut, lastLine, listServiceProblems } from '../../../hosts/probe-failure.ts'
 import type { Session } from '../../../hosts/session.ts'
 import { filesOfBundle } from '../../../hosts/state/bundle-lookup.ts'
 import type { LabInspection } from '../../../hosts/state/survey.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
 import type { PveQueryRunner } from '../../../proxmox/pvesh.ts'
 import { listNodeStorages, readStorageConfig, type StorageConfig } from '../../../proxmox/storages.ts'
-import type { BackendCheck, Check, EndpointCheck, FailedCheck, ProbeCheck, StorageCheck } from './checks.ts'
+import type {
+  BackendCheck,
+  Check,
+  ContainerCheck,
+  EndpointCheck,
+  FailedCheck,
+  ProbeCheck,
+  StorageCheck,
+} from './checks.ts'
 import { findFailedUnits } from './read-units.ts'
 
 export interface CheckContext {
@@ -41,6 +51,7 @@ export async function runChecks(
 ): Promise<readonly FailedCheck[]> {
   const units = checks.filter((each) => each.kind === 'unit')
   const probes = checks.filter((each) => 'probe' in each)
+  const containers = checks.filter((each) => each.kind === 'container')
   const endpoints = checks.filter((each) => 'endpoint' in each)
   const backends = checks.filter((each) => each.kind === 'backend')
   const storages = checks.filter((each) => each.kind === 'storage')
@@ -48,6 +59,7 @@ export async function runChecks(
   const failed = await Promise.all([
     findFailedUnits(context.session, host, units, earlier),
     findFailedProbes(context, host, probes),
+    findFailedContainers(context, host, containers),
     ...endpoints.map((check) => findFailedEndpoint(context, check)),
     findDownBackends(context, host, backends),
     findOfflineStorages(earlier.length === 0 ? context : { ...context, cachedQueries: undefined }, host, storages),
@@ -65,6 +77,24 @@ async function findFailedProbes(context: CheckContext, host: string, checks: rea
   }))
 }
 
+async function findFailedContainers({ session }: CheckContext, host: string, checks: readonly ContainerCheck[]) {
+  const probes = unique(checks.map(({ health }) => health)).map((probe) => ({ part: '', probe }))
+  const faults = await findProbeFaults(session, host, probes)
+  return checks.flatMap((check): FailedCheck[] => {
+    const fault = faults.find(({ probe }) => probe === check.health)
+    if (fault === undefined) return []
+
+    const { result, reason } = fault
+    const problems = result === undefined ? null : listServiceProblems(check.health, result)
+    if (problems === null) {
+      const isFinal = result !== undefined && hasTimedOut(result)
+      return [{ check, state: 'unknown', reason: (result && lastLine(result.stderr)) ?? reason, isFinal }]
+    }
+    const own = problems.filter(({ service }) => service === check.detail).map(({ text }) => text)
+    return own.length === 0 ? [] : [{ check, state: 'down', reason: own.join('; ') }]
+  })
+}
+
 /** These commands have no age key, so they could not redact a secret that the user's own probe prints. */
 async function describeWithoutSecrets({ rendering, inspection }: CheckContext, host: string, fault: ProbeFault) {
   const { part, probe, result, reason } = fault
@@ -74,7 +104,7 @@ async function describeWithoutSecrets({ rendering, inspection }: CheckContext, h
   const hasSecrets = filesOfBundle(manifest).some(({ secrets }) => Object.keys(secrets).length > 0)
   if (!hasSecrets || result.stdout + result.stderr === '') return reason
   const ownServices = await listLabAuthoredServices({ ...rendering, hosts: { [host]: manifest } })
-  if (!belongsToService(part, ownServices)) return reason
+  if (!belongsToService(part, ownServices) && parseApplicationPartId(part) === null) return reason
 
   const finding = probe.exit.includes(result.exit) ? 'printed something else' : `exited with ${result.exit}`
   return `expected "${probe.title}", but ${displayCommand(probe.run)} ${finding} (its output is left out, because it may have a secret)`
