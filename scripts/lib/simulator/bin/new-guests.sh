@@ -239,7 +239,7 @@ run_inside() {
     name=$(sed -n 's/^hostname: *//p' "$conf" | head -n 1)
     [ -z "$lab" ] || [ ! -d "$lab/$name" ] || { mkdir -p "$lab/$name/root/.ssh" && cat >>"$lab/$name/root/.ssh/authorized_keys"; }
     ;;
-  'sh -ec user='*' home=/root;'* | 'sh -c '*' key-files '* | 'sh -s own-hosts-line '* | 'sh -c '*' own-name '*)
+  'sh -ec user='*' home=/root;'* | 'sh -c '*' key-files '* | 'sh -s own-hosts-line '* | 'sh -c '*' own-name '* | 'quorate-app health '*)
     name=$(sed -n 's/^\(host\)*name: *//p' "$conf" | head -n 1)
     [ -z "$lab" ] || [ ! -d "$lab/$name" ] || QUORATE_ROOT=$lab/$name "$@"
     ;;

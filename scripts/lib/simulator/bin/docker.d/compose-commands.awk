@@ -12,7 +12,16 @@ function run_compose(verb,   i) {
   if (verb == "up") compose_up()
   else if (verb == "pull") pull_images("always")
   else if (verb ~ /^(start|stop|restart|down)$/) change_containers(verb)
+  else if (verb == "logs") print_project_logs()
   else unknown("compose " verb)
+}
+
+# Compose also puts the container's name before each line.
+function print_project_logs(   i, node) {
+  for (i = 1; i <= size("container"); i++) {
+    node = child("container", i)
+    if (label(node, "project") == Project && is_selected(label(node, "service"))) print_logs(node)
+  }
 }
 
 function is_selected(name) { return Argument_count == 0 || name in Is_named }
