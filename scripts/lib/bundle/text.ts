@@ -46,7 +46,7 @@ export function decodeBinaryFile([first]: FileContent): Buffer | null {
  * newline.
  */
 export function endsWithNewline(text: FileContent): boolean {
-  const last = text.at(-1)
+  const last = text.findLast((segment) => segment !== '')
   if (typeof last === 'string') return last.endsWith('\n')
   return last !== undefined && 'secret' in last && isPemPlaceholder(last)
 }
