@@ -11,6 +11,7 @@ import {
   type Lab,
   type Group,
 } from '../renderer.ts'
+import { checkProbePatterns } from '../shared/command-syntax.ts'
 import { findClosestName, formatDidYouMean } from '../shared/did-you-mean.ts'
 import { unknownHostErrors } from '../shared/unknown-name.ts'
 import { TemplateError } from '../shared/templates/template.ts'
@@ -63,8 +64,7 @@ function checkItem(report: Reporter, lab: Lab, name: string, item: CustomItem): 
   for (const [index, path] of paths.entries()) checkReadByUbuntu(file(index), hosts, path)
   for (const [index, path] of paths.entries()) checkFileLoaded(file(index), name, path, item.onChange ?? [])
   for (const list of ['check', 'probe'] as const)
-    for (const [index, probe] of (item[list] ?? []).entries())
-      for (const key of ['stdout', 'stderrNot'] as const) checkPattern(report.at(list, index, key), probe[key])
+    for (const [index, probe] of (item[list] ?? []).entries()) checkProbePatterns(report.at(list, index), probe)
 }
 
 /** Reports only the first problem of a file. */
@@ -153,16 +153,6 @@ function checkReadByUbuntu(report: Reporter, hosts: readonly Host[], path: strin
   if (host === undefined || !path.startsWith('/etc/network/')) return
   const help = 'use a file in /etc/netplan/ for a VM, or in /etc/systemd/network/ for a container'
   report.warning('file-not-read', `${host.name} runs Ubuntu, which does not read ${path}`, help)
-}
-
-/** Validates a regular expression of a check or probe, which would otherwise only fail on the host. */
-function checkPattern(report: Reporter, pattern = ''): void {
-  try {
-    RegExp(pattern, 'm')
-  } catch (cause) {
-    const message = `"${pattern}" is not a valid regular expression: ${(cause as Error).message}`
-    report.error('bad-pattern', message, 'fix the pattern, or escape special characters with a backslash')
-  }
 }
 
 function checkDuplicatePaths(report: Reporter, lab: Lab): void {

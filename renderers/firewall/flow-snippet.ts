@@ -1,12 +1,13 @@
 /** Writes suggested flows as YAML for services/firewall.yaml. */
 import { serviceLabPath, type FlowSnippet, type SuggestedFlow } from '../renderer.ts'
+import { chooseUnusedName } from '../shared/unused-name.ts'
 import { forwardTitlePrefix } from './forwards/routes.ts'
 
 /** Returns one line per flow. `listed` contains the flow names already in use. */
 export function formatFirewallFlowsAsYaml(flows: readonly SuggestedFlow[], listed: readonly string[]): FlowSnippet {
   const entries = flows.map(({ name, from, to, protocol, ports }) => {
     const ranges = ports.map((port) => (typeof port === 'number' ? port : port.join('-'))).join(', ')
-    return `${unusedName(name, listed)}: { from: ${yamlList(from)}, to: ${yamlList(to)}, ${protocol}: [${ranges}] }`
+    return `${chooseUnusedName(name, listed)}: { from: ${yamlList(from)}, to: ${yamlList(to)}, ${protocol}: [${ranges}] }`
   })
   const { file } = serviceLabPath('firewall')
   const lines = entries.map((entry) => `  ${entry}`)
@@ -14,12 +15,6 @@ export function formatFirewallFlowsAsYaml(flows: readonly SuggestedFlow[], liste
     ? { file, position: 'under "flows:"', lines }
     : { file, position: 'at the end', lines: ['flows:', ...lines] }
   return { snippet, oneLine: `flows: { ${entries.join(', ')} }` }
-}
-
-function unusedName(name: string, taken: readonly string[]): string {
-  let candidate = name
-  for (let number = 2; taken.includes(candidate); number += 1) candidate = `${name}-${number}`
-  return candidate
 }
 
 /** Quotes values that YAML would not parse as strings. */

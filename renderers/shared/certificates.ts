@@ -104,14 +104,20 @@ type HaproxyListeners = {
   readonly frontends: Readonly<Record<string, { readonly listen: readonly ListenEntry[] }>>
 }
 
+type HaproxyListener = Omit<TlsListener, 'certificate'> & { readonly certificate: string | undefined }
+
 export function haproxyTlsListeners(lab: Lab): readonly TlsListener[] {
+  return listHaproxyListeners(lab).filter((listener): listener is TlsListener => listener.certificate !== undefined)
+}
+
+/** The sockets of all frontends. */
+export function listHaproxyListeners(lab: Lab): readonly HaproxyListener[] {
   const service = serviceDefinition<HaproxyListeners>(lab, 'haproxy')
   if (service === null) return []
   const entries = sortedEntries(service.frontends).flatMap(([, { listen }]) => listen)
-  const listeners: TlsListener[] = []
+  const listeners: HaproxyListener[] = []
   for (const host of selectServiceHosts(lab, service.hosts))
     for (const { certificate, port, ...address } of entries) {
-      if (certificate === undefined) continue
       for (const ip of haproxyListenIps(lab, host, address)) listeners.push({ host: host.name, certificate, ip, port })
     }
   return listeners
