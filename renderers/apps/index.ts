@@ -3,6 +3,8 @@ import type { Renderer } from '../renderer.ts'
 import { appParts } from './parts.ts'
 import { findSecretsInAppFiles } from './plaintext-secrets.ts'
 import { validateApps } from './problems.ts'
+import { findUndeployedFolders } from './problems/folders.ts'
+import { findUnusablePorts } from './problems/ports.ts'
 import schema from './schema.json' with { type: 'json' }
 import { appsSettingsByHost, omitFileContents, type AppsSettings } from './settings.ts'
 
@@ -11,6 +13,8 @@ export const apps: Renderer<AppsSettings> = {
   version: 1,
   schema,
   problems: (lab) => [...validateApps(lab), ...findSecretsInAppFiles(lab)],
+  flowProblems: findUnusablePorts,
+  missed: findUndeployedFolders,
   settings: appsSettingsByHost,
   storedSettings: omitFileContents,
   parts: appParts,

@@ -1,9 +1,10 @@
 /** The ports that a service publishes on its host. */
 import { showValue } from '../../shared/display-value.ts'
 import type { PublishedPort } from '../../shared/model/application.ts'
+import { parseIpAddress } from '../../shared/network/subnet.ts'
 import type { Place } from './interpolate.ts'
 import type { ProjectReader } from './reader.ts'
-import { getText, getValue, listItems, listTexts, type Value } from './values.ts'
+import { getText, getValue, isResolved, listItems, type Value } from './values.ts'
 
 export interface PortMapping {
   readonly published: PublishedPort
@@ -25,11 +26,10 @@ export function readPorts(reader: ProjectReader, service: Value): readonly PortM
         : { address: read('host_ip'), published: read('published'), target: read('target'), protocol: read('protocol') }
     const [ports, targets] = [parseRange(fields.published || '0'), parseRange(fields.target)]
     const protocol = fields.protocol.toLowerCase() || 'tcp'
-    const isValid =
-      ports !== null && targets !== null && /^(?:tcp|udp|sctp)$/.test(protocol) && /^[\da-f.:]*$/i.test(fields.address)
+    const address = fields.address === '' ? null : parseIpAddress(fields.address)?.ip
+    const isValid = ports !== null && targets !== null && /^(?:tcp|udp|sctp)$/.test(protocol) && address !== undefined
     if (!isValid || (ports.first > 0 && targets.count > 1 && ports.count !== targets.count)) {
-      // The variable is reported instead.
-      if (listTexts(item).some(({ unset, secrets }) => unset.length + secrets.length > 0)) continue
+      if (!isResolved(item)) continue
       const message = `${item.kind === 'text' ? showValue(item.text) : 'this entry'} is not a valid port`
       const help = 'write HOST:CONTAINER, such as "8080:80", "127.0.0.1:8080:80" or "6000-6009:6000-6009/udp"'
       reader.report(item.place, { rule: 'app-port-invalid', message, help })
@@ -39,7 +39,7 @@ export function readPorts(reader: ProjectReader, service: Value): readonly PortM
 
     const published = {
       protocol,
-      address: fields.address || null,
+      address,
       first: ports.first,
       last: ports.first + ports.count - 1,
     }

@@ -61,6 +61,7 @@ export function resolveComposeProject(app: AppDefinition): ComposeProject {
 function readProject(app: AppDefinition): ComposeProject {
   const reader = new ProjectReader(app)
   const { variables, scope: byHand } = readEnvFile(reader, null)
+  reader.resolve(variables.get('COMPOSE_PROFILES'), 'the list of profiles')
   const composeFiles = selectComposeFiles(reader, variables)
   const ownName = readProjectName(reader, variables, composeFiles, byHand)
   const name = app.entry.project ?? (ownName || app.name)

@@ -1,11 +1,12 @@
 /** The volumes, networks, configs and secrets that a service uses. */
 import { posix } from 'node:path'
 import { unique } from '../../shared/collections.ts'
+import { showValue } from '../../shared/display-value.ts'
 import type { ApplicationMount } from '../../shared/model/application.ts'
 import type { Place } from './interpolate.ts'
 import type { Scope } from './parse-file.ts'
 import { resolveHostPath, type ProjectReader } from './reader.ts'
-import { getText, getValue, listEntries, listItems, parseBoolean, toMap, type Value } from './values.ts'
+import { getText, getValue, isResolved, listEntries, listItems, parseBoolean, toMap, type Value } from './values.ts'
 
 /** A project whose files are merged. */
 export interface LoadedProject {
@@ -31,12 +32,20 @@ export interface ServiceMount {
   readonly isFile?: true
 }
 
-export function resolveResource(
+function resolveResource(
   { reader, name, model }: LoadedProject,
   section: 'volumes' | 'networks',
   key: string,
+  usedAt: Place | null,
 ): Resource {
   const definition = getValue(model, section, key)
+  if (definition === undefined && usedAt !== null && !reader.isIncomplete) {
+    const message = `${showValue(key)} is not declared under "${section}" at the top level`
+    const help =
+      section === 'volumes' ? 'declare it there, or start it with "./" if it is a folder' : 'declare it there'
+    reader.report(usedAt, { rule: 'app-compose-invalid', message, help })
+  }
+
   const isExternal =
     getValue(definition, 'external')?.kind === 'map' || parseBoolean(getText(definition, 'external')) === true
   const own = getText(definition, 'name') ?? getText(definition, 'external', 'name')
@@ -46,8 +55,9 @@ export function resolveResource(
 
 export function readNetworks(project: LoadedProject, service: Value): readonly Resource[] {
   if (project.reader.resolve(getText(service, 'network_mode'), 'the network mode') !== '') return []
-  const keys = listEntries(toMap(getValue(service, 'networks'))).map(([key]) => key)
-  return (keys.length > 0 ? keys : ['default']).map((key) => resolveResource(project, 'networks', key))
+  const listed = listEntries(toMap(getValue(service, 'networks')))
+  if (listed.length === 0) return [resolveResource(project, 'networks', 'default', null)]
+  return listed.map(([key, { place }]) => resolveResource(project, 'networks', key, key === 'default' ? null : place))
 }
 
 /** Of two mounts with one target, the later one counts. Compose mounts the configs and secrets that are files. */
@@ -62,7 +72,7 @@ export function readMounts(project: LoadedProject, service: Value): readonly Ser
     else if (type !== 'volume') mounts.delete(target)
     else if (source === '') add('anonymous', '')
     else {
-      const { name, isExternal } = resolveResource(project, 'volumes', source)
+      const { name, isExternal } = resolveResource(project, 'volumes', source, isResolved(item) ? item.place : null)
       add(isExternal ? 'external' : 'volume', name)
     }
   }

@@ -45,6 +45,11 @@ export function listTexts(value: Value | undefined): readonly TextValue[] {
   return [...listItems(value), ...listEntries(value).map(([, each]) => each)].flatMap(listTexts)
 }
 
+/** False if it has a secret or a variable that is not set. That is reported, so the value itself need not be. */
+export function isResolved(value: Value | undefined): boolean {
+  return listTexts(value).every(({ unset, secrets }) => unset.length + secrets.length === 0)
+}
+
 /** Compose also accepts the booleans of YAML 1.1. */
 export function parseBoolean(value: TextValue | undefined): boolean | undefined {
   return value === undefined ? undefined : /^(?:true|y|yes|on)$/i.test(value.text)
@@ -59,7 +64,7 @@ export function toMap(value: Value | undefined): Value | undefined {
   if (value?.kind !== 'list') return value
   const entries = listTexts(value).map((item): [string, Value] => {
     const end = item.text.indexOf('=')
-    if (end < 0) return [item.text, item.unset.length > 0 || item.secrets.length > 0 ? item : { ...item, kind: 'null' }]
+    if (end < 0) return [item.text, isResolved(item) ? { ...item, kind: 'null' } : item]
     return [item.text.slice(0, end), { ...item, text: item.text.slice(end + 1) }]
   })
   return { ...value, kind: 'map', entries: new Map(entries) }

@@ -1,6 +1,7 @@
 /** Lists the tables of mistakes, and their labs. */
 import { labValuesToSources } from '../../settings/lab-files.ts'
 import { acmeMistakes } from './acme.ts'
+import { appsMistakes } from './apps.ts'
 import { basicsMistakes } from './basics.ts'
 import { cephMistakes } from './ceph.ts'
 import { corosyncMistakes } from './corosync.ts'
@@ -29,6 +30,7 @@ import { zerotierMistakes } from './zerotier.ts'
 
 /** The tables by subject. Each subject has a test file of its own, which keeps every file quick. */
 export const subjects = {
+  apps: { apps: appsMistakes },
   cluster: {
     ceph: cephMistakes,
     corosync: corosyncMistakes,
