@@ -14,6 +14,7 @@ const searchesProse = new RegExp(
 
 /** These files read the messages of another program. */
 const foreignMessages = [
+  'renderers/shared/yaml/parse-foreign-yaml.ts',
   'scripts/cli/command-hints.ts',
   'scripts/lib/bundle/revisions/git.ts',
   'scripts/lib/review/github/github-api.ts',

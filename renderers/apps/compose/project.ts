@@ -139,7 +139,7 @@ function selectComposeFiles(reader: ProjectReader, variables: Variables): readon
         listed.place,
         'app-compose-invalid',
         message,
-        'list a file beside .env first, or remove this line and use "include" in compose.yaml',
+        'list a file beside .env first, or remove this line and let compose.yaml include the files',
       )
     }
     return files

@@ -138,7 +138,7 @@ test('files that would fill the memory or never end are refused', () => {
   assert.equal(listRules({ 'compose.yaml': { base64: '//4=' } }), ['app-file-not-text'])
 })
 
-test('no damage to a project makes the check throw', () => {
+test('no damage to a project makes the check throw', async () => {
   const projects = [...Object.values(validProjects), ...Object.values(invalidProjects)]
   const pieces = ['', '$', '${', '"', '[', '{', ': ', '\n', '- ', '*one', '!reset ', '__proto__', '../', 'null', '<<: ']
   const damage = fc.record({ file: fc.nat(), at: fc.nat(), length: fc.nat(12), piece: fc.constantFrom(...pieces) })
@@ -147,7 +147,7 @@ test('no damage to a project makes the check throw', () => {
     const start = at % text.length
     locateProblems({ ...files, [path]: text.slice(0, start) + piece + text.slice(start + length) })
   })
-  fc.assert(property, { numRuns: 200 })
+  await fc.assert(property, { numRuns: 200 })
 })
 
 test.run()
