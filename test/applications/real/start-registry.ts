@@ -5,7 +5,7 @@ import { nodeTypeScriptArgs } from '../../tools/typescript.ts'
 import type { Network } from '../../vm/harness/network.ts'
 
 /** What the hosts' apt archive must offer. */
-export const dockerPackages = ['apparmor', 'busybox-static', 'curl', 'docker-cli', 'docker-compose', 'docker.io']
+export const dockerPackages = ['busybox-static', 'ca-certificates', 'curl', 'docker-cli', 'docker-compose', 'docker.io']
 
 /** For a test that already runs in the hosts' network namespace. */
 export const ownNetwork: Pick<Network, 'inside'> = { inside: (argv) => ['setpriv', '--pdeathsig=KILL', ...argv] }
