@@ -122,6 +122,10 @@ const tested: GuardTable['tested'] = {
     ['pullImages', 'a wrong tag changes nothing'],
     ['setUpDocker', 'one that does not answer stops the run'],
   ],
+  'deploy/apps/left-data': [
+    ['refuseLeavingData: data-left-behind', 'a new path, a new project and a rename are refused'],
+    ['refuseLeavingData: «isLossAccepted(surveyed.run, id)» → surveyed.run.acceptLoss !== undefined', 'unless the loss is accepted for that application'],
+  ],
   'deploy/apps/refusals': [
     ['pullMissingImages: isRechecked', 'a new Docker is checked before the first application'],
     ['planHost', 'a missing network is refused'],

@@ -39,7 +39,7 @@ export function registerHostCliCommands(addCommand: RegisterCliCommand): void {
     .option('--accept-ceph-check <name...>', 'continue despite these Ceph health checks, such as OSD_NEARFULL', [])
     .option(
       '--accept-loss <what...>',
-      "allow data loss: backups@VMID (existing backups are pruned, or the guest loses its last backup job), key@ID (replace a storage's encryption key that backups need), storage@ID (remove or move a storage that is in use) or settings@NODE (a joining node loses its users and keys)",
+      "allow data loss: backups@VMID (existing backups are pruned, or the guest loses its last backup job), data@APP (an application starts without its existing data), key@ID (replace a storage's encryption key that backups need), storage@ID (remove or move a storage that is in use) or settings@NODE (a joining node loses its users and keys)",
       [],
     )
     .option('--accept-key <name...>', 'accept that these host-generated keys have changed since they were deployed', [])

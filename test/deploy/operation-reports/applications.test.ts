@@ -8,7 +8,7 @@ import { layers } from '../../../renderers/shared/model/part.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { writeWithFolders } from '../../../scripts/lib/simulator/host-folder.ts'
 import { startTestBench, type TestBench } from '../../deployment/bench.ts'
-import { appLabFiles, renderAppLab, shopCompose } from '../../deployment/labs/app-lab.ts'
+import { appLabFiles, renderAppLab, shopCompose, withoutShop } from '../../deployment/labs/app-lab.ts'
 import {
   listContainers,
   listDockerEvents,
@@ -97,6 +97,10 @@ test('a stopped Docker is started for a change, and one that does not answer sto
 
   wrapProgram(onBench(bench, older), 'systemctl', '')
   await checkReports(onBench(bench, older), { 'docker:docker': 'done', 'pull-images:docker': 'nothing-to-do' })
+})
+
+test('a removed application is recorded', async ({ bench }) => {
+  await checkReports(onBench(bench, renderAppLab(withoutShop)), { 'record-removed-app:docker shop': 'done' })
 })
 
 test.run()

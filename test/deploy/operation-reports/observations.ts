@@ -127,6 +127,9 @@ export const observations: Readonly<Record<string, Observation>> = {
   docker: { observe: (root, host) => match(read(root, host, 'run/sim/units/docker.service'), /=(active)$/gm) },
   'pull-images': pulledImages,
   'retry-pulls': pulledImages,
+  'record-removed-app': {
+    observe: (root) => onEachHost(root, (folder) => list(folder, 'var/lib/quorate/removed-apps')),
+  },
 
   'held-back-units': heldBackUnits,
   'hold-back-units': heldBackUnits,

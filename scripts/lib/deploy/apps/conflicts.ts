@@ -2,6 +2,8 @@
 import type { Application, PublishedPort } from '../../../../renderers/shared/model/application.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { isResolved, type ApplicationChanges } from './changes.ts'
+import { isWithin } from './left-data.ts'
+import type { Predecessor } from './predecessors.ts'
 import type { Container, DockerObjects } from './survey.ts'
 
 export interface ApplicationProblem {
@@ -55,6 +57,21 @@ function findVanishingNetworks(host: string, changes: ApplicationChanges, object
       }
     }),
   )
+}
+
+/** Two databases must not run on the same files. A folder outside the project may be shared on purpose. */
+export function findSharedData(host: string, app: Application, running: Predecessor): readonly ApplicationProblem[] {
+  const { project, path, stores } = running
+  const mounts = app.services.flatMap((service) => service.mounts).filter(({ isWritable }) => isWritable)
+  const shared = stores.find(
+    ({ kind, source }) =>
+      mounts.some((mount) => mount.source === source) && (kind !== 'bind' || isWithin(source, path)),
+  )
+  if (shared === undefined) return []
+
+  const what = `${app.name} would write to ${shared.source} on ${host}, while the Compose project ${project} runs on it`
+  const next = `to take that project over, give ${app.name} "project: ${project}" in services/apps.yaml, or else run on ${host}: docker compose --project-name ${project} stop`
+  return [{ what, next }]
 }
 
 /** `foreign` are the containers that no application manages, and that the run leaves alone. */

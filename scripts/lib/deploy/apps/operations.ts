@@ -21,6 +21,7 @@ import {
 } from './installation.ts'
 import { listMissingImages, mayNeedEarlierSteps, pullImages, RetriablePullError, type ImagePull } from './pulls.ts'
 import { refuseApplicationChanges } from './refusals.ts'
+import { planRemovalRecords } from './removal-record.ts'
 import { surveyDocker, type DockerSurvey } from './survey.ts'
 
 type Input = PlanInput & { readonly state: RolloutState }
@@ -36,7 +37,7 @@ export async function planApplications(input: Input, hosts: readonly string[]): 
   const operations: DeployOperation[] = []
   for (const { apps, survey: found } of surveyed)
     operations.push(...((await checks.attempt(() => planHost(input, apps, found))) ?? []))
-  return operations
+  return [...operations, ...surveyed.flatMap(({ apps }) => planRemovalRecords(apps))]
 }
 
 /** A run that changes no application leaves the daemon alone. */

@@ -1,24 +1,20 @@
 /** Refuses a change of applications that would fail, or would leave data behind. Changes nothing. */
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
-import type { DeploymentRun } from '../../engine/run.ts'
-import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { refused } from '../../failure.ts'
 import type { Checks } from '../../hosts/operations/checks.ts'
 import type { HostWrite } from '../../rollout/rollout.ts'
 import type { ApplicationHost } from './changes.ts'
-import { findContainerConflicts, findMissingObjects, type ApplicationProblem } from './conflicts.ts'
-import type { Container, DockerObjects } from './survey.ts'
-
-export interface SurveyedHost {
-  readonly run: DeploymentRun
-  readonly state: RolloutState
-  readonly apps: ApplicationHost
-  readonly objects: DockerObjects
-}
+import { findContainerConflicts, findMissingObjects, findSharedData, type ApplicationProblem } from './conflicts.ts'
+import { listPredecessors, refuseLeavingData, warnAboutTakeoverWithoutFiles } from './data-refusal.ts'
+import type { Container, SurveyedHost } from './survey.ts'
 
 export async function refuseApplicationChanges(surveyed: SurveyedHost, checks: Checks): Promise<void> {
+  for (const app of surveyed.apps.changed) {
+    await checks.attempt(() => refuseLeavingData(surveyed, app))
+    await checks.attempt(() => warnAboutTakeoverWithoutFiles(surveyed, app))
+  }
   await checks.attempt(() => refuseMissingObjects(surveyed))
   await checks.attempt(() => refuseContainerConflicts(surveyed))
 }
@@ -31,15 +27,22 @@ function refuseMissingObjects({ apps, objects }: SurveyedHost): void {
   refuseProblems('application-dependency-missing', apps.host, missing)
 }
 
-function refuseContainerConflicts({ apps, objects }: SurveyedHost): void {
+function refuseContainerConflicts(surveyed: SurveyedHost): void {
+  const { apps, objects } = surveyed
   const projects = new Set([...apps.deployed, ...apps.wanted].map(({ project }) => project))
   // An item of the lab may change or stop its own containers first.
   const writes = listEarlierItemWrites(apps).filter(({ acts }) => acts.length > 0)
   const paths = writes.flatMap(({ changes }) => changes.map(({ path }) => path))
   const isForeign = ({ project, composeFiles }: Container) =>
     !projects.has(project) && !composeFiles.some((file) => paths.includes(file))
+
+  const shared = apps.changed.flatMap((app) =>
+    listPredecessors(surveyed, app)
+      .filter(({ containers }) => containers.some((container) => container.isRunning && isForeign(container)))
+      .flatMap((predecessor) => findSharedData(apps.host, app, predecessor)),
+  )
   const conflicts = findContainerConflicts(apps.host, apps.changed, objects.containers.filter(isForeign))
-  refuseProblems('application-conflict', apps.host, conflicts)
+  refuseProblems('application-conflict', apps.host, [...shared, ...conflicts])
 }
 
 function listEarlierItemWrites({ host, earlier }: ApplicationHost): readonly HostWrite[] {

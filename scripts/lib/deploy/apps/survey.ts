@@ -1,11 +1,14 @@
 /** Asks a host about its Docker, in one call that changes nothing. */
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { Application, PublishedPort } from '../../../../renderers/shared/model/application.ts'
+import type { DeploymentRun } from '../../engine/run.ts'
+import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { malformedReplyError } from '../../hosts/call-errors.ts'
 import { queryOrFail, type HostCommandRunner } from '../../hosts/command-runner.ts'
 import type { HostFacts } from '../../hosts/state/facts.ts'
-import { isResolved } from './changes.ts'
+import { isResolved, type ApplicationHost } from './changes.ts'
 import prelude from './docker.sh'
+import { parseRemovalRecord } from './removal-record.ts'
 import script from './survey.sh'
 
 export interface DockerPrograms {
@@ -72,6 +75,13 @@ export interface DockerSurvey {
   readonly error: string
 }
 
+export interface SurveyedHost {
+  readonly run: DeploymentRun
+  readonly state: RolloutState
+  readonly apps: ApplicationHost
+  readonly objects: DockerObjects
+}
+
 /** Asks the daemon only if there are `applications`, whose images it looks for. */
 export async function surveyDocker(
   commands: Pick<HostCommandRunner, 'query'>,
@@ -114,7 +124,7 @@ export function parseSurvey(output: string, root = '/'): DockerSurvey {
     volumes: values('volume').map((json) => decodeVolume(JSON.parse(json) as VolumeRow, toHostPath)),
     networks: new Map(pairs('network').map(([name, project = '']) => [name, project])),
     images: new Map(pairs('image').map(([platform, image = '']) => [image, platform])),
-    removed: values('removed').map((json) => JSON.parse(json) as Application),
+    removed: values('removed').flatMap(parseRemovalRecord),
   }
   return { programs, objects, error: '' }
 }

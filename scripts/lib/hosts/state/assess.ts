@@ -1,5 +1,6 @@
 /** Determines which changes are still needed, which files have drifted, and which files quorate does not own. */
 import type { Id } from '../../../../renderers/renderer.ts'
+import { parseApplicationPartId } from '../../../../renderers/shared/model/application.ts'
 import { hasOwner } from '../../../../renderers/shared/model/owner.ts'
 import { listHostFolders } from '../../bundle/folders.ts'
 import { listRenderedFileChanges, type FileChange } from '../../bundle/compare.ts'
@@ -86,7 +87,8 @@ export function checkChangesAgainstHostState(
       // not be skipped.
       const isComparableByHash = wanted === null && change.before !== change.after && isAvoidable
       if (isComparableByHash && isReportedUpToDate(fact, file)) continue
-      const isReplaceable = isUpToDate || isAbsent || isPackagedFile(fact, path)
+      const isReplaceable =
+        isUpToDate || isAbsent || isPackagedFile(fact, path) || isSameProjectFile(fact, change, wanted)
       const isForeign = !isReplaceable && wouldOverwriteUnmanagedFile(facts, file, host)
       if (isForeign && file.unlessHandWritten === true) continue
       if (isForeign) foreign.push(formatHostPath(change))
@@ -186,6 +188,12 @@ export function wouldOverwriteUnmanagedFile(facts: LabFacts, file: FileManifest,
 export function isPackagedFile(facts: HostFacts | undefined, path: string): boolean {
   const onDisk = facts?.paths[path]
   return onDisk?.kind === 'file' && onDisk.isPackaged === true
+}
+
+/** The files of a project that runs by hand often belong to a user. An application takes them over if their content is the lab's. */
+function isSameProjectFile({ paths }: HostFacts, { path, part }: FileChange, wanted: DesiredFile | null): boolean {
+  const onDisk = paths[path]
+  return parseApplicationPartId(part) !== null && onDisk?.kind === 'file' && onDisk.content === wanted?.hash
 }
 
 function isManaged(facts: LabFacts, { path, store }: FileManifest, host: string): boolean {

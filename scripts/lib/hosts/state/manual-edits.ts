@@ -56,6 +56,8 @@ interface FileSides {
   readonly deployed: FileManifest | null
   readonly wanted: FileManifest | null
   readonly hasSecrets: boolean
+  /** An application's file of variables, in which any value may be a password that the lab does not know. */
+  readonly hasVariables: boolean
   readonly deployedText: string | null
   /** With placeholders. */
   readonly wantedText: string | null
@@ -96,7 +98,10 @@ function findKnownSides(facts: LabFacts, target: LabRendering, { host, path }: P
   const content = wanted === null ? undefined : target.contents[wanted.content]
   const wantedText = content === undefined ? null : formatWithPlaceholders(content)
   const deployedText = deployed?.content === wanted?.content ? wantedText : null
-  return { deployed, wanted, hasSecrets, deployedText, wantedText }
+  const parts = [target.hosts[host], facts.get(host)?.manifest].flatMap((bundle) => bundle?.parts ?? [])
+  const isOfApplication = parts.some(({ application }) => application && path.startsWith(`${application.path}/`))
+  const hasVariables = isOfApplication && /[/._-]env(?:[._-][^/]*)?$/.test(path)
+  return { deployed, wanted, hasSecrets, hasVariables, deployedText, wantedText }
 }
 
 /** Adds the live and the last written version of the file, as its host reports them. */
@@ -141,6 +146,7 @@ function reasonToHideDiff({ kind }: ManuallyEditedFile, sides: FileSides, canMas
     if (canMask || kind !== 'foreign') return 'it differs, but is not shown because it contains secrets'
     return 'it cannot be compared, because the secrets in it are not available'
   }
+  if (sides.hasVariables) return 'it differs, but is not shown because its variables may be passwords'
   if (live === undefined) return 'it differs, but is not a regular file or is too long to show'
   const files = [deployed, wanted].filter((file) => file !== null)
   const modes = files.some(({ store }) => store === 'pmxcfs') ? [] : [live.mode, ...files.map(({ mode }) => mode)]
