@@ -1,6 +1,6 @@
 /** The state of a host, and of its group members, while only some of its steps are confirmed. Pure. */
 import type { Group, GroupMember, Id } from '../../../../renderers/renderer.ts'
-import type { HostConfigBundle } from '../../bundle/rendering.ts'
+import type { HostConfigBundle, PartManifest } from '../../bundle/rendering.ts'
 import { unique, sortedEntries } from '../../../../renderers/shared/collections.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 
@@ -19,7 +19,16 @@ export function buildMidRolloutHostBundle(
   const old = new Map((before?.parts ?? []).map((part) => [part.id, part]))
   const next = new Map(after.parts.map((part) => [part.id, part]))
   const ids = unique([...old.keys(), ...next.keys()]).toSorted()
-  const parts = ids.flatMap((id) => (changed.has(id) && !done.has(id) ? old.get(id) : next.get(id)) ?? [])
+  const listPaths = (partIds: Iterable<string>) =>
+    new Set([...partIds].flatMap((id) => next.get(id)?.files.map(({ path }) => path) ?? []))
+  const [written, awaited] = [listPaths(done), listPaths(pending)]
+  const parts = ids.flatMap((id) => {
+    const part = old.get(id)
+    // A part whose files all move to others has no step of its own, and leaves with the last of them.
+    const isMoving = !next.has(id) && !done.has(id) && part?.files.some(({ path }) => awaited.has(path)) === true
+    if (!isMoving && !pending.includes(id)) return next.get(id) ?? []
+    return part === undefined ? [] : omitFiles(part, written)
+  })
   const waiting = new Set(pending.map((part) => old.get(part)?.service ?? next.get(part)?.service))
   const services: Record<string, HostConfigBundle['services'][string]> = {}
   for (const [service, settings] of sortedEntries({ ...before?.services, ...after.services })) {
@@ -33,6 +42,12 @@ export function buildMidRolloutHostBundle(
     after.groups.filter((group) => !isYetToJoin(group, after.host, changed, done))
   // Keep the old route, because the host may be reachable only there until the last step is done.
   return { ...after, way: before?.way ?? after.way, parts, services, groups }
+}
+
+/** A file that has moved belongs to its new part alone, or a rollback would take it for unchanged. */
+function omitFiles(part: PartManifest, paths: ReadonlySet<string>): PartManifest {
+  const files = part.files.filter(({ path }) => !paths.has(path))
+  return files.length === part.files.length ? part : { ...part, files }
 }
 
 /** Whether steps have to bring the host into the group, and none of them is confirmed. */
