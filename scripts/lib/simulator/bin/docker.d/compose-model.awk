@@ -76,7 +76,8 @@ function drop_inactive_services(   i, j, profiles, is_active) {
 function add_defined_services(   search, file, line, words, path, files) {
   if (Option["project-directory"] == "" || Project !~ /^[a-z0-9_-]+$/) return
   search = "grep -lsx 'project " Project "' \"$QUORATE_ROOT\"/etc/quorate/apps/*.conf"
-  if ((search | getline file) <= 0) return
+  # During a rename, two definitions have the project.
+  if ((search | getline file) <= 0 || (search | getline line) > 0) return
   while ((getline line <file) > 0) {
     split(line, words, " ")
     if (words[1] == "path") path = Root words[2]
