@@ -1,17 +1,22 @@
 /** Each application is a part of its own. */
 import { serviceLabPath, type HostEffect, type Part, type Probe } from '../renderer.ts'
 import { compareStrings } from '../shared/collections.ts'
-import { applicationPartId } from '../shared/model/application.ts'
+import {
+  applicationCommand,
+  applicationPartId,
+  applicationProgram,
+  applicationSoakSeconds,
+} from '../shared/model/application.ts'
 import { defineFile, definePart } from '../shared/model/defaults.ts'
 import { layers, type ManagedFolder } from '../shared/model/part.ts'
 import { listProjectFiles } from './project-files.ts'
-import { programName, runtimePart } from './runtime-part.ts'
+import { runtimePart } from './runtime-part.ts'
 import type { AppSettings, AppsSettings } from './settings.ts'
 
 /** For Compose to stop and create containers. It also waits for the health of those that others depend on. */
 const composeSeconds = 120
-/** The longest soak in program/health.sh, and the time in which a container may still restart before it. */
-const soakSeconds = 60 + 30
+/** The longest soak, and the time in which a container may still restart before it. */
+const soakSeconds = applicationSoakSeconds.newImage + 30
 
 export function appParts(_host: string, { apps }: AppsSettings): readonly Part[] {
   return [runtimePart(), ...apps.map(appPart)]
@@ -22,7 +27,7 @@ function appPart(app: AppSettings): Part {
   const { name, project } = application
   const runProgram = (...words: readonly string[]): HostEffect => {
     const maxSeconds = composeSeconds + healthyWithinSeconds
-    return { acts: [{ run: [programName, ...words] }], interrupts: [], maxSeconds }
+    return { acts: [applicationCommand(...words)], interrupts: [], maxSeconds }
   }
 
   const onChange = runProgram('up', name)
@@ -54,11 +59,14 @@ function containerProbe({ application: { name }, healthyWithinSeconds }: AppSett
   return {
     title: `the containers of ${name} are healthy`,
     subject: name,
-    run: [programName, 'health', name],
+    run: [applicationProgram, 'health', name],
     exit: [0],
     finalExit: 3,
     withinSeconds: healthyWithinSeconds,
-    inOwnStep: { run: [programName, 'settled', name], withinSeconds: Math.max(healthyWithinSeconds, soakSeconds) },
-    logs: [programName, 'logs', name],
+    inOwnStep: {
+      run: [applicationProgram, 'settled', name],
+      withinSeconds: Math.max(healthyWithinSeconds, soakSeconds),
+    },
+    logs: [applicationProgram, 'logs', name],
   }
 }

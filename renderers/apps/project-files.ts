@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import { sortedEntries } from '../shared/collections.ts'
 import type { CopiedFile, FileContent, ManagedFile } from '../renderer.ts'
 import { omitVariables } from './compose/dotenv.ts'
+import { applicationDefinitionsFolder, initialFilesFolder } from '../shared/model/application.ts'
 import type { AppSettings } from './settings.ts'
 
 type ProjectFile = Pick<ManagedFile, 'path' | 'mode' | 'text' | 'isVerbatim'> & {
@@ -10,20 +11,18 @@ type ProjectFile = Pick<ManagedFile, 'path' | 'mode' | 'text' | 'isVerbatim'> & 
   readonly source?: string
 }
 
-const definitionsFolder = '/etc/quorate/apps'
-
 export function listProjectFiles(app: AppSettings): readonly ProjectFile[] {
   const { name, path } = app.application
   const envFile = renderEnvFile(app)
   const copies = sortedEntries(app.files).flatMap(([source, content]) => {
     if (source === '.env' && envFile !== null) return []
-    const folder = app.initial.includes(source) ? `${definitionsFolder}/${name}.initial` : path
+    const folder = app.initial.includes(source) ? initialFilesFolder(name) : path
     return { path: `${folder}/${source}`, source, ...copyFile(content) }
   })
   const files = envFile === null ? copies : [...copies, envFile]
   const inProject = files.flatMap((file) => (file.path.startsWith(`${path}/`) ? file.path.slice(path.length + 1) : []))
   const definition = renderDefinition(app, inProject.toSorted())
-  return [...files, { path: `${definitionsFolder}/${name}.conf`, mode: '0644', text: [definition] }]
+  return [...files, { path: `${applicationDefinitionsFolder}/${name}.conf`, mode: '0644', text: [definition] }]
 }
 
 /** The content decides the mode, because a checkout on Windows or an upload to GitHub loses git's executable bit. */

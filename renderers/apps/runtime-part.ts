@@ -1,6 +1,6 @@
 /** What all applications of a host share: the program that drives Compose, and the unit that starts them at boot. */
 import { noEffect, serviceLabPath, type Part } from '../renderer.ts'
-import { applicationRuntimePartId } from '../shared/model/application.ts'
+import { applicationProgram, applicationRuntimePartId } from '../shared/model/application.ts'
 import { hostPart, plainFile, stopAndDisableActions, unitFile } from '../shared/units/systemd.ts'
 import base from './program/base.sh'
 import containers from './program/containers.sh'
@@ -8,8 +8,7 @@ import files from './program/files.sh'
 import health from './program/health.sh'
 import main from './program/main.sh'
 
-export const programName = 'quorate-app'
-const programPath = `/usr/local/sbin/${programName}`
+const programPath = `/usr/local/sbin/${applicationProgram}`
 const unit = 'quorate-apps.service'
 
 /** It runs whenever Docker starts. Docker keeps running when this unit is removed. */

@@ -17,6 +17,12 @@ verb_down() {
   fi
 }
 
+# $1 name. Like "down", for a project that an item of services/custom.yaml runs from now on.
+verb_release() {
+  lock_app "$1"
+  if [ -f "$definition" ]; then start_app; else rm -rf "$state"; fi
+}
+
 # Docker starts only the containers that have a restart policy. An application that fails here shows in its health.
 verb_boot() {
   find "$definitions" -maxdepth 1 -name '*.conf' 2>/dev/null | while IFS= read -r each; do

@@ -19,7 +19,15 @@ export function listSystemctlCalls(acts: readonly HostAction[]): readonly System
   return acts.flatMap((act) => {
     const argv = 'run' in act ? act.run : ['systemctl', act.do, act.unit]
     const isReversible = argv.length === 3 && argv[0] === 'systemctl' && argv[1] !== 'mask' && argv[1] !== 'unmask'
-    return splitCommands(argv).flatMap((words) => parseCall(words, isReversible))
+    return listProgramCalls(argv).flatMap((words) => parseCall(words, isReversible))
+  })
+}
+
+/** Each call starts with the program's name, without its folder and without a wrapper such as sudo. */
+export function listProgramCalls(argv: readonly string[]): readonly (readonly string[])[] {
+  return splitCommands(argv).map((words) => {
+    const [program = '', ...rest] = words.slice(words.findIndex((word) => !wordBeforeProgram.test(word)))
+    return [program.replace(/.*\//, ''), ...rest]
   })
 }
 
@@ -31,10 +39,8 @@ function splitCommands(argv: readonly string[]): readonly (readonly string[])[] 
   return script.split(/[;&|\n(){}]/).map((command) => command.trim().split(/\s+/))
 }
 
-function parseCall(words: readonly string[], isReversible: boolean): readonly SystemctlCall[] {
-  const start = words.findIndex((word) => !wordBeforeProgram.test(word))
-  const [program = '', ...rest] = words.slice(start)
-  if (!/(?:^|\/)systemctl$/.test(program)) return []
+function parseCall([program, ...rest]: readonly string[], isReversible: boolean): readonly SystemctlCall[] {
+  if (program !== 'systemctl') return []
   // These options leave the next boot of this host alone.
   if (rest.some((word) => /^--(?:runtime|user|global|root|machine|host)\b/.test(word))) return []
   const [given = '', ...names] = rest.filter((word) => !word.startsWith('-'))

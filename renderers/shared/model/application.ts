@@ -1,4 +1,5 @@
 /** What a deployment, a review and the site know about a Compose project. It is stored in the hosts' manifests. */
+import type { HostAction } from './host-effect.ts'
 
 export type Application = {
   /** The key in services/apps.yaml. */
@@ -56,3 +57,23 @@ export function applicationPartId(name: string): string {
 export function parseApplicationPartId(id: string): string | null {
   return id.startsWith('apps.') ? id.slice('apps.'.length) : null
 }
+
+/** The program on the hosts that makes an application's containers match its files. */
+export const applicationProgram = 'quorate-app'
+export const applicationDefinitionsFolder = '/etc/quorate/apps'
+
+export function applicationCommand(...words: readonly string[]): HostAction {
+  return { run: [applicationProgram, ...words] }
+}
+
+export function isApplicationCommand(action: HostAction): boolean {
+  return 'run' in action && action.run[0] === applicationProgram
+}
+
+/** Has the files that are copied into the project's folder if they are missing there. */
+export function initialFilesFolder(name: string): string {
+  return `${applicationDefinitionsFolder}/${name}.initial`
+}
+
+/** How long a container without a health check must keep running. renderers/apps/program/health.sh enforces it. */
+export const applicationSoakSeconds = { sameImage: 10, newImage: 60 } as const

@@ -1,9 +1,10 @@
 /** Estimates how long a rollout takes. Most of that time is spent watching that changed services stay healthy. */
 import type { Id, ReloadCheck } from '../../../renderers/renderer.ts'
 import { sumBy } from '../../../renderers/shared/collections.ts'
+import { applicationSoakSeconds, parseApplicationPartId } from '../../../renderers/shared/model/application.ts'
 import type { DraftStep } from './steps/draft.ts'
 import type { Rollout, Step } from './rollout.ts'
-import { findHostBundle, type PlannerModel } from './planner-model.ts'
+import { findHostBundle, findServicePartOnHost, type PlannerModel } from './planner-model.ts'
 import { typicalSeconds } from './typical-times.ts'
 
 /**
@@ -22,11 +23,12 @@ const stepOverheadSeconds = 3
  */
 export function estimateRolloutStepSeconds(
   model: PlannerModel,
-  { writes }: DraftStep,
+  { part, writes }: DraftStep,
   soakedGroups: readonly Id[],
   reloadCheck: ReloadCheck | undefined,
 ): number {
   if (reloadCheck?.isKernelOnly === true) return stepOverheadSeconds
+  if (parseApplicationPartId(part) !== null) return estimateApplicationSeconds(model, writes[0]!.host, part)
   const soaks = soakedGroups.map((id) => (model.after.groups.get(id) ?? model.before.groups.get(id))?.soakSeconds ?? 0)
   const isWatched = writes.some(
     ({ host, acts }) =>
@@ -36,6 +38,16 @@ export function estimateRolloutStepSeconds(
   return (
     stepOverheadSeconds + Math.max(isWatched && reloadCheck === undefined ? systemdUnitMinUptimeSeconds : 0, ...soaks)
   )
+}
+
+/** Assumes that a container is replaced and has no health check. A download is not part of the step. */
+function estimateApplicationSeconds({ before, after }: PlannerModel, host: string, part: string): number {
+  const [old = [], next] = [before, after].map(
+    ({ rendering }) => findServicePartOnHost(rendering, host, part)?.application?.services,
+  )
+  const hasNewImage = next?.some(({ name, image }) => !old.some((each) => each.name === name && each.image === image))
+  const soak = hasNewImage === true ? applicationSoakSeconds.newImage : applicationSoakSeconds.sameImage
+  return stepOverheadSeconds + (next === undefined ? 0 : soak)
 }
 
 /** The steps of a wave run in parallel, so each wave takes as long as its slowest step. */

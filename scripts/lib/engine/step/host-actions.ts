@@ -5,6 +5,8 @@ import { isFileOfUnit, parseUnitCommands, findUnitBootProblems } from '../../hos
 import type { HostFacts } from '../../hosts/state/facts.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { isCustomPart, layers } from '../../../../renderers/shared/model/part.ts'
+import { endsDocker, listApplications, listChangeActions, runsProject } from '../../bundle/item-projects.ts'
+import { applicationCommand } from '../../../../renderers/shared/model/application.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import type { MergedStep } from '../../rollout/steps/merge-steps.ts'
 import type { ActionNotes } from '../../hosts/client/stage.ts'
@@ -79,7 +81,9 @@ export function buildActionNotes(
     rollbackSources === null ? [] : select((action) => versions.some((part) => part.isCustom && has(part.next, action)))
   const replaced = versions.flatMap((part) => listReplacedCommands(part, actions, added))
   const cleanup =
-    rollbackSources === null ? versions.flatMap((part) => listCleanupCommands(part, actions, facts.get(host))) : []
+    rollbackSources === null
+      ? versions.flatMap((part) => listCleanupCommands(part, actions, before[host], facts.get(host)))
+      : []
   const isEssential = layer === layers.allowing || layer >= layers.vpn
   return { isEssential, added, retired, restored, replaced, cleanup, ...(stoppedUnits.length > 0 && { stoppedUnits }) }
 }
@@ -114,26 +118,32 @@ function listReplacedCommands(part: PartVersions, actions: Actions, added: reado
     .map((action) => ({ after, action }))
 }
 
-/** If the host already had one of a new item's files, its application may have run before, and must not be removed. */
+/**
+ * If the host already had one of a new item's files, its application may have run before, and must not be removed. A
+ * project that the item was to take over returns to its application.
+ */
 function listCleanupCommands(
   { isCustom, old, next }: PartVersions,
   actions: Actions,
+  deployed?: HostConfigBundle,
   facts?: HostFacts,
 ): ActionNotes['replaced'] {
   if (!isCustom || old !== undefined || next === undefined) return []
-  if (next.files.some(({ path }) => facts?.paths[path]?.kind !== 'absent')) return []
 
   const after = actions.findIndex((action) => 'run' in action && action.run[0] !== 'systemctl' && has(next, action))
-  return after === -1 ? [] : next.onRemove.acts.filter((action) => 'run' in action).map((action) => ({ after, action }))
+  if (after === -1) return []
+
+  const owners = listApplications(deployed).filter((application) => runsProject(next, application))
+  if (owners.length > 0) return owners.map(({ name }) => ({ after, action: applicationCommand('up', name) }))
+  if (next.files.some(({ path }) => facts?.paths[path]?.kind !== 'absent')) return []
+
+  const keepsDocker = listApplications(deployed).length > 0
+  const commands = next.onRemove.acts.filter((action) => 'run' in action && !(keepsDocker && endsDocker(action)))
+  return commands.map((action) => ({ after, action }))
 }
 
 function has(part: PartManifest | undefined, action: HostAction): boolean {
   return part?.files.some(({ onChange }) => includes(onChange.acts, action)) === true
-}
-
-/** All files of a custom item have the same actions. */
-function listChangeActions({ files }: PartManifest): Actions {
-  return files[0]?.onChange.acts ?? []
 }
 
 function includes(actions: Actions, action: HostAction): boolean {

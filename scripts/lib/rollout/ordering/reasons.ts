@@ -4,6 +4,7 @@ import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-pa
 import type { DraftStep } from '../steps/draft.ts'
 import { findFailoverGroupMasters, type PlannerModel } from '../planner-model.ts'
 import { explainGuestRestart } from '../steps/guest-restarts.ts'
+import { explainHandover } from '../steps/handover.ts'
 import { requireServicePartManifest } from '../steps/host-changes.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { writtenHosts, firstHost } from '../rollout.ts'
@@ -33,6 +34,7 @@ export function explainStepOrder(
   }
   if (down.length === 0 && jump.length === 0 && !later.some(isSibling) && steps.some(isSibling))
     reasons.push(...masterLastReasons(model, draft))
+  reasons.push(...explainHandover(model, firstHost(draft), part))
   if (draft.preparation !== null) reasons.push(draft.preparation)
   for (const restart of draft.restarts) reasons.push(explainGuestRestart(restart))
   for (const { guest, gains } of draft.readdresses) {

@@ -4,6 +4,8 @@ import type { DraftStep } from '../steps/draft.ts'
 export interface StepEdge {
   readonly earlier: DraftStep
   readonly later: DraftStep
+  /** Shown with the later step. */
+  readonly reason?: string
 }
 
 /** Whether any of `steps` has to wait for one of `others`. */

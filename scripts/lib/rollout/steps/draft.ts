@@ -28,6 +28,7 @@ import {
   type EffectOverrides,
 } from './host-changes.ts'
 import { matchEffectsToUndoneSteps } from './undo-effects.ts'
+import { handOverProjects } from './handover.ts'
 import { addRenewalEffect } from './lease-renewals.ts'
 
 export interface DraftStep {
@@ -115,6 +116,7 @@ function buildDraft(context: ServiceContext, changes: readonly FileChange[]): Dr
   const renewal = options.leaseRenewals?.find(({ change }) => change.part === part)
   const all = splitFileChangesByHost(model, changes, options.last, effectOverrides(transition, lockstep))
     .map((change) => matchEffectsToUndoneSteps(change, undoneByPart.get(part) ?? []))
+    .map((change) => handOverProjects(model, change, options.undoneSteps !== undefined))
     .map((change) => addRenewalEffect(change, renewal))
     .map((change) => applyGuestRestartPolicy(change, model.after.rendering, options))
   const hostChanges = masterFirst(all, lockstep)

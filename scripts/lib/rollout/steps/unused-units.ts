@@ -2,7 +2,9 @@
 import type { HostAction, PerHost } from '../../../../renderers/renderer.ts'
 import { listSystemctlCalls, unitOfFile } from '../../../../renderers/shared/boot/systemctl-calls.ts'
 import { getOwn, unique } from '../../../../renderers/shared/collections.ts'
+import { isApplicationCommand } from '../../../../renderers/shared/model/application.ts'
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
+import { dockerUnits, listApplications } from '../../bundle/item-projects.ts'
 import {
   listNamedUnits,
   mayEnableUnit,
@@ -78,6 +80,9 @@ function planUnitsOfHost(change: HostChange): readonly PlannedUnit[] {
 
 /** An item that has stopped naming the unit no longer needs it, even if it keeps the package. */
 function isStillNeeded({ old, next, contents }: HostChange, unit: string): boolean {
+  // Containers that the lab does not know may run beside its last application.
+  if (dockerUnits.includes(unit) && [old, next].some((bundle) => listApplications(bundle).length > 0)) return true
+
   const hasUnitFile = ({ parts }: HostConfigBundle) =>
     parts.some(({ files }) => files.some(({ path }) => unitOfFile(path) === unit && path.endsWith(unit)))
   const losesUnitFile = hasUnitFile(old) && !hasUnitFile(next)
@@ -148,8 +153,8 @@ function addActions(write: HostWrite, inWave: readonly PlannedUnit[]): HostWrite
           { unit, do: 'disable' },
         ] as const,
     )
-  // A command may need the unit. A successor may need its port.
-  const position = kept.findLastIndex(isScript) + 1
+  // A command may need the unit. A successor may need its port, or has to start the project that the unit stops.
+  const position = kept.findLastIndex((act) => isScript(act) && !isApplicationCommand(act)) + 1
   const unusedUnits = own.map(({ unit, outcome }) => ({ unit, outcome }))
   return { ...write, acts: kept.toSpliced(position, 0, ...stops), unusedUnits }
 }

@@ -8,7 +8,7 @@ import type { DraftStep } from '../../steps/draft.ts'
 import { findNewGuests } from '../../steps/new-guests.ts'
 import type { PartBatch, StepOrderingRules } from '../precedence.ts'
 import { toStepDependency, type StepEdge } from '../step-edges.ts'
-import { listApplicationEdges, type ExplainedEdge } from './edges.ts'
+import { listApplicationEdges } from './edges.ts'
 
 export interface ApplicationOrder {
   readonly rules: StepOrderingRules
@@ -54,11 +54,13 @@ export function orderApplications(
 }
 
 /** Keeps each edge that contradicts neither the other rules nor an edge before it in `wanted`. */
-function omitCycles(base: StepOrderingRules, wanted: readonly ExplainedEdge[]) {
+function omitCycles(base: StepOrderingRules, wanted: readonly StepEdge[]) {
   const { batches, batchByStep } = base
-  const isOfApps = ({ drafts }: PartBatch) => isPartOfApps(drafts[0]!.part)
+  // `wanted` decides whether an application that moves is added or removed first.
+  const isMove = (batch: PartBatch, other: PartBatch) =>
+    other.isRemoval && batch.name === other.name && isPartOfApps(other.drafts[0]!.part)
   const listFollowers = (batch: PartBatch) =>
-    batches.filter((other) => !(isOfApps(batch) && isOfApps(other)) && base.waitsFor(other, batch))
+    batches.filter((other) => !isMove(batch, other) && base.waitsFor(other, batch))
   const followers = new Map(batches.map((batch) => [batch, new Set(listFollowers(batch))]))
   const leadsTo = (from: PartBatch, to: PartBatch) => {
     const reached = new Set([from])

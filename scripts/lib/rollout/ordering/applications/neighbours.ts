@@ -1,0 +1,139 @@
+/** Orders the applications of one host among themselves, and an application that moves to another host. */
+import type { Application, PublishedPort } from '../../../../../renderers/shared/model/application.ts'
+import { findFileInHostBundle } from '../../../bundle/compare.ts'
+import { findHostBundle, type PlannerModel } from '../../planner-model.ts'
+import type { ApplicationStep } from '../../steps/application-steps.ts'
+import type { StepEdge } from '../step-edges.ts'
+
+/** Returns why `first` goes before `second`, or undefined if the rule does not ask for that. */
+type Rule = (first: ApplicationStep, second: ApplicationStep, model: PlannerModel) => string | undefined
+
+/** The most important rule comes first. */
+const rules: readonly Rule[] = [
+  takesProject,
+  givesUpResource,
+  createsShared,
+  stopsUsingShared,
+  givesUpFile,
+  providesShared,
+]
+
+export function listNeighbourEdges(model: PlannerModel, steps: readonly ApplicationStep[]): readonly StepEdge[] {
+  const byHost = Map.groupBy(steps, ({ host }) => host)
+  const edges: StepEdge[] = []
+  for (const rule of rules)
+    for (const first of steps)
+      for (const second of byHost.get(first.host)!) {
+        const reason = first === second ? undefined : rule(first, second, model)
+        if (reason !== undefined) edges.push({ earlier: first.draft, later: second.draft, reason })
+      }
+  return edges
+}
+
+/** An application starts on its new host before it stops on the old one, unless both may write to the same share. */
+export function listMoveEdges(steps: readonly ApplicationStep[]): readonly StepEdge[] {
+  const removals = steps.filter(({ next }) => next === undefined)
+  return removals.flatMap(({ draft, old }) => {
+    const mayShareData = listMounts(old).some(
+      ({ kind, source, isWritable }) =>
+        isWritable && (kind === 'external' || (kind === 'bind' && !`${source}/`.startsWith(`${old!.path}/`))),
+    )
+    return steps
+      .filter((other) => other.draft.part === draft.part && other.old === undefined)
+      .map((added) => (mayShareData ? { earlier: draft, later: added.draft } : { earlier: added.draft, later: draft }))
+  })
+}
+
+export function listChangedPorts({ old, next }: ApplicationStep) {
+  const subtract = (ports: readonly PublishedPort[], others: readonly PublishedPort[]) =>
+    ports.filter((port) => !others.some((other) => covers(other, port)))
+  return { gained: subtract(listPorts(next), listPorts(old)), lost: subtract(listPorts(old), listPorts(next)) }
+}
+
+/** Nothing stops then, because a project is not stopped while another application has it. */
+function takesProject(first: ApplicationStep, second: ApplicationStep): string | undefined {
+  const project = second.old?.project
+  if (project === undefined || first.next?.project !== project) return undefined
+  return `${first.draft.part} has taken over the Compose project of ${second.draft.part}, which therefore keeps running`
+}
+
+function givesUpResource(first: ApplicationStep, second: ApplicationStep): string | undefined {
+  if (first.old === undefined || first.old.project === second.next?.project) return undefined
+
+  const port = listPorts(second.next).find((wanted) => listPorts(first.old).some((held) => overlaps(held, wanted)))
+  const names = listContainerNames(second.next).filter((name) => listContainerNames(first.old).includes(name))
+  const networks = second.next?.networks.filter((name) => first.old!.networks.includes(name)) ?? []
+  const [resource] = [
+    ...(port === undefined ? [] : [`port ${port.first}`]),
+    ...names.map((name) => `the container name ${name}`),
+    ...networks.flatMap((name) => (first.next?.networks.includes(name) === true ? [] : `the network ${name}`)),
+  ]
+  return resource && `${second.draft.part} follows ${first.draft.part}, which gives up ${resource}`
+}
+
+function givesUpFile(first: ApplicationStep, second: ApplicationStep, { before }: PlannerModel): string | undefined {
+  if (first.old === undefined || first.old.project === second.next?.project) return undefined
+
+  const bundle = findHostBundle(before.rendering, first.host)
+  const { changes } = second.draft.writes[0]!
+  const taken = changes.find(
+    ({ path, kind }) => kind === 'changed' && findFileInHostBundle(bundle, path)?.part === first.draft.part,
+  )
+  return taken && `${second.draft.part} follows ${first.draft.part}, which gives up ${taken.path}`
+}
+
+function createsShared(first: ApplicationStep, second: ApplicationStep): string | undefined {
+  const added = listProvided(first.next).filter((each) => !listProvided(first.old).includes(each))
+  return explainUse(first, second, added)
+}
+
+/** A change may replace the network, or the server that its users look for there. */
+function providesShared(first: ApplicationStep, second: ApplicationStep): string | undefined {
+  return explainUse(first, second, listProvided(first.next))
+}
+
+function explainUse(first: ApplicationStep, second: ApplicationStep, provided: readonly string[]): string | undefined {
+  const used = listUsed(second.next).find((each) => provided.includes(each))
+  return used && `${second.draft.part} follows ${first.draft.part}, which defines ${used}`
+}
+
+function stopsUsingShared(first: ApplicationStep, second: ApplicationStep): string | undefined {
+  const dropped = listProvided(second.old).filter((each) => !listProvided(second.next).includes(each))
+  const used = listUsed(first.old).find((each) => dropped.includes(each) && !listUsed(first.next).includes(each))
+  return used && `${second.draft.part} follows ${first.draft.part}, which has used ${used}`
+}
+
+function listProvided(application: Application | undefined): readonly string[] {
+  return describeShared(application?.networks ?? [], application, 'volume')
+}
+
+function listUsed(application: Application | undefined): readonly string[] {
+  return describeShared(application?.externalNetworks ?? [], application, 'external')
+}
+
+function describeShared(networks: readonly string[], application: Application | undefined, volumeKind: string) {
+  const volumes = listMounts(application).filter(({ kind }) => kind === volumeKind)
+  return [...networks.map((name) => `the network ${name}`), ...volumes.map(({ source }) => `the volume ${source}`)]
+}
+
+function listMounts(application: Application | undefined) {
+  return application?.services.flatMap(({ mounts }) => mounts) ?? []
+}
+
+function listPorts(application: Application | undefined): readonly PublishedPort[] {
+  return application?.services.flatMap(({ ports }) => ports) ?? []
+}
+
+function listContainerNames(application: Application | undefined): readonly string[] {
+  return application?.services.flatMap(({ containerName }) => containerName ?? []) ?? []
+}
+
+function overlaps(a: PublishedPort, b: PublishedPort): boolean {
+  const sharesAddress =
+    a.address === b.address || [a, b].some(({ address }) => [null, '0.0.0.0', '::'].includes(address))
+  return a.protocol === b.protocol && sharesAddress && a.first <= b.last && b.first <= a.last
+}
+
+function covers(a: PublishedPort, b: PublishedPort): boolean {
+  return a.protocol === b.protocol && (a.address ?? b.address) === b.address && a.first <= b.first && b.last <= a.last
+}
