@@ -4,7 +4,7 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { reasonOf } from '../../failure.ts'
 import { UnusableHostError } from '../../ssh/remote.ts'
 import type { Session } from '../session.ts'
-import { unique, omitUndefined, unlessEmpty } from '../../../../renderers/shared/collections.ts'
+import { unique, omitUndefined } from '../../../../renderers/shared/collections.ts'
 import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints } from '../../bundle/ssh-route.ts'
 import { readListedSshKeys } from '../../bundle/listed-ssh-keys.ts'
 import { listHostFolders } from '../../bundle/folders.ts'
@@ -82,11 +82,11 @@ function buildInspectionQuery(target: LabRendering, host: string): HostInspectio
   return omitUndefined({
     ...buildUnitInspectionQuery(target, host),
     ...buildAccountInspectionQuery(target, host),
+    ...buildFolderInspectionQuery(target, host),
     paths: unique(files.map(({ path }) => path)).toSorted(),
     texts: files.filter(isCoManagedFile).flatMap(({ path }) => [path, ...listVolumeRecordPaths(path)]),
     requiredPaths: unique([...Object.keys(packagesByPath), ...otherPaths]).toSorted(),
     packages: target.packages === 'install' ? packagesByPath : undefined,
-    folders: unlessEmpty(listHostFolders(bundle).map(({ path, base }) => ({ path, base }))),
     serials: serials.map(([path, { prefix }]) => ({ path, prefix })),
     keys: secretIds.filter((id) => target.secrets[id]?.madeOn === bundle.host).toSorted(),
     vmid: bundle.way.guest?.vmid,
@@ -104,6 +104,11 @@ export function buildUnitInspectionQuery(target: LabRendering, host: string): Ho
 export function buildAccountInspectionQuery(target: LabRendering, host: string): HostInspectionQuery {
   const accounts = Object.keys(readListedSshKeys(target.hosts[host])).filter((user) => user !== 'root')
   return accounts.length === 0 ? {} : { accounts }
+}
+
+export function buildFolderInspectionQuery(target: LabRendering, host: string): HostInspectionQuery {
+  const folders = listHostFolders(target.hosts[host]).map(({ path, base }) => ({ path, base }))
+  return folders.length === 0 ? {} : { folders }
 }
 
 /** The files that contain a serial number, which may only increase. */

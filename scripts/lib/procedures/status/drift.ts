@@ -24,6 +24,7 @@ import type { Session } from '../../hosts/session.ts'
 import { listSshKeyProblems } from '../../deploy/ssh-keys/report.ts'
 import {
   buildAccountInspectionQuery,
+  buildFolderInspectionQuery,
   buildUnitInspectionQuery,
   inspectHostsConcurrently,
   inspectLabHosts,
@@ -267,6 +268,7 @@ async function inspectSelectedHosts(
     inspectHostsConcurrently(session, { ...rendering, hosts: {} }, hosts, (host) => ({
       ...buildUnitInspectionQuery(rendering, host),
       ...buildAccountInspectionQuery(rendering, host),
+      ...buildFolderInspectionQuery(rendering, host),
       texts: listPathsToRead(rendering.hosts[host]),
       ...(vmids.length > 0 && rendering.hosts[host]?.kind === 'node' && { guests: vmids }),
     }))
