@@ -3,7 +3,9 @@ import { chmodSync, existsSync, mkdirSync, rmSync, statSync, symlinkSync, writeF
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
+import { queryLabDriftStatus } from '../../scripts/lib/procedures/status/drift.ts'
 import { hostFilePath, readHostFile, startTestBench, type TestBench } from '../deployment/bench.ts'
+import { renderAppLab, withDeployedApps } from '../deployment/labs/app-lab.ts'
 import { newGuestConfigPaths, renderGuestLab } from '../deployment/labs/guest-lab.ts'
 import { assertFailure } from '../tools/assert-refused.ts'
 import { expectSuccess } from '../tools/succeeded.ts'
@@ -79,6 +81,8 @@ test('a folder that has disappeared is created again only with --override, and o
   mkdirSync(at('var/disk'))
   await expectSuccess(bench.deploy(target))
   rmSync(at('var/disk'), { recursive: true })
+  const { hosts } = await queryLabDriftStatus(target, [], bench.connect)
+  assert.equal(hosts['pve1']?.drift, [{ path: '/var/disk/db', kind: 'missing' }])
   assertFailure((await bench.deploy(target)).failure, 'files-drifted', ['disappeared'])
   assertFailure((await bench.deploy(target, { override })).failure, 'prerequisite-missing', ['no /var/disk'])
 
@@ -90,7 +94,7 @@ test('a folder that has disappeared is created again only with --override, and o
 })
 
 test('a bind mount gets its folder in the same run, in a new container and in an existing one', async () => {
-  for (const path of ['/var/first', '/var/second']) {
+  for (const path of ['/srv/first', '/mnt/second']) {
     const target = lab({ source: { layer: 'access', directories: [{ path }] } }, path)
     const dryRun = await bench.deploy(target, { apply: false })
     assert.not.match(String(dryRun.unchecked), 'no folder')
@@ -100,3 +104,20 @@ test('a bind mount gets its folder in the same run, in a new container and in an
 })
 
 test.run()
+
+const ofApps = suite('folders of applications')
+
+ofApps("a project's folder is created with its parents, and a changed entry reaches the host", async () => {
+  const shop = (mode: string) =>
+    renderAppLab({
+      'services/apps.yaml': `shop: { hosts: [docker], path: /data/apps/shop, directories: [{ path: ./db, owner: 999, mode: '${mode}' }] }\n`,
+    })
+  await withDeployedApps(shop('0700'), async (appBench, root) => {
+    const readDbMode = () => statSync(`${root}/data/apps/shop/db`).mode & 0o777
+    assert.is(readDbMode(), 0o700)
+    await expectSuccess(appBench.deploy(shop('0750')))
+    assert.is(readDbMode(), 0o750)
+  })
+})
+
+ofApps.run()

@@ -1,10 +1,12 @@
 /** The demo's simulated hosts, and a deployer that connects to them. */
-import { writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { defaultDebianRelease } from '../../../renderers/shared/model/lab.ts'
 import { storageKind } from '../../../renderers/shared/guests/disks.ts'
 import { parseGuestKey, parseGuestLines } from '../../../renderers/shared/guests/keys.ts'
+import { isSafeFilePath } from '../../lib/bundle/file-rules.ts'
+import { hasOwnPaths, listHostFolders, parentFolder } from '../../lib/bundle/folders.ts'
 import type { LabRendering } from '../../lib/bundle/rendering.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { runDeployment } from '../../lib/deploy/deploy.ts'
@@ -57,6 +59,7 @@ export async function startDemoCluster(
     clock: lab.clock,
     deploy: (target, report) => {
       provideGuestStorages(lab, rendering, target)
+      provideFolders(lab, rendering, target)
       provideDebianReleases(lab, rendering)
       return runDeployment({
         ...defaults,
@@ -78,6 +81,16 @@ export async function startDemoCluster(
 function provideDebianReleases(lab: SimulatedLab, { hosts }: LabRendering): void {
   for (const { host, debian = defaultDebianRelease } of Object.values(hosts).filter(({ kind }) => kind === 'node'))
     writeFileSync(join(lab.folder(host), 'etc/os-release'), `VERSION_CODENAME=${debianCodenames[debian]}\n`)
+}
+
+/** The real hosts may have folders that the lab needs but does not create, such as the mount point of a disk. */
+function provideFolders(lab: SimulatedLab, { hosts }: LabRendering, target: LabRendering): void {
+  for (const host of Object.keys(hosts)) {
+    const bundle = target.hosts[host]
+    const plain = bundle?.parts.filter(hasOwnPaths).flatMap(({ needs }) => needs.directories) ?? []
+    for (const path of [...plain, ...listHostFolders(bundle).map(parentFolder)].filter(isSafeFilePath))
+      mkdirSync(join(lab.folder(host), path), { recursive: true })
+  }
 }
 
 /** A lab may use storages that it does not create, such as the installer's local-zfs. The nodes get them, and the images. */

@@ -1,7 +1,7 @@
 /** The folders that the parts of a host describe or need, and which part creates which. Pure. */
 import { isInsideFolder } from '../../../renderers/shared/guests/nested-mounts.ts'
 import { isCustomPart, type ManagedFolder } from '../../../renderers/shared/model/part.ts'
-import type { HostConfigBundle, PartManifest } from './rendering.ts'
+import type { HostConfigBundle, LabRendering, PartManifest } from './rendering.ts'
 
 export interface PartFolder extends ManagedFolder {
   readonly part: PartManifest
@@ -46,6 +46,12 @@ export function providesFolder({ needs, files, application }: PartManifest, fold
 
 export function parentFolder({ path }: ManagedFolder): string {
   return path.slice(0, path.lastIndexOf('/')) || '/'
+}
+
+/** A rehearsal's hosts lack the disks of the real ones, and a folder of Debian's own is no sign of a missing disk. */
+export function mayCreateParents(folder: PartFolder, { isRehearsal }: LabRendering): boolean {
+  const parent = parentFolder(folder)
+  return isRehearsal === true || isStandardFolder(parent) || providesFolder(folder.part, parent)
 }
 
 /** Whether the user has chosen the part's paths. */

@@ -1,9 +1,16 @@
 /** Checks that the folders under `directories` can be created, and that none has gone with its data. */
 import { quoteShellWord } from '../../../../renderers/shared/quote-shell-word.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
-import { listHostFolders, parentFolder, providesFolder, setsAccess, type PartFolder } from '../../bundle/folders.ts'
+import {
+  listHostFolders,
+  mayCreateParents,
+  parentFolder,
+  providesFolder,
+  setsAccess,
+  type PartFolder,
+} from '../../bundle/folders.ts'
+import type { PartManifest } from '../../bundle/rendering.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import { refused, type Failure } from '../../failure.ts'
@@ -82,9 +89,10 @@ function findProblem(
   }
 
   const parent = parentFolder(folder)
-  const done = unique([part.id, ...earlier.filter((step) => writesTo(step, host)).map((step) => step.part)])
-  const isProvided = target.hosts[host]?.parts.some((each) => done.includes(each.id) && providesFolder(each, parent))
-  if (state !== 'orphan' || isProvided === true) return null
+  const done = earlier.filter((step) => writesTo(step, host)).map((step) => step.part)
+  const isProvider = (each: PartManifest) => done.includes(each.id) && providesFolder(each, parent)
+  if (state !== 'orphan' || mayCreateParents(folder, target) || target.hosts[host]?.parts.some(isProvider) === true)
+    return null
   return {
     what: `${host} has no ${parent}, in which ${part.id} needs the folder ${path}`,
     next: `correct the path, or mount the file system that has ${parent}; if that folder is new, add  { path: ${parent} }  to "directories"`,

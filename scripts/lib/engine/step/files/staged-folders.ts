@@ -1,6 +1,6 @@
 /** The folders that a step creates on one host, before it writes its files. */
 import { compareStrings } from '../../../../../renderers/shared/collections.ts'
-import { listHostFolders, parentFolder, providesFolder, setsAccess } from '../../../bundle/folders.ts'
+import { listHostFolders, mayCreateParents, setsAccess } from '../../../bundle/folders.ts'
 import type { StagedFolder } from '../../../hosts/client/stage.ts'
 import type { RolloutState } from '../rollout-state.ts'
 
@@ -15,9 +15,9 @@ export function listStagedFolders(
   const folders = listHostFolders(state.target.hosts[host]).filter(({ part }) => parts.includes(part.id))
   return folders
     .toSorted((a, b) => compareStrings(a.path, b.path))
-    .map(({ part, ...folder }) => ({
+    .map((folder) => ({
       ...folder,
       setsAccess: setsAccess(folder, state.facts.get(host)?.manifest),
-      createsParents: providesFolder(part, parentFolder(folder)),
+      createsParents: mayCreateParents(folder, state.target),
     }))
 }
