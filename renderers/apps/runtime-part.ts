@@ -29,7 +29,7 @@ WantedBy=multi-user.target docker.service
 
 export function runtimePart(): Part {
   const origin = serviceLabPath('apps')
-  const program = [base, files, containers, health, main].map(({ text }) => text).join('\n')
+  const program = [base, files, containers, health, main].map(({ text }) => text).join('')
   const start = (['enable', 'start'] as const).map((verb) => ({ unit, do: verb }))
   const boot = unitFile(origin, unit, unitText, start)
   return hostPart(

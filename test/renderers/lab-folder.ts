@@ -20,6 +20,7 @@ export const labFolders = {
   remote: 'test/labs/remote',
   powered: 'test/labs/powered',
   battery: 'test/labs/battery',
+  apps: 'test/labs/apps',
 } as const
 
 /** Loads a lab from this repository. Throws with the lab's problems if it has an error. */

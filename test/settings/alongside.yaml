@@ -48,6 +48,9 @@ guests.type:
     services/proxmox.yaml: { ha: null, guests: { files1: null } }
 guests.vmid: { out: *files1 }
 
+apps.NAME.hosts:
+  out: { services/apps.yaml: null, apps/shop/compose.yaml: null, apps/shop/site.ini: null, apps/shop/users.ini: null }
+
 corosync.device.votes: { changed: { services/corosync.yaml: { votes: { n1: 2 }, device: { algorithm: lms } } } }
 
 custom.NAME.files.secrets: { changed: { files/nodes/etc/page.njk: "{{ secrets.word }} {{ secrets.other }}\n" } }

@@ -35,6 +35,7 @@ const labs = [
   'ups',
   'ups-server',
   'visitors',
+  'apps',
 ] as const
 export type SettingsLabName = (typeof labs)[number]
 

@@ -1,0 +1,1 @@
+lan: { carrier: physical, subnets: [10.20.0.0/24], bridge: vmbr0 }
