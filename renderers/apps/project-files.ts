@@ -1,6 +1,7 @@
 /** The files of an application on its host: the lab's own, .env with the secrets, and the definition for the program. */
 import { createHash } from 'node:crypto'
 import { sortedEntries } from '../shared/collections.ts'
+import { isExecutable } from '../shared/copied-files.ts'
 import type { CopiedFile, FileContent, ManagedFile } from '../renderer.ts'
 import { omitVariables } from './compose/dotenv.ts'
 import { applicationDefinitionsFolder, initialFilesFolder } from '../shared/model/application.ts'
@@ -25,14 +26,8 @@ export function listProjectFiles(app: AppSettings): readonly ProjectFile[] {
   return [...files, { path: `${applicationDefinitionsFolder}/${name}.conf`, mode: '0644', text: [definition] }]
 }
 
-/** The content decides the mode, because a checkout on Windows or an upload to GitHub loses git's executable bit. */
 function copyFile(content: CopiedFile): Omit<ProjectFile, 'path'> {
-  if (typeof content === 'string')
-    return { mode: content.startsWith('#!') ? '0755' : '0644', text: [content], isVerbatim: true }
-
-  const start = Buffer.from(content.base64.slice(0, 8), 'base64').toString('latin1')
-  const isProgram = start.startsWith('#!') || start.startsWith('\u007FELF')
-  return { mode: isProgram ? '0755' : '0644', text: [content], isVerbatim: true }
+  return { mode: isExecutable(content) ? '0755' : '0644', text: [content], isVerbatim: true }
 }
 
 /** Null if the lab's own .env will do. The added lines come first, because the lab's lines may refer to them. */

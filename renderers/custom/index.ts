@@ -19,12 +19,14 @@ import { compareEntries, listChangedKeys } from '../shared/model/compare-entries
 import { unique, compareStrings } from '../shared/collections.ts'
 import { definePool } from '../shared/service-members.ts'
 import { findUnknownInterruptions, validateCustomService, findUndeployedSources } from './problems.ts'
+import { coversPath, destinationPath } from './item-files.ts'
+import { toDestinationPath } from './source-lookup.ts'
 import { masqueradingRulesForNewLab } from './new-lab-masquerading.ts'
 import schema from './schema.json' with { type: 'json' }
 import {
   customFilesSettingsByHost,
   customItems,
-  destinationPath,
+  omitBinaryContents,
   type CustomFilesSettings,
   type CustomItemSettings,
 } from './settings.ts'
@@ -37,6 +39,7 @@ export const custom: Renderer<CustomFilesSettings> = {
   groupProblems: findUnknownInterruptions,
   missed: findUndeployedSources,
   settings: customFilesSettingsByHost,
+  storedSettings: omitBinaryContents,
   parts: (host, { kind, items }) => Object.entries(items).map(([name, item]) => itemPart(host, kind, name, item)),
   groups: itemGroups,
   transition: () => ({ kind: 'rolling' }),
@@ -48,10 +51,17 @@ export const custom: Renderer<CustomFilesSettings> = {
 function itemPart(host: string, kind: 'node' | 'guest', name: string, item: CustomItemSettings): Part {
   const onChange = itemEffect(host, name, item, item.onChange)
   const from = [serviceLabPath('custom', name), hostLabPath({ name: host, kind })]
+  const files = item.files.map(({ source, ...file }) => {
+    const copy =
+      source === undefined
+        ? {}
+        : ({ from: [{ file: `files/${source}`, path: [] }, ...from], isVerbatim: true } as const)
+    return defineFile({ ...file, from, ...copy, onChange, ...removalPolicy(file.path) })
+  })
   return definePart({
     id: `custom.${name}`,
     layer: item.layer,
-    files: item.files.map((file) => defineFile({ ...file, from, onChange, ...removalPolicy(file.path) })),
+    files,
     onRemove: itemEffect(host, name, item, item.onRemove),
     needs: { packages: item.packages, directories: item.directories, ...(item.folders && { folders: item.folders }) },
     check: item.check,
@@ -127,10 +137,13 @@ function describeCustomEdits(before: Lab, after: Lab): readonly LabEdit[] {
     .filter((item) => listChangedKeys(item.old, item.next).length > 0)
     .map(({ name }) => name)
   // A file's content is in files/HOST-OR-GROUP/PATH, and not in its item.
-  const sources = compareEntries(before.files, after.files)
-  const paths = new Set(sources.map(({ name }) => name.replaceAll(/^[^/]*|\.njk$/g, '')))
+  const sources = [
+    ...compareEntries(before.files, after.files),
+    ...compareEntries(before.binaryFiles, after.binaryFiles),
+  ]
+  const paths = sources.map(({ name }) => toDestinationPath(name))
   for (const [name, { files }] of Object.entries(next))
-    if (files.some((file) => paths.has(destinationPath(file)))) edited.push(name)
+    if (files.some((file) => paths.some((path) => coversPath(destinationPath(file), path)))) edited.push(name)
   return unique(edited).map((name) => {
     const action = Object.hasOwn(next, name) ? 'Configures' : 'Removes'
     return { action, subject: name, noun: 'service', part: `custom.${name}` }

@@ -2,15 +2,7 @@
  * Detects custom files that would lock quorate out of a host, such as an sshd on another port or for other users, or a
  * firewall that blocks SSH.
  */
-import {
-  selectServiceHosts,
-  isServiceHost,
-  serviceLabPath,
-  type Host,
-  type Lab,
-  type LabPath,
-  type HostAction,
-} from '../renderer.ts'
+import { serviceLabPath, type Host, type Lab, type LabPath, type HostAction } from '../renderer.ts'
 import { isSshdConfigPath, parseSshdConfig } from '../shared/formats/parse-sshd-config.ts'
 import { findSshdLockouts } from '../shared/sshd-lockouts.ts'
 import { TemplateError } from '../shared/templates/template.ts'
@@ -21,10 +13,12 @@ import { unique } from '../shared/collections.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { startAndReloadActions } from '../shared/units/systemd.ts'
 import { hasNftInputHook, findNftRuleBlockingPort } from './nftables-analysis.ts'
-import { layersByName, destinationPath, renderCustomFile, customItems, type CustomItem } from './settings.ts'
+import { listItemFiles } from './item-files.ts'
+import { layersByName, renderCustomFile, customItems, type CustomItem } from './settings.ts'
 
 /** A rendered file that affects access to a host, with the lab path that declares it. */
 interface AccessFile {
+  readonly host: Host
   readonly path: string
   readonly kind: AccessFileKind
   readonly text: string
@@ -34,12 +28,15 @@ interface AccessFile {
 /** Reports each problem only for the first host that it affects. */
 export function checkSshLockouts(report: Reporter, lab: Lab): void {
   const items = Object.entries(customItems(lab))
-  for (const [name, item] of items) checkLayer(report.at(name, 'layer'), lab, name, item)
+  const all = items.flatMap(([name, item]) => {
+    const files = listAccessFiles(lab, name, item)
+    checkLayer(report.at(name, 'layer'), name, item, files)
+    return files
+  })
+  const byHost = Map.groupBy(all, ({ host }) => host)
   const findings = collectFindings(report.location, (hostReport) => {
     for (const host of Object.values(lab.hosts)) {
-      const files = items
-        .filter(([, item]) => isServiceHost(host, item.hosts))
-        .flatMap(([name, item]) => itemAccessFiles(lab, host, name, item))
+      const files = byHost.get(host) ?? []
       checkSshd(hostReport, lab, host, files)
       for (const file of files) checkFirewall(hostReport.about(file.at), lab, host, file)
       for (const file of files) checkKeys(hostReport.about(file.at), lab, host, file)
@@ -50,17 +47,19 @@ export function checkSshLockouts(report: Reporter, lab: Lab): void {
 }
 
 /** Skips files that fail to render, because those are reported elsewhere. */
-function itemAccessFiles(lab: Lab, host: Host, name: string, item: CustomItem): readonly AccessFile[] {
+function listAccessFiles(lab: Lab, name: string, item: CustomItem): readonly AccessFile[] {
   const files: AccessFile[] = []
-  for (const [index, entry] of item.files.entries()) {
-    const path = destinationPath(entry)
+  for (const { index, entry, path, hosts } of listItemFiles(lab, item)) {
     const kind = accessFileKind(path)
     if (kind === null) continue
-    try {
-      const pieces = renderCustomFile(lab, host, name, entry).filter((piece) => typeof piece === 'string')
-      files.push({ path, kind, text: pieces.join(''), at: serviceLabPath('custom', name, 'files', index) })
-    } catch (cause) {
-      if (!(cause instanceof TemplateError)) throw cause
+    const at = serviceLabPath('custom', name, 'files', index)
+    for (const host of hosts) {
+      try {
+        const pieces = renderCustomFile(lab, host, name, entry).filter((piece) => typeof piece === 'string')
+        files.push({ host, path, kind, text: pieces.join(''), at })
+      } catch (cause) {
+        if (!(cause instanceof TemplateError)) throw cause
+      }
     }
   }
   return files
@@ -79,8 +78,7 @@ function accessFileKind(path: string): AccessFileKind | null {
 }
 
 /** Files that control access must be in a rollout layer that goes to one host first and is verified there. */
-function checkLayer(report: Reporter, lab: Lab, name: string, item: CustomItem): void {
-  const files = selectServiceHosts(lab, item.hosts).flatMap((host) => itemAccessFiles(lab, host, name, item))
+function checkLayer(report: Reporter, name: string, item: CustomItem, files: readonly AccessFile[]): void {
   const file = files.find((each) => layersByName[item.layer] < layersByName[requiredLayer(each) ?? item.layer])
   if (file === undefined) return
   const message = `${file.path} controls access to the host, but "${name}" is in the layer "${item.layer}"`

@@ -6,6 +6,7 @@ import {
   unknownHostNames,
   defaultDebianRelease,
   networkAttachmentId,
+  type FileContent,
   type Finding,
   type Host,
   type Lab,
@@ -17,15 +18,18 @@ import { unknownHostErrors } from '../shared/unknown-name.ts'
 import { TemplateError } from '../shared/templates/template.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { unique } from '../shared/collections.ts'
+import { renderCustomFile, customItems, secretNamesOfSource, type CustomItem } from './settings.ts'
+import { fileSyntaxRule, findSyntaxProblem } from '../shared/formats/file-syntax.ts'
 import {
+  coversPath,
   destinationPath,
-  renderCustomFile,
-  customItems,
-  secretNamesOfSource,
-  type CustomItem,
+  isFolderPath,
+  listItemFiles,
+  secretNames,
   type CustomFileEntry,
-} from './settings.ts'
-import { findCustomFileSource, listFilesForCustomService } from './source-lookup.ts'
+  type ItemFile,
+} from './item-files.ts'
+import { findCustomFileSource, listFilesForCustomService, listPathsBelow, toDestinationPath } from './source-lookup.ts'
 import { checkCommands } from './command-problems.ts'
 import { checkSshLockouts, checkFileLoaded } from './lockout-problems.ts'
 import { checkPlaintextSecrets } from './secret-problems.ts'
@@ -44,11 +48,11 @@ export function validateCustomService(lab: Lab): readonly Finding[] {
 
 function checkItem(report: Reporter, lab: Lab, name: string, item: CustomItem): void {
   const hosts = selectServiceHosts(lab, item.hosts)
-  const paths = item.files.map(destinationPath)
+  const files = listItemFiles(lab, item)
   const file = (index: number) => report.at('files', index)
   report.add(unknownHostErrors(lab, item.hosts, report.at('hosts').location))
   const hasFolders = item.directories?.some((entry) => typeof entry !== 'string') === true
-  if (paths.length + Object.keys(item.packages).length === 0 && !hasFolders) {
+  if (item.files.length + Object.keys(item.packages).length === 0 && !hasFolders) {
     const [path] = item.directories ?? []
     const help =
       typeof path === 'string'
@@ -57,20 +61,44 @@ function checkItem(report: Reporter, lab: Lab, name: string, item: CustomItem): 
     report.keyError('item-empty', `"${name}" has neither files nor packages`, help)
   }
 
-  checkCommands(report, item)
+  checkCommands(report, item, files)
   checkPlaintextSecrets(report, lab, name, item)
-  for (const [index, entry] of item.files.entries()) checkFile(file(index), lab, hosts, name, entry)
-  for (const [index, path] of paths.entries()) checkReadByDebian(file(index), hosts, path)
-  for (const [index, path] of paths.entries()) checkReadByUbuntu(file(index), hosts, path)
-  for (const [index, path] of paths.entries()) checkFileLoaded(file(index), name, path, item.onChange ?? [])
+  for (const [index, entry] of item.files.entries()) {
+    const taken = files.filter((each) => each.index === index)
+    if (isFolderPath(destinationPath(entry))) checkFolder(file(index), lab, hosts, entry, taken)
+  }
+  for (const each of files) checkFile(file(each.index), lab, name, each)
+  for (const each of files) checkReadByDebian(file(each.index), each.hosts, each.path)
+  for (const each of files) checkReadByUbuntu(file(each.index), each.hosts, each.path)
+  for (const { index, path } of files) checkFileLoaded(file(index), name, path, item.onChange ?? [])
   for (const list of ['check', 'probe'] as const)
     for (const [index, probe] of (item[list] ?? []).entries()) checkProbePatterns(report.at(list, index), probe)
 }
 
+function checkFolder(
+  report: Reporter,
+  lab: Lab,
+  hosts: readonly Host[],
+  entry: CustomFileEntry,
+  files: readonly ItemFile[],
+): void {
+  const folder = destinationPath(entry)
+  const host = hosts.find((each) => listPathsBelow(lab, each, folder).length === 0)
+  if (host !== undefined) {
+    const help = `put them in lab/files/${host.name}${folder}; for an empty folder, write  directories: [{ path: ${folder.slice(0, -1)} }]`
+    return report.error('source-missing', `lab/files/ has no files for the folder ${folder} on ${host.name}`, help)
+  }
+
+  const printed = files.flatMap((file) => secretNames(file.entry))
+  const unused = secretNames(entry).find((name) => !printed.includes(name))
+  if (unused === undefined || hosts.length === 0) return
+  const help = `write {{ secrets.${unused} }} in one of its files, and add .njk to that file's name`
+  report.error('secret-without-template', `no template in ${folder} uses the secret "${unused}"`, help)
+}
+
 /** Reports only the first problem of a file. */
-function checkFile(report: Reporter, lab: Lab, hosts: readonly Host[], item: string, entry: CustomFileEntry): void {
+function checkFile(report: Reporter, lab: Lab, item: string, { entry, path, hosts, isFromFolder }: ItemFile): void {
   if (hosts.length === 0) return
-  const path = destinationPath(entry)
   if (path.split('/').includes('..') || path.includes('//'))
     return report.error('path-not-plain', `${path} is not a normalized path`, 'write it without ".." and "//"')
   if (path.startsWith('/etc/pve/')) {
@@ -86,8 +114,9 @@ function checkFile(report: Reporter, lab: Lab, hosts: readonly Host[], item: str
       const help = `rename it to lab/files/${source}.njk, and write {{ secrets.NAME }} in it`
       return report.error('secret-without-template', message, help)
     }
+    let text: FileContent
     try {
-      renderCustomFile(lab, host, item, entry)
+      text = renderCustomFile(lab, host, item, entry)
     } catch (cause) {
       if (!(cause instanceof TemplateError)) throw cause
       return report.error('template-fails', `${cause.message} (for ${host.name})`, 'fix the template')
@@ -95,16 +124,41 @@ function checkFile(report: Reporter, lab: Lab, hosts: readonly Host[], item: str
     // Most hosts share a source, so each source is scanned only once.
     if (scanned.has(source)) continue
     scanned.add(source)
+    if (!isFromFolder) checkEncoding(report, source, lab.binaryFiles?.[source]?.base64)
+    if (source.endsWith('.njk')) checkTemplateOutput(report, source, host, text)
     checkLineEndings(report, source, lab.files[source] ?? '')
     checkTemplateExtension(report, source, lab.files[source] ?? '')
     checkMergeConflict(report, source, lab.files[source] ?? '')
   }
 }
 
+/** An editor may have saved a configuration as UTF-16 or Latin-1, which no other check can read. */
+function checkEncoding(report: Reporter, source: string, base64: string | undefined): void {
+  if (base64 === undefined) return
+  const bytes = Buffer.from(base64, 'base64').toString('latin1')
+  const isText = /^(?:\xFF\xFE|\xFE\xFF)/.test(bytes) || /^[\t\n\r -~\x80-\xFF]+$/.test(bytes)
+  if (isText) report.error('file-text', `lab/files/${source} is text, but not in UTF-8`, 'save it as UTF-8')
+}
+
+/** The lab itself checks the sources that are not templates. */
+function checkTemplateOutput(report: Reporter, source: string, host: Host, content: FileContent): void {
+  // A digit is valid with and without quotes.
+  const text = content.map((piece) => (typeof piece === 'string' ? piece : '1')).join('')
+  const problem = findSyntaxProblem(toDestinationPath(source), text)
+  if (problem === null) return
+  const line = text.slice(0, problem.at.start).split('\n').length
+  const message = `lab/files/${source} renders invalid ${problem.format} for ${host.name}, in line ${line} of the result`
+  const finding = warningFinding(fileSyntaxRule, report.location, message, problem.help)
+  report.add([{ ...finding, subject: `files/${source}` }])
+}
+
 function reportMissingSource(report: Reporter, lab: Lab, host: Host, path: string): void {
   const suggestedPath = `${host.kind}s${path}`
   const similar = findClosestName(suggestedPath, Object.keys(lab.files))
-  const help = `create lab/files/${suggestedPath}${similar === null ? '' : `, or rename lab/files/${similar} if you meant that file`}`
+  const isFolder = listPathsBelow(lab, host, `${path}/`).length > 0
+  const help = isFolder
+    ? `to take the whole folder, write  ${path}/`
+    : `create lab/files/${suggestedPath}${similar === null ? '' : `, or rename lab/files/${similar} if you meant that file`}`
   report.error('source-missing', `lab/files/ has no source file for ${path} on ${host.name}`, help)
 }
 
@@ -119,7 +173,7 @@ function checkLineEndings(report: Reporter, source: string, text: string): void 
   if (!text.includes('\r\n')) return
 
   const result = text.startsWith('#!') ? 'so the script cannot start' : 'which many programs on Linux misread'
-  const help = String.raw`convert it: perl -pi -e 's/\r$//' 'lab/files/${source}'`
+  const help = String.raw`convert it: perl -pi -e 's/\r$//' 'lab/files/${source.replaceAll("'", String.raw`'\''`)}'`
   report.warning('windows-line-endings', `lab/files/${source} has Windows line endings (CRLF), ${result}`, help)
 }
 
@@ -158,8 +212,7 @@ function checkReadByUbuntu(report: Reporter, hosts: readonly Host[], path: strin
 function checkDuplicatePaths(report: Reporter, lab: Lab): void {
   const writersByPath = new Map<string, readonly { name: string; hosts: readonly Host[] }[]>()
   for (const [name, item] of Object.entries(customItems(lab))) {
-    const hosts = selectServiceHosts(lab, item.hosts)
-    for (const [index, path] of item.files.map(destinationPath).entries()) {
+    for (const { index, path, hosts } of listItemFiles(lab, item)) {
       const earlier = writersByPath.get(path) ?? []
       writersByPath.set(path, [...earlier, { name, hosts }])
       const other = earlier.find((writer) => writer.hosts.some((host) => hosts.includes(host)))
@@ -172,17 +225,15 @@ function checkDuplicatePaths(report: Reporter, lab: Lab): void {
 
 function checkUnusedSources(report: Reporter, lab: Lab): void {
   const used = new Set<string | null>()
-  const uncertainEndings: string[] = []
+  const uncertainPaths: string[] = []
   for (const item of Object.values(customItems(lab))) {
-    const hosts = selectServiceHosts(lab, item.hosts)
-    for (const path of item.files.map(destinationPath)) {
+    for (const { path, hosts } of listItemFiles(lab, item))
       for (const host of hosts) used.add(findCustomFileSource(lab, host, path))
-      // If an entry has a misspelled host, it is unknown which source files the entry would use.
-      if (unknownHostNames(lab, item.hosts).length > 0) uncertainEndings.push(path, `${path}.njk`)
-    }
+    // If an entry has a misspelled host, it is unknown which source files the entry would use.
+    if (unknownHostNames(lab, item.hosts).length > 0) uncertainPaths.push(...item.files.map(destinationPath))
   }
   for (const source of listFilesForCustomService(lab).toSorted()) {
-    if (used.has(source) || uncertainEndings.some((ending) => source.endsWith(ending))) continue
+    if (used.has(source) || uncertainPaths.some((path) => coversPath(path, toDestinationPath(source)))) continue
     const help = 'list its destination path in an entry, or remove the file'
     report.warning('source-unused', `lab/files/${source} is not used`, help)
   }

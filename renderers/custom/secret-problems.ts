@@ -1,5 +1,5 @@
 /** Reports the plaintext secrets in an item's files and commands, with the steps that store the same values. */
-import { selectServiceHosts, type Lab } from '../renderer.ts'
+import type { Lab } from '../renderer.ts'
 import type { Reporter } from '../shared/model/findings.ts'
 import {
   findPlaintextSecrets,
@@ -10,14 +10,17 @@ import { findLineOfSecret, limitSecrets, plaintextSecretFinding } from '../share
 import { readLineBefore } from '../shared/plaintext-secrets/settings.ts'
 import { toSnakeCase } from '../shared/plaintext-secrets/words.ts'
 import { TemplateError } from '../shared/templates/template.ts'
-import { destinationPath, renderCustomFile, secretNames, type CustomFileEntry, type CustomItem } from './settings.ts'
+import { listItemFiles, secretNames, type CustomFileEntry, type ItemFile } from './item-files.ts'
+import { renderCustomFile, type CustomItem } from './settings.ts'
 import { findCustomFileSource } from './source-lookup.ts'
 
 export function checkPlaintextSecrets(report: Reporter, lab: Lab, name: string, item: CustomItem): void {
   const nameSecret = createSecretNamer(item)
 
-  for (const [index, entry] of item.files.entries()) {
-    for (const found of findSecretsOfEntry(lab, name, item, entry)) {
+  for (const file of listItemFiles(lab, item)) {
+    const { index } = file
+    const entry = item.files[index]!
+    for (const found of findSecretsOfFile(lab, name, file)) {
       const { secret, stored, source, place } = found
       const help = secret.kind === 'commented' ? '' : formatFileHelp(lab, name, entry, found, nameSecret(stored))
       const finding = plaintextSecretFinding(secret, report.at('files', index).location, place, help)
@@ -45,10 +48,8 @@ interface SecretInSource {
   readonly place: string
 }
 
-function findSecretsOfEntry(lab: Lab, name: string, item: CustomItem, entry: CustomFileEntry): SecretInSource[] {
-  const path = destinationPath(entry)
+function findSecretsOfFile(lab: Lab, name: string, { entry, path, hosts }: ItemFile): SecretInSource[] {
   // Most hosts share a source, so each source is searched only once.
-  const hosts = selectServiceHosts(lab, item.hosts)
   const hostsBySource = new Map(hosts.map((host) => [findCustomFileSource(lab, host, path), host]))
   const sources = [...hostsBySource.keys()].filter((source) => source !== null)
   const found: SecretInSource[] = []
@@ -81,7 +82,7 @@ function findSecretsOfEntry(lab: Lab, name: string, item: CustomItem, entry: Cus
 function tryToRender(render: () => ReturnType<typeof renderCustomFile>): string {
   try {
     return render()
-      .map((piece) => (typeof piece === 'string' ? piece : `<secret ${piece.secret}>`))
+      .map((piece) => (typeof piece === 'string' ? piece : `<secret ${'secret' in piece ? piece.secret : ''}>`))
       .join('')
   } catch (cause) {
     if (cause instanceof TemplateError) return ''

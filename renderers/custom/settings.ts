@@ -4,6 +4,7 @@ import {
   selectServiceHosts,
   serviceDefinition,
   template,
+  type BinaryContent,
   type HostAction,
   type Host,
   type Lab,
@@ -19,6 +20,17 @@ import { normalizeOwner } from '../shared/model/owner.ts'
 import { markAsPlainData } from '../shared/templates/placeholder.ts'
 import { dpkgRequirement, itemRecordFolder, layers, type ManagedFolder } from '../shared/model/part.ts'
 import { sortedEntries, mapValues, unique } from '../shared/collections.ts'
+import { computeContentDigest } from '../shared/content-digest.ts'
+import { isExecutable } from '../shared/copied-files.ts'
+import {
+  canPrintAnySecret,
+  destinationPath,
+  listItemFiles,
+  namesSecret,
+  secretNames,
+  type CustomFileEntry,
+  type ItemFile,
+} from './item-files.ts'
 import { findCustomFileSource } from './source-lookup.ts'
 import type { CustomService } from './schema.ts'
 
@@ -53,17 +65,20 @@ export type CustomItemSettings = {
 /** `Probe` as a mapped type, which makes it assignable to `Json`. */
 type ItemProbe = { readonly [K in keyof Probe]: Probe[K] }
 
-type RenderedCustomFile = Pick<ManagedFile, 'path' | 'mode' | 'owner'> & { readonly text: RenderedText }
+type RenderedCustomFile = Pick<ManagedFile, 'path' | 'mode' | 'owner'> & {
+  readonly text: RenderedText
+  /** For a file that is taken with its folder: the path in lab/files/. */
+  readonly source?: string
+}
 
 /** Has `SecretPlaceholder` as a mapped type, which makes it assignable to `Json`. */
-type RenderedText = readonly (string | Readonly<SecretPlaceholder>)[]
+type RenderedText = readonly (string | Readonly<SecretPlaceholder> | BinaryContent)[]
 
 type ItemDefinition = CustomService[string]
 
 export type CustomItem = Omit<ItemDefinition, 'packages'> &
   Required<Pick<ItemDefinition, 'title' | 'layer' | 'files'>> &
   Pick<CustomItemSettings, 'packages'>
-export type CustomFileEntry = CustomItem['files'][number]
 
 /** Maps the layer names of lab/services/custom.yaml to layer numbers. */
 export const layersByName = {
@@ -97,22 +112,37 @@ function createItemRenderer(lab: Lab, name: string, item: CustomItem): (host: Ho
   const records =
     item.files.length === 0 || common.folders !== undefined ? [renderItemRecord(name, item, common.folders)] : []
 
-  const staticFiles = new Map<string, RenderedCustomFile>()
-  const hostFile = (host: Host, entry: CustomFileEntry): RenderedCustomFile => {
-    const path = destinationPath(entry)
-    const source = findCustomFileSource(lab, host, path) ?? ''
-    const defaultMode = secretNamesOfSource(lab, name, entry, source).length > 0 ? '0600' : '0644'
-    const { mode = defaultMode, owner = 'root:root' } = typeof entry === 'string' ? {} : entry
-    const rendered = staticFiles.get(source) ?? {
-      mode,
-      owner: normalizeOwner(owner),
-      path,
-      text: renderCustomFile(lab, host, name, entry),
+  const filesByHost = new Map<Host, RenderedCustomFile[]>()
+  for (const file of listItemFiles(lab, item)) {
+    const staticFiles = new Map<string, RenderedCustomFile>()
+    for (const host of file.hosts) {
+      const source = findCustomFileSource(lab, host, file.path) ?? ''
+      const rendered = staticFiles.get(source) ?? renderItemFile(lab, host, name, file, source)
+      if (!source.endsWith('.njk')) staticFiles.set(source, rendered)
+      filesByHost.getOrInsert(host, []).push(rendered)
     }
-    if (source !== '' && !source.endsWith('.njk')) staticFiles.set(source, rendered)
-    return rendered
   }
-  return (host) => ({ ...common, files: [...item.files.map((entry) => hostFile(host, entry)), ...records] })
+  return (host) => ({ ...common, files: [...(filesByHost.get(host) ?? []), ...records] })
+}
+
+function renderItemFile(lab: Lab, host: Host, item: string, file: ItemFile, source: string): RenderedCustomFile {
+  const { entry, path, isFromFolder } = file
+  const isScript = isFromFolder && isExecutable(lab.binaryFiles?.[source] ?? lab.files[source] ?? '')
+  const [publicMode, privateMode] = isScript ? ['0755', '0700'] : ['0644', '0600']
+  const defaultMode = secretNamesOfSource(lab, item, entry, source).length > 0 ? privateMode : publicMode
+  const { mode = defaultMode, owner = 'root:root' } = typeof entry === 'string' ? {} : entry
+  const text = renderCustomFile(lab, host, item, entry)
+  return { mode, owner: normalizeOwner(owner), path, text, ...(isFromFolder && { source }) }
+}
+
+/** Every inspection of a host reads its stored settings. */
+export function omitBinaryContents(settings: CustomFilesSettings): CustomFilesSettings {
+  const omitContent = (file: RenderedCustomFile): RenderedCustomFile => {
+    const [first] = file.text
+    return typeof first === 'object' && 'base64' in first ? { ...file, text: [computeContentDigest(first)] } : file
+  }
+  const items = mapValues(settings.items, (item) => ({ ...item, files: item.files.map(omitContent) }))
+  return { ...settings, items }
 }
 
 /**
@@ -160,6 +190,8 @@ function sharedItemSettings(definition: CustomItem): Omit<CustomItemSettings, 'f
 export function renderCustomFile(lab: Lab, host: Host, item: string, entry: CustomFileEntry): RenderedText {
   const source = findCustomFileSource(lab, host, destinationPath(entry))
   if (source === null) return []
+  const binary = lab.binaryFiles?.[source]
+  if (binary !== undefined) return [binary]
   const text = lab.files[source] ?? ''
   if (!source.endsWith('.njk')) return text === '' ? [] : [text]
   const names = secretNamesOfSource(lab, item, entry, source)
@@ -175,7 +207,7 @@ export function renderCustomFile(lab: Lab, host: Host, item: string, entry: Cust
   return template({ name: `files/${source}`, text }, values) as RenderedText
 }
 
-type TemplateLab = Omit<Lab, 'files' | 'asFound' | 'appFiles'>
+type TemplateLab = Omit<Lab, 'files' | 'binaryFiles' | 'asFound' | 'appFiles'>
 
 const templateLabCache = new WeakMap<Lab, TemplateLab>()
 
@@ -186,7 +218,7 @@ const templateLabCache = new WeakMap<Lab, TemplateLab>()
 function labForTemplates(lab: Lab): TemplateLab {
   const cached = templateLabCache.get(lab)
   if (cached !== undefined) return cached
-  const { files: _, asFound: __, appFiles: ___, ...rest } = lab
+  const { files: _files, binaryFiles: _binary, asFound: _asFound, appFiles: _apps, ...rest } = lab
   templateLabCache.set(lab, rest)
   return rest
 }
@@ -203,26 +235,13 @@ function resolvePackages(packages: ItemDefinition['packages'] = {}): CustomItem[
   return Object.fromEntries(packages.map((name: string) => [name, dpkgRequirement(name)]))
 }
 
-/** Returns the secrets that a file's template may print. */
-export function secretNames(entry: CustomFileEntry): readonly string[] {
-  return typeof entry === 'string' ? [] : (entry.secrets ?? [])
-}
-
 /** An entry may have a source for each host. A source need not print the secrets that another one of them prints. */
 export function secretNamesOfSource(lab: Lab, item: string, entry: CustomFileEntry, source: string): readonly string[] {
   const names = secretNames(entry)
-  const mentions = (file: string, name: string) =>
-    new RegExp(String.raw`\bsecrets\.${name}\b`).test(lab.files[file] ?? '')
-  if (names.every((name) => mentions(source, name))) return names
-  // A loop or a computed name can print any of them.
-  if (/\{[{%][^}]{0,500}\bsecrets\b(?!\.\w)/.test(lab.files[source] ?? '')) return names
+  const mentions = (file: string, name: string) => namesSecret(lab.files[file] ?? '', name)
+  if (names.every((name) => mentions(source, name)) || canPrintAnySecret(lab.files[source] ?? '')) return names
 
   const hosts = selectServiceHosts(lab, customItems(lab)[item]!.hosts)
   const sources = unique(hosts.map((host) => findCustomFileSource(lab, host, destinationPath(entry)) ?? ''))
   return names.filter((name) => mentions(source, name) || !sources.some((other) => mentions(other, name)))
-}
-
-/** Returns the destination path of an entry in an item's `files`. */
-export function destinationPath(entry: CustomFileEntry): string {
-  return typeof entry === 'string' ? entry : entry.path
 }

@@ -1,4 +1,5 @@
 import { serviceDefinition, type Host, type Lab } from '../renderer.ts'
+import { unique } from '../shared/collections.ts'
 import { notifySourceFiles } from '../shared/health/alert-targets.ts'
 import { acmeSourceFiles } from '../shared/certificates.ts'
 
@@ -8,8 +9,31 @@ import { acmeSourceFiles } from '../shared/certificates.ts'
  */
 export function findCustomFileSource({ files }: Lab, host: Host, path: string): string | null {
   const byOwner = indexSources(files).get(path)
-  const owner = byOwner && [host.name, ...host.tags, `${host.kind}s`, 'all'].find((name) => byOwner.has(name))
+  const owner = byOwner && listSourceFolders(host).find((name) => byOwner.has(name))
   return (owner && byOwner.get(owner)) ?? null
+}
+
+/** Returns the sorted paths below a folder of the host for which it has a source. `folder` ends in "/". */
+export function listPathsBelow({ files }: Lab, host: Host, folder: string): readonly string[] {
+  const sources = sourcesByFolder.getOrInsertComputed(files, () => new Map())
+  const below = sources.getOrInsertComputed(folder, () =>
+    Object.keys(files).filter((source) => toDestinationPath(source).startsWith(folder)),
+  )
+  const starts = listSourceFolders(host).map((name) => `${name}/`)
+  return unique(
+    below.filter((source) => starts.some((start) => source.startsWith(start))).map(toDestinationPath),
+  ).toSorted()
+}
+
+const sourcesByFolder = new WeakMap<Lab['files'], Map<string, readonly string[]>>()
+
+/** The path that a source has on its hosts. */
+export function toDestinationPath(source: string): string {
+  return source.replaceAll(/^[^/]*|(?<=[^/])\.njk$/g, '')
+}
+
+function listSourceFolders(host: Host): readonly string[] {
+  return [host.name, ...host.tags, `${host.kind}s`, 'all']
 }
 
 /** Sources keyed by destination path, then by their folder in lab/files/. */

@@ -86,7 +86,7 @@ async function listRulesOfGeneratedLabs(): Promise<readonly string[]> {
   const unreadable = await checkEditedExample((lab) => {
     writeFileSync(join(lab, 'files/a|name'), '')
     writeFileSync(join(lab, 'files/large'), 'a'.repeat(1024 * 1024 + 1))
-    writeFileSync(join(lab, 'files/binary'), '\0')
+    writeFileSync(join(lab, 'files/binary.njk'), '\0')
     symlinkSync('nothing', join(lab, 'files/dangling'))
     symlinkSync('.', join(lab, 'files/folder'))
   })

@@ -68,11 +68,13 @@ test("a finding in an application's file is located by its span, or else by its 
   assert.is(locate({ ...finding, span: { start: 12, end: 15 } }).line, 2)
 })
 
-test('a file with invalid UTF-8 or a NUL byte is reported', async ({ lab }) => {
-  put(lab, 'files/all/etc/motd', new Uint8Array([0x61, 0xff, 0x62]))
+test('a template with invalid UTF-8 or a NUL byte is reported, and another such file is binary', async ({ lab }) => {
+  put(lab, 'files/all/etc/motd.njk', new Uint8Array([0x61, 0xff, 0x62]))
+  put(lab, 'files/all/etc/issue.njk', 'a\0b')
   put(lab, 'files/all/etc/issue', 'a\0b')
-  assert.is(await ruleOf(lab, 'files/all/etc/motd'), 'file-text')
-  assert.is(await ruleOf(lab, 'files/all/etc/issue'), 'file-text')
+  assert.is(await ruleOf(lab, 'files/all/etc/motd.njk'), 'file-text')
+  assert.is(await ruleOf(lab, 'files/all/etc/issue.njk'), 'file-text')
+  assert.equal(readLabSourceFiles(lab)[0], { path: 'files/all/etc/issue', text: '', base64: 'YQBi' })
 })
 
 test('a file may have at most 1 MiB', async ({ lab }) => {

@@ -66,9 +66,12 @@ export interface Lab {
    */
   readonly services: Readonly<Record<string, Json>>
   /**
-   * The user's text files in lab/files/, keyed by relative path with "/", such as "nodes/etc/sysctl.d/60-router.conf".
+   * The user's files in lab/files/, keyed by relative path with "/", such as "nodes/etc/sysctl.d/60-router.conf". The
+   * text of a binary file is empty.
    */
   readonly files: Readonly<Record<string, string>>
+  /** The contents of the binary files among `files`. Absent if there are none. */
+  readonly binaryFiles?: Readonly<Record<string, BinaryContent>>
   /** The files in lab/apps/, keyed by relative path with "/", such as "photos/compose.yaml". Absent if there are none. */
   readonly appFiles?: Readonly<Record<string, CopiedFile>>
   /**

@@ -55,12 +55,12 @@ export function checkRenderedFile(report: Reporter, host: string, service: strin
       "write only entries in the file's format, in ASCII and with unique names; put secrets in separate files"
     reject('unfit-among-others', `is shared with other programs, but ${sharingProblem}`, help)
   }
-  if (text.length > 1 && text.some((segment) => typeof segment === 'object' && 'base64' in segment))
-    throw new Error(`the renderer "${service}" mixes text and binary content in ${path}`)
+  const isBinary = text.some((segment) => typeof segment === 'object' && 'base64' in segment)
+  if (isBinary && text.length > 1) throw new Error(`the renderer "${service}" mixes text and binary content in ${path}`)
   const isEmpty = text.every((segment) => segment === '')
   if (isEmpty && file.isVerbatim !== true) reject('empty-file', 'is empty', 'remove the file, or add content to it')
   // Files imported into as-found/ are exempt from the final-newline rule, because they must remain unchanged.
-  if (!isEmpty && file.asFound !== true && file.isVerbatim !== true && !endsWithNewline(text))
+  if (!isEmpty && !isBinary && file.asFound !== true && file.isVerbatim !== true && !endsWithNewline(text))
     reject('no-final-newline', 'does not end with a newline', 'add a newline at the end of the file')
   if (store === 'pmxcfs' && maxBytesWithPlaceholdersFilled(text) > maxPmxcfsBytes) {
     const fault = `is larger than 1 MiB, the maximum file size in /etc/pve: it can have ${maxBytesWithPlaceholdersFilled(text)} bytes`

@@ -147,17 +147,20 @@ function isError({ severity }: Finding): boolean {
 }
 
 function collectFiles(sources: readonly LabSourceFile[]): LabFiles {
-  const filesBelow = <T>(folder: string, toContent: (source: LabSourceFile) => T) => {
+  /** Leaves out the files for which `toContent` returns undefined. */
+  const filesBelow = <T>(folder: string, toContent: (source: LabSourceFile) => T | undefined) => {
     const found = sources.filter(({ path, readError }) => path.startsWith(folder) && readError === undefined)
-    return toSortedMap(found.map((source) => [source.path.slice(folder.length), toContent(source)]))
+    const entries = found.map((source) => [source.path.slice(folder.length), toContent(source)] as const)
+    return toSortedMap(entries.filter((entry): entry is [string, T] => entry[1] !== undefined))
   }
-  const asFound = filesBelow(asFoundFolder, ({ text }) => text)
-  const appFiles = filesBelow(appsFolder, ({ text, base64 }) => (base64 === undefined ? text : { base64 }))
-  return {
-    files: filesBelow('files/', ({ text }) => text),
-    ...(Object.keys(asFound).length > 0 && { asFound }),
-    ...(Object.keys(appFiles).length > 0 && { appFiles }),
+  const toBinary = ({ base64 }: LabSourceFile) => (base64 === undefined ? undefined : { base64 })
+  const optional = {
+    binaryFiles: filesBelow('files/', toBinary),
+    asFound: filesBelow(asFoundFolder, ({ text }) => text),
+    appFiles: filesBelow(appsFolder, (source) => toBinary(source) ?? source.text),
   }
+  const present = Object.entries(optional).filter(([, files]) => Object.keys(files).length > 0)
+  return { files: filesBelow('files/', ({ text }) => text), ...Object.fromEntries(present) }
 }
 
 function toProblem(

@@ -60,7 +60,7 @@ function suggestPath(path: string): string | null {
   const file = parts.at(-1)!.replace(/\.(yml|json|ya?ml~|yaml\.\w+)$/i, '.yaml')
   if (parts.length === 1) return findClosestName(file, [...Object.keys(topLevelFiles), 'secrets.yaml', 'known_hosts'])
   const folder = findClosestName(parts[0]!, [...Object.keys(folders), 'files', 'apps'])
-  if (folder === 'files' || folder === 'apps') return [folder, ...parts.slice(1)].join('/')
+  if (folder !== null && !Object.hasOwn(folders, folder)) return [folder, ...parts.slice(1)].join('/')
   return folder === null || !file.endsWith('.yaml') ? null : `${folder}/${file}`
 }
 

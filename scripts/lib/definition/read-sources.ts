@@ -98,9 +98,9 @@ function readSource(root: string, path: string): LabSourceFile {
   const isVerbatim = path.startsWith(appsFolder)
   if (isUtf8(bytes) && !bytes.includes(0))
     return { path, text: new TextDecoder('utf-8', { ignoreBOM: isVerbatim }).decode(bytes) }
-  if (isVerbatim) return { path, text: '', base64: bytes.toString('base64') }
-  const help = 'save it as UTF-8; binary files cannot be deployed'
-  return unreadableSource(path, 'file-text', `${path} is not UTF-8 text`, help)
+  if (isVerbatim || (isCopiedToHosts(path) && !path.endsWith('.njk')))
+    return { path, text: '', base64: bytes.toString('base64') }
+  return unreadableSource(path, 'file-text', `${path} is not UTF-8 text`, 'save it as UTF-8')
 }
 
 function realpathOrNull(path: string): string | null {

@@ -14,7 +14,7 @@ import { resolveNetworks } from './resolve-networks.ts'
 import { checkDestroyKeys, isFileOfGuestToDestroy, resolveGuestsToDestroy } from '../guests-to-destroy.ts'
 
 /** The lab's files that are not definitions. */
-export type LabFiles = Pick<Lab, 'files' | 'asFound' | 'appFiles'>
+export type LabFiles = Pick<Lab, 'files' | 'binaryFiles' | 'asFound' | 'appFiles'>
 
 /** Anything that cannot be resolved is left out, and listed in `unresolved`. */
 export function resolveLabFilesToDraft(

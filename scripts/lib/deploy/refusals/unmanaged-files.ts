@@ -31,6 +31,7 @@ import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { inflect, formatNamesWithHasOrHave, pluralize } from '../../../../renderers/shared/words.ts'
 import { attachDiskKind } from '../operation-kinds/guest-disks.ts'
+import { encodeHostPathArgument } from '../../hosts/host-path.ts'
 
 type Files = readonly ManuallyEditedFile[]
 type LabFiles = ReturnType<typeof indexCoManagedFiles>
@@ -150,7 +151,7 @@ function describeRefusal(input: HostComparison, files: Files, detachedVolumes: s
   }
   const isPullable = files.some((file) => canPull(input, file, labFiles))
   const copy = `copy the change into the lab${isPullable ? ' with "quorate pull"' : ''}`
-  const overwrite = `overwrite it with ${names.map((name) => `--override ${name}`).join(' ')} ${saved}`
+  const overwrite = `overwrite it with ${names.map((name) => `--override ${encodeHostPathArgument(name)}`).join(' ')} ${saved}`
   const what = `${pluralize(names.length, 'file was', 'files were')} changed on the hosts after being deployed: ${where}${details}`
   const next =
     detachedVolumes.length === 0
