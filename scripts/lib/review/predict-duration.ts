@@ -3,6 +3,7 @@
  * none of the newly needed packages. Pure.
  */
 import { setDifference } from '../../../renderers/renderer.ts'
+import { listApplications } from '../bundle/item-projects.ts'
 import type { BaseRevisionComparison } from '../bundle/revisions/compare-with-base.ts'
 import {
   estimateClusterChange,
@@ -19,7 +20,7 @@ import { buildPackageInstallQueues } from '../hosts/packages/install-queues.ts'
 import { renderedCluster } from '../proxmox/cluster/plan-membership.ts'
 import type { Rollout, RolloutPlan } from '../rollout/rollout.ts'
 import { createNeededGuestLookup } from '../rollout/steps/new-guests.ts'
-import { typicalTime, type DurationEstimate } from '../rollout/typical-times.ts'
+import { typicalTime, variableTime, type DurationEstimate } from '../rollout/typical-times.ts'
 import { listCreatedGuests } from './text/rollout-text.ts'
 
 type Sides = Pick<BaseRevisionComparison, 'before' | 'after' | 'renderers'> &
@@ -32,6 +33,7 @@ export function addPredictedDuration<P extends RolloutPlan>(plan: P, sides: Side
   const restored = (rollout.makes ?? []).filter((guest) => !created.includes(guest))
   const operations = [
     ...predictPackageInstalls(sides, rollout),
+    ...predictImagePulls(sides),
     ...predictRelocations(sides),
     ...predictClusterChanges(sides),
     ...restored.map(({ host }) => beforeRollout('restore-guest', host, estimateReturn(host))),
@@ -53,6 +55,16 @@ function predictPackageInstalls({ after }: Sides, rollout: Rollout): readonly Ti
   return buildPackageInstallQueues(hosts, after, rollout).flatMap((queue) =>
     queue.map((host) => beforeRollout('packages', host, estimatePackageInstall(host), `packages of ${queue[0]}`)),
   )
+}
+
+function predictImagePulls({ before, after }: Sides): readonly TimedOperation[] {
+  return Object.keys(after.hosts).flatMap((host) => {
+    const [old = [], next = []] = [before, after].map(({ hosts }) =>
+      listApplications(hosts[host]).flatMap(({ services }) => services.map(({ image }) => image)),
+    )
+    const images = setDifference(next, old)
+    return images.length === 0 ? [] : beforeRollout('pull-images', host, variableTime('image-download', ...images))
+  })
 }
 
 function predictRelocations({ before, after, renames }: Sides): readonly TimedOperation[] {
