@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Application } from '../../../renderers/shared/model/application.ts'
-import { listApplications } from '../../../scripts/lib/deploy/apps/changes.ts'
+import { listApplications } from '../../../scripts/lib/bundle/item-projects.ts'
 import { findContainerConflicts, findMissingObjects } from '../../../scripts/lib/deploy/apps/conflicts.ts'
 import { adviseOnKeepingData, listDepartures } from '../../../scripts/lib/deploy/apps/left-data.ts'
 import { findPredecessors } from '../../../scripts/lib/deploy/apps/predecessors.ts'

@@ -1,7 +1,7 @@
 /** Which packages a host gets for Docker, and which images it pulls. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { listApplications } from '../../../scripts/lib/deploy/apps/changes.ts'
+import { listApplications } from '../../../scripts/lib/bundle/item-projects.ts'
 import { chooseDockerPackages } from '../../../scripts/lib/deploy/apps/installation.ts'
 import { adviseOnPull, listMissingImages } from '../../../scripts/lib/deploy/apps/pulls.ts'
 import { parseSurvey } from '../../../scripts/lib/deploy/apps/survey.ts'

@@ -27,12 +27,20 @@ volumes:
 const projectFiles = { 'compose.yaml': compose, 'conf/app.ini': 'theme = dark\n' }
 
 /** `entries` has each application's keys besides `hosts`. */
-function render(entries: Readonly<Record<string, readonly string[]>>, files: Record<string, string> = projectFiles) {
+function render(
+  entries: Readonly<Record<string, readonly string[]>>,
+  files: Record<string, string> = projectFiles,
+  more = {},
+) {
   const lines = Object.entries(entries).map(([name, keys]) => [`${name}:`, 'hosts: [docker]', ...keys].join('\n  '))
   const copies = Object.keys(entries).flatMap((name) =>
     Object.entries(files).map(([path, text]) => [`apps/${name}/${path}`, text] as const),
   )
-  return renderAppLab(withoutShop, { 'services/apps.yaml': `${lines.join('\n')}\n`, ...Object.fromEntries(copies) })
+  return renderAppLab(
+    withoutShop,
+    { 'services/apps.yaml': `${lines.join('\n')}\n`, ...Object.fromEntries(copies) },
+    more,
+  )
 }
 
 function listMounts(folder: string): ReadonlyMap<string, string> {
@@ -101,6 +109,7 @@ test('a rename after a removal is refused, unless the loss is accepted for that 
     const { failure } = await bench.deploy(render({ memo: [] }), { acceptLoss: ['data@notes'] })
     assert.match(failure?.next ?? '', '--accept-loss data@memo')
     await expectSuccess(bench.deploy(render({ memo: [] }), { acceptLoss: ['data@memo'] }))
+    writeWithFolders(join(listMounts(folder).get('/sessions')!, 'newer'), 'session\n')
     await expectSuccess(bench.deploy(render({ memo: keys })))
     assertData(folder, '/sessions', '/var/lib/db')
   }))
@@ -120,6 +129,30 @@ test('a project that runs by hand is taken over with the printed keys, and witho
     await expectSuccess(bench.deploy(render({ notes: keys })))
     assertData(folder, '/uploads', '/var/lib/db')
   }))
+
+test("an item's project is taken over with the printed keys, and an item that stays keeps its own", () => {
+  const up = '{ run: [docker, compose, -f, /srv/jot/compose.yaml, up, --detach] }'
+  const item = {
+    'services/custom.yaml': `jot:
+  hosts: [docker]
+  packages: [docker.io, docker-cli, docker-compose]
+  files: [/srv/jot/compose.yaml]
+  onChange: [{ unit: docker.service, do: enable }, { unit: docker.service, do: start }, ${up}]
+  onRemove: [{ run: [docker, compose, --project-name, jot, down] }]
+`,
+    'files/docker/srv/jot/compose.yaml': compose,
+  }
+  return withAppHosts(renderAppLab(withoutShop, item), async (bench, folder) => {
+    await expectSuccess(bench.deploy(renderAppLab(withoutShop, item)))
+    writeData(folder, '/uploads', '/var/lib/db')
+    await expectNoRefusal(bench, render({ notes: [] }, projectFiles, item))
+
+    const keys = await expectKeys(bench, render({ notes: [] }))
+    assert.equal(keys, ['project: jot', 'path: /srv/jot'])
+    await expectSuccess(bench.deploy(render({ notes: keys })))
+    assertData(folder, '/uploads', '/var/lib/db')
+  })
+})
 
 test('a file of variables is never shown, and is saved when it is adopted', () =>
   withAppHosts(render({ notes: [] }), async (bench, folder) => {

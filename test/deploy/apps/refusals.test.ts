@@ -1,12 +1,17 @@
 /** The refusals for applications, on one simulated host with a test double of Docker. Each test continues the last. */
+import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { Failure } from '../../../scripts/lib/failure.ts'
+import { readFileLines } from '../../../scripts/lib/simulator/host-folder.ts'
 import { startTestBench, type TestBench } from '../../deployment/bench.ts'
-import { renderAppLab, shopCompose } from '../../deployment/labs/app-lab.ts'
+import { appLabFiles, renderAppLab, shopCompose } from '../../deployment/labs/app-lab.ts'
 import { listContainers, runOnSimulatedHost, runProjectByHand } from '../../deployment/simulated-docker.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+import { onBench, wrapProgram } from '../operation-reports/check-reports.ts'
 
 const test = suite<{ bench: TestBench; folder: string }>('the refusals for applications')
 test.before(async (context) => {
@@ -46,6 +51,30 @@ test('a port of another container is refused while that runs', async ({ bench, f
 
   runOnSimulatedHost(folder, /docker stop [\w-]+/.exec(next)![0].split(' '))
   assert.is((await bench.deploy(renderAppLab(), { apply: false })).failure, null)
+})
+
+test('a run that changes no application asks for Compose once, and takes no inventory', async (context) => {
+  const { bench, folder } = context
+  await expectSuccess(bench.deploy(renderAppLab()))
+  wrapProgram(onBench(bench, renderAppLab()), 'docker', 'echo "$*" >>"$QUORATE_ROOT/run/docker-calls"')
+  await expectSuccess(bench.deployOnce(renderAppLab(), {}))
+  const calls = readFileLines(join(folder, 'run/docker-calls')).filter((call) =>
+    /^(?:compose|network|volume|image) /.test(call),
+  )
+  assert.equal(calls, ['compose version --short'])
+})
+
+test('a guest that the run creates gets Docker and its images', () => {
+  const guest = `${appLabFiles['guests/docker.yaml']}create: { image: 'local:import/debian.qcow2' }\n`
+  const lab = renderAppLab({ 'guests/docker.yaml': guest, 'services/proxmox.yaml': 'version: 9\n' })
+  const started = startTestBench(lab, 20, renderers, { proxmox: 'clustered', uncreatedGuests: ['docker'] })
+  return useAndClose(started, async (bench) => {
+    await expectSuccess(bench.deploy(lab))
+    assert.equal(
+      listContainers(bench.lab.folder('docker')).map(({ state }) => state),
+      ['running', 'running'],
+    )
+  })
 })
 
 test.run()

@@ -4,8 +4,6 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { layers } from '../../../renderers/shared/model/part.ts'
-import type { LabRendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { writeWithFolders } from '../../../scripts/lib/simulator/host-folder.ts'
 import { startTestBench, type TestBench } from '../../deployment/bench.ts'
 import { appLabFiles, renderAppLab, shopCompose, withoutShop } from '../../deployment/labs/app-lab.ts'
@@ -37,12 +35,7 @@ const uplink = {
   'files/docker/etc/uplink.conf': 'on\n',
 }
 
-function renderWithUplink(tag: string): LabRendering {
-  const lab = renderAppLab(withWeb(tag), uplink)
-  const docker = lab.hosts['docker']!
-  const parts = docker.parts.map((part) => (part.service === 'custom' ? { ...part, layer: layers.allowing } : part))
-  return { ...lab, hosts: { ...lab.hosts, docker: { ...docker, parts } } }
-}
+const renderWithUplink = (tag: string) => renderAppLab(withWeb(tag), uplink)
 
 test('without "packages: install", a host without Docker is refused with the command', async ({ bench }) => {
   const manual = renderAppLab({ 'lab.yaml': appLabFiles['lab.yaml'].replace('packages: install\n', '') })

@@ -11,7 +11,7 @@ import { isLossAccepted } from '../refusals/backups.ts'
 import { adviseOnKeepingData, isWithin, listDepartures, type Departure } from './left-data.ts'
 import script from './list-files.sh'
 import { findPredecessors, type Predecessor } from './predecessors.ts'
-import { buildScriptCommand, type SurveyedHost } from './survey.ts'
+import { buildScriptCommand, type DockerObjects, type SurveyedHost } from './survey.ts'
 
 export function listPredecessors({ state, apps, objects }: SurveyedHost, app: Application): readonly Predecessor[] {
   const items = state.target.hosts[apps.host]?.parts.filter(({ id }) => isCustomPart(id)) ?? []
@@ -72,7 +72,8 @@ async function selectDeparturesWithData(
     kind === 'bind' ? source : volumes.get(source)
   const departures = listDepartures(app, predecessor).flatMap((departure) => {
     const old = locate(departure.store)
-    const next = departure.replacement && locate(departure.replacement)
+    const replacement = departure.replacement ?? findOwnAnonymousVolume(app, departure, objects)
+    const next = replacement && locate(replacement)
     return old == null || next === null ? [] : { departure, old, next }
   })
 
@@ -85,6 +86,14 @@ async function selectDeparturesWithData(
   const paths = departures.flatMap(({ old, next }) => (next === undefined ? [old] : [old, next]))
   const filled = await findPathsWithFiles(surveyed, unique(paths), labFiles)
   return departures.flatMap(({ departure, old, next = '' }) => (filled.has(old) && !filled.has(next) ? departure : []))
+}
+
+/** An application that returns to a project gets the anonymous volumes that it had there. */
+function findOwnAnonymousVolume({ project }: Application, { store }: Departure, { containers }: DockerObjects) {
+  const own = containers.filter((container) => container.project === project && container.service === store.service)
+  return own
+    .flatMap(({ mounts }) => mounts)
+    .find(({ source, target }) => target === store.target && source !== store.source)
 }
 
 /** quorate-app undoes a takeover with the files that the containers were started from. */

@@ -15,7 +15,7 @@ follow_pull() {
     case $line in
     '') ;;
     *': Pulling fs layer') total=$((total + 1)) ;;
-    *': Download complete') complete=$((complete + 1)) && echo "layers $1 $complete $total" ;;
+    *': Download complete') complete=$((complete + 1)) && [ "$complete" -le "$total" ] && echo "layers $1 $complete $total" ;;
     'exit 0') echo "pulled $1" && return ;;
     'exit '*) printf 'failed %s %.600s\n' "$1" "${last:-$line}" && return 1 ;;
     *) last=$line ;;

@@ -3,6 +3,7 @@
 # shellcheck disable=SC2016 # dpkg-query expands the variables
 show_programs() {
   if version=$(run_docker compose version --short 2>/dev/null); then echo "compose $version"; fi
+  case $version in [2-9]* | v[2-9]*) return ;; esac
   if run_docker --version >/dev/null 2>&1 || [ -e "$R/usr/bin/dockerd" ] || [ -e "$R/usr/sbin/dockerd" ] || [ -e "$R/usr/local/bin/dockerd" ]; then echo docker; fi
   dpkg-query -W -f '${db:Status-Status} ${Package}, ${Provides},\n' 2>/dev/null </dev/null |
     sed -En '/^(not-installed|config-files) /d; s/^[a-z-]+ (docker[a-z0-9.-]*),.*/package \1/p'

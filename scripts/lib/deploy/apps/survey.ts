@@ -11,6 +11,7 @@ import prelude from './docker.sh'
 import { parseRemovalRecord } from './removal-record.ts'
 import script from './survey.sh'
 
+/** With Compose, the other fields may be empty. */
 export interface DockerPrograms {
   /** Whether "docker compose" works, and is not a version 1. Some builds have no number. */
   readonly hasCompose: boolean
