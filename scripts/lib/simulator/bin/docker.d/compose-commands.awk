@@ -64,7 +64,7 @@ function create_resource(kind, key,   name, node) {
   name = resource_name(kind "s", key)
   if (has(kind T name)) return
   if (is_external(kind "s", key))
-    fail(kind == "volume" ? "external volume \"" name "\" not found" : "network " name " declared as external, but could not be found", 1)
+    fail(kind == "volume" ? "external volume \"" name "\" not found" : "Error response from daemon: network " name " not found", 1)
   node = kind == "volume" ? create_volume(name) : create_network(name)
   save(node T "Labels" T "com.docker.compose.project", Project)
   save(node T "Labels" T "com.docker.compose." kind, key)
