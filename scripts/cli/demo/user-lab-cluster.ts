@@ -1,7 +1,9 @@
 /** The simulated hosts of `demo --lab`, which run no command or script of the lab. */
+import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import type { LabRendering } from '../../lib/bundle/rendering.ts'
+import { provideExternalDockerObjects } from '../../lib/simulator/install-docker.ts'
 import {
   disableLabScripts,
   omitLabCommands,
@@ -23,6 +25,7 @@ export async function startUserLabCluster(
     deploy(target, report) {
       const adapted = omitLabCommands(replaceAsFoundScripts(target, renderers), services)
       disableLabScripts(folder, adapted, services)
+      for (const bundle of Object.values(adapted.hosts)) provideExternalDockerObjects(join(folder, bundle.host), bundle)
       return cluster.deploy(adapted, report)
     },
   }

@@ -56,6 +56,8 @@ export async function runUserLabDemo(context: DemoContext, { folder, sides }: Us
     )
     const unsimulated = findServicesDemoCannotSimulate(combined).join(', ')
     if (unsimulated !== '') printDemoText(context, `(not simulated, so their checks are skipped: ${unsimulated})\n`)
+    if (Object.values(hosts).some(({ parts }) => parts.some(({ application }) => application !== undefined)))
+      printDemoText(context, '(Docker is simulated: no image is pulled, and no container runs)\n')
     printDemoText(context, `(${describeSkippedCommands([initial, after], labServices)})\n\n`)
     return await deployUserLab({ ...context, renderers, cluster }, initial, own)
   } finally {

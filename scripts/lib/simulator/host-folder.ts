@@ -8,6 +8,11 @@ import { dirname, join } from 'node:path'
  */
 export const simStateFolder = 'run/sim'
 
+/** The real location of a path from the lab. As on a real host, ".." does not lead above the root. */
+export function resolveHostPath(folder: string, path: string): string {
+  return join(folder, join('/', path))
+}
+
 /** Returns null on ENOENT or EACCES. Only root can write to a pmxcfs tree that has no quorum. */
 export function ignoreRaces<T>(operation: () => T): T | null {
   try {

@@ -12,7 +12,7 @@ import { unique } from '../../../renderers/shared/collections.ts'
 import { buildFileBytes, type SecretValueProvider } from '../bundle/fill-placeholders.ts'
 import { replaceDhcpWithStaticAddresses } from '../../../renderers/shared/formats/interfaces.ts'
 import { isCloudVm } from './bundles.ts'
-import { ensureSymlink, simStateFolder, writeFileLines, writeWithFolders } from './host-folder.ts'
+import { ensureSymlink, resolveHostPath, simStateFolder, writeFileLines, writeWithFolders } from './host-folder.ts'
 import { installSimulatedNics, nameFirstNic } from './nics.ts'
 import { isDpkgRequirement } from '../../../renderers/shared/model/part.ts'
 
@@ -48,10 +48,10 @@ export function installSimulatedDebian(
   for (const name of folders) mkdirSync(join(folder, name), { recursive: true })
   for (const name of stateSubfolders) mkdirSync(join(sim, name), { recursive: true })
   for (const { needs } of bundle.parts) {
-    for (const name of needs.directories) mkdirSync(join(folder, name), { recursive: true })
+    for (const name of needs.directories) mkdirSync(resolveHostPath(folder, name), { recursive: true })
     const manual = Object.keys(needs.byHand ?? {}).filter((path) => !absent.some((program) => program.path === path))
     const programs = [...Object.values({ ...listPackages(needs), ...needs.installed }), ...manual]
-    for (const path of programs) if (!isDpkgRequirement(path)) writeProgramStub(join(folder, path))
+    for (const path of programs) if (!isDpkgRequirement(path)) writeProgramStub(resolveHostPath(folder, path))
   }
   const parts = bundle.parts.filter((part) => !absent.some((program) => program.part === part))
   writeUnitStubs(folder, { ...bundle, parts })

@@ -1,5 +1,5 @@
 /** Debian 13's packages of Docker on a simulated host. Their programs are the test double in bin/docker. */
-import { chmodSync, existsSync, mkdirSync } from 'node:fs'
+import { appendFileSync, chmodSync, existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { HostConfigBundle } from '../bundle/rendering.ts'
 import { simStateFolder, writeFileLines, writeWithFolders } from './host-folder.ts'
@@ -31,6 +31,21 @@ export function provideSimulatedDocker(folder: string, { parts }: HostConfigBund
 
   const hasApplications = parts.some(({ application }) => application !== undefined)
   if (existsSync(join(sim, 'dpkg/docker.io')) || (hasApplications && isPrepared)) installSimulatedDocker(folder)
+}
+
+/** Creates the external networks and volumes of the host's applications, as its administrator would have. */
+export function provideExternalDockerObjects(folder: string, { parts }: HostConfigBundle): void {
+  const applications = parts.flatMap(({ application }) => application ?? [])
+  const mounts = applications.flatMap(({ services }) => services).flatMap((service) => service.mounts)
+  const objects = {
+    network: applications.flatMap(({ externalNetworks }) => externalNetworks),
+    volume: mounts.filter(({ kind }) => kind === 'external').map(({ source }) => source),
+  }
+
+  // The format is that of bin/docker.d/store.awk.
+  for (const [kind, names] of Object.entries(objects))
+    for (const name of names.filter((each) => /^[\w.-]+$/.test(each)))
+      appendFileSync(join(folder, simStateFolder, 'docker/objects'), `${kind}\t${name}\tName\t${name}\n`)
 }
 
 /** The daemon starts at the next boot. */

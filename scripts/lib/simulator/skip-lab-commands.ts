@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path'
 import type { Group, HostAction, HostEffect, Renderer } from '../../../renderers/renderer.ts'
+import { appsFolder } from '../../../renderers/shared/model/lab.ts'
 import { createContentStore } from '../bundle/content-store.ts'
 import { belongsToService } from '../bundle/lab-authored-services.ts'
 import type { FileManifest, HostConfigBundle, LabRendering, PartManifest } from '../bundle/rendering.ts'
@@ -15,7 +16,10 @@ type CommandTest = (command: readonly string[]) => boolean
 /** Test doubles carry these out. Built-in services may need their effect, such as a bridge. */
 const simulatedCommands = ['ifreload -a', 'sysctl --system', 'systemctl daemon-reload']
 
-/** Removes the commands of `services`, except those that `isSimulated` accepts. Files and unit actions stay. */
+/**
+ * Removes the commands of `services`, except those that `isSimulated` accepts, and the probes that the author gave to
+ * applications. Files and unit actions stay.
+ */
 export function omitLabCommands(
   rendering: LabRendering,
   services: readonly string[],
@@ -28,9 +32,17 @@ export function omitLabCommands(
 
   return mapHostBundles(rendering, (bundle) => ({
     ...bundle,
-    parts: bundle.parts.map((part) => (services.includes(part.service) ? omitPartCommands(part, isSimulated) : part)),
+    parts: bundle.parts.map((part) =>
+      services.includes(part.service) ? omitPartCommands(part, isSimulated) : omitApplicationProbes(part),
+    ),
     groups: bundle.groups.map((group) => (belongsToService(group.id, services) ? omitProbes(group) : group)),
   }))
+}
+
+/** Only quorate's own probe of the containers has `inOwnStep`. The author's may name the same program. */
+function omitApplicationProbes(part: PartManifest): PartManifest {
+  if (part.application === undefined) return part
+  return { ...part, probe: part.probe.filter(({ inOwnStep }) => inOwnStep !== undefined) }
 }
 
 function omitPartCommands({ task: _task, risk: _risk, ...part }: PartManifest, isSimulated: CommandTest): PartManifest {
@@ -92,16 +104,23 @@ function isScript({ path, mode }: FileManifest): boolean {
 }
 
 /**
- * Lists the files of `services` and of as-found/ for the test doubles, which then run none of them as a unit or a hook.
- * Earlier entries are kept, because a file may stay on its host.
+ * Lists the files of `services`, of applications and of as-found/ for the test doubles, which then run none of them as a
+ * unit or a hook. Earlier entries are kept, because a file may stay on its host.
  */
 export function disableLabScripts(hostsFolder: string, { hosts }: LabRendering, services: readonly string[]): void {
   for (const { host, parts } of Object.values(hosts)) {
     const list = join(hostsFolder, host, simStateFolder, 'disabled-scripts')
     const paths = new Set(readFileLines(list))
-    for (const { service, files } of parts)
-      for (const { path, asFound } of files) if (asFound === true || services.includes(service)) paths.add(path)
+    for (const part of parts)
+      for (const file of part.files)
+        if (file.asFound === true || services.includes(part.service) || isApplicationFile(part, file))
+          paths.add(file.path)
 
     writeWithFolders(list, [...paths].map((path) => `${path}\n`).join(''))
   }
+}
+
+/** As opposed to what quorate generates for the application. */
+function isApplicationFile({ application }: PartManifest, { from }: FileManifest): boolean {
+  return application !== undefined && from.some(({ file }) => file.startsWith(appsFolder))
 }
