@@ -7,12 +7,12 @@ import type { DeployEvent } from '../hosts/event.ts'
 import type { DeployOutcome } from '../engine/outcome.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
+import { explainFailedRun, listFailedSteps } from './failing-items.ts'
 import { describeRehearsalFault, isSystemdUnitFault, type RehearsalFault } from './fault.ts'
 import { classifyHostFilesAsOldOrNew } from './machines/file-states.ts'
 import {
   afterAllSteps,
   rehearsalHealthTimeoutMs,
-  explainFailedRun,
   waitForHealthyBase,
   type RehearsalContext,
 } from './rehearsal-context.ts'
@@ -97,6 +97,8 @@ export interface RehearsalRolloutResult {
   /** The outcome of the deployment that follows a fault. Null if there was none. */
   readonly recovery: DeployOutcome | null
   readonly rollout: Rollout | null
+  /** The parts whose steps failed. Absent if there are none. */
+  readonly failedParts?: readonly string[]
   /** By step ID, when the step's rollback timer was armed and when the step ended, in milliseconds since the epoch. */
   readonly times: ReadonlyMap<number, { readonly from: number; readonly to: number }>
   /** Null if no fault was injected. */
@@ -150,7 +152,9 @@ export async function rollOutOnRehearsalHosts(
   let rollout: Rollout | null = null
   let planned: Rollout | null = null
   const unitMonitor = createUnitMonitor(twin.machine)
+  const events: DeployEvent[] = []
   const onEvent = (event: DeployEvent) => {
+    events.push(event)
     reportEvent(event)
     unitMonitor.onEvent(event)
     if (event.kind === 'planned') {
@@ -189,7 +193,9 @@ export async function rollOutOnRehearsalHosts(
     reportStage(`injecting the fault ${describeRehearsalFault(fault)}`)
     active = startFault(context, { fault, host: fault.host ?? '', at: Date.now(), unit: null }, run)
   }
-  const result = { outcome, rollout, times, injectedFault: active?.injected ?? null, ...shortened, startedAt }
+  const failedParts = listFailedSteps(events).failed.map(({ part }) => part)
+  const observed = { outcome, rollout, times, ...(failedParts.length > 0 && { failedParts }) }
+  const result = { ...observed, injectedFault: active?.injected ?? null, ...shortened, startedAt }
   if (active === undefined)
     return { ...result, recovery: null, stateAfterFault: null, faultError: null, endedAt: Date.now() }
   await active.injection

@@ -10,6 +10,7 @@ import { compareStrings, sumBy } from '../../../renderers/shared/collections.ts'
 import { canonicalJson, sha256 } from '../bundle/canonical.ts'
 import { failed, type FailureError } from '../failure.ts'
 import type { SshKeyPair } from '../simulator/ssh-server.ts'
+import type { FailingItems } from './failing-items.ts'
 import type { RehearsalRequest } from './request.ts'
 
 export interface CachedBase {
@@ -25,6 +26,8 @@ export interface CachedBaseKeys {
   readonly generatedSecrets: Readonly<Record<string, string>>
   /** The number of deployments so far. */
   readonly runs: number
+  /** The disks lack these items. Absent if there are none. */
+  readonly failingItems?: FailingItems
 }
 
 /** The maximum number of cached base revisions. The least recently used one is evicted first. */

@@ -1,11 +1,17 @@
 /** Builds the rehearsal report from everything that was observed. Pure. */
 import type { Group } from '../../../renderers/renderer.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
+import { isCustomPart } from '../../../renderers/shared/model/part.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { PowerLossResult } from './inject-fault.ts'
 import { describeRehearsalFault, describeFaultTiming, isNetworkLinkFault, type RehearsalFault } from './fault.ts'
-import { listWhatRehearsalDidNotTest, listRehearsalTestDoubles } from './limitations.ts'
+import {
+  describeOmittedParts,
+  findUntestedChanges,
+  listWhatRehearsalDidNotTest,
+  listRehearsalTestDoubles,
+} from './limitations.ts'
 import {
   clientServiceDependencyIds,
   findSplitBrains,
@@ -25,12 +31,14 @@ import type { RehearsalRolloutResult, RolloutAttempt, AttemptResults } from './a
 import type { RehearsalSamples } from './sampling/host-sampler.ts'
 import { findAvailabilityGaps, longestGapSeconds, type SampleSeries } from './sampling/series.ts'
 import type { TwinTopology } from './machines/topology.ts'
-import { explainFailedRun } from './rehearsal-context.ts'
+import { explainFailedRun, type FailingItems } from './failing-items.ts'
 
 export interface RehearsalObservations extends AttemptResults {
   readonly powerLossTests: readonly PowerLossResult[]
   readonly sampled: RehearsalSamples
   readonly groups: readonly Group[]
+  /** The user's items that could not be deployed in the base revision. Absent if this was not checked. */
+  readonly failingItems?: FailingItems
   /** By node, the reason why the lab's latency and packet loss could not be applied to its links. */
   readonly linkShapingErrors: ReadonlyMap<string, string>
   /** Describes CPU starvation on this machine. Null if there was none. */
@@ -77,6 +85,8 @@ export function buildRehearsalReport(request: RehearsalRequest, observations: Re
     violations.push(...findSplitBrains(sampled.agreementHistories, startedAt, endedAt))
 
   const image = request.realNodes?.image
+  const failingItems = { ...request.uninstallableItems, ...observations.failingItems }
+  const untestedChanges = findUntestedChanges(request, failingItems)
   return {
     format: 1,
     lab: request.after.lab,
@@ -91,7 +101,9 @@ export function buildRehearsalReport(request: RehearsalRequest, observations: Re
     violations,
     ...(observations.cpuStarvation !== null && { busy: observations.cpuStarvation }),
     standIns: listRehearsalTestDoubles(request),
+    ...(untestedChanges !== null && { untestedChanges }),
     notRehearsed: [
+      ...describeOmittedParts(request, failingItems),
       ...listWhatRehearsalDidNotTest(request, groups, sampled, startedAt, isFirstDeployment, linkShapingErrors),
       ...describeShortenedSoaks(attempts.flatMap(({ result }) => result.shortened?.steps ?? [])),
     ],
@@ -158,7 +170,7 @@ function attemptViolations(attempt: RolloutAttempt, fault: RehearsalFault | null
   const { outcome, recovery, injectedFault: injected, faultError } = result
   const hasSucceeded = outcome?.exit === 0
   const found: string[] = []
-  if (!hasSucceeded && injected === null) found.push(`the rollout failed: ${explainFailedRun(outcome)}`)
+  if (!hasSucceeded && injected === null) found.push(describeFailedRollout(result))
   if (faultError !== null) found.push(faultError)
   found.push(...(result.shortened?.problems ?? []))
   if (outcome?.exit === 3) found.push(...rollbackViolations(result))
@@ -174,6 +186,16 @@ function attemptViolations(attempt: RolloutAttempt, fault: RehearsalFault | null
     if (!isExpected) found.push(`${host} is only partly deployed: ${state}`)
   }
   return found
+}
+
+function describeFailedRollout({ outcome, failedParts = [] }: RehearsalRolloutResult): string {
+  const items = unique(failedParts.filter(isCustomPart))
+  const failure = `the rollout failed: ${explainFailedRun(outcome)}`
+  if (items.length === 0) return failure
+
+  // The hint comes first, because a long failure is truncated.
+  const hint = `rehearsal hosts have no internet, so ${items.join(', ')} cannot pass here if a download or a container is needed`
+  return `${hint}; ${failure}`
 }
 
 /** Checks a rollout that reported a complete rollback. */

@@ -7,6 +7,7 @@ import { failed } from '../failure.ts'
 import { listJumpHosts } from '../rollout/planner-options.ts'
 import { findRepoRoot } from '../roots.ts'
 import type { Renderer } from '../../../renderers/renderer.ts'
+import { unique } from '../../../renderers/shared/collections.ts'
 import {
   omitGuestProbesAndDeviceChecks,
   manuallyInstalledServices,
@@ -20,7 +21,9 @@ import {
   omitWhatNeedsOtherSystems,
 } from './adapt-rendering.ts'
 import { parseFaultOption } from './fault.ts'
-import { ensureHostImages } from './machines/image.ts'
+import { listChangedParts, listItemIds, omitFailingItems, type FailingItems, type Revisions } from './failing-items.ts'
+import { ensureHostImages, UnavailablePackagesError } from './machines/image.ts'
+import { listHostApplications, listPartsWithoutContainers, omitContainers } from './omit-containers.ts'
 import { usePveNodeImageInRehearsal } from './node-image/adapt-rehearsal.ts'
 import type { RehearsalRequest } from './request.ts'
 import { buildRehearsalNetworkTopology } from './machines/topology.ts'
@@ -52,8 +55,9 @@ export async function buildRehearsalRequest(
 ): Promise<RehearsalRequest> {
   const { labs, base } = revisions
   const omittedServices = manuallyInstalledServices([revisions.before, revisions.after])
-  const before = adaptForTwin(revisions.before, revisions.renderers, omittedServices)
-  const after = adaptForTwin(revisions.after, revisions.renderers, omittedServices)
+  const applications = listHostApplications([revisions.before, revisions.after])
+  const before = omitContainers(adaptForTwin(revisions.before, revisions.renderers, omittedServices), applications)
+  const after = omitContainers(adaptForTwin(revisions.after, revisions.renderers, omittedServices), applications)
   const topology = buildRehearsalNetworkTopology(labs)
   const wiredHosts = new Set([...topology.nodes, ...topology.guests].map(({ name }) => name))
   const unwiredHost = Object.keys(before.hosts).find((host) => !wiredHosts.has(host))
@@ -75,10 +79,12 @@ export async function buildRehearsalRequest(
     })
   const device = revisions.after.quorumDevice ?? revisions.before.quorumDevice
   const cache = { folder, onBuild: onImageBuild }
-  const [machines, git] = await Promise.all([
+  const prepareMachines = async (sides: Revisions) =>
     options.nodeImage === undefined
-      ? ensureHostImages([before, after], cache).then((images) => ({ topology, before, after, images }))
-      : usePveNodeImageInRehearsal(options.nodeImage, { topology, before, after }, cache),
+      ? { topology, ...sides, images: await ensureHostImages([sides.before, sides.after], cache) }
+      : await usePveNodeImageInRehearsal(options.nodeImage, { topology, ...sides }, cache)
+  const [machines, git] = await Promise.all([
+    prepareWithoutUninstallableItems({ before, after }, prepareMachines),
     openGitRepository(findRepoRoot(options.lab)),
   ])
   return {
@@ -86,6 +92,13 @@ export async function buildRehearsalRequest(
     before: omitGuestBridges(machines.before),
     after: omitGuestBridges(machines.after),
     omittedServices,
+    changedParts: listChangedParts(revisions),
+    ...(applications.length > 0 && {
+      omittedContainers: {
+        hosts: unique(applications.map(({ host }) => host)).toSorted(),
+        parts: listPartsWithoutContainers([revisions.before, revisions.after], applications),
+      },
+    }),
     ...(device !== undefined && { omittedQuorumDevice: device.host }),
     ...([revisions.before, revisions.after].some(usesCeph) && { omitsCeph: true }),
     ...(Object.values(revisions.after.hosts).some(({ services }) => 'acme' in services) && { omitsAcme: true }),
@@ -101,6 +114,27 @@ export async function buildRehearsalRequest(
     keep: options.keep,
     lab: resolve(options.lab),
     quorate,
+  }
+}
+
+/** Retries without the base revision's items whose packages come from the user's own source. */
+export async function prepareWithoutUninstallableItems<Machines>(
+  sides: Revisions,
+  prepare: (sides: Revisions) => Promise<Machines>,
+  uninstallableItems: FailingItems = {},
+): Promise<Machines & Pick<RehearsalRequest, 'uninstallableItems'>> {
+  const rest = omitFailingItems(sides, uninstallableItems)
+  try {
+    return { ...(await prepare(rest)), uninstallableItems }
+  } catch (error) {
+    if (!(error instanceof UnavailablePackagesError)) throw error
+
+    const found: Record<string, string> = {}
+    for (const name of error.packages)
+      for (const id of listItemIds(rest.before, ({ needs }) => Object.hasOwn(needs.packages, name)))
+        found[id] = `Debian has no package ${name}`
+    if (Object.keys(found).length === 0) throw error
+    return await prepareWithoutUninstallableItems(sides, prepare, { ...uninstallableItems, ...found })
   }
 }
 

@@ -15,6 +15,7 @@ import { mergeSshRoutes } from '../ssh/routes.ts'
 import { createSshConnector } from '../ssh/connector.ts'
 import { createSoakShortener } from './shorten-soaks.ts'
 import { declareUbuntuGuestsAsDebian } from './adapt-rendering.ts'
+import { omitBackendQueries } from './omit-containers.ts'
 import { startLineProcess } from './run-process.ts'
 
 export interface RehearsalDeployOptions {
@@ -33,6 +34,8 @@ export interface DeployerInput extends RehearsalDeployOptions {
   readonly commit: string | null
   readonly deployLast: readonly string[]
   readonly acceptOutage: readonly string[]
+  /** The hosts on which a proxy's servers may be missing. */
+  readonly incompleteHosts: readonly string[]
   readonly knownHosts: string
   readonly privateKey: string
   /** Secret values, keyed by "kind id". */
@@ -100,7 +103,7 @@ export async function runRehearsalDeployFromStdin(
   const outcome = await runDeployment({
     ...defaultDeployOptions,
     target,
-    renderers,
+    renderers: omitBackendQueries(renderers, target, request.incompleteHosts),
     secrets: createFakeSecrets(new Map(Object.entries(request.secrets))),
     commit: request.commit,
     apply: true,

@@ -1,7 +1,11 @@
 /** Lists what a rehearsal only simulates and what it leaves out. Pure. */
 import type { Group } from '../../../renderers/renderer.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
+import { applicationRuntimePartId, parseApplicationPartId } from '../../../renderers/shared/model/application.ts'
+import { isCustomPart } from '../../../renderers/shared/model/part.ts'
 import { isProxmoxNodeBundle } from '../simulator/bundles.ts'
+import { listItemIds, type FailingItems } from './failing-items.ts'
+import type { RehearsalReport } from './report.ts'
 import type { RehearsalRequest } from './request.ts'
 import type { RehearsalSamples } from './sampling/host-sampler.ts'
 import type { TwinTopology } from './machines/topology.ts'
@@ -27,6 +31,43 @@ export function listRehearsalTestDoubles({ before, after, realNodes }: Rehearsal
   if (parts.some(({ needs }) => Object.hasOwn(needs.packages, 'chrony')))
     doubles.push("the clocks: all hosts use this machine's clock, which is never adjusted")
   return [...doubles, 'all secrets: dummy values are used']
+}
+
+/** Describes the applications and the user's items that did not run. */
+export function describeOmittedParts(request: RehearsalRequest, failingItems: FailingItems): readonly string[] {
+  const { parts = [], hosts = [] } = request.omittedContainers ?? {}
+  const applications = parts.flatMap((id) => parseApplicationPartId(id) ?? [])
+  const items = parts.filter(isCustomPart)
+  const omitted: string[] = []
+  if (applications.length > 0)
+    omitted.push(
+      `Docker on ${hosts.join(', ')}, and the images, containers and probes of ${applications.join(', ')}: rehearsal hosts have no internet, so only files and folders were deployed`,
+    )
+  if (items.length > 0)
+    omitted.push(`the commands and probes of ${items.join(', ')}: they need Docker or an application's port`)
+
+  for (const [id, reason] of Object.entries(failingItems)) {
+    const what = isDeployedAsNew(request, id) ? `the base revision's ${id}, so the new one was deployed without it` : id
+    omitted.push(`${what}: it cannot be deployed to rehearsal hosts, which have no internet (${reason})`)
+  }
+  return omitted
+}
+
+function isDeployedAsNew({ after, changedParts = [] }: RehearsalRequest, id: string): boolean {
+  return changedParts.includes(id) && listItemIds(after, (part) => part.id === id).length > 0
+}
+
+/** Returns null if every changed part was rehearsed with its commands. */
+export function findUntestedChanges(
+  request: RehearsalRequest,
+  failingItems: FailingItems,
+): NonNullable<RehearsalReport['untestedChanges']> | null {
+  const { changedParts = [], omittedContainers } = request
+  const isOmitted = (id: string) => Object.hasOwn(failingItems, id) && !isDeployedAsNew(request, id)
+  const parts = changedParts.filter((id) => omittedContainers?.parts.includes(id) === true || isOmitted(id))
+  if (parts.length === 0) return null
+
+  return { parts, isWholeChange: changedParts.every((id) => parts.includes(id) || id === applicationRuntimePartId) }
 }
 
 /**

@@ -11,7 +11,7 @@ import { failed, type FailureError } from '../failure.ts'
 import { createFakeSecrets, generateFakeCertificate } from '../secrets/fake-secrets.ts'
 import { filterValues } from '../../../renderers/shared/collections.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
-import type { DeployOutcome } from '../engine/outcome.ts'
+import { deployWithoutFailingItems, omitFailingItems, type FailingItems } from './failing-items.ts'
 import { runProcessOrThrow } from './run-process.ts'
 import { startDeployerProcess, type DeployerProcess, type RehearsalDeployOptions } from './deployer-process.ts'
 import type { RehearsalRequest, RehearsalProgressListener } from './request.ts'
@@ -22,11 +22,14 @@ import type { RenderedLabWithSecrets } from './machines/file-states.ts'
 
 export interface RehearsalContext {
   readonly twin: RehearsalEnvironment
+  /** Without the `failingItems`, so these and `groups` may change while the base is deployed. */
   readonly revisions: { readonly before: RehearsalRevision; readonly after: RehearsalRevision }
   readonly nodes: readonly string[]
   readonly guests: readonly string[]
   /** The groups of the new revision, without duplicates and without those whose servers no rehearsal has. */
   readonly groups: readonly Group[]
+  readonly failingItems: FailingItems
+  setFailingItems(items: FailingItems): void
   /** Starts the deployer. `report` is called for each event. */
   deploy(
     revision: RehearsalRevision,
@@ -73,14 +76,27 @@ export async function createRehearsalContext(
   }
   const machines = { topology, bundles, images, folder: request.folder, cgroup, cached, realNodes }
   const twin = await createRehearsalEnvironment(machines).catch(failSetup)
-  const revisions = generateRehearsalSecrets(before, after, cached?.metadata.generatedSecrets)
+  const whole = generateRehearsalSecrets(before, after, cached?.metadata.generatedSecrets)
+  let failingItems = cached?.metadata.failingItems ?? {}
+  let revisions = omitItemsOfRevisions(whole, failingItems)
   let runs = cached?.metadata.runs ?? 0
   return {
     twin,
-    revisions,
+    get revisions() {
+      return revisions
+    },
     nodes: topology.nodes.map(({ name }) => name),
     guests,
-    groups: listRenderedGroups(after).filter(({ external }) => external === undefined),
+    get groups() {
+      return listRenderedGroups(revisions.after.rendering).filter(({ external }) => external === undefined)
+    },
+    get failingItems() {
+      return failingItems
+    },
+    setFailingItems(items) {
+      failingItems = items
+      revisions = omitItemsOfRevisions(whole, items)
+    },
     deploy(revision, options, report) {
       const input = {
         ...options,
@@ -88,6 +104,7 @@ export async function createRehearsalContext(
         commit: revision === revisions.after ? request.commit : request.base,
         deployLast: request.deployLast,
         acceptOutage: request.acceptOutage,
+        incompleteHosts: request.omittedContainers?.hosts ?? [],
         knownHosts: twin.knownHosts,
         privateKey: twin.privateKey,
         secrets: Object.fromEntries(revision.generated),
@@ -103,9 +120,18 @@ export async function createRehearsalContext(
     async cacheBase() {
       if (cachePath === null) return
       const generatedSecrets = Object.fromEntries(revisions.before.generated)
-      await saveCachedBase(cachePath, async (folder) => ({ ...(await twin.copyDisks(folder)), generatedSecrets, runs }))
+      const metadata = { generatedSecrets, runs, failingItems }
+      await saveCachedBase(cachePath, async (folder) => ({ ...(await twin.copyDisks(folder)), ...metadata }))
     },
   }
+}
+
+function omitItemsOfRevisions(
+  { before, after }: RehearsalContext['revisions'],
+  failing: FailingItems,
+): RehearsalContext['revisions'] {
+  const rest = omitFailingItems({ before: before.rendering, after: after.rendering }, failing)
+  return { before: { ...before, rendering: rest.before }, after: { ...after, rendering: rest.after } }
 }
 
 /**
@@ -147,16 +173,30 @@ export async function bootCachedBase(context: RehearsalContext): Promise<void> {
 }
 
 /**
- * Deploys the base revision to the running nodes and then to the guests, and caches the result. Throws a FailureError
- * if it does not become healthy.
+ * Deploys the base revision to the running nodes and then to the guests, without the user's items that fail, and caches
+ * the result. Throws a FailureError if it does not become healthy.
  */
 export async function deployRehearsalBaseline(context: RehearsalContext): Promise<void> {
   const { twin, guests, deploy, reportStage, reportEvent } = context
   const { before } = context.revisions
   const options = { previous: before.rendering, adopt: true, fullSoaksFrom: afterAllSteps }
   const deployOrThrow = async (without: readonly string[]) => {
-    const outcome = await deploy(before, { ...options, without }, reportEvent).outcome
-    if (outcome?.exit !== 0) throw baseFailure('cannot be deployed to the rehearsal hosts', explainFailedRun(outcome))
+    let hasFailed = false
+    const deployOnce = async (rendering: LabRendering) => {
+      if (hasFailed) reportStage('deploying the base revision again, to leave out the items that fail')
+      const events: DeployEvent[] = []
+      const onEvent = (event: DeployEvent) => {
+        events.push(event)
+        reportEvent(event)
+      }
+      const outcome = await deploy({ ...before, rendering }, { ...options, without }, onEvent).outcome
+      hasFailed ||= outcome?.exit !== 0
+      return { outcome, events }
+    }
+
+    const { failing, problem } = await deployWithoutFailingItems(before.rendering, context.failingItems, deployOnce)
+    if (problem !== null) throw baseFailure('cannot be deployed to the rehearsal hosts', problem)
+    context.setFailingItems(failing)
   }
   reportStage('deploying the base revision to freshly installed nodes')
   // Guests can start only after their nodes have bridges for them.
@@ -184,10 +224,6 @@ async function assertHealthyBase(context: RehearsalContext): Promise<void> {
 export function waitForHealthyBase({ twin, revisions }: RehearsalContext): Promise<string | null> {
   const groups = listRenderedGroups(revisions.before.rendering)
   return waitForTwinHealth(groups, twin.machine, rehearsalHealthTimeoutMs)
-}
-
-export function explainFailedRun(outcome: DeployOutcome | null): string {
-  return outcome?.failure?.what ?? 'the deployment ended without a result'
 }
 
 function baseFailure(problem: string, reason: string): FailureError {

@@ -28,7 +28,7 @@ export async function runRehearsal(
   const started = performance.now()
   const secondsSince = (time: number) => Math.round((performance.now() - time) / 100) / 10
   const context = await createRehearsalContext(request, onProgress)
-  const { twin, nodes, groups, reportStage } = context
+  const { twin, nodes, reportStage } = context
   const load = startCpuLoadMonitor()
   try {
     reportStage(`booting ${nodes.length} nodes`)
@@ -40,6 +40,7 @@ export async function runRehearsal(
     else if (!isFirstDeployment) await deployRehearsalBaseline(context)
     const base = isFirstDeployment ? 0 : secondsSince(baseStart)
 
+    const { groups, failingItems } = context
     const clientCommand = [...request.quorate, 'rehearse-part', 'visitor']
     const sampledGroups = isFirstDeployment ? [] : groups
     const sampling = startRehearsalSampler({ twin, topology, groups: sampledGroups, clientCommand })
@@ -55,7 +56,7 @@ export async function runRehearsal(
     const sampled = await sampling.stop()
     const seconds = { boot, base, rollout, total: secondsSince(started) }
     const observed = { ...all, powerLossTests, sampled, groups, cpuStarvation, isFirstDeployment, seconds }
-    return buildRehearsalReport(request, { ...observed, linkShapingErrors: twin.linkShapingErrors })
+    return buildRehearsalReport(request, { ...observed, failingItems, linkShapingErrors: twin.linkShapingErrors })
   } catch (error) {
     throw withLoadExplanation(error, await load.describeStarvation(twin, nodesToCheckForLoad(request)))
   } finally {

@@ -34,6 +34,8 @@ export interface RehearsalReport {
   readonly standIns: readonly string[]
   /** One sentence for each thing that could not be rehearsed. */
   readonly notRehearsed: readonly string[]
+  /** The changed parts whose commands did not run, such as applications. Absent if there are none. */
+  readonly untestedChanges?: { readonly parts: readonly string[]; readonly isWholeChange: boolean }
   readonly seconds: { readonly boot: number; readonly base: number; readonly rollout: number; readonly total: number }
   /** The result of the deployment. */
   readonly deployment: { readonly exit: ExitCode; readonly digest: string | null; readonly failure: Failure | null }

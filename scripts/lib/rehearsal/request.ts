@@ -4,6 +4,7 @@
  */
 import type { LabRendering } from '../bundle/rendering.ts'
 import type { DeployEvent } from '../hosts/event.ts'
+import type { FailingItems } from './failing-items.ts'
 import type { RehearsalFault } from './fault.ts'
 import type { RootfsImage } from './machines/image.ts'
 import type { TwinTopology } from './machines/topology.ts'
@@ -15,6 +16,12 @@ export interface RehearsalRequest {
   readonly after: LabRendering
   /** Services that are left out of both revisions, because their programs are not in Debian. */
   readonly omittedServices: readonly string[]
+  /** Absent if neither revision has an application. */
+  readonly omittedContainers?: OmittedContainers
+  /** The user's items that need a package which Debian lacks. They are left out of both revisions. */
+  readonly uninstallableItems?: FailingItems
+  /** The IDs of the parts that differ between the real revisions. Absent if this was not checked. */
+  readonly changedParts?: readonly string[]
   /** The lab's quorum device, which the rehearsal runs without. */
   readonly omittedQuorumDevice?: string
   /** Set if the lab has Ceph or Ceph storage, which the rehearsal runs without. */
@@ -49,6 +56,13 @@ export interface RehearsalRequest {
   readonly lab: string
   /** The command line that starts this quorate, without a subcommand. */
   readonly quorate: readonly string[]
+}
+
+export interface OmittedContainers {
+  /** The hosts that have applications. */
+  readonly hosts: readonly string[]
+  /** The applications, and the user's items that need them. Only their files and folders are deployed. */
+  readonly parts: readonly string[]
 }
 
 /** Receives progress messages while a rehearsal runs. */

@@ -44,12 +44,17 @@ export async function runProcess(
  * Like `runProcess`, but returns standard output. If the program fails, throws a FailureError (exit 4) with its error
  * output.
  */
-export async function runProcessOrThrow(argv: readonly string[], input = ''): Promise<string> {
+export async function runProcessOrThrow(
+  argv: readonly string[],
+  input = '',
+  explain: (stderr: string) => FailureError | null = () => null,
+): Promise<string> {
   const { exit, stdout, stderr } = await runProcess(argv, input).catch((error: unknown) => {
     throw setupFailure(argv, error instanceof Error ? error.message : String(error), error)
   })
   if (exit === 0) return stdout
-  throw setupFailure(argv, `exited with ${exit ?? 'a signal'}: ${stderr.trim().split('\n').slice(-3).join(' ')}`)
+  const lastLines = stderr.trim().split('\n').slice(-3).join(' ')
+  throw explain(stderr) ?? setupFailure(argv, `exited with ${exit ?? 'a signal'}: ${lastLines}`)
 }
 
 function setupFailure(argv: readonly string[], reason: string, cause?: unknown): FailureError {

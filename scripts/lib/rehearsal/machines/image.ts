@@ -11,7 +11,7 @@ import { compareStrings, unique } from '../../../../renderers/shared/collections
 import { canonicalJson, sha256 } from '../../bundle/canonical.ts'
 import { runProcessOrThrow } from '../run-process.ts'
 import { defaultDebianRelease, type DebianRelease } from '../../../../renderers/shared/model/lab.ts'
-import { failed } from '../../failure.ts'
+import { failed, FailureError } from '../../failure.ts'
 import { isCloudVm, isProxmoxNodeBundle } from '../../simulator/bundles.ts'
 
 /** The root file system that a machine boots from. */
@@ -116,8 +116,29 @@ export async function ensureRootfsImage(
     '--customize-hook=rm -f "$1"/etc/ssh/ssh_host_* "$1"/etc/machine-id',
     '--customize-hook=touch "$1"/etc/machine-id',
   ]
-  await runProcessOrThrow([...buildOnce, 'mmdebstrap', ...options, suite, partial, ...sources])
+  await runProcessOrThrow([...buildOnce, 'mmdebstrap', ...options, suite, partial, ...sources], '', (output) =>
+    findUnavailablePackages(output, suite),
+  )
   return image
+}
+
+export class UnavailablePackagesError extends FailureError {
+  readonly packages: readonly string[]
+
+  constructor(packages: readonly string[], suite: string) {
+    const what = `Debian (${suite}) has no package ${packages.join(', ')}, and rehearsal hosts have no internet and no other package sources`
+    const next =
+      'correct the name; if the package comes from your own source, deploy this change without a rehearsal, and later ones leave its item out'
+    super({ code: 'rehearsal-setup-failed', what, where: 'rehearse', now: 'no real host was touched', next }, 4)
+    this.packages = packages
+  }
+}
+
+/** Reads apt's errors in the output of a failed build. */
+export function findUnavailablePackages(output: string, suite: string): UnavailablePackagesError | null {
+  const pattern = /^(?:E|Error): (?:Unable to locate package (\S+)|Package '(\S+)' has no installation candidate)/gm
+  const packages = unique([...output.matchAll(pattern)].map(([, unknown, virtual]) => (unknown ?? virtual)!))
+  return packages.length === 0 ? null : new UnavailablePackagesError(packages, suite)
 }
 
 /**

@@ -23,6 +23,8 @@ export function simulatedWanSetupIpCommands(topology: TwinTopology): readonly st
     'link set lo up',
     ...createNetnsCommands(simulatedWanNetnsName),
     `${inWan} addr add ${topology.internetAddress}/32 dev lo`,
+    // A resolver ignores "network unreachable", so a download would fail only after its timeouts.
+    `${inWan} route add prohibit default`,
     `link add up0 type veth peer name runner netns ${simulatedWanNetnsName}`,
     ...addresses.map((address) => addAddress(address, 'up0')),
     'link set up0 up',

@@ -25,15 +25,20 @@ export function formatRehearsalReport(report: RehearsalReport, columns: number):
 
 /** Says in one line what was rehearsed and what impact it had. */
 export function formatRehearsalVerdict(report: RehearsalReport): string {
-  const { machines, seconds, groups, offers, well, violations } = report
+  const { machines, seconds, groups, offers, well, violations, untestedChanges } = report
   const duration = formatMinutesAndSeconds(seconds.total)
   const where = `${machines.nodes} nodes and ${pluralize(machines.guests, 'guest')} in ${duration}`
   if (!well) return `the rehearsal on ${where} found ${pluralize(violations.length, 'problem')} with this rollout`
+  const untested = untestedChanges?.parts.join(', ')
+  if (untestedChanges?.isWholeChange === true)
+    return `little was rehearsed on ${where}: the change is only to ${untested}, which cannot run without the internet`
+
   const quorums = groups.filter(({ kind }) => kind === 'quorum')
   const costs = quorums.map(({ id, fewest, all }) => `${id} votes never below ${fewest} of ${all}`)
   const failed = offers.filter(({ lost }) => lost > 0)
   for (const offer of failed) costs.push(`${offer.title} down for ${formatOutageSeconds(offer.longestSeconds)} s`)
-  if (failed.length === 0) costs.push('no impact on users')
+  if (untested !== undefined) costs.push(`${untested} did not run`)
+  if (failed.length === 0) costs.push(`no impact on users${untested === undefined ? '' : ' from the rest'}`)
   return `rehearsed on ${where}: ${costs.join(' · ')}`
 }
 
