@@ -1,6 +1,6 @@
 /** The files of an application on its host: the lab's own, .env with the secrets, and the definition for the program. */
 import { createHash } from 'node:crypto'
-import { sortedEntries } from '../shared/collections.ts'
+import { sortedEntries, unique } from '../shared/collections.ts'
 import { isExecutable } from '../shared/copied-files.ts'
 import type { CopiedFile, FileContent, ManagedFile } from '../renderer.ts'
 import { omitVariables } from './compose/dotenv.ts'
@@ -65,6 +65,8 @@ function renderDefinition(app: AppSettings, files: readonly string[]): string {
     ...files.map((file) => `file ${file}`),
     ...app.initial.map((file) => `initial ${file}`),
     ...copied,
+    ...unique(app.dependencies.map(({ on }) => `needed ${on}`)),
+    ...app.dependencies.flatMap(({ service, on, restarts }) => (restarts ? `follows ${on} ${service}` : [])),
     ...app.folders.map((folder) => `folder ${folder.path} ${folder.owner ?? '-'} ${folder.mode ?? '-'}`),
     ...app.probe.map((probe) => `probe ${JSON.stringify(probe)}`),
   ]

@@ -14,6 +14,7 @@ export type AppSettings = {
   readonly application: Application
   readonly composeFiles: readonly string[]
   readonly copied: ComposeProject['copied']
+  readonly dependencies: ComposeProject['dependencies']
   /** Set if Compose would choose another project name without a line in .env. */
   readonly needsProjectName: boolean
   readonly secrets: readonly string[]
@@ -48,11 +49,12 @@ export function omitFileContents({ apps }: AppsSettings): AppsSettings {
 
 function resolveApp(app: AppDefinition): AppSettings {
   const { entry, files, path } = app
-  const { application, composeFiles, copied, nameByHand } = resolveComposeProject(app)
+  const { application, composeFiles, copied, dependencies, nameByHand } = resolveComposeProject(app)
   return {
     application,
     composeFiles,
     copied,
+    dependencies,
     needsProjectName: nameByHand !== application.project,
     secrets: (entry.secrets ?? []).toSorted(),
     files,
