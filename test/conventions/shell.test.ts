@@ -19,8 +19,9 @@ const ends = ['scripts', 'renderers', '.github', 'test'].flatMap((folder) => rea
 /** These files form one script and are checked together, because one part reads variables that another sets. */
 const isPart = ({ path }: { readonly path: string }) => /^scripts\/.*\/host-script\//.test(path)
 const upkeepParts = ends.filter(({ path }) => /\/upkeep\/(ceph-daemons|kernel-trial-boot|upkeep)\.sh$/.test(path))
+const appParts = ends.filter(({ path }) => path.startsWith('renderers/apps/program/'))
 const scripts = [
-  ...ends.filter((file) => !isPart(file) && !upkeepParts.includes(file)),
+  ...ends.filter((file) => !isPart(file) && !upkeepParts.includes(file) && !appParts.includes(file)),
   ...simulated.filter(({ path }) => !path.endsWith('.sh')),
   ...readSourceTree('.ci'),
 ]
@@ -32,6 +33,8 @@ const hostSide = join(folder, 'host-side.sh')
 writeFileSync(hostSide, parts.map(({ text }) => text).join('\n'))
 const upkeep = join(folder, 'upkeep.sh')
 writeFileSync(upkeep, upkeepParts.map(({ text }) => text).join('\n'))
+const appProgram = join(folder, 'quorate-app.sh')
+writeFileSync(appProgram, appParts.map(({ text }) => text).join('\n'))
 
 const withSources = ['--external-sources', '--source-path', 'SCRIPTDIR']
 /**
@@ -54,7 +57,7 @@ for (const shell of ['sh', 'bash'] as const) {
     const paths = scripts.filter(({ text }) => isBash(text) === (shell === 'bash')).map(({ path }) => path)
     assert.ok(paths.length > 0)
     const [played, real] = [paths.filter(isPlayed), paths.filter((path) => !isPlayed(path))]
-    assert.is(findings(shell, shell === 'sh' ? [...real, hostSide, upkeep] : real), '')
+    assert.is(findings(shell, shell === 'sh' ? [...real, hostSide, upkeep, appProgram] : real), '')
     if (played.length > 0) assert.is(findings(shell, played, ofSimulated), '')
   })
   shellcheckTest(`shellcheck reports an unquoted variable in a ${shell} script`, () => {
@@ -71,6 +74,7 @@ test('the checked scripts include the host script, the simulated programs and .c
   )
   assert.is(parts.map(({ text }) => withoutComments(text)).join('\n').length, fullHostShellScript.length)
   assert.is(upkeepParts.length, 3)
+  assert.ok(appParts.length > 0)
   assert.ok(paths.includes('.ci/run'))
   assert.ok(simulated.length > 0)
 })
