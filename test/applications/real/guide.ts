@@ -13,8 +13,8 @@ const secret = 'apps.grafana.ADMIN_PASSWORD'
 const password = `it's "$HOME" \\n #ünï\${x} \\`
 const health = '3000/api/health'
 
-/** The project that an administrator has started by hand, under another name and in another folder. */
-const byHand = example[composeFile]!.replace('3000:3000', '3001:3000').replace('${ADMIN_PASSWORD}', '${WORD:-hand}')
+/** The project that an administrator has started by hand, under another name and in another folder. It has no password. */
+const byHand = example[composeFile]!.replace('3000:3000', '3001:3000').replace(/ +environment:\n.*\n/, '')
 const byHandEntry = (keys: string) => ({
   'services/apps.yaml': `${example['services/apps.yaml']}metrics: { hosts: [docker]${keys} }\n`,
 })
@@ -78,7 +78,7 @@ export const guideSteps: Record<string, (lab: DockerLab) => Promise<void>> = {
   async 'a takeover is refused without its keys, returns to the old project if it fails, and keeps the data'(lab) {
     await lab.sh(`mkdir -p /home/admin/graphs && cd /home/admin/graphs && echo mine >grafana.ini
 cat >compose.yaml <<'END'\n${byHand}END\ndocker compose up --detach`)
-    await lab.expectAnswer('3001/api/health', 'old hand old')
+    await lab.expectAnswer('3001/api/health', 'old  old')
 
     const files = { 'apps/metrics/compose.yaml': byHand, 'apps/metrics/grafana.ini': 'mine\n' }
     await lab.workstation.commit('Take the project over', { ...files, ...byHandEntry('') })
@@ -88,12 +88,12 @@ cat >compose.yaml <<'END'\n${byHand}END\ndocker compose up --detach`)
 
     const crashing = { 'apps/metrics/compose.yaml': byHand.replace('12.1.0', '12.6.6') }
     await lab.merge({ ...crashing, ...byHandEntry(', project: graphs, path: /home/admin/graphs') }, 3, '--adopt')
-    await lab.expectAnswer('3001/api/health', 'old hand old')
+    await lab.expectAnswer('3001/api/health', 'old  old')
     await lab.expectAnswer('3001/api/settings', 'mine\n')
 
     const containers = await lab.listContainers()
     await lab.merge({ 'apps/metrics/compose.yaml': byHand.replace('12.1.0', '12.1.1') }, 0, '--adopt')
-    await lab.expectAnswer('3001/api/health', 'new hand old')
+    await lab.expectAnswer('3001/api/health', 'new  old')
     assert.equal(listReplaced(containers, await lab.listContainers()), ['graphs-grafana-1'])
   },
 
@@ -106,7 +106,7 @@ cat >compose.yaml <<'END'\n${byHand}END\ndocker compose up --detach`)
     await lab.revert()
     await lab.deploy()
     await lab.expectAnswer(health, `new ${password} old`)
-    await lab.expectAnswer('3001/api/health', 'new hand old')
+    await lab.expectAnswer('3001/api/health', 'new  old')
     assert.match(await lab.deploy(), /nothing to do|up to date/i)
   },
 }
