@@ -8,8 +8,11 @@ import { toSnakeCase } from '../shared/plaintext-secrets/words.ts'
 import { listAppDefinitions, type AppDefinition } from './definitions.ts'
 
 /** Documentation, samples, tests and libraries. No container takes its settings from them. */
-const unusedFilePattern =
-  /(?:\.(?:md|rst|adoc|example|sample|dist|min\.js|map|lock)|(?:^|\/)(?:readme|license|changelog)[^/]*|[.-]lock\.(?:json|yaml))$|(?:^|\/)(?:\.github|docs?|tests?|locales?|i18n|node_modules)\//i
+const unusedFilePatterns = [
+  /\.(?:md|rst|adoc|dist|min\.js|map|lock)$|[.-]lock\.(?:json|yaml)$|\.(?:example|sample)(?:\.\w+)?$/i,
+  /(?:^|\/)(?:readme|license|changelog)[^/]*$/i,
+  /(?:^|\/)(?:\.github|docs?|(?:\w+[_-])?tests?|locales?|i18n|node_modules)\//i,
+]
 
 export function findSecretsInAppFiles(lab: Lab): readonly Finding[] {
   const findings: Finding[] = []
@@ -26,7 +29,8 @@ export function findSecretsInAppFiles(lab: Lab): readonly Finding[] {
 /** Returns null if the value does no harm. An example's password counts as a default, which everyone knows. */
 function assessSecret(app: AppDefinition, path: string, text: string, secret: PlaintextSecret): PlaintextSecret | null {
   const isExample = secret.kind === 'default' || isExampleValue(secret.value) || isPublicName(app, text, secret.value)
-  if (unusedFilePattern.test(path)) return isExample || secret.kind !== 'private-key' ? null : secret
+  if (constantPattern.test(secret.value) && !isExample) return null
+  if (unusedFilePatterns.some((pattern) => pattern.test(path))) return isRealKey(secret) ? secret : null
   if (secret.kind === 'commented') return isExample ? null : secret
 
   const isOverridden = app.entry.secrets?.includes(findVariable(path, text, secret) ?? '') === true
@@ -34,9 +38,17 @@ function assessSecret(app: AppDefinition, path: string, text: string, secret: Pl
   return isOverridden ? { ...secret, kind: 'overridden' } : secret
 }
 
+/** The name of a constant, such as R_SPF_ALLOW. */
+const constantPattern = /^[A-Z]+(?:_[A-Z]+){2,}$/
+
+/** A sample has a placeholder between the lines of a key. */
+function isRealKey({ kind, value }: PlaintextSecret): boolean {
+  return kind === 'private-key' && /[A-Za-z\d+/]{40}/.test(value)
+}
+
 /** Words with which an example tells its reader to choose a value. */
 const examplePattern =
-  /pass|pwd?(?![a-z])|secret|token|key|example|sample|change|replace|your|random|generate|secure|hackme|foo|\.\.\./i
+  /pass|pwd?(?![a-z])|secret|token|key|example|sample|change|replace|your|random|generate|secure|invalid|hackme|foo|\.\.\./i
 
 /** Such a value is made of words, and has digits only as in "password2" or "secret123". */
 function isExampleValue(value: string): boolean {

@@ -12,6 +12,7 @@ import {
   type RenderedLabWithSecrets,
 } from '../../scripts/lib/rehearsal/machines/file-states.ts'
 import { generateRehearsalSecrets } from '../../scripts/lib/rehearsal/rehearsal-context.ts'
+import { renderWithCopiedFiles } from '../deployment/labs/copied-files.ts'
 import { renderMeshLab } from '../deployment/labs/small-lab.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
 
@@ -67,6 +68,21 @@ test('a preinstalled file counts as the revision that has the same settings, ign
   assert.is(await held('# by hand\nPort = 1\n'), 'old')
   assert.is(await held('# by hand\nPort = 2\n'), 'new')
   assert.is(await held('# by hand\nPort = 3\n'), `mixed: ${conf} neither`)
+})
+
+test('binary files and large texts are compared byte by byte', async ({ folder: root }) => {
+  // Both bytes would be decoded as the same replacement character.
+  const render = (byte: number) =>
+    renderWithCopiedFiles({ logo: Buffer.from([byte]), large: `${'a.'.repeat(500_000)}${byte}` })
+  const sides = generateRehearsalSecrets(render(0xfe), render(0xff))
+  for (const [side, state] of [
+    [sides.before, 'old'],
+    [sides.after, 'new'],
+  ] as const) {
+    put(root, side, 'docker', null)
+    const states = await classifyHostFilesAsOldOrNew({ machine: () => ({ root }) as never }, sides)
+    assert.is(states['docker'], state)
+  }
 })
 
 test('a removed host counts as new if only its files marked "stays" remain', async ({ folder: root }) => {

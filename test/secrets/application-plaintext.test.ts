@@ -54,6 +54,9 @@ for (const [path, text, secrets, severities] of [
   ['.env', `DB_PASSWORD=${real}\n`, ['DB_PASSWORD'], ['warning']],
   ['other.env', `DB_PASSWORD=${real}\n`, ['DB_PASSWORD'], ['error']],
   ['README.md', `DB_PASSWORD=${real}\n`, [], []],
+  ['config.example.yml', '# -----BEGIN PRIVATE KEY-----\n# your key\n# -----END PRIVATE KEY-----\n', [], []],
+  ['docs/key.pem', `-----BEGIN PRIVATE KEY-----\n${real.repeat(5)}\n-----END PRIVATE KEY-----\n`, [], ['error']],
+  ['spf.conf', 'pass = "R_SPF_ALLOW";\n', [], []],
   ['.env.example', `DB_PASSWORD=${real}\n`, [], []],
 ] as const) {
   test(`${JSON.stringify(text)} in ${path} with the secrets [${secrets.join()}] gives [${severities.join()}]`, () => {
