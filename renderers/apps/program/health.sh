@@ -81,7 +81,7 @@ print_lasting_problem() {
 
 # Docker restarts a container at once if it has run for ten seconds, so such a crash loop rarely shows as "restarting".
 is_between_crashes() {
-  [ "$status" = running ] && [ "$restarts" -ge 5 ] && [ $(($(date +%s) - $(date -d "$started" +%s))) -lt 60 ]
+  [ "$status:$health" = running:none ] && [ "$restarts" -ge 5 ] && [ $(($(date +%s) - $(date -d "$started" +%s))) -lt 60 ]
 }
 
 print_step_problem() {

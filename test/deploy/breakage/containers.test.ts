@@ -51,6 +51,14 @@ scenario('a crash is rolled back, and every report has its masked log', async (b
   const [host, ...command] = outcome.logs?.[0]?.split(' ') ?? []
   assert.is(host, 'docker:')
   runOnSimulatedHost(folder, command)
+
+  // Now Compose itself fails, before any probe.
+  setImageTraits(folder, 'shop/db:2.0', 'unhealthy', 'log cannot migrate')
+  const waiting = compose.replace('    ports:', '    depends_on: { db: { condition: service_healthy } }\n$&')
+  const early = await bench.deploy(render({ 'apps/shop/compose.yaml': waiting.replace('db:1.0', 'db:2.0') }))
+  assertEnding(early, 3)
+  assert.match(early.failure?.what ?? '', 'dependency failed to start')
+  assert.is(early.containerLogs?.[0]?.lines[0], 'cannot migrate')
 })
 
 scenario('a container that was unhealthy fails no run, and each says so', async (bench, folder) => {

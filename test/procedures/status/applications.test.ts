@@ -25,6 +25,8 @@ const files = {
   'apps/mail/compose.yaml': 'services:\n  smtp: { image: "relay:2", restart: always }\n',
 }
 
+const tracingProbe = { title: 'it answers', run: ['sh', '-c', 'echo yes >"$QUORATE_ROOT/run/probed"'] }
+
 let bench: RecoveryBench
 const folder = () => bench.hosts.folder('wiki')
 const onHost = (command: string) => runOnSimulatedHost(folder(), command.split(' '))
@@ -100,7 +102,7 @@ test('an accepted container is no fault, but another one is, and the state is st
   const entry = '{ rule: container-failed, subject: "apps.blog:db", reason: It is being migrated. }'
   await bench.commit({
     'lab.yaml': `${labYaml}acceptWarnings: [${entry}]\n`,
-    'services/apps.yaml': `${apps}notes: { hosts: [wiki] }\n`,
+    'services/apps.yaml': `${apps}notes: ${JSON.stringify({ hosts: ['wiki'], probe: [tracingProbe] })}\n`,
     'apps/notes/compose.yaml': 'services:\n  web: { image: "notes:1" }\n',
   })
   setImageTraits(folder(), 'mysql:8', 'unhealthy')
@@ -108,6 +110,11 @@ test('an accepted container is no fault, but another one is, and the state is st
   const { faults, states } = await query('status')
   assert.equal(faults, ['wiki:apps.mail:smtp: mail on wiki: smtp keeps restarting, and last exited with 1'])
   assert.equal(states, ['blog failing', 'mail failing', 'notes not-deployed'])
+})
+
+test('neither status nor a dry run runs a probe that is not deployed', async () => {
+  assert.is((await bench.deploy({ apply: false })).exit, 0)
+  assert.is(bench.read('wiki', 'run/probed'), '')
 })
 
 test.run()
