@@ -65,14 +65,15 @@ scenario('a container that was unhealthy fails no run, and each says so', async 
   setImageTraits(folder, 'shop/db:1.0', 'unhealthy')
   assertWarning(await bench.deploy(render()), 'shop on docker is deployed, but not healthy: db fails its health check')
 
+  runOnSimulatedHost(bench.lab.folder('pve1'), ['qm', 'start', '120'])
   const changes = { ...tuned, 'apps/shop/web.conf': 'workers 2\n' }
   const reboot = { 'guests/docker.yaml': guest.replace('1GiB', '2GiB') }
-  for (const target of [render(changes), render({ ...changes, ...reboot })]) {
-    const outcome = await bench.deploy(target)
+  for (const more of [{}, reboot]) {
+    const outcome = await bench.deploy(render({ ...changes, ...more }))
+    assert.is(outcome.hosts['docker']?.rebooted === true, more === reboot)
     assertEnding(outcome, 0)
     assertWarning(outcome, 'shop on docker was not healthy before this run, and still is not: db fails')
   }
-  assert.ok(bench.events.some((event) => event.kind === 'planned' && event.rollout.waves.flat()[0]?.restarts))
 })
 
 scenario('nor does it hide another container that the run has broken', async (bench, folder) => {
