@@ -1,5 +1,5 @@
 /** Replaces the variables in a value, as Compose does. */
-import { sumBy, unique } from '../../shared/collections.ts'
+import { unique } from '../../shared/collections.ts'
 import { showValue } from '../../shared/display-value.ts'
 import type { TextSpan } from '../../shared/text-span.ts'
 
@@ -29,8 +29,6 @@ export interface InterpolationContext {
   onInvalid(message: string, help: string): void
 }
 
-/** A variable can double the length of another, so a few lines could fill the memory. */
-const maxLength = 1024 * 1024
 const maxDepth = 32
 
 export function plainText(text: string): Interpolated {
@@ -62,7 +60,7 @@ export function interpolate(template: string, context: InterpolationContext, dep
     pieces.push(substitute(name, operator, () => interpolate(argument, context, depth + 1), context))
     position = references.lastIndex = end + 1
   }
-  return joinPieces([...pieces, plainText(template.slice(position))], context)
+  return joinPieces([...pieces, plainText(template.slice(position))])
 }
 
 /** Counts every brace, and falls back to the last one on the line. Returns -1 if there is none. */
@@ -94,11 +92,7 @@ function substitute(
   return { ...plainText(''), unset: [{ name, place: context.locate(name) }] }
 }
 
-function joinPieces(pieces: readonly Interpolated[], context: InterpolationContext): Interpolated {
-  if (sumBy(pieces, ({ text }) => text.length) > maxLength) {
-    context.onInvalid(`this value is longer than ${maxLength} characters once its variables are replaced`, 'shorten it')
-    return plainText('')
-  }
+function joinPieces(pieces: readonly Interpolated[]): Interpolated {
   return {
     text: pieces.map(({ text }) => text).join(''),
     secrets: unique(pieces.flatMap(({ secrets }) => secrets)),

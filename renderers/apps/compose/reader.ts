@@ -22,6 +22,7 @@ export interface ProjectProblem {
 export function toFinding(app: string, { file, span }: Place, { level, ...problem }: ProjectProblem): Finding {
   return {
     ...problem,
+    message: sanitizeForDisplay(problem.message),
     severity: level === undefined ? 'error' : 'warning',
     ...(level === 'acceptable' && { needsAcceptance: true }),
     at: { file: `${appsFolder}${app}/${file}`, path: [] },
@@ -34,6 +35,9 @@ export function startOfFile(file: string): Place {
   return { file, span: spanAt(0) }
 }
 
+/** Of all values together. A variable can double the length of another, so a few lines could fill the memory. */
+const maxTotalLength = 16 * 1024 * 1024
+
 export class ProjectReader {
   readonly app: AppDefinition
   /** The files of the lab that Compose itself reads. */
@@ -45,6 +49,7 @@ export class ProjectReader {
   /** By rule and place, because an anchor or a file can be read several times. */
   readonly #findings = new Map<string, Finding>()
   readonly #reportedVariables = new Set<string>()
+  #lengthLeft = maxTotalLength
 
   constructor(app: AppDefinition) {
     this.app = app
@@ -104,7 +109,7 @@ export class ProjectReader {
     return interpolate(template, {
       lookUp: (name) => {
         this.usedVariables.add(name)
-        return lookUp(name)
+        return this.#limitLength(lookUp(name), place)
       },
       locate,
       onRequired: (name, reason) => this.#reportRequired(name, locate(name), reason),
@@ -149,6 +154,15 @@ export class ProjectReader {
       if (value !== undefined) variables.set(name, { ...value, place })
     }
     return variables
+  }
+
+  #limitLength(value: Interpolated | undefined, place: Place): Interpolated | undefined {
+    if (this.#lengthLeft < 0) return plainText('')
+    this.#lengthLeft -= value?.text.length ?? 0
+    if (this.#lengthLeft >= 0) return value
+    const message = `the values have more than ${maxTotalLength} characters once their variables are replaced`
+    this.fail(place, 'app-variable-invalid', message, 'shorten the variables, or refer to them less often')
+    return plainText('')
   }
 
   #reportRequired(name: string, place: Place, reason: string): void {

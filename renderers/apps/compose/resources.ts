@@ -6,7 +6,17 @@ import type { ApplicationMount } from '../../shared/model/application.ts'
 import type { Place } from './interpolate.ts'
 import type { Scope } from './parse-file.ts'
 import { resolveHostPath, type ProjectReader } from './reader.ts'
-import { getText, getValue, isResolved, listEntries, listItems, parseBoolean, toMap, type Value } from './values.ts'
+import {
+  getText,
+  getValue,
+  isResolved,
+  listEntries,
+  listItems,
+  listTexts,
+  parseBoolean,
+  toMap,
+  type Value,
+} from './values.ts'
 
 /** A project whose files are merged. */
 export interface LoadedProject {
@@ -49,7 +59,7 @@ function resolveResource(
   const isExternal =
     getValue(definition, 'external')?.kind === 'map' || parseBoolean(getText(definition, 'external')) === true
   const own = getText(definition, 'name') ?? getText(definition, 'external', 'name')
-  if (own !== undefined) reader.reportUnset(own)
+  for (const text of listTexts(definition)) reader.reportUnset(text)
   return { name: reader.resolve(own, 'this name') || (isExternal ? key : `${name}_${key}`), isExternal, definition }
 }
 
@@ -97,6 +107,14 @@ function readVolumeFields(
   }
 
   const [first = '', target, options = ''] = reader.resolve(item, 'this mount').split(':')
+  if ((first === '' || target === '') && isResolved(item)) {
+    const message = `${showValue(item.text)} is not a valid mount, because one side is empty`
+    reader.report(item.place, {
+      rule: 'app-compose-invalid',
+      message,
+      help: 'write SOURCE:TARGET, and set the variables in it',
+    })
+  }
   if (target === undefined) return { type: 'volume', source: '', target: first, isWritable: true }
   const isWritable = options.split(',').findLast((option) => option === 'ro' || option === 'rw') !== 'ro'
   return { type: /^[./~]/.test(first) ? 'bind' : 'volume', source: first, target, isWritable }

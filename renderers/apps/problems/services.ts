@@ -45,7 +45,7 @@ function checkImage(report: Report, { summary: { name, image }, definition }: Co
   if (getValue(definition, 'build') !== undefined && (policy?.text === 'build' || policy?.text === 'never')) {
     const message = `the service ${name} builds its image instead of pulling it, but hosts build nothing`
     const help = 'build the image elsewhere, push it to a registry, and remove "pull_policy"'
-    return report(policy.place, { rule: 'app-image-missing', level: 'acceptable', message, help, detail: name })
+    return report(policy.place, { rule: 'app-image-missing', level: 'acceptable', message, help, detail: image })
   }
 
   const [isValid, tag = '', digest] = imageReference.exec(image) ?? []
@@ -55,7 +55,7 @@ function checkImage(report: Report, { summary: { name, image }, definition }: Co
   } else if (digest === undefined && movingTag.test(tag)) {
     const message = `${image} has no fixed tag, so a host keeps whichever version it pulls first`
     const help = 'write a version or a digest, so that an update is a change that you can review and revert'
-    report(value.place, { rule: 'app-image-not-pinned', level: 'warning', message, help, detail: name })
+    report(value.place, { rule: 'app-image-not-pinned', level: 'warning', message, help, detail: image })
   }
 }
 

@@ -38,6 +38,8 @@ services:
       echo $$ESCAPED
       echo \${IN_BLOCK}
   debug: { profiles: [debug], build: ., command: $NOWHERE }
+  twin: *base
+networks: { default: { driver: $IN_NETWORK }, unused: { driver: $NOWHERE } }
 `,
     'compose.override.yaml': 'services:\n  web:\n    environment: [REPLACED=1]\n    env_file: web.env\n',
     'db/compose.yaml': 'services:\n  db:\n    extends: { file: base.yml, service: db }\n',
@@ -49,6 +51,7 @@ services:
     'compose.yaml:3:10 app-image-not-pinned',
     'compose.yaml:8:13 app-port-taken',
     'compose.yaml:12:12 app-variable-unset',
+    'compose.yaml:15:32 app-variable-unset',
     'db/base.yml:3:12 app-image-missing',
   ])
 })

@@ -250,6 +250,10 @@ export const invalidProjects: Readonly<Record<string, ProjectFiles>> = {
   'an unclosed bracket': { 'compose.yaml': 'services:\n  web:\n    image: a:1\n    ports: [80\n' },
   'a missing env_file': { 'compose.yaml': 'services: { web: { image: a:1, env_file: web.env } }\n' },
   'an undeclared volume': { 'compose.yaml': 'services: { web: { image: a:1, volumes: [data:/data] } }\n' },
+  'an empty source of a mount': {
+    'compose.yaml': "services: { web: { image: a:1, volumes: ['${DATA}:/data'] } }\n",
+    '.env': 'DATA=\n',
+  },
   'an undeclared network': { 'compose.yaml': 'services: { web: { image: a:1, networks: [back] } }\n' },
   'ranges of two lengths': { 'compose.yaml': "services: { web: { image: a:1, ports: ['80-81:80-82'] } }\n" },
   'a host name as an address': { 'compose.yaml': "services: { web: { image: a:1, ports: ['localhost:80:80'] } }\n" },
