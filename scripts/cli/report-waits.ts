@@ -2,7 +2,7 @@
  * Says on standard error what a command is waiting for: in a status line on an interactive terminal, and otherwise in a
  * line of its own when the command has been silent for a while.
  */
-import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
+import { sanitizeForDisplay } from '../../renderers/shared/display-value.ts'
 import { forgetWaits, listCurrentWaits, listLongWaits } from '../lib/waits.ts'
 import type { TerminalOutput } from './terminal.ts'
 import { stoppableCommands } from './interruption.ts'

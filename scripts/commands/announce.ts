@@ -5,7 +5,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { DeployOutcome } from '../lib/engine/outcome.ts'
-import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
+import { sanitizeForDisplay } from '../../renderers/shared/display-value.ts'
 import { asFailure, failed, type FailureError, type ExitCode } from '../lib/failure.ts'
 import {
   reportDeploymentToGitHub,

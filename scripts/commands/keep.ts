@@ -2,7 +2,7 @@
 import { join, resolve } from 'node:path'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
 import { readNodeBackupSettings } from '../lib/definition/resolve/node-backup-settings.ts'
-import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
+import { sanitizeForDisplay } from '../../renderers/shared/display-value.ts'
 import { asFailure, failed, type FailureError, type ExitCode } from '../lib/failure.ts'
 import {
   nodesDueForBackup,

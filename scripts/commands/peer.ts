@@ -4,7 +4,7 @@ import { existsSync, readFileSync, realpathSync, lstatSync, mkdirSync, writeFile
 import type { ClientProfile } from '../../renderers/renderer.ts'
 import { formatDidYouMean } from '../../renderers/shared/did-you-mean.ts'
 import { sortKeysDeep } from '../lib/bundle/canonical.ts'
-import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
+import { sanitizeForDisplay } from '../../renderers/shared/display-value.ts'
 import { usageError, failed, FailureError, type ExitCode } from '../lib/failure.ts'
 import { sshTransport, type HostTransport } from '../cli/host-transport.ts'
 import type { HostCommandOptions } from '../cli/options.ts'

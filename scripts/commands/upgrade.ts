@@ -3,7 +3,7 @@
  * host.
  */
 import { resolve } from 'node:path'
-import { sanitizeForDisplay } from '../lib/definition/display-value.ts'
+import { sanitizeForDisplay } from '../../renderers/shared/display-value.ts'
 import type { ExitCode } from '../lib/failure.ts'
 import { upgradeRepository, type LabRepoUpgradeResult } from '../lib/repository/upgrade-repository.ts'
 import { findRepoRoot } from '../lib/roots.ts'

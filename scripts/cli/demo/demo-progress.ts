@@ -1,6 +1,6 @@
 /** Runs the demo's deployments, and prints their progress in a few lines unless the demo is verbose. */
 import type { LabRendering } from '../../lib/bundle/rendering.ts'
-import { sanitizeForDisplay } from '../../lib/definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../renderers/shared/display-value.ts'
 import type { DeployOutcome } from '../../lib/engine/outcome.ts'
 import { formatHostList } from '../../lib/review/rollout-rows.ts'
 import { createDeployProgressFormatter, type DeployProgressFormatter } from '../../lib/review/text/deployment-text.ts'

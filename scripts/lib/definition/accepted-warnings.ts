@@ -5,7 +5,7 @@ import { lastSshKeyAcceptance } from '../../../renderers/shared/ssh-keys.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import { collectFindings } from '../../../renderers/shared/model/findings.ts'
 import { isFaultRule } from './accepted-faults.ts'
-import { showValue, sanitizeForDisplay } from './display-value.ts'
+import { showValue, sanitizeForDisplay } from '../../../renderers/shared/display-value.ts'
 
 export interface WarningAcceptance {
   readonly rule: string

@@ -1,7 +1,7 @@
 /** Reports a value that is one entry of a list but looks like several, with the list to write. Pure. */
 import type { Finding, LabPath } from '../../../renderers/renderer.ts'
 import { warningFinding } from '../../../renderers/shared/model/findings.ts'
-import { sanitizeForDisplay, showValue } from './display-value.ts'
+import { sanitizeForDisplay, showValue } from '../../../renderers/shared/display-value.ts'
 import type { LabText, ParsedLabFiles } from './parse-lab-files.ts'
 import { allowsText, listSchemaForms, type SchemaDefinitions } from './schema/schema-forms.ts'
 import { valueAtPath } from './value-at-path.ts'

@@ -5,7 +5,7 @@ import { dirname, join, relative, sep } from 'node:path'
 import { allowedFileNameCharacters, isAllowedFileName } from '../../../renderers/shared/formats/file-names.ts'
 import { appsFolder } from '../../../renderers/shared/model/lab.ts'
 import { failed, type FailureError } from '../failure.ts'
-import { sanitizeForDisplay } from './display-value.ts'
+import { sanitizeForDisplay } from '../../../renderers/shared/display-value.ts'
 
 export interface LabSourceFile {
   /** Relative to the lab's folder, with "/". */

@@ -1,7 +1,7 @@
 /** The user's answers to `quorate init`, which describe a new lab, and what follows from them. */
 import { newestDebianRelease, type DebianRelease } from '../../../renderers/shared/model/lab.ts'
 import { subnetsOverlap } from '../../../renderers/shared/network/subnet.ts'
-import { sanitizeForDisplay } from '../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../renderers/shared/display-value.ts'
 import { failed, type FailureError } from '../failure.ts'
 import { isOnPrivateLan, listNodeSubnets } from '../inventory/networks/lan.ts'
 

@@ -2,7 +2,7 @@
 import { unique } from '../../../renderers/shared/collections.ts'
 import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
 import { parseGuestPartId } from '../../../renderers/shared/guests/part-id.ts'
-import { sanitizeForDisplay } from '../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../renderers/shared/display-value.ts'
 import { batchPrefix, type RolloutTableRow } from './rollout-rows.ts'
 import { abbreviateNames } from './lists.ts'
 

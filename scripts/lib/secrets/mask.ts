@@ -1,7 +1,7 @@
 /** Finds secret values in a text, in all their encodings, and masks them before the text is shown. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { escapeForDotenv } from '../bundle/dotenv-quoting.ts'
-import { sanitizeForDisplay } from '../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../renderers/shared/display-value.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 
 export interface SecretValueToMask {

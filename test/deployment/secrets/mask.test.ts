@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { maskSecrets, createSecretMasker, listEncodedFormsOfSecret } from '../../../scripts/lib/secrets/mask.ts'
-import { sanitizeForDisplay } from '../../../scripts/lib/definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../renderers/shared/display-value.ts'
 
 test('every occurrence of a secret is masked', () => {
   assert.is(maskSecrets('auth_pass s3cret12; again s3cret12', ['s3cret12']), 'auth_pass ***; again ***')

@@ -7,7 +7,7 @@ import { unique } from '../../../../renderers/shared/collections.ts'
 import { describeSshKey, identifySshKey } from '../../../../renderers/shared/ssh-keys.ts'
 import { inflect, joinWithAnd } from '../../../../renderers/shared/words.ts'
 import { listCloudConfigKeys, type CloudConfigKey } from '../../definition/cloud-config-keys.ts'
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 
 export interface CloudInitLogin {
   readonly account: string

@@ -2,7 +2,7 @@
 import type { Finding, LabPath } from '../../../../renderers/renderer.ts'
 import { findClosestName } from '../../../../renderers/shared/did-you-mean.ts'
 import { networksFile } from '../../../../renderers/shared/model/lab.ts'
-import { showValue } from '../display-value.ts'
+import { showValue } from '../../../../renderers/shared/display-value.ts'
 import { listWrittenTags } from '../file-kind.ts'
 import type { ParsedLabFiles } from '../parse-lab-files.ts'
 import { formatYaml } from '../yaml/format-yaml.ts'

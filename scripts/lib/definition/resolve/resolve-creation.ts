@@ -4,7 +4,7 @@ import { normalizePath, normalizePathKey } from '../../../../renderers/shared/fo
 import { keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
 import type { FileDownload, UsbDevice, VmDisk } from '../../../../renderers/shared/model/guest-create-options.ts'
 import type { GuestCreateOptions, Json } from '../../../../renderers/shared/model/lab.ts'
-import { showValue as quote } from '../display-value.ts'
+import { showValue as quote } from '../../../../renderers/shared/display-value.ts'
 import { valueAtPath } from '../value-at-path.ts'
 import { unique, omitUndefined, sortedEntries, mapValues } from '../../../../renderers/shared/collections.ts'
 import { parseMebibytes, formatMebibytes } from './mebibytes.ts'

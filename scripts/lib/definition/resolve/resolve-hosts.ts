@@ -1,5 +1,5 @@
 /** Resolves the files in nodes/ and guests/ into hosts. */
-import { showValue } from '../display-value.ts'
+import { showValue } from '../../../../renderers/shared/display-value.ts'
 import {
   hostLabPath,
   type GuestToDestroy,

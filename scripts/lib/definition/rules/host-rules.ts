@@ -1,5 +1,5 @@
 /** Checks what identifies hosts, and whether the nodes can run their guests. */
-import { showValue } from '../display-value.ts'
+import { showValue } from '../../../../renderers/shared/display-value.ts'
 import { hostLabPath, builtinHostGroups, listNodes, type Host } from '../../../../renderers/shared/model/lab.ts'
 import { isUnresolvedNetwork, type LabDraft } from '../resolve/draft.ts'
 import { formatDidYouMean } from '../../../../renderers/shared/did-you-mean.ts'

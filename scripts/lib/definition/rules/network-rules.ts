@@ -1,5 +1,5 @@
 /** Checks the networks, including VLANs, and the conflicts between them. */
-import { showValue } from '../display-value.ts'
+import { showValue } from '../../../../renderers/shared/display-value.ts'
 import {
   networkLabPath,
   listNodes,

@@ -1,5 +1,5 @@
 /** Prevents text from the lab from injecting lines into configuration files. */
-import { showValue } from '../display-value.ts'
+import { showValue } from '../../../../renderers/shared/display-value.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
 import type { LabPath } from '../../../../renderers/shared/model/lab.ts'

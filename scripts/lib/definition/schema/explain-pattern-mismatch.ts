@@ -1,5 +1,5 @@
 /** Finds the character, the limit or the spelling for which a text fails a schema's pattern. Pure. */
-import { showValue } from '../display-value.ts'
+import { showValue } from '../../../../renderers/shared/display-value.ts'
 import { nameCharacter, formatCodePoint } from '../../../../renderers/shared/formats/name-character.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { joinWithAnd, pluralize } from '../../../../renderers/shared/words.ts'

@@ -1,7 +1,7 @@
 /** Turns ajv errors into readable findings. */
 import type { ErrorObject } from 'ajv/dist/2020.js'
 import { stringify } from 'yaml'
-import { showValue, sanitizeForDisplay } from '../display-value.ts'
+import { showValue, sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import { joinWithOr, pluralize } from '../../../../renderers/shared/words.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { findClosestName } from '../../../../renderers/shared/did-you-mean.ts'

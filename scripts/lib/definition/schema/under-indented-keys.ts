@@ -1,6 +1,6 @@
 /** Detects under-indented keys, which are siblings of the key that they should be nested in. */
 import type { ErrorObject } from 'ajv/dist/2020.js'
-import { showValue } from '../display-value.ts'
+import { showValue } from '../../../../renderers/shared/display-value.ts'
 import { findClosestName } from '../../../../renderers/shared/did-you-mean.ts'
 import { isRecord, getOwn } from '../../../../renderers/shared/collections.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'

@@ -13,7 +13,7 @@ import {
   type KeyPlace,
 } from '../../../../renderers/shared/key-places.ts'
 import { flattenName } from '../../../../renderers/shared/opposite-names.ts'
-import { sanitizeForDisplay } from '../display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import { valueAtPath } from '../value-at-path.ts'
 import { resolveSchemaRef, type JsonSchemaNode, type SchemaDefinitions } from './schema-forms.ts'
 import { knownStorageOptions } from '../../../../renderers/shared/formats/storage-options.ts'

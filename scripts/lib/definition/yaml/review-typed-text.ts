@@ -10,7 +10,7 @@ import {
 } from '../schema/schema-forms.ts'
 import { valueAtPath } from '../value-at-path.ts'
 import { findScalarKind } from '../../../../renderers/shared/model/scalar-kind.ts'
-import { showValue, sanitizeForDisplay } from '../display-value.ts'
+import { showValue, sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import { findClosestName } from '../../../../renderers/shared/did-you-mean.ts'
 import type { YamlPath } from './format-yaml.ts'
 import { switchWords, type TypedScalar, type KeyWithoutValue, type SplitEntry, type TypedText } from './typed-text.ts'

@@ -2,7 +2,7 @@
 import type { Probe } from '../../../../renderers/renderer.ts'
 import { hidePlaintextSecrets } from '../../../../renderers/shared/plaintext-secrets/hide-secrets.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import { runProbeCommands } from '../../hosts/client/commands.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
 import { maskSecrets } from '../../secrets/mask.ts'

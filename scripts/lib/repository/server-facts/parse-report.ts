@@ -1,7 +1,7 @@
 /** Turns the output of report-facts.sh into facts. The output is untrusted, so only validated values are returned. */
 import { debianReleases, parseDebianRelease, type DebianRelease } from '../../../../renderers/shared/model/lab.ts'
 import type { SshEndpoint } from '../../bundle/ssh-route.ts'
-import { showValue as quote } from '../../definition/display-value.ts'
+import { showValue as quote } from '../../../../renderers/shared/display-value.ts'
 import { parseIpAddress, isIpInSubnet } from '../../../../renderers/shared/network/subnet.ts'
 import base from '../../definition/schema/base.schema.json' with { type: 'json' }
 import { unique } from '../../../../renderers/shared/collections.ts'

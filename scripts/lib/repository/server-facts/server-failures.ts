@@ -1,6 +1,6 @@
 /** The failures of reading a server. All of them leave the server and the local folder unchanged. */
 import type { SshEndpoint } from '../../bundle/ssh-route.ts'
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { failed, type FailureError } from '../../failure.ts'
 

@@ -22,7 +22,7 @@ import {
   parseKnownHostsFile,
 } from '../../ssh/trust/access.ts'
 import { asFailure, usageError } from '../../failure.ts'
-import { showValue } from '../../definition/display-value.ts'
+import { showValue } from '../../../../renderers/shared/display-value.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { parseIpAddress } from '../../../../renderers/shared/network/subnet.ts'
 import { adviseOnUnreachableServer, serverError } from './server-failures.ts'

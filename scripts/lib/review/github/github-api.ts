@@ -3,7 +3,7 @@
  * header, and only to one origin.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import { failed, FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 import { truncateWithCount } from '../markdown/markdown.ts'

@@ -1,5 +1,5 @@
 /** Formats the applications for `status`, one line each. */
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import type { ApplicationStatus } from '../../procedures/status/applications.ts'
 
 export function formatApplications(applications: readonly ApplicationStatus[] = []): readonly string[] {

@@ -1,5 +1,5 @@
 /** Describes what does not work at the end of a deployment. */
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import type { DeployOutcome } from '../../engine/outcome.ts'
 import { formatFailure } from './error-text.ts'
 

@@ -1,5 +1,5 @@
 /** Formats the progress of a run for a terminal, with one line per event. */
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import type { DeployEvent, RolloutStepPhase } from '../../hosts/event.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 import { formatStepNumberRanges } from '../step-numbers.ts'

@@ -1,5 +1,5 @@
 /** The one layout in which a terminal shows a failure. */
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import type { Failure } from '../../failure.ts'
 import { shortenFailure, type FailureWords } from './failure-wording.ts'
 

@@ -1,6 +1,6 @@
 /** Formats what is deployed but does not work, for `status` and `drift`. */
 import { formatAcceptanceEntry } from '../../definition/accepted-warnings.ts'
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import type { Fault } from '../../procedures/status/faults/describe-faults.ts'
 
 export function formatFaults(faults: readonly Fault[] = []): readonly string[] {

@@ -1,6 +1,6 @@
 /** Formats SSH host keys as JSON, and as text for a user who has to verify them. */
 import { describeSshAddress } from '../../bundle/ssh-route.ts'
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import {
   findOutdatedHostKeyPins,
   includesSshPublicKey,

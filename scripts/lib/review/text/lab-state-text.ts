@@ -1,5 +1,5 @@
 /** Formats the hosts' deployed state and their drift for a terminal. */
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import type { CephStatus } from '../../proxmox/ceph/read-cluster.ts'
 import type { HostDriftStatus } from '../../procedures/status/host-drift.ts'
 import type { LabDriftStatus } from '../../procedures/status/drift.ts'

@@ -1,6 +1,6 @@
 /** Formats the plan or the result of `quorate maintenance` for a terminal. */
 import type { SecondFailure } from '../../analysis/second-failures.ts'
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import type { MaintenanceAction, MaintenanceOutcome } from '../../procedures/maintenance/run-maintenance.ts'
 import { alignPairs } from '../lists.ts'
 import { formatDurationLines } from './duration-text.ts'

@@ -1,5 +1,5 @@
 /** Formats a deployment's outcome for a terminal: its hosts, operations and packages, and the files that it left. */
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import type {
   ContainerLog,
   DeployOutcome,

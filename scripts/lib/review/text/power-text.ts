@@ -1,6 +1,6 @@
 /** The plans and results of `quorate shutdown` and `quorate startup`, for terminals. */
 import { findSwitchOnText } from '../../../../renderers/shared/power/power-settings.ts'
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import type { PowerCycledGuest, PowerSurvey } from '../../procedures/power/node-program.ts'
 import type { NodePowerResult } from '../../procedures/power/follow-nodes.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'

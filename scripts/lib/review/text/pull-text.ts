@@ -1,6 +1,6 @@
 /** Formats the result of `quorate pull` as JSON and as text. */
 import { unifiedDiff } from '../../bundle/diff.ts'
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import type { PullPlan } from '../../inventory/pull/plan-pull.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 

@@ -1,5 +1,5 @@
 /** Formats the result of `quorate restore` and `quorate rebuild` for a terminal. */
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import { toRecoveryExitCode, type RecoveryOutcome } from '../../procedures/restore/recovery.ts'
 import type { GuestRestoreOutcome } from '../../deploy/restore/restore-guests.ts'
 import { formatGibibytes } from '../../format-bytes.ts'

@@ -1,5 +1,5 @@
 /** Formats the result of `quorate release` for a terminal. */
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import type { ReleasedHost, ReleaseOutcome } from '../../procedures/release.ts'
 import { inflect, pluralize } from '../../../../renderers/shared/words.ts'
 

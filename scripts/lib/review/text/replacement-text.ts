@@ -2,7 +2,7 @@
  * Formats the result of `quorate replace` as text and as JSON: what the new server takes over, and what happens to the
  * old one's guests.
  */
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import type { ReplacementPlan } from '../../procedures/replace-node.ts'
 import type { StrandedGuest } from '../../proxmox/cluster/rescue-guests.ts'
 import type { ExitCode } from '../../failure.ts'

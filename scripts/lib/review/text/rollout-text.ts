@@ -1,7 +1,7 @@
 /** Formats a plan for a terminal: the steps and their safety notes, or the reasons for refusing it. */
 import type { LabEdit, LabEffect } from '../../../../renderers/renderer.ts'
 import { findLeftoverCommand } from '../../analysis/leftover-effects.ts'
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import { estimateRunDuration } from '../../hosts/operations/durations.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
 import type { GuestToCreate, RolloutPlan, Rollout } from '../../rollout/rollout.ts'

@@ -1,6 +1,6 @@
 /** Explains for a terminal why a rollout is safe and has this order, what it risks, or why it is refused. */
 import { formatStepNumberRanges, formatStepNumbersAsProse } from '../step-numbers.ts'
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { GroupFailureMargin, Step, SshAccessChange, PlanRefusal } from '../../rollout/rollout.ts'
 import { formatHostList, isClusterQuorum } from '../rollout-rows.ts'

@@ -17,7 +17,7 @@ import type { GroupFailureMargin, Rollout, Step } from '../../rollout/rollout.ts
 import { visibleWidth, wrapLine } from '../../wrap-lines.ts'
 import { pluralize, inflect } from '../../../../renderers/shared/words.ts'
 import { unique, sumBy } from '../../../../renderers/shared/collections.ts'
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import { limitList } from '../lists.ts'
 import { addRebootToStepSeconds } from '../../rollout/duration.ts'
 import type { Id } from '../../../../renderers/renderer.ts'

@@ -1,6 +1,6 @@
 /** Formats the changes that wait for stopped guests. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import type { StoppedGuestStatus } from '../../proxmox/guests/pending-changes.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 

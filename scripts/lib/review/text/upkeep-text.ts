@@ -1,6 +1,6 @@
 /** Formats the hosts' pending updates, or the result of applying them, for a terminal. */
 import { formatExternalGroupCounts } from '../rollout-rows.ts'
-import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import type { PastWindow } from '../../procedures/upkeep/maintenance-window.ts'
 import type { PackageUpdate } from '../../procedures/upkeep/pending-updates.ts'
 import type { HostUpdatePlan } from '../../procedures/upkeep/plan-updates.ts'

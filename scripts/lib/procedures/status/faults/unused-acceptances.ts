@@ -6,7 +6,7 @@ import { collectFindings } from '../../../../../renderers/shared/model/findings.
 import type { LabRendering } from '../../../bundle/rendering.ts'
 import { faultRules, isFaultRule, listFaultSubjects } from '../../../definition/accepted-faults.ts'
 import { quoteSubject, unusedAcceptanceRule, type WarningAcceptance } from '../../../definition/accepted-warnings.ts'
-import { showValue } from '../../../definition/display-value.ts'
+import { showValue } from '../../../../../renderers/shared/display-value.ts'
 import { listEndpointChecks, listHostChecks } from './checks.ts'
 
 export function findUnusedFaultAcceptances(
