@@ -26,7 +26,7 @@ async function powerCycle(): Promise<void> {
 }
 
 test('a server without Docker is deployed', async () => {
-  const archive = await ensureDebianArchive([...dockerPackages, 'at', 'htop'])
+  const archive = await ensureDebianArchive([...dockerPackages, 'apparmor'])
   folder = await mkdtemp(join(tmpdir(), 'quorate-vm-'))
   server = new Server(folder, await createNetwork(`${gatewayAddress}/24`))
   const { network, identity } = server
