@@ -8,7 +8,12 @@ import type { Failure } from '../../../scripts/lib/failure.ts'
 import { readFileLines } from '../../../scripts/lib/simulator/host-folder.ts'
 import { startTestBench, type TestBench } from '../../deployment/bench.ts'
 import { appLabFiles, renderAppLab, shopCompose } from '../../deployment/labs/app-lab.ts'
-import { listContainers, runOnSimulatedHost, runProjectByHand } from '../../deployment/simulated-docker.ts'
+import {
+  installDockerByHand,
+  listContainers,
+  runOnSimulatedHost,
+  runProjectByHand,
+} from '../../deployment/simulated-docker.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 import { onBench, wrapProgram } from '../operation-reports/check-reports.ts'
@@ -37,6 +42,7 @@ test('a new Docker is checked before the first application starts', async ({ ben
 })
 
 test('a missing network is refused, with a command that creates it', async ({ bench, folder }) => {
+  installDockerByHand(folder)
   const { next } = await expectRefusal(bench, renderAppLab(onProxy), 'application-dependency-missing')
   runOnSimulatedHost(folder, /docker network create \w+/.exec(next)![0].split(' '))
   assert.is((await bench.deploy(renderAppLab(onProxy), { apply: false })).failure, null)

@@ -13,6 +13,7 @@ import {
   runOnSimulatedHost,
   setImageTraits,
 } from '../../deployment/simulated-docker.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 import { checkReports, onBench, wrapProgram } from './check-reports.ts'
 
 const test = suite<{ bench: TestBench; folder: string }>('the reports of operations for applications')
@@ -58,6 +59,7 @@ test('a new host gets Docker, which starts at boot, and the images', async ({ be
 })
 
 test('a wrong tag changes nothing, not even what goes before the application', async ({ bench, folder }) => {
+  await expectSuccess(bench.deploy(renderAppLab()))
   setImageTraits(folder, 'shop/web:1.x', 'missing')
   const before = listContainers(folder)
   const { exit, failure, failedFiles } = await bench.deploy(renderWithUplink('1.x'))
@@ -81,15 +83,20 @@ test('a registry that needs an earlier step is tried again after it, and no tag 
 
 test('a stopped Docker is started for a change, and one that does not answer stops the run', async (context) => {
   const { bench, folder } = context
-  const older = renderWithUplink('1.0')
+  await expectSuccess(bench.deploy(renderWithUplink('1.1')))
+  const changed = renderAppLab(withWeb('1.1'), uplink, { 'apps/shop/web.conf': 'workers 2\n' })
   runOnSimulatedHost(folder, ['systemctl', 'stop', 'docker.service'])
-  wrapProgram(onBench(bench, older), 'systemctl', '[ "$2" != docker.service ] || { echo Unit is masked. >&2; exit 1; }')
-  const { failure } = await bench.deploy(older)
+  wrapProgram(
+    onBench(bench, changed),
+    'systemctl',
+    '[ "$2" != docker.service ] || { echo Unit is masked. >&2; exit 1; }',
+  )
+  const { failure } = await bench.deploy(changed)
   assert.is(failure?.code, 'docker-unavailable')
   assert.match(failure?.what ?? '', 'masked')
 
-  wrapProgram(onBench(bench, older), 'systemctl', '')
-  await checkReports(onBench(bench, older), { 'docker:docker': 'done', 'pull-images:docker': 'nothing-to-do' })
+  wrapProgram(onBench(bench, changed), 'systemctl', '')
+  await checkReports(onBench(bench, changed), { 'docker:docker': 'done', 'pull-images:docker': 'nothing-to-do' })
 })
 
 test('a removed application is recorded', async ({ bench }) => {
