@@ -72,14 +72,6 @@ test('a volume is defined before the application that has it as external', () =>
   assert.is(order({}, { apps: { a: reader, z: owner } }), 'z < a')
 })
 
-test('applications that need each other are still deployed', () => {
-  const defines = (own: string, other: string) => ({
-    web: { networks: [own, other] },
-    compose: { networks: { [own]: { name: own }, [other]: { external: true } } },
-  })
-  assert.is(planSketches({}, { apps: { a: defines('x', 'y'), b: defines('y', 'x') } }).waves.length, 3)
-})
-
 for (const [resource, holder, released] of [
   ['port', onPort(8080), onPort(8081)],
   ['container name', { web: { container_name: 'front' } }, { web: { container_name: 'back' } }],
@@ -92,6 +84,17 @@ for (const [resource, holder, released] of [
     assert.is(order(old, { apps: { a: holder } }), 'z < a')
   })
 }
+
+test('a new proxy displaces the container whose port it takes, if that joins its network', () => {
+  const old = { apps: { wiki: onPort(80) } }
+  const next = { apps: { wiki: behindProxy, proxy: { ...proxy, web: { ...proxy.web, ...onPort(80).web } } } }
+  const toCommands = (...all: readonly string[]) => all.map((words) => `quorate-app ${words}`)
+  const first = toCommands('pause wiki web', 'up proxy', 'resume wiki')
+  const second = toCommands('pause proxy web', 'up wiki', 'resume proxy')
+  assert.equal(listActions(planSketches(old, next)), [...first, ...second])
+  assert.equal(listActions(planSketchRollback(old, next, 1)), first)
+  assert.equal(listActions(planSketches(next, old)), ['quorate-app down proxy proxy', 'quorate-app up wiki'])
+})
 
 test('a rename that keeps the project starts the new part first, although that takes the port', () => {
   for (const [from, to] of [

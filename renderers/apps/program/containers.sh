@@ -23,6 +23,23 @@ verb_release() {
   if [ -f "$definition" ]; then start_app; else rm -rf "$state"; fi
 }
 
+# $1 name, $2 service. Frees the ports and the name of its containers for another application.
+verb_pause() {
+  lock_app "$1"
+  [ -f "$definition" ] || return 0
+  list_containers "$project"
+  for_each_container retire_if_of_service "$2"
+}
+
+retire_if_of_service() { [ "$service" != "$1" ] || retire_container; }
+
+# $1 name. Undoes "pause". If the other application has the port by now, the containers wait for a later step.
+verb_resume() {
+  lock_app "$1"
+  [ ! -f "$definition" ] || (start_app) 2>/dev/null
+  return 0
+}
+
 # Docker starts only the containers that have a restart policy. An application that fails here shows in its health.
 verb_boot() {
   find "$definitions" -maxdepth 1 -name '*.conf' 2>/dev/null | while IFS= read -r each; do

@@ -12,6 +12,7 @@ import type { FileChange } from '../bundle/compare.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { orderApplications } from './ordering/applications/order.ts'
 import { findSafeStepOrder } from './ordering/find-safe-order.ts'
+import { displaceContainers } from './steps/displaced-containers.ts'
 import { draftRolloutStepsForService, type DraftStep, type PlannedTransition } from './steps/draft.ts'
 import { isNewGuestConfig, findNewGuests } from './steps/new-guests.ts'
 import type { PlannerOptions } from './planner-options.ts'
@@ -89,7 +90,7 @@ export function planRollout(
   if (finalized.refusals.length > 0) return refusedPlan(finalized.refusals)
 
   const completed = isRollback ? finalized.waves : stopUnusedUnits(finalized.waves, before, target, options.unitOrigins)
-  const waves = addRollbackScopes(completed, { before, after }, renderers)
+  const waves = addRollbackScopes(displaceContainers(model, completed), { before, after }, renderers)
   const makes = unlessEmpty(Object.entries(guests).map(([host, { title }]) => ({ host, what: title })))
   const content = omitUndefined({ format: 1, lab: after.lab, waves, byHand: unlessEmpty(byHand), makes })
   // A destruction may have no step, but --reviewed must not accept one that the review has not seen.

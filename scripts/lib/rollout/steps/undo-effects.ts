@@ -4,6 +4,7 @@ import { parseApplicationPartId } from '../../../../renderers/shared/model/appli
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
 import { changesOnlyActions } from '../../bundle/compare.ts'
 import type { Step, HostWrite } from '../rollout.ts'
+import { hasDisplacedContainers } from './displaced-containers.ts'
 import { removalLeavesAllFilesOnHost, type PartChange } from './host-changes.ts'
 import { parseGuestPartId } from '../../../../renderers/shared/guests/part-id.ts'
 
@@ -16,7 +17,8 @@ export function matchEffectsToUndoneSteps(hostChange: PartChange, undone: readon
   if (write.acts.length === 0 && removalLeavesAllFilesOnHost(write.changes)) return { ...hostChange, effects: [] }
   if (isCustomPart(step.part)) return repeatCustomActions(hostChange, step, write)
   // Without its definition, the step's own action returns a project to how it ran before. `onRemove` would stop it.
-  if (parseApplicationPartId(step.part) !== null && hostChange.kind === 'removed')
+  // Further actions start the containers again that the step has displaced.
+  if (parseApplicationPartId(step.part) !== null && (hostChange.kind === 'removed' || hasDisplacedContainers(write)))
     return { ...hostChange, effects: [{ ...noEffect, acts: write.acts, maxSeconds: step.maxSeconds }] }
   const guest = parseGuestPartId(step.part)
   if (guest === null) return hostChange

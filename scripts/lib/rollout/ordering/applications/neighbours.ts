@@ -1,5 +1,9 @@
 /** Orders the applications of one host among themselves, and an application that moves to another host. */
-import type { Application, PublishedPort } from '../../../../../renderers/shared/model/application.ts'
+import type {
+  Application,
+  ApplicationService,
+  PublishedPort,
+} from '../../../../../renderers/shared/model/application.ts'
 import { findFileInHostBundle } from '../../../bundle/compare.ts'
 import { findHostBundle, type PlannerModel } from '../../planner-model.ts'
 import type { ApplicationStep } from '../../steps/application-steps.ts'
@@ -8,11 +12,11 @@ import type { StepEdge } from '../step-edges.ts'
 /** Returns why `first` goes before `second`, or undefined if the rule does not ask for that. */
 type Rule = (first: ApplicationStep, second: ApplicationStep, model: PlannerModel) => string | undefined
 
-/** The most important rule comes first. */
+/** The most important rule comes first. steps/displaced-containers.ts frees a port or name that no order can. */
 const rules: readonly Rule[] = [
   takesProject,
-  givesUpResource,
   createsShared,
+  givesUpResource,
   stopsUsingShared,
   givesUpFile,
   providesShared,
@@ -57,18 +61,28 @@ function takesProject(first: ApplicationStep, second: ApplicationStep): string |
   return `${first.draft.part} has taken over the Compose project of ${second.draft.part}, which therefore keeps running`
 }
 
-function givesUpResource(first: ApplicationStep, second: ApplicationStep): string | undefined {
-  if (first.old === undefined || first.old.project === second.next?.project) return undefined
+function givesUpResource({ draft, old, next }: ApplicationStep, second: ApplicationStep): string | undefined {
+  if (old === undefined || second.next === undefined || old.project === second.next.project) return undefined
 
-  const port = listPorts(second.next).find((wanted) => listPorts(first.old).some((held) => overlaps(held, wanted)))
-  const names = listContainerNames(second.next).filter((name) => listContainerNames(first.old).includes(name))
-  const networks = second.next?.networks.filter((name) => first.old!.networks.includes(name)) ?? []
-  const [resource] = [
-    ...(port === undefined ? [] : [`port ${port.first}`]),
-    ...names.map((name) => `the container name ${name}`),
-    ...networks.flatMap((name) => (first.next?.networks.includes(name) === true ? [] : `the network ${name}`)),
-  ]
-  return resource && `${second.draft.part} follows ${first.draft.part}, which gives up ${resource}`
+  const network = second.next.networks.find(
+    (name) => old.networks.includes(name) && next?.networks.includes(name) !== true,
+  )
+  const resource = findContestedResource(old.services, second.next.services) ?? (network && `the network ${network}`)
+  return resource && `${second.draft.part} follows ${draft.part}, which gives up ${resource}`
+}
+
+/** Names a port or a container name that both have. */
+export function findContestedResource(
+  holders: readonly ApplicationService[],
+  takers: readonly ApplicationService[],
+): string | undefined {
+  const held = holders.flatMap(({ ports }) => ports)
+  const port = takers.flatMap(({ ports }) => ports).find((wanted) => held.some((each) => overlaps(each, wanted)))
+  if (port !== undefined) return `port ${port.first}`
+
+  const names = holders.flatMap(({ containerName }) => containerName ?? [])
+  const name = names.find((each) => takers.some(({ containerName }) => containerName === each))
+  return name && `the container name ${name}`
 }
 
 function givesUpFile(first: ApplicationStep, second: ApplicationStep, { before }: PlannerModel): string | undefined {
@@ -122,10 +136,6 @@ function listMounts(application: Application | undefined) {
 
 function listPorts(application: Application | undefined): readonly PublishedPort[] {
   return application?.services.flatMap(({ ports }) => ports) ?? []
-}
-
-function listContainerNames(application: Application | undefined): readonly string[] {
-  return application?.services.flatMap(({ containerName }) => containerName ?? []) ?? []
 }
 
 function overlaps(a: PublishedPort, b: PublishedPort): boolean {
