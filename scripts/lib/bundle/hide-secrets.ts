@@ -35,7 +35,7 @@ export function listValuesToHide(rendering: LabRendering): readonly string[] {
       const files = part.files.filter((file) => isOwnText(part, file))
       for (const { content, path } of files) paths.set(content, path)
       if (alertingServices.includes(part.service)) for (const { content } of part.files) alertContents.add(content)
-      if (!isCustomPart(part.id)) continue
+      if (!isCustomPart(part.id) && part.application === undefined) continue
       for (const each of [...(files[0]?.onChange.acts ?? []), ...part.onRemove.acts, ...part.check, ...part.probe])
         if ('run' in each) commands.add(each.run)
     }

@@ -19,7 +19,7 @@ interface ComposeCall {
 const composeFileName = /^(?:docker-)?compose\.ya?ml$/
 const optionsWithValue = /^(?:-[fp]|--(?:file|project-name|project-directory|env-file|profile|ansi|progress|parallel))$/
 
-export function listApplications(bundle: HostConfigBundle | undefined): readonly Application[] {
+export function listApplications(bundle: HostConfigBundle | null | undefined): readonly Application[] {
   return bundle?.parts.flatMap(({ application }) => application ?? []) ?? []
 }
 

@@ -1,7 +1,7 @@
 /** What a rollout does to the applications of each host. Pure. */
 import type { Application } from '../../../../renderers/shared/model/application.ts'
 import { applicationRuntimePartId, parseApplicationPartId } from '../../../../renderers/shared/model/application.ts'
-import type { HostConfigBundle } from '../../bundle/rendering.ts'
+import { listApplications } from '../../bundle/item-projects.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import type { Step } from '../../rollout/rollout.ts'
 
@@ -21,10 +21,6 @@ export interface ApplicationHost extends ApplicationChanges {
   readonly steps: readonly Step[]
   /** The steps of the waves before the first application's. */
   readonly earlier: readonly Step[]
-}
-
-export function listApplications(bundle: HostConfigBundle | null | undefined): readonly Application[] {
-  return bundle?.parts.flatMap(({ application }) => application ?? []) ?? []
 }
 
 export function describeApplicationHost({ rollout, facts, target }: RolloutState, host: string): ApplicationHost {

@@ -1,5 +1,6 @@
 /** Finds the probes of the changed hosts that passed before a run, and fail after it. */
 import { isDeepStrictEqual } from 'node:util'
+import { parseApplicationPartId } from '../../../../renderers/shared/model/application.ts'
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
 import { isLeftOut } from '../../engine/left-out.ts'
 import type { Breakage } from '../../engine/outcome.ts'
@@ -50,13 +51,14 @@ export const watchProbes: BaselineReader = async (run, state, scope) => {
 }
 
 /**
- * If a rollout changes only one part, its steps have the last word on that part. That is not so for a custom item on
- * several hosts, which may depend on each other without being a group.
+ * If a rollout changes only one part, its steps have the last word on that part. That is not so for a custom item or an
+ * application on several hosts, which may depend on each other without being a group.
  */
 function findVerifiedPart({ rollout }: RolloutState): string | null {
   const [first, ...others] = rollout.waves.flat()
   if (first === undefined || others.some(({ part }) => part !== first.part)) return null
-  return others.length > 0 && isCustomPart(first.part) ? null : first.part
+  const isWrittenByUser = isCustomPart(first.part) || parseApplicationPartId(first.part) !== null
+  return others.length > 0 && isWrittenByUser ? null : first.part
 }
 
 /** The probes that have passed before the run, or in their own step. */

@@ -4,7 +4,7 @@ import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-pa
 import type { DraftStep } from '../steps/draft.ts'
 import { findFailoverGroupMasters, type PlannerModel } from '../planner-model.ts'
 import { explainGuestRestart } from '../steps/guest-restarts.ts'
-import { explainHandover } from '../steps/handover.ts'
+import { explainHandover, isFileInUse } from '../steps/handover.ts'
 import { requireServicePartManifest } from '../steps/host-changes.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { writtenHosts, firstHost } from '../rollout.ts'
@@ -50,11 +50,14 @@ export function explainStepOrder(
   if (lockstep !== null) reasons.push(...lockstepReasons(draft, lockstep))
   if (unknownTransition !== null) reasons.push(`${unknownTransition}, so hosts are changed one at a time`)
   const changes = draft.writes.flatMap((write) => write.changes)
-  if (changes.some(({ stays, path }) => stays === true && !isGuestConfigPath(path))) reasons.push(stayingFilesNote)
+  const staying = changes.filter(({ stays, path }) => stays === true && !isGuestConfigPath(path))
+  if (staying.length > 0)
+    reasons.push(staying.every((change) => isFileInUse(model, change)) ? applicationFilesNote : stayingFilesNote)
   if (draft.kind === 'removed' && afterwards !== undefined) reasons.push(`after ${part} is removed, ${afterwards}`)
   return [...reasons, ...abandonedAddressNotes(model, draft, later)]
 }
 
+const applicationFilesNote = 'files marked "stays" are no longer managed by quorate, but remain for their application'
 const stayingFilesNote =
   'files marked "stays" are no longer managed by quorate, but remain on the host, which may need them for booting, networking or logins'
 

@@ -40,7 +40,9 @@ export function handOverProjects(model: PlannerModel, change: PartChange, isRoll
   if (heir !== undefined) return releaseProject(model, change, heir)
   if (!hasApplications) return change
 
-  const changes = isRollback ? change.changes : change.changes.map((each) => keepFileInUse(model, each))
+  const changes = change.changes.map((each): FileChange =>
+    !isRollback && isFileInUse(model, each) ? { ...each, stays: true } : each,
+  )
   return { ...change, changes, ...(isCustomPart(part) && { effects: adaptItemEffects(model, change) }) }
 }
 
@@ -87,21 +89,16 @@ function adaptItemEffects(model: PlannerModel, { host, changes, kind, effects }:
   return [...kept, ...starts.map(({ files }) => files[0]!.onChange)]
 }
 
-/** A file stays if an application now has it under `initial`, or mounts it after its item has gone. */
-function keepFileInUse({ after }: PlannerModel, change: FileChange): FileChange {
-  const { host, path, part, kind } = change
-  if (kind !== 'removed') return change
+/** Whether an application now has a removed file under `initial`, or mounts it after its item has gone. */
+export function isFileInUse({ after }: PlannerModel, { host, path, part, kind }: FileChange): boolean {
+  const parts = kind === 'removed' ? (findHostBundle(after.rendering, host)?.parts ?? []) : []
+  return parts.some(({ application, files }) => {
+    if (application === undefined || !path.startsWith(`${application.path}/`)) return false
 
-  const isInUse = findHostBundle(after.rendering, host)!.parts.some(({ application, files }) => {
-    if (application === undefined) return false
     const source = initialFilesFolder(application.name) + path.slice(application.path.length)
-    if (path.startsWith(`${application.path}/`) && files.some((file) => file.path === source)) return true
-    const mounts = application.services.flatMap((service) => service.mounts)
-    return (
-      isCustomPart(part) && path.startsWith(`${application.path}/`) && mounts.some((mount) => mount.source === path)
-    )
+    const isMounted = application.services.some(({ mounts }) => mounts.some((mount) => mount.source === path))
+    return files.some((file) => file.path === source) || (isCustomPart(part) && isMounted)
   })
-  return isInUse ? { ...change, stays: true } : change
 }
 
 function hasOwnStep(model: PlannerModel, host: string, { id, files }: PartManifest): boolean {
