@@ -1,5 +1,7 @@
 /** Runs Docker Compose projects. It knows no application by name. */
-import type { Renderer } from '../renderer.ts'
+import type { PartActivation, Renderer } from '../renderer.ts'
+import { isApplicationCommand } from '../shared/model/application.ts'
+import { describeAppEdits, describeAppEffects } from './effects.ts'
 import { appParts } from './parts.ts'
 import { findSecretsInAppFiles } from './plaintext-secrets.ts'
 import { validateApps } from './problems.ts'
@@ -21,6 +23,14 @@ export const apps: Renderer<AppsSettings> = {
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
   // Docker starts the containers of an unconfirmed step at boot, so its rollback must run after that.
-  rollback: () => ({ rerun: true }),
+  rollback: (activation) => ({ rerun: true, irreversible: listIrreversible(activation) }),
+  effects: describeAppEffects,
+  edits: describeAppEdits,
   hasIndependentSecrets: true,
+}
+
+/** A step that only removes an application starts nothing that could change its data. */
+function listIrreversible({ acts }: PartActivation): readonly string[] {
+  const startsContainers = acts.some((act) => isApplicationCommand(act) && 'run' in act && act.run[1] === 'up')
+  return startsContainers ? ['what the application writes to its data'] : []
 }

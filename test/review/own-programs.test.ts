@@ -25,9 +25,10 @@ test('every script that a renderer copies counts as a program of quorate', () =>
 
 test("no file that is rendered from the lab's settings counts as a program of quorate", () => {
   const folded = listFiles(/^==> [\w-]+(\/\S+) <==$/gm).filter(isQuorateProgram)
-  // With Ceph, the health check is joined from two scripts.
+  // With Ceph, the health check is joined from two scripts. The unit of the applications has no settings.
+  const constant = ['/etc/quorate/health.py', '/etc/systemd/system/quorate-apps.service']
   assert.equal(
-    folded.filter(({ path }) => path !== '/etc/quorate/health.py'),
+    folded.filter(({ path }) => !constant.includes(path)),
     [],
   )
 })

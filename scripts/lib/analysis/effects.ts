@@ -23,6 +23,7 @@ import { cachedServiceSettings, enabledRenderers } from '../definition/service-s
 import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
 import { describeCloudInitKeys } from './cloud-init-key-effects.ts'
 import { describeFolders } from './folder-effects.ts'
+import { addHandoverEffects } from './handover-effects.ts'
 import { describePorts } from './port-effects.ts'
 import { describeLeftoverFiles } from './leftover-effects.ts'
 import { describeHidingMounts } from './mount-effects.ts'
@@ -81,7 +82,8 @@ export function listLabChangeEffects(inputs: EffectInputs): readonly LabEffect[]
     ...listUnusedUnitEffects(rollout, abbreviate),
     ...(isReencrypted === true ? [reencrypted('the secrets', detail)] : []),
   ]
-  return addStorageEffects(after, renderers, all).toSorted(
+  const withHandovers = renderings === undefined ? all : addHandoverEffects(all, renderings, abbreviate)
+  return addStorageEffects(after, renderers, withHandovers).toSorted(
     (a, b) => effectSeverities.indexOf(a.severity) - effectSeverities.indexOf(b.severity),
   )
 }
@@ -245,7 +247,11 @@ const storageInterrupted = defineEffect('storage-interrupted', 'outage', 'Interr
 const restartHeld = defineEffect('restart-held', 'notice', 'Does not restart', 'guest')
 
 /** Adds what else a guest's restart interrupts: the storages that it serves, and the guests that use them. */
-function addStorageEffects(lab: Lab, renderers: readonly Renderer[], effects: LabEffect[]): LabEffect[] {
+function addStorageEffects(
+  lab: Lab,
+  renderers: readonly Renderer[],
+  effects: readonly LabEffect[],
+): readonly LabEffect[] {
   if (!effects.some(isRestart)) return effects
   const running = enabledRenderers(lab, renderers)
   const guestOrder = running.flatMap((renderer) => renderer.guestOrder?.(lab) ?? [])

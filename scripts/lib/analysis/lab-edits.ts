@@ -5,13 +5,13 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Lab, LabEdit, LabEffect, Renderer, Host } from '../../../renderers/renderer.ts'
 import { compareEntries, listChangedKeys } from '../../../renderers/shared/model/compare-entries.ts'
-import type { LabRendering } from '../bundle/rendering.ts'
 import type { Rollout } from '../rollout/rollout.ts'
+import { listHandovers, type Renderings } from './handover-effects.ts'
 
 interface LabEditInputs {
   readonly before: Lab
   readonly after: Lab
-  readonly secrets: readonly [before: LabRendering['secrets'], after: LabRendering['secrets']]
+  readonly renderings: Renderings
   readonly rollout: Rollout
   readonly effects: readonly LabEffect[]
   readonly renderers: readonly Renderer[]
@@ -19,14 +19,19 @@ interface LabEditInputs {
 
 /** Empty if the hosts are not affected. */
 export function listLabEdits(inputs: LabEditInputs): readonly LabEdit[] {
-  const { before, after, secrets, rollout, effects } = inputs
+  const { before, after, renderings, rollout, effects } = inputs
   if (rollout.waves.length === 0 && effects.length === 0) return []
-  const edits = [...describeNetworks(before, after), ...describeHosts(inputs), ...describeServices(inputs)]
+  // "Removes wiki" would alarm a reader if an application continues the item's project.
+  const continued = new Set(listHandovers(renderings).flatMap(({ item, to }) => (to === 'application' ? item : [])))
+  const services = describeServices(inputs).filter(
+    ({ action, part = '' }) => action !== 'Removes' || !continued.has(part),
+  )
+  const edits = [...describeNetworks(before, after), ...describeHosts(inputs), ...services]
   for (const [subject, key] of Object.entries({ 'SSH settings': 'management', domain: 'domain' } as const)) {
     if (Object.keys(before.hosts).length > 0 && !isDeepStrictEqual(before[key], after[key]))
       edits.push({ action: 'Changes the', subject, noun: 'setting' })
   }
-  for (const { name, old, next } of compareEntries(...secrets)) {
+  for (const { name, old, next } of compareEntries(renderings.before.secrets, renderings.after.secrets)) {
     if (old === undefined || next === undefined || next.fingerprint === 'unset') continue
     const verb = old.fingerprint === 'unset' ? 'Sets' : 'Changes'
     edits.push({ action: `${verb} the secret`, subject: name, noun: 'secret' })

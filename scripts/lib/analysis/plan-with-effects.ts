@@ -43,8 +43,8 @@ export function planWithEffects(sides: Omit<BaseRevisionComparison, 'base'>): {
   }
   const listed = listLabChangeEffects({ ...labs, renderings: sides, backedUp, rollout, renderers, isReencrypted })
   const effects = listed.length === 0 && rollout.waves.length === 0 ? describeRecords(sides) : listed
-  const secrets = [before.secrets, after.secrets] as const
-  const edits = baseLab === null ? [] : listLabEdits({ ...labs, before: baseLab, secrets, rollout, effects, renderers })
+  const edits =
+    baseLab === null ? [] : listLabEdits({ ...labs, before: baseLab, renderings: sides, rollout, effects, renderers })
   return { result, effects, ...(edits.length > 0 && { edits }) }
 }
 

@@ -1,7 +1,7 @@
 /** Summarizes diffs, and reduces how many of them people read. The JSON documents contain all of them. */
 import { isRemovedFileLeftOnHost, type FileDiff } from '../bundle/diff.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
-import { isQuorateProgram, isQuorateUnit } from '../../../renderers/shared/model/own-files.ts'
+import { isApplicationDefinition, isQuorateProgram, isQuorateUnit } from '../../../renderers/shared/model/own-files.ts'
 import { formatLabelCounts } from './lists.ts'
 
 const outcomes = ['new', 'changed', 'removed', 'no longer managed'] as const
@@ -35,11 +35,14 @@ export function describeOmittedDiff({ added, removed }: FileDiff): string {
 
 /**
  * True for quorate's programs, and for its systemd units while they are added or removed. A changed unit is shown,
- * because the lab's settings may have caused the change. So is anything whose text comes from the lab.
+ * because the lab's settings may have caused the change. So is anything whose text comes from the lab, except for an
+ * application's definition that only follows the application's other files.
  */
 export function isQuorateOwnFile(diff: FileDiff): boolean {
-  const { kind, notes, asFound } = diff
+  const { kind, notes, asFound, hunks } = diff
   if (asFound === true || notes.length > 0) return false
+  if (isApplicationDefinition(diff))
+    return kind === 'removed' || (hunks !== null && !/^[+-](?:folder|probe) /m.test(hunks))
   return isQuorateProgram(diff) || (isQuorateUnit(diff) && kind !== 'changed')
 }
 
@@ -52,12 +55,14 @@ export interface FoldedDiffs extends Pick<FileDiff, 'hosts' | 'part'> {
 
 /** Units are not folded, because a new one may contain addresses and limits from the lab. */
 export function foldQuoratePrograms(diffs: readonly FileDiff[]): { shown: FileDiff[]; folded: FoldedDiffs[] } {
-  const isFolded = (diff: FileDiff) => isQuorateOwnFile(diff) && isQuorateProgram(diff)
+  const isFolded = (diff: FileDiff) =>
+    isQuorateOwnFile(diff) && (isQuorateProgram(diff) || isApplicationDefinition(diff))
   const groups = Map.groupBy(diffs.filter(isFolded), ({ hosts, part, kind }) => JSON.stringify([hosts, part, kind]))
   const folded = [...groups.values()].map((group) => {
     const { hosts, part, kind } = group[0] as FileDiff
     const paths = group.map(({ path }) => path)
-    return { hosts, part, summary: `quorate's own programs, ${group.length} ${kind}`, paths }
+    const what = group.some(isApplicationDefinition) ? "quorate's own files" : "quorate's own programs"
+    return { hosts, part, summary: `${what}, ${group.length} ${kind}`, paths }
   })
   return { shown: diffs.filter((diff) => !isFolded(diff)), folded }
 }

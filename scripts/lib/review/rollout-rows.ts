@@ -1,7 +1,7 @@
 /** Turns a rollout into display rows. Steps of one wave that do the same thing on several hosts share a row. */
 import type { HostAction } from '../../../renderers/renderer.ts'
 import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
-import { isQuorateProgram } from '../../../renderers/shared/model/own-files.ts'
+import { isApplicationDefinition, isQuorateProgram } from '../../../renderers/shared/model/own-files.ts'
 import { changesOnlyActions, type FileChange } from '../bundle/compare.ts'
 import { sanitizeForDisplay } from '../definition/display-value.ts'
 import { unique, sumBy } from '../../../renderers/shared/collections.ts'
@@ -77,7 +77,9 @@ export function isDisruptive({ interrupts, groups }: Step): boolean {
 }
 
 /** Several of quorate's own programs share the last line, so that they do not crowd out the lab's files. */
-function formatChanges(changes: readonly FileChange[], lines: LineCountLookup): readonly string[] {
+function formatChanges(all: readonly FileChange[], lines: LineCountLookup): readonly string[] {
+  // An application's definition changes with almost every other file.
+  const changes = all.length > 1 ? all.filter((change) => !isApplicationDefinition(change)) : all
   const programs = changes.filter(isQuorateProgram)
   if (programs.length < 2) return changes.map((change) => formatChange(change, lines))
   const texts = changes.filter((change) => !isQuorateProgram(change)).map((change) => formatChange(change, lines))
