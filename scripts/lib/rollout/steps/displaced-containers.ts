@@ -6,8 +6,9 @@ import { sumBy } from '../../../../renderers/shared/collections.ts'
 import { applicationCommand, type Application } from '../../../../renderers/shared/model/application.ts'
 import { findContestedResource } from '../ordering/applications/neighbours.ts'
 import { findServicePartOnHost, type PlannerModel } from '../planner-model.ts'
-import { firstHost, type HostWrite, type Rollout, type Step } from '../rollout.ts'
+import { firstHost, type Rollout, type Step } from '../rollout.ts'
 import { isPartOfApps } from './application-steps.ts'
+import { hasDisplacedContainers } from './undo-effects.ts'
 
 /** The last action lets a rollback, which repeats all of them, start the container again. */
 export function displaceContainers({ before, after }: PlannerModel, waves: Rollout['waves']): Rollout['waves'] {
@@ -46,10 +47,6 @@ export function displaceContainers({ before, after }: PlannerModel, waves: Rollo
     return { ...step, writes: [{ ...write, acts }], maxSeconds, because: [...step.because, ...reasons] }
   }
   return waves.map((wave) => wave.map(addActions))
-}
-
-export function hasDisplacedContainers({ acts }: HostWrite): boolean {
-  return acts.some((act) => 'run' in act && act.run[1] === 'pause')
 }
 
 function listServicesInTheWay(holder: Application, taker: Application): readonly string[] {

@@ -4,7 +4,6 @@ import { parseApplicationPartId } from '../../../../renderers/shared/model/appli
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
 import { changesOnlyActions } from '../../bundle/compare.ts'
 import type { Step, HostWrite } from '../rollout.ts'
-import { hasDisplacedContainers } from './displaced-containers.ts'
 import { removalLeavesAllFilesOnHost, type PartChange } from './host-changes.ts'
 import { parseGuestPartId } from '../../../../renderers/shared/guests/part-id.ts'
 
@@ -27,6 +26,11 @@ export function matchEffectsToUndoneSteps(hostChange: PartChange, undone: readon
   const restart = effects.some(({ restarts }) => restarts !== undefined) ? [] : repeatRestart(step, write)
   const readdress = effects.some(({ readdresses }) => readdresses !== undefined) ? [] : reverseAddressChanges(step)
   return { ...hostChange, effects: [...effects, ...restart, ...readdress] }
+}
+
+/** See displaced-containers.ts. */
+export function hasDisplacedContainers({ acts }: HostWrite): boolean {
+  return acts.some((act) => 'run' in act && act.run[1] === 'pause')
 }
 
 /**
