@@ -77,9 +77,9 @@ export function isDisruptive({ interrupts, groups }: Step): boolean {
 }
 
 /** Several of quorate's own programs share the last line, so that they do not crowd out the lab's files. */
-function formatChanges(all: readonly FileChange[], lines: LineCountLookup): readonly string[] {
+function formatChanges(written: readonly FileChange[], lines: LineCountLookup): readonly string[] {
   // An application's definition changes with almost every other file.
-  const changes = all.length > 1 ? all.filter((change) => !isApplicationDefinition(change)) : all
+  const changes = written.length > 1 ? written.filter((change) => !isApplicationDefinition(change)) : written
   const programs = changes.filter(isQuorateProgram)
   if (programs.length < 2) return changes.map((change) => formatChange(change, lines))
   const texts = changes.filter((change) => !isQuorateProgram(change)).map((change) => formatChange(change, lines))
