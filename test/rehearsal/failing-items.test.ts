@@ -37,11 +37,15 @@ const item = (name: string, more: object = {}) => ({
 const downloading = { onChange: [{ run: ['sh', '-c', 'echo no such host >&2; false'] }] }
 const listItems = (rendering: LabRendering) => listItemIds(rendering, () => true)
 
-function deployBase(bench: TestBench, base: LabRendering) {
-  return deployWithoutFailingItems(base, {}, async (rendering) => {
+async function deployBase(bench: TestBench, base: LabRendering) {
+  let failedRuns = 0
+  const result = await deployWithoutFailingItems(base, {}, async (rendering) => {
     const events: DeployEvent[] = []
-    return { outcome: await bench.deployOnce(rendering, { report: (event) => void events.push(event) }), events }
+    const outcome = await bench.deployOnce(rendering, { report: (event) => void events.push(event) })
+    if (outcome.exit !== 0) failedRuns += 1
+    return { outcome, events }
   })
+  return { ...result, failedRuns }
 }
 
 test('exactly the items are left out whose action, check or folder fails', async () => {
@@ -69,10 +73,10 @@ test('after one item has failed to pull, the others that pull are not tried', as
   const pulling = (name: string) => item(name, { onChange: [{ run: ['docker', 'pull', name] }] })
   const base = renderItems({ a: pulling('a'), b: pulling('b'), c: item('c'), d: pulling('d') })
   await useAndClose(startTestBench(base, 20, renderers), async (bench) => {
-    const { failing } = await deployBase(bench, base)
+    const { failing, failedRuns } = await deployBase(bench, base)
 
     assert.equal(Object.keys(failing).toSorted(), ['custom.a', 'custom.b', 'custom.d'])
-    assert.is(Object.values(failing).filter((reason) => reason.includes('docker: not found')).length, 1)
+    assert.is(failedRuns, 1)
   })
 })
 

@@ -62,6 +62,7 @@ export const longFiles: readonly string[] = [
   'rehearsal/machines/acme',
   'rehearsal/machines/alerts',
   'rehearsal/machines/compose',
+  'rehearsal/machines/applications',
   'rehearsal/machines/applications-guide',
   'rehearsal/machines/applications-projects',
   'rehearsal/machines/forwards',

@@ -7,7 +7,7 @@ import type { DeployEvent } from '../hosts/event.ts'
 import type { DeployOutcome } from '../engine/outcome.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
-import { explainFailedRun, listFailedSteps } from './failing-items.ts'
+import { explainFailedRun, listStepFailures } from './failing-items.ts'
 import { describeRehearsalFault, isSystemdUnitFault, type RehearsalFault } from './fault.ts'
 import { classifyHostFilesAsOldOrNew } from './machines/file-states.ts'
 import {
@@ -193,7 +193,7 @@ export async function rollOutOnRehearsalHosts(
     reportStage(`injecting the fault ${describeRehearsalFault(fault)}`)
     active = startFault(context, { fault, host: fault.host ?? '', at: Date.now(), unit: null }, run)
   }
-  const failedParts = listFailedSteps(events).failed.map(({ part }) => part)
+  const failedParts = listStepFailures(events).failures.flatMap(({ steps }) => steps.map(({ part }) => part))
   const observed = { outcome, rollout, times, ...(failedParts.length > 0 && { failedParts }) }
   const result = { ...observed, injectedFault: active?.injected ?? null, ...shortened, startedAt }
   if (active === undefined)

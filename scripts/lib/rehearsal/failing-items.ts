@@ -45,10 +45,10 @@ export async function deployWithoutFailingItems(
   }
 
   for (let failure = await deployRest(); failure !== null; failure = await deployRest()) {
-    const { reason, suspects, untried, isCertain } = failure
+    const { reason, suspects, culprits, untried } = failure
     if (suspects.length === 0) return { failing, problem: reason }
 
-    if (isCertain) failing[suspects[0]!] = reason
+    Object.assign(failing, culprits)
     postponed.push(...unique([...suspects, ...untried]).filter((id) => !Object.hasOwn(failing, id)))
   }
 
@@ -81,43 +81,59 @@ interface FailureDiagnosis {
   readonly reason: string
   /** The items that may have caused it. */
   readonly suspects: readonly string[]
-  /** Set if it can only have been the one suspect. */
-  readonly isCertain: boolean
+  /** The suspects that need no second try. */
+  readonly culprits: FailingItems
   /** The items of the same layer that the run has not reached, in its order. They often fail in the same way. */
   readonly untried: readonly string[]
 }
 
 function diagnoseFailure(rendering: LabRendering, { outcome, events }: DeploymentTrial): FailureDiagnosis {
   const reason = explainFailedRun(outcome)
-  const { planned, failed } = listFailedSteps(events)
-  if (failed.length === 0) {
-    const suspects = listBlamedItems(rendering, outcome)
-    return { reason, suspects, untried: [], isCertain: false }
+  const { planned, failures } = listStepFailures(events)
+  if (failures.length === 0) return { reason, suspects: listBlamedItems(rendering, outcome), culprits: {}, untried: [] }
+
+  const culprits: Record<string, string> = {}
+  for (const { steps, why } of failures) {
+    const [only, ...others] = steps.length === 1 ? steps : steps.filter((step) => isCommandQuoted(step, why))
+    if (only !== undefined && others.length === 0 && isCustomPart(only.part)) culprits[only.part] = why
   }
 
-  const parts = unique(failed.map(({ part }) => part))
-  const suspects = parts.filter(isCustomPart)
-  const isUntried = ({ id, layer }: Step) =>
-    layer === failed[0]!.layer && outcome?.steps.some((step) => step.id === id && step.outcome === 'not-started')
+  const failed = failures.flatMap(({ steps }) => steps).filter(({ part }) => isCustomPart(part))
+  const isUntried = ({ id, part, layer }: Step) =>
+    isCustomPart(part) &&
+    failed.some((step) => step.layer === layer) &&
+    outcome?.steps.find((step) => step.id === id)?.outcome === 'not-started'
   const untried = planned.filter(isUntried).map(({ part }) => part)
-  return { reason, suspects, untried: untried.filter(isCustomPart), isCertain: parts.length === 1 }
+  return { reason, suspects: unique(failed.map(({ part }) => part)), culprits, untried }
+}
+
+function isCommandQuoted({ writes }: Step, why: string): boolean {
+  return writes.flatMap(({ acts }) => acts).some((act) => 'run' in act && why.includes(`: ${act.run.join(' ')} `))
 }
 
 export function explainFailedRun(outcome: DeployOutcome | null): string {
   return outcome?.failure?.what ?? 'the deployment ended without a result'
 }
 
-/** Steps that were merged fail together. A rollback has a plan of its own, whose steps do not count. */
-export function listFailedSteps(events: readonly DeployEvent[]): Record<'planned' | 'failed', readonly Step[]> {
+interface StepFailures {
+  readonly planned: readonly Step[]
+  /** Steps that were merged fail together. */
+  readonly failures: readonly { readonly steps: readonly Step[]; readonly why: string }[]
+}
+
+/** A rollback has a plan of its own, whose steps do not count. */
+export function listStepFailures(events: readonly DeployEvent[]): StepFailures {
   let planned: readonly Step[] = []
-  const ids: number[] = []
+  const failures: StepFailures['failures'][number][] = []
   for (const event of events) {
-    if (event.kind === 'failed') ids.push(event.step, ...(event.mergedSteps ?? []))
-    if (event.kind !== 'planned') continue
-    if (ids.length > 0) break
-    planned = event.rollout.waves.flat()
+    if (event.kind === 'planned' && failures.length > 0) break
+    if (event.kind === 'planned') planned = event.rollout.waves.flat()
+    if (event.kind !== 'failed') continue
+
+    const ids = [event.step, ...(event.mergedSteps ?? [])]
+    failures.push({ steps: planned.filter(({ id }) => ids.includes(id)), why: event.why })
   }
-  return { planned, failed: planned.filter(({ id }) => ids.includes(id)) }
+  return { planned, failures }
 }
 
 /** For a run that was refused, or that failed after its last step: the items whose name or paths the failure has. */

@@ -53,7 +53,13 @@ export async function runProcessOrThrow(
     throw setupFailure(argv, error instanceof Error ? error.message : String(error), error)
   })
   if (exit === 0) return stdout
-  const lastLines = stderr.trim().split('\n').slice(-3).join(' ')
+
+  // mmdebstrap ends with notes on its cleanup.
+  const errors = stderr
+    .trim()
+    .split('\n')
+    .filter((line) => !/^[IW]: /.test(line))
+  const lastLines = errors.slice(-3).join(' ')
   throw explain(stderr) ?? setupFailure(argv, `exited with ${exit ?? 'a signal'}: ${lastLines}`)
 }
 

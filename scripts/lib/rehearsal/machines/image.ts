@@ -107,8 +107,8 @@ export async function ensureRootfsImage(
   await removeUnusedImages(folder)
   const partial = join(folder, `.half-${name}`)
   const buildOnce = ['flock', join(folder, `.lock-${name}`), '/bin/sh', '-c', buildOnceScript, 'sh', image, partial]
+  // With --quiet, mmdebstrap would not print apt's errors.
   const options = [
-    '--quiet',
     '--variant=minbase',
     `--include=${packages.join(',')}`,
     ...['doc', 'man', 'locale', 'info'].map((what) => `--dpkgopt=path-exclude=/usr/share/${what}/*`),
