@@ -76,7 +76,7 @@ function checkMountedFile(report: Report, app: AppDefinition, { mount, place, is
   const result = isFile ? 'the container cannot start' : 'Docker creates a folder in its place'
   const message = `apps/${app.name}/ has no file ${showValue(file)}, and unless the host has it, ${result}`
   const help = isFile
-    ? 'add the file or, for a secret, name a variable under "environment" instead, and add that to "secrets" in services/apps.yaml'
+    ? 'add the file or, for a secret, let Compose take it from an environment variable, and add that to "secrets" in services/apps.yaml'
     : 'add the file, and list it under "initial" if the application rewrites it, or list a folder under "directories"'
   report(place, { rule: 'app-mounted-file-missing', level: 'warning', message, help, detail: file })
 }

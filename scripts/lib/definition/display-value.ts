@@ -1,1 +1,0 @@
-export { sanitizeForDisplay, showValue } from '../../../renderers/shared/display-value.ts'
