@@ -28,7 +28,10 @@ export function findSecretsInAppFiles(lab: Lab): readonly Finding[] {
 
 /** Returns null if the value does no harm. An example's password counts as a default, which everyone knows. */
 function assessSecret(app: AppDefinition, path: string, text: string, secret: PlaintextSecret): PlaintextSecret | null {
-  const isExample = secret.kind === 'default' || isExampleValue(secret.value) || isPublicName(app, text, secret.value)
+  const { kind, value } = secret
+  const isFallback = fallbackPattern.test(readLineBefore(text, secret.start))
+  const isExample =
+    kind === 'default' || isExampleValue(value) || isPublicName(app, text, value) || (isFallback && !looksRandom(value))
   if (constantPattern.test(secret.value) && !isExample) return null
   if (unusedFilePatterns.some((pattern) => pattern.test(path))) return isRealKey(secret) ? secret : null
   if (secret.kind === 'commented') return isExample ? null : secret
@@ -36,6 +39,15 @@ function assessSecret(app: AppDefinition, path: string, text: string, secret: Pl
   const isOverridden = app.entry.secrets?.includes(findVariable(path, text, secret) ?? '') === true
   if (isExample) return isOverridden ? null : { ...secret, kind: 'default' }
   return isOverridden ? { ...secret, kind: 'overridden' } : secret
+}
+
+/** What precedes the value in ${NAME:-value}. Vendors publish such fallbacks for a first trial. */
+const fallbackPattern = /\$\{(\w+):?-$/
+
+/** Letters and digits take turns, or the case of the letters does. */
+function looksRandom(value: string): boolean {
+  const changes = value.match(/\d[A-Za-z]|[A-Za-z]\d|[a-z][A-Z]/g) ?? []
+  return value.length >= 10 && changes.length >= 3
 }
 
 /** The name of a constant, such as R_SPF_ALLOW. */
@@ -70,7 +82,7 @@ function isPublicName(app: AppDefinition, text: string, value: string): boolean 
 function findVariable(path: string, text: string, { start }: PlaintextSecret): string | null {
   const before = readLineBefore(text, start)
   const assigned = path === '.env' ? /^\s*(?:export\s+)?(\w+)\s*[=:]/.exec(before)?.[1] : undefined
-  return /\$\{(\w+):?-$/.exec(before)?.[1] ?? assigned ?? null
+  return fallbackPattern.exec(before)?.[1] ?? assigned ?? null
 }
 
 function describeSecret(app: AppDefinition, path: string, text: string, secret: PlaintextSecret): Finding {

@@ -110,6 +110,7 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   parts: 'yes',
   groups: 'yes',
   transition: 'yes',
+  storedSettings: 'no',
   advice: 'no',
   flows: 'no',
   rollback: 'no',
