@@ -128,6 +128,8 @@ const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer
   pools: 'no',
   backendQuery: 'no',
   secretRecipes: 'no',
+  relays: 'no',
+  unauthenticatedListeners: 'no',
   carrying: 'no',
   routing: 'no',
   hosting: 'no',
