@@ -7,6 +7,8 @@ import containers from './program/containers.sh'
 import files from './program/files.sh'
 import health from './program/health.sh'
 import main from './program/main.sh'
+import takeover from './program/takeover.sh'
+import verbs from './program/verbs.sh'
 
 const programPath = `/usr/local/sbin/${applicationProgram}`
 const unit = 'quorate-apps.service'
@@ -29,7 +31,7 @@ WantedBy=multi-user.target docker.service
 
 export function runtimePart(): Part {
   const origin = serviceLabPath('apps')
-  const program = [base, files, containers, health, main].map(({ text }) => text).join('')
+  const program = [base, files, containers, takeover, verbs, health, main].map(({ text }) => text).join('')
   const start = (['enable', 'start'] as const).map((verb) => ({ unit, do: verb }))
   const boot = unitFile(origin, unit, unitText, start)
   return hostPart(

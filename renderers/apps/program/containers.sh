@@ -1,70 +1,4 @@
-# Starts and stops containers. A rollback restores the files and repeats the step's command, so each verb goes by the files that it finds.
-
-# $1 name.
-verb_up() {
-  lock_app "$1"
-  if [ -f "$definition" ]; then start_app; else restore_found_project; fi
-}
-
-# $1 name, $2 project.
-verb_down() {
-  lock_app "$1"
-  if [ -f "$definition" ]; then
-    start_app
-  else
-    stop_project "$2"
-    rm -rf "$state"
-  fi
-}
-
-# $1 name. Like "down", for a project that an item of services/custom.yaml runs from now on.
-verb_release() {
-  lock_app "$1"
-  if [ -f "$definition" ]; then start_app; else rm -rf "$state"; fi
-}
-
-# $1 name, $2 service. Frees the ports and the name of its containers for another application.
-verb_pause() {
-  lock_app "$1"
-  [ -f "$definition" ] || return 0
-  list_containers "$project"
-  for_each_container retire_if_of_service "$2"
-}
-
-retire_if_of_service() { [ "$service" != "$1" ] || retire_container; }
-
-# $1 name. Undoes "pause". If the other application has the port by now, the containers wait for a later step.
-verb_resume() {
-  lock_app "$1"
-  [ ! -f "$definition" ] || (start_app) 2>/dev/null
-  return 0
-}
-
-# Docker starts only the containers that have a restart policy. An application that fails here shows in its health.
-verb_boot() {
-  find "$definitions" -maxdepth 1 -name '*.conf' 2>/dev/null | while IFS= read -r each; do
-    each=${each##*/}
-    start_after_boot "${each%.conf}" &
-  done | cat
-}
-
-start_after_boot() {
-  lock_app "$1"
-  list_containers "$project"
-  idle=$(for_each_container print_idle_service)
-  # shellcheck disable=SC2086
-  [ -z "$idle" ] || { select_compose_files && run_compose start $idle; }
-}
-
-# Jobs run again too, as with "docker compose up", because a server that has shut down cleanly looks the same.
-print_idle_service() {
-  case $status:$policy in exited:no | exited:on-failure) has_line "$service" "$(print_values service "$definition" | cut -d ' ' -f 1)" && echo "$service" ;; esac
-}
-
-lock_app() {
-  select_app "$1"
-  mkdir -p "$state" && exec 8>"$state/lock" && flock 8 || exit 1
-}
+# Starts and stops the containers of a project.
 
 # Sets what run_compose needs. The files are named, so that no other Compose file in the folder takes their place.
 select_compose_files() {
@@ -76,6 +10,7 @@ try_compose() {
   output=$(
     cd "$compose_folder" 2>&1 || exit
     IFS=$NL
+    umask 022
     # shellcheck disable=SC2046
     run_docker compose --ansi never --project-name "$project" --project-directory "$compose_folder" \
       $(printf '%s\n' "$compose_files" | sed -n 's/^./--file=&/p') $(printf '%s\n' "$compose_env" | sed -n 's/^./--env-file=&/p') "$@" 2>&1
@@ -155,7 +90,7 @@ write_last_record() {
   {
     printf 'time %s\npath %s\n%s\n' "$(date +%s)" "$path" "$seeded"
     grep '^file ' "$definition"
-    for service in $excused; do echo "excused $service"; done
+    for each in $excused; do echo "excused $each"; done
     printf '%s\n' "$before" | while read_container; do printf 'image %s %s\nstarted %s %s\n' "$service" "$image" "$id" "$started"; done
   } | write_record last || exit 1
 }
@@ -198,41 +133,4 @@ stop_project() {
   # Docker refuses to remove a network that others still use.
   for network in $(run_docker network ls --quiet --filter "label=com.docker.compose.project=$1"); do run_docker network rm "$network" >/dev/null 2>&1; done
   return 0
-}
-
-describe_found_project() {
-  running=$(printf '%s\n' "$containers" | grep -E '^[^ ]+ [^ ]+ (running|restarting|paused) ') || return 0
-  printf '%s\n' "$containers" | while read_container; do printf 'container %s\nservice %s\n' "$id" "$service"; done
-  printf '%s\n' "$running" | while read_container; do echo "running $service"; done
-  labels='{{with .Config.Labels}}folder {{index . "com.docker.compose.project.working_dir"}}{{println}}'
-  labels=$labels'files {{index . "com.docker.compose.project.config_files"}}{{println}}env {{index . "com.docker.compose.project.environment_file"}}{{end}}'
-  run_docker container inspect --format "$labels" "${running%% *}"
-}
-
-# Undoes the first deployment. A project that was taken over runs from its own files again, and any other is stopped.
-restore_found_project() {
-  project=$(print_values project "$state/project")
-  running=$(print_values running "$state/found")
-  if [ -n "$project" ] && [ -z "$running" ]; then stop_project "$project"; fi
-  remove_undone_files
-  if [ -n "$project" ] && [ -n "$running" ]; then restart_found_services; fi
-  rm -rf "$state"
-}
-
-restart_found_services() {
-  compose_folder=$(print_values folder "$state/found")
-  compose_files=$(print_values files "$state/found" | tr , '\n') compose_env=$(print_values env "$state/found" | tr , '\n')
-  # The default file need not exist.
-  [ "$compose_env" != "$compose_folder/.env" ] || compose_env=
-  services=$(print_values service "$state/found") kept=$(print_values container "$state/found")
-  list_containers "$project"
-  for_each_container retire_unless_wanted
-  for service in $(for_each_container print_replaced_service | sort -u); do create_service --force-recreate "$service"; done
-  # shellcheck disable=SC2086
-  run_compose up --detach --no-build --pull never $running
-}
-
-print_replaced_service() {
-  has_line "$service" "$running" || return 0
-  if ! has_line "$id" "$kept" || [ "$status" != running ]; then echo "$service"; fi
 }

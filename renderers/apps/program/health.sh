@@ -65,7 +65,11 @@ find_problem() {
 
 # Unlike a container that is still starting, or that somebody has stopped with SIGTERM or SIGKILL.
 print_failing_service() {
-  case $status:$health:$code in running:unhealthy:* | restarting:*) ;; exited:*:0 | exited:*:137 | exited:*:143) return 0 ;; exited:*) ;; *) return 0 ;; esac
+  case $status:$health:$code in
+  exited:*:0 | exited:*:137 | exited:*:143) return 0 ;;
+  running:unhealthy:* | restarting:* | exited:*) ;;
+  *) is_between_crashes || return 0 ;;
+  esac
   echo "$service"
 }
 

@@ -1,6 +1,7 @@
 /** Projects with several containers, and the takeover from an item of custom.yaml. */
 import * as assert from 'uvu/assert'
 import { waitUntil } from '../../rehearsal/machines/inside/wait-until.ts'
+import { findDockerDifferences } from '../../simulator/contract/docker-rows.ts'
 import { listReplaced, type DockerLab } from './docker-lab.ts'
 import { recipeComposePath, recipeFiles } from './recipe.ts'
 
@@ -175,5 +176,14 @@ export const projectSteps: Record<string, (lab: DockerLab) => Promise<void>> = {
     await lab.deploy()
     assert.is(await inContainer(lab, 'db', 'busybox cat /rows/table'), 'row')
     assert.is(await inContainer(lab, 'web', 'busybox cat /config/settings.ini'), 'theme = light\nown = yes')
+  },
+
+  async 'the test double of Docker answers as the real one does'(lab) {
+    await lab.sh(`mkdir -p /root/box/bin; cp /usr/bin/busybox /root/box/bin/sleep; tar -C /root/box -c . | docker import - box:1`)
+    async function run(script: string) {
+      const [, output = '', exit] = /^([^]*?)\s*exit (\d+)$/.exec(await lab.sh(`set +e; (${script}\n); echo "exit $?"`))!
+      return { exit: Number(exit), output }
+    }
+    assert.equal(await findDockerDifferences(run, '/root', 'rows'), [])
   },
 }

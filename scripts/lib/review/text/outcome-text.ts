@@ -59,7 +59,7 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
 }
 
 export function formatContainerLogTitle({ host, application, service }: ContainerLog): string {
-  return `${service} of ${application} on ${host}`
+  return service === application ? `${service} on ${host}` : `${service} of ${application} on ${host}`
 }
 
 function formatContainerLog(log: ContainerLog): string {
