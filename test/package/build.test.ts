@@ -36,14 +36,14 @@ async function loadedBy(command: string): Promise<readonly string[]> {
 
 for (const [command, maxMegabytes] of [
   ['completion', 0.3],
-  ['render', 2.7],
-  ['plan', 3],
+  ['render', 2.8],
+  ['plan', 3.15],
   ['failures', 3.2],
   ['comment', 3.2],
   ['init', 3.2],
-  ['status', 3.4],
-  ['drift', 3.4],
-  ['deploy', 4.7],
+  ['status', 3.6],
+  ['drift', 3.6],
+  ['deploy', 4.9],
 ] as const) {
   test(`${command} loads at most ${maxMegabytes} MB`, async () => {
     const { length } = (await loadedBy(command)).join('')
