@@ -179,9 +179,13 @@ export const projectSteps: Record<string, (lab: DockerLab) => Promise<void>> = {
   },
 
   async 'the test double of Docker answers as the real one does'(lab) {
-    await lab.sh(`mkdir -p /root/box/bin; cp /usr/bin/busybox /root/box/bin/sleep; tar -C /root/box -c . | docker import - box:1`)
+    await lab.sh(
+      `mkdir -p /root/box/bin; cp /usr/bin/busybox /root/box/bin/sleep; tar -C /root/box -c . | docker import - box:1`,
+    )
     async function run(script: string) {
-      const [, output = '', exit] = /^([^]*?)\s*exit (\d+)$/.exec(await lab.sh(`set +e; (${script}\n); echo "exit $?"`))!
+      const [, output = '', exit] = /^([^]*?)\s*exit (\d+)$/.exec(
+        await lab.sh(`set +e; (${script}\n); echo "exit $?"`),
+      )!
       return { exit: Number(exit), output }
     }
     assert.equal(await findDockerDifferences(run, '/root', 'rows'), [])
