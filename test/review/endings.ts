@@ -118,6 +118,7 @@ function hostileOutcome(): DeployOutcome {
       next: joined,
     },
     logs: hostileTexts,
+    containerLogs: hostileTexts.map((text) => ({ host: text, application: text, service: text, lines: hostileTexts })),
     failedFiles: hostileTexts,
     edits: hostileTexts.map((text) => ({
       host: text,
