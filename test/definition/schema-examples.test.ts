@@ -21,8 +21,12 @@ const topics = buildSchemaDocs(assembleLabJsonSchema(renderers))
 /** For folders with one file per host, the host that the example describes. */
 const names: Readonly<Record<string, string>> = { nodes: 'pve1', guests: 'dns1' }
 /** Files other than the lab's YAML that an example refers to. */
-const beside: Readonly<Record<string, string>> = {
-  'files/all/etc/apt/apt.conf.d/20auto-upgrades': 'APT::Periodic::Unattended-Upgrade "1";\n',
+const beside: Readonly<Record<string, Record<string, string>>> = {
+  apps: {
+    'apps/photos/compose.yaml':
+      'services:\n  db: { image: postgres:17.6, environment: [POSTGRES_PASSWORD=$DB_PASSWORD] }\n',
+  },
+  custom: { 'files/all/etc/apt/apt.conf.d/20auto-upgrades': 'APT::Periodic::Unattended-Upgrade "1";\n' },
 }
 
 /** Runs `check` on the benchmark lab with this text in this file, and returns the exit code and messages. */
@@ -34,7 +38,8 @@ async function checked(topic: string, file: string, text: string) {
   // So does the datastore, whose ports the example's embedded etcd needs.
   if (topic === 'k3s') rmSync(join(lab, 'services/etcd.yaml'))
   if (topic === 'wireguard') for (const one of withWireguard) applyLabEdit(lab, one)
-  const files = { ...(topic === 'custom' ? beside : {}), [file.replace('NAME', names[topic] ?? '')]: text }
+  if (topic === 'apps') applyLabEdit(lab, ['guests/vdi1.yaml', 'tags: [', 'tags: [docker, '])
+  const files = { ...beside[topic], [file.replace('NAME', names[topic] ?? '')]: text }
   for (const [path, content] of Object.entries(files)) {
     mkdirSync(dirname(join(lab, path)), { recursive: true })
     writeFileSync(join(lab, path), content)

@@ -51,7 +51,7 @@ function findMissingFeatures(host: Host, { create, vmid, node }: Guest, at: Find
   const file = hostDefinitionFile(host)
   if (create === undefined) {
     const message = `${host.name} is a container, in which Docker needs the features nesting and keyctl`
-    const help = `if "pct config ${vmid}" on ${node} lacks them, enable them under Options → Features, and reboot the container`
+    const help = `if container ${vmid} on ${node} lacks them under Options → Features, enable them, and reboot it`
     return warningFinding(rule, at, message, help)
   }
 
