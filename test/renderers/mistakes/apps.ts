@@ -26,7 +26,7 @@ export const appsMistakes: readonly Mistake[] = [
   ['error unknown-host', [...shop, entry('hosts: [wep]')], 'did you mean "web"?', entry('hosts: [web]')],
   ['error app-on-proxmox-node', [...shop, entry('hosts: [all]')], /n1 is a Proxmox VE node/],
   ['error service-needs-login', [...shop, patchWebGuest('os: other')], /apps needs a login on web/],
-  ['warning app-container-features', add('shop'), 'pct config 100', features('nesting, keyctl')],
+  ['warning app-container-features', add('shop'), 'container 100 on n1', features('nesting, keyctl')],
   [
     'warning app-container-features',
     [...add('shop'), patchWebGuest('create: { cores: 2 }')],
