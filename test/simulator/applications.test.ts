@@ -1,4 +1,6 @@
 /** Simulated hosts run the deployed program of the service "apps" against the test double of Docker. */
+import { appendFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderAppLab, withDeployedApps, withoutShop } from '../deployment/labs/app-lab.ts'
@@ -28,6 +30,18 @@ test('an application is created, changed, started at boot and removed', () =>
     await expectSuccess(bench.deploy(renderAppLab(withoutShop)))
     assert.equal(listStates(folder), [])
     assert.is(runOnSimulatedHost(folder, ['docker', 'volume', 'ls', '--quiet']), 'shop_data\n')
+  }))
+
+test('a file that replaces an edit on the host reaches the container, although the lab has not changed', () =>
+  withDeployedApps(renderAppLab(), async (bench, folder) => {
+    const before = listContainers(folder)
+    appendFileSync(join(folder, 'opt/shop/web.conf'), 'workers 99\n')
+    await expectSuccess(bench.deploy(renderAppLab(), { override: ['docker:/opt/shop/web.conf'] }))
+    const replaced = listContainers(folder).filter(({ id }) => before.every((each) => each.id !== id))
+    assert.equal(
+      replaced.map(({ service }) => service),
+      ['web'],
+    )
   }))
 
 test.run()

@@ -4,8 +4,9 @@
 # /etc/quorate/apps/NAME.conf defines the application, with one "KEY VALUE" per line. /var/lib/quorate/apps/NAME/ has these records:
 #   project  the Compose project that was last started
 #   found    how that project ran before quorate first started it
-#   loaded   for each container, a hash of the lab's files that it was created with
+#   loaded   for each container, hashes of the lab's files that it was created with
 #   last     what the last "up" has found and done
+#   rejected an empty file, if Compose has rejected the project since then
 
 set -fu
 umask 077

@@ -24,7 +24,7 @@ fail_with_output() { fail "Compose: $(printf '%s\n' "$output" | grep -vE '^ *(Co
 
 start_app() {
   select_compose_files
-  run_compose config --services
+  try_compose config --services || { : >"$state/rejected" && fail_with_output; } || exit 1
   services=$output
   list_containers "$project"
   earlier=$(print_values project "$state/project")
@@ -45,6 +45,7 @@ start_app() {
 
   list_containers "$project"
   for_each_container print_loaded_line | write_record loaded || exit 1
+  rm -f "$state/rejected"
   write_last_record
 }
 
@@ -101,7 +102,10 @@ print_loaded_line() { ! has_line "$service" "$services" || echo "$id $(print_loa
 print_stale_service() {
   has_line "$service" "$services" || return 0
   if [ -f "$state/loaded" ] && grep -q "^$id " "$state/loaded"; then
-    [ "$(print_values "$id" "$state/loaded")" != "$(print_loaded_hash)" ] || return 0
+    loaded=$(print_values "$id" "$state/loaded") current=$(print_loaded_hash)
+    # The rollback of files that Compose has rejected changes only their times.
+    [ ! -e "$state/rejected" ] || loaded=${loaded% *} current=${current% *}
+    [ "$loaded" != "$current" ] || return 0
   elif [ "$status" = running ] && [ -z "$(print_loaded_hash)" ]; then
     return 0
   fi

@@ -1,7 +1,8 @@
 # The lab's files in a project's folder.
 
-# Prints a hash of what the current container has read from the lab, or nothing if it has read nothing. Compose notices a change of a service's definition, but
-# not one of a mounted file, or of a config or secret that it has copied. A mount above the project's folder, such as "/", does not count.
+# Prints two hashes of what the current container has read from the lab, or nothing if it has read nothing. Compose notices a change of a service's definition,
+# but not one of a mounted file, or of a config or secret that it has copied. A mount above the project's folder, such as "/", does not count.
+# The second hash includes the files' times, because a step may have overwritten an edit that the container has read.
 print_loaded_hash() {
   used=$(
     print_mounts "$id" | sed -n 's/^bind //p' | sort | while IFS= read -r source; do
@@ -10,14 +11,14 @@ print_loaded_hash() {
     print_values "copies $service" "$definition"
     for variable in $(print_values "secrets $service" "$definition"); do grep "^$variable=" "$R$path/.env"; done
   )
-  [ -z "$used" ] || printf '%s' "$used" | sha256sum | cut -d ' ' -f 1
+  [ -z "$used" ] || echo "$(printf '%s' "$used" | sed 's/ time=.*//' | hash_input) $(printf '%s' "$used" | hash_input)"
 }
 
 # $1 a file or folder.
 describe_files_below() {
   print_values file "$definition" | while IFS= read -r file; do
     case $R$path/$file/ in "$1"/*) printf '%s\0' "$R$path/$file" ;; esac
-  done | xargs -0 -r sh -c 'sha256sum -- "$@"; stat -c %a -- "$@"' sh 2>&1
+  done | xargs -0 -r sh -c 'sha256sum -- "$@"; stat -c "%a time=%.9Y" -- "$@"' sh 2>&1
 }
 
 # Writes the missing files of `initial`, and prints "seeded HASH PATH" for each. The application can only rewrite them if they have the owner of their folder.
@@ -33,7 +34,8 @@ write_initial_files() {
 
 create_folder() { [ -d "$1" ] || { create_folder "${1%/*}" && mkdir -m 0755 "$1" && inherit_owner "$1"; }; }
 inherit_owner() { [ -n "$R" ] || chown --no-dereference --reference="${1%/*}" "$1"; }
-hash_file() { sha256sum <"$1" | cut -d ' ' -f 1; }
+hash_file() { hash_input <"$1"; }
+hash_input() { sha256sum | cut -d ' ' -f 1; }
 
 # Takes back what the last "up" has left at paths that are no longer the lab's, so that a corrected commit can write them:
 # - an initial file that nothing has changed

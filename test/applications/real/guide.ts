@@ -37,9 +37,13 @@ export const guideSteps: Record<string, (lab: DockerLab) => Promise<void>> = {
     assert.match((await lab.quorate('status')).output, 'grafana/grafana:12.1.0')
   },
 
-  async 'a changed file and a changed secret reach the container, and nothing is pulled again'(lab) {
+  async 'a changed file, a restored file and a changed secret reach the container, and nothing is pulled again'(lab) {
     const pulls = lab.pulls.length
     await lab.merge({ [settingsFile]: '[users]\r\ndefault_theme = dark' })
+    await lab.expectAnswer('3000/api/settings', '[users]\r\ndefault_theme = dark')
+
+    await lab.sh('echo by hand >>/opt/grafana/grafana.ini')
+    await lab.deploy(0, '--override', 'n1:/opt/grafana/grafana.ini')
     await lab.expectAnswer('3000/api/settings', '[users]\r\ndefault_theme = dark')
 
     await lab.workstation.setSecret(secret, password)
@@ -56,7 +60,7 @@ export const guideSteps: Record<string, (lab: DockerLab) => Promise<void>> = {
     assert.match(output, 'grafana/grafana:12.1.O')
     assert.not.match(output, 'armed')
 
-    assert.match(await lab.merge(withTag('12.1.0\n    prots: []'), 3), 'prots')
+    assert.match(await lab.merge({ ...withTag('12.1.0\n    prots: []'), [settingsFile]: '[users]\n' }, 3), 'prots')
     assert.equal(await lab.listContainers(), containers)
   },
 
