@@ -2,7 +2,13 @@
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, isServiceHost, type Host, type Lab, type LabEdit, type LabEffect } from '../renderer.ts'
 import { unique } from '../shared/collections.ts'
-import { applicationPartId, type Application, type ApplicationMount } from '../shared/model/application.ts'
+import {
+  applicationPartId,
+  toRepository,
+  type Application,
+  type ApplicationMount,
+  type ApplicationService,
+} from '../shared/model/application.ts'
 import { formatTruncatedList, joinWithAnd } from '../shared/words.ts'
 import { resolveComposeProject } from './compose/project.ts'
 import { listAppDefinitions, type AppDefinition } from './definitions.ts'
@@ -74,7 +80,7 @@ function listVersions(lab: Lab): readonly AppVersion[] {
 /** The lab has no record of a rename, so this goes by the project, the folder, or the services and their images. */
 function isRename(old: AppVersion, next: AppVersion): boolean {
   const [oldServices, nextServices] = [old, next].map(({ application }) =>
-    application.services.map(({ name, image }) => [name, image.replace(/@.*|:[^/]*$/g, '')]),
+    application.services.map((service) => [service.name, toRepository(service)]),
   )
   const isSameProject = old.application.project === next.application.project
   return isSameProject || old.path === next.path || isDeepStrictEqual(oldServices, nextServices)
@@ -163,6 +169,10 @@ function describeMounts(old: AppVersion, next: AppVersion): readonly LabEffect[]
           ? replacement?.kind === 'anonymous'
           : used.has(mount.source) || used.has(identify(mount, old))
       if (isKept) return []
+      const heir =
+        current === undefined && mount.kind === 'anonymous' ? findRenamedService(service, old, next) : undefined
+      if (heir !== undefined)
+        return `${heir.name} of ${name} does not get ${nameMount(mount)} from ${service.name}, so the deployment refuses the new name if that volume has data.`
       if (replacement === undefined)
         return `${name} no longer mounts ${nameMount(mount)}. That data stays on the host, unused.`
       const refusal =
@@ -171,6 +181,13 @@ function describeMounts(old: AppVersion, next: AppVersion): readonly LabEffect[]
     }),
   )
   return unique(details).map((detail) => mountChanged(name, detail))
+}
+
+function findRenamedService(service: ApplicationService, old: AppVersion, next: AppVersion) {
+  const oldNames = new Set(old.application.services.map(({ name }) => name))
+  return next.application.services.find(
+    (each) => !oldNames.has(each.name) && toRepository(each) === toRepository(service),
+  )
 }
 
 /** The same for a mount whose project only gets another name or folder. */

@@ -10,10 +10,12 @@ import { printResult } from '../cli/print-result.ts'
 
 export async function runSecretsGetCommand(options: SecretCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const folder = resolve(options.lab)
-  const { declared } = await inspectLabSecrets(folder)
+  const { declared, metadata } = await inspectLabSecrets(folder)
   const id = options.positionals[0]!
-  requireDeclaredSecret(id, declared, 'secrets get')
-  const secret = { ...declared[id]!, fingerprint: '' }
+  // A secret that the lab no longer uses may be needed under a new name.
+  const isUnused = !Object.hasOwn(declared, id) && Object.hasOwn(metadata.fingerprints, id)
+  if (!isUnused) requireDeclaredSecret(id, declared, 'secrets get')
+  const secret = { ...(isUnused ? { kind: 'text' as const } : declared[id]!), fingerprint: '' }
   const value = (await loadSopsSecrets(folder, { [id]: secret })).value(id, secret.kind, 'private')
   return printResult(terminal, options.json && { format: 1, id, value }, () => value.replace(/\n?$/, '\n'))
 }

@@ -94,6 +94,19 @@ for (const [change, from, to, headline, details] of changes) {
   })
 }
 
+test('a renamed service is said to lose its anonymous volume', () => {
+  const withService = (name: string) =>
+    withPhotos(
+      {},
+      { 'apps/photos/compose.yaml': `services:\n  ${name}: { image: example/photos:1.0, volumes: [/rows] }\n` },
+    )
+  const { details } = review(withService('app'), withService('server'))
+  assert.match(
+    details,
+    /^server of photos does not get the anonymous volume at \/rows from app, so the deployment refuses/,
+  )
+})
+
 test('the data stays with a guest that is renamed', () => {
   const { 'guests/n1.yaml': _, ...renamed } = withPhotos({ hosts: ['n3'] }, { 'guests/n3.yaml': vm(121) })
   assert.not.match(review(withPhotos(), renamed).details, 'does not move')

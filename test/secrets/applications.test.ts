@@ -1,5 +1,5 @@
 /** Follows an application's secret from the commands to the .env that a host gets. */
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { PassThrough } from 'node:stream'
 import * as assert from 'uvu/assert'
@@ -13,7 +13,7 @@ import { renderLabFiles } from '../definition/valid-lab.ts'
 import { quorate } from '../docs/typing.ts'
 import { buildSmallLab } from '../renderers/small-lab.ts'
 import { labValuesToSources } from '../settings/lab-files.ts'
-import { assertRefused } from '../tools/assert-refused.ts'
+import { assertRefused, expectFailure } from '../tools/assert-refused.ts'
 import { withEnvironment } from '../tools/environment.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
@@ -49,9 +49,9 @@ async function runCommand(line: string, expectedExit = 0): Promise<string> {
   return out
 }
 
-async function set(value: string): Promise<void> {
+async function set(value: string, name = id): Promise<void> {
   const keyboard = PassThrough.from([value])
-  await runSecretsSetCommand({ lab: 'lab', json: false, positionals: [id] }, recordingTerminal().terminal, keyboard)
+  await runSecretsSetCommand({ lab: 'lab', json: false, positionals: [name] }, recordingTerminal().terminal, keyboard)
 }
 
 function fillLine(secrets: SecretValueProvider): string {
@@ -77,6 +77,20 @@ inLab('a value of letters and digits is generated, but only by name, because it 
   await runCommand(`secrets generate ${id}`)
   await runCommand('secrets check')
   assert.match(await runCommand(`secrets get ${id}`), /^[a-z0-9]{32,}\n$/)
+})
+
+inLab('after a rename, the help copies the old value', async () => {
+  await set('known to the database')
+  renameSync('lab/apps/shop', 'lab/apps/store')
+  writeFileSync('lab/services/apps.yaml', 'store: { hosts: [web], secrets: [DB_PASSWORD] }\n')
+  const renamed = { 'apps.store.DB_PASSWORD': rendering.secrets[id]! }
+  const { failure } = await expectFailure(loadSopsSecrets(resolve('lab'), renamed))
+  assert.match(failure.next, `secrets get ${id} |`)
+
+  const { said } = await quorate(['secrets', 'check'])
+  const [, get = '', name] = /(secrets get \S+) \| .* secrets set ([\w.]+)/.exec(said) ?? []
+  await set(await runCommand(get), name)
+  assert.is(await runCommand('secrets get apps.store.DB_PASSWORD'), 'known to the database\n')
 })
 
 test('simulated hosts get a fake value', () => {

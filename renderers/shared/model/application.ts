@@ -77,3 +77,8 @@ export function initialFilesFolder(name: string): string {
 
 /** How long a container without a health check must keep running. renderers/apps/program/health.sh enforces it. */
 export const applicationSoakSeconds = { sameImage: 10, newImage: 60 } as const
+
+/** Without the registry and the tag, because images move between registries. */
+export function toRepository({ image }: { readonly image: string }): string {
+  return image.replace(/@.*|:[^/]*$/g, '').replace(/^(?:[^/]*[.:][^/]*\/)?(?:library\/)?/, '')
+}

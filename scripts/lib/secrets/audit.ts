@@ -54,7 +54,7 @@ export function auditSecrets(input: SecretsAuditInput, declared: DeclaredSecrets
     return unset.length === 0 ? [] : [errorFinding('secrets-missing', wholeFile, message, help)]
   }
   return collectFindings(wholeFile, (report) => {
-    report.add(unset.map((id) => unsetSecretError(id, declared)))
+    report.add(unset.map((id) => unsetSecretError(id, metadata, declared)))
     checkUnusedSecrets(report, metadata, declared)
     report.add(vrrpPasswordLengthErrors(metadata.sizes, declared))
     try {
@@ -70,7 +70,7 @@ export function auditSecrets(input: SecretsAuditInput, declared: DeclaredSecrets
 export function findUnsetSecrets(metadata: Metadata, declared: DeclaredSecrets): readonly Finding[] {
   const unset = listUnsetIds(metadata, declared)
   if (unset.length === 0 || metadata.wrappedKeys.length + Object.keys(metadata.fingerprints).length > 0)
-    return unset.map((id) => ({ ...unsetSecretError(id, declared), severity: 'warning' }))
+    return unset.map((id) => ({ ...unsetSecretError(id, metadata, declared), severity: 'warning' }))
   const needed = inflect(unset, 'a secret', `${unset.length} secrets`)
   const message = `${secretsFileName} is empty, but the lab needs ${needed}`
   return [errorFinding('secrets-emptied', wholeFile, message, restoreSecretsFileHelpText)]
@@ -80,8 +80,19 @@ export function listUnsetIds({ fingerprints }: Metadata, declared: DeclaredSecre
   return Object.keys(declared).filter((id) => !Object.hasOwn(fingerprints, id) && declared[id]?.madeOn === undefined)
 }
 
-function unsetSecretError(id: Id, declared: DeclaredSecrets): Finding {
-  const help = formatGenerateSecretsHelp([id], declared) ?? `set it: ${formatSetSecretCommandLine(id)}`
+/** An application or item that is renamed must keep its values, because its database knows only those. */
+export function formatRenamedSecretHelp(id: Id, stored: readonly Id[], declared: DeclaredSecrets): string | null {
+  const withoutOwner = (each: Id) => each.replace(/^(apps|custom)\.[^.]+\./, '$1..')
+  const former = stored.find((each) => !Object.hasOwn(declared, each) && withoutOwner(each) === withoutOwner(id))
+  if (former === undefined) return null
+  const set = formatSetSecretCommandLine(id)
+  return `if "${former}" was only renamed, copy its value: npx --no-install quorate secrets get ${former} | ${set}`
+}
+
+function unsetSecretError(id: Id, { fingerprints }: Metadata, declared: DeclaredSecrets): Finding {
+  const usual = formatGenerateSecretsHelp([id], declared) ?? `set it: ${formatSetSecretCommandLine(id)}`
+  const renamed = formatRenamedSecretHelp(id, Object.keys(fingerprints), declared)
+  const help = renamed === null ? usual : `${renamed}; otherwise ${usual}`
   return keyErrorFinding('secret-unset', { ...wholeFile, path: id.split('.') }, `the secret "${id}" has no value`, help)
 }
 

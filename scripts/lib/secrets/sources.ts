@@ -12,6 +12,7 @@ import type { LabRendering } from '../bundle/rendering.ts'
 import {
   requireSecretFormat,
   formatGenerateSecretsHelp,
+  formatRenamedSecretHelp,
   formatSetSecretCommandLine,
   type DeclaredSecrets,
 } from './audit.ts'
@@ -36,7 +37,7 @@ export async function loadSopsSecrets(
   const file = join(labFolder, secretsFileName)
   const values = ids.length > 0 && existsSync(file) ? await decryptSecretsFile(file) : new Map<Id, string>()
   const unset = ids.filter((id) => !values.has(id))
-  if (unset.length > 0) throw unsetSecretsError(unset, file, declared)
+  if (unset.length > 0) throw unsetSecretsError(unset, file, declared, [...values.keys()])
   for (const id of ids) requireSecretFormat(id, values.get(id) ?? '', declared)
   const stored = createSecretSource((id) => {
     const value = values.get(id)
@@ -107,11 +108,18 @@ function publicX25519(value: string): string {
   return publicKey.export({ format: 'der', type: 'spki' }).subarray(-32).toString('base64')
 }
 
-function unsetSecretsError(ids: readonly Id[], file: string, declared: DeclaredSecrets): FailureError {
+function unsetSecretsError(
+  ids: readonly Id[],
+  file: string,
+  declared: DeclaredSecrets,
+  stored: readonly Id[] = [],
+): FailureError {
   const names = ids.map((id) => `"${id}"`).join(', ')
   const what = ids.length === 1 ? `the secret ${names} has no value` : `${ids.length} secrets have no value: ${names}`
-  const next =
+  const usual =
     formatGenerateSecretsHelp(ids, declared) ??
     `set ${inflect(ids, 'it', 'each')}: ${formatSetSecretCommandLine(ids.length === 1 ? ids[0]! : 'NAME')}`
+  const renamed = ids.flatMap((id) => formatRenamedSecretHelp(id, stored, declared) ?? [])
+  const next = renamed.length === 0 ? usual : `${renamed.join('; ')}; otherwise ${usual}`
   return failed('secret-missing', file, { what, now: 'no host was changed', next, exit: 1 })
 }

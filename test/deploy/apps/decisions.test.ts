@@ -73,6 +73,14 @@ test('a mount that no key brings back is named', () => {
   ])
 })
 
+test('the advice for a renamed service has its new name', () => {
+  const lines = [
+    container('forum', 'app', 'talk:1', []),
+    container('forum', 'pg', 'postgres:17', [`${'a'.repeat(64)}:/pg`]),
+  ]
+  assert.match(advise(forum, lines).join('\n'), /at \/pg in the service db$/)
+})
+
 test('a deployed application may drop a service, but not rename a volume', () => {
   assert.equal(advise(define('forum', "services:\n  app: { image: 'talk:2' }\n"), [], [forum]), [])
   assert.match(advise(define('forum', stack('talk:2', 'pg')), [], [forum]).join(), 'name: forum_rows')

@@ -1,8 +1,12 @@
 /** Compares the mounts of an application with those of its predecessor, and finds the keys that keep the data. Pure. */
 import { unique } from '../../../../renderers/shared/collections.ts'
-import type { Application, ApplicationMount } from '../../../../renderers/shared/model/application.ts'
+import {
+  toRepository,
+  type Application,
+  type ApplicationMount,
+} from '../../../../renderers/shared/model/application.ts'
 import { isResolved } from './changes.ts'
-import { toRepository, type DataStore, type Predecessor } from './predecessors.ts'
+import type { DataStore, Predecessor } from './predecessors.ts'
 
 /** A store that the application would no longer use. */
 export interface Departure {
@@ -89,13 +93,15 @@ export function adviseOnKeepingData(
   const keys = (['project', 'path'] as const).filter((key) => best[key] !== app[key])
   return {
     keys: keys.map((key) => `${key}: ${formatYamlText(best[key])}`),
-    mounts: unique(listLeftAt(best).map(describeMount)),
+    mounts: unique(
+      listLeftAt(best).map((store) => describeMount(store, findHeir(app, predecessor, store.service)?.name)),
+    ),
   }
 }
 
-function describeMount({ service, kind, source, target }: DataStore): string {
+function describeMount({ service, kind, source, target }: DataStore, heir = service): string {
   const what = kind === 'bind' ? source : `a volume with "name: ${source}" and "external: true"`
-  return `mount ${what} at ${target} in the service ${service}`
+  return `mount ${what} at ${target} in the service ${heir}`
 }
 
 function formatYamlText(text: string): string {

@@ -1,7 +1,7 @@
 /** Finds the projects on a host whose data an application is expected to continue with. Pure. */
 import { posix } from 'node:path'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import type { Application } from '../../../../renderers/shared/model/application.ts'
+import { toRepository, type Application } from '../../../../renderers/shared/model/application.ts'
 import type { ApplicationChanges } from './changes.ts'
 import type { Container, DockerObjects, Volume } from './survey.ts'
 
@@ -121,11 +121,6 @@ function hasSameLayout({ services }: Application, other: Predecessor): boolean {
     services.some(({ name, mounts }) => name === service && mounts.some((mount) => mount.target === target))
   const hasServices = other.services.every(({ name }) => services.some((service) => service.name === name))
   return hasServices && own.length > 0 && own.every(isMounted)
-}
-
-/** Without the registry and the tag, because images move between registries. */
-export function toRepository({ image }: { readonly image: string }): string {
-  return image.replace(/@.*|:[^/]*$/g, '').replace(/^(?:[^/]*[.:][^/]*\/)?(?:library\/)?/, '')
 }
 
 /** After "docker compose down", only the names of a project and its volumes tell whose they are. */
