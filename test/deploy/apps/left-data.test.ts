@@ -1,5 +1,5 @@
 /** No application starts empty by accident. On simulated hosts with a test double of Docker. */
-import { chmodSync, cpSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { chmodSync, cpSync, readdirSync, readFileSync, rmSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -55,6 +55,13 @@ function writeData(folder: string, ...targets: readonly string[]): void {
   for (const target of targets) writeWithFolders(join(listMounts(folder).get(target)!, 'deep/record'), 'precious\n')
 }
 
+function writeLaterData(folder: string, target: string): void {
+  const file = join(listMounts(folder).get(target)!, 'later')
+  const seconds = Math.round(Date.now() / 1000) + 60
+  writeWithFolders(file, 'newer\n')
+  utimesSync(file, seconds, seconds)
+}
+
 function assertData(folder: string, ...targets: readonly string[]): void {
   for (const target of targets)
     assert.is(readFileSync(join(listMounts(folder).get(target)!, 'deep/record'), 'utf8'), 'precious\n')
@@ -90,6 +97,15 @@ test('a new path, a new project and a rename are refused with the keys that keep
     cpSync(join(folder, 'opt/notes/uploads'), join(folder, 'srv/memo/uploads'), { recursive: true })
     await expectSuccess(bench.deploy(render({ memo: ['project: notes', 'path: /srv/memo'] })))
     assertData(folder, '/uploads', '/var/lib/db')
+
+    // A revert of the move would return to the data as it was when it was copied.
+    writeLaterData(folder, '/uploads')
+    assert.equal(await expectKeys(bench, render({ memo: keys })), ['path: /srv/memo'])
+    cpSync(join(folder, 'srv/memo/uploads'), join(folder, 'opt/notes/uploads'), {
+      recursive: true,
+      preserveTimestamps: true,
+    })
+    await expectNoRefusal(bench, render({ memo: keys }))
   }))
 
 test('a rename after a removal is refused, unless the loss is accepted for that application', () =>
@@ -109,8 +125,9 @@ test('a rename after a removal is refused, unless the loss is accepted for that 
     const { failure } = await bench.deploy(render({ memo: [] }), { acceptLoss: ['data@notes'] })
     assert.match(failure?.next ?? '', '--accept-loss data@memo')
     await expectSuccess(bench.deploy(render({ memo: [] }), { acceptLoss: ['data@memo'] }))
-    writeWithFolders(join(listMounts(folder).get('/sessions')!, 'newer'), 'session\n')
-    await expectSuccess(bench.deploy(render({ memo: keys })))
+    writeLaterData(folder, '/sessions')
+    assert.equal(await expectKeys(bench, render({ memo: keys })), ['project: memo'])
+    await expectSuccess(bench.deploy(render({ memo: keys }), { acceptLoss: ['data@memo'] }))
     assertData(folder, '/sessions', '/var/lib/db')
   }))
 

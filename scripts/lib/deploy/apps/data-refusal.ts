@@ -49,22 +49,28 @@ function describeOwner(app: Application, { name, project, path }: Predecessor): 
   return `the data of the Compose project ${project}${path === '' ? '' : ` in ${path}`}`
 }
 
-function describeDeparture({ store, replacement }: Departure): string {
+function describeDeparture({ store, replacement, isOutdated }: DepartureWithData): string {
   const names = {
     bind: store.source,
     volume: `the volume ${store.source}`,
     anonymous: `the anonymous volume at ${store.target}`,
   }
   if (replacement === undefined) return `${store.service} would lose ${names[store.kind]}`
-  return `${store.service} has ${names[store.kind]}, and would get the empty ${replacement.source}`
+  const state = isOutdated ? 'older' : 'empty'
+  return `${store.service} has ${names[store.kind]}, and would get the ${state} ${replacement.source}`
 }
 
-/** Those whose store has data, unless the replacement has some too. The lab's own files are no data. */
+interface DepartureWithData extends Departure {
+  /** Set if the replacement has data too, such as the copy from before a move that is now reverted. */
+  readonly isOutdated: boolean
+}
+
+/** Those whose store has data, unless the replacement has some that is as new. The lab's own files are no data. */
 async function selectDeparturesWithData(
   surveyed: SurveyedHost,
   app: Application,
   predecessor: Predecessor,
-): Promise<readonly Departure[]> {
+): Promise<readonly DepartureWithData[]> {
   const { state, apps, objects } = surveyed
   const volumes = new Map(objects.volumes.map(({ name, path }) => [name, path]))
   // Undefined for a volume that does not exist, and null for one that cannot be read.
@@ -84,8 +90,14 @@ async function selectDeparturesWithData(
     ...own.map(({ path }) => predecessor.path + path.slice(app.path.length)),
   ]
   const paths = departures.flatMap(({ old, next }) => (next === undefined ? [old] : [old, next]))
-  const filled = await findPathsWithFiles(surveyed, unique(paths), labFiles)
-  return departures.flatMap(({ departure, old, next = '' }) => (filled.has(old) && !filled.has(next) ? departure : []))
+  const filled = await findFileTimes(surveyed, 'any', unique(paths), labFiles)
+  const copied = departures.flatMap(({ old, next = '' }) => (filled.has(old) && filled.has(next) ? [old, next] : []))
+  const times = await findFileTimes(surveyed, 'newest', unique(copied), labFiles)
+
+  return departures.flatMap(({ departure, old, next = '' }) => {
+    const isOutdated = filled.has(next) && (times.get(old) ?? 0) > (times.get(next) ?? 0)
+    return filled.has(old) && (isOutdated || !filled.has(next)) ? { ...departure, isOutdated } : []
+  })
 }
 
 /** An application that returns to a project gets the anonymous volumes that it had there. */
@@ -101,7 +113,7 @@ export async function warnAboutTakeoverWithoutFiles(surveyed: SurveyedHost, app:
   const { run, apps } = surveyed
   const found = listPredecessors(surveyed, app).find(({ project }) => project === app.project)
   const files = found?.containers.find(({ isRunning }) => isRunning)?.composeFiles ?? []
-  const present = await findPathsWithFiles(surveyed, files, [])
+  const present = await findFileTimes(surveyed, 'any', files, [])
   const missing = files.filter((file) => !present.has(file))
   if (missing.length === 0) return
 
@@ -111,17 +123,24 @@ export async function warnAboutTakeoverWithoutFiles(surveyed: SurveyedHost, app:
   ])
 }
 
-async function findPathsWithFiles(
+/** Has the paths with a file that is not ignored. For "newest", their values are when the last one changed, in seconds. */
+async function findFileTimes(
   { run, state, apps: { host } }: SurveyedHost,
+  wanted: 'any' | 'newest',
   paths: readonly string[],
   ignored: readonly string[],
-): Promise<ReadonlySet<string>> {
-  if (paths.length === 0) return new Set()
+): Promise<ReadonlyMap<string, number>> {
+  if (paths.length === 0) return new Map()
   const root = state.facts.get(host)!.root.replace(/\/$/, '')
   const known = new Set(ignored.map((path) => root + path))
 
   const words = paths.flatMap((path) => [String(ignored.filter((file) => isWithin(file, path)).length + 1), path])
-  const output = await queryOrFail(run.commands, host, buildScriptCommand(script, words), `looking for data on ${host}`)
-  const files = [...output.matchAll(/^(\d+) (.*)/gm)].filter(([, , file = '']) => !known.has(file))
-  return new Set(files.flatMap(([, position]) => paths[Number(position)] ?? []))
+  const command = buildScriptCommand(script, [wanted, ...words])
+  const output = await queryOrFail(run.commands, host, command, `looking for data on ${host}`)
+  const times = new Map<string, number>()
+  for (const [, position, time, file = ''] of output.matchAll(/^(\d+) (-?\d+) (.*)/gm)) {
+    const path = paths[Number(position)]
+    if (path !== undefined && !known.has(file)) times.getOrInsert(path, Number(time))
+  }
+  return times
 }
