@@ -45,11 +45,12 @@ write_record() {
 # Compose prefers variables of the environment to those in .env, and a login has others than a timer.
 run_docker() { env -i PATH="$PATH:/snap/bin" HOME=/root PWD="$PWD" ${R:+"QUORATE_ROOT=$R"} docker "$@" </dev/null 8>&-; }
 
-# A line of `containers` has these fields. `image` is an ID, and `reference` is the name from the Compose file.
+# A line of `containers` has these fields. `image` is an ID, `reference` is its name in the Compose file, and `settings` is Compose's hash of the service.
 container_format='{{.ID}} {{index .Config.Labels "com.docker.compose.service"}} {{.State.Status}} {{.State.ExitCode}}'
 container_format=$container_format' {{with .State.Health}}{{or .Status "none"}}{{else}}none{{end}} {{.RestartCount}} {{.State.StartedAt}}'
 container_format=$container_format' {{or .HostConfig.RestartPolicy.Name "no"}} {{len .HostConfig.PortBindings}} {{.Image}} {{.Config.Image}}'
-read_container() { read -r id service status code health restarts started policy ports image reference && [ -n "$id" ]; }
+container_format=$container_format' {{index .Config.Labels "com.docker.compose.config-hash"}}'
+read_container() { read -r id service status code health restarts started policy ports image reference settings && [ -n "$id" ]; }
 
 # $1 project. Sets `containers`. Those of "docker compose run" are left out.
 list_containers() {

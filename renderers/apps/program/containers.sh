@@ -46,7 +46,7 @@ start_app() {
   list_containers "$project"
   for_each_container print_loaded_line | write_record loaded || exit 1
   rm -f "$state/rejected"
-  write_last_record
+  write_last_record "$(for_each_container print_settings_line)"
 }
 
 # Needs `stale`, the services that must get new containers even if their definition is the same. Services go one at a time, because Compose 2.26 would also
@@ -87,9 +87,12 @@ start_if_waiting() {
   [ "$status" != created ] || run_docker start "$id" >/dev/null || exit 1
 }
 
+print_settings_line() { echo "settings $service $settings"; }
+
+# $1 further lines.
 write_last_record() {
   {
-    printf 'time %s\npath %s\n%s\n' "$(date +%s)" "$path" "$seeded"
+    printf 'time %s\npath %s\n%s\n%s\n' "$(date +%s)" "$path" "$seeded" "${1-}"
     grep '^file ' "$definition"
     for each in $excused; do echo "excused $each"; done
     printf '%s\n' "$before" | while read_container; do printf 'image %s %s\nstarted %s %s\n' "$service" "$image" "$id" "$started"; done

@@ -78,9 +78,16 @@ print_lasting_problem() {
     echo "waiting $service $problem"
   elif ! has_line "$service $reference" "$wanted"; then
     echo "final $service runs $reference instead of $(print_values "service $service" "$definition")"
+  elif has_other_settings; then
+    echo "final $service was recreated by hand with other settings"
   elif is_between_crashes; then
     echo "waiting $service keeps restarting, $restarts times so far"
   fi
+}
+
+has_other_settings() {
+  deployed=$(print_values "settings $service" "$state/last")
+  [ -n "$deployed" ] && ! has_line "$settings" "$deployed"
 }
 
 # Docker restarts a container at once if it has run for ten seconds, so such a crash loop rarely shows as "restarting".
