@@ -192,6 +192,7 @@ test('files that affect review or deployment count as code, but lab data and doc
     'node_modules/a/index.js',
     'quorate-0.1.0.tgz',
     'x/renderers/y',
+    'node_modules/lab/apps/index.js',
     '.ci/run',
     'lab/files/nodes/etc/motd.njk',
     '.github/actions/setup/action.yml',
@@ -204,6 +205,8 @@ test('files that affect review or deployment count as code, but lab data and doc
     'lab/files/nodes/etc/motd',
     'renderers',
     'my-package.json',
+    'lab/apps/shop/scripts/start.sh',
+    'lab/apps/shop/package.json',
   ]) {
     assert.not.ok(isCodeOrBuildFilePath(path), path)
   }

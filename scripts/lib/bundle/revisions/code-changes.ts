@@ -14,6 +14,8 @@ const buildFiles =
   /(?:^|\/)(?:package\.json|package-lock\.json|npm-shrinkwrap\.json|\.npmrc|tsconfig[^/]*\.json|lab\.schema\.json|[^/]+\.(?:tgz|tar\.gz))$/
 /** Includes the lab's own templates, because nunjucks is not a sandbox. */
 const templates = /\.njk$/
+/** These are only copied to hosts, whatever their names. */
+const applicationFiles = /(?<=(?:^|\/)lab\/apps\/).*/s
 
 /** The pinned SSH host keys, and the list of who can decrypt the secrets. */
 const trustFiles = /(?:^|\/)(?:known_hosts|\.sops\.yaml)$/
@@ -25,7 +27,8 @@ export function isKnownHostsOrSopsConfig(path: string): boolean {
 
 /** `path` is relative to the repository root and uses "/". */
 export function isCodeOrBuildFilePath(path: string): boolean {
-  return codeFolders.test(path) || buildFiles.test(path) || templates.test(path)
+  const outside = path.replace(applicationFiles, '')
+  return codeFolders.test(outside) || buildFiles.test(outside) || templates.test(outside)
 }
 
 /**
