@@ -115,7 +115,7 @@ function addOperations(run: Run, fromSteps: HostDeployOutcome, records: readonly
     if (status === 'failed') return partlyDone ?? notDone ?? `did not finish: ${title}`
     return notDone ?? `${run.apply ? 'not started' : 'with --apply'}: ${title}`
   }
-  const detail = [...records.map(describe), fromSteps.detail].filter((text) => text !== '').join('; ')
+  const detail = [...new Set(records.map(describe)), fromSteps.detail].filter((text) => text !== '').join('; ')
   let { outcome } = fromSteps
   if (records.some(({ status, notDone }) => status === 'failed' && notDone === undefined)) outcome = 'unknown'
   else if (outcome === 'unchanged' && records.some(({ status }) => status === 'done')) outcome = 'applied'
