@@ -106,6 +106,7 @@ export const failureCodeDescriptions = {
   'foreign-lab': 'Hosts were deployed under another lab name.',
   'foreign-manifest': "A host's manifest is of another host, lab or format.",
   'unmanaged-files': 'Files exist on a host that quorate never wrote.',
+  'path-is-folder': 'A host has a folder with files where the lab has a file.',
   'path-is-link': 'A host has a symbolic link where the lab has a file.',
   'files-drifted': 'Managed files were edited on a host.',
   'pull-unsafe': 'A run is in progress, or a node lacks files in /etc/pve, so changes cannot be pulled.',

@@ -17,6 +17,10 @@ const tested: GuardTable['tested'] = {
   'proxmox-api/guests/guest-addresses': [
     ['withDeploymentRun: «progress.warnings.add(event.detail)» → undefined', 'the outcome warns about its host keys'],
   ],
+  'deploy/apps/mounted-paths': [
+    ['refuseFoldersAtManagedPaths', 'a folder with files is refused'],
+    ['preflightChecks: «refuseFoldersAtManagedPaths» → () => {}', 'a folder with files is refused'],
+  ],
   'deploy/folders': [
     ['refuseLostFolders', 'a folder that has disappeared'],
     ['preflightChecks: «refuseLostFolders» → () => {}', 'a folder that has disappeared'],

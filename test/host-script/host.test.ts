@@ -391,6 +391,7 @@ test('a path that is not a regular file is refused', async ({ host }) => {
   })
   assert.is(facts.paths['/etc/web']?.kind, 'other')
   mkdirSync(join(host.root, 'etc/web/changed.d'))
+  writeFileSync(join(host.root, 'etc/web/changed.d/own.conf'), 'mine\n')
   const error = await expectFailure(
     uploadAndStageHostFiles(host.session, { ...wanted, files: [put('/etc/web/changed.d', 'x\n', 'other')] }),
   )

@@ -45,6 +45,7 @@ import {
   warnAboutUnappliedSettings,
 } from './refusals/guest-hardware.ts'
 import {
+  refuseFoldersAtManagedPaths,
   refuseLinksAtManagedPaths,
   refuseNeedlessOverrides,
   refuseOverrideOnUnselectedHost,
@@ -110,6 +111,7 @@ const preflightChecks: { [Stage in keyof PreflightContexts]: readonly PreflightC
     ({ run, comparison }) => refuseClusterChangesInMaintenance(run, comparison),
     ({ run, comparison }) => refusePveAccountConflicts(run, comparison),
     ({ run, comparison }) => refuseLinksAtManagedPaths(run, comparison),
+    ({ run, comparison }) => refuseFoldersAtManagedPaths(run, comparison),
     ({ run, comparison }) => refuseNeedlessOverrides(run, comparison),
     ({ run, comparison }) => refuseDiskProblems(run, comparison),
     ({ run, comparison }) => warnAboutUnappliedSettings(run, comparison),

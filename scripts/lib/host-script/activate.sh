@@ -92,7 +92,7 @@ create_required_folders() {
 # never replaced and is left alone.
 write_temp_file() {
   set_temp_paths
-  { journal_file_begin && create_folder "${f_live%/*}" && copy_with_access "$f_mode" "$f_owner" "$G/new/$f_index" "$new_temp"; } 2>"$T/err" || return 1
+  { journal_file_begin && create_folder "${f_live%/*}" && remove_empty_folder "$f_live" && copy_with_access "$f_mode" "$f_owner" "$G/new/$f_index" "$new_temp"; } 2>"$T/err" || return 1
   expect_hash "$new_temp" "$f_hash"
   if [ "$f_expect" != absent ]; then
     expect_hash "$f_live" "$f_expect"

@@ -126,7 +126,9 @@ update_created_folders() {
   plan_has_removals || journal_has 'folder ' '*' || return 0
   made=$(
     [ ! -f "$S/folders" ] || cat "$S/folders"
-    [ ! -f "$G/journal" ] || sed -n 's/^folder //p' "$G/journal"
+    # An application's folders are never removed, because a container may mount an empty one.
+    if plan_has "act${TAB}quorate-app$TAB*"; then listed=/etc/quorate; else listed=/; fi
+    [ ! -f "$G/journal" ] || sed -n "s|^folder $listed|$listed|p" "$G/journal"
   )
   [ -n "$made" ] || return 0
   printf '%s\n' "$made" | sort -ru | while IFS= read -r made_folder; do

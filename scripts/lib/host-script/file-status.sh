@@ -8,10 +8,13 @@ hash_file() {
   elif [ -f "$1" ]; then
     content=
     content_sum=$(sha256sum <"$1") && content=${content_sum%% *}
-  elif [ ! -e "$1" ]; then
+  elif [ ! -e "$1" ] || is_empty_folder "$1"; then
     content=absent
   fi
 }
+
+# $1 path. A folder without any file below it gives way to a file of the lab. Docker creates one for a mounted file that is missing.
+is_empty_folder() { [ -d "$1" ] && [ ! -L "$1" ] && [ -z "$(find "$1" ! -type d -print -quit 2>&1)" ]; }
 
 # $1 file, $2 the expected result of hash_file.
 has_hash() {

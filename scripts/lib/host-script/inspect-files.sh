@@ -63,10 +63,9 @@ cache_file_status() {
 read_file_status() {
   seen_access=
   resolve_path "$1"
-  if [ -L "$resolved_path" ] || { [ -e "$resolved_path" ] && [ ! -f "$resolved_path" ]; }; then
-    seen_content=other
-  elif [ ! -e "$resolved_path" ]; then
-    seen_content=absent
+  if [ -L "$resolved_path" ] || [ ! -f "$resolved_path" ]; then
+    hash_file "$resolved_path"
+    seen_content=$content
   elif seen_content=${sums%% *} && [ "${sums%%"$NL"*}" = "$seen_content  $resolved_path" ] && next_cached_access "$resolved_path"; then
     sums=${sums#*"$NL"}
     seen_access=$access
@@ -122,9 +121,8 @@ show_path() {
   case $seen_content in
   absent | other) record path "$path" "$seen_content" ;;
   *)
-    set -- "${seen_access% *}" "${seen_access#* }"
-    [ -z "$seen_access" ] || [ "$access_ids" = 0:0 ] || set -- "$@" "$access_ids"
-    record path "$path" "$seen_content" "$@"
+    case $seen_access:${access_ids-} in :* | *:0:0) shown_ids=- ;; *) shown_ids=$access_ids ;; esac
+    record path "$path" "$seen_content" "${seen_access% *}" "${seen_access#* }" "$shown_ids"
     ;;
   esac
   [ ! -L "$resolved_path" ] || record symlink "$path" "$(readlink -n "$resolved_path" | base64 -w0)"

@@ -38,7 +38,7 @@ replace_file() {
     return
   fi
   set_temp_paths
-  copy_with_access "$2" "$3" "$1" "$rollback_temp" && sync "$rollback_temp" && check_no_concurrent_write "$f_live" || return 1
+  remove_empty_folder "$f_live" && copy_with_access "$2" "$3" "$1" "$rollback_temp" && sync "$rollback_temp" && check_no_concurrent_write "$f_live" || return 1
   if [ -n "${4-}" ]; then
     swap_into_place "$rollback_temp" "$f_live" "$displaced_temp" && preserve_displaced_file "$4"
   else
@@ -69,6 +69,9 @@ set_pmxcfs_temp_path() {
   read_boot_id
   new_temp=${1%/*}/.quorate-${G##*/}-$f_index-$boot_id~
 }
+
+# $1 path. Like rmdir, it cannot delete a file.
+remove_empty_folder() { ! is_empty_folder "$1" || find "$1" -xdev -depth -type d -delete; }
 
 # $1 folder. Created folders are recorded in the journal, so that a rollback can remove them.
 create_folder() {

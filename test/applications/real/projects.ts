@@ -138,6 +138,30 @@ export const projectSteps: Record<string, (lab: DockerLab) => Promise<void>> = {
     await waitUntil(async () => (await lab.sh('docker ps --quiet --filter health=unhealthy')) === '')
   },
 
+  async 'a container with settings from outside the lab is a fault, which the printed command repairs'(lab) {
+    await lab.sh(
+      `cd /opt/notes; echo 'services: { worker: { hostname: other } }' >compose.override.yaml; docker compose up --detach`,
+    )
+    const drift = await lab.quorate('drift')
+    assert.is(drift.exit, 1)
+    assert.match(drift.output, 'worker was recreated by hand')
+    await lab.sh(
+      `PATH=$PATH:/usr/local/sbin; ${/run "(quorate-app [^"]+)"/.exec(drift.output)![1]}; rm /opt/notes/compose.override.yaml`,
+    )
+    assert.is((await lab.quorate('drift')).exit, 0)
+  },
+
+  async 'a mounted file that was forgotten replaces the folder that Docker has created for it'(lab) {
+    const mounting = notes('second').replace(
+      'configs: [motto]',
+      'configs: [motto]\n    volumes: [./late.ini:/late.ini]',
+    )
+    await lab.merge({ 'apps/notes/compose.yaml': mounting })
+    await lab.sh('test -d /opt/notes/late.ini')
+    await expectReplaced(lab, ['worker'], () => lab.merge({ 'apps/notes/late.ini': 'here\n' }))
+    assert.is(await inContainer(lab, 'worker', 'busybox cat /late.ini'), 'here')
+  },
+
   async 'a job that fails is rolled back, with its log'(lab) {
     const failing = { 'apps/notes/scripts/migrate.sh': '#!/bin/busybox sh\necho no such column; exit 1\n' }
     assert.match(await lab.merge(failing, 3), 'no such column')

@@ -40,6 +40,16 @@ export const revertExceptions: readonly RevertException[] = [
     applies: ({ code, next }) => code === 'cluster-config-unsafe' && next.includes('--accept-loss backups@'),
   },
   {
+    name: "An application's data has moved.",
+    reason: 'The revert would start it without that data, or on an older copy.',
+    applies: ({ code }) => code === 'data-left-behind',
+  },
+  {
+    name: 'The commit has replaced a file with a folder.',
+    reason: 'One step cannot empty the folder and write the file.',
+    applies: ({ code }) => code === 'path-is-folder',
+  },
+  {
     name: 'The commit was a repair.',
     reason: 'Its revert is a mistake like any other, and must not take a service down again.',
     applies: (_failure, { lab }) => hasMistake(lab),

@@ -1,5 +1,8 @@
 /** Stops a run that would overwrite edited or unmanaged files without permission, and shows those files. */
 import { isSamePathIgnoringGuestNode } from '../../../../renderers/shared/guests/config-path.ts'
+import { parseApplicationPartId } from '../../../../renderers/shared/model/application.ts'
+import { findFileInHostBundle } from '../../bundle/compare.ts'
+import { isInitialFile } from '../../bundle/initial-files.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { failed, refused, type Failure } from '../../failure.ts'
 import { findDiskProblems } from '../../proxmox/guests/disk-problems.ts'
@@ -31,7 +34,7 @@ import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { inflect, formatNamesWithHasOrHave, pluralize } from '../../../../renderers/shared/words.ts'
 import { attachDiskKind } from '../operation-kinds/guest-disks.ts'
-import { encodeHostPathArgument } from '../../hosts/host-path.ts'
+import { encodeHostPathArgument, formatHostPath, type PathOnHost } from '../../hosts/host-path.ts'
 
 type Files = readonly ManuallyEditedFile[]
 type LabFiles = ReturnType<typeof indexCoManagedFiles>
@@ -76,6 +79,25 @@ export function refuseLinksAtManagedPaths(run: DeploymentRun, { facts, target, a
   throw refused(code, where, { what, next })
 }
 
+/** Throws a FailureError if the lab has a file where a host has something else. An empty folder counts as nothing. */
+export function refuseFoldersAtManagedPaths(run: DeploymentRun, { facts, assessment }: HostComparison): void {
+  const blocked = assessment.changes.filter(
+    (change) => change.kind !== 'removed' && isSelectedByOnly(run, change.host) && isFolder(facts, change),
+  )
+  if (blocked.length === 0) return
+
+  const where = blocked.map(formatHostPath).join(', ')
+  const what = `the lab has a file where the host has a folder with files, or a device: ${where}`
+  const next =
+    'if those files are from the lab, deploy their removal in a commit of its own; otherwise move them away on the host; then deploy again'
+  throw refused('path-is-folder', where, { what, next })
+}
+
+function isFolder(facts: LabFacts, { host, path }: PathOnHost): boolean {
+  const onDisk = facts.get(host)?.paths[path]
+  return onDisk?.kind === 'other' && onDisk.linkTarget === undefined
+}
+
 /**
  * Throws a FailureError if a host to be changed has files that were edited after deployment, or files that quorate
  * never wrote ("foreign"). Records their content in the run's progress. With --only, files on other hosts are ignored.
@@ -91,10 +113,12 @@ export async function refuseOverwritingUnmanagedFiles(
   const disks = findDiskProblems(listGuestHardwareStates(facts, target))
   const listDisks = ({ path }: ManuallyEditedFile) =>
     disks.filter(({ guest }) => isSamePathIgnoringGuestNode(guest.path, path))
-  // A link and such a guest have refusals of their own, which no option overrides.
+  // A link, a folder and such a guest have refusals of their own, which no option overrides.
   const unmanaged = dedupeFilesSharedByPmxcfs(facts, blocking[kind]).filter(
     (file) =>
-      findLinkTarget(facts.get(file.host), file.path) === null && !listDisks(file).some(({ isBlocking }) => isBlocking),
+      findLinkTarget(facts.get(file.host), file.path) === null &&
+      !(kind === 'foreign' && isFolder(facts, file)) &&
+      !listDisks(file).some(({ isBlocking }) => isBlocking),
   )
   if (unmanaged.length === 0) return
   const edits = await diffManualEdits(run.session, facts, target, unmanaged, run.secrets)
@@ -116,6 +140,7 @@ function findBlockingFiles(run: DeploymentRun, comparison: HostComparison): Reco
     (file) =>
       isSelectedByOnly(run, file.host) &&
       !isWanted(file.host, file.path) &&
+      !isInitialFile(target.hosts[file.host], file.path) &&
       // A lost folder has a refusal of its own.
       facts.get(file.host)?.folders?.[file.path] === undefined &&
       !areEditsKept(facts, target, file) &&
@@ -153,9 +178,13 @@ function describeRefusal(input: HostComparison, files: Files, detachedVolumes: s
   const copy = `copy the change into the lab${isPullable ? ' with "quorate pull"' : ''}`
   const overwrite = `overwrite it with ${names.map((name) => `--override ${encodeHostPathArgument(name)}`).join(' ')} ${saved}`
   const what = `${pluralize(names.length, 'file was', 'files were')} changed on the hosts after being deployed: ${where}${details}`
+  const isOfApplication = ({ host, path, kind }: ManuallyEditedFile) =>
+    kind === 'edited' &&
+    parseApplicationPartId(findFileInHostBundle(input.target.hosts[host], path)?.part ?? '') !== null
+  const initial = files.some(isOfApplication) ? '; if the application rewrites the file, list it under "initial"' : ''
   const next =
     detachedVolumes.length === 0
-      ? `${copy}, or ${overwrite}`
+      ? `${copy}, or ${overwrite}${initial}`
       : `to attach ${detachedVolumes.join(', ')} again, ${overwrite}; or, to leave that data detached and without backups, ${copy}`
   return { code: 'files-drifted', where, what, next, suggests: { override: names } }
 }

@@ -5,13 +5,10 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { HostAction, HostEffect } from '../../../../renderers/renderer.ts'
 import { unitOfFile } from '../../../../renderers/shared/boot/systemctl-calls.ts'
-import {
-  applicationCommand,
-  applicationPartId,
-  initialFilesFolder,
-} from '../../../../renderers/shared/model/application.ts'
+import { applicationCommand, applicationPartId } from '../../../../renderers/shared/model/application.ts'
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
 import type { FileChange } from '../../bundle/compare.ts'
+import { isInitialFile } from '../../bundle/initial-files.ts'
 import {
   endsDocker,
   findHeir,
@@ -91,14 +88,15 @@ function adaptItemEffects(model: PlannerModel, { host, changes, kind, effects }:
 
 /** Whether an application now has a removed file under `initial`, or mounts it after its item has gone. */
 export function isFileInUse({ after }: PlannerModel, { host, path, part, kind }: FileChange): boolean {
-  const parts = kind === 'removed' ? (findHostBundle(after.rendering, host)?.parts ?? []) : []
-  return parts.some(({ application, files }) => {
-    if (application === undefined || !path.startsWith(`${application.path}/`)) return false
+  if (kind !== 'removed') return false
 
-    const source = initialFilesFolder(application.name) + path.slice(application.path.length)
-    const isMounted = application.services.some(({ mounts }) => mounts.some((mount) => mount.source === path))
-    return files.some((file) => file.path === source) || (isCustomPart(part) && isMounted)
-  })
+  const bundle = findHostBundle(after.rendering, host)
+  const isMounted = listApplications(bundle).some(
+    (application) =>
+      path.startsWith(`${application.path}/`) &&
+      application.services.some(({ mounts }) => mounts.some(({ source }) => source === path)),
+  )
+  return isInitialFile(bundle, path) || (isCustomPart(part) && isMounted)
 }
 
 function hasOwnStep(model: PlannerModel, host: string, { id, files }: PartManifest): boolean {
