@@ -3,8 +3,8 @@ import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { renderAppLab, withDeployedApps, withoutShop } from '../deployment/labs/app-lab.ts'
-import { listContainers, runOnSimulatedHost } from '../deployment/simulated-docker.ts'
+import { renderAppLab, shopCompose, withAppHosts, withDeployedApps, withoutShop } from '../deployment/labs/app-lab.ts'
+import { listContainers, runOnSimulatedHost, setImageTraits } from '../deployment/simulated-docker.ts'
 import { expectSuccess } from '../tools/succeeded.ts'
 
 const listStates = (folder: string) => listContainers(folder).map(({ name, state }) => `${name} ${state}`)
@@ -42,6 +42,17 @@ test('a file that replaces an edit on the host reaches the container, although t
       replaced.map(({ service }) => service),
       ['web'],
     )
+  }))
+
+test('the container that a failed first attempt has left does not excuse the second attempt', () =>
+  withAppHosts(renderAppLab(), async (bench, folder) => {
+    const image = /image: (\S+)/.exec(shopCompose)![1]!
+    setImageTraits(folder, image, 'crashes', 'volume /rows')
+    for (const workers of [1, 2]) {
+      const lab = renderAppLab({ 'apps/shop/web.conf': `workers ${workers}\n` })
+      assert.is((await bench.deploy(lab)).exit, 3)
+      assert.match(listStates(folder).join(), /^stopped-\S+ exited$/)
+    }
   }))
 
 test.run()

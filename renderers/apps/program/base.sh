@@ -49,8 +49,8 @@ run_docker() { env -i PATH="$PATH:/snap/bin" HOME=/root PWD="$PWD" ${R:+"QUORATE
 container_format='{{.ID}} {{index .Config.Labels "com.docker.compose.service"}} {{.State.Status}} {{.State.ExitCode}}'
 container_format=$container_format' {{with .State.Health}}{{or .Status "none"}}{{else}}none{{end}} {{.RestartCount}} {{.State.StartedAt}}'
 container_format=$container_format' {{or .HostConfig.RestartPolicy.Name "no"}} {{len .HostConfig.PortBindings}} {{.Image}} {{.Config.Image}}'
-container_format=$container_format' {{index .Config.Labels "com.docker.compose.config-hash"}}'
-read_container() { read -r id service status code health restarts started policy ports image reference settings && [ -n "$id" ]; }
+container_format=$container_format' {{.Name}} {{index .Config.Labels "com.docker.compose.config-hash"}}'
+read_container() { read -r id service status code health restarts started policy ports image reference name settings && [ -n "$id" ]; }
 
 # $1 project. Sets `containers`. Those of "docker compose run" are left out.
 list_containers() {

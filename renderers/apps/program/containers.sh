@@ -101,18 +101,22 @@ write_last_record() {
 
 print_loaded_line() { ! has_line "$service" "$services" || echo "$id $(print_loaded_hash)"; }
 
-# A container without a record may have read anything. If it is stopped too, it may be one that retire_container has kept.
 print_stale_service() {
   has_line "$service" "$services" || return 0
-  if [ -f "$state/loaded" ] && grep -q "^$id " "$state/loaded"; then
-    loaded=$(print_values "$id" "$state/loaded") current=$(print_loaded_hash)
-    # The rollback of files that Compose has rejected changes only their times.
-    [ ! -e "$state/rejected" ] || loaded=${loaded% *} current=${current% *}
-    [ "$loaded" != "$current" ] || return 0
-  elif [ "$status" = running ] && [ -z "$(print_loaded_hash)" ]; then
-    return 0
+  if mounts_seeded_file || ! has_current_files; then echo "$service"; fi
+}
+
+# A container without a record may have read anything. If it is stopped too, it may be one that retire_container has kept.
+has_current_files() {
+  current=$(print_loaded_hash)
+  if ! grep -qs "^$id " "$state/loaded"; then
+    [ "$status" = running ] && [ -z "$current" ]
+    return
   fi
-  echo "$service"
+  loaded=$(print_values "$id" "$state/loaded")
+  # The rollback of files that Compose has rejected changes only their times.
+  [ ! -e "$state/rejected" ] || loaded=${loaded% *} current=${current% *}
+  [ "$loaded" = "$current" ]
 }
 
 retire_unless_wanted() { has_line "$service" "$services" || retire_container; }

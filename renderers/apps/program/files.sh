@@ -25,11 +25,23 @@ describe_files_below() {
 write_initial_files() {
   print_values initial "$definition" | while IFS= read -r file; do
     source=$definitions/$app.initial/$file target=$R$path/$file
+    # Docker creates a folder for a mounted file that is missing.
+    [ -L "$target" ] || [ ! -d "$target" ] || rmdir --ignore-fail-on-non-empty "$target"
     if [ -e "$target" ] || [ -L "$target" ]; then continue; fi
     create_folder "${target%/*}" && rm -f "$target.quorate~" && cp --preserve=mode "$source" "$target.quorate~" &&
       inherit_owner "$target.quorate~" && sync "$target.quorate~" && mv -T "$target.quorate~" "$target" || exit 1
     printf 'seeded %s %s\n' "$(hash_file "$source")" "$file"
   done
+}
+
+# Whether the current container mounts one of the files in `seeded`, or a folder of the project above it.
+mounts_seeded_file() {
+  [ -n "$seeded" ] && print_mounts "$id" | sed -n 's/^bind //p' | while IFS= read -r source; do
+    case $source/ in "$R$path"/*) ;; *) continue ;; esac
+    printf '%s\n' "$seeded" | while read -r _ _ file; do
+      case $R$path/$file/ in "${source%/}"/*) echo "$file" ;; esac
+    done
+  done | grep -q .
 }
 
 create_folder() { [ -d "$1" ] || { create_folder "${1%/*}" && mkdir -m 0755 "$1" && inherit_owner "$1"; }; }

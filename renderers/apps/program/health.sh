@@ -65,6 +65,8 @@ find_problem() {
 
 # Unlike a container that is still starting, or that somebody has stopped with SIGTERM or SIGKILL.
 print_failing_service() {
+  # What retire_container has kept of an earlier attempt excuses nothing.
+  case $name in "/stopped-$service-"*) return 0 ;; esac
   case $status:$health:$code in
   exited:*:0 | exited:*:137 | exited:*:143) return 0 ;;
   running:unhealthy:* | restarting:* | exited:*) ;;

@@ -202,6 +202,13 @@ export const projectSteps: Record<string, (lab: DockerLab) => Promise<void>> = {
     assert.is(await inContainer(lab, 'web', 'busybox cat /config/settings.ini'), 'theme = light\nown = yes')
   },
 
+  async 'a second attempt at a crashing application with an anonymous volume fails too'(lab) {
+    const entry = `${await lab.workstation.read('services/apps.yaml')}broken: { hosts: [docker] }\n`
+    const compose = 'services:\n  db: { image: example/broken:12.6.6, volumes: [/rows] }\n'
+    await lab.merge({ 'services/apps.yaml': entry, 'apps/broken/compose.yaml': compose }, 3)
+    await lab.merge({ 'apps/broken/compose.yaml': compose.replace('volumes', 'hostname: db, volumes') }, 3)
+  },
+
   async 'the test double of Docker answers as the real one does'(lab) {
     await lab.sh(
       `mkdir -p /root/box/bin; cp /usr/bin/busybox /root/box/bin/sleep; tar -C /root/box -c . | docker import - box:1`,
