@@ -208,6 +208,7 @@ export const failureCodeDescriptions = {
   'docker-unavailable': "A host's Docker daemon does not start, or does not answer.",
   'image-pull-failed': 'An image of an application cannot be pulled.',
   'application-dependency-missing': 'An external network or volume of an application is missing, or would be.',
+  'application-setting-fixed': 'Docker cannot change the settings of a network or volume that exists.',
   'application-conflict': 'A container outside the lab has a port, a name or the data of an application.',
   'data-left-behind': 'An application would start without the data that it has now.',
 

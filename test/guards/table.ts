@@ -135,6 +135,7 @@ const tested: GuardTable['tested'] = {
     ['planHost', 'a missing network is refused'],
     ['refuseMissingObjects', 'a missing network is refused'],
     ['refuseProblems', 'a missing network is refused'],
+    ['refuseUnchangeableObjects', 'new settings of a network are refused'],
     ['refuseContainerConflicts', 'a port of another container is refused'],
   ],
   'deployment/services/k3s-install': [['runInstaller', 'a new guest gets no k3s with a wrong checksum']],

@@ -6,6 +6,7 @@ import { showValue } from '../../shared/display-value.ts'
 import type { Application } from '../../shared/model/application.ts'
 import type { AppDefinition } from '../definitions.ts'
 import { listDependencies, type Dependency } from './dependencies.ts'
+import { listFixedSettings } from './fixed-settings.ts'
 import { plainText, type Interpolated, type Place, type VariableLookup } from './interpolate.ts'
 import { findProjectFile, loadModel } from './load-model.ts'
 import { parseComposeFile, type Scope } from './parse-file.ts'
@@ -84,6 +85,7 @@ function readProject(app: AppDefinition): ComposeProject {
     const copies = readCopies(project, definition)
     return copies === null ? [] : [[summary.name, copies] as const]
   })
+  const fixedSettings = listFixedSettings(project)
 
   return {
     application: {
@@ -93,6 +95,7 @@ function readProject(app: AppDefinition): ComposeProject {
       services: services.map(({ summary }) => summary),
       networks: listNetworks(false),
       externalNetworks: listNetworks(true).filter((network) => !listNetworks(false).includes(network)),
+      ...(fixedSettings.length > 0 && { fixedSettings }),
     },
     composeFiles,
     nameByHand,

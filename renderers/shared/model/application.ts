@@ -14,7 +14,12 @@ export type Application = {
   readonly networks: readonly string[]
   /** Docker's names of the networks that must exist before the project starts. */
   readonly externalNetworks: readonly string[]
+  /** Absent if its networks and volumes all have Docker's defaults. */
+  readonly fixedSettings?: readonly FixedSettings[]
 }
+
+/** Identifies the settings of a network or volume that cannot change while it exists, such as a subnet. */
+export type FixedSettings = { readonly kind: 'network' | 'volume'; readonly name: string; readonly digest: string }
 
 /** Values are interpolated. A secret is never resolved, and appears as `${NAME}`. */
 export type ApplicationService = {

@@ -16,12 +16,12 @@ function define(name: string, compose: string): Application {
 
 const survey = (...lines: readonly string[]) => parseSurvey(['answers', ...lines].join('\n')).objects!
 
-/** A line of survey.sh. Each mount is "SOURCE:TARGET". */
+/** A line of survey.sh. Each mount is "SOURCE:TARGET", optionally with ":ro". */
 function container(project: string, service: string, image: string, mounts: string[] = [], ports = {}): string {
   const rows = mounts.map((mount) => {
-    const [source = '', Destination] = mount.split(':')
+    const [source = '', Destination, option] = mount.split(':')
     const place = source.startsWith('/') ? { Type: 'bind', Source: source } : { Type: 'volume', Name: source }
-    return { ...place, Destination, RW: true }
+    return { ...place, Destination, RW: option !== 'ro' }
   })
   const labels = [project, service, 'False', `/srv/${project}`, `/srv/${project}/compose.yaml`]
   return `container ${JSON.stringify([`/${project}-${service}-1`, 'running', image, rows, ports, ...labels])}`
@@ -59,6 +59,20 @@ test('another application with the same database, and a project that an item kee
   assert.equal(advise(forum, byHand('wiki', 'wiki:1', '/wiki')), [])
   assert.equal(advise(forum, [container('pg', 'db', 'postgres:17', ['pg_rows:/pg'])]), [])
   assert.equal(advise(forum, byHand('old'), [], ['/srv/old/compose.yaml']), [])
+})
+
+test('a folder that the application only reads must move with it too', () => {
+  const player = define(
+    'player',
+    "services:\n  app: { image: 'player:2', volumes: ['./music:/music:ro', '/etc/localtime:/etc/localtime:ro'] }\n",
+  )
+  const mounts = ['/srv/player/music:/music:ro', '/etc/localtime:/etc/localtime:ro', '/srv/player/old.ini:/old.ini:ro']
+  assert.equal(advise(player, [container('player', 'app', 'player:1', mounts)]), ['path: /srv/player'])
+})
+
+test('an unrelated project with the same image is left alone', () => {
+  const status = define('status', "services:\n  page: { image: 'nginx:1.28' }\n")
+  assert.equal(advise(status, [container('blog', 'web', 'nginx:1.27', ['blog_html:/html'])]), [])
 })
 
 test('a mount that no key brings back is named', () => {

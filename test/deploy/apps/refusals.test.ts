@@ -83,4 +83,15 @@ test('a guest that the run creates gets Docker and its images', () => {
   })
 })
 
+test('new settings of a network are refused, unless it gets a new name', async ({ bench }) => {
+  const withNetwork = (keys: string) =>
+    renderAppLab({ 'apps/shop/compose.yaml': `${shopCompose}networks:\n  default: { ${keys} }\n` })
+  const subnet = 'ipam: { config: [{ subnet: 172.30.0.0/24 }] }'
+  assert.is((await bench.deploy(withNetwork('driver: bridge, labels: { a: b }'), { apply: false })).failure, null)
+
+  assert.match((await expectRefusal(bench, withNetwork(subnet), 'application-setting-fixed')).what, 'shop_default')
+  await expectSuccess(bench.deploy(withNetwork(`name: shop_2, ${subnet}`)))
+  await expectSuccess(bench.deploy(renderAppLab()))
+})
+
 test.run()

@@ -59,13 +59,40 @@ function findVanishingNetworks(host: string, changes: ApplicationChanges, object
   )
 }
 
+/** Compose would keep such a network or volume as it is, and report success. */
+export function findUnchangeableObjects(
+  host: string,
+  changes: ApplicationChanges,
+  objects: DockerObjects,
+): readonly ApplicationProblem[] {
+  const listOwn = (app: Application) => ({ network: app.networks, volume: listVolumes(app, 'volume') })
+  const existing = { network: [...objects.networks.keys()], volume: objects.volumes.map(({ name }) => name) }
+
+  return changes.changed.flatMap((app) =>
+    (['network', 'volume'] as const).flatMap((kind) =>
+      listOwn(app)[kind].flatMap((name) => {
+        const digestIn = ({ fixedSettings }: Application) =>
+          fixedSettings?.find((each) => each.kind === kind && each.name === name)?.digest
+        const old = changes.deployed.find((each) => listOwn(each)[kind].includes(name))
+        if (old === undefined || digestIn(old) === digestIn(app) || !existing[kind].includes(name)) return []
+
+        const what = `${app.name} changes the settings of the ${kind} ${name} on ${host}, which Docker cannot do while that ${kind} exists`
+        return {
+          what,
+          next: `give the ${kind} a new "name" in apps/${app.name}/, so that Docker creates it with the new settings`,
+        }
+      }),
+    ),
+  )
+}
+
 /** Two databases must not run on the same files. A folder outside the project may be shared on purpose. */
 export function findSharedData(host: string, app: Application, running: Predecessor): readonly ApplicationProblem[] {
   const { project, path, stores } = running
   const mounts = app.services.flatMap((service) => service.mounts).filter(({ isWritable }) => isWritable)
   const shared = stores.find(
-    ({ kind, source }) =>
-      mounts.some((mount) => mount.source === source) && (kind !== 'bind' || isWithin(source, path)),
+    ({ kind, source, isWritable }) =>
+      isWritable && mounts.some((mount) => mount.source === source) && (kind !== 'bind' || isWithin(source, path)),
   )
   if (shared === undefined) return []
 

@@ -95,7 +95,7 @@ async function selectDeparturesWithData(
   const times = await findFileTimes(surveyed, 'newest', unique(copied), labFiles)
 
   return departures.flatMap(({ departure, old, next = '' }) => {
-    const isOutdated = filled.has(next) && (times.get(old) ?? 0) > (times.get(next) ?? 0)
+    const isOutdated = departure.store.isWritable && filled.has(next) && (times.get(old) ?? 0) > (times.get(next) ?? 0)
     return filled.has(old) && (isOutdated || !filled.has(next)) ? { ...departure, isOutdated } : []
   })
 }

@@ -21,12 +21,16 @@ export function listDepartures(app: Application, predecessor: Predecessor): read
 
 function findDeparture(app: Application, predecessor: Predecessor, store: DataStore): Departure | null {
   const mounts = app.services.flatMap((service) => service.mounts).filter(({ kind }) => kind !== 'anonymous')
-  if (mounts.some(({ source, isWritable }) => source === store.source && isWritable)) return null
+  if (mounts.some(({ source, isWritable }) => source === store.source && (isWritable || !store.isWritable))) return null
 
   const heir = findHeir(app, predecessor, store.service)
   const counterparts = heir?.mounts.filter(({ kind, target }) => kind !== 'anonymous' && target === store.target) ?? []
   const moved = relocate(store, predecessor, app)
-  const replacement = counterparts[0] ?? mounts.find(({ source }) => source === moved)
+  const relocated = mounts.find(({ source }) => source === moved)
+  // What the application only reads counts if the mount merely follows a new project or path.
+  if (!store.isWritable) return relocated === undefined || !isResolved(moved) ? null : { store, replacement: relocated }
+
+  const replacement = counterparts[0] ?? relocated
   if (replacement !== undefined)
     return replacement.source !== store.source && isResolved(replacement.source) ? { store, replacement } : null
 

@@ -16,13 +16,13 @@ export interface Predecessor {
   readonly containers: readonly Container[]
 }
 
-/** A writable mount. */
 export interface DataStore {
   readonly service: string
   readonly kind: 'bind' | 'volume' | 'anonymous'
   /** A path on the host, or the name of a volume. */
   readonly source: string
   readonly target: string
+  readonly isWritable: boolean
 }
 
 /** `itemFiles` are the files that the lab's items keep on the host. A project that runs from one stays in the lab. */
@@ -84,17 +84,17 @@ function describeApplication({ name, project, path, services }: Application, all
     const containers = all.filter((container) => container.service === service.name)
     if (containers.length > 0) return containers.flatMap(listStores)
     return service.mounts.flatMap(({ kind, source, target, isWritable }) => {
-      if (!isWritable || kind === 'anonymous') return []
-      return { service: service.name, kind: kind === 'bind' ? 'bind' : 'volume', source, target }
+      if (kind === 'anonymous') return []
+      return { service: service.name, kind: kind === 'bind' ? 'bind' : 'volume', source, target, isWritable }
     })
   })
   return { name, project, path, services, stores, containers: [] }
 }
 
 function listStores({ service, mounts }: Container): readonly DataStore[] {
-  return mounts.flatMap(({ kind, source, target, isWritable }) => {
+  return mounts.map(({ kind, source, target, isWritable }) => {
     const isAnonymous = kind === 'volume' && /^[\da-f]{64}$/.test(source)
-    return isWritable ? { service, kind: isAnonymous ? 'anonymous' : kind, source, target } : []
+    return { service, kind: isAnonymous ? 'anonymous' : kind, source, target, isWritable }
   })
 }
 
@@ -106,7 +106,7 @@ function isSameApplication(app: Application, other: Predecessor): boolean {
   const otherImages = new Set(other.services.map(toRepository))
   const shared = images.intersection(otherImages).size
   const sizes = [images.size, otherImages.size]
-  if (shared === Math.min(...sizes) && shared * 2 > Math.max(...sizes)) return true
+  if (shared === Math.min(...sizes) && shared * 2 > Math.max(...sizes) && sharesServiceOrMount(app, other)) return true
   if (!hasSameLayout(app, other)) return false
 
   // One commit may rename an application, and also replace an image or add a service.
@@ -114,9 +114,20 @@ function isSameApplication(app: Application, other: Predecessor): boolean {
   return other.name === null ? hasSameServices && shared > 0 : hasSameServices || shared === otherImages.size
 }
 
+/** Unrelated projects may both be just a web server. */
+function sharesServiceOrMount({ services }: Application, other: Predecessor): boolean {
+  const targets = other.stores.map(({ target }) => target)
+  return services.some(
+    ({ name, mounts }) =>
+      other.services.some((each) => each.name === name) || mounts.some(({ target }) => targets.includes(target)),
+  )
+}
+
 /** Whether the application has each service of the other, and a mount wherever that has its own data. */
 function hasSameLayout({ services }: Application, other: Predecessor): boolean {
-  const own = other.stores.filter(({ kind, source }) => kind === 'volume' || source.startsWith(`${other.path}/`))
+  const own = other.stores.filter(
+    ({ kind, source, isWritable }) => isWritable && (kind === 'volume' || source.startsWith(`${other.path}/`)),
+  )
   const isMounted = ({ service, target }: DataStore) =>
     services.some(({ name, mounts }) => name === service && mounts.some((mount) => mount.target === target))
   const hasServices = other.services.every(({ name }) => services.some((service) => service.name === name))
@@ -135,7 +146,9 @@ function describeRemains(app: Application, volumes: readonly Volume[], objects: 
   const stores = volumes.flatMap(({ name: source, key }): DataStore[] => {
     const sameKey = mounts.find((mount) => mount.source === `${app.project}_${key}`)
     const mount = sameKey ?? (names.includes(project) ? mounts.find(isNew) : undefined)
-    return mount === undefined ? [] : [{ service: mount.service, kind: 'volume', source, target: mount.target }]
+    return mount === undefined
+      ? []
+      : [{ service: mount.service, kind: 'volume', source, target: mount.target, isWritable: true }]
   })
   return { name: null, project, path: '', services: app.services, stores, containers: [] }
 }

@@ -6,7 +6,13 @@ import { refused } from '../../failure.ts'
 import type { Checks } from '../../hosts/operations/checks.ts'
 import type { HostWrite } from '../../rollout/rollout.ts'
 import type { ApplicationHost } from './changes.ts'
-import { findContainerConflicts, findMissingObjects, findSharedData, type ApplicationProblem } from './conflicts.ts'
+import {
+  findContainerConflicts,
+  findMissingObjects,
+  findSharedData,
+  findUnchangeableObjects,
+  type ApplicationProblem,
+} from './conflicts.ts'
 import { listPredecessors, refuseLeavingData, warnAboutTakeoverWithoutFiles } from './data-refusal.ts'
 import type { Container, SurveyedHost } from './survey.ts'
 
@@ -16,7 +22,12 @@ export async function refuseApplicationChanges(surveyed: SurveyedHost, checks: C
     await checks.attempt(() => warnAboutTakeoverWithoutFiles(surveyed, app))
   }
   await checks.attempt(() => refuseMissingObjects(surveyed))
+  await checks.attempt(() => refuseUnchangeableObjects(surveyed))
   await checks.attempt(() => refuseContainerConflicts(surveyed))
+}
+
+function refuseUnchangeableObjects({ apps, objects }: SurveyedHost): void {
+  refuseProblems('application-setting-fixed', apps.host, findUnchangeableObjects(apps.host, apps, objects))
 }
 
 function refuseMissingObjects({ apps, objects }: SurveyedHost): void {
