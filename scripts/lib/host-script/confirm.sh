@@ -123,19 +123,28 @@ managed_hashes=
 
 # Maintains the list of folders that were created for managed files, and removes those that have become empty.
 update_created_folders() {
-  plan_has_removals || journal_has 'folder ' '*' || return 0
+  plan_has_removals || journal_has 'folder ' '*' || plan_has "folder$TAB*" || is_application_step || return 0
   made=$(
     [ ! -f "$S/folders" ] || cat "$S/folders"
-    # An application's folders are never removed, because a container may mount an empty one.
-    if plan_has "act${TAB}quorate-app$TAB*"; then listed=/etc/quorate; else listed=/; fi
-    [ ! -f "$G/journal" ] || sed -n "s|^folder $listed|$listed|p" "$G/journal"
+    [ ! -f "$G/journal" ] || sed -n 's/^folder //p' "$G/journal"
   )
   [ -n "$made" ] || return 0
   printf '%s\n' "$made" | sort -ru | while IFS= read -r made_folder; do
+    ! is_folder_kept "$made_folder" || continue
     if plan_has_removals; then rmdir "$R$made_folder" 2>/dev/null; fi
     [ ! -d "$R$made_folder" ] || printf '%s\n' "$made_folder"
   done | write_atomically "$S/folders"
 }
+
+# $1 folder. Whether the lab describes it, or it has a file of an application, whose containers may mount it. It then leaves the list.
+is_folder_kept() {
+  case $1 in *[][\\]*) kept_pattern=$(printf '%s' "$1" | sed 's/[][\\]/\\&/g') ;; *) kept_pattern=$1 ;; esac
+  ! plan_has "folder$TAB$kept_pattern$TAB*" || return 0
+  case $1 in /etc/quorate*) return 1 ;; esac
+  is_application_step && plan_has "file$TAB*$TAB$kept_pattern/*"
+}
+
+is_application_step() { plan_has "act${TAB}quorate-app$TAB*"; }
 
 # Prints the list of managed files after this generation: the earlier entries that it does not name, and its own.
 print_managed_files() {

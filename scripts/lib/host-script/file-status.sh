@@ -13,8 +13,9 @@ hash_file() {
   fi
 }
 
-# $1 path. A folder without any file below it gives way to a file of the lab. Docker creates one for a mounted file that is missing.
-is_empty_folder() { [ -d "$1" ] && [ ! -L "$1" ] && [ -z "$(find "$1" ! -type d -print -quit 2>&1)" ]; }
+# $1 path. A folder gives way to a file of the lab if it has no file below it, and nobody has given it an owner or a mode. Docker creates such a folder for a
+# mounted file that is missing.
+is_empty_folder() { [ -d "$1" ] && [ ! -L "$1" ] && [ -z "$(find "$1" \( ! -type d -o ! -uid "$own_uid" -o ! -perm 755 \) -print -quit 2>&1)" ]; }
 
 # $1 file, $2 the expected result of hash_file.
 has_hash() {

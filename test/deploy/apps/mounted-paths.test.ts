@@ -1,9 +1,10 @@
 /** What containers and Docker do to the paths of an application's files. */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { renderAppLab, withDeployedApps } from '../../deployment/labs/app-lab.ts'
+import { renderAppLab, withDeployedApps, withoutShop } from '../../deployment/labs/app-lab.ts'
+import { listContainers } from '../../deployment/simulated-docker.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 import { expectSuccess } from '../../tools/succeeded.ts'
 
@@ -18,7 +19,7 @@ test('a folder with files is refused in the place of a file, and an emptied one 
     await expectSuccess(bench.deploy(renderAppLab()))
     assert.ok(existsSync(home), 'a container may still mount it')
 
-    mkdirSync(join(home, 'also/empty'), { recursive: true })
+    mkdirSync(join(home, 'also/empty'), { recursive: true, mode: 0o755 })
     await expectSuccess(bench.deploy(asFile))
     assert.is(readFileSync(home, 'utf8'), 'a file\n')
   }))
@@ -34,5 +35,34 @@ test('a file that the application has rewritten can become initial, and keeps it
     await expectSuccess(bench.deploy(renderAppLab({ 'services/apps.yaml': entry })))
     assert.is(readFileSync(file, 'utf8'), 'workers 7\n')
   }))
+
+test('an initial file replaces the folder that Docker has created for it, and reaches the container', () =>
+  withDeployedApps(renderAppLab({ 'apps/shop/web.conf': null }), async (bench, folder) => {
+    const file = join(folder, 'opt/shop/web.conf')
+    mkdirSync(file, { recursive: true })
+    const before = listContainers(folder).map(({ id }) => id)
+    await expectSuccess(
+      bench.deploy(renderAppLab({ 'services/apps.yaml': 'shop: { hosts: [docker], initial: [web.conf] }\n' })),
+    )
+    assert.is(readFileSync(file, 'utf8'), 'workers 1\n')
+    assert.equal(
+      listContainers(folder).flatMap(({ id, service }) => (before.includes(id) ? [] : service)),
+      ['web'],
+    )
+  }))
+
+test('a folder that the lab starts to describe stays when its last file goes', () => {
+  const withItem = (keys: string, files = {}) =>
+    renderAppLab({
+      ...withoutShop,
+      'services/custom.yaml': `board: { hosts: [docker], layer: monitoring, ${keys} }\n`,
+      ...files,
+    })
+  const placeholder = withItem('files: [/srv/board/keep]', { 'files/docker/srv/board/keep': 'keep\n' })
+  return withDeployedApps(placeholder, async (bench, folder) => {
+    await expectSuccess(bench.deploy(withItem('directories: [{ path: /srv/board }]')))
+    assert.equal(readdirSync(join(folder, 'srv/board')), [])
+  })
+})
 
 test.run()

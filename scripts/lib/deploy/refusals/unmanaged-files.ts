@@ -87,9 +87,9 @@ export function refuseFoldersAtManagedPaths(run: DeploymentRun, { facts, assessm
   if (blocked.length === 0) return
 
   const where = blocked.map(formatHostPath).join(', ')
-  const what = `the lab has a file where the host has a folder with files, or a device: ${where}`
+  const what = `the lab has a file where the host has a folder that is in use, or a device: ${where}`
   const next =
-    'if those files are from the lab, deploy their removal in a commit of its own; otherwise move them away on the host; then deploy again'
+    'if the folder has files from the lab, deploy their removal in a commit of its own; otherwise move it away on the host; then deploy again'
   throw refused('path-is-folder', where, { what, next })
 }
 
