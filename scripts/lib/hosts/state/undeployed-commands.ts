@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Group } from '../../../../renderers/renderer.ts'
 import { mapValues } from '../../../../renderers/shared/collections.ts'
+import { parseApplicationPartId } from '../../../../renderers/shared/model/application.ts'
 import { belongsToService, listLabAuthoredServices } from '../../bundle/lab-authored-services.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import type { LabFacts } from './facts.ts'
@@ -32,7 +33,7 @@ export async function createDryRunFilter(
 ): Promise<CommandFilter> {
   const services = await listLabAuthoredServices(target)
   return (host, owner, command) => {
-    if (!belongsToService(owner, services)) return true
+    if (!belongsToService(owner, services) && parseApplicationPartId(owner) === null) return true
 
     const manifest = facts.get(host)?.manifest
     const deployed = manifest == null ? [] : listQueries(manifest)
