@@ -107,6 +107,18 @@ function removeOwner(file: string, item: string, options: Partial<PlannerOptions
     : 'planned'
 }
 
+test("a unit's file may leave if another unit only starts after it", () => {
+  const dependant = (setting: string) => ({
+    'files/pve1/etc/systemd/system/b.service': `[Unit]\n${setting}=queue.service\n`,
+  })
+  const item = 'user: { hosts: [pve1], files: [/etc/systemd/system/b.service] }'
+  const kinds = ['After', 'Wants', 'Requires'].map((setting) => {
+    const before = { ...custom(owner('queue.service'), item), ...unitFile('queue.service'), ...dependant(setting) }
+    return plan(before, { ...custom(item), ...dependant(setting) }).kind
+  })
+  assert.equal(kinds, ['rollout', 'rollout', 'refused'])
+})
+
 test("a unit's file cannot leave while another item needs the unit", () => {
   assert.match(removeOwner('queue.service', user('queue.service')), 'queue.service is still named by custom.user')
   assert.match(removeOwner('queue@.service', user('queue@a.service')), 'under "files" in an item that stays on pve1')

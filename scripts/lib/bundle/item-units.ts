@@ -44,19 +44,27 @@ export function mayEnableUnit(part: PartManifest, unit: string): boolean {
 
 /** Whether the part names the unit in an action, a probe, or a dependency of its own units. */
 export function namesUnit(part: PartManifest, unit: string, contents: Contents = {}): boolean {
-  if (listNeededUnits(part, contents).includes(unit)) return true
+  const dependencies = listDependencies(
+    part,
+    contents,
+    /^\s*(?:Requires|Requisite|Wants|BindsTo|Upholds|After)\s*=(.*)/gm,
+  )
+  if ([...listNamedUnits(part), ...dependencies].includes(unit)) return true
   return listSystemctlCalls(listActions(part)).some((call) => call.unit === unit)
 }
 
-/** Like `namesUnit`, but without the units that the part only turns off. */
+/** The units without which the part fails. systemd ignores a missing one in After= or Wants=. */
 export function listNeededUnits(part: PartManifest, contents: Contents): readonly string[] {
-  const dependencies = part.files.flatMap(({ path, content }) => {
+  return [...listNamedUnits(part), ...listDependencies(part, contents, /^\s*(?:Requires|Requisite|BindsTo)\s*=(.*)/gm)]
+}
+
+function listDependencies(part: PartManifest, contents: Contents, setting: RegExp): readonly string[] {
+  return part.files.flatMap(({ path, content }) => {
     const own = unitOfFile(path)
     const text = own === null ? [] : (contents[content] ?? []).filter((piece) => typeof piece === 'string')
-    const lines = [...text.join('\n').matchAll(/^\s*(?:Requires|Requisite|Wants|BindsTo|Upholds|After)\s*=(.*)/gm)]
+    const lines = [...text.join('\n').matchAll(setting)]
     return lines.flatMap(([, units = '']) => units.split(/\s+/)).filter((unit) => unit !== own)
   })
-  return [...listNamedUnits(part), ...dependencies]
 }
 
 /** Whether the part has a file of the unit, or has the package, the settings or the commands of its daemon. */
