@@ -1,5 +1,6 @@
 /** Reports unknown hosts, missing or unused sources, templates that fail to render, and paths that are written twice. */
 import {
+  errorFinding,
   warningFinding,
   selectServiceHosts,
   serviceLabPath,
@@ -42,6 +43,7 @@ export function validateCustomService(lab: Lab): readonly Finding[] {
     for (const [name, item] of Object.entries(customItems(lab))) checkItem(report.at(name), lab, name, item)
     checkDuplicatePaths(report, lab)
     checkUnusedSources(report, lab)
+    report.add(findBinarySourcesOfOthers(lab))
     checkSshLockouts(report, lab)
   })
 }
@@ -243,9 +245,26 @@ function checkUnusedSources(report: Reporter, lab: Lab): void {
 export function findUndeployedSources(lab: Lab): readonly Finding[] {
   const files = listFilesForCustomService(lab).map((source) => `files/${source}`)
   const help = 'list its destination path in services/custom.yaml ("quorate explain custom"), or remove the file'
-  return files
+  const unused = files
     .toSorted()
     .map((file) => warningFinding('source-unused', { file, path: [] }, `lab/${file} is not deployed to any host`, help))
+  return [...unused, ...findBinarySourcesOfOthers(lab)]
+}
+
+/** Only items copy binary files. Any other service would read such a file as empty. */
+function findBinarySourcesOfOthers(lab: Lab): readonly Finding[] {
+  if (lab.binaryFiles === undefined) return []
+
+  const forItems = new Set(listFilesForCustomService(lab))
+  const files = Object.keys(lab.binaryFiles).flatMap((source) => (forItems.has(source) ? [] : `files/${source}`))
+  return files.map((file) =>
+    errorFinding(
+      'file-text',
+      { file, path: [] },
+      `lab/${file} is not UTF-8 text`,
+      'save it as UTF-8, or a certificate as PEM',
+    ),
+  )
 }
 
 /** Finds entries under `interrupts` that none of the item's hosts has. A rollout would protect nothing from them. */

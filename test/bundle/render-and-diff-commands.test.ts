@@ -192,6 +192,7 @@ test('files that affect review or deployment count as code, but lab data and doc
     'node_modules/a/index.js',
     'quorate-0.1.0.tgz',
     'x/renderers/y',
+    'lab/files/all/srv/lab/apps/x.conf.njk',
     'node_modules/lab/apps/index.js',
     '.ci/run',
     'lab/files/nodes/etc/motd.njk',

@@ -119,4 +119,15 @@ test('a folder without its slash gets the advice to add one', () => {
   assert.match(define('/srv', { 'all/srv/a': 'a' }).errors[0]!.help, /write {2}\/srv\/$/)
 })
 
+test("a file that is not UTF-8 is an error if a guest's cloud-init reads it, also in a lab without items", () => {
+  const guest =
+    "guests/vm.yaml: { type: vm, vmid: 150, node: n1, addresses: { lan: dhcp }, create: { image: 'local:import/a.qcow2', cloudInit: vm.yaml } }"
+  const file = toCopiedSources('files/', { 'vm.yaml': Buffer.from('#cloud-config\n# Größe\n', 'latin1') })
+  const { errors } = parseAndValidateLab([...labValuesToSources(buildSmallLab(guest)), ...file], 'lab', renderers)
+  assert.ok(
+    errors.some(({ rule, file: path }) => rule === 'file-text' && path === 'lab/files/vm.yaml'),
+    JSON.stringify(errors),
+  )
+})
+
 test.run()

@@ -59,7 +59,8 @@ export function hideSecretsInRendering(rendering: LabRendering): LabRendering {
   const hiddenObjects = new Map<object, unknown>()
   const hide = (value: unknown, key: string, path: string): unknown => {
     if (typeof value === 'string') return value.length < 8 && path === '' ? value : hideText(value, path)
-    if (typeof value !== 'object' || value === null || 'base64' in value) return value
+    if (typeof value !== 'object' || value === null || ('base64' in value && typeof value.base64 === 'string'))
+      return value
     return hiddenObjects.getOrInsertComputed(value, () => {
       if (Array.isArray(value))
         return (key === 'run' ? hideSecretsInCommand(value.map(String)) : value).map((item) => hide(item, '', path))

@@ -14,8 +14,8 @@ const buildFiles =
   /(?:^|\/)(?:package\.json|package-lock\.json|npm-shrinkwrap\.json|\.npmrc|tsconfig[^/]*\.json|lab\.schema\.json|[^/]+\.(?:tgz|tar\.gz))$/
 /** Includes the lab's own templates, because nunjucks is not a sandbox. */
 const templates = /\.njk$/
-/** These are only copied to hosts, whatever their names. */
-const applicationFiles = /(?<=(?:^|\/)lab\/apps\/).*/s
+/** These are only copied to hosts, whatever their names. A template in files/ may have such a path too. */
+const applicationFiles = /(?<=(?:^|\/)lab\/apps\/)(?<!(?:^|\/)files\/.*).*/s
 
 /** The pinned SSH host keys, and the list of who can decrypt the secrets. */
 const trustFiles = /(?:^|\/)(?:known_hosts|\.sops\.yaml)$/
