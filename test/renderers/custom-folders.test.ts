@@ -125,7 +125,7 @@ test("a file that is not UTF-8 is an error if a guest's cloud-init reads it, als
   const file = toCopiedSources('files/', { 'vm.yaml': Buffer.from('#cloud-config\n# Größe\n', 'latin1') })
   const { errors } = parseAndValidateLab([...labValuesToSources(buildSmallLab(guest)), ...file], 'lab', renderers)
   assert.ok(
-    errors.some(({ rule, file: path }) => rule === 'file-text' && path === 'lab/files/vm.yaml'),
+    errors.some(({ rule, at }) => rule === 'file-text' && at.file === 'files/vm.yaml'),
     JSON.stringify(errors),
   )
 })
