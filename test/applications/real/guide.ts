@@ -3,7 +3,9 @@ import * as assert from 'uvu/assert'
 import { readPage } from '../../docs/manual.ts'
 import { listReplaced, type DockerLab } from './docker-lab.ts'
 
-const blocks = readPage('docs/guides/applications.md').matchAll(/^```\w+\n# lab\/((?:services|apps)\/\S+)\n([^`]*)/gm)
+const blocks = readPage('docs/guides/applications.md').matchAll(
+  /^# lab\/((?:services|apps)\/\S+)\n([^]*?)(?=^```|\n^# lab\/)/gm,
+)
 const example = Object.fromEntries([...blocks].map(([, path = '', text = '']) => [path, text]))
 const composeFile = 'apps/grafana/compose.yaml'
 const settingsFile = 'apps/grafana/grafana.ini'

@@ -68,8 +68,8 @@ async function assertRolledBack(bench: TestBench, target: LabRendering, observe:
 }
 
 const withoutFiles = ['ceph', 'groups']
-/** A deployment of these needs servers outside the lab. See acme.test.ts and alerts.test.ts in test/rehearsal/machines/. */
-const withOwnTwinTest = ['acme', 'notify']
+/** A deployment of these needs servers outside the lab. See acme, alerts and applications-guide in test/rehearsal/machines/. */
+const withOwnTwinTest = ['acme', 'apps', 'notify']
 
 test('every service has a rollback test, either on the twin or in this file', () => {
   const compared = [...Object.keys(rollbackCases), ...withOwnTwinTest, 'k3s', 'proxmox', 'zerotier', ...withoutFiles]
