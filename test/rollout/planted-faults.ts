@@ -23,7 +23,7 @@ export const plannerMutations: readonly (readonly [name: string, code: string, i
   ['the margin is one too many', '(enough ?? relevant.length) - «1»', '0'],
   ["a further host failure affects no member", "(«losses.get(host) ?? []», 'degraded')", '[]'],
   ["a lost host counts as a further failure", "unique(names).filter((host) => host !== '' && «!lost.includes(host)»", 'true'],
-  ['a change is lost', 'steps.push(...«made»)', 'made.slice(0, 2)'],
+  ['a change is lost', 'made.flatMap(refuse)); steps.push(...«made»)', 'made.slice(0, 2)'],
   ['no other order is tried', '«deferred(both, usual, precedence, order) ?? usual»', 'usual'],
   ["the fallback order ignores layers", '=> least >= «own.layer»', '0'],
   ["the fallback order ignores dependencies", '![...open].some((other) => «stands(draft, other)»)', 'false'],
