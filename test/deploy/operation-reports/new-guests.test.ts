@@ -1,5 +1,5 @@
 /** The reports of the operations that create a container and give it its packages. Each test continues the last. */
-import { existsSync, mkdirSync, rmSync, unlinkSync } from 'node:fs'
+import { existsSync, rmSync, unlinkSync } from 'node:fs'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
@@ -53,7 +53,7 @@ function publish(bench: TestBench, name: string, description = `path /usr/sbin/$
 
 test('a creation is reported, also if the guest is shut down again for lack of its files', async ({ bench }) => {
   const obstacle = hostFilePath(bench, 'wiki', 'etc/motd')
-  mkdirSync(obstacle, { recursive: true })
+  writeWithFolders(`${obstacle}/own`, 'own\n')
   const expected = {
     'allow-subuids:pve1': 'done',
     'allow-subgids:pve1': 'done',

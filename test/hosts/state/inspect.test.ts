@@ -18,7 +18,9 @@ const files = { '/etc/web/one': 'one\n', '/etc/web/two': 'two\n', '/etc/web/thre
 
 async function seen(host: LocalHost) {
   for (const [path, content] of Object.entries(files)) host.write(path, content, path.endsWith('two') ? 0o600 : 0o644)
-  mkdirSync(join(host.root, 'etc/web/folder'))
+  host.write('/etc/web/folder/own', 'own\n')
+  mkdirSync(join(host.root, 'etc/web/empty'))
+  mkdirSync(join(host.root, 'etc/web/private'), { mode: 0o700 })
   symlinkSync('one', join(host.root, 'etc/web/link'))
   const asked = [
     '/etc/web/link',
@@ -26,6 +28,8 @@ async function seen(host: LocalHost) {
     '/etc/web/absent',
     '/etc/web/two',
     '/etc/web/folder',
+    '/etc/web/empty',
+    '/etc/web/private',
     '/etc/web/three',
   ]
   const { paths } = await look(host, asked)
@@ -40,6 +44,8 @@ function expectAll(paths: Awaited<ReturnType<typeof seen>>) {
   }
   assert.equal(paths['/etc/web/link'], { kind: 'other', linkTarget: 'one' })
   assert.equal(paths['/etc/web/folder'], { kind: 'other' })
+  assert.equal(paths['/etc/web/private'], { kind: 'other' })
+  assert.equal(paths['/etc/web/empty'], { kind: 'absent' })
   assert.equal(paths['/etc/web/absent'], { kind: 'absent' })
 }
 

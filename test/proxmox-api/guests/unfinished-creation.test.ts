@@ -112,6 +112,7 @@ test('a guest that was stopped after a rollback starts with the settings of the 
   return withoutGuests(first, async (bench) => {
     const obstacle = hostFilePath(bench, 'wiki', 'etc/hosts')
     mkdirSync(obstacle, { recursive: true })
+    writeFileSync(`${obstacle}/own`, 'own\n')
     const { operations, hosts } = await bench.deploy(first)
     assert.is(operations?.find(({ id }) => id === 'stop-new-guest:wiki')?.outcome, 'done')
     assert.match(hosts['wiki']?.detail ?? '', 'created on pve1; shut down')
