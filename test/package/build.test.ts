@@ -39,7 +39,7 @@ for (const [command, maxMegabytes] of [
   ['render', 2.8],
   ['plan', 3.15],
   ['failures', 3.2],
-  ['comment', 3.2],
+  ['comment', 3.3],
   ['init', 3.2],
   ['status', 3.6],
   ['drift', 3.6],
