@@ -386,6 +386,7 @@ test('a new guest whose first step fails is stopped but kept, and the next run s
     // The guest's sshd responds, but the file cannot be installed there.
     const full = join(bench.lab.folder('wiki'), 'etc/hosts')
     mkdirSync(full, { recursive: true })
+    writeFileSync(join(full, 'own'), 'own\n')
     const outcome = await bench.deploy(lab)
     assert.is.not(outcome.exit, 0)
     assert.is(read(note), 'stopped wiki\n')
