@@ -51,7 +51,7 @@ function renderEnvFile({ application, files, secrets, needsProjectName }: AppSet
 
 /** Also has what the program does not read, because a step needs a file that changes. */
 function renderDefinition(app: AppSettings, files: readonly string[]): string {
-  const { name, project, path, services } = app.application
+  const { name, project, path, services, save } = app.application
   const copied = sortedEntries(app.copied).flatMap(([service, { definitions, secrets }]) => [
     `copies ${service} ${createHash('sha256').update(definitions).digest('hex')}`,
     ...(secrets.length === 0 ? [] : [`secrets ${service} ${secrets.join(' ')}`]),
@@ -68,6 +68,7 @@ function renderDefinition(app: AppSettings, files: readonly string[]): string {
     ...unique(app.dependencies.map(({ on }) => `needed ${on}`)),
     ...app.dependencies.flatMap(({ service, on, restarts }) => (restarts ? `follows ${on} ${service}` : [])),
     ...app.folders.map((folder) => `folder ${folder.path} ${folder.owner ?? '-'} ${folder.mode ?? '-'}`),
+    ...(save === undefined ? [] : ['saves listed', ...save.map((selector) => `save ${selector}`)]),
     ...app.probe.map((probe) => `probe ${JSON.stringify(probe)}`),
   ]
   return `${lines.join('\n')}\n`

@@ -9,6 +9,7 @@ export type AppsService = {
     readonly directories?: readonly (
       string | { readonly path: string; readonly owner?: string | number; readonly mode?: string }
     )[]
+    readonly save?: readonly string[]
     readonly healthyWithinSeconds?: number
     readonly probe?: readonly {
       readonly title: string

@@ -6,5 +6,6 @@ services/apps.yaml:
     project: market
     secrets: [DB_PASSWORD, API_KEY]
     initial: [users.ini]
+    save: ['web:/cache']
     directories: [/root, { path: files, owner: '1001:1001', mode: '0700' }]
     probe: [{ title: It exists, run: [test, -d, /etc], exit: [0, 1], stdout: ^\s*$, stderrNot: fault }]

@@ -12,6 +12,7 @@ services/apps.yaml:
     secrets: [DB_PASSWORD]
     initial: [site.ini]
     directories: [/etc, { path: data, owner: '1000:1000', mode: '0750' }]
+    save: [./data]
     healthyWithinSeconds: 60
     probe: [{ title: It is there, run: [test, -e, /etc], exit: [0], stdout: ^$, stderrNot: error, withinSeconds: 1 }]
 apps/shop/compose.yaml:
@@ -19,6 +20,6 @@ apps/shop/compose.yaml:
     web:
       image: shop/web:1.0
       environment: [DB_PASSWORD, API_KEY]
-      volumes: [./site.ini:/etc/site.ini, ./users.ini:/etc/users.ini]
+      volumes: [./site.ini:/etc/site.ini, ./users.ini:/etc/users.ini, ./data:/data]
 apps/shop/site.ini: "title = Shop\n"
 apps/shop/users.ini: "admin = anna\n"

@@ -11,7 +11,8 @@ import { plainText, type Interpolated, type Place, type VariableLookup } from '.
 import { findProjectFile, loadModel } from './load-model.ts'
 import { parseComposeFile, type Scope } from './parse-file.ts'
 import { ProjectReader, startOfFile } from './reader.ts'
-import { readCopies, readNetworks, type LoadedProject, type Resource } from './resources.ts'
+import { readCopies, readNetworks, readVolumeNames, type LoadedProject, type Resource } from './resources.ts'
+import { toSaveSelector } from './save.ts'
 import { readServices, type ComposeService } from './services.ts'
 import { getText, type TextValue } from './values.ts'
 
@@ -31,6 +32,8 @@ export interface ComposeProject {
   readonly services: readonly ComposeService[]
   /** The networks that they use. */
   readonly networks: readonly Resource[]
+  /** Docker's name for each key under "volumes". */
+  readonly volumeNames: ReadonlyMap<string, string>
   /** The files of the lab that Compose itself reads. */
   readonly readFiles: ReadonlySet<string>
   /** The variables that anything refers to. */
@@ -86,6 +89,8 @@ function readProject(app: AppDefinition): ComposeProject {
     return copies === null ? [] : [[summary.name, copies] as const]
   })
   const fixedSettings = listFixedSettings(project)
+  const volumeNames = readVolumeNames(project)
+  const save = app.entry.save?.map((entry) => toSaveSelector(entry, app.path, volumeNames))
 
   return {
     application: {
@@ -96,6 +101,7 @@ function readProject(app: AppDefinition): ComposeProject {
       networks: listNetworks(false),
       externalNetworks: listNetworks(true).filter((network) => !listNetworks(false).includes(network)),
       ...(fixedSettings.length > 0 && { fixedSettings }),
+      ...(save !== undefined && { save: unique(save).toSorted() }),
     },
     composeFiles,
     nameByHand,
@@ -103,6 +109,7 @@ function readProject(app: AppDefinition): ComposeProject {
     dependencies: listDependencies(services),
     services,
     networks,
+    volumeNames,
     readFiles: reader.readFiles,
     usedVariables: reader.usedVariables,
     findings: reader.findings,

@@ -1,11 +1,11 @@
 /** The volumes, networks, configs and secrets that a service uses. */
 import { posix } from 'node:path'
-import { unique } from '../../shared/collections.ts'
+import { omitUndefined, unique } from '../../shared/collections.ts'
 import { showValue } from '../../shared/display-value.ts'
-import type { ApplicationMount } from '../../shared/model/application.ts'
+import type { ApplicationMount, VolumeBacking } from '../../shared/model/application.ts'
 import type { Place } from './interpolate.ts'
 import type { Scope } from './parse-file.ts'
-import { resolveHostPath, type ProjectReader } from './reader.ts'
+import { ProjectReader, resolveHostPath } from './reader.ts'
 import {
   getText,
   getValue,
@@ -76,14 +76,17 @@ export function readMounts(project: LoadedProject, service: Value): readonly Ser
   for (const item of listItems(getValue(service, 'volumes'))) {
     const { type, source, isWritable, ...fields } = readVolumeFields(project.reader, item)
     const target = posix.resolve('/', fields.target)
-    const add = (kind: ApplicationMount['kind'], name: string) =>
-      mounts.set(target, { mount: { kind, source: name, target, isWritable }, place: item.place })
+    const add = (kind: ApplicationMount['kind'], name: string, backing?: VolumeBacking) => {
+      const mount = omitUndefined({ kind, source: name, target, isWritable, backing })
+      mounts.set(target, { mount, place: item.place })
+    }
     if (type === 'bind') add('bind', resolveHostPath(item.folder, source))
     else if (type !== 'volume') mounts.delete(target)
     else if (source === '') add('anonymous', '')
     else {
-      const { name, isExternal } = resolveResource(project, 'volumes', source, isResolved(item) ? item.place : null)
-      add(isExternal ? 'external' : 'volume', name)
+      const volume = resolveResource(project, 'volumes', source, isResolved(item) ? item.place : null)
+      if (volume.isExternal) add('external', volume.name)
+      else add('volume', volume.name, readBacking(volume.definition))
     }
   }
 
@@ -94,6 +97,25 @@ export function readMounts(project: LoadedProject, service: Value): readonly Ser
     mounts.set(target, { mount: { kind: 'bind', source, target, isWritable: false }, place: file.place, isFile: true })
   }
   return [...mounts.values()]
+}
+
+/** Undefined for a plain volume of the local driver. */
+function readBacking(volume: Value | undefined): VolumeBacking | undefined {
+  const [type, options, device] = ['type', 'o', 'device'].map((key) => getText(volume, 'driver_opts', key)?.text ?? '')
+  if ((getText(volume, 'driver')?.text || 'local') !== 'local') return { kind: 'share' }
+  if (type === 'tmpfs') return { kind: 'memory' }
+  if (!device) return undefined
+  return /(?:^|,)r?bind(?:,|$)/.test(options!)
+    ? { kind: 'folder', path: posix.resolve('/', device) }
+    : { kind: 'share' }
+}
+
+/** Docker's name for each key under "volumes". */
+export function readVolumeNames(project: LoadedProject): ReadonlyMap<string, string> {
+  // The mistakes in a volume count only where a service uses it.
+  const draft = { ...project, reader: new ProjectReader(project.reader.app) }
+  const keys = listEntries(getValue(project.model, 'volumes')).map(([key]) => key)
+  return new Map(keys.map((key) => [key, resolveResource(draft, 'volumes', key, null).name]))
 }
 
 function readVolumeFields(

@@ -16,6 +16,11 @@ export type Application = {
   readonly externalNetworks: readonly string[]
   /** Absent if its networks and volumes all have Docker's defaults. */
   readonly fixedSettings?: readonly FixedSettings[]
+  /**
+   * What is copied before an update: `volume:DOCKER_NAME`, `path:/PATH/ON/HOST` or `mount:SERVICE:/PATH/IN/CONTAINER`.
+   * Absent if the lab has no list, which means all of the project's own data, up to a size limit.
+   */
+  readonly save?: readonly string[]
 }
 
 /** Identifies the settings of a network or volume that cannot change while it exists, such as a subnet. */
@@ -40,7 +45,12 @@ export type ApplicationMount = {
   /** The path in the container. */
   readonly target: string
   readonly isWritable: boolean
+  /** Set for a volume whose data is not in Docker's own folder. */
+  readonly backing?: VolumeBacking
 }
+
+/** `share` stands for any other driver or file system. */
+export type VolumeBacking = { readonly kind: 'share' | 'memory' } | { readonly kind: 'folder'; readonly path: string }
 
 /** Ports of the host. Those that Docker chooses at random are left out. */
 export type PublishedPort = {
