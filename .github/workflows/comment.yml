@@ -26,6 +26,7 @@ jobs:
       actions: read # to list the runs and download their artifacts
       contents: read # to check out the default branch
       pull-requests: write # to write the comment
+      statuses: write # to pass the check "rehearse" if that workflow does not start
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:

@@ -5,6 +5,8 @@
 name: rehearsal
 on:
   pull_request:
+    # A rehearsal starts no container, so an image update needs no job here. The workflow "comment" then passes the check "rehearse".
+    paths-ignore: ['lab/apps/**']
   merge_group:
     types: [checks_requested]
 
@@ -37,19 +39,19 @@ jobs:
           GH_TOKEN: ${{ github.token }}
         run: bash .github/actions/deployed.sh fetch
 
-      # There is nothing to rehearse if no host changes, or if the review rejects the change.
-      - name: Check whether a host changes
+      # There is nothing to rehearse if the rollout has no steps besides those of applications, or if the review rejects the change.
+      - name: Check whether there is a step to rehearse
         id: review
         run: node_modules/.bin/quorate comment --dry-run --base "$BASE" >/dev/null
 
       - name: Install the rehearsal's dependencies
-        if: steps.review.outputs.hosts != '0' && steps.review.outputs.stop != 'true'
+        if: steps.review.outputs.rehearse == 'true'
         run: |
           sudo apt-get update -qq
           sudo apt-get install -y -qq --no-install-recommends debian-archive-keyring iputils-ping mmdebstrap procps systemd-container
 
       - name: Rehearse the rollout
-        if: steps.review.outputs.hosts != '0' && steps.review.outputs.stop != 'true'
+        if: steps.review.outputs.rehearse == 'true'
         run: |
           set -o pipefail
           mkdir -p "$RUNNER_TEMP/rehearsal"

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { isCodeOrBuildFilePath, isKnownHostsOrSopsConfig } from '../lib/bundle/revisions/code-changes.ts'
 import { failed, type FailureError, type ExitCode } from '../lib/failure.ts'
+import { hasStepsToRehearse } from '../lib/rehearsal/rehearsed-steps.ts'
 import { reviewCommentBody } from '../lib/review/markdown/review-comment.ts'
 import {
   isSafeLinkUrl,
@@ -19,6 +20,7 @@ import {
   type GitHubWorkflowEvent,
   type PullRequest,
 } from '../lib/review/github/pull-request.ts'
+import { isIgnoredByRehearsal, passRehearsalCheck } from '../lib/review/github/rehearsal-check.ts'
 import { readReviewFolder } from '../lib/review/github/review-folder.ts'
 import { findReviewRuns, parseReviewRuns } from '../lib/review/github/review-runs.ts'
 import type { ReviewData, RehearsalJob } from '../lib/review/review-data.ts'
@@ -119,12 +121,15 @@ async function postComment(request: CommentRequest, review: Review, artifact: st
   }
   const author = request.author ?? (await fetchGitHubTokenUsername(github))
   const { number, head } = pullRequest
-  const code = mergeCodePaths(review.code, await listPullRequestChangedPaths(pullRequest, repository, github))
+  const changed = await listPullRequestChangedPaths(pullRequest, repository, github)
+  const code = mergeCodePaths(review.code, changed)
   let body = ''
   const find = (bodies: readonly string[]) => findByMarker(bodies, review.lab)
   const write = (before: string | null) => (body = reviewCommentBody({ ...review, code, head, artifact }, before))
   const posted = await upsertComment(github, { repository, number, author, find }, write)
   terminal.note(`${describePostedComment(posted, author)}\n`)
+  const lacksRehearsalRun = request.runs !== undefined && review.rehearsalJob?.url === null
+  if (lacksRehearsalRun && isIgnoredByRehearsal(changed)) await passRehearsalCheck(head, repository, github)
   if (request.json) printJsonLine(terminal, { format: 1, action: posted.action, number, url: posted.url, body })
   await writeStepOutputs(environment, { ...review, code }, posted.url)
   return 0
@@ -177,9 +182,11 @@ async function writeStepOutputs(environment: NodeJS.ProcessEnv, review: Review, 
   if ((environment['GITHUB_OUTPUT'] ?? '') === '') return
   const verdict = formatReviewVerdict(review)
   const hosts = new Set(review.changes?.diffs.flatMap((diff) => diff.hosts)).size
+  const isRejected = verdict.startsWith('❌')
   await setGitHubActionsStepOutputs({
     verdict,
-    stop: String(verdict.startsWith('❌')),
+    stop: String(isRejected),
+    rehearse: String(!isRejected && review.plan?.kind === 'rollout' && hasStepsToRehearse(review.plan.rollout)),
     hosts: review.changes === null ? '' : String(hosts),
     url: url ?? '',
   })

@@ -225,6 +225,30 @@ test('in an older workflow, a run that fails after a valid review counts as a fa
     assert.is(await headline(conclusion), '⚠️ Configures keepalived on 3 hosts. The rehearsal did not finish.')
 })
 
+test('the check "rehearse" is passed only if its workflow has no run because of the changed paths', async (context) => {
+  const { github, folder } = context
+  await writeReviewFiles(folder, 'nothing')
+  const url = 'https://github.example/o/r/actions/runs/8'
+  const listStatuses = async (files: FakeGithub['files'], rehearsalJob: ReviewData['rehearsalJob']) => {
+    github.files.splice(0, Infinity, ...files)
+    const runs = JSON.stringify({ head: sampleHeadCommit, url, rehearsalJob })
+    assert.is((await runComment(context, { options: rehearsalJob === undefined ? {} : { runs } })).exit, 0)
+    return github.afterMerge.statuses.splice(0).map((status) => `${status.sha} ${status.context} ${status.state}`)
+  }
+  const update = [{ filename: 'lab/apps/wiki/compose.yaml' }, { filename: 'lab/apps/mail/db/.env' }]
+  const absent = { state: 'absent', url: null } as const
+  for (const state of ['absent', 'off'] as const)
+    assert.equal(await listStatuses(update, { state, url: null }), [`${sampleHeadCommit} rehearse success`])
+
+  assert.equal(await listStatuses(update, { state: 'failed', url }), [], 'a run has its own check')
+  assert.equal(await listStatuses(update, undefined), [], 'a workflow of the user may lack the permission')
+  const moved = { filename: 'lab/apps/wiki/motd', previous_filename: 'lab/files/all/etc/motd' }
+  for (const other of [{ filename: 'lab/services/apps.yaml' }, { filename: 'lab/apps.yaml' }, moved])
+    assert.equal(await listStatuses([...update, other], absent), [], other.filename)
+  const truncated = Array.from({ length: 3000 }, (_, index) => ({ filename: `lab/apps/wiki/${index}` }))
+  for (const files of [[], truncated]) assert.equal(await listStatuses(files, absent), [])
+})
+
 test('--runs is refused unless it is the output of --find-runs', async (context) => {
   const runs = { head: second, url: 'https://github.example/)', rehearsalJob: { state: 'off', url: null } }
   for (const text of ['', '{', 'null', JSON.stringify(runs)])
@@ -267,11 +291,17 @@ test('the step outputs have the verdict and the number of changed hosts, and unk
     )
   }
   await writeReviewFiles(context.folder, 'nothing')
-  assert.equal(await outputs(), { verdict: '✅ Nothing changes on the hosts.', stop: 'false', hosts: '0', url: '' })
+  assert.equal(await outputs(), {
+    verdict: '✅ Nothing changes on the hosts.',
+    stop: 'false',
+    rehearse: 'false',
+    hosts: '0',
+    url: '',
+  })
   await writeReviewFiles(context.folder, 'router-id-refused')
   const { verdict, ...others } = await outputs()
   assert.match(verdict ?? '', /^❌ 3 files on 3 hosts/)
-  assert.equal(others, { stop: 'true', hosts: '3', url: '' })
+  assert.equal(others, { stop: 'true', rehearse: 'false', hosts: '3', url: '' })
   await writeReviewFiles(context.folder, 'errors')
   assert.is((await outputs())['hosts'], '')
 })

@@ -94,7 +94,7 @@ const checkedOut = ['actions/checkout', './.github/actions/setup', 'actions/down
 /** The jobs with write access, with their permissions and every command that they run. */
 const writers: Readonly<Record<string, { readonly permissions: object; readonly runs: readonly string[] }>> = {
   'comment.yml comment': {
-    permissions: { actions: 'read', contents: 'read', 'pull-requests': 'write' },
+    permissions: { actions: 'read', contents: 'read', 'pull-requests': 'write', statuses: 'write' },
     runs: [
       'actions/checkout',
       './.github/actions/setup',

@@ -1,6 +1,7 @@
 /** The one-line verdict on a pull request, which describes what its merge will do. */
 import { isKnownHostsOrSopsConfig } from '../bundle/revisions/code-changes.ts'
 import { canBeHeld, type UndeployedBase } from '../bundle/revisions/undeployed-commits.ts'
+import { hasStepsToRehearse } from '../rehearsal/rehearsed-steps.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import { pluralize, inflect } from '../../../renderers/shared/words.ts'
 import { summarizeFileChangeCounts } from './changes-summary.ts'
@@ -35,7 +36,7 @@ export function formatReviewVerdict(review: Review): string {
   const hasRisks = effects.some(({ severity }) => severity !== 'info')
   const isNotable = remarks.length > 0 || isAfterFailure || rollout.byHand !== undefined || hasRisks
   const icon = isNotable ? '⚠️' : '✅'
-  const aboutRehearsal = rollout.waves.length === 0 ? [] : describeRehearsal(review)
+  const aboutRehearsal = hasStepsToRehearse(rollout) ? describeRehearsal(review) : []
   return [isSafe(rollout) ? icon : '❌', headline, ...remarks, ...aboutRehearsal].join(' ')
 }
 

@@ -63,6 +63,30 @@ test('the rehearsal installs nothing if no host changes', async ({ lab }) => {
   assertSucceeded(await lab.check(await lab.open({ 'review/notes.md': 'No host changes.\n' }), 'rehearsal'))
 })
 
+const wiki = (tag: string) => ({
+  'lab/apps/wiki/compose.yaml': `services:\n  web: { image: 'registry.example.org/wiki:${tag}', restart: always }\n`,
+})
+
+test('the rehearsal installs nothing for a new application', async ({ lab }) => {
+  const added = await lab.open({ ...wiki('1.4'), 'lab/services/apps.yaml': 'wiki: { hosts: [n2] }\n' })
+  assertSucceeded(await lab.check(added, 'rehearsal'))
+})
+
+test('an image update starts only the review and one comment, and passes the check "rehearse"', async ({ lab }) => {
+  const base = await lab.commitToMain({ ...wiki('1.4'), 'lab/services/apps.yaml': 'wiki: { hosts: [n2] }\n' })
+  lab.clone.git('push', '-q', 'origin', `${base}:refs/quorate/deployed`)
+  const update = await lab.open(wiki('1.5'))
+  lab.startedJobs.length = 0
+  await lab.checkAll(update)
+  assert.equal(lab.startedJobs, ['review', 'comment'])
+  assert.match(readReview(lab, update).headline, /^(?!❌).*wiki/)
+  assert.not.match(readReview(lab, update).headline, /rehears/i)
+  assert.equal(
+    lab.github.afterMerge.statuses.map(({ sha, context, state }) => [sha, context, state]),
+    [[lab.clone.git('rev-parse', update.branch).trim(), 'rehearse', 'success']],
+  )
+})
+
 test('an error that only the merge with main has fails the review, and is not rehearsed', async ({ lab }) => {
   const [n1, n2] = ['lab/nodes/n1.yaml', 'lab/nodes/n2.yaml']
   const moveTo60 = async (path: string) => ({ [path]: (await lab.clone.read(path)).replace(/\.1[12]\/24/, '.60/24') })

@@ -17,7 +17,7 @@ import {
 } from 'node:fs'
 import { createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname, join, matchesGlob } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { parse } from 'yaml'
 import { renderers } from '../../../../renderers/index.ts'
@@ -80,6 +80,8 @@ export class GithubLab {
   readonly secrets: Record<string, string>
   /** If false, no job can start on GitHub's runners. */
   hasMinutes = true
+  /** The names of all jobs that have started, in the order in which they ended. */
+  readonly startedJobs: string[] = []
   /** The user's clone, with quorate installed. */
   readonly clone: TemporaryRepository
   readonly github: FakeGithub
@@ -189,6 +191,15 @@ export class GithubLab {
     return run
   }
 
+  /** Runs each workflow that a push to the pull request starts. act ignores filters by path, so they are applied here. */
+  async checkAll(pull: PullRequest): Promise<void> {
+    for (const workflow of ['pull-request', 'rehearsal']) {
+      const ignored = this.#readWorkflow(pull.branch, workflow).on.pull_request?.['paths-ignore'] ?? []
+      const isIgnored = (path: string) => ignored.some((pattern) => matchesGlob(path, pattern))
+      if (!this.#listChangedPaths(pull).every(isIgnored)) await this.check(pull, workflow)
+    }
+  }
+
   /** Lists a run for the pull request's current head as in progress, without running it. */
   queue(pull: PullRequest, name: string, id = (this.#runs += 1)): StoredRun {
     const { sha, ref, repo } = this.#describeHead(pull)
@@ -206,8 +217,7 @@ export class GithubLab {
     Object.assign(run, { conclusion })
     const { pulls, files } = this.github
     pulls.splice(0, Infinity, { number: pull.number, head: this.#describeHead(pull) })
-    const changed = this.#atOrigin('diff', '--name-only', `main...${pull.branch}`).split('\n')
-    files.splice(0, Infinity, ...changed.map((filename) => ({ filename })))
+    files.splice(0, Infinity, ...this.#listChangedPaths(pull).map((filename) => ({ filename })))
     if (this.#readWorkflow('main', 'comment').on.workflow_run?.workflows.includes(run.name) !== true) return
     const example = payloads['workflow_run completed']
     const event = { ...example, workflow_run: { ...example.workflow_run, ...run } }
@@ -316,6 +326,10 @@ export class GithubLab {
     return this.#atOrigin('rev-parse', `refs/heads/${branch}`)
   }
 
+  #listChangedPaths({ branch }: PullRequest): readonly string[] {
+    return this.#atOrigin('diff', '--name-only', `main...${branch}`).split('\n')
+  }
+
   #createMerge({ number, branch }: PullRequest, method: 'merge' | 'squash'): string {
     const tree = this.#atOrigin('merge-tree', '--write-tree', 'main', branch)
     const parents = method === 'merge' ? ['-p', 'main', '-p', branch] : ['-p', 'main']
@@ -366,6 +380,7 @@ export class GithubLab {
       home: this.home,
       hasMinutes: this.hasMinutes,
     })
+    this.startedJobs.push(...Object.keys(result.jobs))
     return { ...result, id, attempt, trigger }
   }
 }

@@ -11,6 +11,7 @@ import { withTempFolder } from '../../../tools/folders.ts'
 export interface Workflow {
   readonly name: string
   readonly on: {
+    readonly pull_request?: { readonly 'paths-ignore'?: readonly string[] } | null
     readonly workflow_run?: { readonly workflows: readonly string[] }
     readonly workflow_dispatch?: { readonly inputs?: object } | null
     readonly schedule?: readonly { readonly cron: string }[]
