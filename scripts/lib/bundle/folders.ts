@@ -48,7 +48,7 @@ export function parentFolder({ path }: ManagedFolder): string {
   return path.slice(0, path.lastIndexOf('/')) || '/'
 }
 
-/** A rehearsal's hosts lack the disks of the real ones, and a folder of Debian's own is no sign of a missing disk. */
+/** A missing parent may mean that a disk is not mounted, except on rehearsal hosts and for Debian's standard folders. */
 export function mayCreateParents(folder: PartFolder, { isRehearsal }: LabRendering): boolean {
   const parent = parentFolder(folder)
   return isRehearsal === true || isStandardFolder(parent) || providesFolder(folder.part, parent)
