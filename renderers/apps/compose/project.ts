@@ -5,7 +5,7 @@ import { unique } from '../../shared/collections.ts'
 import { showValue } from '../../shared/display-value.ts'
 import type { Application } from '../../shared/model/application.ts'
 import type { AppDefinition } from '../definitions.ts'
-import { listDependencies, type Dependency } from './dependencies.ts'
+import { checkDependencies, listDependencies, type Dependency } from './dependencies.ts'
 import { listFixedSettings } from './fixed-settings.ts'
 import { plainText, type Interpolated, type Place, type VariableLookup } from './interpolate.ts'
 import { findProjectFile, loadModel } from './load-model.ts'
@@ -80,6 +80,7 @@ function readProject(app: AppDefinition): ComposeProject {
   const project: LoadedProject = { reader, name, scope, model: loadModel(reader, composeFiles, scope) }
 
   const active = readServices(project)
+  checkDependencies(project, active)
   const services = active.filter(({ replicas }) => replicas !== 0)
   const networks = active.flatMap(({ definition }) => readNetworks(project, definition))
   const listNetworks = (isExternal: boolean) =>

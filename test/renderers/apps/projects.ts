@@ -254,6 +254,14 @@ export const invalidProjects: Readonly<Record<string, ProjectFiles>> = {
     'compose.yaml': "services: { web: { image: a:1, volumes: ['${DATA}:/data'] } }\n",
     '.env': 'DATA=\n',
   },
+  'an unknown dependency': { 'compose.yaml': 'services: { web: { image: a:1, depends_on: [db] } }\n' },
+  'an unknown optional dependency': {
+    'compose.yaml':
+      'services: { web: { image: a:1, depends_on: { db: { condition: service_started, required: false } } } }\n',
+  },
+  'a dependency in an inactive profile': {
+    'compose.yaml': 'services: { web: { image: a:1, depends_on: [db] }, db: { image: a:1, profiles: [db] } }\n',
+  },
   'an undeclared network': { 'compose.yaml': 'services: { web: { image: a:1, networks: [back] } }\n' },
   'ranges of two lengths': { 'compose.yaml': "services: { web: { image: a:1, ports: ['80-81:80-82'] } }\n" },
   'a host name as an address': { 'compose.yaml': "services: { web: { image: a:1, ports: ['localhost:80:80'] } }\n" },
