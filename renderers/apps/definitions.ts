@@ -1,7 +1,7 @@
 /** The entries of services/apps.yaml, each with the files of its folder. */
 import { sortedEntries } from '../shared/collections.ts'
 import { normalizePath } from '../shared/formats/normalize-path.ts'
-import { serviceDefinition, type CopiedFile, type Lab } from '../renderer.ts'
+import { isServiceHost, selectServiceHosts, serviceDefinition, type CopiedFile, type Lab } from '../renderer.ts'
 import type { AppsService } from './schema.ts'
 
 export interface AppDefinition {
@@ -24,6 +24,14 @@ export function listAppDefinitions(lab: Lab): readonly AppDefinition[] {
       return { name, entry, path, files: folders.get(name) ?? {} }
     })
   })
+}
+
+/** The other applications on any of its hosts. */
+export function listNeighbors(lab: Lab, { name, entry }: AppDefinition): readonly AppDefinition[] {
+  const hosts = selectServiceHosts(lab, entry.hosts)
+  return listAppDefinitions(lab).filter(
+    (other) => other.name !== name && hosts.some((host) => isServiceHost(host, other.entry.hosts)),
+  )
 }
 
 /** The files of each folder in lab/apps/. A file that is in no folder is left out. */

@@ -2,6 +2,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, isServiceHost, type Host, type Lab, type LabEdit, type LabEffect } from '../renderer.ts'
 import { unique } from '../shared/collections.ts'
+import { isSystemPath } from '../shared/model/application-data.ts'
+import { isImageUpdate } from '../shared/model/application-updates.ts'
 import {
   applicationPartId,
   toRepository,
@@ -11,7 +13,9 @@ import {
 } from '../shared/model/application.ts'
 import { formatTruncatedList, joinWithAnd } from '../shared/words.ts'
 import { resolveComposeProject } from './compose/project.ts'
-import { listAppDefinitions, type AppDefinition } from './definitions.ts'
+import { nameMount } from './data-words.ts'
+import { listAppDefinitions, listNeighbors, type AppDefinition } from './definitions.ts'
+import { changesOnlyImages, describeUpdate } from './update-effects.ts'
 
 const removed = defineEffect('application-removed', 'info', 'Removes', 'application')
 const renamed = defineEffect('application-renamed', 'info', 'Renames', 'application')
@@ -34,11 +38,12 @@ export function describeAppEffects(before: Lab, after: Lab): readonly LabEffect[
   return listAppChanges(before, after).flatMap(({ old, next }) => {
     if (old === undefined) return []
     if (next === undefined) return describeRemoval(old, after)
-    return [...describeHosts(old, next, after), ...describeLocation(old, next), ...describeMounts(old, next)]
+    const update = isUpdate(old, next) ? describeUpdate(old, next, listOtherUsers(old, next, before, after)) : []
+    return [...update, ...describeHosts(old, next, after), ...describeLocation(old, next), ...describeMounts(old, next)]
   })
 }
 
-/** Removals and renames have effects, which name them. */
+/** Removals, renames and updates have effects, which name them. */
 export function describeAppEdits(before: Lab, after: Lab): readonly LabEdit[] {
   return listAppChanges(before, after).flatMap(({ old, next }) => {
     const action = next === undefined ? null : chooseAction(old, next)
@@ -51,11 +56,21 @@ export function describeAppEdits(before: Lab, after: Lab): readonly LabEdit[] {
 function chooseAction(old: AppVersion | undefined, next: AppVersion): string | null {
   if (old === undefined) return 'Adds'
 
-  const images = new Map(old.application.services.map(({ name, image }) => [name, image]))
-  if (next.application.services.some(({ name, image }) => (images.get(name) ?? image) !== image)) return 'Updates'
+  if (isUpdate(old, next) && changesOnlyImages(old, next)) return null
 
   const [oldContent, nextContent] = [old, next].map(({ entry, files }) => [{ ...entry, hosts: [] }, files])
   return old.name !== next.name || isDeepStrictEqual(oldContent, nextContent) ? null : 'Configures'
+}
+
+/** On a new host, the application has no data to save. */
+function isUpdate(old: AppVersion, next: AppVersion): boolean {
+  return sharesHost(old, next) && isImageUpdate(old.application, next.application)
+}
+
+/** Both versions of the other applications, because their steps may run before or after the update. */
+function listOtherUsers(old: AppVersion, next: AppVersion, before: Lab, after: Lab): readonly Application[] {
+  const neighbors = [...listNeighbors(before, old), ...listNeighbors(after, next)]
+  return neighbors.map((app) => resolveComposeProject(app).application)
 }
 
 function listAppChanges(before: Lab, after: Lab): readonly AppChange[] {
@@ -144,9 +159,6 @@ function describeLocation(old: AppVersion, next: AppVersion): readonly LabEffect
   return [...rename, relocated(name, detail)]
 }
 
-/** These hold devices, sockets and the host's settings, and no data of an application. */
-const systemPathPattern = /^\/(?:$|(?:dev|etc|lib|proc|run|sys|usr|var\/run)(?:\/|$))/
-
 /** The mounts that a Compose edit drops or replaces. Those that only follow a new project or path are left out. */
 function describeMounts(old: AppVersion, next: AppVersion): readonly LabEffect[] {
   if (!sharesHost(old, next)) return []
@@ -157,8 +169,7 @@ function describeMounts(old: AppVersion, next: AppVersion): readonly LabEffect[]
   )
   const holdsData = ({ kind, source, isWritable }: ApplicationMount) =>
     isWritable &&
-    (kind !== 'bind' ||
-      !(systemPathPattern.test(source) || Object.hasOwn(old.files, source.slice(old.path.length + 1))))
+    (kind !== 'bind' || !(isSystemPath(source) || Object.hasOwn(old.files, source.slice(old.path.length + 1))))
 
   const details = old.application.services.flatMap((service) =>
     service.mounts.filter(holdsData).flatMap((mount) => {
@@ -194,9 +205,4 @@ function findRenamedService(service: ApplicationService, old: AppVersion, next: 
 function identify({ kind, source }: ApplicationMount, { application: { project, path } }: AppVersion): string {
   const prefix = kind === 'bind' ? `${path}/` : `${project}_`
   return `${source}/`.startsWith(prefix) ? `${kind} ${source.slice(prefix.length)}` : source
-}
-
-function nameMount({ kind, source, target }: ApplicationMount): string {
-  if (kind === 'anonymous') return `the anonymous volume at ${target}`
-  return kind === 'bind' ? source : `the volume ${source}`
 }

@@ -1,7 +1,7 @@
 /** Runs Docker Compose projects. It knows no application by name. */
-import type { PartActivation, Renderer } from '../renderer.ts'
-import { isApplicationCommand } from '../shared/model/application.ts'
+import type { Renderer } from '../renderer.ts'
 import { describeAppEdits, describeAppEffects } from './effects.ts'
+import { listIrreversible } from './irreversible.ts'
 import { appParts } from './parts.ts'
 import { findSecretsInAppFiles } from './plaintext-secrets.ts'
 import { validateApps } from './problems.ts'
@@ -27,10 +27,4 @@ export const apps: Renderer<AppsSettings> = {
   effects: describeAppEffects,
   edits: describeAppEdits,
   hasIndependentSecrets: true,
-}
-
-/** A step that only removes an application starts nothing that could change its data. */
-function listIrreversible({ acts }: PartActivation): readonly string[] {
-  const startsContainers = acts.some((act) => isApplicationCommand(act) && 'run' in act && act.run[1] === 'up')
-  return startsContainers ? ['what the application writes to its data'] : []
 }

@@ -7,10 +7,11 @@ import { showValue } from '../shared/display-value.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { unknownHostErrors } from '../shared/unknown-name.ts'
 import { resolveComposeProject } from './compose/project.ts'
-import { listAppDefinitions, type AppDefinition } from './definitions.ts'
+import { listAppDefinitions, listNeighbors, type AppDefinition } from './definitions.ts'
 import { checkNeighbors } from './problems/neighbors.ts'
 import { checkFolders, checkOwnFolder } from './problems/folders.ts'
 import { checkHost } from './problems/hosts.ts'
+import { checkSaveList } from './problems/save.ts'
 import { findServiceProblems } from './problems/services.ts'
 import { coversFile } from './settings.ts'
 
@@ -44,6 +45,7 @@ function checkApp(report: Reporter, lab: Lab, app: AppDefinition): void {
   report.add(findServiceProblems(app))
   checkSecrets(report.at('secrets'), app)
   checkInitialFiles(report.at('initial'), app)
+  if (app.entry.save !== undefined) checkSaveList(report.at('save'), app, listNeighbors(lab, app))
 }
 
 /** They are not kept on disk, or belong to Docker, Proxmox VE or quorate. */

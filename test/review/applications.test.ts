@@ -70,7 +70,6 @@ const moved =
 const changes: readonly (readonly [string, from: LabValues, to: LabValues, headline: string, details: RegExp])[] = [
   ['a first deployment', base, withPhotos(), '✅ Adds photos.', /^$/],
   ['a changed file', withPhotos(), withPhotos({ files: { 'web.conf': 'b\n' } }), '✅ Configures photos.', /^$/],
-  ['a new image', withPhotos(), withPhotos({ web: { volumes, image: 'example/web:2.0' } }), '✅ Updates photos.', /^$/],
   ['a removal', withPhotos(), base, '✅ Removes photos.', /^The containers of photos stop on n1. Its volumes and the data in \/opt\/photos stay/],
   ['another host', withPhotos(), withPhotos({ hosts: ['n2'] }), '⚠️ Changes the hosts of photos.', moved],
   ['a tag that moves', tagged({ 'guests/n1.yaml': vm(121, ['media']) }), tagged({ 'guests/n2.yaml': vm(122, ['media']) }), '⚠️ Changes the hosts of photos. Changes the tags of n1, n2.', moved],

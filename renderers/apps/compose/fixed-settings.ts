@@ -1,9 +1,8 @@
 /** The settings of networks and volumes that Docker applies only when it creates them. */
-import { compareStrings } from '../../shared/collections.ts'
 import { computeContentDigest } from '../../shared/content-digest.ts'
 import type { FixedSettings } from '../../shared/model/application.ts'
 import type { LoadedProject } from './resources.ts'
-import { getText, getValue, listEntries, listItems, type Value } from './values.ts'
+import { getText, getValue, listEntries, toPlainValue } from './values.ts'
 
 const fixedKeys = ['attachable', 'driver', 'driver_opts', 'enable_ipv4', 'enable_ipv6', 'internal', 'ipam']
 const defaults: Readonly<Record<string, readonly string[]>> = { driver: ['bridge', 'local'], internal: ['false'] }
@@ -22,12 +21,4 @@ export function listFixedSettings({ model, name: project }: LoadedProject): read
       return { kind, name, digest: computeContentDigest(settings) }
     }),
   )
-}
-
-function toPlainValue(value: Value | undefined): unknown {
-  if (value?.kind === 'text') return value.text
-  if (value?.kind === 'list') return listItems(value).map(toPlainValue)
-
-  const entries = listEntries(value).toSorted(([a], [b]) => compareStrings(a, b))
-  return entries.map(([key, each]) => [key, toPlainValue(each)])
 }

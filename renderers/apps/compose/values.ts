@@ -1,4 +1,5 @@
 /** The values of Compose files with their places, and Compose's rules for merging them. */
+import { compareStrings } from '../../shared/collections.ts'
 import type { Interpolated, Place } from './interpolate.ts'
 
 interface Located {
@@ -43,6 +44,15 @@ export function listItems(value: Value | undefined): readonly Value[] {
 export function listTexts(value: Value | undefined): readonly TextValue[] {
   if (value?.kind === 'text') return [value]
   return [...listItems(value), ...listEntries(value).map(([, each]) => each)].flatMap(listTexts)
+}
+
+/** Without the places, so that two values can be compared. */
+export function toPlainValue(value: Value | undefined): unknown {
+  if (value?.kind === 'text') return value.text
+  if (value?.kind === 'list') return listItems(value).map(toPlainValue)
+
+  const entries = listEntries(value).toSorted(([a], [b]) => compareStrings(a, b))
+  return entries.map(([key, each]) => [key, toPlainValue(each)])
 }
 
 /** False if it has a secret or a variable that is not set. That is reported, so the value itself need not be. */

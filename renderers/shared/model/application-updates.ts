@@ -4,20 +4,29 @@ import { toRepository, type Application } from './application.ts'
 
 export type ImageChange = {
   readonly service: string
-  /** Null for a new service. */
+  /** Null for a new service, unless it replaces one that had the same repository. */
   readonly from: string | null
   readonly to: string
 }
 
 type Images = Pick<Application, 'services'> | null | undefined
 
-/** The services of `next` whose image reference is new to them. Empty unless the application exists before and after. */
+/**
+ * Empty unless the change is an update. A service that is only added gets no data that another image wrote, but one
+ * that takes the place of another may.
+ */
 export function listImageChanges(old: Images, next: Images): readonly ImageChange[] {
   if (old == null || next == null) return []
   const images = new Map(old.services.map(({ name, image }) => [name, image]))
-  return next.services
-    .map(({ name, image }) => ({ service: name, from: images.get(name) ?? null, to: image }))
-    .filter(({ from, to }) => from !== to)
+  const removed = old.services.filter(({ name }) => next.services.every((service) => service.name !== name))
+  const changes = next.services.flatMap(({ name, image }): ImageChange[] => {
+    const from = images.get(name)
+    if (from !== undefined) return from === image ? [] : [{ service: name, from, to: image }]
+    if (old.services.some((each) => each.image === image)) return []
+    const renamed = removed.find((each) => toRepository(each) === toRepository({ image }))
+    return [{ service: name, from: renamed?.image ?? null, to: image }]
+  })
+  return removed.length > 0 || changes.some(({ from }) => from !== null) ? changes : []
 }
 
 /** The host saves the application's data before such a change. */
@@ -44,7 +53,7 @@ export function formatImageChange({ from, to }: Pick<ImageChange, 'from' | 'to'>
     return `${next.shortName} ${formatVersion(old)} → ${formatVersion(next)}`
 
   const name = `${next.shortName} ${formatVersion(next)}`
-  if (old.digest === next.digest) return `${name} (written differently)`
+  if (old.digest === next.digest) return `${name} (same image)`
   if (next.digest === '') return `${name} (no longer pinned to a digest)`
   return old.digest === '' ? `${name} (pinned to a digest)` : `${name} (new digest)`
 }

@@ -26,6 +26,8 @@ export interface LabEffect {
   readonly noun: string
   /** An explanation in complete sentences. "run:" is markup, which says that the rest is a command. */
   readonly detail: string
+  /** A second line, such as the data that is saved before an update. */
+  readonly note?: string
   /** The approximate downtime of the subject. Absent if there is none. */
   readonly seconds?: number
   /** Set if the effect follows from another change and carries no risk, so that the headline leaves it out. */
@@ -33,6 +35,9 @@ export interface LabEffect {
   /** The roles or privileges that the subject gains or loses. Absent for other effects. */
   readonly permissions?: readonly { readonly path: string; readonly right: string; readonly propagate: boolean }[]
 }
+
+/** An application gets other images. */
+export const updateEffectKind = 'application-updated'
 
 const accessKinds = new Set([
   'access-granted',

@@ -6,7 +6,12 @@ import { pluralize } from '../../../renderers/shared/words.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { limitList } from './lists.ts'
-import { findGuestPlacement, isAccessEffect, splitEffectCommand } from '../../../renderers/shared/model/lab-effect.ts'
+import {
+  findGuestPlacement,
+  isAccessEffect,
+  splitEffectCommand,
+  updateEffectKind,
+} from '../../../renderers/shared/model/lab-effect.ts'
 import { selectActualEffects } from './actual-effects.ts'
 
 const maxSentences = 4
@@ -20,7 +25,18 @@ export const noChangeHeadline = 'Nothing changes on the hosts.'
  * as a workflow output.
  */
 export function isSafeText(text: string): boolean {
-  return /^[A-Za-z][A-Za-z0-9 .\u2013-]{0,39}$/.test(text) && !/www\.|\bgh-\d|\b[0-9a-f]{7,}\b/i.test(text)
+  return /^[A-Za-z][A-Za-z0-9 .\u2013-]{0,39}$/.test(text) && !linkPattern.test(text)
+}
+
+/** GitHub turns these into links. */
+const linkPattern = /www\.|\bgh-\d|\b[0-9a-f]{7,}\b/i
+
+function isSafeUpdate(detail: string): boolean {
+  return /^Updates [a-z0-9-]+: [A-Za-z0-9 .,()/\u2192-]{1,100}$/.test(detail) && !linkPattern.test(detail)
+}
+
+export function isUpdate({ kind }: LabEffect): boolean {
+  return kind === updateEffectKind
 }
 
 export function hasManualTask({ byHand = [] }: Rollout): boolean {
@@ -46,9 +62,14 @@ export function formatLabChangeHeadline(
   const isConsequence = ([effect]: readonly LabEffect[]) =>
     effect?.severity === 'info' && /^(?:service-interrupted|port-|settings-recorded)/.test(effect.kind)
   const isUnnamed = edits.length === 0 && effects.every(({ kind }) => kind === 'service-interrupted')
+  const updates = effects.filter(isUpdate)
+  const isSpelledOut = ([effect, other]: readonly LabEffect[]) =>
+    updates.length === 1 && effect === updates[0] && other === undefined && isSafeUpdate(effect!.detail)
   const sentences = [
     ...setups.map(({ service }) => `Reconfigures ${isSafeText(service) ? service : 'a service'} first.`),
-    ...shown.filter((group) => !isConsequence(group)).map(describeEffects),
+    ...shown
+      .filter((group) => !isConsequence(group))
+      .map((group) => (isSpelledOut(group) ? group[0]!.detail : describeEffects(group))),
     ...describeEdits(edits, steps),
     ...(isUnnamed && (steps.length > 0 || setups.length === 0) ? [describeSteps(steps)] : []),
     ...shown.filter(isConsequence).map(describeEffects),
@@ -111,6 +132,12 @@ export function describeLabChangeEffect({ detail, undoable, severity }: LabEffec
   return undoable || severity === 'info' ? detail : `${detail} A rollback does not undo this.`
 }
 
+/** Returns the effect as its item shows it below `headline`, which may have its first line already. */
+export function omitHeadline(effect: LabEffect, headline: string): LabEffect {
+  const { note, ...rest } = effect
+  return note !== undefined && headline.includes(effect.detail) ? { ...rest, severity: 'info', detail: note } : effect
+}
+
 const maxSubjects = 12
 
 /** Puts effects that differ only in their subject on one line. */
@@ -127,9 +154,13 @@ export function mergeSimilarEffects(effects: readonly LabEffect[]): readonly Lab
   })
 }
 
-/** Keeps all effects on access, and the first `limit` of the others. */
+/** A bot may group this many in one pull request. */
+const maxUpdates = 40
+
+/** Keeps all effects on access, the updates, and the first `limit` of the others. */
 export function limitEffects(effects: readonly LabEffect[], limit: number): readonly LabEffect[] {
-  const omitted = new Set(effects.filter((effect) => !isAccessEffect(effect)).slice(limit))
+  const others = effects.filter((effect) => !isAccessEffect(effect) && !isUpdate(effect))
+  const omitted = new Set([...others.slice(limit), ...effects.filter(isUpdate).slice(maxUpdates)])
   return effects.filter((effect) => !omitted.has(effect))
 }
 

@@ -10,7 +10,7 @@ import {
 } from '../review/rollout-rows.ts'
 import { formatStepNumberRanges, formatStepNumbersAsProse } from '../review/step-numbers.ts'
 import type { Lab, LabEffect } from '../../../renderers/renderer.ts'
-import { describeLabChangeEffect, formatLabChangeHeadline } from '../review/headline.ts'
+import { describeLabChangeEffect, formatLabChangeHeadline, omitHeadline } from '../review/headline.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import type { RolloutPlan, PlanRefusal } from '../rollout/rollout.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
@@ -60,13 +60,13 @@ function rolloutContent(lab: Lab, { rollout, effects = [], edits }: Extract<Roll
 }
 
 function effectList(effects: readonly LabEffect[], headline: string): Markup {
-  const item = (effect: LabEffect) =>
-    effect.severity === 'info'
-      ? html`<li>${describeLabChangeEffect(effect)}</li>`
-      : html`<li class="doubtful">${describeLabChangeEffect(effect)}</li>`
+  const item = (effect: LabEffect) => {
+    const text = [describeLabChangeEffect(effect), effect.note ?? []].flat().join(' ')
+    return effect.severity === 'info' ? html`<li>${text}</li>` : html`<li class="doubtful">${text}</li>`
+  }
   return html`<p class="lead">${headline}</p>
     <ul>
-      ${effects.map(item)}
+      ${effects.map((effect) => item(omitHeadline(effect, headline)))}
     </ul>`
 }
 

@@ -21,6 +21,14 @@ const joins = (name: string, own: string, other: string) => [
   web('networks: [own, other]', name),
   compose(`networks: { own: { name: ${own} }, other: { name: ${other}, external: true } }`, name),
 ]
+const stored = [
+  ...shop,
+  web(`volumes: ['pgdata:/db', './data/files:/files', './conf:/conf:ro', '/mnt/media:/media', 'nas:/nas', 'old:/old',
+    'disk:/disk', /cache]`),
+  compose(`volumes: { pgdata: {}, unused: {}, old: { external: true }, nas: { driver_opts: { type: nfs, device: ':/a' } },
+    disk: { driver_opts: { type: none, o: bind, device: /mnt/disk } } }`),
+]
+const saving = (...entries: readonly string[]) => entry(`save: ${JSON.stringify(entries)}`)
 
 export const appsMistakes: readonly Mistake[] = [
   ['error unknown-host', [...shop, entry('hosts: [wep]')], 'did you mean "web"?', entry('hosts: [web]')],
@@ -161,6 +169,46 @@ export const appsMistakes: readonly Mistake[] = [
     entry('directories: [{ path: web.conf }]'),
   ],
   [
+    'error app-save-unknown',
+    [...stored, saving('pg_data')],
+    'did you mean "pgdata"?',
+    saving('pgdata'),
+    saving(),
+    saving('data', './data/', 'data/files', '/opt/shop/data/files', '.', 'web:/cache', 'web:/db/of/the/image'),
+  ],
+  ['error app-save-unknown', [...stored, saving('shop_pgdata')], 'did you mean "pgdata"?'],
+  ['error app-save-unknown', [...stored, saving('pgdata:/db')], 'did you mean "pgdata"?'],
+  ['error app-save-unknown', [...stored, saving('/cache')], 'did you mean "web:/cache"?'],
+  ['error app-save-unknown', [...stored, saving('data/file')], 'did you mean "./data/files"?'],
+  ['error app-save-unknown', [...stored, saving('wep:/db')], 'did you mean "web"?'],
+  ['error app-save-unknown', [...stored, saving('unused')], 'choose one of pgdata, ./data/files'],
+  ['error app-save-unknown', [...stored, saving('..')], 'choose one of pgdata, ./data/files'],
+  ['error app-save-inside-mount', [...stored, saving('data/files/2026')], 'write "./data/files"'],
+  ['error app-save-not-copied', [...stored, saving('old')], /an external volume/],
+  ['error app-save-not-copied', [...stored, saving('nas')], /a network share/],
+  ['error app-save-not-copied', [...stored, saving('disk')], /outside the project's folder/],
+  ['error app-save-not-copied', [...stored, saving('/mnt/media')], /outside the project's folder/],
+  ['error app-save-not-copied', [...stored, saving('web:/media')], /outside the project's folder/],
+  ['error app-save-not-copied', [...stored, saving('./conf')], /read-only/],
+  [
+    'error app-save-not-copied',
+    [...stored, saving('data'), ...add('wiki'), web("volumes: ['/opt/shop/data:/in:ro']", 'wiki')],
+    /also used by wiki/,
+    web("volumes: ['/opt:/in']", 'wiki'),
+  ],
+  [
+    'error app-compose-invalid',
+    [...shop, web('depends_on: [bd]'), compose("services: { db: { image: 'db:1' } }")],
+    'did you mean "db"?',
+    web('depends_on: [db]'),
+  ],
+  [
+    'error app-compose-invalid',
+    [...shop, web('depends_on: [db]'), compose("services: { db: { image: 'db:1', profiles: [local] } }")],
+    'COMPOSE_PROFILES',
+    web('depends_on: { db: { condition: service_started, required: false } }'),
+  ],
+  [
     'error app-initial-missing',
     [...shop, entry('initial: [config/]')],
     /no file "config\/"/,
@@ -172,7 +220,12 @@ export const appsMistakes: readonly Mistake[] = [
     /reads ".env"/,
     entry('initial: null'),
   ],
-  ['error app-path-reserved', [...shop, entry('path: /var/lib/docker/shop')], '/opt/shop', entry('path: /var/lib/shop')],
+  [
+    'error app-path-reserved',
+    [...shop, entry('path: /var/lib/docker/shop')],
+    '/opt/shop',
+    entry('path: /var/lib/shop'),
+  ],
   ['error path-not-plain', [...shop, entry('path: /opt/../etc')], /not a normalized path/],
   ['error app-path-in-system', [...shop, entry('path: /usr/bin')], '/srv/shop', entry('path: /usr/local/shop')],
   [

@@ -2,8 +2,9 @@
 import type { LabEffect } from '../../../../renderers/renderer.ts'
 import { isAccessEffect, splitEffectCommand } from '../../../../renderers/shared/model/lab-effect.ts'
 import { selectActualEffects } from '../actual-effects.ts'
-import { describeLabChangeEffect, limitEffects, mergeSimilarEffects } from '../headline.ts'
+import { describeLabChangeEffect, isUpdate, limitEffects, mergeSimilarEffects, omitHeadline } from '../headline.ts'
 import type { ReviewData } from '../review-data.ts'
+import { formatReviewVerdict } from '../verdict.ts'
 import { truncatedSpan, trustedMarkdown } from './markdown.ts'
 import { countWithinLimit, truncationNote } from './size-limits.ts'
 
@@ -12,14 +13,16 @@ const maxEffects = 8
 /** What a comment can hold besides its heading and the list of files. */
 const maxChars = 45_000
 
-export function effectsSection({ plan, changes }: ReviewData, artifactHint: string): string {
+export function effectsSection(review: ReviewData, artifactHint: string): string {
+  const { plan, changes } = review
   const all = plan?.kind === 'rollout' ? selectActualEffects(plan.effects ?? [], plan.rollout) : []
   // Ports have their own section.
   const effects = mergeSimilarEffects(
     all.filter((effect) => changes?.reach === undefined || !effect.kind.startsWith('port-') || isAccessEffect(effect)),
   )
 
-  const wanted = limitEffects(effects, maxEffects).map(formatEffect)
+  const verdict = formatReviewVerdict(review)
+  const wanted = limitEffects(effects, maxEffects).map((effect) => formatEffect(omitHeadline(effect, verdict)))
   const lines = wanted.slice(0, countWithinLimit(wanted, maxChars, 1))
   const more = effects.length - lines.length
   if (lines.length < wanted.length)
@@ -29,8 +32,10 @@ export function effectsSection({ plan, changes }: ReviewData, artifactHint: stri
 }
 
 function formatEffect(effect: LabEffect): string {
+  const maxLineChars = isUpdate(effect) ? 1000 : 450
   const { text, command } = splitEffectCommand(describeLabChangeEffect(effect))
-  const sentences = trustedMarkdown(text, isAccessEffect(effect) ? maxChars : 450)
-  const line = `- ${effect.severity === 'info' ? '' : '⚠️ '}${sentences}`
+  const sentences = trustedMarkdown(text, isAccessEffect(effect) ? maxChars : maxLineChars)
+  const note = effect.note === undefined ? '' : `<br>${trustedMarkdown(effect.note, maxLineChars)}`
+  const line = `- ${effect.severity === 'info' ? '' : '⚠️ '}${sentences}${note}`
   return command === null ? line : `${line} ${truncatedSpan(command, 200)}`
 }

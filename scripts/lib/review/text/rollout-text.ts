@@ -6,7 +6,13 @@ import { estimateRunDuration } from '../../hosts/operations/durations.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
 import type { GuestToCreate, RolloutPlan, Rollout } from '../../rollout/rollout.ts'
 import { formatHostList, type LineCountLookup } from '../rollout-rows.ts'
-import { describeLabChangeEffect, formatLabChangeHeadline, limitEffects, mergeSimilarEffects } from '../headline.ts'
+import {
+  describeLabChangeEffect,
+  formatLabChangeHeadline,
+  limitEffects,
+  mergeSimilarEffects,
+  omitHeadline,
+} from '../headline.ts'
 import { wrapLines } from '../../wrap-lines.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 import type { DurationEstimate } from '../../rollout/typical-times.ts'
@@ -153,8 +159,11 @@ function formatChangeEffects(rollout: Rollout, options: RolloutTextOptions, pain
   const { effects: all = [], edits, columns } = options
   if (all.length === 0) return ''
   const effects = mergeSimilarEffects(mergeInterruptions(selectActualEffects(all, rollout)))
-  const headline = wrapLines(paint('bold', formatLabChangeHeadline(all, rollout, edits)), columns)
-  const lines = limitEffects(effects, maxEffectLines).map((effect) => formatEffect(effect, columns, paint))
+  const summary = formatLabChangeHeadline(all, rollout, edits)
+  const headline = wrapLines(paint('bold', summary), columns)
+  const lines = limitEffects(effects, maxEffectLines).map((effect) =>
+    formatEffect(omitHeadline(effect, summary), columns, paint),
+  )
   const more = effects.length > lines.length ? [`  … and ${effects.length - lines.length} more (see --json)`] : []
   return [headline, ...lines, ...more.map((line) => wrapLines(line, columns)), '', ''].join('\n')
 }
@@ -165,6 +174,7 @@ function formatEffect(effect: LabEffect, columns: number, paint: Paint): string 
   const detail = command === null ? effect.detail : effect.detail.slice(0, -command.length).trimEnd()
   const text = `${effect.severity === 'info' ? '-' : '!'} ${describeLabChangeEffect({ ...effect, detail })}`
   const prose = wrapLines(`  ${paint(effectStyle(effect), sanitizeForDisplay(text))}`, columns)
+  if (effect.note !== undefined) return `${prose}\n${wrapLines(`    ${sanitizeForDisplay(effect.note)}`, columns)}`
   return command === null ? prose : `${prose}\n      ${sanitizeForDisplay(command)}`
 }
 

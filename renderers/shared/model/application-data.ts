@@ -1,0 +1,97 @@
+/** Predicts from the lab which data a host saves before an update. The host decides by the containers' actual mounts. */
+import { unique } from '../collections.ts'
+import type { Application, ApplicationMount } from './application.ts'
+
+/** A volume or a folder, which several services may mount. */
+export interface DataStore {
+  readonly mounts: readonly (ApplicationMount & { readonly service: string })[]
+  /** Its path on the host, unless Docker chooses that. */
+  readonly path: string | undefined
+  /** Why it is never copied. Undefined for the application's own data. */
+  readonly obstacle: 'external' | 'share' | 'outside' | 'shared' | 'read-only' | 'system' | undefined
+  /** The other applications that use it. */
+  readonly users: readonly string[]
+}
+
+/** `neighbors` are the other applications of the host. */
+export function listDataStores(app: Application, neighbors: readonly Application[]): readonly DataStore[] {
+  const all = app.services.flatMap(({ name, mounts }) => mounts.map((mount) => ({ ...mount, service: name })))
+  const groups = Map.groupBy(all, ({ source, service, target }) => source || `${service}:${target}`)
+  return [...groups.values()].map((mounts) => {
+    const mount = mounts.find(({ isWritable }) => isWritable) ?? mounts[0]!
+    const users = neighbors
+      .filter(({ services }) =>
+        services.some((service) => service.mounts.some((other) => usesData(other, mount, app.path))),
+      )
+      .map(({ name }) => name)
+    const obstacle = findObstacle(mount, app.path) ?? (users.length > 0 ? 'shared' : undefined)
+    return { mounts, path: findHostPath(mount), obstacle, users: unique(users) }
+  })
+}
+
+/** The host copies what the old containers mount, and what the new ones will. */
+export function listUpdatedStores(
+  old: Application,
+  next: Application,
+  neighbors: readonly Application[],
+): readonly DataStore[] {
+  return listDataStores({ ...next, services: [...old.services, ...next.services] }, neighbors)
+}
+
+/** `save` is that of the new version. A folder is copied with the mounted folders below it. */
+export function selectSavedStores(stores: readonly DataStore[], save: Application['save']): readonly DataStore[] {
+  const own = stores.filter(({ obstacle }) => obstacle === undefined)
+  const named = own.filter((store) => save?.some((selector) => isSelected(store, selector)) ?? true)
+  return own.filter((store) => named.some((each) => each === store || isAtOrBelow(store.path, each.path)))
+}
+
+/** Whether the application may write data to it. */
+export function holdsData({ obstacle }: DataStore): boolean {
+  return obstacle !== 'read-only' && obstacle !== 'system'
+}
+
+export function isSelected({ mounts, path }: DataStore, selector: string): boolean {
+  const [, kind, value] = /^(\w+):(.*)$/s.exec(selector) ?? []
+  if (kind === 'path') return isAtOrBelow(path, value)
+  if (kind === 'volume') return mounts.some(({ source }) => source === value)
+  return mounts.some(({ service, target }) => isAtOrBelow(`${service}:${target}`, value))
+}
+
+export function isAtOrBelow(path: string | undefined, folder: string | undefined): boolean {
+  return path !== undefined && folder !== undefined && `${path}/`.startsWith(folder.replace(/\/?$/, '/'))
+}
+
+/** Devices, sockets and the host's own settings. */
+const systemPaths = [
+  /^\/(?:etc|usr)?$|\.sock(?:et)?$/,
+  /^\/(?:boot|dev|lib\w*|proc|run(?!\/media)|s?bin|sys|tmp\/\.X11-unix|usr\/(?:s?bin|lib\w*|share))(?:\/|$)/,
+  /^\/var\/(?:run|lib\/docker)(?:\/|$)/,
+  /^\/etc\/(?:group|hostname|hosts|localtime|machine-id|os-release|passwd|resolv\.conf|ssl\/certs|timezone)(?:\/|$)/,
+]
+
+export function isSystemPath(path: string): boolean {
+  return systemPaths.some((pattern) => pattern.test(path))
+}
+
+function findObstacle(mount: ApplicationMount, folder: string): DataStore['obstacle'] {
+  const path = findHostPath(mount)
+  const isOutside = path !== undefined && !isAtOrBelow(path, folder)
+  if (mount.backing?.kind === 'memory' || (isOutside && isSystemPath(path))) return 'system'
+  if (!mount.isWritable) return 'read-only'
+  if (mount.kind === 'external') return 'external'
+  if (mount.backing?.kind === 'share') return 'share'
+  return isOutside ? 'outside' : undefined
+}
+
+function findHostPath({ kind, source, backing }: ApplicationMount): string | undefined {
+  if (backing?.kind === 'folder') return backing.path
+  return kind === 'bind' ? source : undefined
+}
+
+/** A mount above the project's folder does not count, because backup and monitoring tools have one. */
+function usesData(other: ApplicationMount, mount: ApplicationMount, folder: string): boolean {
+  if (mount.kind === 'anonymous') return false
+  const [path, otherPath] = [mount, other].map(findHostPath)
+  if (other.source === mount.source) return true
+  return isAtOrBelow(otherPath, folder) && (isAtOrBelow(otherPath, path) || isAtOrBelow(path, otherPath))
+}
