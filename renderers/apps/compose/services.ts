@@ -50,14 +50,16 @@ function readService(project: LoadedProject, name: string, definition: Value): C
   const read = (what: string, ...path: readonly string[]) =>
     unlessEmpty(reader.resolve(getText(definition, ...path), what))
   const replicas = Number(read('the scale', 'scale') ?? read('the scale', 'deploy', 'replicas') ?? 1)
+  const networkMode = getText(definition, 'network_mode')?.text ?? ''
   // Docker ignores the ports of a container in the host's network.
-  const ports = getText(definition, 'network_mode')?.text === 'host' ? [] : readPorts(reader, definition)
+  const ports = networkMode === 'host' ? [] : readPorts(reader, definition)
   const mounts = readMounts(project, definition)
   const summary = omitUndefined({
     name,
     image: read('the image', 'image') ?? '',
     platform: read('the platform', 'platform'),
     containerName: read("the container's name", 'container_name'),
+    networkMode: /^(?:host$|container:)/.test(networkMode) ? networkMode : undefined,
     mounts: mounts.map(({ mount }) => mount),
     ports: ports.map(({ published }) => published),
   })

@@ -33,6 +33,8 @@ export type ApplicationService = {
   readonly image: string
   readonly platform?: string
   readonly containerName?: string
+  /** "host" or "container:NAME", if the service listens in a network that is not the project's. */
+  readonly networkMode?: string
   readonly mounts: readonly ApplicationMount[]
   readonly ports: readonly PublishedPort[]
 }
