@@ -19,7 +19,7 @@ const ends = ['scripts', 'renderers', '.github', 'test'].flatMap((folder) => rea
 /** These files form one script and are checked together, because one part reads variables that another sets. */
 const isPart = ({ path }: { readonly path: string }) => /^scripts\/.*\/host-script\//.test(path)
 const upkeepParts = ends.filter(({ path }) => /\/upkeep\/(ceph-daemons|kernel-trial-boot|upkeep)\.sh$/.test(path))
-const appParts = ends.filter(({ path }) => path.startsWith('renderers/apps/program/'))
+const appParts = ends.filter(({ path }) => /^renderers\/(apps\/program|shared\/applications)\//.test(path))
 const scripts = [
   ...ends.filter((file) => !isPart(file) && !upkeepParts.includes(file) && !appParts.includes(file)),
   ...simulated.filter(({ path }) => !path.endsWith('.sh')),
