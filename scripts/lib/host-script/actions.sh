@@ -73,7 +73,7 @@ run_action() {
   elif is_pve_program "$1"; then
     with_usual_umask timeout -k 1 "$left" "$@" </dev/null >"$T/out" 2>"$T/err" && report_pve_warnings - "$T/out" "$T/err"
   else
-    timeout -k 1 "$left" "$@" </dev/null >"$T/out" 2>"$T/err"
+    QUORATE_STEP=${G##*/} timeout -k 1 "$left" "$@" </dev/null >"$T/out" 2>"$T/err"
   fi
   action_exit=$?
   [ "$action_exit" -eq 0 ] || ! is_unit_already_gone "$@" || action_exit=0

@@ -1,7 +1,7 @@
 # Decides what a rollback does about an action that fails. An open step blocks every deployment, including the one that would repair the host, so there are three cases:
 #
 #   reported  It is tried once, and goes into the journal. This is the rule for commands, which may need a file that the rollback has removed.
-#   retried   It stays in action_errors until may_close_rollback gives up: a unit that is not as it was, or a command that used to work in an "essential" step.
+#   retried   It stays in action_errors until may_close_rollback gives up: a unit that is not as it was, an application whose data has not returned, or a command that used to work in an "essential" step.
 #   vital     It also sets has_vital_error, and is retried until it works: SSH access, the network and corosync.
 
 # $1 … the action act_name, whose error follows errors_before_undo in action_errors.
@@ -22,7 +22,7 @@ needs_retry() {
   if [ "$1" = systemctl ] && [ $# -eq 3 ]; then
     [ "$undo_phase" = stop_new_unit ] || journal_has "$act_name done" || ! unit_is active "$3"
   else
-    is_guest_reboot "$@" || { plan_has essential && ! is_new_action; }
+    is_guest_reboot "$@" || [ "$1:${undo_exit-}" = quorate-app:75 ] || { plan_has essential && ! is_new_action; }
   fi
 }
 

@@ -190,7 +190,9 @@ try_rollback_command() {
   fi
   read_rollback_limit
   if is_pve_program "$1"; then set -- with_usual_umask timeout -k 2 "$rollback_limit" "$@"; else set -- timeout -k 2 "$rollback_limit" "$@"; fi
-  "$@" >/dev/null 2>"$T/err" </dev/null 7>&-
+  # quorate-app returns an application's data only to its old files.
+  if [ -z "${stuck_files-}" ]; then undo_kind=complete; else undo_kind=partial; fi
+  QUORATE_UNDO=$undo_kind "$@" >/dev/null 2>"$T/err" </dev/null 7>&-
   undo_exit=$?
   [ "$undo_exit" -ne 124 ] || print_too_slow "$rollback_limit" >"$T/err"
   return "$undo_exit"
