@@ -1,5 +1,6 @@
 /** The files of an application on its host: the lab's own, .env with the secrets, and the definition for the program. */
 import { createHash } from 'node:crypto'
+import { renderDataRequest } from '../shared/applications/data-request.ts'
 import { sortedEntries, unique } from '../shared/collections.ts'
 import { isExecutable } from '../shared/copied-files.ts'
 import type { CopiedFile, FileContent, ManagedFile } from '../renderer.ts'
@@ -51,24 +52,21 @@ function renderEnvFile({ application, files, secrets, needsProjectName }: AppSet
 
 /** Also has what the program does not read, because a step needs a file that changes. */
 function renderDefinition(app: AppSettings, files: readonly string[]): string {
-  const { name, project, path, services, save } = app.application
+  const { name } = app.application
   const copied = sortedEntries(app.copied).flatMap(([service, { definitions, secrets }]) => [
     `copies ${service} ${createHash('sha256').update(definitions).digest('hex')}`,
     ...(secrets.length === 0 ? [] : [`secrets ${service} ${secrets.join(' ')}`]),
   ])
   const lines = [
     `# Managed by quorate: "${name}" in services/apps.yaml.`,
-    `project ${project}`,
-    `path ${path}`,
+    ...renderDataRequest(app.application),
     ...app.composeFiles.map((file) => `compose ${file}`),
-    ...services.map((service) => `service ${service.name} ${service.image}`),
     ...files.map((file) => `file ${file}`),
     ...app.initial.map((file) => `initial ${file}`),
     ...copied,
     ...unique(app.dependencies.map(({ on }) => `needed ${on}`)),
     ...app.dependencies.flatMap(({ service, on, restarts }) => (restarts ? `follows ${on} ${service}` : [])),
     ...app.folders.map((folder) => `folder ${folder.path} ${folder.owner ?? '-'} ${folder.mode ?? '-'}`),
-    ...(save === undefined ? [] : ['saves listed', ...save.map((selector) => `save ${selector}`)]),
     ...app.probe.map((probe) => `probe ${JSON.stringify(probe)}`),
   ]
   return `${lines.join('\n')}\n`

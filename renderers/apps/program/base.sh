@@ -1,20 +1,22 @@
 #!/bin/sh
-# Written by quorate. Makes the containers of an application match its files, and reports their health.
+# Written by quorate. Makes the containers of an application match its files, saves its data before an update, and reports their health.
 #
 # /etc/quorate/apps/NAME.conf defines the application, with one "KEY VALUE" per line. /var/lib/quorate/apps/NAME/ has these records:
 #   project  the Compose project that was last started
 #   found    how that project ran before quorate first started it
 #   loaded   for each container, hashes of the lab's files that it was created with
+#   images   the images that the data belongs to
 #   last     what the last "up" has found and done
 #   rejected an empty file, if Compose has rejected the project since then
 
+# shellcheck disable=SC2030,SC2031 # functions run in the subshell that sets their variables
 set -fu
 umask 077
 cd / || exit
 R=${QUORATE_ROOT-}
 NL='
 '
-definitions=$R/etc/quorate/apps
+definitions=$R/etc/quorate/apps generations=$R/var/lib/quorate/generations
 
 fail() {
   printf '%s\n' "$1" >&2

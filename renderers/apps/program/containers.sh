@@ -24,16 +24,21 @@ fail_with_output() { fail "Compose: $(printf '%s\n' "$output" | grep -vE '^ *(Co
 
 start_app() {
   select_compose_files
+  if [ -z "${QUORATE_STEP-}" ] && [ -n "${QUORATE_UNDO-}$restored" ]; then keep_images; fi
   try_compose config --services || { : >"$state/rejected" && fail_with_output; } || exit 1
   services=$output
-  list_containers "$project"
+  refuse_if_held
+  finish_recreations
   earlier=$(print_values project "$state/project")
   [ -f "$state/found" ] || describe_found_project | write_record found || exit 1
 
   remove_undone_files
   seeded=$(write_initial_files) || fail "cannot write the initial files in $path"
   before=$containers excused=$(for_each_container print_failing_service)
+  [ -z "${QUORATE_UNDO-}" ] || excused=$excused$NL$(print_values excused "$state/last")
   write_last_record
+  [ -n "$earlier" ] || echo "project $project" | write_record project || exit 1
+  save_data
 
   if [ -n "$earlier" ] && [ "$earlier" != "$project" ]; then stop_project "$earlier"; fi
   echo "project $project" | write_record project || exit 1
@@ -42,12 +47,24 @@ start_app() {
   stale=$(for_each_container print_stale_service)
   replace_containers
   start_containers
+  refuse_abandoned_volumes
 
   list_containers "$project"
+  for_each_container print_image_line | write_record images || exit 1
   for_each_container print_loaded_line | write_record loaded || exit 1
   rm -f "$state/rejected"
   write_last_record "$(for_each_container print_settings_line)"
 }
+
+# Sets `containers`. Compose creates a container under a temporary name, removes the old one, and renames the new one. A power cut can come in between.
+finish_recreations() {
+  list_containers "$project"
+  interrupted=$(printf '%s\n' "$containers" | grep -E '^[^ ]+ [^ ]+ created .* /[0-9a-f]{12}_[^ ]+ [^ ]*$') || return 0
+  printf '%s\n' "$interrupted" | while read_container; do run_docker rename "$id" "${name#*_}" 2>/dev/null || run_docker rm "$id" >/dev/null; done
+  list_containers "$project"
+}
+
+print_image_line() { ! has_line "$service" "$services" || printf 'image\t%s\t%s\t%s\n' "$service" "$image" "$reference"; }
 
 # Needs `stale`, the services that must get new containers even if their definition is the same. Services go one at a time, because Compose 2.26 would also
 # recreate everything that depends on a changed one. `services` has dependencies first.
@@ -93,7 +110,7 @@ print_settings_line() { echo "settings $service $settings"; }
 write_last_record() {
   {
     printf 'time %s\npath %s\n%s\n%s\n' "$(date +%s)" "$path" "$seeded" "${1-}"
-    grep '^file ' "$definition"
+    grep -e '^file ' -e '^folder ' "$definition"
     for each in $excused; do echo "excused $each"; done
     printf '%s\n' "$before" | while read_container; do printf 'image %s %s\nstarted %s %s\n' "$service" "$image" "$id" "$started"; done
   } | write_record last || exit 1

@@ -19,12 +19,18 @@ restore_found_project() {
   rm -rf "$state"
 }
 
-restart_found_services() {
+# Sets what run_compose needs, and `services`.
+select_found_files() {
   compose_folder=$(print_values folder "$state/found")
   compose_files=$(print_values files "$state/found" | tr , '\n') compose_env=$(print_values env "$state/found" | tr , '\n')
   # The default file need not exist.
   [ "$compose_env" != "$compose_folder/.env" ] || compose_env=
-  services=$(print_values service "$state/found") kept=$(print_values container "$state/found")
+  services=$(print_values service "$state/found")
+}
+
+restart_found_services() {
+  select_found_files
+  kept=$(print_values container "$state/found")
   list_containers "$project"
   for_each_container retire_unless_wanted
   for service in $(for_each_container print_replaced_service | sort -u); do create_service --force-recreate "$service"; done

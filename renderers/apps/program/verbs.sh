@@ -3,12 +3,17 @@
 # $1 name.
 verb_up() {
   lock_app "$1"
-  if [ -f "$definition" ]; then start_app; else restore_found_project; fi
+  finish_rollback found
+  if [ -f "$definition" ]; then survey_update && (start_app); else (restore_found_project); fi
+  exit_code=$?
+  measure_failed_attempts
+  return "$exit_code"
 }
 
 # $1 name, $2 project.
 verb_down() {
   lock_app "$1"
+  finish_rollback
   if [ -f "$definition" ]; then
     start_app
   else
@@ -20,6 +25,7 @@ verb_down() {
 # $1 name. Like "down", for a project that an item of services/custom.yaml runs from now on.
 verb_release() {
   lock_app "$1"
+  finish_rollback
   if [ -f "$definition" ]; then start_app; else rm -rf "$state"; fi
 }
 
@@ -36,7 +42,7 @@ retire_if_of_service() { [ "$service" != "$1" ] || retire_container; }
 # $1 name. Undoes "pause". If the other application has the port by now, the containers wait for a later step.
 verb_resume() {
   lock_app "$1"
-  [ ! -f "$definition" ] || (start_app) 2>/dev/null
+  [ ! -f "$definition" ] || (finish_rollback && start_app) 2>/dev/null
   return 0
 }
 
@@ -50,10 +56,17 @@ verb_boot() {
 
 start_after_boot() {
   lock_app "$1"
+  resume_rollback
   list_containers "$project"
   idle=$(for_each_container print_idle_service)
   # shellcheck disable=SC2086
   [ -z "$idle" ] || { select_compose_files && run_compose start $idle; }
+}
+
+# Finishes a rollback that the host script has given up on, or a restore by hand, which starts nothing.
+resume_rollback() {
+  finish_rollback
+  [ -z "$restored" ] || { select_copy "$restored" && has_line manual "$record"; } || start_app
 }
 
 # Jobs run again too, as with "docker compose up", because a server that has shut down cleanly looks the same.
@@ -63,5 +76,6 @@ print_idle_service() {
 
 lock_app() {
   select_app "$1"
+  survey='' restored=''
   mkdir -p "$state" && exec 8>"$state/lock" && flock 8 || exit 1
 }

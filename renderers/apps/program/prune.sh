@@ -1,0 +1,98 @@
+# Deletes old copies, failed attempts and images, and nothing that quorate has not made or pulled.
+
+keep_seconds=$((14 * 86400))
+# Each file has one line: the time at which the image was last needed, its ID and its reference.
+pulled_images=$R/var/lib/quorate/pulled-images
+
+verb_prune() {
+  applications=$(find "$R$default_store" -mindepth 1 -maxdepth 1 -type d -printf '%f\n' 2>/dev/null)
+  for each_app in $applications; do
+    (
+      select_app "$each_app"
+      [ ! -f "$definition" ] || { lock_app "$app" && resume_rollback; }
+      prune_copies
+      measure_failed_attempts
+    ) || exit_code=1
+  done
+  prune_images
+  return "${exit_code-0}"
+}
+
+# The newest copy and the newest failed attempt stay.
+prune_copies() {
+  seen=
+  for each_copy in $(list_copies | sort -r); do
+    select_copy "$each_copy"
+    case $phase in saved | undone) ;; copying) seen=$seen${NL}copying ;; *) continue ;; esac
+    if has_line "$phase" "$seen" && has_expired "$(print_fields time "$record")"; then delete_copy; else seen=$seen$NL$phase; fi
+  done
+}
+
+has_expired() {
+  case $1 in '' | *[!0-9]*) return 1 ;; esac
+  [ $(($(date +%s) - $1)) -gt "$keep_seconds" ]
+}
+
+# Runs after the containers have started, because it reads all folders.
+measure_failed_attempts() {
+  for each_copy in $(list_copies); do
+    select_copy "$each_copy"
+    [ "$phase:$(print_fields failed-size "$record")" = undone: ] || continue
+    for_each_store print_failed_size | awk '{ kib += $1 } END { printf "failed-size\t%.0f\n", kib }' >>"$copy_folder/record"
+  done
+  return 0
+}
+print_failed_size() { [ ! -d "$1/$app/$copy/failed" ] || du -skx "$1/$app/$copy/failed"; }
+
+prune_images() {
+  [ -d "$pulled_images" ] || return 0
+  defined=$(find "$definitions" -maxdepth 1 -name '*.conf' -exec sed -n 's/^service [^ ]* //p' {} +) || exit 1
+  needed=$(inspect_all container '{{.Image}}' ps --all --quiet --no-trunc) || exit 1
+  needed=$needed$NL$(find "$R$default_store" -mindepth 3 -maxdepth 3 -name record -exec grep -hE "^(image|next)$TAB" {} + 2>/dev/null | tr '\t' '\n')
+  find "$pulled_images" -maxdepth 1 -type f ! -name '*.*' | while IFS= read -r file; do
+    read -r used_at image reference <"$file" || continue
+    if has_line "$reference" "$defined"; then
+      echo "$(date +%s) $image $reference" >"$file.new" && mv "$file.new" "$file"
+    elif has_expired "$used_at" && ! has_line "$image" "$needed" && ! has_line "$reference" "$needed"; then
+      # A tag that has moved since is somebody else's.
+      if [ "$(print_image_id "$reference")" != "$image" ] || run_docker image rm -- "$reference" >/dev/null; then rm -f "$file"; fi
+    fi
+  done
+}
+
+# $1 name, $2 ID. Frees the space of a copy or of a failed attempt early.
+verb_delete() {
+  lock_app "$1"
+  select_kept_copy "$2"
+  if is_step_in armed || is_step_in reverting; then fail "$2 stays, because its update is not confirmed yet"; fi
+  delete_copy
+}
+
+# $1 ID. Lists the others if there is none with that ID.
+select_kept_copy() {
+  if has_line "$1" "$(list_copies)" && [ -n "$1" ]; then
+    select_copy "$1"
+    case $phase in saved | undone) return 0 ;; esac
+  fi
+  fail "$app has no copy \"$1\"; \"quorate-app copies $app\" lists them"
+}
+
+# $1 name.
+verb_copies() {
+  select_app "$1"
+  for each_copy in $(list_copies); do
+    select_copy "$each_copy"
+    case $phase in
+    saved) describe_copy copy "$(print_fields image "$record" | cut -f 3)" copy ;;
+    undone) describe_copy 'failed attempt' "$(print_fields next "$record" | cut -f 2)" failed ;;
+    *) echo "$copy  unfinished ($phase)" ;;
+    esac
+  done
+}
+
+# $1 what it is, $2 its images, $3 its folder in each store.
+describe_copy() {
+  echo "$copy  $1 of $(printf '%s\n' "$2" | sort -u | paste -s -d ' ')"
+  for_each_store print_kept_folder "$3"
+}
+print_kept_folder() { [ ! -d "$2/$app/$copy/$1" ] || echo "  ${2#"$R"}/$app/$copy/$1"; }

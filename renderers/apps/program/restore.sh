@@ -1,0 +1,145 @@
+# Returns the data of an update that was rolled back. It can be interrupted anywhere and run again, and it deletes nothing but an incomplete copy.
+
+# The host script retries a rollback that exits with this.
+try_again=75
+
+# $1 "found" if a project without a definition returns to its own files. Sets `restored` to the ID of the copy that has returned, if any.
+finish_rollback() {
+  restored=
+  for each_copy in $(list_copies); do
+    select_copy "$each_copy"
+    case $phase in
+    copying) delete_copy && continue ;;
+    saved) { is_step_in reverting || is_step_in reverted; } || continue ;;
+    undone | unknown) continue ;;
+    esac
+    (restore_data "${1-}") || exit "$try_again"
+    restored=$each_copy
+  done
+}
+
+# $1 a state of the step that has made the copy. The names of steps start again if a host's state is lost, so the step must name the copy too.
+is_step_in() {
+  generation=$generations/$(print_fields step "$record")
+  [ -e "$generation/$1" ] && grep -qsxF "$app $copy" "$generation/copies"
+}
+
+restore_data() {
+  [ "$phase" != saved ] || set_phase undoing
+  earlier=$(print_values project "$state/project")
+  # Docker needs space to stop a container, but a running one would take it.
+  (stop_containers "$project" "$earlier") 2>/dev/null
+  for_each_store release_space
+  stop_containers "$project" "$earlier"
+  ! is_step_in reverting || [ "${QUORATE_UNDO-}" = complete ] || fail 'the containers are stopped, and the data returns once the old files are back'
+
+  if [ "$phase" = undoing ]; then
+    printf '%s\n' "$record" | grep "^image$TAB" | write_record images || exit 1
+    recreate_containers "$1"
+    # At boot, Docker starts no container that has never run. The others must not come back after a power cut.
+    docker_root=$(run_docker info --format '{{.DockerRootDir}}') && sync -f "$docker_root" || exit 1
+    set_phase clearing
+  fi
+  if [ "$phase" = clearing ]; then
+    for_each_item move_aside && for_each_store sync -f || exit 1
+    set_phase returning
+  fi
+  for_each_item move_back && for_each_store sync -f || exit 1
+  set_phase undone
+  for_each_store remove_emptied_copy
+}
+
+# $1 as for finish_rollback. Compose hands the anonymous volumes on to the new containers.
+recreate_containers() {
+  if [ -f "$definition" ]; then
+    if [ -n "$earlier" ] && [ "$earlier" != "$project" ]; then stop_project "$earlier"; fi
+    echo "project $project" | write_record project || exit 1
+    select_compose_files
+    keep_images
+    run_compose config --services
+    services=$output
+  elif [ "$1" = found ] && grep -qs '^running ' "$state/found"; then
+    project=$earlier
+    select_found_files
+  else
+    [ -z "$earlier" ] || stop_project "$earlier"
+    return
+  fi
+  finish_recreations
+  for_each_container retire_unless_wanted
+  # shellcheck disable=SC2086
+  create_service --force-recreate $services
+  list_containers "$project"
+  [ ! -f "$definition" ] || for_each_container print_loaded_line | write_record loaded || exit 1
+}
+
+# Makes Compose use the images that the data belongs to. The files name others if somebody has pulled a tag or started another image by hand.
+keep_images() {
+  overrides=$(print_fields image "$(cat "$state/images" 2>/dev/null)" | while IFS=$TAB read -r service image reference; do
+    wanted_reference=$(print_values "service $service" "$definition")
+    [ -n "$wanted_reference" ] || continue
+    [ "$(print_image_id "$reference")" = "$image" ] || run_docker tag "$image" "$reference" >/dev/null 2>&1
+    [ "$wanted_reference" = "$reference" ] || printf '  "%s":\n    image: "%s"\n' "$service" "$reference"
+  done)
+  [ -n "$overrides" ] || return 0
+  printf 'services:\n%s\n' "$overrides" | write_record images.yaml || exit 1
+  compose_files=$compose_files$NL$state/images.yaml
+}
+
+move_aside() { find_live_place && transfer move_entries "$live" "$failed"; }
+move_back() { find_live_place && transfer move_entries "$saved" "$live"; }
+
+# Sets `live`. A container has a new anonymous volume if the failed image had none at that path.
+find_live_place() {
+  live=$place
+  [ "$container" != - ] || return 0
+  mounts=$(run_docker container inspect --format '{{range .Mounts}}{{.Destination}}{{println}}{{.Source}}{{println}}{{end}}' "$container" 2>/dev/null) || {
+    run_docker ps --quiet >/dev/null
+    return
+  }
+  source=$(printf '%s\n' "$mounts" | target=${selector#mount:*:} awk 'NR % 2 == 1 && $0 == ENVIRON["target"] { getline; print }' | grep -E '/[0-9a-f]{64}/_data$')
+  [ -z "$source" ] || live=$(print_real_path "${source#"$R"}")
+}
+
+remove_emptied_copy() { [ ! -d "$1/$app/$copy/copy" ] || find "$1/$app/$copy/copy" -xdev -depth -type d -empty -delete; }
+
+# $1 name, $2 ID. Puts a duplicate of a copy or of a failed attempt in place of the data, which becomes a failed attempt. The containers stay stopped.
+verb_restore() {
+  lock_app "$1"
+  [ -f "$definition" ] || fail "$1 is not deployed on this host"
+  finish_rollback
+  select_kept_copy "$2"
+  source_copy=$copy source_part=copy
+  [ "$phase" = saved ] || source_part=failed
+  images=$(print_copy_images) || exit 1
+  present=$(request=$(cat "$definition") && host_containers=$(list_host_containers "$app") && print_data_images "$app") || exit 1
+
+  create_copy "$(
+    printf '%s\n' manual "$images"
+    printf '%s\n' "$record" | grep -E "^(data|absent|spare|unsaved)$TAB"
+    print_fields image "$present" | cut -f 1,3 | sed "s/^/next$TAB/"
+    print_lab_paths | grep "^spare$TAB"
+  )"
+  if ! { for_each_item duplicate_item && for_each_store sync -f; }; then
+    delete_copy
+    fail "cannot duplicate $2, so nothing has changed"
+  fi
+  set_phase undoing
+  (restore_data '') || fail "the data has not returned yet; run \"quorate-app up $app\" to finish that"
+  measure_failed_attempts
+  echo "$app has the data of $2, and is stopped. The data that it had until now is kept as $copy."
+  echo "Deploy the commit that has $(print_fields image "$images" | cut -f 3 | sort -u | paste -s -d ' ')."
+}
+
+duplicate_item() { transfer copy_entries "$store/$app/$source_copy/$source_part/$item" "$saved"; }
+
+# Prints the "image" lines for the data of the selected copy or failed attempt. Fails if the host lacks one of them.
+print_copy_images() {
+  printf '%s\n' "$record" | awk -F '\t' -v "phase=$phase" '
+    $1 == "image" && !($2 in images) { images[$2] = $4 " " $3 }
+    $1 == "next" && phase == "undone" { images[$2] = $3 " " $3 }
+    END { for (service in images) print service, images[service] }' | while read -r service reference image; do
+    image=$(print_image_id "$image" || print_image_id "$reference") || fail "nothing has changed, because $reference is missing; run \"docker pull $reference\" first"
+    printf 'image\t%s\t%s\t%s\n' "$service" "$image" "$reference"
+  done
+}
