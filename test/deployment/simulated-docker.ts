@@ -25,6 +25,13 @@ export type ImageTrait =
   | `log ${string}`
   /** A VOLUME of the image, such as "volume /data". */
   | `volume ${string}`
+  /**
+   * A shell command that runs whenever a container starts. "{/data/rows}" stands for that path in the container. If
+   * the command fails, the container crashes. Several of these traits are one script.
+   */
+  | `runs ${string}`
+  /** The registry serves another image under this tag, such as "is shop/db:2.0". It has the traits of that name. */
+  | `is ${string}`
 
 export interface SimulatedContainer {
   readonly id: string
@@ -41,6 +48,11 @@ export function setImageTraits(folder: string, image: string, ...traits: readonl
   const file = join(folder, 'run/sim/docker/traits')
   const others = readFileLines(file).filter((line) => !line.startsWith(`${image} `))
   writeFileLines(file, [...others, ...traits.map((trait) => `${image} ${trait}`)])
+}
+
+/** An image that upgrades the format number in `file` to its own when it starts, and crashes if it finds a higher one. */
+export function migratesData(file: string, format: number): ImageTrait {
+  return `runs [ ! -e {${file}} ] || [ "$(cat {${file}})" -le ${format} ] || exit 1; echo ${format} >{${file}}`
 }
 
 /** Runs a program as the host's administrator, and returns its output. Throws if it fails. */

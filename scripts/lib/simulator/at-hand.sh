@@ -8,8 +8,9 @@ sync() {
     }
   done
 }
-# A simulated host has 10 GiB free, regardless of the real disk, or nothing while run/sim/disk-full exists.
+# Like bin/df, for the usual case of one file system.
 df() {
+  [ ! -e "$QUORATE_ROOT/run/sim/disks" ] || { command df "$@"; return; }
   if [ -e "$QUORATE_ROOT/run/sim/disk-full" ]; then set -- '20971520 0 100%'; else set -- '10485760 10485760 50%'; fi
   printf 'Filesystem 1024-blocks Used Available Capacity Mounted on\n/dev/sda1 20971520 %s /\n' "$1"
 }

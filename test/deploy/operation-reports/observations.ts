@@ -86,9 +86,7 @@ const heldBackUnits: Observation = {
 }
 
 const pulledImages: Observation = {
-  observe: (root, host) => [
-    ...new Set(match(read(root, host, 'run/sim/docker/objects'), /RepoTags\W1\t.*?([^/\n]+)$/gm)),
-  ],
+  observe: (root, host) => [...new Set(match(read(root, host, 'run/sim/docker/objects'), /\tTag\t.*?([^/\n]+)$/gm))],
   names: 'added',
 }
 

@@ -33,6 +33,70 @@ const ofProject = '--filter label=com.docker.compose.project=$P'
 const listIds = `docker ps --all ${ofProject} --format '{{.Names}} {{.ID}}' | sort`
 const listReplaced = (change: string) => `${listIds} >ids; ${change}; ${listIds} | comm -13 ids - | cut -d ' ' -f 1`
 
+const updatedComposeFile = `services:
+  db:
+    image: $P/db:1
+    command: [/bin/sleep, '999']
+    stop_grace_period: 0s
+    restart: always
+    volumes: ['backed:/backed', /cache]
+volumes:
+  backed: { driver_opts: { type: none, o: bind, device: $PWD/backed } }
+`
+
+const imageId = (image: string) => `docker image inspect --format '{{.Id}}' -- ${image}`
+const cacheVolume = inspect('{{range .Mounts}}{{if eq .Destination "/cache"}}{{.Name}}{{end}}{{end}}', 'db')
+const recreate = 'up --no-start --no-build --pull never --force-recreate >/dev/null 2>&1'
+
+/** What an update, its rollback and the pruning of images rely on. */
+const updateRows: readonly DockerRow[] = [
+  ["docker info --format '{{.DockerRootDir}}'", 0, /^\S*\/var\/lib\/docker$/],
+  [`${imageId('box:1')} | tee box`, 0, /^sha256:\w{64}$/],
+  [`docker tag $(cat box) $P/db:1; ${imageId('$P/db:1')} | cmp - box; ${imageId('$(cat box)')} | cmp - box`, 0, /^$/],
+  ["docker image inspect --format '{{range .RepoTags}}{{println .}}{{end}}' box:1 | sort", 0, /^box:1\nP\/db:1$/],
+  ['docker tag box:1 $P/db@$(cat box)', 1, /^refusing to create a tag with a digest reference$/],
+  ['docker image rm -- $(cat box)', 1, /^Error response from daemon: conflict: .* in multiple repositories$/],
+  ['docker image rm -- $P/db:none', 1, /^Error response from daemon: No such image: P\/db:none$/],
+  [`mkdir backed; cat >compose.yaml <<END\n${updatedComposeFile}END\n${up}; ${cacheVolume} | tee cache`, 0, /^\w{64}$/],
+  [
+    `${inspect('{{$c := .}}{{range .Mounts}}{{index $c.Config.Labels "com.docker.compose.project"}}{{"\\t"}}{{.Type}} {{.Source}}{{println}}{{end}}', 'db')} | grep backed`,
+    0,
+    /^P\tvolume \S*\/var\/lib\/docker\/volumes\/P_backed\/_data$/,
+  ],
+  [
+    `docker volume inspect --format '{{.Driver}} {{index .Options "o"}} {{index .Options "device"}} {{len .Options}}' \${P}_backed`,
+    0,
+    /^local bind \/\S+\/P\/backed 3$/,
+  ],
+  [
+    `docker volume inspect --format '{{.Driver}} {{len .Options}} {{index .Labels "com.docker.compose.project"}}:{{index .Options "type"}}.' $(cat cache)`,
+    0,
+    /^local 0 :\.$/,
+  ],
+  [
+    `echo "services: { db: { image: '$(cat box)' } }" >old.yaml; docker compose -f compose.yaml -f old.yaml ${recreate}
+    ${inspect('{{.State.Status}} {{.Config.Image}}', 'db')}; ${cacheVolume} | cmp - cache`,
+    0,
+    /^created sha256:\w{64}$/,
+  ],
+  [`${listReplaced(up)}; ${cacheVolume} | cmp - cache`, 0, /^P-db-1$/],
+  ['docker image rm -- $P/db:1', 0, /^Untagged: P\/db:1$/],
+  [inspect('{{.Config.Image}} {{.State.Status}}', 'db'), 0, /^P\/db:1 running$/],
+  ['docker image rm -- box:1', 1, /^Error response from daemon: conflict: unable to remove repository reference /],
+  [
+    `docker tag box:1 $P/db:1; sed -i 's|, /cache||' compose.yaml; docker compose ${recreate}
+    ${cacheVolume}; docker volume ls -q | grep -cf cache`,
+    0,
+    /^1$/,
+  ],
+  [
+    `docker compose down --volumes >/dev/null 2>&1; docker image rm $P/db:1 >/dev/null
+    docker volume rm $(cat cache) >/dev/null; docker volume ls -q ${ofProject}; ls -d backed`,
+    0,
+    /^backed$/,
+  ],
+]
+
 const rows: readonly DockerRow[] = [
   ['docker compose version --short', 0, /^2\.26\.\S+$/],
   [`cat >compose.yaml <<'END'\n${composeFile}END\ndocker compose config --services | sort`, 0, /^db\nweb$/],
@@ -96,6 +160,7 @@ const rows: readonly DockerRow[] = [
     /^P_data$/,
   ],
   ['docker volume rm ${P}_data $(cat anonymous) | wc -l', 0, /^2$/],
+  ...updateRows,
 ]
 
 /** Runs a script in a root shell. The output includes standard error. */

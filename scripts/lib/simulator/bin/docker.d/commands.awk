@@ -3,7 +3,7 @@
 function run_object_command(kind, verb,   i, node) {
   if (verb == "ls") return list_objects(kind)
   if (verb == "inspect" && !("format" in Option)) return inspect_as_json(kind)
-  for (i = 1; i <= (verb == "rename" ? 1 : Argument_count); i++)
+  for (i = 1; i <= (verb ~ /^(rename|tag)$/ ? 1 : Argument_count); i++)
     if (verb == "pull") report_pull(Argument[i])
     else if (verb == "create" && kind == "volume") say(get(create_volume(Argument[i]) T "Name"))
     else if (verb == "create" && kind == "network") say(get(create_network(Argument[i]) T "Id"))
@@ -11,6 +11,8 @@ function run_object_command(kind, verb,   i, node) {
     else if (verb == "inspect") say(format(Option["format"], node))
     else if (verb == "logs") print_logs(node)
     else if (verb == "rename") save(node T "Name", "/" Argument[2])
+    else if (verb == "tag") report_tag(node, Argument[2])
+    else if (verb == "rm" && kind == "image") remove_image(node, Argument[i])
     else if (change_object(kind, verb, node)) say(Argument[i])
 }
 
@@ -19,7 +21,7 @@ function require_object(kind, name,   node) {
   if (node != "") return node
   if (kind == "volume") daemon_error("get " name ": no such volume")
   else if (kind == "network") daemon_error("network " name " not found")
-  else daemon_error("No such " kind ": " (kind == "image" ? normalize_image(name) : name))
+  else daemon_error("No such " kind ": " (kind == "image" && name !~ /^sha256:/ ? normalize_image(name) : name))
   return ""
 }
 
@@ -36,21 +38,22 @@ function report_pull(name,   layer) {
 }
 
 function print_logs(node,   lines, i) {
-  lines = trait(get(node T "Config" T "Image"), "log")
+  lines = trait(get(node T "Origin"), "log")
   for (i = 1; i <= size(lines); i++) if (!("tail" in Option) || i > size(lines) - Option["tail"]) say(get(lines T i))
 }
 
 function change_object(kind, verb, node) {
   if (verb == "rm" && kind != "container") {
     if (is_in_use(kind, get(node T "Name"))) return daemon_error(kind " " get(node T "Name") " is in use")
-    remove(node)
+    if (kind == "volume") remove_volume(node)
+    else remove(node)
   } else if (verb == "rm") {
     if (is_running(node) && !("force" in Option)) return daemon_error("cannot remove container \"" get(node T "Name") "\": container is running")
-    remove_container(node)
+    remove_container(node, "volumes" in Option)
   } else if (verb == "update") save(node T "HostConfig" T "RestartPolicy" T "Name", Option["restart"])
   else if (verb ~ /^(start|stop|restart|kill)$/) {
     if (verb != "start") stop_container(node)
-    if (verb ~ /start/) start_container(node)
+    if (verb ~ /start/) return start_container(node)
   } else unknown(kind " " verb)
   return 1
 }
@@ -77,7 +80,7 @@ function describe_row(kind, node,   id, tag) {
     put("row" T "Image", get(node T "Config" T "Image"))
     put("row" T "State", status(node))
   } else if (kind == "image") {
-    match(tag = get(node T "RepoTags" T 1), /:[^:]*$/)
+    match(tag = has(node T "Tag") ? get(node T "Tag") : "<none>:<none>", /:[^:]*$/)
     put("row" T "Repository", substr(tag, 1, RSTART - 1))
     put("row" T "Tag", substr(tag, RSTART + 1))
   } else {
@@ -94,6 +97,7 @@ function passes_filters(kind, node,   filters, i, fields, count, entry) {
     if (fields[1] == "label") { if (!has(entry) || (count > 2 && get(entry) != fields[3])) return 0 }
     else if (fields[1] == "name") { if (get(node T "Name") !~ fields[2]) return 0 }
     else if (fields[1] == "status") { if (status(node) != fields[2]) return 0 }
+    else if (fields[1] == "ancestor") { if (get(node T "Image") != get(find_object("image", fields[2]) T "Id")) return 0 }
     else if (fields[1] == "volume") { if (!mounts_volume(node, fields[2])) return 0 }
     else unknown("the filter " fields[1])
   }

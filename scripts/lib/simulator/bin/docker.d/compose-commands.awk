@@ -60,7 +60,7 @@ function create_resources(service,   keys, i) {
   }
 }
 
-function create_resource(kind, key,   name, node) {
+function create_resource(kind, key,   name, node, options, i) {
   name = resource_name(kind "s", key)
   if (has(kind T name)) return
   if (is_external(kind "s", key))
@@ -68,6 +68,13 @@ function create_resource(kind, key,   name, node) {
   node = kind == "volume" ? create_volume(name) : create_network(name)
   save(node T "Labels" T "com.docker.compose.project", Project)
   save(node T "Labels" T "com.docker.compose." kind, key)
+  if (has("model" T kind "s" T key T "driver")) save(node T "Driver", get("model" T kind "s" T key T "driver"))
+  options = "model" T kind "s" T key T "driver_opts"
+  for (i = 1; i <= size(options); i++) save(node T "Options" T Key[options, i], get(child(options, i)))
+  if (get(node T "Options" T "o") !~ /bind/) return
+  save(node T "Options" T "device", on_host(get(options T "device")))
+  # Docker leaves this to the host's administrator.
+  create_folder(get(node T "Options" T "device"))
 }
 
 function find_container(name,   i, node) {
@@ -78,11 +85,12 @@ function find_container(name,   i, node) {
   return ""
 }
 
-function converge_service(name,   service, old, config, title, other) {
+function converge_service(name,   service, old, config, is_current, title, other) {
   service = Services T name
   old = find_container(name)
   config = hash_service(service)
-  if (old != "" && label(old, "config-hash") == config && !("force-recreate" in Option)) return
+  is_current = label(old, "config-hash") == config && get(old T "Image") == get(find_object("image", get(service T "image")) T "Id")
+  if (old != "" && is_current && !("force-recreate" in Option)) return
 
   title = has(service T "container_name") ? get(service T "container_name") : Project "-" name "-1"
   other = find_object("container", title)
@@ -103,6 +111,7 @@ function create_container(name, title, config, old,   service, id, node, labels,
   save(node T "Phase", "created")
   save(node T "HasCheck", has(service T "healthcheck" T "test"))
   save(node T "Image", get(find_object("image", get(service T "image")) T "Id"))
+  save(node T "Origin", get(find_object("image", get(service T "image")) T "Origin"))
   save(node T "Config" T "Image", get(service T "image"))
   save(node T "HostConfig" T "RestartPolicy" T "Name", policy == "" ? "no" : policy)
 
@@ -144,17 +153,18 @@ function add_mounts(node, service, old,   i, j, is_mounted, section, file, volum
       if (file != "") add_mount(node, "", on_host(file, Folder), "/run/" section "/" i, "false")
     }
   }
-  volumes = trait(get(service T "image"), "volume")
+  volumes = trait(get(node T "Origin"), "volume")
   for (i = 1; i <= size(volumes); i++) if (!(get(volumes T i) in is_mounted)) add_anonymous_volume(node, get(volumes T i), old)
 }
 
-# A container inherits the anonymous volumes of the one that it replaces.
-function add_anonymous_volume(node, target, old,   i, name) {
-  for (i = 1; i <= size(old T "Mounts"); i++) if (get(old T "Mounts" T i T "Destination") == target) name = get(old T "Mounts" T i T "Name")
-  if (name == "") {
-    name = new_id(target)
-    save(create_volume(name) T "Labels" T "com.docker.volume.anonymous", "")
+# Instead of a new anonymous volume, a container gets whatever the one that it replaces has mounted there.
+function add_anonymous_volume(node, target, old,   i, mount, name) {
+  for (i = 1; i <= size(old T "Mounts"); i++) {
+    mount = child(old T "Mounts", i)
+    if (get(mount T "Destination") == target) return add_mount(node, get(mount T "Name"), get(mount T "Source"), target, get(mount T "RW"))
   }
+  name = new_id(target)
+  save(create_volume(name) T "IsAnonymous", 1)
   add_volume(node, name, target, "true")
 }
 
@@ -184,7 +194,7 @@ function start_service(name,   needs, keys, i, condition, node) {
     if (condition == "service_completed_successfully" && get(node T "State" T "ExitCode") != 0)
       fail("service \"" keys[i] "\" didn't complete successfully: exit 1", 1)
   }
-  start_container(find_container(name))
+  if (!start_container(find_container(name))) exit 1
 }
 
 function change_containers(verb,   i, node) {
@@ -202,6 +212,6 @@ function change_containers(verb,   i, node) {
 function remove_resources(kind,   i, node) {
   for (i = size(kind); i > 0; i--) {
     node = child(kind, i)
-    if (get(node T "Labels" T "com.docker.compose.project") == Project && !is_in_use(kind, Key[kind, i])) remove(node)
+    if (get(node T "Labels" T "com.docker.compose.project") == Project && !is_in_use(kind, Key[kind, i])) change_object(kind, "rm", node)
   }
 }

@@ -7,7 +7,7 @@ function container_name(node) { return substr(get(node T "Name"), 2) }
 function restart_policy(node) { return get(node T "HostConfig" T "RestartPolicy" T "Name") }
 
 function derive_state(node,   image, state, phase, health) {
-  image = get(node T "Config" T "Image")
+  image = get(node T "Origin")
   state = node T "State"
   drop(state)
   phase = get(node T "Phase")
@@ -38,12 +38,61 @@ function set_state(node, name, code, restarts) {
 
 # The start lies years back, so that no soak takes real time.
 function start_container(node) {
-  if (is_running(node)) return
+  if (is_running(node)) return 1
+  if (!has_volume_folders(node)) return 0
   save(node T "Phase", "started")
   save(node T "StartedAt", sprintf("2020-01-01T00:00:00.%09dZ", Change_count))
-  save(node T "IsRefused", mounts_refused_file(node))
+  save(node T "IsRefused", mounts_refused_file(node) || !run_image_script(node))
   journal("start " container_name(node))
   derive_state(node)
+  return 1
+}
+
+function has_volume_folders(node,   i, mount, source) {
+  for (i = 1; i <= size(node T "Mounts"); i++) {
+    mount = child(node T "Mounts", i)
+    if (get(mount T "Type") != "volume") continue
+    wait_for_folders()
+    source = mounted_folder(mount)
+    if (source != "" && system("[ -e " quote_shell(source) " ]") != 0) return daemon_error("stat " source ": no such file or directory")
+  }
+  return 1
+}
+
+# Where the container's writes go. A share is not simulated, so its data stays in the volume's own folder.
+function mounted_folder(mount,   options) {
+  options = "volume" T get(mount T "Name") T "Options"
+  return get(options T "o") ~ /bind/ ? get(options T "device") : get(mount T "Source")
+}
+
+# Runs the image's `runs` traits as one script, and returns whether that has succeeded.
+function run_image_script(node,   lines, i, text, script, path) {
+  lines = trait(get(node T "Origin"), "runs")
+  if (size(lines) == 0) return 1
+  for (i = 1; i <= size(lines); i++) text = text get(lines T i) "\n"
+  while (match(text, /[{]\/[^}]*[}]/)) {
+    script = script substr(text, 1, RSTART - 1)
+    path = substr(text, RSTART + 1, RLENGTH - 2)
+    text = substr(text, RSTART + RLENGTH)
+    script = script quote_shell(locate_path(node, path))
+  }
+  wait_for_folders()
+  return system("exec >/dev/null 2>&1; umask 022; set -e\n" script text) == 0
+}
+
+# The location of a path in the container. Outside its mounts, that is a folder that no other container sees.
+function locate_path(node, path,   i, target, deepest, location) {
+  for (i = 1; i <= size(node T "Mounts"); i++) {
+    target = get(node T "Mounts" T i T "Destination")
+    if (index(path "/", target "/") != 1 || length(target) < length(deepest)) continue
+    deepest = target
+    location = mounted_folder(node T "Mounts" T i) substr(path, length(target) + 1)
+  }
+  if (location != "") return location
+  target = location = Root "/run/sim/docker/layers/" get(node T "Id") path
+  sub(/\/[^\/]*$/, "", target)
+  create_folder(target)
+  return location
 }
 
 # Also creates the missing sources of bind mounts, as folders.
@@ -65,8 +114,18 @@ function stop_container(node) {
   derive_state(node)
 }
 
-function remove_container(node) {
+function remove_container(node, has_volumes,   i, names, volume) {
+  for (i = 1; has_volumes && i <= size(node T "Mounts"); i++) names[i] = get(node T "Mounts" T i T "Name")
   journal("remove " container_name(node))
+  remove(node)
+  for (i in names) {
+    volume = "volume" T names[i]
+    if (has(volume T "IsAnonymous") && !is_in_use("volume", names[i])) remove_volume(volume)
+  }
+}
+
+function remove_volume(node) {
+  if (has(node T "Mountpoint")) system("rm -rf " quote_shell(on_host("..", get(node T "Mountpoint"))))
   remove(node)
 }
 

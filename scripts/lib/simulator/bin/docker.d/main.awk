@@ -4,6 +4,7 @@ BEGIN {
   Root = ENVIRON["QUORATE_ROOT"]
   parse_arguments()
   load_store()
+  derive_tags()
   for (position = 1; position <= size("container"); position++) derive_state(child("container", position))
   run(take_argument())
   exit Exit_code
@@ -21,7 +22,8 @@ function run(command,   i, names) {
   else if (command ~ /^(container|image|volume|network)$/) run_object_command(command, take_argument())
   else if (command == "ps") run_object_command("container", "ls")
   else if (command == "images") run_object_command("image", "ls")
-  else if (command == "pull") run_object_command("image", "pull")
+  else if (command ~ /^(pull|tag)$/) run_object_command("image", command)
+  else if (command == "rmi") run_object_command("image", "rm")
   else if (command ~ /^(inspect|logs|start|stop|restart|kill|rm|update|rename)$/) run_object_command("container", command)
   else unknown(command)
 }

@@ -68,25 +68,21 @@ function on_host(path, folder,   names, count, i) {
 
 # Nor does a symbolic link.
 function create_folder(path) {
-  print path | "while IFS= read -r path; do [ -e \"$path\" ] || case $(realpath -m \"$path\") in \"$QUORATE_ROOT\"/*) mkdir -p \"$path\" ;; esac; done"
+  Folder_maker = "while IFS= read -r path; do [ -e \"$path\" ] || case $(realpath -m \"$path\") in \"$QUORATE_ROOT\"/*) mkdir -p \"$path\" ;; esac; done"
+  print path | Folder_maker
+}
+
+function wait_for_folders() { if (Folder_maker != "") close(Folder_maker) }
+
+function quote_shell(text) {
+  gsub(/'/, "'\"'\"'", text)
+  return "'" text "'"
 }
 
 function is_file(path,   line, status) {
   status = (getline line <path)
   close(path)
   return status >= 0
-}
-
-function pull_image(name,   node) {
-  journal("pull " name)
-  if (has(trait(name, "missing"))) return daemon_error("manifest for " normalize_image(name) " not found: manifest unknown: manifest unknown")
-  if (is_file(Root "/run/sim/apt-offline")) return daemon_error("Get \"https://registry-1.docker.io/v2/\": dial tcp: lookup registry-1.docker.io: no such host")
-  node = "image" T normalize_image(name)
-  save(node T "Id", "sha256:" hash(node))
-  save(node T "RepoTags" T 1, normalize_image(name))
-  save(node T "Os", "linux")
-  save(node T "Architecture", "amd64")
-  return 1
 }
 
 function create_volume(name,   node) {
@@ -114,7 +110,7 @@ function find_object(kind, name,   i, node, id) {
   for (i = 1; i <= size(kind); i++) {
     node = child(kind, i)
     id = get(node T "Id")
-    if (get(node T "Name") == name || get(node T "Name") == "/" name || (length(name) >= 12 && index(id, name) == 1)) return node
+    if (get(node T "Name") == name || get(node T "Name") == "/" name || (length(name) >= 12 && (index(id, name) == 1 || index(id, "sha256:" name) == 1))) return node
   }
   return ""
 }

@@ -22,9 +22,16 @@ function run_pieces(at, dot, is_shown) {
     if (is_shown) Output = Output Text[at]
     if (Action[at] == "else" || Action[at] == "end") break
     if (Action[at] ~ /^(if|with|range) /) at = run_branches(at, dot, is_shown)
+    else if (match(Action[at], /^\$[A-Za-z_]* *:?=/)) { if (is_shown) assign_variable(Action[at], RLENGTH, dot) }
     else if (is_shown) Output = Output to_text(evaluate(Action[at], dot))
   }
   return at
+}
+
+function assign_variable(action, end, dot,   name) {
+  name = action
+  sub(/[ :=].*/, "", name)
+  Variable[name] = evaluate(substr(action, end + 1), dot)
 }
 
 function run_branches(at, dot, is_shown,   verb, expression, names, name_count, value, node, i, is_taken) {
@@ -47,7 +54,7 @@ function run_branches(at, dot, is_shown,   verb, expression, names, name_count, 
 }
 
 function evaluate(expression, dot,   words, count, i, value) {
-  while (match(expression, /"[^"]*"|\([^()]*\)|[^ ]+/)) {
+  while (match(expression, /"[^"]*"|\(([^()]|\([^()]*\))*\)|[^ ]+/)) {
     words[++count] = substr(expression, RSTART, RLENGTH)
     expression = substr(expression, RSTART + RLENGTH)
   }
@@ -63,6 +70,7 @@ function evaluate(expression, dot,   words, count, i, value) {
   else if (words[1] ~ /^(eq|ne)$/) value = (to_text(value) == to_text(words[3])) == (words[1] == "eq") ? "=true" : "=false"
   else if (words[1] == "len") value = "=" size(substr(value, 2))
   else if (words[1] == "json") value = "=" (value ~ /^@/ ? to_json(substr(value, 2)) : quote_json(to_text(value)))
+  else if (words[1] == "printf") for (i = 3; i <= count; i++) value = fill_verb(value, to_text(words[i]))
   else if (words[1] == "println") {
     value = "="
     for (i = 2; i <= count; i++) value = value (i > 2 ? " " : "") to_text(words[i])
@@ -70,6 +78,8 @@ function evaluate(expression, dot,   words, count, i, value) {
   } else unknown("the template function " words[1])
   return value
 }
+
+function fill_verb(text, value) { return match(text, /%[sv]/) ? substr(text, 1, RSTART - 1) value substr(text, RSTART + 2) : text }
 
 function operand(word, dot) {
   if (word ~ /^\(/) return evaluate(substr(word, 2, length(word) - 2), dot)

@@ -56,7 +56,7 @@ function to_json(node,   i, text) {
 # Values have no types here, so the key decides.
 function leaf_to_json(node) {
   if (node ~ /\t(RW|Running|ExitCode|RestartCount)$/) return get(node)
-  if (node ~ /\tMounts$/) return "[]"
+  if (node ~ /\t(Mounts|RepoTags)$/) return "[]"
   return node ~ /\t(PortBindings|Labels|Networks)$/ ? "{}" : quote_json(get(node))
 }
 
