@@ -35,6 +35,7 @@ restore_data() {
 
   if [ "$phase" = undoing ]; then
     printf '%s\n' "$record" | grep "^image$TAB" | write_record images || exit 1
+    for_each_item note_lost_copy || exit 1
     recreate_containers "$1"
     # At boot, Docker starts no container that has never run. The others must not come back after a power cut.
     docker_root=$(run_docker info --format '{{.DockerRootDir}}') && sync -f "$docker_root" || exit 1
@@ -86,7 +87,14 @@ keep_images() {
   compose_files=$compose_files$NL$state/images.yaml
 }
 
-move_aside() { find_live_place && transfer move_entries "$live" "$failed"; }
+# The copy of a mount point is inside it, where the new version may have deleted it. The data then stays as it is.
+note_lost_copy() {
+  if [ "$file_count" -eq 0 ] || [ -e "$R$saved" ] || has_line "spare$TAB$place" "$record" || is_lost; then return 0; fi
+  printf 'unsaved\tlost\t%s\n' "$selector" >>"$copy_folder/record" && sync "$copy_folder/record" && record=$(cat "$copy_folder/record")
+}
+is_lost() { has_line "unsaved${TAB}lost$TAB$selector" "$record"; }
+
+move_aside() { is_lost || { find_live_place && transfer move_entries "$live" "$failed"; }; }
 move_back() { find_live_place && transfer move_entries "$saved" "$live"; }
 
 # Sets `live`. A container has a new anonymous volume if the failed image had none at that path.
