@@ -79,7 +79,7 @@ async function rehearse(base: readonly LabEdit[], change: readonly LabEdit[], ex
 }
 
 twinTest(
-  'the commit that adds an application gets its files deployed, and is told that little was rehearsed',
+  'the commit that adds an application gets its files deployed, and the report says that little was rehearsed',
   async () => {
     const { report } = await rehearse([], application, 0)
     assert.equal(report.hosts, { n1: 'unchanged', n2: 'new' })
