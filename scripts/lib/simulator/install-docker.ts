@@ -55,6 +55,7 @@ export function installSimulatedDocker(folder: string): void {
     chmodSync(join(folder, path), 0o755)
     writeFileLines(join(folder, simStateFolder, 'dpkg', name), ['ii'])
   }
+  mkdirSync(join(folder, 'var/lib/docker'), { recursive: true })
   writeFileLines(join(folder, 'lib/systemd/system', unit), ['[Install]', 'WantedBy=multi-user.target'])
   enableSimulatedUnit(folder, unit)
 }
