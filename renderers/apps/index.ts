@@ -1,5 +1,6 @@
 /** Runs Docker Compose projects. It knows no application by name. */
 import type { Renderer } from '../renderer.ts'
+import { includeProbeSchema } from '../shared/probe-schema.ts'
 import { describeAppEdits, describeAppEffects } from './effects.ts'
 import { listIrreversible } from './irreversible.ts'
 import { appParts } from './parts.ts'
@@ -13,7 +14,7 @@ import { appsSettingsByHost, omitFileContents, type AppsSettings } from './setti
 export const apps: Renderer<AppsSettings> = {
   service: 'apps',
   version: 1,
-  schema,
+  schema: includeProbeSchema(schema),
   problems: (lab) => [...validateApps(lab), ...findSecretsInAppFiles(lab)],
   flowProblems: findUnusablePorts,
   missed: findUndeployedFolders,

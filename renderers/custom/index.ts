@@ -18,6 +18,7 @@ import { definePart, defineFile } from '../shared/model/defaults.ts'
 import { compareEntries, listChangedKeys } from '../shared/model/compare-entries.ts'
 import { unique, compareStrings } from '../shared/collections.ts'
 import { definePool } from '../shared/service-members.ts'
+import { includeProbeSchema } from '../shared/probe-schema.ts'
 import { findUnknownInterruptions, validateCustomService, findUndeployedSources } from './problems.ts'
 import { coversPath, destinationPath } from './item-files.ts'
 import { toDestinationPath } from './source-lookup.ts'
@@ -34,7 +35,7 @@ import {
 export const custom: Renderer<CustomFilesSettings> = {
   service: 'custom',
   version: 1,
-  schema,
+  schema: includeProbeSchema(schema),
   problems: validateCustomService,
   groupProblems: findUnknownInterruptions,
   missed: findUndeployedSources,
