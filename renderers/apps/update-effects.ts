@@ -12,10 +12,10 @@ import {
 import { formatImageChange, listImageChanges } from '../shared/model/application-updates.ts'
 import type { Application } from '../shared/model/application.ts'
 import { updateEffectKind } from '../shared/model/lab-effect.ts'
-import { formatTruncatedList } from '../shared/words.ts'
+import { formatTruncatedList, joinWithAnd } from '../shared/words.ts'
 import { resolveComposeProject } from './compose/project.ts'
 import { listEntries, toPlainValue } from './compose/values.ts'
-import { describeObstacle, nameStore } from './data-words.ts'
+import { describeObstacle, nameStores } from './data-words.ts'
 import type { AppDefinition } from './definitions.ts'
 import { findImageRisk, type ImageRisk } from './image-risk.ts'
 import { coversFile } from './settings.ts'
@@ -31,7 +31,7 @@ const risks: Readonly<Record<ImageRisk, { readonly action: string; readonly rema
   unknown: { action: 'May make a major update to', remark: 'may be a new major version or a downgrade' },
 }
 
-const maxListed = 12
+const maxChanges = 12
 
 /** `neighbors` are the other applications on its hosts. */
 export function describeUpdate(
@@ -46,7 +46,7 @@ export function describeUpdate(
   if (changes.length === 0) return []
 
   const texts = changes.toSorted((a, b) => Number(a.risk === null) - Number(b.risk === null)).map(({ text }) => text)
-  const detail = `Updates ${next.name}: ${formatTruncatedList(unique(texts), maxListed)}.`
+  const detail = `Updates ${next.name}: ${formatTruncatedList(unique(texts), maxChanges)}.`
   const effect = { ...updated(next.name, detail), note: describeSavedData(old, next, neighbors) }
   const [, worst] = Object.entries(risks).find(([name]) => changes.some(({ risk }) => risk === name)) ?? []
   return [worst === undefined ? effect : { ...effect, severity: 'notice', action: worst.action }]
@@ -66,17 +66,16 @@ function describeSavedData(old: AppDefinition, next: AppDefinition, neighbors: r
   const shown = stores.filter((store) => holdsData(store) && !isLabFile(next, store))
 
   const names = [
-    ...shown.filter((store) => saved.includes(store)).map(nameStore),
+    ...nameStores(shown.filter((store) => saved.includes(store))),
     ...unseen.map((selector) => `the volume at ${selector.slice('mount:'.length)}`),
   ]
   const nothing =
     save === undefined ? `Saves only the volumes that the images of ${name} declare.` : `Saves no data of ${name}.`
-  const first =
-    names.length === 0 ? nothing : `Saves the data of ${name} first: ${formatTruncatedList(names, maxListed)}.`
+  const first = names.length === 0 ? nothing : `Saves the data of ${name} first: ${joinWithAnd(names)}.`
 
   const unsaved = shown.filter((store) => !saved.includes(store))
   const groups = [...Map.groupBy(unsaved, describeObstacle)].map(
-    ([reason, group]) => `${formatTruncatedList(group.map(nameStore), maxListed)} (${reason})`,
+    ([reason, group]) => `${joinWithAnd(nameStores(group))} (${reason})`,
   )
   return groups.length === 0 ? first : `${first} Does not save ${groups.join('; ')}.`
 }

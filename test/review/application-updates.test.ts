@@ -34,13 +34,21 @@ const photos = (image: string, keys: AppSketch = {}, volumes = ['db:/db', './fil
 })
 const update = (from: string, to: string, keys?: AppSketch, volumes?: string[]) =>
   review({ photos: photos(from, keys, volumes) }, { photos: photos(to, keys, volumes) })
-const saved = 'Saves the data of photos first: the volume photos_db, /opt/photos/files.'
+const saved = 'Saves the data of photos first: /opt/photos/files and the volume photos_db.'
 
 test('an update is two lines, in the comment and in the plan', () => {
   const { lines, plan, comment } = update('postgres:17.6', 'postgres:17.7')
   assert.equal(lines, ['✅ Updates photos: postgres 17.6 → 17.7.', `- ${saved}`])
   assert.equal(plan.split('\n\n')[0], `Updates photos: postgres 17.6 → 17.7.\n  - ${saved}`)
   assert.not.match(comment, 'cannot undo')
+})
+
+test('the table of steps says that running containers are interrupted', () => {
+  const interruption = 'n1: containers of photos'
+  assert.match(update('web:1.0', 'web:1.1').plan, interruption)
+  assert.not.match(review({}, { photos: photos('web:1.0') }).plan, interruption)
+  const probe = [{ title: 'answers', run: ['true'] }]
+  assert.not.match(review({ photos: photos('web:1.0') }, { photos: photos('web:1.0', { probe }) }).plan, interruption)
 })
 
 test('a new major version and a downgrade get a warning', () => {
@@ -83,7 +91,7 @@ test('the writable data that is not saved is named, and nothing else', () => {
   })
   const { lines, comment } = review(lab('web:1.0'), lab('web:1.1'))
   assert.equal(lines[1]!.split(/; |\. /), [
-    '- Saves the data of photos first: the volume photos_db, the volume photos_near, the anonymous volume at web:/cache',
+    '- Saves the data of photos first: the anonymous volume at web:/cache and the volumes photos_db, photos_near',
     'Does not save the volume old (an external volume)',
     'the volume photos_nas (a network share or device)',
     '/opt/photos/inbox (also used by scanner)',
@@ -96,9 +104,12 @@ test('the new version of the list decides what is saved', () => {
   const saving = (...save: string[]) => review({ photos: photos('web:1.0') }, { photos: photos('web:1.1', { save }) })
   assert.is(
     saving('db', 'web:/hidden').lines[1],
-    '- Saves the data of photos first: the volume photos_db, the volume at web:/hidden. Does not save /opt/photos/files (not listed under save).',
+    '- Saves the data of photos first: the volume photos_db and the volume at web:/hidden. Does not save /opt/photos/files (not listed under save).',
   )
-  assert.match(saving().lines[1]!, '- Saves no data of photos. Does not save the volume photos_db, /opt/photos/files')
+  assert.match(
+    saving().lines[1]!,
+    '- Saves no data of photos. Does not save /opt/photos/files and the volume photos_db',
+  )
   assert.match(saving().comment, 'cannot undo what the application writes to its data')
 })
 

@@ -1,6 +1,7 @@
 /** Turns a rollout into display rows. Steps of one wave that do the same thing on several hosts share a row. */
 import type { HostAction } from '../../../renderers/renderer.ts'
 import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
+import { parseApplicationPartId } from '../../../renderers/shared/model/application.ts'
 import { isApplicationDefinition, isQuorateProgram } from '../../../renderers/shared/model/own-files.ts'
 import { changesOnlyActions, type FileChange } from '../bundle/compare.ts'
 import { sanitizeForDisplay } from '../../../renderers/shared/display-value.ts'
@@ -62,7 +63,7 @@ function stepToRow(step: Step, wave: number, lines: LineCountLookup): RolloutTab
     hosts: step.writes.map((write) => write.host),
     changes: unique(step.writes.flatMap((write) => formatChanges(write.changes, lines))),
     actions: step.lockstep ? formatLockstepActions(step, step.lockstep) : unique(step.writes.flatMap(formatActions)),
-    interrupts: [...formatInterruptions(step), ...formatBatch(step)],
+    interrupts: [...formatInterruptions(step), ...formatStoppedContainers(step), ...formatBatch(step)],
   }
 }
 
@@ -152,6 +153,15 @@ function formatInterruptions(step: Step): readonly string[] {
       index === 0 && step.maxSeconds > 0 ? ` ≤${nonBreakingSpace}${step.maxSeconds}${nonBreakingSpace}s` : ''
     return `${host === '' ? '' : `${host}: `}${names.join(', ')}${bound}`
   })
+}
+
+/** An update stops the whole project, and any other edit the containers that use the file. They are in no group. */
+function formatStoppedContainers({ part, writes }: Step): readonly string[] {
+  const name = parseApplicationPartId(part)
+  const stopsContainers = ({ changes }: HostWrite) =>
+    !changes.every(isApplicationDefinition) &&
+    !changes.some((change) => change.kind === 'new' && isApplicationDefinition(change))
+  return name === null ? [] : writes.filter(stopsContainers).map(({ host }) => `${host}: containers of ${name}`)
 }
 
 export const batchPrefix = 'together with '
