@@ -86,7 +86,7 @@ test('the writable data that is not saved is named, and nothing else', () => {
   }
   const lab = (image: string): Apps => ({
     photos: photos(image, { compose: { volumes }, files: { 'a.ini': 'a\n' } }, [...mounts, ...noData]),
-    scanner: { web: { volumes: ['/opt/photos/inbox:/out', '/opt:/backup:ro'] } },
+    scanner: { web: { volumes: ['/opt/photos/inbox:/out', '/opt/photos/near/new:/new', '/opt:/backup:ro'] } },
     remote: { hosts: ['n2'], web: { volumes: ['/opt/photos/near:/near'] } },
   })
   const { lines, comment } = review(lab('web:1.0'), lab('web:1.1'))
@@ -94,7 +94,7 @@ test('the writable data that is not saved is named, and nothing else', () => {
     '- Saves the data of photos first: the anonymous volume at web:/cache and the volumes photos_db, photos_near',
     'Does not save the volume old (an external volume)',
     'the volume photos_nas (a network share or device)',
-    '/opt/photos/inbox (also used by scanner)',
+    '/opt/photos/inbox, /opt/photos/near/new (also used by scanner)',
     "/mnt/media (outside the project's folder).",
   ])
   assert.match(comment, 'cannot undo what the application writes to data that is not saved')

@@ -1,10 +1,15 @@
-/** Predicts from the lab which data a host saves before an update. The host decides by the containers' actual mounts. */
+/**
+ * Predicts from the lab which data a host saves before an update. The host decides by the containers' actual mounts, in
+ * ../applications/mounts.sh.
+ */
 import { unique } from '../collections.ts'
 import type { Application, ApplicationMount } from './application.ts'
 
+type ServiceMount = ApplicationMount & { readonly service: string }
+
 /** A volume or a folder, which several services may mount. */
 export interface DataStore {
-  readonly mounts: readonly (ApplicationMount & { readonly service: string })[]
+  readonly mounts: readonly ServiceMount[]
   /** Its path on the host, unless Docker chooses that. */
   readonly path: string | undefined
   /** Why it is never copied. Undefined for the application's own data. */
@@ -15,17 +20,34 @@ export interface DataStore {
 
 /** `neighbors` are the other applications of the host. */
 export function listDataStores(app: Application, neighbors: readonly Application[]): readonly DataStore[] {
-  const all = app.services.flatMap(({ name, mounts }) => mounts.map((mount) => ({ ...mount, service: name })))
+  const own = listMounts(app)
+  const foreign = neighbors.flatMap((each) => listMounts(each).map((mount) => ({ ...mount, user: each.name })))
+  const all = [...own, ...foreign.flatMap((other) => listSharedSubfolders(own, other, app.path))]
   const groups = Map.groupBy(all, ({ source, service, target }) => source || `${service}:${target}`)
   return [...groups.values()].map((mounts) => {
     const mount = mounts.find(({ isWritable }) => isWritable) ?? mounts[0]!
-    const users = neighbors
-      .filter(({ services }) =>
-        services.some((service) => service.mounts.some((other) => usesData(other, mount, app.path))),
-      )
-      .map(({ name }) => name)
+    const users = unique(foreign.filter((other) => usesData(other, mount, app.path)).map(({ user }) => user))
     const obstacle = findObstacle(mount, app.path) ?? (users.length > 0 ? 'shared' : undefined)
-    return { mounts, path: findHostPath(mount), obstacle, users: unique(users) }
+    return { mounts, path: findHostPath(mount), obstacle, users }
+  })
+}
+
+function listMounts({ services }: Application): readonly ServiceMount[] {
+  return services.flatMap(({ name, mounts }) => mounts.map((mount) => ({ ...mount, service: name })))
+}
+
+/** If another application mounts a subfolder of the data, only that subfolder is left out. */
+function listSharedSubfolders(
+  own: readonly ServiceMount[],
+  other: ApplicationMount,
+  folder: string,
+): readonly ServiceMount[] {
+  const source = findHostPath(other)
+  return own.flatMap((mount) => {
+    const path = findHostPath(mount)
+    if (source === path || !isAtOrBelow(source, path) || findObstacle(mount, folder) !== undefined) return []
+    const target = `${mount.target}${source!.slice(path!.length)}`
+    return { kind: 'bind' as const, source: source!, target, isWritable: true, service: mount.service }
   })
 }
 
@@ -93,5 +115,5 @@ function usesData(other: ApplicationMount, mount: ApplicationMount, folder: stri
   if (mount.kind === 'anonymous') return false
   const [path, otherPath] = [mount, other].map(findHostPath)
   if (other.source === mount.source) return true
-  return isAtOrBelow(otherPath, folder) && (isAtOrBelow(otherPath, path) || isAtOrBelow(path, otherPath))
+  return isAtOrBelow(otherPath, folder) && isAtOrBelow(path, otherPath)
 }

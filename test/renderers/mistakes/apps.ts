@@ -195,6 +195,7 @@ export const appsMistakes: readonly Mistake[] = [
     [...stored, saving('data'), ...add('wiki'), web("volumes: ['/opt/shop/data:/in:ro']", 'wiki')],
     /also used by wiki/,
     web("volumes: ['/opt:/in']", 'wiki'),
+    web("volumes: ['/opt/shop/data/files/public:/in']", 'wiki'),
   ],
   [
     'error app-compose-invalid',
