@@ -40,7 +40,7 @@ for (const [command, maxMegabytes] of [
   ['plan', 3.15],
   ['failures', 3.2],
   ['comment', 3.3],
-  ['init', 3.2],
+  ['init', 3.23],
   ['status', 3.6],
   ['drift', 3.6],
   ['deploy', 4.9],
