@@ -121,6 +121,15 @@ test('a run that never reaches its next step eventually stops renewing the lease
   assert.is(waiting(), 0)
 })
 
+test('the lease lasts through a call that was announced as long, even if other steps start meanwhile', async () => {
+  const { asked, clock, session, pass, waiting } = bench()
+  const kept = keepLeaseAlive(session, clock, ['n1'], 1, holder)
+  await kept.keep(3000)
+  await kept.keep()
+  await pass(5000)
+  assert.equal([asked.at(-1), waiting()], ['3920 n1 lease renew', 0])
+})
+
 test('if another run has taken the lease, the next step is refused with exit 5', async () => {
   const { clock, session, pass, refuse } = bench()
   const kept = keepLeaseAlive(session, clock, ['n1'], 1, holder)

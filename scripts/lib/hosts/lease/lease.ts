@@ -117,9 +117,9 @@ export class LeaseHeldError extends FailureError {
 export interface LeaseRenewer {
   /**
    * Verifies before a step that this run still holds the lease. Throws a FailureError with exit 5 if another run holds
-   * it, or exit 4 if too few nodes respond.
+   * it, or exit 4 if too few nodes respond. `busySeconds` is how much longer than usual the work that follows may take.
    */
-  keep(): Promise<void>
+  keep(busySeconds?: number): Promise<void>
   /** Runs `removeState`, and sends the node no lease call from then on, because that would recreate its state folder. */
   leaveNode(node: string, removeState: () => Promise<void>): Promise<void>
   /** Stops renewing and releases the lease. */
@@ -173,9 +173,9 @@ export function keepLeaseAlive(
   scheduleRenewal()
 
   return {
-    async keep() {
+    async keep(busySeconds = 0) {
       if (renewalError !== null) throw renewalError
-      lastStepAt = clock.now()
+      lastStepAt = Math.max(lastStepAt, clock.now() + busySeconds * 1000 * timeoutFactor(session))
       if (clock.now() < renewedAt + intervalMs) return
       // Steps that start together share one renewal.
       const renewedCount = await (pendingRenewal ??= renew().finally(() => (pendingRenewal = null)))

@@ -50,8 +50,11 @@ export interface LeaseOptions<Found> {
 export interface LeasedHosts extends Hosts, Pick<LeaseRenewer, 'leaveNode'> {
   /** The nodes that have granted the lease. */
   readonly leasedNodes: readonly string[]
-  /** Renews the lease if that is due. Throws a FailureError (exit 5) if another run holds it. */
-  keepLease(): Promise<void>
+  /**
+   * Renews the lease if that is due. Throws a FailureError (exit 5) if another run holds it. `busySeconds` announces a
+   * single call that may take that long, before the timeout factor.
+   */
+  keepLease(busySeconds?: number): Promise<void>
   /** Makes a further host reject older runs, such as a guest that this run has created. */
   raiseFence(host: string): Promise<void>
 }
@@ -75,8 +78,8 @@ export async function withLease<Found extends { readonly facts: LabFacts }, T>(
   const { keep, release, leaveNode } = keepLeaseAlive(session, clock, leasedNodes, nodes.length, holder)
   const keepLease =
     options.toleratesNoMajority === true
-      ? async () => {
-          await keep().catch(reasonOf)
+      ? async (busySeconds?: number) => {
+          await keep(busySeconds).catch(reasonOf)
         }
       : keep
   const raiseFence = (host: string) => fenceOutOlderRuns(session, host, fence, holder)

@@ -61,7 +61,7 @@ export async function installGuestAgent({ session, clock, keepLease }: HostJobCo
     isDone: (found) => found !== 'running',
     deadline: clock.now() + installTimeoutMs * factor,
     pauseMs: doublingPauses(500, 3000),
-    beforePause: keepLease,
+    beforePause: () => keepLease(),
   })
   return state === 'ready'
 }
