@@ -76,8 +76,8 @@ export function readMounts(project: LoadedProject, service: Value): readonly Ser
   for (const item of listItems(getValue(service, 'volumes'))) {
     const { type, source, isWritable, ...fields } = readVolumeFields(project.reader, item)
     const target = posix.resolve('/', fields.target)
-    const add = (kind: ApplicationMount['kind'], name: string, backing?: VolumeBacking) => {
-      const mount = omitUndefined({ kind, source: name, target, isWritable, backing })
+    const add = (kind: ApplicationMount['kind'], name: string, backing?: VolumeBacking, key?: string) => {
+      const mount = omitUndefined({ kind, source: name, target, isWritable, backing, key })
       mounts.set(target, { mount, place: item.place })
     }
     if (type === 'bind') add('bind', resolveHostPath(item.folder, source))
@@ -85,8 +85,9 @@ export function readMounts(project: LoadedProject, service: Value): readonly Ser
     else if (source === '') add('anonymous', '')
     else {
       const volume = resolveResource(project, 'volumes', source, isResolved(item) ? item.place : null)
+      const key = volume.name === `${project.name}_${source}` ? undefined : source
       if (volume.isExternal) add('external', volume.name)
-      else add('volume', volume.name, readBacking(volume.definition))
+      else add('volume', volume.name, readBacking(volume.definition), key)
     }
   }
 

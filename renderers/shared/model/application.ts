@@ -49,6 +49,8 @@ export type ApplicationMount = {
   readonly isWritable: boolean
   /** Set for a volume whose data is not in Docker's own folder. */
   readonly backing?: VolumeBacking
+  /** The key of the project's own volume in the Compose file. Absent if Docker's name is PROJECT_KEY. */
+  readonly key?: string
 }
 
 /** `share` stands for any other driver or file system. */
