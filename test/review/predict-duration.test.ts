@@ -49,6 +49,21 @@ test('a node creates its VMs one after another, and the nodes work at the same t
   assert.is(predict(buildVms(['pve1', 'pve2'], (index) => (index === 1 ? { after: ['vm0'] } : {}))).added, 2 * one)
 })
 
+test('an update names the copy of its data, unless it saves nothing', () => {
+  const withNotes = (tag: string, keys = {}) =>
+    applyMergePatch(everydayLab, {
+      'services/apps.yaml': { notes: { hosts: ['docker'], ...keys } },
+      'apps/notes/compose.yaml': { services: { web: { image: `notes:${tag}` } } },
+    })
+  const listWork = (after: LabValues) => {
+    const sides = planEdit(withNotes('1.0'), after)
+    const plan = addPredictedDuration(sides.result, sides)
+    return plan.kind === 'refused' ? '' : formatDurationEstimate(plan.estimate!)
+  }
+  assert.match(listWork(withNotes('1.1')), /\(if missing\) and the copy of the data of notes$/)
+  assert.match(listWork(withNotes('1.1', { save: [] })), /\(if missing\)$/)
+})
+
 test('a migration is named, and a reboot and a joining node are counted', () => {
   const moved = predict({ [wiki]: { node: 'pve2' }, [docker]: { node: 'pve3' } })
   assert.is(moved.added, 2 * prepareTransfer + rebootGuest)

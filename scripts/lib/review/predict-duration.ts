@@ -3,6 +3,7 @@
  * none of the newly needed packages. Pure.
  */
 import { setDifference } from '../../../renderers/renderer.ts'
+import { isImageUpdate } from '../../../renderers/shared/model/application-updates.ts'
 import { listApplications } from '../bundle/item-projects.ts'
 import type { BaseRevisionComparison } from '../bundle/revisions/compare-with-base.ts'
 import {
@@ -34,6 +35,7 @@ export function addPredictedDuration<P extends RolloutPlan>(plan: P, sides: Side
   const operations = [
     ...predictPackageInstalls(sides, rollout),
     ...predictImagePulls(sides),
+    ...predictDataCopies(sides),
     ...predictRelocations(sides),
     ...predictClusterChanges(sides),
     ...restored.map(({ host }) => beforeRollout('restore-guest', host, estimateReturn(host))),
@@ -64,6 +66,16 @@ function predictImagePulls({ before, after }: Sides): readonly TimedOperation[] 
     )
     const images = setDifference(next, old)
     return images.length === 0 ? [] : beforeRollout('pull-images', host, variableTime('image-download', ...images))
+  })
+}
+
+function predictDataCopies({ before, after }: Sides): readonly TimedOperation[] {
+  return Object.keys(after.hosts).flatMap((host) => {
+    const old = new Map(listApplications(before.hosts[host]).map((app) => [app.name, app]))
+    const copied = listApplications(after.hosts[host]).filter(
+      (app) => isImageUpdate(old.get(app.name), app) && app.save?.length !== 0,
+    )
+    return copied.map(({ name }) => beforeRollout('measure-data', `${host} ${name}`, variableTime('data-copy', name)))
   })
 }
 

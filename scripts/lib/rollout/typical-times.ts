@@ -52,6 +52,7 @@ export interface VariableWork {
     | 'image-download'
     | 'template-download'
     | 'update-download'
+    | 'data-copy'
     | 'disk-import'
     | 'clone'
     | 'backup'

@@ -13,6 +13,7 @@ const descriptions: Readonly<Record<VariableWork['kind'], (subjects: readonly st
   'image-download': ({ length }) => `the download of ${pluralize(length, 'image')} (if missing)`,
   'template-download': ({ length }) => `the download of ${pluralize(length, 'template')} (if missing)`,
   'update-download': () => 'the download of the packages',
+  'data-copy': (names) => `the copy of the data of ${nameOrCount(names, 'application')}`,
   'disk-import': (guests) => `the disk import for ${nameOrCount(guests, 'guest')}`,
   clone: (guests) => `the cloning of ${nameOrCount(guests, 'guest')}`,
   backup: (guests) => `the backup of ${nameOrCount(guests, 'guest')}`,
