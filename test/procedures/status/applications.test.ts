@@ -117,4 +117,26 @@ test('neither status nor a dry run runs a probe that is not deployed', async () 
   assert.is(bench.read('wiki', 'run/probed'), '')
 })
 
+test('status has the copies and failed attempts, also of a removed application', async () => {
+  const keep = (copy: string, state: string, lines: string) => {
+    bench.write('wiki', `var/lib/quorate-copies/${copy}/is-${state}`, '')
+    const data = 'data volume:v 2048 9 /v /var/lib/quorate-copies -'
+    bench.write('wiki', `var/lib/quorate-copies/${copy}/record`, `${data}\n${lines}`.replaceAll(' ', '\t'))
+  }
+  keep('blog/20270101-080000', 'saved', '')
+  keep('blog/20270102-080000', 'saved', '')
+  keep('blog/20270103-080000', 'undone', 'failed-size 5120\n')
+  keep('chat/20270101-090000', 'saved', '')
+  const { status, faults } = await query('status')
+  const text = formatLabStatus(status, 0)
+  assert.match(text, /blog .*\n {4}keeps 2 copies \(4 MiB\) and 1 failed attempt \(5 MiB\)\n/)
+  assert.match(text, /chat +wiki +removed\n {4}keeps 1 copy \(2 MiB\)\n/)
+  assert.equal(status.applications?.[0]?.failedAttempts, { ids: ['20270103-080000'], kib: 5120 })
+  assert.is(faults?.length, 1)
+
+  keep('mail/20270104-080000', 'clearing', '')
+  const unfinished = 'wiki:apps.mail: mail on wiki: the restore of its data from the copy 20270104-080000 is unfinished'
+  assert.ok((await query('status')).faults?.includes(unfinished))
+})
+
 test.run()

@@ -60,7 +60,7 @@ import { listPausedJobs, type PausedJob } from '../../proxmox/cluster/config/bac
 import { dedupeFilesSharedByPmxcfs } from '../../hosts/state/pmxcfs-sharing.ts'
 import type { RebuildReadiness, SecretsReader } from './rebuild-readiness.ts'
 import { queryGuestsAndBackups, type GuestOverview } from './guest-overview.ts'
-import { listApplications, type ApplicationStatus } from './applications.ts'
+import { copyRecordsFolder, findKeptData, listApplications, type ApplicationStatus } from './applications.ts'
 import { toHostStatus, type HostDriftStatus } from './host-drift.ts'
 import { hideOtherGuests } from '../../proxmox/guests/hide-other-guests.ts'
 import {
@@ -195,7 +195,7 @@ export async function queryLabDriftStatus(
     const ceph = probesGroups ? await queryCephStatus(session, candidates) : null
     const pveNodes = nodes.flatMap((host) => facts.get(host) ?? []).filter(({ pve }) => pve !== null)
     const queries = cacheQueries(commands)
-    const [{ faults, failed }, { guests, rebuild, live }, storageProblems, finalBackups] = await Promise.all([
+    const [{ faults, failed }, { guests, rebuild, live }, storageProblems, finalBackups, data] = await Promise.all([
       findFaults({
         session,
         clock: graceClock,
@@ -218,6 +218,7 @@ export async function queryLabDriftStatus(
             pveNodes.map(({ host }) => host),
           )
         : [],
+      findKeptData(commands, rendering, facts, hosts),
     ])
 
     const driftedFiles = Map.groupBy(findDriftedFiles(facts), ({ host }) => host)
@@ -241,8 +242,8 @@ export async function queryLabDriftStatus(
       lab: rendering.lab,
       hosts: states,
       commits,
-      faults: unlessEmpty(faults),
-      applications: unlessEmpty(listApplications(rendering, facts, hosts, failed)),
+      faults: unlessEmpty([...faults, ...data.faults]),
+      applications: unlessEmpty(listApplications(rendering, facts, hosts, failed, data.kept)),
       groups: Object.keys(groups).length > 0 ? groups : undefined,
       ceph: ceph ?? undefined,
       rebuild: rebuild ?? undefined,
@@ -269,6 +270,7 @@ async function inspectSelectedHosts(
       ...buildUnitInspectionQuery(rendering, host),
       ...buildAccountInspectionQuery(rendering, host),
       ...buildFolderInspectionQuery(rendering, host),
+      paths: [copyRecordsFolder],
       texts: listPathsToRead(rendering.hosts[host]),
       ...(vmids.length > 0 && rendering.hosts[host]?.kind === 'node' && { guests: vmids }),
     }))
