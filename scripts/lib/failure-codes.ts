@@ -207,6 +207,7 @@ export const failureCodeDescriptions = {
   'docker-missing': 'A host with applications lacks Docker with Compose 2, and quorate cannot install it.',
   'docker-unavailable': "A host's Docker daemon does not start, or does not answer.",
   'image-pull-failed': 'An image of an application cannot be pulled.',
+  'application-left-out': 'An application keeps its previous version, because the same change has failed before.',
   'application-dependency-missing': 'An external network or volume of an application is missing, or would be.',
   'application-setting-fixed': 'Docker cannot change the settings of a network or volume that exists.',
   'application-conflict': 'A container outside the lab has a port, a name or the data of an application.',

@@ -3,6 +3,7 @@ import * as assert from 'uvu/assert'
 import { collectChecks } from '../../scripts/lib/hosts/operations/checks.ts'
 import { createOperationRunner } from '../../scripts/lib/hosts/operations/runner.ts'
 import { buildDeploymentOutcome } from '../../scripts/lib/deploy/outcome.ts'
+import { createApplicationProgress } from '../../scripts/lib/engine/held-applications.ts'
 import type { RunProgress } from '../../scripts/lib/engine/run.ts'
 import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
 import { renderSmallLab } from '../deployment/labs/small-lab.ts'
@@ -19,6 +20,7 @@ function hostAfter(ends: Readonly<Record<number, 'confirmed' | 'reverted'>>) {
     stepResults: new Map(all.map(({ id }) => [id, { kind: 'confirmed' } as unknown as StepResult])),
     rollbackResults: new Map(back),
     recorded: new Set(),
+    ...createApplicationProgress(),
     warnings: new Set(),
     installed: [],
     checks: collectChecks(),

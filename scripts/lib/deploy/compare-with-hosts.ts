@@ -95,6 +95,7 @@ export async function compareTargetWithHostFiles(
     ({ host, path }) =>
       !belongsToService(target.hosts[host], path, rewritten) &&
       !exempt.has(`${host}:${path}`) &&
+      run.progress.heldFiles?.has(`${host}:${path}`) !== true &&
       !isWrittenByPvecm(facts, host, path),
   )
   return { ...scope, facts, allChanges, assessment: { ...found, drifted }, adopted, completedManualServices, serials }

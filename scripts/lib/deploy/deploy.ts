@@ -1,7 +1,8 @@
 /** A deployment: plan, check, execute, and derive the outcome from what ran. */
 import { isLeftOutByRequest, listLeftOutHosts, mapStoppedGuests } from '../engine/left-out.ts'
 import { pluralize, inflect } from '../../../renderers/shared/words.ts'
-import type { DeployOutcome } from '../engine/outcome.ts'
+import { mayLeaveOutApplications } from '../engine/held-applications.ts'
+import type { DeployOutcome, RunFailure } from '../engine/outcome.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import { recordFailedSteps } from '../engine/after-failure/failed-files.ts'
 import { exitInfoForPendingManualSteps } from '../engine/exit-code.ts'
@@ -79,12 +80,13 @@ async function deployRun(
   const run = { ...requested, createEmpty: listGuestsToCreateEmpty(facts, requested) }
   await refuseIfPreflightCheckFails('ownership', { request: run, facts, command: nameCommand(run) }, checks)
   const plan = await tryPlanWithoutLease(run, facts)
-  if (plan !== null) {
+  if (plan !== null && !(run.apply && (await loadLeftOut(run))?.hasOutdatedMarks(run))) {
     reportPlan(run, plan.state.rollout)
     if (plan.state.rollout.waves.length === 0) await warnAboutFailingContainers(run, facts)
     if (run.apply) run.report({ kind: 'done', detail: nothingToDo })
     else for (const warn of [warnAboutStepObstacles, warnAboutChangedProbes]) await warn(run, plan.state)
-    return buildDeploymentOutcome(run, run.apply ? exitInfoForPendingManualSteps(plan.state.rollout) : null)
+    const ending = run.apply ? exitInfoForPendingManualSteps(plan.state.rollout) : null
+    return buildDeploymentOutcome(run, await addLeftOut(run, ending))
   }
   await run.onFirstWrite?.()
   return await withLockedRun(run, (locked) => deployWithLease(locked, watch, describeTime))
@@ -103,22 +105,36 @@ async function deployWithLease(
   const plan = await prepareRollout(run, facts, watch.recordBaseline)
   reportPlan(run, plan.state.rollout)
   const { runFailure, hasRolloutFailed } = await executePlan(run, plan, watch)
-  const outcome = buildDeploymentOutcome(run, await watch.finish(run, runFailure))
+  const ending = await addLeftOut(run, await watch.finish(run, runFailure))
+  await (await loadLeftOut(run))?.storeMarks(run)
+  const outcome = buildDeploymentOutcome(run, ending)
   if (hasRolloutFailed) {
     report({ kind: 'waiting', detail: `the run took ${describeTime()}` })
     return await recordFailedSteps(run, outcome)
   }
   // After a failover, a guest's replica can have an older fencing number, so even an idle run takes the lease.
-  const isIdle = progress.stepResults.size + progress.operations.listRecords().length === 0
+  const isIdle = progress.stepResults.size + progress.recorded.size + progress.operations.listRecords().length === 0
   report({ kind: 'done', detail: isIdle ? nothingToDo : `${describeFinishedWork(progress)} in ${describeTime()}` })
   return outcome
+}
+
+/** Null if no application is left out, and no host has a record of one. */
+async function loadLeftOut(run: DeploymentRun) {
+  return mayLeaveOutApplications(run, run.progress.facts) ? await import('./apps/left-out/records.ts') : null
+}
+
+async function addLeftOut(run: DeploymentRun, ending: RunFailure | null): Promise<RunFailure | null> {
+  if (run.progress.heldApplications.size === 0) return ending
+  const { addLeftOutApplications } = await import('./apps/left-out/ending.ts')
+  return await addLeftOutApplications(run, ending)
 }
 
 /** For example "2 steps confirmed". A run without steps counts its operations instead. */
 function describeFinishedWork({ stepResults, operations }: RunProgress): string {
   const done = operations.listRecords().filter(({ status, isRoutine }) => status === 'done' && isRoutine !== true)
   if (stepResults.size === 0 && done.length > 0) return `${pluralize(done.length, 'operation')} done`
-  return `${pluralize(stepResults.size, 'step')} confirmed`
+  const confirmed = [...stepResults.values()].filter(({ kind }) => kind === 'confirmed')
+  return `${pluralize(confirmed.length, 'step')} confirmed`
 }
 
 /**

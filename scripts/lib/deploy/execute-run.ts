@@ -1,4 +1,6 @@
 /** Carries out a run that holds the lease: its operations, and the rollout between them. */
+import { parseApplicationPartId } from '../../../renderers/shared/model/application.ts'
+import { findBundlePart } from '../hosts/state/bundle-lookup.ts'
 import { asFailure } from '../failure.ts'
 import type { MergedStep } from '../rollout/steps/merge-steps.ts'
 import type { OperationTiming } from '../hosts/operations/operation.ts'
@@ -47,7 +49,8 @@ export async function prepareRollout(
   await beforeChanges({ state, operations })
   run.progress.rollout = null
   await runner.run(preparation, { run, state })
-  const reviewed = preparation.some(({ supersedesReview }) => supersedesReview === true) ? null : run.reviewed
+  const isSuperseded = preparation.some(({ supersedesReview }) => supersedesReview === true)
+  const reviewed = isSuperseded || run.progress.heldApplications.size > 0 ? null : run.reviewed
   return await prepareRollout({ ...run, reviewed }, await run.inspectHosts(), beforeChanges)
 }
 
@@ -60,22 +63,22 @@ export interface RunEnding {
 /** Throws the FailureError of an operation that fails before or after the rollout. */
 export async function executePlan(
   run: LockedRun,
-  { state, operations }: RunPlan,
+  { state: planned, operations }: RunPlan,
   watch: BreakageWatch,
 ): Promise<RunEnding> {
   const runner = run.progress.operations
-  await watch.recordBaseline({ state, operations })
-  const context = await runner.run(selectOperations(operations, 'before-rollout'), { run, state })
+  await watch.recordBaseline({ state: planned, operations })
+  const context = await runner.run(selectOperations(operations, 'before-rollout'), { run, state: planned })
   const wrapStep = createDependantsWrapper(context)
   const beforeStep = async (step: MergedStep) => {
-    await refuseStepClosingUsedPorts(run, state, step)
+    await refuseStepClosingUsedPorts(run, planned, step)
     const needed = selectOperations(operations, 'before-step').filter(
       (operation) =>
         step.ids.some((id) => operation.steps?.includes(id)) ||
         (operation.blocksAllSteps === true && runner.hasStarted(operation)),
     )
     const prepared = await runner.run(needed, context)
-    await refuseStepWithMissingPaths(run, state, step)
+    await refuseStepWithMissingPaths(run, planned, step)
     return prepared.state
   }
   const rollBack = async (failed: RolloutFailure): Promise<RunEnding> => {
@@ -89,8 +92,12 @@ export async function executePlan(
     return { runFailure: await addStoppedDependantsToFailure(context, runFailure), hasRolloutFailed: true }
   }
 
-  const failed = await executeRollout(run, context.state, beforeStep, wrapStep)
+  const isolation = await loadIsolation(context, watch)
+  const failed = await executeRollout(run, context.state, beforeStep, wrapStep, isolation)
   if (failed !== null) return await rollBack(failed)
+
+  const state = isolation?.omitHeldParts(planned) ?? planned
+  await watch.recordBaseline({ state, operations })
 
   const last = selectOperations(operations, 'after-rollout')
   const completing = last.filter(({ isFinal }) => isFinal !== true)
@@ -106,6 +113,20 @@ export async function executePlan(
   return { runFailure: await runFinalOperations(final, completed, broken), hasRolloutFailed: false }
 }
 
+/** A run that changes no application does not load that code. */
+async function loadIsolation(context: DeployContext, watch: BreakageWatch) {
+  const steps = context.state.rollout.waves.flat()
+  if (steps.every(({ part }) => parseApplicationPartId(part) === null)) return undefined
+  const { isolateApplications } = await import('./apps/left-out/steps.ts')
+  return isolateApplications(context, watch)
+}
+
+/** An application that has not reached its new host may still run on a guest that is to be destroyed. */
+function mayBeMoving({ run, state }: DeployContext): boolean {
+  const held = run.progress.heldApplications.values()
+  return held.some(({ host, part }) => findBundlePart(state.before[host], part) === undefined)
+}
+
 /** If something new is `broken`, the commit is recorded, but no guest is destroyed. */
 async function runFinalOperations(
   operations: readonly DeployOperation[],
@@ -115,7 +136,7 @@ async function runFinalOperations(
   const { run, state } = context
   const runner = run.progress.operations
   const required = operations.filter(({ isOptional }) => isOptional !== true)
-  const isHeld = ({ kind }: DeployOperation) => kind === 'destroy-guest' && broken.length > 0
+  const isHeld = ({ kind }: DeployOperation) => kind === 'destroy-guest' && (broken.length > 0 || mayBeMoving(context))
   const optional = operations.filter((operation) => operation.isOptional === true && !isHeld(operation))
 
   const final = await runner.run(required, context)

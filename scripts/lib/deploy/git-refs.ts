@@ -7,7 +7,7 @@ import { lastDeployedCommitGitRef, unfinishedDeploymentGitRef, unshallowAdvice }
 import { createCheckout, type Checkout, type DeploymentRefs } from '../bundle/revisions/checkout.ts'
 import { findCheckedOutBranch, type CheckedOutBranch } from '../bundle/revisions/main-branch.ts'
 import { commitsSinceDeployment, type CommitsSinceDeployment } from '../bundle/revisions/undeployed-commits.ts'
-import type { DeployOutcome } from '../engine/outcome.ts'
+import { countsAsDeployed, type DeployOutcome } from '../engine/outcome.ts'
 import type { DeployRequest } from '../engine/request.ts'
 import { hasStartedStep } from '../engine/after-failure/failed-files.ts'
 import { abbreviateHostList, isSelectedByOnly } from '../hosts/host-selection.ts'
@@ -55,12 +55,15 @@ export async function describeMissingHistory({ target: { git }, since }: Deploym
 }
 
 /** The parts of a DeployRequest that come from git. */
-export function describeRevision(refs: DeploymentGitRefs): Pick<DeployRequest, 'checkout' | 'hold' | 'commitSource'> {
+export function describeRevision(
+  refs: DeploymentGitRefs,
+): Pick<DeployRequest, 'checkout' | 'hold' | 'commitSource' | 'retriesApplications'> {
   const { checkout, branch, since, deployed, head, isExplicit } = refs
   if (checkout === undefined) return { commitSource: { branch, isHead: true } }
 
   const hold = { rendering: refs.target.rendering, deployed, carries: since?.ahead ?? [] }
-  return { checkout, commitSource: { branch, isHead: checkout.commit === head }, ...(!isExplicit && { hold }) }
+  const commitSource = { branch, isHead: checkout.commit === head }
+  return { checkout, commitSource, ...(isExplicit ? { retriesApplications: true } : { hold }) }
 }
 
 /** Whether a deployment has brought every host of the lab to its commit. */
@@ -78,12 +81,10 @@ export function checkAllHostsReachedCommit(
   request: Pick<DeployRequest, 'apply' | 'only' | 'without'>,
   hosts: readonly string[],
 ): Coverage {
-  // A failed task leaves every file deployed, and must not hold back the commit that fixes it.
-  const areFilesDeployed = outcome.exit === 0 || outcome.failure?.code === 'task-failed'
-  if (!request.apply || !areFilesDeployed) return { kind: 'partial', why: null }
+  if (!request.apply || !countsAsDeployed(outcome)) return { kind: 'partial', why: null }
   const isSkipped = (host: string) => request.without.includes(host) || outcome.hosts[host]?.inMaintenance === true
   const omitted = hosts.filter((host) => isSkipped(host) || !isSelectedByOnly(request, host))
-  const isUpToDate = (host: string) => ['applied', 'unchanged'].includes(outcome.hosts[host]?.outcome ?? '')
+  const isUpToDate = (host: string) => (outcome.hosts[host]?.outcome ?? 'unknown') !== 'unknown'
   const unknown = hosts.filter((host) => !omitted.includes(host) && !isUpToDate(host))
   const reasons: string[] = []
   if (omitted.length > 0) reasons.push(`${abbreviateHostList(omitted)} ${inflect(omitted, 'was', 'were')} skipped`)
@@ -119,7 +120,7 @@ export function createRefUpdater(refs: DeploymentGitRefs, { apply }: { readonly 
 async function moveUnfinishedRef(refs: DeploymentGitRefs, outcome: DeployOutcome, arrival: Coverage): Promise<string> {
   if (refs.target.git === null) return ''
   const ref = unfinishedDeploymentGitRef
-  const hasFailed = (outcome.exit === 3 || outcome.exit === 4) && outcome.failure?.code !== 'task-failed'
+  const hasFailed = (outcome.exit === 3 || outcome.exit === 4) && !countsAsDeployed(outcome)
   if (hasFailed && hasStartedStep(outcome)) return `${ref} is at ${formatSharedCommit(ref, outcome.commit ?? '')}\n`
   const isComplete = arrival.kind === 'complete'
   await refs.target.git.setUnfinished(isComplete ? null : refs.unfinished)

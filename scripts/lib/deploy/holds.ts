@@ -1,4 +1,4 @@
-/** Leaves out of a run what must wait for a recovery, a maintenance or a major upgrade, and says so. */
+/** Leaves out of a run what must wait for a recovery, a maintenance, a major upgrade or an application, and says so. */
 import { excuseHeldHaFiles, findMajorUpgradeHold } from '../proxmox/cluster/major-upgrade-hold.ts'
 import {
   listIgnoredHaGuests,
@@ -6,6 +6,7 @@ import {
   listHostsDownForMaintenance,
   listOpenWork,
 } from '../hosts/open-work/list.ts'
+import { mayLeaveOutApplications } from '../engine/held-applications.ts'
 import { withholdParts, type PartHold } from '../engine/held-parts.ts'
 import {
   findNodeInMaintenance,
@@ -55,7 +56,10 @@ export async function applyHolds(run: DeploymentRun, inspected: LabFacts): Promi
     const warning = `the package sources of ${host} are left alone, because a Proxmox source is set to a later Debian release; finish the upgrade (see quorate's docs/operate/updates.md), or correct that source`
     if (hasNewerRepository === true) reportWarningsOnce(run, [warning])
   }
-  return { run: { ...run, target }, facts }
+  const input = { run: { ...run, target }, facts }
+  if (!mayLeaveOutApplications(run, facts)) return input
+  const { withholdApplications } = await import('./apps/left-out/plan.ts')
+  return withholdApplications(input)
 }
 
 /** For the guests whose recovery is unfinished, or whose backups could do harm. */

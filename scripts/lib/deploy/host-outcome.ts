@@ -1,5 +1,6 @@
 /** Builds each host's row in the outcome of a run, from its steps, its operations and the steps on its node. Pure. */
 import { isSelectedByOnly } from '../hosts/host-selection.ts'
+import { listHeldParts } from '../engine/held-applications.ts'
 import type { DeployOutcome, HostDeployOutcome } from '../engine/outcome.ts'
 import { inflect } from '../../../renderers/shared/words.ts'
 import { unique, sortedEntries, omitUndefined, unlessEmpty } from '../../../renderers/shared/collections.ts'
@@ -20,6 +21,7 @@ export function buildHostOutcomes(run: Run, steps: readonly Step[]): DeployOutco
   const outdated = findOutdatedHosts(run)
   const leftOut = mapLeftOutHosts(run)
   const records = operations.listRecords().filter(({ status }) => status !== 'nothing-to-do')
+  const heldParts = listHeldParts(run.progress)
   const describeHost = (host: string): HostDeployOutcome => {
     const fromSteps = facts.has(host)
       ? hostOutcomeFromSteps(run, steps, host, outdated.get(host))
@@ -31,6 +33,11 @@ export function buildHostOutcomes(run: Run, steps: readonly Step[]): DeployOutco
     // A run that ends before it has a plan has no operation for a new guest, and neither has a run with --only.
     if (facts.get(host)?.isUncreated === true && outcome.detail === '')
       return { ...outcome, detail: 'not created', behind: true }
+    const held = heldParts.flatMap((each) => (each.host === host ? each.part : []))
+    if (held.length > 0) {
+      const detail = [outcome.detail, `${held.join(', ')} left out`].filter((text) => text !== '').join('; ')
+      return { ...outcome, detail, behind: true }
+    }
     const isRecorded = recorded.has(host) && fromSteps.outcome === 'unchanged'
     return { ...outcome, detail: `${outcome.detail || 'up to date'}${isRecorded ? '; state recorded' : ''}` }
   }
@@ -69,7 +76,9 @@ function hostOutcomeFromSteps(run: Run, steps: readonly Step[], host: string, ou
   }
   const left = omitUndefined({ notBegun: unlessEmpty(ids.none), behind: outdated === undefined ? undefined : true })
   const rest = `${ids.none.length > 0 ? `, ${list('none')} not started` : ''}${outdated === undefined ? '' : `; ${outdated}`}`
-  if (ids.confirmed.length > 0) return { outcome: 'applied', detail: `${list('confirmed')} confirmed${rest}`, ...left }
+  const undone = ids.reverted.length > 0 ? `, ${list('reverted')} rolled back` : ''
+  if (ids.confirmed.length > 0)
+    return { outcome: 'applied', detail: `${list('confirmed')} confirmed${undone}${rest}`, ...left }
   if (ids.reverted.length > 0) return { outcome: 'reverted', detail: `${list('reverted')} rolled back${rest}`, ...left }
   const pending = ids.none.length === 0 ? undefined : `${list('none')} ${run.apply ? 'not started' : 'would run'}`
   return { outcome: 'unchanged', detail: [pending, outdated].filter((text) => text !== undefined).join('; '), ...left }

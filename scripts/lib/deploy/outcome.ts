@@ -5,7 +5,8 @@ import { omitUndefined, unique, unlessEmpty } from '../../../renderers/shared/co
 import { parseApplicationPartId } from '../../../renderers/shared/model/application.ts'
 import { findBundlePart } from '../hosts/state/bundle-lookup.ts'
 import { isConfigOfGuest } from '../../../renderers/shared/guests/config-path.ts'
-import type { Step, Rollout } from '../rollout/rollout.ts'
+import { isPartHeld } from '../engine/held-applications.ts'
+import { firstHost, type Step, type Rollout } from '../rollout/rollout.ts'
 import { mapStoppedGuests } from '../engine/left-out.ts'
 import type { RunProgress, DeploymentOutcomeInput } from '../engine/run.ts'
 import { buildJournalctlCommands } from '../engine/after-failure/journal-commands.ts'
@@ -117,8 +118,11 @@ function listReleasedFiles(progress: RunProgress, steps: readonly Step[]): NonNu
   })
 }
 
-function stepOutcome({ apply, progress }: DeploymentOutcomeInput, { id }: Step): RolloutStepOutcome {
+function stepOutcome({ apply, progress }: DeploymentOutcomeInput, step: Step): RolloutStepOutcome {
+  const { id, part } = step
   const result = progress.stepResults.get(id)
+  const isHeld = isPartHeld(progress, { host: firstHost(step), part })
+  if (result === undefined && isHeld) return { id, outcome: 'not-started', detail: 'left out' }
   if (result === undefined) return { id, outcome: 'not-started', detail: apply ? 'not started' : 'would run' }
   const ha = result.ha?.kind
   if (result.kind === 'confirmed') {

@@ -96,7 +96,13 @@ export async function planAndCheckRun(
   progress.rollout = checks.refusals.length === 0 ? (state?.rollout ?? null) : null
   if (state === null) checks.addUnchecked('everything that depends on the steps, which could not be planned')
   if (state !== null) await refuseIfPreflightCheckFails('access', { run, state }, checks)
+  const heldBefore = progress.heldApplications.size
   const operations = await planOperations({ run, facts }, state)
+  if (progress.heldApplications.size > heldBefore) {
+    // A review has the steps of the held applications, and a dry run does not.
+    const reviewed = checks.withdraw('rollout-not-reviewed') ? run.reviewed : null
+    if (checks.refusals.length === 0) return await planAndCheckRun({ ...run, reviewed }, facts, unfinished)
+  }
   if (state !== null) await checks.attempt(() => refuseWritesToFullDisks(run, state, operations))
   progress.operations.setPlan([...unfinished, ...operations])
   checks.finish()

@@ -82,6 +82,26 @@ export interface DeployOutcome {
   readonly held?: UnfinishedDeployment
   /** What does not work at the end of the run, also after any rollback. `exit` is then 4. Absent if there is nothing. */
   readonly broken?: readonly Breakage[]
+  /** The applications that keep their previous version. Absent if there are none. */
+  readonly leftOut?: readonly LeftOutApplication[]
+  /** Set if nothing but `leftOut` has gone wrong. */
+  readonly isOtherwiseDeployed?: true
+}
+
+/** A failed task or application leaves the other files deployed, and must not hold back the commit that fixes it. */
+export function countsAsDeployed({ exit, failure, isOtherwiseDeployed }: DeployOutcome): boolean {
+  return exit === 0 || failure?.code === 'task-failed' || isOtherwiseDeployed === true
+}
+
+export interface LeftOutApplication extends Pick<Failure, 'code' | 'what' | 'next'> {
+  readonly application: string
+  readonly host: string
+  /** See `HeldApplication`. */
+  readonly reason: 'failed' | 'failed-before' | 'held'
+  /** The commits that have made the change, newest first. Absent if they are not known. */
+  readonly revert?: readonly CommitSummary[]
+  /** What is left out because it depends on the change. Absent if there is nothing. */
+  readonly dependants?: readonly { readonly part: string; readonly host: string }[]
 }
 
 export interface ContainerLog {

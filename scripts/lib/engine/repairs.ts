@@ -38,6 +38,8 @@ export interface RepairTracker {
   prepare(step: MergedStep): MergedStep
   /** Call for every step that has ended. A postponed step has failed, but does not stop the run yet. */
   recordResult(step: MergedStep, result: StepResult): 'postponed' | 'final'
+  /** For a step that the run goes on without. Its members may stay down. */
+  forget(step: Pick<Step, 'repairs'>): void
   /** If `next` waits for a postponed step, yields such steps for as long as another attempt may succeed. */
   takeRetries(next: NextSteps): Iterable<MergedStep>
   /** Returns null if the members that `next` waits for are healthy. */
@@ -101,6 +103,9 @@ export function createRepairTracker(run: DeploymentRun, state: RolloutState): Re
       if (!wasPostponed)
         run.report({ kind: 'waiting', detail: `step ${step.id} may need another repair, so the run goes on` })
       return 'postponed'
+    },
+    forget({ repairs = [] }) {
+      for (const id of repairs) unjudged.delete(id)
     },
     *takeRetries(next) {
       for (let step = chooseRetry(next); step !== undefined; step = chooseRetry(next)) {

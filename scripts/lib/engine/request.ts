@@ -117,6 +117,8 @@ export interface DeployRequest extends HostSelection, LeaseRequest {
    * render it. Absent if the user chose the revision explicitly.
    */
   readonly hold?: Omit<UnfinishedDeployment, 'unfinished'> & { readonly rendering: LabRendering }
+  /** Applications that have failed with the same files are not left out. Set if the user chose the revision. */
+  readonly retriesApplications?: boolean
   /** Relates the hosts' commits to `commit`. Absent outside a repository. */
   readonly checkout?: Checkout
   /** The hosts that may be rolled back from a newer commit, as --at allows. By default, there are none. */

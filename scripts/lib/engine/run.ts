@@ -12,6 +12,7 @@ import type { LabFacts } from '../hosts/state/facts.ts'
 import { refuseIfStopped } from '../hosts/stop.ts'
 import type { LeasedHosts } from '../hosts/lease/with-lease.ts'
 import { withHosts, type Hosts } from '../hosts/hosts.ts'
+import { createApplicationProgress, type ApplicationProgress } from './held-applications.ts'
 import type { PartHold } from './held-parts.ts'
 import type { LeftOutProgress } from './left-out.ts'
 import type { DeployEventListener } from '../hosts/event.ts'
@@ -40,7 +41,7 @@ export type DeploymentOutcomeInput = Pick<
   'target' | 'commit' | 'apply' | 'only' | 'without' | 'skipReasons' | 'progress'
 >
 
-export interface RunProgress extends LeftOutProgress {
+export interface RunProgress extends LeftOutProgress, ApplicationProgress {
   facts: LabFacts
   rollout: Rollout | null
   readonly checks: CollectedChecks
@@ -54,7 +55,7 @@ export interface RunProgress extends LeftOutProgress {
   /** The run deploys an earlier commit. Determined only if nodes run Ceph. */
   isRollback?: boolean
   /** The findings of the checks. */
-  notices?: Pick<DeployOutcome, 'snippets' | 'held' | 'broken' | 'containerLogs'>
+  notices?: Pick<DeployOutcome, 'snippets' | 'held' | 'broken' | 'containerLogs' | 'leftOut' | 'isOtherwiseDeployed'>
   /** By host, the containers that had a problem before the first change. */
   failingServices?: Readonly<Record<string, FailingServices>>
   /** Every warning that the run has reported. */
@@ -91,6 +92,7 @@ export function withDeploymentRun<T>(request: DeployRequest, work: (run: Deploym
     recorded: new Set(),
     warnings: new Set(),
     installed: [],
+    ...createApplicationProgress(),
   }
   const routes = mergeSshRoutes(request.target, request.previousRoutes ?? {})
   const report: DeployEventListener = (event) => {

@@ -1,10 +1,12 @@
 /**
  * Runs a rollout's waves in order within each independent sequence of waves. No further step starts
  * after the first failure, or once the run has to stop. Only a failed repair waits for the others; see repairs.ts.
+ * An application fails alone; see `StepIsolation`.
  */
 import pLimit from 'p-limit'
 import { mergeSameHostStepsInWave, type MergedStep } from '../rollout/steps/merge-steps.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
+import type { Step } from '../rollout/rollout.ts'
 import type { StepSequence } from '../rollout/ordering/step-sequences.ts'
 import type { CephStepGuard } from '../proxmox/ceph/step-guard.ts'
 import type { DeployEvent } from '../hosts/event.ts'
@@ -22,15 +24,26 @@ import { buildGroupSpecs } from './step/group-specs.ts'
 import { reportWarningsOnce, type LockedRun } from './run.ts'
 import { executeRolloutStep } from './step/step.ts'
 import { markRolloutStepConfirmed, type RolloutState } from './step/rollout-state.ts'
-import { toNotStarted, type StepResult, type HostActionFailure } from './step/step-result.ts'
+import { toNotStarted, type FailedStepResult, type StepResult, type HostActionFailure } from './step/step-result.ts'
 import type { StepWrapper } from './storage-dependants.ts'
 import { stepResultToRolloutFailure, addConcurrentStepFailures, type RolloutFailure } from './exit-code.ts'
-import type { StepContext } from './step/context.ts'
+import type { StepContext, StepFailureCause } from './step/context.ts'
 
 /** The number of steps that upload, activate or wait for their daemons. */
 const maxBusySteps = 16
 /** This limit includes the steps that are only being watched, which takes one call every few seconds. */
 const maxRunningSteps = 64
+
+/** Lets some steps fail without stopping the others. */
+export interface StepIsolation {
+  /** Asked when the step's wave begins. */
+  isLeftOut(step: Step): boolean
+  /** Throws a FailureError if the step has been left out since. `isLast` is set once nothing else precedes the step. */
+  refuseHeldStep(step: MergedStep, moment: { readonly isLast: boolean }): void
+  beforeRollback(step: MergedStep, cause: StepFailureCause, isReachable: boolean): Promise<void>
+  /** Whether the run goes on without the step. */
+  isFailureContained(step: MergedStep, result: FailedStepResult): Promise<boolean>
+}
 
 /**
  * Returns null on success. Records each step's result in the run's progress. `beforeStep` provides what the step needs,
@@ -42,16 +55,19 @@ export async function executeRollout(
   state: RolloutState,
   beforeStep: (step: MergedStep) => Promise<RolloutState> = () => Promise.resolve(state),
   wrapStep: StepWrapper = async (step, _state, execute) => ({ result: await execute(step) }),
+  isolation?: StepIsolation,
 ): Promise<RolloutFailure | null> {
   const limit = createStepLimit()
   // If the cluster uses HA, steps that put the quorum at risk run one at a time. HA may have to be disarmed for each
   // such step, and is re-armed before the next one.
   const mayHaveHa = state.membershipPlan !== null || [...state.facts.values()].some(({ ha }) => ha !== 'none')
   const quorumRiskLimit = pLimit(mayHaveHa ? 1 : maxBusySteps)
-  const prepareState = async (step: MergedStep, current: RolloutState) => ({
-    ...(await beforeStep(step)),
-    confirmedParts: current.confirmedParts,
-  })
+  const prepareState = async (step: MergedStep, current: RolloutState) => {
+    isolation?.refuseHeldStep(step, { isLast: false })
+    const prepared = await beforeStep(step)
+    isolation?.refuseHeldStep(step, { isLast: true })
+    return { ...prepared, confirmedParts: current.confirmedParts }
+  }
   const prestager = createNextStepFileUploader(run.session)
   const repairs = createRepairTracker(run, state)
   const attemptsByStep = new Map<number, number>()
@@ -61,6 +77,10 @@ export async function executeRollout(
   // A step that fails while the run is stopping matters more than the stop.
   const recordFailure = (next: RolloutFailure) => {
     if (failed === null || (isMereStop(failed) && !isMereStop(next))) failed = next
+  }
+  const goOnWithout = async (steps: readonly Pick<Step, 'repairs'>[]) => {
+    for (const step of steps) repairs.forget(step)
+    await prestager.discardUnused()
   }
   const scheduleForCeph = createCephStepScheduler(run, state)
   const runStep = async (step: MergedStep, current: RolloutState, slot: WaveSlot): Promise<boolean> => {
@@ -80,7 +100,9 @@ export async function executeRollout(
       if (event.kind === 'phase' && event.phase === 'activated') onActivated()
       run.report(event)
     }
-    const context = { ...run, report, onSoakStart, ...(ceph !== undefined && { ceph }) }
+    const beforeRollback = async (cause: StepFailureCause, isReachable: boolean) =>
+      await isolation?.beforeRollback(step, cause, isReachable)
+    const context = { ...run, report, onSoakStart, beforeRollback, ...(ceph !== undefined && { ceph }) }
     const execute = () =>
       wrapStep(repairs.prepare(step), current, (inner) =>
         runStepWithRetry(context, inner, { prestager, attemptsByStep }, () => prepareState(step, current)),
@@ -92,6 +114,10 @@ export async function executeRollout(
     })
     for (const id of step.ids) run.progress.stepResults.set(id, result)
     if (result.kind === 'confirmed') warnOfFailedActions(run, result.failures)
+    else if (result.ha?.kind !== 'disarmed' && (await isolation?.isFailureContained(step, result))) {
+      await goOnWithout([step])
+      return false
+    }
     const isPostponed = repairs.recordResult(step, result) === 'postponed'
     if (result.ha?.kind === 'disarmed' || (result.kind !== 'confirmed' && !isPostponed))
       recordFailure(stepResultToRolloutFailure(step, result))
@@ -123,7 +149,9 @@ export async function executeRollout(
   const runSequence = async (waves: StepSequence): Promise<void> => {
     let current = state
     for (const [index, wave] of waves.entries()) {
-      const steps = mergeSameHostStepsInWave(wave)
+      const wanted = wave.filter((step) => isolation?.isLeftOut(step) !== true)
+      if (wanted.length < wave.length) await goOnWithout(wave.filter((step) => !wanted.includes(step)))
+      const steps = mergeSameHostStepsInWave(wanted)
       current = (await finishRepairs(steps)).reduce(markRolloutStepConfirmed, current)
       const before = current
       const prestageNextWave = () => {

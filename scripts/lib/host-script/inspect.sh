@@ -16,6 +16,7 @@ verb_inspect() {
   find_state_file deployed
   [ ! -f "$state_file" ] || show_deployed <"$state_file"
   [ ! -f "$S/failed" ] || record failed "$(base64 -w0 <"$S/failed")"
+  [ ! -f "$S/left-out" ] || record left-out "$(base64 -w0 <"$S/left-out")"
   list_generations
   for each in $generations; do
     read_generation_state "$each"

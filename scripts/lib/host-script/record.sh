@@ -13,9 +13,13 @@ verb_record() {
 }
 
 # Input: failed TEXT, in base64. Stores the deployer's note about a failed step. No step depends on it, and verb_prune removes it after the next successful run.
+# With $1 "left-out", it is the note about the applications that are left out, which stays until it is stored without input.
 verb_failed() {
   check_fence
-  IFS=$TAB read -r _ failed_words
-  printf '%s' "$failed_words" | base64 -d | write_atomically "$S/failed" || refuse state 'cannot write to /var/lib/quorate'
+  failed_file=$S/failed
+  [ "${1-}" != left-out ] || failed_file=$S/left-out
+  IFS=$TAB read -r _ failed_words || :
+  if [ -z "$failed_words" ]; then rm -f "$failed_file"; else printf '%s' "$failed_words" | base64 -d | write_atomically "$failed_file"; fi ||
+    refuse state 'cannot write to /var/lib/quorate'
   record kept
 }

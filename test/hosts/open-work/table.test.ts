@@ -3,6 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { toReportedDestruction } from '../../../scripts/lib/hosts/open-work/destructions.ts'
+import { formatLeftOutRecord } from '../../../scripts/lib/hosts/open-work/left-out-record.ts'
 import { listOpenWork, type OpenWork, type OpenWorkKind } from '../../../scripts/lib/hosts/open-work/list.ts'
 import { parseRecordedGuests, toGuestRecovery } from '../../../scripts/lib/hosts/open-work/records.ts'
 import {
@@ -41,6 +42,7 @@ const records: Record<OpenWorkKind, Partial<HostFacts>> = {
   shutdown: { isShuttingDown: true },
   creation: { runningCreations: [110] },
   destruction: destruction({ state: 'stopping', wasRunning: true, references: { ha: {} } }),
+  application: { leftOutRecord: formatLeftOutRecord([{ name: 'shop', digest: '', code: 'command-failed', what: '' }]) },
 }
 const kinds = Object.keys(records) as OpenWorkKind[]
 const commands = Object.keys(openWorkRules) as ChangingCommand[]
@@ -77,6 +79,7 @@ test('each kind is listed with its hosts, its guests and the command that finish
       'shutdown | pve1 |  |  | quorate startup --apply',
       'creation | pve1 |  |  | quorate deploy --apply',
       'destruction | pve1 | wiki | 110 | quorate deploy --apply',
+      'application | pve1 |  |  | quorate deploy --apply',
     ],
   )
 })
@@ -99,17 +102,17 @@ test('a damaged record is listed, and work that is over is not', () => {
  * of a cell are for --apply on pve1, a dry run on pve1, and --apply on pve2.
  */
 const expected: Record<ChangingCommand, string> = {
-  deploy: 'SSS ... ... RRR SSS RRR RRR XXX RRR RRR',
-  upkeep: 'XXX RRR RRR ... ... ... ... X.X X.X X.X',
-  'maintenance start': 'RRX XXX ... ... ... ... ... X.X XX. XX.',
-  'maintenance end': 'RR. ... ... ... ... ... ... X.X ... ...',
-  restore: 'XX. ... ... ... RRR ... ... X.X ... ...',
-  rebuild: 'XX. ... ... ... RRR ... ... X.X ... ...',
-  'restore-test': 'XX. XX. ... ... ... ... ... X.X ... ...',
-  replace: 'XXX ... ... RRR SSS RRR RRR X.X RRR ...',
-  release: 'XX. XX. XX. XX. ... ... ... X.X XX. XX.',
-  shutdown: '... ... ... ... ... ... ... RRR ... ...',
-  startup: 'SSS ... ... ... ... ... ... RRR ... ...',
+  deploy: 'SSS ... ... RRR SSS RRR RRR XXX RRR RRR RRR',
+  upkeep: 'XXX RRR RRR ... ... ... ... X.X X.X X.X ...',
+  'maintenance start': 'RRX XXX ... ... ... ... ... X.X XX. XX. ...',
+  'maintenance end': 'RR. ... ... ... ... ... ... X.X ... ... ...',
+  restore: 'XX. ... ... ... RRR ... ... X.X ... ... ...',
+  rebuild: 'XX. ... ... ... RRR ... ... X.X ... ... ...',
+  'restore-test': 'XX. XX. ... ... ... ... ... X.X ... ... ...',
+  replace: 'XXX ... ... RRR SSS RRR RRR X.X RRR ... ...',
+  release: 'XX. XX. XX. XX. ... ... ... X.X XX. XX. ...',
+  shutdown: '... ... ... ... ... ... ... RRR ... ... ...',
+  startup: 'SSS ... ... ... ... ... ... RRR ... ... ...',
 }
 const letters = { refuse: 'X', skip: 'S', resume: 'R', proceed: '.' }
 const listIntents = (command: ChangingCommand): readonly Intent[] => [

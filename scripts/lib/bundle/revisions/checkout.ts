@@ -1,7 +1,7 @@
 /** The commit that a command works with, and how other commits relate to it. */
 import { posix } from 'node:path'
 import type { LabRendering } from '../rendering.ts'
-import type { GitRepository } from './git.ts'
+import type { CommitWithParent, GitRepository } from './git.ts'
 import type { OriginAnswer } from './origin.ts'
 import { tryRenderLabAtGitRevision, type RevisionRenderRequest } from './render-revision.ts'
 
@@ -39,6 +39,8 @@ export interface Checkout extends DeploymentRefs {
   hasChangedFile(path: string, since: string): Promise<boolean>
   /** The guests whose file has gained or lost the key "destroy" in any commit that `since` lacks. */
   listChangedDestroyKeys(since: string): Promise<readonly string[]>
+  /** The last commits that touch these files or folders of the lab, newest first, and without merges. */
+  listLastCommits(paths: readonly string[], count: number): Promise<readonly CommitWithParent[]>
   isShallow(): Promise<boolean>
   /** The only question that needs the network. */
   askOrigin(branch: string): Promise<OriginAnswer>
@@ -75,6 +77,12 @@ export function createCheckout(
       return commits.length > 0
     },
     listChangedDestroyKeys: (since) => changedKeys.getOrInsertComputed(since, () => findChangedKeys(since)),
+    listLastCommits: (paths, count) =>
+      git.lastCommits(
+        commit,
+        paths.map((path) => posix.join(request.labPath, path)),
+        count,
+      ),
     isShallow: () => git.isShallow(),
     askOrigin: (branch) => originAnswers.getOrInsertComputed(branch, () => git.askOrigin(branch)),
     render: (revision) =>

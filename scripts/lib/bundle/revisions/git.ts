@@ -79,6 +79,8 @@ export interface GitRepository {
    * folder.
    */
   commitsBetween(from: string, to: string, ...paths: readonly string[]): Promise<readonly CommitSummary[]>
+  /** Like `commitsBetween`, for the last `count` commits that are no merges. */
+  lastCommits(to: string, paths: readonly string[], count: number): Promise<readonly CommitWithParent[]>
   /**
    * Lists the files below `path` in which a commit of `to` but not of `from` adds or removes a line that matches the
    * extended regular expression. Paths are relative to the folder.
@@ -111,6 +113,11 @@ export interface CommitSummary {
   readonly commit: string
   /** The first line of the commit message. This is untrusted text. */
   readonly subject: string
+}
+
+export interface CommitWithParent extends CommitSummary {
+  /** Null for the first commit, also of a shallow clone. */
+  readonly parent: string | null
 }
 
 /** Names are full, such as "refs/heads/main". */
@@ -228,6 +235,14 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
       const literal = paths.map((path) => `:(literal)${path}`)
       const lines = await readRecords(git.raw('log', '-z', '--format=%H %s', `${from}..${to}`, '--', ...literal))
       return lines.map((line) => ({ commit: line.split(' ')[0]!, subject: line.slice(line.indexOf(' ') + 1) }))
+    },
+    lastCommits: async (to, paths, count) => {
+      const options = ['-z', '--no-merges', '--topo-order', `--max-count=${count}`, '--format=%H %P %s']
+      const lines = await readRecords(git.raw('log', ...options, to, '--', ...paths.map((path) => `:(literal)${path}`)))
+      return lines.map((line) => {
+        const [commit = '', parent = '', ...words] = line.split(' ')
+        return { commit, parent: parent || null, subject: words.join(' ') }
+      })
     },
     filesWithChangedLine: (from, to, pattern, path) => {
       const names = ['-z', '--format=', '--name-only', '--relative', '--no-renames', '--no-textconv']

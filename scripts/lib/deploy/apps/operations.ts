@@ -1,5 +1,6 @@
 /** Plans what a host needs before its applications change: Docker, and their images. */
 import { listDockerPackages } from '../../bundle/docker-packages.ts'
+import { holdApplication, isApplicationHeld } from '../../engine/held-applications.ts'
 import type { DeployContext, DeployOperation, PlanInput } from '../../engine/operation-kind.ts'
 import { reportWarningsOnce } from '../../engine/run.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
@@ -19,7 +20,14 @@ import {
   listOwnDockerPackages,
   startDocker,
 } from './installation.ts'
-import { listMissingImages, mayNeedEarlierSteps, pullImages, RetriablePullError, type ImagePull } from './pulls.ts'
+import {
+  describeFailedPulls,
+  isUnknownImage,
+  listMissingImages,
+  mayNeedEarlierSteps,
+  pullImages,
+  type ImagePull,
+} from './pulls.ts'
 import { refuseApplicationChanges } from './refusals.ts'
 import { planRemovalRecords } from './removal-record.ts'
 import { surveyDocker, type DockerSurvey } from './survey.ts'
@@ -120,7 +128,7 @@ async function setUpDocker(context: DeployContext, host: string): ReturnType<Dep
 }
 
 /**
- * The first attempt precedes every change, so that a wrong tag changes nothing. A registry that cannot be reached gets a
+ * The first attempt precedes every change, so that nothing is handed over to an application with a wrong tag. A registry that cannot be reached gets a
  * second one after the steps that may help.
  */
 function planPulls(apps: ApplicationHost, pulls: readonly ImagePull[]): DeployOperation[] {
@@ -129,13 +137,7 @@ function planPulls(apps: ApplicationHost, pulls: readonly ImagePull[]): DeployOp
     ...describePulls(apps, pulls),
     when: 'before-rollout',
     unchecked: 'whether the images can be pulled',
-    run: (context) =>
-      pullMissingImages(context, apps, { isRechecked: false }).catch((error: unknown) => {
-        if (!isRetried || !(error instanceof RetriablePullError)) throw error
-        const detail = `${error.failure.what}; trying again after the earlier steps`
-        context.run.report({ kind: 'installing', host: apps.host, detail })
-        return 'tolerated-failure' as const
-      }),
+    run: (context) => pullMissingImages(context, apps, { isRechecked: false, isRetried }),
   })
   if (!isRetried) return [first]
 
@@ -157,7 +159,7 @@ function describeLatePulls(
     title: `${description.title}, if missing`,
     when: 'before-step',
     steps: apps.steps.filter((step) => !apps.earlier.includes(step)).map(({ id }) => id),
-    run: (context) => pullMissingImages(context, apps, { isRechecked: true }),
+    run: (context) => pullMissingImages(context, apps, { isRechecked: true, isRetried: false }),
   }
 }
 
@@ -168,17 +170,30 @@ function describePulls({ host }: ApplicationHost, pulls: readonly ImagePull[]) {
   return { title: `pull ${names}`, done: `pulled ${names}`, notDone: 'images not pulled', hosts: [host], duration }
 }
 
+/** Holds each application that lacks an image afterwards. The next run pulls again. */
 async function pullMissingImages(
   context: DeployContext,
-  apps: ApplicationHost,
-  { isRechecked }: { readonly isRechecked: boolean },
+  planned: ApplicationHost,
+  { isRechecked, isRetried }: { readonly isRechecked: boolean; readonly isRetried: boolean },
 ): ReturnType<DeployOperation['run']> {
+  const { run } = context
+  const { host } = planned
+  const apps = { ...planned, changed: planned.changed.filter(({ name }) => !isApplicationHeld(run, host, name)) }
   const { objects, error } = await survey(context, apps)
   if (objects === null) throw dockerSilentError(apps.host, error)
   if (isRechecked) await refuseApplicationChanges({ ...context, apps, objects }, uncollectedChecks)
 
   const pulls = listMissingImages(apps.changed, objects.images)
   if (pulls.length === 0) return 'nothing-to-do'
-  await pullImages(context.run, apps.host, pulls)
-  return { done: describePulls(apps, pulls).done }
+  const failures = await pullImages(run, host, pulls)
+
+  for (const { name } of apps.changed) {
+    const own = failures.filter(({ pull }) => pull.applications.includes(name))
+    if (own.length === 0) continue
+    const failure = describeFailedPulls(host, own)
+    if (!isRetried || own.some(isUnknownImage)) holdApplication(run, host, name, failure)
+    else run.report({ kind: 'installing', host, detail: `${failure.what}; trying again after the earlier steps` })
+  }
+  const pulled = pulls.filter((pull) => failures.every((failure) => failure.pull !== pull))
+  return pulled.length === 0 ? 'tolerated-failure' : { done: describePulls(apps, pulled).done }
 }

@@ -6,7 +6,14 @@ pull_image() {
   echo "pulling $1"
   option=--platform=$2
   [ "$2" != - ] || option=
-  { run_docker pull ${option:+"$option"} -- "$3" 2>&1; printf '\nexit %s\n' $?; } | follow_pull "$1"
+  { run_docker pull ${option:+"$option"} -- "$3" 2>&1; printf '\nexit %s\n' $?; } | follow_pull "$1" && record_pull "$3"
+}
+
+# $1 image. "quorate-app prune" removes only the images that are recorded here.
+record_pull() {
+  folder=$R/var/lib/quorate/pulled-images
+  id=$(run_docker image inspect --format '{{.Id}}' -- "$1") && name=$(printf '%s' "$1" | sha256sum) && mkdir -p "$folder" &&
+    printf '%s %s %s\n' "$(date +%s)" "$id" "$1" >"$folder/${name%% *}"
 }
 
 follow_pull() {
@@ -24,12 +31,12 @@ follow_pull() {
   return 1
 }
 
-# $1 the number of this lane, and then all pairs. A lane takes every third image, and ends at its first failure.
+# $1 the number of this lane, and then all pairs. A lane takes every third image.
 run_lane() {
   lane=$1 position=0
   shift
   while [ $# -gt 0 ]; do
-    [ $((position % 3)) -ne "$lane" ] || pull_image "$position" "$1" "$2" || return
+    [ $((position % 3)) -ne "$lane" ] || pull_image "$position" "$1" "$2"
     position=$((position + 1))
     shift 2
   done

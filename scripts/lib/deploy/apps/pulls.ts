@@ -3,7 +3,7 @@ import type { Application } from '../../../../renderers/shared/model/application
 import { isCustomPart, layers } from '../../../../renderers/shared/model/part.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { LockedRun } from '../../engine/run.ts'
-import { failed, FailureError, nothingChangedMessage } from '../../failure.ts'
+import { nothingChangedMessage, type Failure } from '../../failure.ts'
 import { waitForHostTask } from '../../hosts/command-runner.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
 import { isResolved, writesTo, type ApplicationHost } from './changes.ts'
@@ -16,8 +16,10 @@ export interface ImagePull {
   readonly applications: readonly string[]
 }
 
-/** The registry has not said that the image does not exist. */
-export class RetriablePullError extends FailureError {}
+export interface FailedPull {
+  readonly pull: ImagePull
+  readonly cause: string
+}
 
 const unknownImage = /manifest unknown|manifest for \S+ not found|: not found$|invalid reference|no matching manifest/i
 
@@ -53,7 +55,8 @@ export function mayNeedEarlierSteps({ host, earlier }: ApplicationHost): boolean
   return earlier.some((step) => step.layer !== layers.applications || (isCustomPart(step.part) && writesTo(step, host)))
 }
 
-export async function pullImages(run: LockedRun, host: string, pulls: readonly ImagePull[]): Promise<void> {
+/** Returns the pulls that have failed. */
+export async function pullImages(run: LockedRun, host: string, pulls: readonly ImagePull[]): Promise<FailedPull[]> {
   // A killed run may still be pulling.
   await waitForHostTask(run, host, 'none')
   const reportLog = createProgressReporter(run, host, pulls)
@@ -63,12 +66,15 @@ export async function pullImages(run: LockedRun, host: string, pulls: readonly I
 
   const lines = stdout.split('\n')
   const unpulled = [...pulls.entries()].filter(([position]) => !lines.includes(`pulled ${position}`))
-  if (unpulled.length === 0) return
-  const failures = unpulled.flatMap(([position, pull]) => {
+  return unpulled.map(([position, pull]) => {
     const prefix = `failed ${position} `
-    return lines.filter((line) => line.startsWith(prefix)).map((line) => ({ pull, cause: line.slice(prefix.length) }))
+    return { pull, cause: lines.find((line) => line.startsWith(prefix))?.slice(prefix.length) ?? 'the pull was ended' }
   })
-  throw pullError(host, failures.length > 0 ? failures : [{ pull: unpulled[0]![1], cause: 'the pull was ended' }])
+}
+
+/** Whether the registry has said that the image does not exist. */
+export function isUnknownImage({ cause }: FailedPull): boolean {
+  return unknownImage.test(cause)
 }
 
 /** The returned function takes the end of the log, as often as it is read. Only numbers from the log are shown. */
@@ -96,20 +102,19 @@ function createProgressReporter({ report, clock }: LockedRun, host: string, pull
   }
 }
 
-/** No step has failed, so nothing holds the commit, and the next run pulls again. */
-function pullError(host: string, failures: readonly { pull: ImagePull; cause: string }[]): FailureError {
+export function describeFailedPulls(host: string, failures: readonly FailedPull[]): Failure {
   const problems = failures.map(({ pull, cause }) => {
     const reason = truncateOutput(cause.replace(/^Error response from daemon: /, ''), 400)
     return `${pull.image} for ${pull.applications.join(', ')} cannot be pulled on ${host}: ${reason}`
   })
   const advice = unique(failures.map(({ pull, cause }) => adviseOnPull(host, pull, cause)))
-  return failed('image-pull-failed', host, {
+  return {
+    code: 'image-pull-failed',
+    where: host,
     what: problems.join('; '),
     now: nothingChangedMessage,
     next: `${advice.join('; ')}; then deploy again`,
-    exit: 3,
-    ...(!failures.some(({ cause }) => unknownImage.test(cause)) && { errorClass: RetriablePullError }),
-  })
+  }
 }
 
 /** Docker exits with 1 for every error, so the cause is read from its message. */

@@ -21,6 +21,8 @@ export interface Moment {
   readonly isDeployed: boolean
   /** The time of the last change that may have affected a backend, or null if there was none. */
   readonly lastChangeAt: number | null
+  /** Limits the comparison to the probes of one part, while other steps may be running. */
+  readonly only?: { readonly host: string; readonly part: string }
 }
 
 /** How long something may stay down, before the timeout factor. A program that was restarted may be slow to start. */

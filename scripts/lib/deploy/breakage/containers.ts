@@ -38,7 +38,8 @@ export async function findBrokenContainers(moment: Moment, host: string): Promis
   if (target === undefined || target.leaves === true || isLeftOut(run, host)) return []
 
   const before = getOwn(run.progress.failingServices ?? {}, host) ?? {}
-  const current = listContainerProbes(createBundleLookup(state)(target, host))
+  const isCompared = ({ part }: PartProbe) => part === (moment.only?.part ?? part)
+  const current = listContainerProbes(createBundleLookup(state)(target, host)).filter(isCompared)
   const isChanged = ({ part }: PartProbe) => state.confirmedParts.get(host)?.has(part) === true
   const expected = current.flatMap((each) => expectWhatWorked(each, before, isChanged(each)))
 

@@ -35,10 +35,13 @@ export const watchProbes: BaselineReader = async (run, state, scope) => {
   })
 
   return async (moment) => {
-    const found = await mapConcurrently(baselines, async (baseline) => {
+    const { only } = moment
+    const compared = baselines.filter(({ host }) => host === (only?.host ?? host))
+    const found = await mapConcurrently(compared, async (baseline) => {
       // The time of the other probes starts once the containers are up.
       const broken = await findBrokenContainers(moment, baseline.host)
-      const isJudged = (each: PartProbe) => isWatched(each) && broken.every(({ name }) => name !== each.part)
+      const isJudged = (each: PartProbe) =>
+        isWatched(each) && each.part === (only?.part ?? each.part) && broken.every(({ name }) => name !== each.part)
       const probes = listExpectedProbes(moment, baseline, scope).filter(isJudged)
       return { broken, faults: await findHostFaults(moment, baseline.host, probes) }
     })

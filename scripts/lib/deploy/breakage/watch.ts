@@ -24,6 +24,8 @@ export interface BreakageWatch {
   readonly recordBaseline: (plan: RunPlan) => Promise<void>
   /** Call it after the last step. */
   compare(run: Moment['run']): Promise<readonly Breakage[]>
+  /** Call it after the rollback of the part's step. Whether the probes that passed before the run pass again. */
+  isHealthyAsBefore(run: Moment['run'], part: NonNullable<Moment['only']>): Promise<boolean>
   /**
    * Call it last. Compares again if a step has failed, or if a rollback or a destruction has followed `compare`.
    * Records what remains broken, and returns how the run ends in view of that. Needs no lease.
@@ -65,6 +67,12 @@ export function watchForBreakages(first: DeploymentRun): BreakageWatch {
     async compare(run) {
       compared = await findBreakages(run, true)
       return compared
+    },
+
+    async isHealthyAsBefore(run, only) {
+      const moment = { run, state: markAppliedSteps(run, latest!), isDeployed: false, lastChangeAt, only }
+      const broken = await comparisons![readers.indexOf(watchProbes)]!(moment)
+      return broken.length === 0
     },
 
     async finish(run, ending) {

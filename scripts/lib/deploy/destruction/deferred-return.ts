@@ -57,7 +57,7 @@ export async function deployWithDeferredReturns(
   })
 
   if (!request.apply) return { ...first, unchecked: [...(first.unchecked ?? []), note] }
-  return first.exit === 0 ? joinOutcomes(first, await deploy(unreviewed)) : first
+  return first.exit === 0 || first.isOtherwiseDeployed === true ? joinOutcomes(first, await deploy(unreviewed)) : first
 }
 
 const storageCodes: readonly FailureCode[] = ['storage-unavailable', 'backup-not-found', 'backup-storage-unreadable']

@@ -6,6 +6,8 @@ import { storeFailedRunOnHost } from '../../hosts/client/host-state.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { DeployOutcome } from '../outcome.ts'
 import type { StepResult, FailedStepResult } from '../step/step-result.ts'
+import { firstHost } from '../../rollout/rollout.ts'
+import { isPartHeld } from '../held-applications.ts'
 import { mapLeftOutHosts } from '../left-out.ts'
 import type { DeploymentRun, RunProgress } from '../run.ts'
 import type { FailedDeploymentRecord } from '../../hosts/open-work/records.ts'
@@ -44,9 +46,12 @@ function listAllChanges({ rollout }: RunProgress): readonly FileChange[] {
   return (rollout?.waves.flat() ?? []).flatMap(({ writes }) => writes.flatMap(({ changes }) => changes))
 }
 
-function listChangesOfFailedSteps({ rollout, stepResults }: RunProgress): readonly (readonly FileChange[])[] {
+/** An application that is left out has a record of its own, and holds no commit. */
+function listChangesOfFailedSteps(progress: RunProgress): readonly (readonly FileChange[])[] {
+  const { rollout, stepResults } = progress
   return (rollout?.waves ?? []).flatMap(mergeSameHostStepsInWave).flatMap((step) => {
     const result = stepResults.get(step.id)
+    if (isPartHeld(progress, { host: firstHost(step), part: step.parts[0]! })) return []
     return isCausedByFiles(result) ? [listSuspectChanges(step, result.traits)] : []
   })
 }

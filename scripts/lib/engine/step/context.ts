@@ -2,8 +2,14 @@
 import type { DeployRequest } from '../request.ts'
 import type { Session } from '../../hosts/session.ts'
 import type { CephStepGuard } from '../../proxmox/ceph/step-guard.ts'
+import type { FailureCode } from '../../failure-codes.ts'
 import type { Clock } from '../../clock.ts'
 import type { DeployEventListener } from '../../hosts/event.ts'
+
+export interface StepFailureCause {
+  readonly code: FailureCode
+  readonly why: string
+}
 
 export interface StepContext {
   readonly session: Session
@@ -16,6 +22,8 @@ export interface StepContext {
    * remains.
    */
   readonly onSoakStart?: () => void
+  /** Called if the step has failed with its new files. `isReachable` is false if its host is cut off or busy rolling back. */
+  readonly beforeRollback?: (cause: StepFailureCause, isReachable: boolean) => Promise<void>
   /** Set for a step that touches a Ceph member's network or firewall. */
   readonly ceph?: CephStepGuard
   /** Set while a step is rolled back: the duration of its timer, and of its actions without the timeout factor. */

@@ -69,6 +69,9 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
     reportStepFailure(context, job, why)
     const canReadLogs = phase !== 'arming' && traits.isCutOff !== true && !isLate
     const containerLogs = canReadLogs ? await readContainerLogs(context, listHostProbes(job)) : []
+    // Not even a bug may prevent the rollback.
+    if (phase !== 'arming' && code !== 'internal-error')
+      await context.beforeRollback?.({ code, why }, canReadLogs).catch(() => {})
     const timed = { ...context, timer: { seconds, actionSeconds: job.step.maxSeconds } }
     const rollback =
       lockstep === undefined

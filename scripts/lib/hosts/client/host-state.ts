@@ -33,6 +33,12 @@ export async function storeFailedRunOnHost(session: Session, host: string, json:
   await callVerb(session, host, 'failed', { input: [['failed', encodeBase64(json)]], timeoutMs: 30_000 })
 }
 
+/** An empty text deletes the record. */
+export async function storeLeftOutRecordOnHost(session: Session, host: string, json: string): Promise<void> {
+  const input = json === '' ? [] : [['left-out', encodeBase64(json)]]
+  await callVerb(session, host, 'failed', { args: ['left-out'], input, timeoutMs: 30_000 })
+}
+
 /**
  * Reports whether the host has any quorate state, and which files would stay after `removeQuorateStateFromHost`.
  * Changes nothing.

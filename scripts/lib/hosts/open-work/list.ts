@@ -11,6 +11,7 @@ import {
   type FailedDeploymentRecord,
   type MaintenanceRecord,
 } from './records.ts'
+import { parseLeftOutRecord } from './left-out-record.ts'
 import { isBeingCreated, isRestoreUnfinished, listGuestStates, listGuestStatesOnHost } from '../state/guest-state.ts'
 
 export type OpenWorkKind =
@@ -24,6 +25,7 @@ export type OpenWorkKind =
   | 'relocation'
   | 'destruction'
   | 'failed-run'
+  | 'application'
 
 export interface OpenWork {
   readonly kind: OpenWorkKind
@@ -56,6 +58,7 @@ export function listOpenWork(facts: LabFacts, target: LabRendering): readonly Op
     ...listWorkOfGuests(facts, target),
     ...listDestructions(facts),
     ...listFailedRun(facts),
+    ...[...facts.values()].flatMap(listLeftOutApplications),
   ]
 }
 
@@ -227,6 +230,15 @@ function listFailedRun(facts: LabFacts): readonly OpenWork[] {
   const damaged = listHostsWith(undefined)
   const what = `the record of a failed deployment is damaged on ${damaged.join(', ')}, and can be removed there`
   return damaged.length === 0 ? [] : [createEntry('failed-run', damaged, what, 'rm /var/lib/quorate/failed')]
+}
+
+function listLeftOutApplications({ host, leftOutRecord }: HostFacts): readonly OpenWork[] {
+  return parseLeftOutRecord(leftOutRecord).map(({ name, what, isRetried, revert = [] }) => {
+    const commits = revert.map(({ commit }) => commit.slice(0, 7)).join(', ') || 'that change'
+    const state = isRetried === true ? 'is held' : 'has failed, and is left out'
+    const text = `the change of ${name} on ${host} ${state} (${what}); correct or revert ${commits}`
+    return createEntry('application', [host], text, deployCommand)
+  })
 }
 
 function nameGuest({ guestOrder = [] }: LabRendering, vmid: number): string {

@@ -76,6 +76,7 @@ const restoreRow: Row = {
   relocation: 'proceed',
   destruction: 'proceed',
   'failed-run': 'proceed',
+  application: 'proceed',
   shutdown: refuseToApply,
 }
 
@@ -93,6 +94,8 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     destruction: 'resume',
     // Its plan is refused if it would repeat the failed step unchanged.
     'failed-run': 'resume',
+    // It is left out until its files change.
+    application: 'resume',
     shutdown: 'refuse',
   },
   upkeep: {
@@ -108,6 +111,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     // A reboot would start the guest, and HA may be ignoring it.
     destruction: refuseToApply,
     'failed-run': 'proceed',
+    application: 'proceed',
     shutdown: refuseToApply,
   },
   'maintenance start': {
@@ -123,6 +127,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     relocation: 'proceed',
     destruction: refuseToStartThere,
     'failed-run': 'proceed',
+    application: 'proceed',
     shutdown: refuseToApply,
   },
   'maintenance end': {
@@ -136,6 +141,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     relocation: 'proceed',
     destruction: 'proceed',
     'failed-run': 'proceed',
+    application: 'proceed',
     shutdown: refuseToApply,
   },
   restore: restoreRow,
@@ -154,6 +160,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     relocation: 'resume',
     destruction: 'proceed',
     'failed-run': 'resume',
+    application: 'proceed',
     shutdown: refuseToApply,
   },
   release: {
@@ -170,6 +177,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     relocation: 'proceed',
     destruction: refuseToStartThere,
     'failed-run': 'proceed',
+    application: 'proceed',
     shutdown: refuseToApply,
   },
   // The power may be about to fail, so nothing holds up a shutdown.
@@ -183,6 +191,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     relocation: 'proceed',
     destruction: 'proceed',
     'failed-run': 'proceed',
+    application: 'proceed',
     shutdown: 'resume',
   },
   // Every other command waits for this one.
@@ -196,6 +205,7 @@ export const openWorkRules: Readonly<Record<ChangingCommand, Row>> = {
     relocation: 'proceed',
     destruction: 'proceed',
     'failed-run': 'proceed',
+    application: 'proceed',
     shutdown: 'resume',
   },
 }

@@ -16,6 +16,8 @@ export interface CollectedChecks extends Checks {
   addUnchecked(note: string): void
   /** From now on, refusals with these codes count as unchecked, because `reason` may resolve them. */
   postpone(codes: readonly FailureCode[], reason: string): void
+  /** Forgets the refusal with this code, because its check is repeated. Returns whether there was one. */
+  withdraw(code: FailureCode): boolean
   /** Throws the first refusal, if there is one. */
   finish(): void
 }
@@ -70,6 +72,10 @@ export function collectChecks(): CollectedChecks {
     addUnchecked,
     postpone(codes, reason) {
       for (const code of codes) postponed.set(code, reason)
+    },
+    withdraw(code) {
+      const index = refusals.findIndex(({ failure }) => failure.code === code)
+      return index >= 0 && refusals.splice(index, 1).length > 0
     },
     finish,
   }

@@ -151,6 +151,7 @@ const hostStatus = {
   manifest: optionalRecord({ json: base64TextField }),
   deployed: { ...optionalRecord({ json: nonEmptyField }), endsInText: true as const },
   failed: optionalRecord({ json: base64TextField }),
+  'left-out': optionalRecord({ json: base64TextField }),
   generation: repeatedRecord({
     name: nonEmptyField,
     state: enumField('open', 'staged', 'armed', 'prepared', 'confirmed', 'done', 'reverting', 'reverted'),

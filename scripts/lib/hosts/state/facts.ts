@@ -35,6 +35,8 @@ export interface HostFacts {
   readonly missed?: MissedDeployment
   /** The record that a failed run left on the host, if any (see engine/after-failure/). */
   readonly failedRunRecord?: string
+  /** See open-work/left-out-record.ts. */
+  readonly leftOutRecord?: string
   readonly generations: readonly HostConfigGeneration[]
   readonly freeKib: number
   /** The content of /etc/debian_version, such as "13.2". Empty if there is none. */

@@ -115,6 +115,7 @@ function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
   return omitUndefined({
     recordedGuests: (note ?? stopped) && recordedGuests,
     failedRunRecord: status.failed?.json,
+    leftOutRecord: status['left-out']?.json,
     createdFiles: unlessEmpty(status.created.map(({ path }) => path)),
     rearm: status.rearm,
     withoutSystemd: flag('no-systemd'),

@@ -9,7 +9,7 @@ import type {
 } from '../../engine/outcome.ts'
 import { pluralize, inflect } from '../../../../renderers/shared/words.ts'
 import { describeLeftoverFile } from '../../bundle/leftover-files.ts'
-import { mapValues } from '../../../../renderers/shared/collections.ts'
+import { mapValues, unique } from '../../../../renderers/shared/collections.ts'
 import type { AdoptedExistingFile } from '../../hosts/state/adopted.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 import type { ConfigSnippet } from '../../../../renderers/renderer.ts'
@@ -94,6 +94,9 @@ export function deploymentFailureHeading(outcome: DeployOutcome): string {
   const { exit, steps, held, rollout } = outcome
   if (held !== undefined) return 'not deployed: the previous deployment is unfinished'
   if (outcome.failure?.code === 'run-interrupted') return 'interrupted: the deployment is incomplete'
+  const isOnlyLeftOut = outcome.isOtherwiseDeployed === true || outcome.estimate !== undefined
+  const names = unique(outcome.leftOut?.map(({ application }) => application) ?? []).join(', ')
+  if (isOnlyLeftOut && names !== '') return `not deployed: ${sanitizeForDisplay(names)}`
   const rolledBack = steps.filter((step) => step.outcome === 'reverted').length
   if (exit === 3 && rolledBack > 0)
     return `rolled back: all changes from this run were undone${describeExceptions(outcome)}`

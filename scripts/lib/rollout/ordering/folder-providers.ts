@@ -11,11 +11,16 @@ import {
   setsAccess,
 } from '../../bundle/folders.ts'
 import type { LabRendering, PartManifest } from '../../bundle/rendering.ts'
-import type { DraftStep } from '../steps/draft.ts'
+import type { HostWrite } from '../rollout.ts'
 
 export interface PartOnHost {
   readonly host: string
   readonly part: string
+}
+
+export interface PartWrites {
+  readonly part: string
+  readonly writes: readonly Pick<HostWrite, 'host' | 'changes'>[]
 }
 
 interface Renderings {
@@ -30,7 +35,7 @@ export function listBindMountProviders(renderings: Renderings, guest: string): r
 }
 
 /** The files in a container wait too, because they follow its mounts. */
-export function listFolderProviders(renderings: Renderings, { part: id, writes }: DraftStep): readonly PartOnHost[] {
+export function listFolderProviders(renderings: Renderings, { part: id, writes }: PartWrites): readonly PartOnHost[] {
   const { hosts, guests = {} } = renderings.after
   return writes.flatMap(({ host, changes }) => {
     const vmid = parseGuestConfigPath(changes[0]?.path ?? '')?.vmid

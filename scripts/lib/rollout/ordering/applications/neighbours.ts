@@ -9,6 +9,8 @@ import { findHostBundle, type PlannerModel } from '../../planner-model.ts'
 import type { ApplicationStep } from '../../steps/application-steps.ts'
 import type { StepEdge } from '../step-edges.ts'
 
+export type ApplicationChange = Pick<ApplicationStep, 'old' | 'next'> & { readonly draft: { readonly part: string } }
+
 /** Returns why `first` goes before `second`, or undefined if the rule does not ask for that. */
 type Rule = (first: ApplicationStep, second: ApplicationStep, model: PlannerModel) => string | undefined
 
@@ -48,20 +50,30 @@ export function listMoveEdges(steps: readonly ApplicationStep[]): readonly StepE
   })
 }
 
-export function listChangedPorts({ old, next }: ApplicationStep) {
+/** Whether a project, a port, a container name or a network passes from one to the other. */
+export function isHandedOver(giver: ApplicationChange, taker: ApplicationChange): boolean {
+  return (takesProject(taker, giver) ?? givesUpResource(giver, taker)) !== undefined
+}
+
+/** Whether the change of `second` fails, or breaks `first`, without that of `first`. */
+export function isNeededBy(first: ApplicationChange, second: ApplicationChange): boolean {
+  return (createsShared(first, second) ?? stopsUsingShared(first, second)) !== undefined
+}
+
+export function listChangedPorts({ old, next }: ApplicationChange) {
   const subtract = (ports: readonly PublishedPort[], others: readonly PublishedPort[]) =>
     ports.filter((port) => !others.some((other) => covers(other, port)))
   return { gained: subtract(listPorts(next), listPorts(old)), lost: subtract(listPorts(old), listPorts(next)) }
 }
 
 /** Nothing stops then, because a project is not stopped while another application has it. */
-function takesProject(first: ApplicationStep, second: ApplicationStep): string | undefined {
+function takesProject(first: ApplicationChange, second: ApplicationChange): string | undefined {
   const project = second.old?.project
   if (project === undefined || first.next?.project !== project) return undefined
   return `${first.draft.part} has taken over the Compose project of ${second.draft.part}, which therefore keeps running`
 }
 
-function givesUpResource({ draft, old, next }: ApplicationStep, second: ApplicationStep): string | undefined {
+function givesUpResource({ draft, old, next }: ApplicationChange, second: ApplicationChange): string | undefined {
   if (old === undefined || second.next === undefined || old.project === second.next.project) return undefined
 
   const network = second.next.networks.find(
@@ -96,22 +108,26 @@ function givesUpFile(first: ApplicationStep, second: ApplicationStep, { before }
   return taken && `${second.draft.part} follows ${first.draft.part}, which gives up ${taken.path}`
 }
 
-function createsShared(first: ApplicationStep, second: ApplicationStep): string | undefined {
+function createsShared(first: ApplicationChange, second: ApplicationChange): string | undefined {
   const added = listProvided(first.next).filter((each) => !listProvided(first.old).includes(each))
   return explainUse(first, second, added)
 }
 
 /** A change may replace the network, or the server that its users look for there. */
-function providesShared(first: ApplicationStep, second: ApplicationStep): string | undefined {
+function providesShared(first: ApplicationChange, second: ApplicationChange): string | undefined {
   return explainUse(first, second, listProvided(first.next))
 }
 
-function explainUse(first: ApplicationStep, second: ApplicationStep, provided: readonly string[]): string | undefined {
+function explainUse(
+  first: ApplicationChange,
+  second: ApplicationChange,
+  provided: readonly string[],
+): string | undefined {
   const used = listUsed(second.next).find((each) => provided.includes(each))
   return used && `${second.draft.part} follows ${first.draft.part}, which defines ${used}`
 }
 
-function stopsUsingShared(first: ApplicationStep, second: ApplicationStep): string | undefined {
+function stopsUsingShared(first: ApplicationChange, second: ApplicationChange): string | undefined {
   const dropped = listProvided(second.old).filter((each) => !listProvided(second.next).includes(each))
   const used = listUsed(first.old).find((each) => dropped.includes(each) && !listUsed(first.next).includes(each))
   return used && `${second.draft.part} follows ${first.draft.part}, which has used ${used}`

@@ -6,7 +6,7 @@ import { isCustomPart, layers } from '../../../../../renderers/shared/model/part
 import { listChangeActions, usesProject } from '../../../bundle/item-projects.ts'
 import type { LabRendering, PartManifest } from '../../../bundle/rendering.ts'
 import { findHostBundle, findServicePartOnHost } from '../../planner-model.ts'
-import { firstHost } from '../../rollout.ts'
+import type { PartWrites } from '../folder-providers.ts'
 import type { DraftStep } from '../../steps/draft.ts'
 
 /** `ports` are those of the application on `host` that count. */
@@ -24,10 +24,10 @@ const loopbackNames = ['localhost', '127.0.0.1']
 /** `contents` is empty for the old rendering, because a deployment knows only the hashes of the old files. */
 export function createReferenceTest(
   rendering: LabRendering,
-  draft: DraftStep,
+  draft: PartWrites & Pick<DraftStep, 'reach' | 'ownMembers'>,
   contents: LabRendering['contents'],
 ): ReferenceTest {
-  const ownHost = firstHost(draft)
+  const ownHost = draft.writes[0]!.host
   const part = findServicePartOnHost(rendering, ownHost, draft.part)
   if (part === undefined) return () => false
 
