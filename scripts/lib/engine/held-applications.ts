@@ -72,7 +72,8 @@ export function listHeldParts({ heldApplications, heldDependants }: ApplicationP
 
 /** Whether the run has to load the code that leaves applications out. */
 export function mayLeaveOutApplications({ progress }: Run, facts: LabFacts): boolean {
-  return progress.heldApplications.size > 0 || facts.values().some(({ leftOutRecord }) => leftOutRecord !== undefined)
+  const isKnown = progress.heldApplications.size + progress.leftOutRecords.size > 0
+  return isKnown || facts.values().some(({ leftOutRecord }) => leftOutRecord !== undefined)
 }
 
 /** Once the application's step is confirmed, no rollback undoes it. */
