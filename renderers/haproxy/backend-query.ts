@@ -1,6 +1,7 @@
 /** Reads the results of HAProxy's health checks from its status socket. */
 import type { BackendQuery, ServerHealth } from '../renderer.ts'
 import { getOwn } from '../shared/collections.ts'
+import { computeContentDigest } from '../shared/content-digest.ts'
 import { haproxyStatusCommand } from './part.ts'
 import type { FrontendSettings, HaproxySettings } from './settings.ts'
 
@@ -20,6 +21,9 @@ const failedChecks: Readonly<Record<string, string>> = {
   L7TOUT: 'no HTTP response in time',
 }
 
+/** "timeout check" in haproxy.cfg. */
+const answerSeconds = 5
+
 export function buildBackendQuery({ frontends, backends }: HaproxySettings): BackendQuery {
   const routes = Map.groupBy(frontends.flatMap(listRoutes), ({ backend }) => backend)
   return {
@@ -27,10 +31,13 @@ export function buildBackendQuery({ frontends, backends }: HaproxySettings): Bac
     assessServer,
     // With "inter 2s", the next check starts within two seconds, and has two more to connect.
     lagSeconds: 4,
-    backends: backends.map(({ name, servers }) => ({
+    backends: backends.map(({ name, servers, check, tls }) => ({
       name,
       routes: (routes.get(name) ?? []).map(({ route }) => route),
       servers: Object.fromEntries(servers.map((server) => [server.name, server.target])),
+      ...((check !== null || tls !== undefined) && {
+        check: { id: computeContentDigest([check, tls ?? null]), answerSeconds },
+      }),
     })),
     advice: 'check that the servers listen where services/haproxy.yaml says, and that no firewall blocks them',
   }

@@ -18,6 +18,15 @@ export interface ProxyBackend {
   readonly routes: readonly string[]
   /** Address and port by server. */
   readonly servers: Readonly<Record<string, string>>
+  /** Absent if a server only has to accept a connection. */
+  readonly check?: BackendCheck
+}
+
+export interface BackendCheck {
+  /** Changes if the proxy expects something else of the servers. */
+  readonly id: string
+  /** How much longer than `lagSeconds` it takes to notice a server that accepts the connection, but does not answer. */
+  readonly answerSeconds: number
 }
 
 export interface ServerHealth {

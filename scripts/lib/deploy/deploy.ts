@@ -50,14 +50,13 @@ async function deployOnce(request: DeployRequest): Promise<DeployOutcome> {
   const timing = trackDeploymentTimeByActivity(request.clock, request.report)
   return await withDeploymentRun({ ...request, report: timing.report }, async (run) => {
     const watch = watchForBreakages(run)
-    const outcome = await deployRun({ ...run, report: watch.report }, watch, timing.text).catch(
-      async (error: unknown) => {
-        const { checks, rollout } = run.progress
-        // The steps help to understand a refusal that only concerns what comes around them.
-        if (checks.refusals.length > 0 && rollout !== null) reportPlan(run, rollout)
-        return buildDeploymentOutcome(run, await watch.finish(run, toRunFailure(error)))
-      },
-    )
+    const watched = { ...run, report: watch.report, watchStepBackends: watch.watchStepBackends }
+    const outcome = await deployRun(watched, watch, timing.text).catch(async (error: unknown) => {
+      const { checks, rollout } = run.progress
+      // The steps help to understand a refusal that only concerns what comes around them.
+      if (checks.refusals.length > 0 && rollout !== null) reportPlan(run, rollout)
+      return buildDeploymentOutcome(run, await watch.finish(run, toRunFailure(error)))
+    })
 
     const warnings = [...run.progress.warnings]
     return {

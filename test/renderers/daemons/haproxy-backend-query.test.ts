@@ -4,7 +4,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { buildBackendQuery } from '../../../renderers/haproxy/backend-query.ts'
 import { haproxySettingsByHost } from '../../../renderers/haproxy/settings.ts'
-import { parseBackendHealth } from '../../../scripts/lib/deploy/health/backends.ts'
+import { listProxyServers } from '../../../scripts/lib/deploy/apps/proxied-servers.ts'
+import { findServerHealth, parseBackendHealth } from '../../../scripts/lib/deploy/health/backends.ts'
 import { repositoryRoot } from '../../conventions/source-tree.ts'
 import { requireValidLabState } from '../../settings/state.ts'
 import { testUnlessSkipped } from '../../tools/unless.ts'
@@ -75,6 +76,48 @@ it('a backend works only while one of its servers passes its check, and a failur
 
     assert.match(blocked, 'site n1 UP')
     assert.equal(listBackends(blocked, 'up'), [])
+    return Promise.resolve()
+  })
+})
+
+/** $1: the rendered /etc/haproxy; $2: the lag with an HTTP check; then the query. The server hangs, and then returns. */
+const restartScript = String.raw`
+set -e
+mount -t tmpfs tmpfs /run; mount --bind "$1" /etc/haproxy
+lag=$2; shift 2
+mkdir /run/haproxy
+ip link set lo up; ip addr add 10.9.0.1/24 dev lo
+printf 'frontend s\n mode http\n timeout client 5s\n bind :3001\n http-request return status 204\n' >/run/server.cfg
+haproxy -D -f /run/server.cfg -p /run/server.pid
+sed -i -E '/^ +(user|group|chroot|log) /d; /httplog/d' /etc/haproxy/haproxy.cfg
+haproxy -D -f /etc/haproxy/haproxy.cfg
+await() { line=$1; shift; until "$@" | grep -qx "$line"; do sleep 0.2; done; }
+await 'status n1 L7OK' "$@"
+
+kill -STOP "$(cat /run/server.pid)"
+"$@"; echo
+sleep "$lag"; "$@"; echo
+await 'status n1 DOWN' "$@"
+
+kill -CONT "$(cat /run/server.pid)"
+await 'status n1 UP' "$@"; "$@"
+`
+
+it('a server that hangs still shows as up, but not after the lag of its check, and it is up once it has risen', async () => {
+  const { lab } = requireValidLabState(buildSmallLab(service))
+  const query = buildBackendQuery(haproxySettingsByHost(lab)['n1']!)
+  const { names, lagSeconds } = listProxyServers(query, query).find(({ backend }) => backend === 'status')!
+
+  await withFilledFiles(lab, (filled) => {
+    const config = join(filled, 'n1/etc/haproxy')
+    const { status, stdout, stderr } = inNamespace(restartScript, config, String(lagSeconds), ...query.run)
+    assert.is(status, 0, stderr)
+
+    const readings = stdout.split('\n\n').map((reply) => ({ backends: parseBackendHealth(query, reply), error: null }))
+    assert.equal(
+      readings.map((reading) => findServerHealth(names, reading).detail),
+      ['up', 'no HTTP response in time', 'up'],
+    )
     return Promise.resolve()
   })
 })

@@ -1,4 +1,5 @@
 /** Compares what works after a run with what worked before it, and turns a difference into the run's failure. */
+import { parseApplicationPartId } from '../../../../renderers/shared/model/application.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
 import { listLabAuthoredServices } from '../../bundle/lab-authored-services.ts'
 import type { Breakage, RunFailure } from '../../engine/outcome.ts'
@@ -9,10 +10,11 @@ import { findStopReason } from '../../hosts/stop.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import type { RunPlan } from '../plan-run.ts'
 import { watchBackends } from './backends.ts'
-import type { Comparison, Moment } from './comparison.ts'
+import type { BaselineReader, Comparison, Moment } from './comparison.ts'
 import { watchEndpoints } from './endpoints.ts'
 import { watchGuests } from './guests.ts'
 import { watchProbes } from './probes.ts'
+import { readProxyBaselines, type ProxyBaseline } from './proxies.ts'
 import { findRunScope } from './scope.ts'
 import { watchStorages } from './storages.ts'
 import { addRemainingBreakages } from './verdict.ts'
@@ -22,6 +24,8 @@ export interface BreakageWatch {
   readonly report: DeployEventListener
   /** Call it before a plan is carried out. Asks the hosts only for the first plan that changes more than records. */
   readonly recordBaseline: (plan: RunPlan) => Promise<void>
+  /** For the run's steps. */
+  readonly watchStepBackends: NonNullable<DeploymentRun['watchStepBackends']>
   /** Call it after the last step. */
   compare(run: Moment['run']): Promise<readonly Breakage[]>
   /** Call it after the rollback of the part's step. Whether the probes that passed before the run pass again. */
@@ -33,14 +37,19 @@ export interface BreakageWatch {
   finish(run: Moment['run'], ending: RunFailure | null): Promise<RunFailure | null>
 }
 
-const readers = [watchGuests, watchStorages, watchBackends, watchProbes, watchEndpoints]
-
 export function watchForBreakages(first: DeploymentRun): BreakageWatch {
   let comparisons: readonly Comparison[] | null = null
   let latest: RolloutState | null = null
   let ownServices: readonly string[] = []
   let lastChangeAt: number | null = null
   let compared: readonly Breakage[] | null = null
+  let proxies: readonly ProxyBaseline[] = []
+
+  const watchProxies: BaselineReader = async (run, state, scope) => {
+    proxies = await readProxyBaselines(run, state)
+    return watchBackends(proxies, scope)
+  }
+  const readers = [watchGuests, watchStorages, watchProxies, watchProbes, watchEndpoints]
 
   const findBreakages = async (run: Moment['run'], isDeployed: boolean) => {
     if (comparisons === null || latest === null || !hasStartedWork(run)) return []
@@ -62,6 +71,12 @@ export function watchForBreakages(first: DeploymentRun): BreakageWatch {
       const scope = findRunScope(state, operations)
       comparisons = await mapConcurrently(readers, (read) => read(first, state, scope))
       ownServices = await listLabAuthoredServices(state.target)
+    },
+
+    async watchStepBackends(step) {
+      if (proxies.length === 0 || step.parts.every((part) => parseApplicationPartId(part) === null)) return null
+      const { watchApplicationBackends } = await import('../apps/backend-health.ts')
+      return await watchApplicationBackends(first, markAppliedSteps(first, latest!), step, proxies)
     },
 
     async compare(run) {

@@ -91,6 +91,20 @@ export function findBackendFault(
   return { name, state: health.state, reason: details.join('; ') }
 }
 
+/** A server of a backend, by their names. */
+export interface ServerName {
+  readonly backend: string
+  readonly server: string
+}
+
+/** `names` are those that the server may have, because a proxy may be reloaded with new ones. */
+export function findServerHealth(names: readonly ServerName[], { backends, error }: ProxyReading): ServerHealth {
+  const [found] = names.flatMap(
+    ({ backend, server }) => backends.get(backend)?.servers.find(({ name }) => name === server) ?? [],
+  )
+  return found ?? { state: 'unknown', detail: error ?? 'it does not list this server' }
+}
+
 /** `proxy` names the service and its hosts, such as "haproxy on pve1". */
 export function describeBackendFault({ name, state, reason }: BackendFault, proxy: string): string {
   return state === 'down'

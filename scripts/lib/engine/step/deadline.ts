@@ -56,6 +56,8 @@ export interface DeadlineOptions {
   readonly guestSeconds?: number
   /** The time that Ceph may need to return. */
   readonly cephSeconds?: number
+  /** The time that proxies may need to find the step's applications healthy, after the probes. */
+  readonly backendSeconds?: number
   readonly hasOptionalActions?: boolean
   /** The highest timeout factor of the step's hosts. It never lengthens a timer beyond what the watchdog allows. */
   readonly factor?: number
@@ -70,7 +72,7 @@ export function computeStepRollbackDeadline(step: TimedStep, options: DeadlineOp
   const { healthChecks, watchdogHosts, pace, guestSeconds = 0, cephSeconds = 0, factor = 1 } = options
   const soakSeconds = Math.max(0, ...healthChecks.map(({ group }) => group.soakSeconds))
   const { subjectSeconds, otherSeconds } = findProbeLimits(awaitedProbes(step, healthChecks))
-  const probeSeconds = (subjectSeconds ?? 0) + otherSeconds
+  const probeSeconds = (subjectSeconds ?? 0) + otherSeconds + (options.backendSeconds ?? 0)
   const paceAllowance = (pace - 1) * 0.8
   const actionSeconds = step.maxSeconds + (options.hasOptionalActions ? optionalActionSeconds : 0)
   const needed = (actionSeconds + probeSeconds + guestSeconds + cephSeconds) * factor + soakSeconds + paceAllowance

@@ -13,6 +13,7 @@ import {
 } from './quorum-gate.ts'
 import { discardStagedFiles, stageStepFiles, validateStepFiles } from './files/stage-step.ts'
 import { sshEndpointsRequiredAfterStep, type RequiredSshEndpoints } from './access/deployer-logins.ts'
+import type { BackendWatch } from './backend-watch.ts'
 import type { StepContext } from './context.ts'
 import type { StepJob } from './job.ts'
 import { toNotStarted, type StepResult } from './step-result.ts'
@@ -29,6 +30,7 @@ export interface PreparedStep extends StepTimer {
   readonly peerLogins: readonly PeerLogin[]
   /** The checks of the groups after the activation. */
   readonly groupChecks: StepJob['verifyHealthChecks']
+  readonly backends: BackendWatch | null
 }
 
 export async function prepareStep(context: StepContext, job: StepJob, ha: HaDisarmWindow): Promise<PreparedStep> {
@@ -46,6 +48,7 @@ export async function prepareStep(context: StepContext, job: StepJob, ha: HaDisa
   const endpoints = await sshEndpointsRequiredAfterStep(session, job.step)
   const peerLogins = await findWorkingPeerLogins(session, job.nodesWithPeers)
   await mapConcurrently(job.reconfiguredVms, (vm) => preserveVmSshHostKeys(context, vm))
+  const backends = job.isRollback ? null : ((await context.watchStepBackends?.(job.step)) ?? null)
   // Ceph comes first, because its gate may wait for minutes.
   const cephSummary = (await context.ceph?.assertMayStart()) ?? []
   const downMembers = await assertStepSafeToStart(context, job)
@@ -54,12 +57,12 @@ export async function prepareStep(context: StepContext, job: StepJob, ha: HaDisa
       ? []
       : `${formatGroupNames(job.gateHealthChecks)} ${describeGateHealth(job, downMembers)}`
   reportPhase(context, job, 'gated', [groupSummary, cephSummary].flat().join('; ') || 'no group is affected')
-  const time = await computeDeadlineDisarmingHaIfNeeded(context, job, ha)
+  const time = await computeDeadlineDisarmingHaIfNeeded(context, job, ha, backends?.seconds ?? 0)
   // Checks the gate again, because disarming HA may have taken a minute.
   if (ha.isOpen()) await context.ceph?.assertMayStart()
   if (ha.isOpen()) await assertStepSafeToStart(context, job)
   ha.refuseLate()
-  return { ...time, endpoints, peerLogins, groupChecks: listChecksAfterGate(job, downMembers) }
+  return { ...time, endpoints, peerLogins, backends, groupChecks: listChecksAfterGate(job, downMembers) }
 }
 
 export async function abortBeforeActivation(context: StepContext, job: StepJob, error: unknown): Promise<StepResult> {

@@ -55,7 +55,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
     return abortBeforeActivation(context, job, error)
   }
 
-  const { seconds, soakSeconds, endpoints, peerLogins, groupChecks, isAtHaLimit = false } = ready
+  const { seconds, soakSeconds, endpoints, peerLogins, groupChecks, backends, isAtHaLimit = false } = ready
   const armedAt = new Date(clock.now()).toISOString()
   const until = clock.now() + seconds * 1000
   let phase: 'arming' | 'activating' | 'probing' = 'arming'
@@ -79,6 +79,8 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
         : rollBackLockstepChange(timed, job, lockstep, until)
     const reverted = await rollback
     for (const { host } of job.guests) session.reconnect(host)
+    const isRestored = Object.values(reverted).every(({ state, needsCheck }) => state === 'reverted' && !needsCheck)
+    if (isRestored && phase !== 'arming') await backends?.waitUntilRestored()
     const result = { code, why, traits, faults, armedAt, hosts: reverted, hadConcurrentWrite, rebooted }
     return { kind: 'undone', ...result, ...(containerLogs.length > 0 && { containerLogs }) }
   }
@@ -101,7 +103,8 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
     const { disconnected, stopped, failures, idleUnits, pendingGuestChanges } = activation
     rebooted = job.step.restarts?.filter((guest) => !stopped.includes(guest)) ?? []
     phase = 'probing'
-    isLate = clock.now() >= until
+    const activatedAt = clock.now()
+    isLate = activatedAt >= until
     const loss =
       disconnected.length === 0 ? '' : `; the connection to ${disconnected.join(', ')} was lost in the process`
     reportPhase(context, job, 'activated', `${describeActions(job)}${loss}`)
@@ -130,7 +133,10 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
       (await detectLockout(context, newAddresses, until))
     if (problem !== null) return rollBack(problem)
 
-    const cephProblem = (await context.ceph?.waitUntilRecovered(until - secondsReservedForStepConfirm * 1000)) ?? null
+    const confirmBy = until - secondsReservedForStepConfirm * 1000
+    const backendFaults = (await backends?.findFaults(activatedAt, confirmBy)) ?? []
+    if (backendFaults.length > 0) return rollBack(joinFaults('group-unhealthy', backendFaults))
+    const cephProblem = (await context.ceph?.waitUntilRecovered(confirmBy)) ?? null
     if (cephProblem !== null) return rollBack(joinFaults('ceph-not-recovered', [{ text: cephProblem }]))
     const overwriteProblem = await detectOverwrittenConfigEntries(session, job.sharedWrites)
     if (overwriteProblem !== null) return rollBack(joinFaults('concurrent-change', [overwriteProblem]), true)

@@ -86,6 +86,7 @@ export async function computeDeadlineDisarmingHaIfNeeded(
   { session, clock, ceph }: StepContext,
   job: StepJob,
   ha: HaDisarmWindow,
+  backendSeconds: number,
 ): Promise<StepTimer> {
   const facts = isQuorumAtRisk(job.step) ? await readCurrentHaStates(session, job.haHosts) : []
   const options = {
@@ -97,6 +98,7 @@ export async function computeDeadlineDisarmingHaIfNeeded(
       estimateReadBackSeconds(job.readBacks) +
       pruneCheckSeconds * (job.pruneChecks?.length ?? 0),
     cephSeconds: ceph === undefined ? 0 : cephReturnSeconds,
+    backendSeconds,
     hasOptionalActions: job.stages.some(
       ({ actionNotes: notes }) => notes !== undefined && notes.retired.length + notes.restored.length > 0,
     ),
