@@ -211,6 +211,10 @@ export const failureCodeDescriptions = {
   'application-dependency-missing': 'An external network or volume of an application is missing, or would be.',
   'application-setting-fixed': 'Docker cannot change the settings of a network or volume that exists.',
   'application-conflict': 'A container outside the lab has a port, a name or the data of an application.',
+  'data-too-large': 'An update is held, because the application has more than 10 GiB of data and no "save" list.',
+  'no-space-for-copy': "An update is held, because the copy of the application's data would leave too little space.",
+  'save-entry-unmatched': 'An update is held, because an entry of "save" matches no data on the host.',
+  'data-unmeasured': "A change is held, because the host cannot measure the application's data.",
   'data-left-behind': 'An application would start without the data that it has now.',
 
   // Packages and updates

@@ -130,6 +130,13 @@ const tested: GuardTable['tested'] = {
     ['refuseLeavingData: data-left-behind', 'a new path, a new project and a rename are refused'],
     ['refuseLeavingData: «isLossAccepted(surveyed.run, id)» → surveyed.run.acceptLoss !== undefined', 'unless the loss is accepted for that application'],
   ],
+  'deployment/application-data': [
+    ['findDataHold: «findUnmatchedEntries(facts)» → null', 'an entry of save that the host does not find'],
+    ['findDataHold: «findExcessSize(facts)» → null', 'large data is held'],
+    ['findDataHold: «findLackOfSpace(facts)» → null', 'holds the update that no longer fits after another'],
+    ['measureBeforeStep: «hold !== null» → false', 'space that is used up after the plan'],
+    ['reportEndedUpdates: «!isRolledBack» → true', 'a rollback is not clean while the data has not returned'],
+  ],
   'deploy/apps/refusals': [
     ['pullMissingImages: isRechecked', 'a new Docker is checked before the first application'],
     ['planHost', 'a missing network is refused'],

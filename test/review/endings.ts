@@ -119,6 +119,12 @@ function hostileOutcome(): DeployOutcome {
     },
     logs: hostileTexts,
     containerLogs: hostileTexts.map((text) => ({ host: text, application: text, service: text, lines: hostileTexts })),
+    applicationData: hostileTexts.map((text) => ({
+      host: text,
+      application: text,
+      state: 'restored',
+      lines: hostileTexts,
+    })),
     failedFiles: hostileTexts,
     edits: hostileTexts.map((text) => ({
       host: text,

@@ -52,6 +52,8 @@ export interface DeployOutcome {
   readonly logs?: readonly string[]
   /** The last lines of the containers that have failed, read before the rollback. Absent if there are none. */
   readonly containerLogs?: readonly ContainerLog[]
+  /** What updates do with the data of applications, or have done. Absent if there is nothing to say. */
+  readonly applicationData?: readonly ApplicationDataOutcome[]
   /** Files that existed before quorate managed them and were adopted unchanged. Absent if there are none. */
   readonly adopted?: readonly AdoptedExistingFile[]
   /**
@@ -102,6 +104,27 @@ export interface LeftOutApplication extends Pick<Failure, 'code' | 'what' | 'nex
   readonly revert?: readonly CommitSummary[]
   /** What is left out because it depends on the change. Absent if there is nothing. */
   readonly dependants?: readonly { readonly part: string; readonly host: string }[]
+}
+
+export interface ApplicationDataOutcome {
+  readonly host: string
+  readonly application: string
+  /** The contract describes each. */
+  readonly state: 'planned' | 'saved' | 'restored' | 'untouched' | 'not-saved' | 'unfinished' | 'unknown'
+  /** All of this entry in words. */
+  readonly lines: readonly string[]
+  /** The size of the copy. */
+  readonly kib?: number
+  /** The writable data that is neither copied nor restored, each with the reason. */
+  readonly unsaved?: readonly string[]
+  /** After a rollback, the ID under which the host has the attempt. */
+  readonly copy?: string
+  /** The folders with the data of the failed attempt. */
+  readonly failedAttempt?: readonly string[]
+  /** The ID of a copy that was made under the version to which the failed update went. */
+  readonly earlierCopy?: string
+  /** Set if an earlier run has started the update. */
+  readonly isEarlier?: true
 }
 
 export interface ContainerLog {

@@ -8,6 +8,7 @@ import type { PackageInstallResult } from '../hosts/packages/install-packages.ts
 import { mergeSshRoutes } from '../ssh/routes.ts'
 import type { AdoptedExistingFile } from '../hosts/state/adopted.ts'
 import type { ManualFileEditDiff } from '../hosts/state/manual-edits.ts'
+import type { MeasuredUpdate } from '../hosts/application-data/description.ts'
 import type { LabFacts } from '../hosts/state/facts.ts'
 import { refuseIfStopped } from '../hosts/stop.ts'
 import type { LeasedHosts } from '../hosts/lease/with-lease.ts'
@@ -55,9 +56,14 @@ export interface RunProgress extends LeftOutProgress, ApplicationProgress {
   /** The run deploys an earlier commit. Determined only if nodes run Ceph. */
   isRollback?: boolean
   /** The findings of the checks. */
-  notices?: Pick<DeployOutcome, 'snippets' | 'held' | 'broken' | 'containerLogs' | 'leftOut' | 'isOtherwiseDeployed'>
+  notices?: Pick<
+    DeployOutcome,
+    'snippets' | 'held' | 'broken' | 'containerLogs' | 'applicationData' | 'leftOut' | 'isOtherwiseDeployed'
+  >
   /** By host, the containers that had a problem before the first change. */
   failingServices?: Readonly<Record<string, FailingServices>>
+  /** The updates whose steps have begun. */
+  updates?: readonly MeasuredUpdate[]
   /** Every warning that the run has reported. */
   readonly warnings: Set<string>
   /** By host, the units that were made to start at boot outside of a step, or would be in a dry run. */

@@ -22,7 +22,7 @@ import { isQuorumAtRisk } from './step/deadline.ts'
 import { prepareRolloutStep } from './step/job.ts'
 import { buildGroupSpecs } from './step/group-specs.ts'
 import { reportWarningsOnce, type LockedRun } from './run.ts'
-import { executeRolloutStep } from './step/step.ts'
+import { executeStepWithData } from './update-step.ts'
 import { markRolloutStepConfirmed, type RolloutState } from './step/rollout-state.ts'
 import { toNotStarted, type FailedStepResult, type StepResult, type HostActionFailure } from './step/step-result.ts'
 import type { StepWrapper } from './storage-dependants.ts'
@@ -237,7 +237,7 @@ async function runStepWithRetry(
       // Checked last, because creating a guest for the step may have taken minutes.
       refuseIfStopped(run, `step ${step.id}`)
       const job = await prepareRolloutStep(run.session, state, step, previousAttempts)
-      return executeRolloutStep(run, await prestager.claim(job))
+      return executeStepWithData(run, await prestager.claim(job))
     })
   } catch (error) {
     return toNotStarted(asFailure(error))

@@ -125,6 +125,7 @@ export const observations: Readonly<Record<string, Observation>> = {
   docker: { observe: (root, host) => match(read(root, host, 'run/sim/units/docker.service'), /=(active)$/gm) },
   'pull-images': pulledImages,
   'retry-pulls': pulledImages,
+  'measure-data': { observe: () => [], isQuery: true },
   'record-removed-app': {
     observe: (root) => onEachHost(root, (folder) => list(folder, 'var/lib/quorate/removed-apps')),
   },

@@ -29,8 +29,10 @@ import {
   type ImagePull,
 } from './pulls.ts'
 import { refuseApplicationChanges } from './refusals.ts'
+import { reportEarlierRollbacks } from './earlier-rollbacks.ts'
 import { planRemovalRecords } from './removal-record.ts'
 import { surveyDocker, type DockerSurvey } from './survey.ts'
+import { measureForPlan, planUpdates } from './updates.ts'
 
 type Input = PlanInput & { readonly state: RolloutState }
 
@@ -39,12 +41,16 @@ export async function planApplications(input: Input, hosts: readonly string[]): 
   const surveyed = await mapConcurrently(hosts, async (host) => {
     const apps = describeApplicationHost(state, host)
     const isAsked = apps.wanted.length > 0 && state.facts.get(host)?.isUncreated !== true
-    return { apps, survey: isAsked ? await survey({ run, state }, apps) : null }
+    const found = isAsked ? await survey({ run, state }, apps) : null
+    await reportEarlierRollbacks(run, state.facts.get(host)!)
+    return { apps, found, measured: await measureForPlan(run, apps, found?.objects ?? null) }
   })
 
   const operations: DeployOperation[] = []
-  for (const { apps, survey: found } of surveyed)
+  for (const { apps, found } of surveyed)
     operations.push(...((await checks.attempt(() => planHost(input, apps, found))) ?? []))
+  // Operations run kind by kind, and these need Docker and the images.
+  for (const { apps, found, measured } of surveyed) operations.push(...planUpdates(run, apps, found, measured))
   return [...operations, ...surveyed.flatMap(({ apps }) => planRemovalRecords(apps))]
 }
 

@@ -41,6 +41,17 @@ export interface StoreSpace {
   readonly reserveKib: number
 }
 
+/** What a host has found just before the step of an update. */
+export interface MeasuredUpdate {
+  readonly host: string
+  readonly application: Application
+  readonly data: DataDescription
+  /** What stopping the containers and copying the data may take on a slow disk. */
+  readonly maxSeconds: number
+  /** For example "saving 1.2 GiB of photos". Null if nothing is copied. */
+  readonly activity: string | null
+}
+
 /** Each row has the fields of one line. Lines of other kinds are ignored. */
 export function parseDataDescription(rows: readonly (readonly string[])[]): DataDescription {
   const select = (...kinds: string[]) => rows.filter(([kind = '']) => kinds.includes(kind))

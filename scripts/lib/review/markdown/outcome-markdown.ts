@@ -7,6 +7,7 @@ import {
   formatManualFileEditDiff,
   describeFilesStillInEffect,
   describeOperationTiming,
+  listApplicationData,
   listNotableOperations,
   describeInstallState,
   formatConfigSnippets,
@@ -33,12 +34,13 @@ const maxSectionChars = {
   warnings: 2000,
   snippets: 2000,
   pending: 2500,
-  hosts: 10_500,
+  hosts: 9500,
   steps: 7500,
   operations: 2000,
   logs: 1500,
   containerLogs: 5000,
-  edits: 8000,
+  data: 2500,
+  edits: 6500,
   packages: 3000,
 }
 
@@ -61,11 +63,16 @@ export function deployOutcomeMarkdownBlocks(
     ? '⚠️ Changes are pending on stopped guests, and some of them revoke access:'
     : 'Changes are pending on stopped guests:'
   const commitsHead = `This would also deploy ${pluralize(commits.length, 'commit')}:`
+  const data = listApplicationData(outcome).flatMap(({ title, lines }) => [
+    `${title}:`,
+    ...lines.map((line) => `  ${line}`),
+  ])
   const codeBlock = (section: keyof typeof maxSectionChars, text: string) =>
     truncatedCodeBlock(text, maxSectionChars[section], artifactHint)
   return [
     failureBlock(outcome, artifactHint, isAdviceReplaced),
     furtherRefusalsBlock(outcome, artifactHint, isAdviceReplaced),
+    data.length === 0 ? '' : codeBlock('data', data.join('\n')),
     containerLogsBlock(outcome, artifactHint),
     broken.length === 0 ? '' : `⚠️ Not working now:\n\n${codeBlock('broken', listBreakageLines(outcome).join('\n'))}`,
     warnings.length === 0 ? '' : `Warnings:\n\n${codeBlock('warnings', warnings.join('\n'))}`,

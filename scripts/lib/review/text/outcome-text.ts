@@ -1,6 +1,7 @@
 /** Formats a deployment's outcome for a terminal: its hosts, operations and packages, and the files that it left. */
 import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import type {
+  ApplicationDataOutcome,
   ContainerLog,
   DeployOutcome,
   HostDeployOutcome,
@@ -31,6 +32,7 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
     `${labelHost(host).padEnd(9)}  ${sanitizeForDisplay(omitCause(host.detail, failure))}`
   const details = [
     ...alignPairs(Object.entries(mapValues(outcome.hosts, describeHost))).map((line) => `  ${line}\n`),
+    ...listApplicationData(outcome).map(({ title, lines }) => textSection(`${title}:`, lines)),
     formatAdoptedFiles(outcome),
     apply ? formatOtherOperations(outcome) : formatPlannedOperations(outcome),
     textSection('not checked yet:', unchecked.map(sanitizeForDisplay)),
@@ -56,6 +58,17 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
   const diffs = edits.map(formatManualFileEditDiff).join('')
   const lastLines = (outcome.containerLogs ?? []).map(formatContainerLog).join('')
   return [...error, ...formatFurtherRefusals(refusals), `${details}${diffs}${broken}${lastLines}`].join('\n')
+}
+
+/** What needs attention comes first, because a comment may be truncated. */
+export function listApplicationData({ applicationData = [] }: DeployOutcome) {
+  const isRoutine = ({ state }: ApplicationDataOutcome) => Number(state === 'saved' || state === 'planned')
+  return applicationData
+    .toSorted((a, b) => isRoutine(a) - isRoutine(b))
+    .map(({ application, host, lines }) => ({
+      title: sanitizeForDisplay(`data of ${application} on ${host}`),
+      lines: lines.map(sanitizeForDisplay),
+    }))
 }
 
 export function formatContainerLogTitle({ host, application, service }: ContainerLog): string {
