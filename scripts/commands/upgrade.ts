@@ -27,15 +27,24 @@ export function formatRepositoryUpgradeResult(result: LabRepoUpgradeResult): str
     from === to
       ? `the lab's files are already in the latest format (${to})`
       : `the lab's files were upgraded from format ${from} to ${to}`
-  if (files.length === 0) return `${state}; everything is up to date\n`
+  const suggestions = listSuggestedLines(result)
+  if (files.length === 0 && suggestions.length === 0) return `${state}; everything is up to date\n`
+  if (files.length === 0) return [`${state}; no file was changed`, ...suggestions, ''].join('\n')
   return [
     `${state}; ${pluralize(files.length, 'file')} updated:`,
     ...files.map((file) => `  ${file}`),
     ...(changes.length === 0 ? [] : ['changes to the lab:', ...changes.map((change) => `  ${change}`)]),
     ...listReplacedLines(result),
+    ...suggestions,
     'next: review "git diff", and run "npx --no-install quorate diff" to see whether any host\'s files would change',
     '',
   ].join('\n')
+}
+
+function listSuggestedLines({ suggestedEdits = [] }: LabRepoUpgradeResult): readonly string[] {
+  return suggestedEdits.flatMap(({ file, what, lines }) =>
+    lines === undefined ? [`${file} has your edits; ${what}`] : [`${file} has your edits; ${what}:`, lines.trimEnd()],
+  )
 }
 
 function listReplacementWarnings({ replacedEdits = [], replacedPins = [] }: LabRepoUpgradeResult): readonly string[] {
@@ -57,8 +66,7 @@ function listReplacedLines({ replacedEdits = [], replacedPins = [] }: LabRepoUpg
     for (const line of edited.slice(0, maxEditLines)) lines.push(`    ${line}`)
     if (edited.length > maxEditLines) lines.push(`    … and ${pluralize(edited.length - maxEditLines, 'more line')}`)
   }
-  if (replacedPins.length > 0)
-    lines.push('warning: these newer pins were replaced; Dependabot or you can update them again:')
+  if (replacedPins.length > 0) lines.push('warning: these newer pins were replaced with those of this version:')
   for (const { file, action, from, to } of replacedPins) lines.push(`  ${file}: ${action} ${from} is now ${to}`)
   return lines.map(sanitizeForDisplay)
 }

@@ -164,20 +164,14 @@ test('.sops.yaml lists the recipients for lab/secrets.yaml, and for no other fil
   assert.equal(parseSopsCreationRule((await filesFor())['.sops.yaml'] ?? '', 'lab/secrets.yaml').recipients, [])
 })
 
-test('Dependabot covers every folder that pins a version', async () => {
-  const files = await filesFor()
-  const { updates } = parse(files['.github/dependabot.yml'] ?? '') as {
-    updates: readonly { 'package-ecosystem': string; directory?: string; directories?: readonly string[] }[]
+test("Dependabot updates a new lab's packages, but none of its generated workflows", async () => {
+  const { updates } = parse((await filesFor())['.github/dependabot.yml'] ?? '') as {
+    updates: readonly { 'package-ecosystem': string }[]
   }
-  const foldersOf = (ecosystem: string) =>
-    updates
-      .filter((update) => update['package-ecosystem'] === ecosystem)
-      .flatMap(({ directory, directories }) => directories ?? [directory ?? 'none'])
-  assert.equal(foldersOf('npm'), ['/'])
-  // "/" stands for .github/workflows.
-  const pinned = Object.keys(files).filter((path) => /uses: \S+@/.test(files[path] ?? ''))
-  const folders = pinned.map((path) => (path.startsWith('.github/workflows/') ? '/' : `/${dirname(path)}`))
-  assert.equal([...new Set(folders)].toSorted(), foldersOf('github-actions'))
+  assert.equal(
+    updates.map((update) => update['package-ecosystem']),
+    ['npm'],
+  )
 })
 
 test('the README lists the steps of the first deployment in order, with the node names', async () => {

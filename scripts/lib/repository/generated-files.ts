@@ -100,7 +100,7 @@ function computeChecksum(text: string): string {
   return createHash('sha256').update(normalize(text)).digest('hex').slice(0, 16)
 }
 
-/** Removes what changes without an edit: git's line endings, Dependabot's pins and the schedule of the window. */
+/** Removes what changes without an edit: git's line endings, a bot's pins and the schedule of the window. */
 function normalize(text: string): string {
   return removeCronFromUpkeepWorkflow(text.replaceAll('\r\n', '\n')).replaceAll(pinPattern, '$1$2')
 }

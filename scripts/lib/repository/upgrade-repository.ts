@@ -1,6 +1,6 @@
 /**
  * Upgrades a lab's repository to the installed version of quorate: the format of the lab's files, the workflows, and
- * the settings of npm and the editor.
+ * the settings of npm, Dependabot and the editor.
  */
 import { existsSync } from 'node:fs'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
@@ -16,6 +16,7 @@ import {
 import { readLabSourceFiles, type LabSourceFile } from '../definition/read-sources.ts'
 import { failed } from '../failure.ts'
 import { quoratePackageRoot } from '../roots.ts'
+import { dependabotPath, type SuggestedEdit } from './dependabot-settings.ts'
 import { addSchemaMappings, editorSettingsPath } from './editor-settings.ts'
 import {
   checksumsPath,
@@ -27,6 +28,7 @@ import {
   type ReplacedPin,
 } from './generated-files.ts'
 import { npmSettingsPath, bundledGitHubWorkflowPaths, addNpmSettings } from './repository-files.ts'
+import { planDependabotUpgrade } from './upgrade-dependabot.ts'
 import { upkeepWorkflowPath, insertCronIntoUpkeepWorkflow } from './upkeep-schedule.ts'
 
 export interface LabRepoUpgradeResult extends Omit<LabFormatMigrationResult, 'sources' | 'invalidFiles'> {
@@ -36,6 +38,8 @@ export interface LabRepoUpgradeResult extends Omit<LabFormatMigrationResult, 'so
   readonly replacedEdits?: readonly ReplacedEdit[]
   /** The newer pins of actions that were overwritten. Absent if there are none. */
   readonly replacedPins?: readonly ReplacedPin[]
+  /** What is left to the user, because the file has their edits. Absent if there is nothing. */
+  readonly suggestedEdits?: readonly SuggestedEdit[]
 }
 
 /**
@@ -64,17 +68,30 @@ export async function upgradeRepository(
       exit: 1,
     })
   const lab = relative(repoRoot, labFolder).split(sep).join('/')
-  const workflows = await outdatedWorkflows(repoRoot, readUpkeepWindow(original))
+  const generated = await listGeneratedFiles(repoRoot, readUpkeepWindow(original))
+  const workflows = generated.filter(({ own, there }) => own !== there)
   const texts = new Map(sources.map(({ path, text }) => [lab === '' ? path : `${lab}/${path}`, text]))
   for (const { path, own } of workflows) texts.set(path, own)
   await requireCommitted(repoRoot, [...texts.keys()].toSorted())
   const replaced = await listReplacedChanges(repoRoot, workflows)
   for (const [path, text] of await extendSettings(repoRoot, lab)) texts.set(path, text)
+  const { text: dependabotText, suggestedEdits } = planDependabotUpgrade(repoRoot, {
+    path: lab,
+    sourcePaths: original.map(({ path }) => path),
+    usesBundledWorkflows: generated.length > 0,
+  })
+  // It need not be committed either, because it has nothing of the user's.
+  if (dependabotText !== undefined) texts.set(dependabotPath, dependabotText)
   for (const [path, text] of texts) {
     await mkdir(dirname(join(repoRoot, path)), { recursive: true })
     await writeFile(join(repoRoot, path), text)
   }
-  return { ...format, files: [...texts.keys()].toSorted(), ...replaced }
+  return {
+    ...format,
+    files: [...texts.keys()].toSorted(),
+    ...replaced,
+    ...(suggestedEdits.length > 0 && { suggestedEdits }),
+  }
 }
 
 /**
@@ -95,11 +112,11 @@ async function extendSettings(repoRoot: string, labPath: string): Promise<Readon
 }
 
 /** `there` is null if the file does not exist yet. */
-type OutdatedFile = Omit<GeneratedFile, 'there'> & { readonly there: string | null }
+type WantedFile = Omit<GeneratedFile, 'there'> & { readonly there: string | null }
 
 async function listReplacedChanges(
   repoRoot: string,
-  outdated: readonly OutdatedFile[],
+  outdated: readonly WantedFile[],
 ): Promise<Pick<LabRepoUpgradeResult, 'replacedEdits' | 'replacedPins'>> {
   const files = outdated.filter((file): file is GeneratedFile => file.there !== null && file.path !== checksumsPath)
   const checksums = (await readIfExists(join(repoRoot, checksumsPath))) ?? ''
@@ -117,8 +134,8 @@ function readUpkeepWindow(sources: readonly LabSourceFile[]): string | undefined
 }
 
 /** A workflow that the user deleted is not restored. The actions and scripts that workflows use are always included. */
-async function outdatedWorkflows(repoRoot: string, window: string | undefined): Promise<readonly OutdatedFile[]> {
-  const all: (OutdatedFile & { readonly isWorkflow: boolean })[] = []
+async function listGeneratedFiles(repoRoot: string, window: string | undefined): Promise<readonly WantedFile[]> {
+  const all: (WantedFile & { readonly isWorkflow: boolean })[] = []
   for (const path of bundledGitHubWorkflowPaths) {
     const shipped = (await readIfExists(join(quoratePackageRoot, path))) ?? ''
     const own = path === upkeepWorkflowPath ? insertCronIntoUpkeepWorkflow(shipped, window) : shipped
@@ -141,7 +158,7 @@ async function outdatedWorkflows(repoRoot: string, window: string | undefined): 
     there: await readIfExists(join(repoRoot, checksumsPath)),
   }
   const present = all.filter(({ path, there, isWorkflow }) => there !== null || !isWorkflow || isNew(path))
-  return [...present, checksums].filter(({ own, there }) => own !== there)
+  return [...present, checksums]
 }
 
 /** Returns null if the file does not exist. */
