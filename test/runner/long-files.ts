@@ -55,6 +55,7 @@ export const longFiles: readonly string[] = [
   'settings/every-deployed',
   'renderers/acme/client',
   'docs/commands',
+  'docs/renovate',
   'docs/rented-lab-deployed',
   'renderers/acme-dns/hooks',
   'renderers/acme-dns/orders',
