@@ -155,7 +155,7 @@ test('an edited file stays, and the printed lines fit into it', async ({ reposit
   const unindented = npm.replaceAll(/^ {2}/gm, '')
   for (const text of [npm.replace('weekly', 'daily'), `# Ours.\n${npm}`, unindented]) {
     await repository.write({ [dependabotPath]: text })
-    const [, lines = ''] = (await upgrade(repository)).split('add these lines under "updates":\n')
+    const [, lines = ''] = (await upgrade(repository)).split('add these lines to its list of updates:\n')
     assert.is(await repository.read(dependabotPath), text)
     assertContract('upgrade', JSON.parse(await upgrade(repository, 'lab', true)))
 

@@ -103,7 +103,7 @@ export function suggestComposeEntry(
 
   const indent = /^( *)- /m.exec(text.slice(text.search(/^updates:/m)))?.[1] ?? '  '
   const lines = formatYaml([toComposeEntry([appFolder])]).replaceAll(/^(?=.)/gm, indent)
-  return { what: 'to get pull requests for new images, add these lines under "updates"', lines }
+  return { what: 'to get pull requests for new images, add these lines to its list of updates', lines }
 }
 
 /** The change that an edited file needs, if it lets Dependabot update the pins that `upgrade` overwrites. */
