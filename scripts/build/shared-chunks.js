@@ -33,7 +33,9 @@ const lastLayers = {
   'scripts/commands/trust.ts': 'scripts/commands/drift.ts',
   // `site --live` loads this later. It uses so much of that layer that it would otherwise split its chunks.
   'scripts/cli/query-status.ts': 'scripts/commands/drift.ts',
-  // The same holds for this, which `deploy` loads in a lab with applications.
+  // The same holds for these, which are loaded in a lab with applications.
+  'scripts/lib/procedures/status/copies.ts': 'scripts/commands/drift.ts',
+  'scripts/lib/engine/update-reports.ts': 'scripts/commands/deploy.ts',
   'scripts/lib/deploy/apps/operations.ts': 'scripts/commands/deploy.ts',
 }
 

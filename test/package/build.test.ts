@@ -41,9 +41,9 @@ for (const [command, maxMegabytes] of [
   ['failures', 3.2],
   ['comment', 3.3],
   ['init', 3.23],
-  ['status', 3.6],
-  ['drift', 3.6],
-  ['deploy', 4.9],
+  ['status', 3.63],
+  ['drift', 3.63],
+  ['deploy', 4.97],
 ] as const) {
   test(`${command} loads at most ${maxMegabytes} MB`, async () => {
     const { length } = (await loadedBy(command)).join('')
