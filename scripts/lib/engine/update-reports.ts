@@ -7,6 +7,7 @@ import {
   formatKib,
   listSizes,
   listUnsaved,
+  nameSelector,
   sumKib,
   type DataDescription,
   type MeasuredUpdate,
@@ -69,7 +70,7 @@ export function describeCopy({ host, application, data }: Update, state: 'planne
   const verb = state === 'planned' ? 'would save' : 'saved'
   const amount = sizes.length === 0 ? 'nothing' : `${formatKib(kib)} (${formatTruncatedList(sizes, maxNames)})`
   const unsaved = listUnsaved(data, application)
-  const lines = [`${verb} ${amount} before the update`, ...describeUnsaved('not saved', unsaved)]
+  const lines = [`${verb} ${amount} before the update`, ...labelNames('not saved', unsaved)]
   return { host, application: application.name, state, lines, kib, ...(unsaved.length > 0 && { unsaved }) }
 }
 
@@ -141,11 +142,13 @@ function describeFailedAttempt(record: CopyRecord, application: Application | un
 
   const failedAttempt = locateFailedAttempt(record)
   const unsaved = listUnsaved(record, application)
-  const isPartial = record.unsaved.some(({ reason }) => reason === 'lost')
+  const damaged = record.damaged.map((selector) => nameSelector(selector, application))
+  const isPartial = damaged.length > 0 || record.unsaved.some(({ reason }) => reason === 'lost')
   const lines = [
     `${isPartial ? 'only part of ' : ''}the data is restored to its state before the update`,
     `the data of the failed attempt${record.kib === 0 ? '' : ` (${formatKib(record.kib)})`} is in ${joinWithAnd(failedAttempt)}`,
-    ...describeUnsaved('not saved, and so not restored', unsaved),
+    ...labelNames('restored from a copy that the new version has changed, so check it', damaged),
+    ...labelNames('not saved, and so not restored', unsaved),
   ]
   return { state: 'restored', lines, kib: sumKib(record.items), failedAttempt, ...(unsaved.length > 0 && { unsaved }) }
 }
@@ -154,13 +157,13 @@ function describeUnsavedUpdate(data: DataDescription, application: Application |
   const unsaved = listUnsaved(data, application)
   const lines = [
     'nothing was saved, so nothing is restored',
-    ...describeUnsaved('the new version may have changed', unsaved),
+    ...labelNames('the new version may have changed', unsaved),
   ]
   return { state: 'not-saved', lines, ...(unsaved.length > 0 && { unsaved }) }
 }
 
-function describeUnsaved(label: string, unsaved: readonly string[]): readonly string[] {
-  return unsaved.length === 0 ? [] : [`${label}: ${formatTruncatedList(unsaved, maxNames)}`]
+function labelNames(label: string, names: readonly string[]): readonly string[] {
+  return names.length === 0 ? [] : [`${label}: ${formatTruncatedList(names, maxNames)}`]
 }
 
 /** The newest copy of data that ran with the images to which the failed update went. */

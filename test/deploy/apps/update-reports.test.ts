@@ -43,6 +43,12 @@ test('data whose copy the new version has deleted is not called restored', () =>
   )
 })
 
+test('data whose copy the new version has changed is to be checked', () => {
+  const { lines, unsaved } = report(failed('1', '2', 'unsaved damaged volume:shop_data'))
+  assert.match(lines.join('\n'), /^only part of the data is restored.*has changed, so check it: data$/s)
+  assert.is(unsaved, undefined)
+})
+
 test('the data counts as untouched only if it had a copy to make, and the host has ended the rollback', () => {
   const older = record('shop 20270101-100000 undone', '1', '2', volume, 'step 000003-s0001')
   assert.is(report(older).state, 'untouched')

@@ -90,11 +90,11 @@ function findLackOfSpace(facts: UpdateFacts): DataHold | null {
 function suggestList(facts: UpdateFacts, maxKib: number): { readonly line: string; readonly advice: string } {
   const { application } = facts
   const fits = (items: readonly DataItem[]) => sumKib(items) <= maxKib && hasSpace(facts, items)
-  const { entries, kept, leftOut } = chooseSaveList(facts, fits)
+  const { entries, kept, omitted } = chooseSaveList(facts, fits)
 
   const line = formatSaveList(entries)
   const amount = kept.length === 0 ? 'nothing' : formatKib(sumKib(kept))
-  const names = formatTruncatedList(listSizes(leftOut, application), maxNames)
+  const names = formatTruncatedList(listSizes(omitted, application), maxNames)
   const loss =
     names === ''
       ? ''

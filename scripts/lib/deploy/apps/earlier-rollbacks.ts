@@ -24,7 +24,8 @@ export async function reportEarlierRollbacks(run: DeploymentRun, facts: HostFact
   const newest = new Map(records.map((record) => [record.application, record]))
   const entries = [...newest].flatMap(([name, record]) => {
     const isRecent = hasFailed(name) || undone.some((step) => step.name === record.generation)
-    if (!isRecent || record.isManual || (record.state !== 'failed' && record.state !== 'restoring')) return []
+    const { state, isManual } = record
+    if (!isRecent || isManual || (state !== 'failed' && state !== 'restoring')) return []
 
     const application = known.find((each) => each.name === name)
     // An older copy is only worth naming if the lab still asks for that version, and this run does not try it again.

@@ -16,7 +16,7 @@ export interface SaveCandidates {
 export interface SaveList {
   readonly entries: readonly string[]
   readonly kept: readonly DataItem[]
-  readonly leftOut: readonly DataItem[]
+  readonly omitted: readonly DataItem[]
 }
 
 /** Takes the smallest data first, because a database is usually much smaller than the media beside it. */
@@ -37,7 +37,7 @@ export function chooseSaveList(
 
   takeWhatFits(items)
   takeWhatFits(inner.filter(({ path }) => !kept.some((outer) => isAtOrBelow(path, outer.path))))
-  return { entries, kept, leftOut: items.filter((item) => !kept.includes(item)) }
+  return { entries, kept, omitted: items.filter((item) => !kept.includes(item)) }
 }
 
 /** The entries that `check` accepts, each with all that it would copy. */

@@ -15,6 +15,8 @@ export interface DataDescription {
   readonly items: readonly DataItem[]
   /** What is writable, but neither copied nor restored. */
   readonly unsaved: readonly { readonly reason: string; readonly selector: string }[]
+  /** The selectors of the data whose copy the new version has changed. A rollback has returned it nevertheless. */
+  readonly damaged: readonly string[]
   /** The entries of `save` that match nothing that can be copied. */
   readonly unmatched: readonly string[]
   readonly spaces: readonly StoreSpace[]
@@ -55,6 +57,7 @@ export interface MeasuredUpdate {
 /** Each row has the fields of one line. Lines of other kinds are ignored. */
 export function parseDataDescription(rows: readonly (readonly string[])[]): DataDescription {
   const select = (...kinds: string[]) => rows.filter(([kind = '']) => kinds.includes(kind))
+  const exceptions = select('unsaved').map(([, reason = '', selector = '']) => ({ reason, selector }))
   return {
     isUpdate: select('update').length > 0,
     images: new Map(select('image').map(([, service = '', , reference = '']) => [service, reference])),
@@ -67,7 +70,8 @@ export function parseDataDescription(rows: readonly (readonly string[])[]): Data
       path,
       store,
     })),
-    unsaved: select('unsaved').map(([, reason = '', selector = '']) => ({ reason, selector })),
+    unsaved: exceptions.filter(({ reason }) => reason !== 'damaged'),
+    damaged: exceptions.filter(({ reason }) => reason === 'damaged').map(({ selector }) => selector),
     unmatched: select('unmatched').map(([, selector = '']) => selector),
     spaces: select('space').map(([, store = '', needed, free, reserve]) => ({
       store,
