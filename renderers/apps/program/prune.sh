@@ -64,7 +64,6 @@ prune_images() {
 verb_delete() {
   lock_app "$1"
   select_kept_copy "$2"
-  if is_step_in armed || is_step_in reverting; then fail "$2 stays, because its update is not confirmed yet"; fi
   delete_copy
 }
 
@@ -72,6 +71,7 @@ verb_delete() {
 select_kept_copy() {
   if has_line "$1" "$(list_copies)" && [ -n "$1" ]; then
     select_copy "$1"
+    if is_step_in armed || is_step_in reverting; then fail "$1 stays as it is, because its update is not confirmed yet"; fi
     case $phase in saved | undone) return 0 ;; esac
   fi
   fail "$app has no copy \"$1\"; \"quorate-app copies $app\" lists them"

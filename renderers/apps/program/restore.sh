@@ -68,10 +68,28 @@ recreate_containers() {
   fi
   finish_recreations
   for_each_container retire_unless_wanted
+  reattach_anonymous_volumes
   # shellcheck disable=SC2086
   create_service --force-recreate $services
   list_containers "$project"
   [ ! -f "$definition" ] || for_each_container print_loaded_line | write_record loaded || exit 1
+}
+
+# Compose hands on whatever the failed container has at a path. That is no volume if its image has moved the VOLUME, and another one if the step has named it.
+# A service with several containers is left to Compose, because they would share the volume.
+reattach_anonymous_volumes() {
+  single=$(print_fields anonymous "$record" | awk -F '\t' '{ count[$1, $2]++; lines[$1, $2] = $0 } END { for (key in count) if (count[key] == 1) print lines[key] }')
+  detached=$(printf '%s\n' "$single" | sort | while IFS=$TAB read -r service target volume container; do
+    if ! has_line "$service" "$services" || has_line "volume $volume" "$(print_mounts "$container" 2>/dev/null)"; then continue; fi
+    ! run_docker volume inspect "$volume" >/dev/null 2>&1 || printf '%s\t%s\t%s\n' "$service" "$target" "$volume"
+  done)
+  [ -n "$detached" ] || return 0
+  printf '%s\n' "$detached" | sed 's/["\]/\\&/g; s/\$/$$/g' | awk -F '\t' '
+    NR == 1 { print "services:" }
+    !seen[$1]++ { printf "  \"%s\":\n    volumes:\n", $1 }
+    { printf "      - { type: volume, source: \"%s\", target: \"%s\" }\n", $3, $2; volumes[$3] }
+    END { print "volumes:"; for (name in volumes) printf "  \"%s\": { external: true }\n", name }' | write_record volumes.yaml || exit 1
+  compose_files=$compose_files$NL$state/volumes.yaml
 }
 
 # Makes Compose use the images that the data belongs to. The files name others if somebody has pulled a tag or started another image by hand.
@@ -97,7 +115,7 @@ is_lost() { has_line "unsaved${TAB}lost$TAB$selector" "$record"; }
 move_aside() { is_lost || { find_live_place && transfer move_entries "$live" "$failed"; }; }
 move_back() { find_live_place && transfer move_entries "$saved" "$live"; }
 
-# Sets `live`. A container has a new anonymous volume if the failed image had none at that path.
+# Sets `live`. A container has a new anonymous volume if its old one could not be attached again.
 find_live_place() {
   live=$place
   [ "$container" != - ] || return 0

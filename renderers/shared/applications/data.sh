@@ -7,6 +7,7 @@ max_unlisted_kib=10485760 max_reserve_kib=2097152
 # $1 the application's name, $2 the lines of data-request.ts. Prints the "image" lines, and if an image changes, also "update", the "next" lines, those of
 # choose_data other than "chosen", and these:
 #   data SELECTOR KIB FILES PATH STORE CONTAINER    what is copied, and where to; "absent" instead of "data" if it does not exist yet
+#   anonymous SERVICE TARGET VOLUME CONTAINER       each anonymous volume, whether it is copied or not
 #   space STORE NEEDED_KIB FREE_KIB RESERVE_KIB     for each file system
 #   hold size, hold space
 describe_data() (
@@ -24,6 +25,7 @@ describe_data() (
   printf '%s\n' "$choice" | grep -v -e "^chosen$TAB" -e "^default$TAB"
   items=$(print_fields chosen "$choice" | while IFS=$TAB read -r selector place point container; do measure_item; done)
   [ -z "$items" ] || printf '%s\n' "$items"
+  print_fields "mount${TAB}volume" "$host_containers" | awk -F '\t' -v 'OFS=\t' 'length($1) == 64 && $1 !~ /[^0-9a-f]/ { print "anonymous", $2, $3, $1, $4 }'
   print_holds
 )
 

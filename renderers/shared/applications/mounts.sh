@@ -101,7 +101,7 @@ choice_rules='
       $0 = own[i]
       reason = $2 == "bind" && !isWithin($3, ENVIRON["home"]) ? "outside" : findObstacle($3)
       if (reason == "outside" && $3 ~ /^\/($|(dev|etc|lib|proc|run|sys|usr|var\/run)(\/|$))/) continue
-      if (reason != "") leave(reason, $4)
+      if (reason != "") { if (!leftPaths[$3]++) leave(reason, $4) }
       else if (!isListed($3, $4, "mount:" $5 ":" $6)) unlisted[$3] = $4
       else if (!($3 in chosen)) { chosen[$3] = $4; containers[$3] = $7 }
     }

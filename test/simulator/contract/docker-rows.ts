@@ -80,6 +80,19 @@ const updateRows: readonly DockerRow[] = [
     /^created sha256:\w{64}$/,
   ],
   [`${listReplaced(up)}; ${cacheVolume} | cmp - cache`, 0, /^P-db-1$/],
+  [
+    `sed 's|/cache|backed:/cache|' compose.yaml >named.yaml; docker compose -f named.yaml ${recreate}
+    docker compose ${recreate}; ${cacheVolume}`,
+    0,
+    /^P_backed$/,
+  ],
+  [
+    `echo "services: { db: { volumes: [{ type: volume, source: old, target: /cache }] } }" >old.yaml
+    echo "volumes: { old: { name: '$(cat cache)', external: true } }" >>old.yaml
+    docker compose -f compose.yaml -f old.yaml ${recreate}; ${up}; ${cacheVolume} | cmp - cache`,
+    0,
+    /^$/,
+  ],
   ['docker image rm -- $P/db:1', 0, /^Untagged: P\/db:1$/],
   [inspect('{{.Config.Image}} {{.State.Status}}', 'db'), 0, /^P\/db:1 running$/],
   ['docker image rm -- box:1', 1, /^Error response from daemon: conflict: unable to remove repository reference /],

@@ -70,7 +70,7 @@ function list_objects(kind,   template, i, node) {
   }
 }
 
-function describe_row(kind, node,   id, tag) {
+function describe_row(kind, node,   id, tag, colon) {
   drop("row")
   id = get(node T "Id")
   put("row" T "ID", "no-trunc" in Option ? id : substr(id, kind == "image" ? 8 : 1, 12))
@@ -80,9 +80,9 @@ function describe_row(kind, node,   id, tag) {
     put("row" T "Image", get(node T "Config" T "Image"))
     put("row" T "State", status(node))
   } else if (kind == "image") {
-    match(tag = has(node T "Tag") ? get(node T "Tag") : "<none>:<none>", /:[^:]*$/)
-    put("row" T "Repository", substr(tag, 1, RSTART - 1))
-    put("row" T "Tag", substr(tag, RSTART + 1))
+    colon = match(tag = has(node T "Tag") ? get(node T "Tag") : "<none>:<none>", /:[^:]*$/)
+    put("row" T "Repository", substr(tag, 1, colon - 1))
+    put("row" T "Tag", substr(tag, colon + 1))
   } else {
     put("row" T "Name", get(node T "Name"))
     put("row" T "Driver", get(node T "Driver"))

@@ -139,9 +139,14 @@ function add_port(node, port,   fields, count, target, binding) {
 }
 
 function add_mounts(node, service, old,   i, j, is_mounted, section, file, volumes) {
+  # A later file overrides the mount with the same target.
   for (i = 1; i <= size(service T "volumes"); i++) {
     parse_mount(service T "volumes" T i)
-    is_mounted[Mount["target"]]
+    is_mounted[Mount["target"]] = i
+  }
+  for (i = 1; i <= size(service T "volumes"); i++) {
+    parse_mount(service T "volumes" T i)
+    if (is_mounted[Mount["target"]] != i) continue
     if (Mount["type"] == "bind") add_mount(node, "", on_host(Mount["source"], Folder), Mount["target"], Mount["writable"])
     else if (Mount["source"] != "") add_volume(node, resource_name("volumes", Mount["source"]), Mount["target"], Mount["writable"])
     else if (Mount["type"] == "volume") add_anonymous_volume(node, Mount["target"], old)
