@@ -57,13 +57,7 @@ export async function createLocalHost(original?: LocalHost): Promise<LocalHost> 
   for (const folder of [root, bin, join(root, 'etc/web'), join(root, 'run'), join(root, 'etc/systemd/system')])
     mkdirSync(folder, { recursive: true })
   for (const name of fakedPrograms) writeExecutable(join(bin, name), tripwireScript(base, name))
-  const session = openHostSession(
-    () => Promise.resolve(localRemote(root, bin)),
-    { host: { addresses: ['192.0.2.1'], port: 22, user: 'root', via: [] } },
-    'token',
-    wallClock,
-  )
-  session.setFence(1)
+  const session = openLocalSession(connectToFolder(root, `${bin}:/usr/bin:/bin`))
   if (original === undefined) {
     const raised = await rawQuery(session, 'host', 'fence', [], [['raise', '1', 'token']], 10_000)
     if (raised.refused !== null) throw new Error(raised.refused.text)
@@ -94,7 +88,15 @@ export async function createLocalHost(original?: LocalHost): Promise<LocalHost> 
   }
 }
 
-function localRemote(root: string, bin: string): RemoteHostConnection {
+/** The host is named "host". The session has the fence 1 and the token "token". */
+export function openLocalSession(connection: RemoteHostConnection): Session {
+  const routes = { host: { addresses: ['192.0.2.1'], port: 22, user: 'root', via: [] } }
+  const session = openHostSession(() => Promise.resolve(connection), routes, 'token', wallClock)
+  session.setFence(1)
+  return session
+}
+
+export function connectToFolder(root: string, searchPath: string): RemoteHostConnection {
   return {
     endpoint: { address: 'here', port: 22, user: 'root' },
     exec: (command, stdin, _ms, parts = []) =>
@@ -102,7 +104,7 @@ function localRemote(root: string, bin: string): RemoteHostConnection {
         // A separate process group lets a tripwire kill the whole host script and nothing else.
         const child = spawn('/bin/sh', ['-c', command], {
           detached: true,
-          env: { PATH: `${bin}:/usr/bin:/bin`, QUORATE_ROOT: root },
+          env: { PATH: searchPath, QUORATE_ROOT: root },
         })
         const out: Buffer[] = []
         const err: Buffer[] = []
