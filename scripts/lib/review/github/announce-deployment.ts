@@ -13,6 +13,7 @@ import { findByMarker, buildMarker, safeLabNamePattern } from './comment-marker.
 import { upsertComment } from './post-comment.ts'
 import { getNested } from './github-api.ts'
 import { findMergedPullRequest } from './pull-request.ts'
+import { listCommitsToRevert } from './left-out-steps.ts'
 import { isAdviceReplaced, nextStepsMarkdown, type RecoveryContext } from './next-steps.ts'
 import { updateTrackingIssue, runArtifactHint, joinSummary, type ReportTarget } from './tracking-issue.ts'
 
@@ -189,6 +190,10 @@ export function deploymentSummaryMarkdown(result: DeploymentExit, context: Repor
 }
 
 export function deploymentIssueTitle(result: DeploymentExit): string {
+  if (result.outcome?.isOtherwiseDeployed === true) {
+    const commits = listCommitsToRevert(result.outcome).slice(0, 5).join(', ') || 'its change'
+    return `An application is not deployed to ${deploymentLabName(result) ?? 'the hosts'}: revert or correct ${commits}`
+  }
   const suffix = result.commit === null ? '' : ` of ${shortHash(result.commit)}`
   return `The deployment${suffix} to ${deploymentLabName(result) ?? 'the hosts'} needs manual action`
 }

@@ -5,6 +5,7 @@ import type { Failure } from '../../failure.ts'
 import { codeSpan, truncatedSpan } from '../markdown/markdown.ts'
 import type { DeploymentExit } from '../text/deployment-status.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
+import { listLeftOutSteps } from './left-out-steps.ts'
 import { findAnsweringInputs, manualRunMarkdown, mergeManualRunInputs, type ManualRunInputs } from './manual-run.ts'
 import { revertInstructions, type RevertBranchState } from './revert-branch.ts'
 
@@ -77,6 +78,8 @@ export function isAdviceReplaced({ code }: Failure): boolean {
 export function doesRevertHelp(outcome: DeployOutcome | null): boolean {
   const code = outcome?.failure?.code
   if (outcome === null || outcome.failure === null || outcome.held !== undefined) return false
+  // The branch would also undo what was deployed.
+  if (outcome.isOtherwiseDeployed === true) return false
   if (code !== undefined && (causedElsewhere.has(code) || code === 'manual-action-needed')) return false
   return code === 'validation-failed' || outcome.failedFiles !== undefined || hasBegun(outcome)
 }
@@ -84,13 +87,24 @@ export function doesRevertHelp(outcome: DeployOutcome | null): boolean {
 /** A paragraph on what happens to later commits, and a list of the steps that can work. */
 export function nextStepsMarkdown(result: DeploymentExit, context: RecoveryContext): string {
   const { outcome, commit } = result
+  const leftOut = outcome === null ? [] : listLeftOutSteps(outcome, context.repository)
+  if (outcome?.isOtherwiseDeployed === true)
+    return formatSteps(
+      'Later commits are deployed as usual, but no run succeeds while an application is left out.',
+      leftOut,
+    )
+
   const failures = listFailures(outcome)
   const steps = [...listManualRunSteps(result, context), ...listFixSteps(result, context)]
   if (commit !== null && doesRevertHelp(outcome))
     steps.push(...revertInstructions(commit, context.revert, context.repository))
   steps.push(...listRetrySteps(result, failures), ...listWorkstationSteps(failures))
   const all = failures.length > 1 ? ' Every refusal must be resolved.' : ''
-  return [`**What now?** ${describeLaterCommits(result)}${all}`, '', ...steps.map((step) => `- ${step}`)].join('\n')
+  return formatSteps(`${describeLaterCommits(result)}${all}`, [...steps, ...leftOut])
+}
+
+function formatSteps(introduction: string, steps: readonly string[]): string {
+  return [`**What now?** ${introduction}`, '', ...steps.map((step) => `- ${step}`)].join('\n')
 }
 
 function listFailures(outcome: DeployOutcome | null): readonly Failure[] {

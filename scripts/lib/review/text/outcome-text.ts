@@ -107,9 +107,11 @@ export function deploymentFailureHeading(outcome: DeployOutcome): string {
   const { exit, steps, held, rollout } = outcome
   if (held !== undefined) return 'not deployed: the previous deployment is unfinished'
   if (outcome.failure?.code === 'run-interrupted') return 'interrupted: the deployment is incomplete'
-  const isOnlyLeftOut = outcome.isOtherwiseDeployed === true || outcome.estimate !== undefined
-  const names = unique(outcome.leftOut?.map(({ application }) => application) ?? []).join(', ')
-  if (isOnlyLeftOut && names !== '') return `not deployed: ${sanitizeForDisplay(names)}`
+  const names = unique(outcome.leftOut?.map(({ application }) => application) ?? [])
+  const leftOut = pluralize(names.length, 'application')
+  if (outcome.isOtherwiseDeployed === true) return `left out: ${leftOut} ${inflect(names, 'is', 'are')} not deployed`
+  // Only a dry run that is not refused has an estimate.
+  if (outcome.estimate !== undefined && names.length > 0) return `left out: ${leftOut} would not be deployed`
   const rolledBack = steps.filter((step) => step.outcome === 'reverted').length
   if (exit === 3 && rolledBack > 0)
     return `rolled back: all changes from this run were undone${describeExceptions(outcome)}`
