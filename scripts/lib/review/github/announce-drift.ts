@@ -17,6 +17,7 @@ export interface DriftJsonOutput extends DriftDetails {
   readonly lab: string
   readonly hosts: Readonly<Record<string, DriftedHost>>
   readonly faults?: readonly Fault[]
+  readonly leftOut?: readonly { readonly host: string; readonly what: string }[]
   readonly stoppedGuests?: Readonly<Record<string, unknown>>
 }
 
@@ -38,13 +39,14 @@ export async function updateDriftIssue(
   run: string | null,
   target: ReportTarget,
 ): Promise<string> {
-  const { lab, faults, missingGuests, replacedGuests, disks, unapplied } = document
+  const { lab, faults, missingGuests, replacedGuests, disks, unapplied, leftOut } = document
   const hosts = listRunningHosts(document).map(([, state]) => state)
   const hasDrift = ({ drift, units, behind, stuckRollback }: DriftedHost) =>
     drift.length > 0 || units !== undefined || behind !== undefined || stuckRollback !== undefined
   const unchecked = hosts.filter(({ reachable }) => !reachable).length
   const stateWithoutDrift = unchecked === 0 ? 'resolved' : 'unknown'
-  const isDrifted = (missingGuests ?? replacedGuests ?? disks ?? unapplied) !== undefined || hosts.some(hasDrift)
+  const isDrifted =
+    (missingGuests ?? replacedGuests ?? disks ?? unapplied ?? leftOut) !== undefined || hosts.some(hasDrift)
   const line = await updateTrackingIssue(target, {
     lab,
     topic: 'drift',
@@ -115,7 +117,7 @@ function formatHeading(document: DriftJsonOutput): string {
   const others = new Set([
     ...missingGuests,
     ...replacedGuests.map(({ name }) => name),
-    ...disks.map(({ host }) => host),
+    ...[...disks, ...(document.leftOut ?? [])].map(({ host }) => host),
     ...(document.unapplied ?? []).map(({ guest }) => guest),
   ])
   for (const [host, { stuckRollback, behind, units = [] }] of Object.entries(hosts))
@@ -143,6 +145,7 @@ function listRows(document: DriftJsonOutput): readonly string[][] {
   for (const { host, path, what } of settings) rows.push([host, path, what].map((text) => truncatedSpan(text, 300)))
   for (const { host, path, what, next } of [...disks, ...(document.unapplied ?? [])])
     rows.push([host, path, `${what}; ${next}`].map((text) => truncatedSpan(text, 800)))
+  for (const { host, what } of document.leftOut ?? []) add(host, null, truncatedSpan(what, 1200))
   for (const name of missingGuests)
     add(name, null, 'no longer exists: run `quorate restore`, or remove it from the lab')
   for (const { name, what, next } of document.replacedGuests ?? [])

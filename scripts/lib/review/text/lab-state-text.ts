@@ -41,6 +41,7 @@ export function formatDriftReport(status: LabDriftStatus): string {
     ...Object.keys(hosts).flatMap((host) => formatHostDrift(status, host)),
     ...unknownGuests.map(([name, guest]) => `${name}  ${formatOtherGuestStatus(guest)}`),
     ...formatPendingChanges(stoppedGuests),
+    ...listLeftOutApplications(status).map(({ what }) => sanitizeForDisplay(what)),
     ...pausedPruning.map(formatPausedJob),
     ...[...disks, ...(status.unapplied ?? []), ...replacedGuests].map(({ what, next }) =>
       sanitizeForDisplay(`${what}; ${next}`),
@@ -52,6 +53,10 @@ export function formatDriftReport(status: LabDriftStatus): string {
     ...adviseOnStuckRollbacks(hosts),
     '',
   ].join('\n')
+}
+
+export function listLeftOutApplications({ openWork = [] }: LabDriftStatus) {
+  return openWork.flatMap(({ kind, hosts, what }) => (kind === 'application' ? { host: hosts[0]!, what } : []))
 }
 
 function formatHostDrift(status: LabDriftStatus, host: string): string[] {
@@ -120,6 +125,8 @@ function driftSummary(states: readonly HostDriftStatus[], status: LabDriftStatus
   if (files === 0 && disks.length > 0) return `${pluralize(disks.length, 'disk needs', 'disks need')} attention`
   if (files === 0 && unapplied.length > 0)
     return `${pluralize(unapplied.length, 'change is', 'changes are')} not applied`
+  const leftOut = listLeftOutApplications(status).length
+  if (files === 0 && leftOut > 0) return `${pluralize(leftOut, 'application is', 'applications are')} left out`
   if (files === 0 && units > 0) return unitNote
   if (files === 0 && behind > 0) return `${pluralize(behind, 'host is', 'hosts are')} behind`
   if (states.length > 0 && reachable === 0) return 'nothing was checked'
