@@ -22,6 +22,7 @@ export async function planCommitRecords(
   { commit, only, checkout }: Pick<DeployRequest, 'commit' | 'only' | 'checkout'>,
   facts: readonly HostFacts[],
   { waves, byHand = [] }: Rollout,
+  heldParts: readonly { readonly host: string }[] = [],
 ): Promise<Pick<RolloutState, 'lastCommits' | 'undoneCommits' | 'staleRecords'>> {
   const commits = readHostCommits(facts, checkout)
   const written = collectWrittenHosts(waves.flat())
@@ -40,6 +41,8 @@ export async function planCommitRecords(
     const failedHere = fact.failedRunRecord === undefined ? null : failed
     undoneCommits[host] = await listUndoneCommits(fact, [last, failedHere], checkout)
     if (!isComplete || written.has(host)) return
+    // At an older commit, the host would seem to have missed the change that is left out.
+    if (fact.deployed?.commit !== commit && heldParts.some((part) => part.host === host)) staleRecords.add(host)
     if (isForeign || failedHere !== null || (await hasMissedDestroyKey(fact, commits, checkout))) staleRecords.add(host)
   })
   return { lastCommits, undoneCommits, staleRecords }

@@ -55,7 +55,7 @@ async function deployOnce(request: DeployRequest): Promise<DeployOutcome> {
       const { checks, rollout } = run.progress
       // The steps help to understand a refusal that only concerns what comes around them.
       if (checks.refusals.length > 0 && rollout !== null) reportPlan(run, rollout)
-      return buildDeploymentOutcome(run, await watch.finish(run, toRunFailure(error)))
+      return buildDeploymentOutcome(run, await addLeftOut(run, await watch.finish(run, toRunFailure(error))))
     })
 
     const warnings = [...run.progress.warnings]

@@ -58,7 +58,7 @@ export async function applyHolds(run: DeploymentRun, inspected: LabFacts): Promi
   }
   const input = { run: { ...run, target }, facts }
   if (!mayLeaveOutApplications(run, facts)) return input
-  const { withholdApplications } = await import('./apps/left-out/plan.ts')
+  const { withholdApplications } = await import('./apps/left-out/withhold.ts')
   return withholdApplications(input)
 }
 

@@ -4,6 +4,7 @@ import type { RolloutState } from '../engine/step/rollout-state.ts'
 import type { DeployOperation, OperationKind, ResumeInput, ResumeOperation } from '../engine/operation-kind.ts'
 import { findStaleHostManifests, isHostManifestUpToDate } from '../engine/host-records.ts'
 import type { LabFacts, HostFacts } from '../hosts/state/facts.ts'
+import { listHeldParts } from '../engine/held-applications.ts'
 import { listLeftOutHosts } from '../engine/left-out.ts'
 import type { DeploymentRun } from '../engine/run.ts'
 import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
@@ -179,7 +180,7 @@ async function planDeployment(unrestricted: DeploymentRun, inspected: LabFacts):
     // While a manual step is still to be done, no host is recorded as being at the commit.
     commit: manualServices.length > 0 ? null : run.commit,
     deployedAt: new Date(run.clock.now()).toISOString(),
-    ...(await planCommitRecords(run, [...comparison.facts.values()], rollout)),
+    ...(await planCommitRecords(run, [...comparison.facts.values()], rollout, listHeldParts(run.progress))),
     sequences,
     running,
     assumed: plannerInput.before.hosts,

@@ -13,7 +13,7 @@ import type { DeployEvent } from '../hosts/event.ts'
 import { findStopReason, isStop, refuseIfStopped } from '../hosts/stop.ts'
 import { describeUnhealthyGroup, probeGroupHealth } from '../hosts/groups/group-health.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
-import { asFailure } from '../failure.ts'
+import { asFailure, FailureError, type Failure } from '../failure.ts'
 import { retryOnConcurrentWrite } from './step/files/concurrent-writes.ts'
 import { createNextStepFileUploader, type NextStepFileUploader } from './stage-ahead.ts'
 import { createRepairTracker } from './repairs.ts'
@@ -38,8 +38,10 @@ const maxRunningSteps = 64
 export interface StepIsolation {
   /** Asked when the step's wave begins. */
   isLeftOut(step: Step): boolean
-  /** Throws a FailureError if the step has been left out since. `isLast` is set once nothing else precedes the step. */
-  refuseHeldStep(step: MergedStep, moment: { readonly isLast: boolean }): void
+  /** Says why, if the step has been left out since. */
+  findHold(step: MergedStep): Failure | undefined
+  /** Nothing leaves the step out from now on. */
+  markAsStarted(step: MergedStep): void
   beforeRollback(step: MergedStep, cause: StepFailureCause, isReachable: boolean): Promise<void>
   /** Whether the run goes on without the step. */
   isFailureContained(step: MergedStep, result: FailedStepResult): Promise<boolean>
@@ -63,9 +65,10 @@ export async function executeRollout(
   const mayHaveHa = state.membershipPlan !== null || [...state.facts.values()].some(({ ha }) => ha !== 'none')
   const quorumRiskLimit = pLimit(mayHaveHa ? 1 : maxBusySteps)
   const prepareState = async (step: MergedStep, current: RolloutState) => {
-    isolation?.refuseHeldStep(step, { isLast: false })
     const prepared = await beforeStep(step)
-    isolation?.refuseHeldStep(step, { isLast: true })
+    // An operation may have held the step.
+    refuseHeldStep(isolation, step)
+    isolation?.markAsStarted(step)
     return { ...prepared, confirmedParts: current.confirmedParts }
   }
   const prestager = createNextStepFileUploader(run.session)
@@ -176,6 +179,11 @@ export async function executeRollout(
     await prestager.discardUnused()
   }
   return failed === null ? null : addConcurrentStepFailures(failed, state, run.progress)
+}
+
+function refuseHeldStep(isolation: StepIsolation | undefined, step: MergedStep): void {
+  const hold = isolation?.findHold(step)
+  if (hold !== undefined) throw new FailureError(hold, 3)
 }
 
 function isMereStop({ runFailure, rollbackBlocker }: RolloutFailure): boolean {

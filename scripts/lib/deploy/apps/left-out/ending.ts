@@ -1,5 +1,6 @@
 /** How a run ends that has left applications out. */
 import { omitUndefined, unique, unlessEmpty } from '../../../../../renderers/shared/collections.ts'
+import { applicationRuntimePartId } from '../../../../../renderers/shared/model/application.ts'
 import { inflect } from '../../../../../renderers/shared/words.ts'
 import { unshallowAdvice } from '../../../bundle/revisions/git.ts'
 import { listHeldParts, type HeldApplication } from '../../../engine/held-applications.ts'
@@ -36,7 +37,9 @@ export async function addLeftOutApplications(
     return null
   }
   const hasFailed = held.some(({ reason, failure }) => reason === 'failed' || failure.code === 'image-pull-failed')
-  const hasApplied = progress.stepResults.values().some(({ kind }) => kind === 'confirmed')
+  // By itself, the part that applications share changes nothing that runs.
+  const steps = progress.rollout?.waves.flat().filter(({ part }) => part !== applicationRuntimePartId) ?? []
+  const hasApplied = steps.some(({ id }) => progress.stepResults.get(id)?.kind === 'confirmed')
   return { failure: joinFailures(run, held, leftOut), exit: hasFailed && !hasApplied ? 3 : 4 }
 }
 

@@ -6,7 +6,7 @@ import type { DeployContext } from '../../../engine/operation-kind.ts'
 import type { RolloutState } from '../../../engine/step/rollout-state.ts'
 import type { UndoneStep } from '../../../engine/step/step-result.ts'
 import type { StepIsolation } from '../../../engine/waves.ts'
-import { FailureError, type Failure } from '../../../failure.ts'
+import type { Failure } from '../../../failure.ts'
 import { isSamePart, listPartLinks, type PartLink } from '../../../rollout/ordering/applications/links.ts'
 import type { PartOnHost } from '../../../rollout/ordering/folder-providers.ts'
 import { firstHost, writtenHosts, type Step } from '../../../rollout/rollout.ts'
@@ -49,10 +49,6 @@ export function isolateApplications({ run, state }: DeployContext, watch: Breaka
         isSamePart(needed, part) &&
         stepResults.get(findStep(dependant)?.id ?? 0)?.kind === 'confirmed',
     )
-  const findHold = (part: PartOnHost) => {
-    const key = formatPartOnHost(part)
-    return heldApplications.get(progress.heldDependants.get(key)?.cause ?? key)
-  }
   const recordFailure = (step: MergedStep, failure: Failure) => {
     const part = toPart(step)
     const name = parseApplicationPartId(part.part)!
@@ -69,12 +65,14 @@ export function isolateApplications({ run, state }: DeployContext, watch: Breaka
       return false
     },
 
-    refuseHeldStep(step, { isLast }) {
+    findHold(step) {
       updateDependants()
-      const [hold] = step.parts.flatMap((part) => findHold({ host: firstHost(step), part }) ?? [])
-      if (hold !== undefined) throw new FailureError(hold.failure, 3)
-      if (isLast) started.add(step.id)
+      const keys = step.parts.map((part) => formatPartOnHost({ host: firstHost(step), part }))
+      const causes = keys.flatMap((key) => heldApplications.get(progress.heldDependants.get(key)?.cause ?? key) ?? [])
+      return causes[0]?.failure
     },
+
+    markAsStarted: ({ id }) => void started.add(id),
 
     // The rollback may take long, and the next run must not repeat the step if this one is killed meanwhile.
     async beforeRollback(step, { code, why }, isReachable) {
