@@ -29,9 +29,11 @@ test('a new proxy takes the port of an application that joins its network, and r
     const events = listDockerEvents(folder).filter((event) => /^(?:stop shop-web|start proxy)/.test(event))
     assert.equal(events.slice(0, 2), ['stop shop-web-1', 'start proxy-proxy-1'])
 
+    // The failed update has stopped the database, and the handover alone must not.
+    const earlier = listDockerEvents(folder).length
     await expectSuccess(bench.deploy(withProxy('1.0', '1.0')))
     assert.equal(listRunning(folder), ['edge/proxy:1.0 running', ...shopRunning])
-    assert.not.ok(listDockerEvents(folder).includes('stop shop-db-1'))
+    assert.not.ok(listDockerEvents(folder).slice(earlier).includes('stop shop-db-1'))
   }))
 
 test.run()

@@ -5,13 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { expectSuccess } from '../tools/succeeded.ts'
 import { renderAppLab, shopCompose, withAppHosts, withDeployedApps, withoutShop } from './labs/app-lab.ts'
-import {
-  installDockerByHand,
-  listContainers,
-  listDockerEvents,
-  runOnSimulatedHost,
-  setImageTraits,
-} from './simulated-docker.ts'
+import { installDockerByHand, listContainers, listDockerEvents } from './simulated-docker.ts'
 
 const oldCompose = `name: shop\n${shopCompose}`
 const run = (command: string) => ({ run: command.split(' ') })
@@ -33,9 +27,11 @@ function recipe(folder: string, more: object = {}, compose = oldCompose) {
   return { ...withoutShop, 'services/custom.yaml': JSON.stringify({ store: item }), ...Object.fromEntries(sources) }
 }
 
-const withImage = (tag: string) => ({ 'apps/shop/compose.yaml': shopCompose.replace('web:1.0', `web:${tag}`) })
+/** A new image would make it an update, which stops the whole project. */
+const withSetting = (text: string) => ({ 'apps/shop/web.conf': `${text}\n` })
 const listRunning = (folder: string) => listContainers(folder).map(({ image, state }) => `${image} ${state}`)
-const running = (tag: string) => ['shop/db:1.0 running', `shop/web:${tag} running`]
+const running = ['shop/db:1.0 running', 'shop/web:1.0 running']
+const readSetting = (folder: string) => readFileSync(join(folder, 'opt/shop/web.conf'), 'utf8')
 const wasDatabaseStopped = (folder: string) => listDockerEvents(folder).includes('stop shop-db-1')
 
 /** Follows the steps of the application, because it names its container. */
@@ -55,22 +51,21 @@ test('a takeover that fails leaves the item running, and one that works and its 
   withAppHosts(renderAppLab(), async (bench, folder) => {
     const old = renderAppLab(recipe('/opt/shop'))
     const assertOldRuns = () => {
-      assert.equal(listRunning(folder), running('1.0'))
+      assert.equal(listRunning(folder), running)
+      assert.is(readSetting(folder), 'workers 1\n')
       assert.is(readFileSync(join(folder, 'opt/shop/compose.yaml'), 'utf8'), oldCompose)
       assert.ok(existsSync(join(folder, 'opt/shop/leftover.env')))
     }
     installDockerByHand(folder)
-    runOnSimulatedHost(folder, ['docker', 'pull', 'shop/web:2.0', 'shop/web:bad'])
-    setImageTraits(folder, 'shop/web:bad', 'crashes')
     await expectSuccess(bench.deploy(old))
 
-    assert.is((await bench.deploy(renderAppLab(withImage('bad')))).exit, 3)
+    assert.is((await bench.deploy(renderAppLab(withSetting('# embedded: refuse')))).exit, 3)
     assertOldRuns()
-    assert.is((await bench.deploy(renderAppLab(withImage('2.0'), failsAfterwards))).exit, 3)
+    assert.is((await bench.deploy(renderAppLab(withSetting('workers 2'), failsAfterwards))).exit, 3)
     assertOldRuns()
 
-    await expectSuccess(bench.deploy(renderAppLab(withImage('2.0'))))
-    assert.equal(listRunning(folder), running('2.0'))
+    await expectSuccess(bench.deploy(renderAppLab(withSetting('workers 2'))))
+    assert.equal([listRunning(folder), readSetting(folder)], [running, 'workers 2\n'])
     assert.not.ok(existsSync(join(folder, 'opt/shop/leftover.env')))
 
     await expectSuccess(bench.deploy(old))
@@ -82,20 +77,20 @@ test('a takeover that fails leaves the item running, and one that works and its 
 test('an item that fails to take a project back leaves it to the application, as does a rename that fails', () =>
   withDeployedApps(renderAppLab(), async (bench, folder) => {
     const probe = [{ title: 'fails', run: ['false'], withinSeconds: 1 }]
-    const broken = recipe('/srv/store', { probe }, oldCompose.replace('web:1.0', 'web:2.0'))
+    const broken = recipe('/srv/store', { probe })
     assert.is((await bench.deploy(renderAppLab(broken))).exit, 3)
-    assert.equal(listRunning(folder), running('1.0'))
+    assert.equal(listRunning(folder), running)
 
     const renamed = {
       ...withoutShop,
       'services/apps.yaml': 'store: { hosts: [docker], project: shop, path: /opt/shop }\n',
-      'apps/store/compose.yaml': withImage('2.0')['apps/shop/compose.yaml'],
-      'apps/store/web.conf': 'workers 1\n',
+      'apps/store/compose.yaml': shopCompose,
+      'apps/store/web.conf': 'workers 2\n',
     }
     assert.is((await bench.deploy(renderAppLab(renamed, failsAfterwards))).exit, 3)
-    assert.equal(listRunning(folder), running('1.0'))
+    assert.equal([listRunning(folder), readSetting(folder)], [running, 'workers 1\n'])
     await expectSuccess(bench.deploy(renderAppLab(renamed)))
-    assert.equal(listRunning(folder), running('2.0'))
+    assert.equal([listRunning(folder), readSetting(folder)], [running, 'workers 2\n'])
     assert.not.ok(wasDatabaseStopped(folder))
   }))
 

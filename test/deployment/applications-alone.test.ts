@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert'
 import { countsAsDeployed, type DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
 import { expectSuccess } from '../tools/succeeded.ts'
 import { withDeployedApps } from './labs/app-lab.ts'
-import { composeOnEdge, hasMark, listRunning, renderApps } from './labs/many-apps.ts'
+import { composeOnEdge, hasMark, listRunning, proxyTo, renderApps } from './labs/many-apps.ts'
 import { listDockerEvents, setImageTraits } from './simulated-docker.ts'
 
 const describeLeftOut = ({ leftOut = [] }: DeployOutcome) => leftOut.map((each) => `${each.application} ${each.reason}`)
@@ -62,6 +62,21 @@ test('a failed pull holds only its application, and every run pulls again', () =
     assert.equal([listRunning(folder), hasMark(folder)], [['a:2', 'b:2', 'c:2', 'd:2'], false])
   }))
 
+test('a pull that fails again after the earlier steps holds its application too', () =>
+  withDeployedApps(renderApps({ books: '1' }), async (bench, folder) => {
+    writeFileSync(join(folder, 'run/sim/apt-offline'), '')
+    const item = {
+      'services/custom.yaml': 'route: { hosts: [docker], files: [/etc/route] }\n',
+      'files/docker/etc/route': 'none\n',
+    }
+    const outcome = await bench.deploy(renderApps({ books: '2' }, item))
+    assert.equal([outcome.exit, describeLeftOut(outcome), listRunning(folder)], [4, ['books held'], ['books:1']])
+    assert.equal(
+      outcome.steps.map(({ detail }) => detail),
+      ['confirmed', 'left out'],
+    )
+  }))
+
 test('an application that needs the network of a failed one is left out with it, also in later runs', () =>
   withDeployedApps(renderApps({ books: '1', wiki: '1' }), async (bench, folder) => {
     setImageTraits(folder, 'lab/edge:bad', 'crashes')
@@ -84,6 +99,33 @@ test('an application that needs the network of a failed one is left out with it,
 
     await expectSuccess(bench.deploy(withEdge('1')))
     assert.equal([listRunning(folder), hasMark(folder)], [['books:2', 'edge:1', 'wiki:2'], false])
+  }))
+
+const onPort = (tag: string, port: number) => ({
+  'apps/shop/compose.yaml': JSON.stringify({ services: { main: { image: `lab/shop:${tag}`, ports: [`${port}:80`] } } }),
+  ...proxyTo(port),
+})
+
+test('a proxy keeps the old port of an application that has failed to get a new one', () =>
+  withDeployedApps(renderApps({ shop: '1', wiki: '1' }, onPort('1', 8080)), async (bench, folder) => {
+    const readPort = () =>
+      /192\.0\.2\.120:(\d+)/.exec(readFileSync(join(bench.lab.folder('pve1'), 'etc/haproxy/haproxy.cfg'), 'utf8'))?.[1]
+    setImageTraits(folder, 'lab/shop:2', 'crashes')
+    for (const wiki of ['2', '3']) {
+      const outcome = await bench.deploy(renderApps({ shop: '2', wiki }, onPort('2', 8081)))
+      assert.equal(
+        outcome.leftOut?.[0]?.dependants,
+        [{ part: 'haproxy', host: 'pve1' }],
+        JSON.stringify(outcome.failure),
+      )
+      assert.equal(
+        [countsAsDeployed(outcome), readPort(), listRunning(folder)],
+        [true, '8080', ['shop:1', `wiki:${wiki}`]],
+      )
+    }
+
+    await expectSuccess(bench.deploy(renderApps({ shop: '3', wiki: '3' }, onPort('3', 8081))))
+    assert.is(readPort(), '8081')
   }))
 
 test.run()

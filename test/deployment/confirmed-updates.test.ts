@@ -16,7 +16,10 @@ test('a rollback that leaves the application unhealthy stops the run, and undoes
     setImageTraits(folder, 'lab/mail:2', 'crashes')
     const outcome = await bench.deploy(renderApps({ alarm: '1', books: '2', mail: '2', wiki: '2' }, note('new\n')), {
       report(event) {
-        if (event.kind === 'reverted') setImageTraits(folder, 'lab/mail:1', 'unhealthy')
+        if (event.kind !== 'reverted') return
+        // A run that is killed during the rollback has left this behind.
+        assert.ok(hasMark(folder))
+        setImageTraits(folder, 'lab/mail:1', 'unhealthy')
       },
     })
     assert.equal([outcome.exit, outcome.leftOut, countsAsDeployed(outcome)], [4, undefined, false])
@@ -54,6 +57,23 @@ test('an update stays with the network that it needs if something has stopped wo
 
     const corrected = await expectSuccess(bench.deploy(next))
     assert.is(corrected.steps.length, 1)
+  }))
+
+test('an update stays if the run is interrupted, and the next run leaves it alone', () =>
+  withDeployedApps(renderApps({ books: '1', mail: '1' }), async (bench, folder) => {
+    const stop = new AbortController()
+    const updated = renderApps({ books: '2', mail: '2' })
+    const outcome = await bench.deploy(updated, {
+      interruption: stop.signal,
+      report(event) {
+        if (event.kind === 'phase' && event.phase === 'confirmed') stop.abort()
+      },
+    })
+    assert.equal([outcome.exit, listRunning(folder)], [4, ['books:2', 'mail:1']])
+    assert.match(outcome.failure!.now, 'the update of apps.books on docker stays')
+
+    const next = await expectSuccess(bench.deploy(updated))
+    assert.equal([next.steps.length, listRunning(folder)], [1, ['books:2', 'mail:2']])
   }))
 
 test.run()

@@ -123,8 +123,18 @@ const tested: GuardTable['tested'] = {
   ],
   'deploy/operation-reports/applications': [
     ["chooseDockerPackages: policy !== 'install'", 'a host without Docker is refused with the command'],
-    ['pullImages', 'a wrong tag changes nothing'],
     ['setUpDocker', 'one that does not answer stops the run'],
+  ],
+  'deployment/applications-alone': [
+    ['refuseHeldStep: FailureError', 'a pull that fails again'],
+    ['executeRollout: refuseHeldStep', 'a pull that fails again'],
+    ['pullMissingImages: «holdApplication(run, host, name, failure)» → undefined', 'a failed pull holds only its application'],
+    ['holdMarkedApplications: «run.retriesApplications === true» → true', 'a failed update is left out until'],
+    ['holdDependants: «!canWait(dependant)» → true', 'needs the network of a failed one'],
+  ],
+  'deployment/confirmed-updates': [
+    ['keepUpdates: «updates.length === 0» → true', 'an update stays with the network'],
+    ['isolateApplications: «await watch.isHealthyAsBefore(run, part)» → true', 'leaves the application unhealthy stops the run'],
   ],
   'deploy/apps/left-data': [
     ['refuseLeavingData: data-left-behind', 'a new path, a new project and a rename are refused'],
@@ -165,7 +175,7 @@ const tested: GuardTable['tested'] = {
     ['executeRollout: «await finishRepairs(null)»', 'a run fails if a later step breaks a member that it has repaired'],
   ],
   'deploy/repair': [
-    ['rollBackConfirmedSteps: «repaired.length > 0» → false', 'a repair is not rolled back if a later step fails'],
+    ['rollBackSteps: «repaired.length > 0» → false', 'a repair is not rolled back if a later step fails'],
   ],
   'deploy/refusals/repeated-failure': [
     ['interruptsHealthyService: «isHealthy.includes(true)» → false', 'a changed item is held only if'],

@@ -91,6 +91,7 @@ scenario('nor does it hide another container that the run has broken', async (be
 scenario('a rollback may restore a container that was unhealthy', async (bench, folder) => {
   setImageTraits(folder, 'shop/db:1.0', 'unhealthy')
   setImageTraits(folder, 'news:1', 'crashes')
+  setImageTraits(folder, 'shop/db:1.1', 'crashes')
   const outcome = await bench.deploy(
     render({
       'apps/shop/compose.yaml': compose.replace('db:1.0', 'db:1.1'),
@@ -104,7 +105,7 @@ scenario('a rollback may restore a container that was unhealthy', async (bench, 
     outcome.steps.map((step) => step.outcome),
     ['reverted', 'reverted'],
   )
-  assert.is(outcome.logs, undefined)
+  assert.equal(outcome.logs, ['docker: docker compose --project-name shop logs --tail 50'])
 })
 
 scenario('a rollback that does not bring a container back exits with 4', async (bench, folder) => {

@@ -36,6 +36,11 @@ const uplink = {
   'files/docker/etc/uplink.conf': 'on\n',
 }
 
+const motd = {
+  'services/custom.yaml': 'greeting: { hosts: [docker], files: [/etc/greeting] }\n',
+  'files/docker/etc/greeting': 'hello\n',
+}
+
 const renderWithUplink = (tag: string) => renderAppLab(withWeb(tag), uplink)
 
 test('without "packages: install", a host without Docker is refused with the command', async ({ bench }) => {
@@ -58,25 +63,28 @@ test('a new host gets Docker, which starts at boot, and the images', async ({ be
   )
 })
 
-test('a wrong tag changes nothing, not even what goes before the application', async ({ bench, folder }) => {
+test('a wrong tag changes no container, and holds nothing else', async ({ bench, folder }) => {
   await expectSuccess(bench.deploy(renderAppLab()))
   setImageTraits(folder, 'shop/web:1.x', 'missing')
   const before = listContainers(folder)
-  const { exit, failure, failedFiles } = await bench.deploy(renderWithUplink('1.x'))
+  const { exit, failure, failedFiles } = await bench.deploy(renderAppLab(withWeb('1.x'), motd))
 
-  assert.equal([exit, failure?.code, failedFiles], [3, 'image-pull-failed', undefined])
+  assert.equal([exit, failure?.code, failedFiles], [4, 'image-pull-failed', undefined])
   assert.match(failure?.what ?? '', /^shop\/web:1.x for shop cannot be pulled on docker: manifest for .* not found/)
   assert.match(failure?.next ?? '', "correct the image's name or tag in apps/shop/")
   assert.equal(listContainers(folder), before)
-  assert.not(bench.events.some((event) => event.kind === 'phase' && event.detail.includes('uplink')))
-  assert.not(existsSync(join(folder, 'etc/uplink.conf')))
+  assert.ok(existsSync(join(folder, 'etc/greeting')))
 })
 
 test('a registry that needs an earlier step is tried again after it, and no tag is pulled twice', async (context) => {
   const { bench, folder } = context
   const earlier = listPulls(folder).length
   writeWithFolders(join(folder, 'run/sim/apt-offline'), '')
-  const expected = { 'pull-images:docker': 'failed', 'retry-pulls:docker': 'done' } as const
+  const expected = {
+    'pull-images:docker': 'failed',
+    'retry-pulls:docker': 'done',
+    'measure-data:docker shop': 'done',
+  } as const
   await checkReports(onBench(bench, renderWithUplink('1.1')), expected)
   assert.equal(new Set(listPulls(folder).slice(earlier)), new Set(['pull shop/web:1.1']))
 })

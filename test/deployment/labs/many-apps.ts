@@ -10,7 +10,7 @@ export function renderApps(tags: Readonly<Record<string, string>>, more: Readonl
     const main = { image: `lab/${name}:${tag}`, restart: 'unless-stopped' }
     return [`apps/${name}/compose.yaml`, JSON.stringify({ services: { main } })] as const
   })
-  const entries = Object.keys(tags).map((name) => `${name}: { hosts: [docker] }\n`)
+  const entries = Object.keys(tags).map((name) => `${name}: { hosts: [docker], healthyWithinSeconds: 30 }\n`)
   return renderAppLab(withoutShop, { 'services/apps.yaml': entries.join('') }, Object.fromEntries(files), more)
 }
 
@@ -26,4 +26,11 @@ export function listRunning(folder: string): readonly string[] {
 
 export function hasMark(folder: string): boolean {
   return existsSync(join(folder, 'var/lib/quorate/left-out'))
+}
+
+/** HAProxy on pve1, with one backend on the host "docker". */
+export function proxyTo(port: number, backend = 'shop'): Readonly<Record<string, string>> {
+  const frontends = { web: { backend, listen: [{ network: 'lan', port: 80 }] } }
+  const backends = { [backend]: { network: 'lan', port, servers: { docker: {} } } }
+  return { 'services/haproxy.yaml': JSON.stringify({ hosts: ['pve1'], frontends, backends }) }
 }
