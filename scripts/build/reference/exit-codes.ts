@@ -43,14 +43,14 @@ export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
   deploy: {
     0: 'The change is deployed, there was nothing to do, or the dry run found no obstacle.',
     1: 'The lab has errors (`lab-invalid`), or a secret is missing or invalid (`secret-missing`, `secret-invalid`). No host was changed.',
-    3: 'A step failed, or something that worked before has stopped (`stopped-working`), and the steps of the run were rolled back. Typical causes are a rejected file (`validation-failed`), a failed command (`command-failed`) and a failed health check (`group-unhealthy`).',
-    4: 'The run was refused (`unmanaged-files`, `files-drifted`, `no-safe-order`, `deployment-held`), stopped partway (`time-limit-reached`, `run-interrupted`, `manual-action-needed`), or failed and could not undo everything. Work after the last step can also fail (`task-failed`), and a new backup storage can be offline (`not-working`). These codes are examples. In the JSON document, `hosts` says which hosts were changed.',
+    3: 'A step failed, or something that worked before has stopped (`stopped-working`), and the steps of the run were rolled back. Typical causes are a rejected file (`validation-failed`), a failed command (`command-failed`) and a failed health check (`group-unhealthy`). If only applications have failed or could not be pulled (`image-pull-failed`), and the run had no other change, the commit counts as deployed, and the program that applications share stays on the hosts.',
+    4: 'The run was refused (`unmanaged-files`, `files-drifted`, `no-safe-order`, `deployment-held`), stopped partway (`time-limit-reached`, `run-interrupted`, `manual-action-needed`), or failed and could not undo everything. Work after the last step can also fail (`task-failed`), and a new backup storage can be offline (`not-working`). A confirmed update of an application is never undone. An application can be left out while everything else is deployed, which `leftOut` lists; later runs and dry runs then also exit with 4 (`application-left-out`). These codes are examples. In the JSON document, `hosts` says which hosts were changed.',
     ...locked,
   },
   diff: { 0: 'The comparison was printed, whether or not files differ.' },
   drift: {
     0: 'Neither drift nor a fault was found. Stopped guests and hosts that are down for maintenance are not checked.',
-    1: 'There is drift or a fault, a guest is missing, or a host has missed a deployment. Errors in the lab also give 1, but no JSON document.',
+    1: 'There is drift or a fault, a guest is missing, an application is left out, or a host has missed a deployment. Errors in the lab also give 1, but no JSON document.',
     4: 'A rollback is stuck, or a host does not answer and the others have neither drift nor a fault.',
   },
   explain: { 0: 'The description or the search results were printed.', 2: 'No file, service or key matches.' },
