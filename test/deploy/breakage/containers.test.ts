@@ -91,10 +91,10 @@ scenario('nor does it hide another container that the run has broken', async (be
 scenario('a rollback may restore a container that was unhealthy', async (bench, folder) => {
   setImageTraits(folder, 'shop/db:1.0', 'unhealthy')
   setImageTraits(folder, 'news:1', 'crashes')
-  setImageTraits(folder, 'shop/db:1.1', 'crashes')
+  setImageTraits(folder, 'shop/web:1.1', 'crashes')
   const outcome = await bench.deploy(
     render({
-      'apps/shop/compose.yaml': compose.replace('db:1.0', 'db:1.1'),
+      'apps/shop/compose.yaml': compose.replace('web:1.0', 'web:1.1'),
       'services/apps.yaml': `${base['services/apps.yaml']}tidings: { hosts: [docker] }\n`,
       'apps/tidings/compose.yaml': 'services: { news: { image: "news:1" } }\n',
     }),
