@@ -118,7 +118,7 @@ async function measureBeforeStep(
   }
 
   const { data, inner } = measurement
-  if (!data.isUpdate) return 'nothing-to-do'
+  if (!data.isUpdate) return
   const hold = findDataHold({ ...subject, data, inner, copies, earlier: [] })
   if (hold !== null) return holdUpdate(run, subject, hold)
 
