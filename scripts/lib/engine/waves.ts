@@ -39,7 +39,7 @@ export interface StepIsolation {
   /** Asked when the step's wave begins. */
   isLeftOut(step: Step): boolean
   /** Says why, if the step has been left out since. */
-  findHold(step: MergedStep): Failure | undefined
+  findHold(step: MergedStep): { readonly failure: Failure } | undefined
   /** Nothing leaves the step out from now on. */
   markAsStarted(step: MergedStep): void
   beforeRollback(step: MergedStep, cause: StepFailureCause, isReachable: boolean): Promise<void>
@@ -183,7 +183,7 @@ export async function executeRollout(
 
 function refuseHeldStep(isolation: StepIsolation | undefined, step: MergedStep): void {
   const hold = isolation?.findHold(step)
-  if (hold !== undefined) throw new FailureError(hold, 3)
+  if (hold !== undefined) throw new FailureError(hold.failure, 3)
 }
 
 function isMereStop({ runFailure, rollbackBlocker }: RolloutFailure): boolean {

@@ -69,7 +69,7 @@ export function isolateApplications({ run, state }: DeployContext, watch: Breaka
       updateDependants()
       const keys = step.parts.map((part) => formatPartOnHost({ host: firstHost(step), part }))
       const causes = keys.flatMap((key) => heldApplications.get(progress.heldDependants.get(key)?.cause ?? key) ?? [])
-      return causes[0]?.failure
+      return causes[0]
     },
 
     markAsStarted: ({ id }) => void started.add(id),
