@@ -4,16 +4,21 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
 import type { DeployRequest } from '../../scripts/lib/engine/request.ts'
+import type { DeployEvent } from '../../scripts/lib/hosts/event.ts'
+import { writeWithFolders } from '../../scripts/lib/simulator/host-folder.ts'
 import { expectSuccess } from '../tools/succeeded.ts'
 import { hostFilePath, readHostFile, type TestBench } from './bench.ts'
+import { interceptMessages } from './intercept-messages.ts'
 import { renderAppLab, withDeployedApps } from './labs/app-lab.ts'
 import { listContainers } from './simulated-docker.ts'
+
+const proxyHosts = ['pve1', 'docker']
 
 /** The backend has a second server, so it works whatever the application does. */
 function proxy(port: number, spare: object = { spare: { address: '192.0.2.99' } }) {
   const backends = { site: { network: 'lan', port, check: { path: '/' }, servers: { docker: {}, ...spare } } }
   const frontends = { web: { listen: [{ network: 'lan', port: 80 }], backend: 'site' } }
-  return { 'services/haproxy.yaml': JSON.stringify({ hosts: ['pve1', 'docker'], frontends, backends }) }
+  return { 'services/haproxy.yaml': JSON.stringify({ hosts: proxyHosts, frontends, backends }) }
 }
 
 function shop(tag: string, port = 8080) {
@@ -31,10 +36,10 @@ const motd = (text: string) => ({
 })
 
 /** Says what HAProxy on `host` finds at port 8080 of the application's host. */
-function setServer(bench: TestBench, state: string, host = 'pve1'): void {
+function setServer(bench: TestBench, state: string, host = 'pve1', address = '192.0.2.120'): void {
   // A timer may outlive a failed test.
   if (existsSync(bench.lab.folder(host)))
-    writeFileSync(hostFilePath(bench, host, 'run/sim/servers'), `192.0.2.120:8080 ${state}\n`)
+    writeFileSync(hostFilePath(bench, host, 'run/sim/servers'), `${address}:8080 ${state}\n`)
 }
 
 function onUpdate(started: () => unknown, rolledBack: () => unknown = () => {}): Partial<DeployRequest> {
@@ -48,6 +53,25 @@ function onUpdate(started: () => unknown, rolledBack: () => unknown = () => {}):
   }
 }
 
+/** The new version never answers. One proxy notices that as late as it can after the container's last probe. */
+function hangUnnoticed(bench: TestBench): Partial<DeployRequest> {
+  let isUpdated = false
+  let cancel = () => {}
+  const connect = interceptMessages(bench.connect, async ({ host, verb }, send) => {
+    const reply = await send()
+    if (!isUpdated || host !== 'docker' || verb !== 'probe') return reply
+    cancel()
+    cancel = bench.lab.clock.after(8500, () => setServer(bench, 'UP L7TOUT', host))
+    return reply
+  })
+  const recover = () => {
+    isUpdated = false
+    cancel()
+    setServer(bench, 'UP L7OK', 'docker')
+  }
+  return { connect, ...onUpdate(() => (isUpdated = true), recover) }
+}
+
 const listImages = (folder: string) => listContainers(folder).map(({ image, state }) => `${image} ${state}`)
 
 function assertRolledBack(outcome: DeployOutcome, folder: string, cause: string): void {
@@ -59,11 +83,7 @@ function assertRolledBack(outcome: DeployOutcome, folder: string, cause: string)
 test('an update is confirmed only once its servers are up on every proxy', () =>
   withDeployedApps(renderAppLab(proxy(8080), shop('1')), async (bench, folder) => {
     const { clock } = bench.lab
-    const hangs = onUpdate(
-      () => clock.after(8500, () => setServer(bench, 'UP L7TOUT', 'docker')),
-      () => setServer(bench, 'UP L7OK', 'docker'),
-    )
-    const hung = await bench.deployOnce(renderAppLab(proxy(8080), shop('2')), hangs)
+    const hung = await bench.deployOnce(renderAppLab(proxy(8080), shop('2')), hangUnnoticed(bench))
     assertRolledBack(hung, folder, 'haproxy on docker now finds it down (no HTTP response in time)')
     assert.is(hung.exit, 3)
 
@@ -88,12 +108,37 @@ test('an update is confirmed only once its servers are up on every proxy', () =>
     assert.equal([hasRisen, listImages(folder)], [true, ['shop/web:4 running']])
   }))
 
+test('an address that the lab gives to no host counts only while the host has it', () =>
+  withDeployedApps(renderAppLab(proxy(8080), shop('1')), async (bench, folder) => {
+    const setSpare = (state: string) => setServer(bench, state, 'pve1', '192.0.2.99')
+    const breaks = () =>
+      onUpdate(
+        () => setSpare('DOWN L4CON'),
+        () => setSpare('UP L7OK'),
+      )
+    await expectSuccess(bench.deployOnce(renderAppLab(proxy(8080), shop('2')), breaks()))
+
+    setSpare('UP L7OK')
+    writeWithFolders(hostFilePath(bench, 'docker', 'run/sim/ip/eth9'), 'inet 192.0.2.99/24\n')
+    const { failure } = await bench.deployOnce(renderAppLab(proxy(8080), shop('3')), breaks())
+    assert.match(failure?.what ?? '', 'the server spare at 192.0.2.99:8080')
+    assert.equal(listImages(folder), ['shop/web:2 running'])
+  }))
+
 test('a server that was down, or that the commit moves, fails nothing', () =>
   withDeployedApps(renderAppLab(proxy(8080), shop('1')), async (bench, folder) => {
-    setServer(bench, 'DOWN L7STS')
-    await expectSuccess(bench.deploy(renderAppLab(proxy(8080), shop('2'))))
+    const readTimer = async (tag: string) => {
+      const phases: string[] = []
+      const report = (event: DeployEvent) =>
+        event.kind === 'phase' && event.phase === 'armed' && phases.push(event.detail)
+      await expectSuccess(bench.deployOnce(renderAppLab(proxy(8080), shop(tag)), { report }))
+      return Number.parseInt(phases[0]!)
+    }
+    for (const host of proxyHosts) setServer(bench, 'DOWN L7STS', host)
+    const unwatched = await readTimer('2')
+    for (const host of proxyHosts) setServer(bench, 'UP L7OK', host)
+    assert.is((await readTimer('2.1')) - unwatched, 18, 'the timer allows for two checks of a server that is up')
 
-    setServer(bench, 'UP L7OK')
     const moves = onUpdate(() => setServer(bench, 'DOWN L4CON'))
     await expectSuccess(bench.deployOnce(renderAppLab(proxy(8081), shop('3', 8081)), moves))
     assert.equal(listImages(folder), ['shop/web:3 running'])
