@@ -4,12 +4,14 @@ import { describeDataScript } from '../shared/applications/data-request.ts'
 import { applicationProgram, applicationRuntimePartId } from '../shared/model/application.ts'
 import { hostPart, plainFile, stopAndDisableActions, unitFile } from '../shared/units/systemd.ts'
 import base from './program/base.sh'
+import byHand from './program/by-hand.sh'
 import containers from './program/containers.sh'
 import copies from './program/copies.sh'
 import files from './program/files.sh'
 import health from './program/health.sh'
 import main from './program/main.sh'
 import prune from './program/prune.sh'
+import recreate from './program/recreate.sh'
 import restore from './program/restore.sh'
 import takeover from './program/takeover.sh'
 import transfer from './program/transfer.sh'
@@ -61,7 +63,8 @@ WantedBy=timers.target
 
 export function runtimePart(): Part {
   const origin = serviceLabPath('apps')
-  const own = [files, containers, takeover, copies, transfer, update, restore, prune, verbs, health, main]
+  const data = [copies, transfer, update, restore, recreate, prune, byHand]
+  const own = [files, containers, takeover, ...data, verbs, health, main]
   const program = [base.text, describeDataScript, ...own.map(({ text }) => text)].join('')
   const start = (name: string) => (['enable', 'start'] as const).map((verb) => ({ unit: name, do: verb }))
   const boot = unitFile(origin, unit, unitText, start(unit))

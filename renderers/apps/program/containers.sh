@@ -24,7 +24,7 @@ fail_with_output() { fail "Compose: $(printf '%s\n' "$output" | grep -vE '^ *(Co
 
 start_app() {
   select_compose_files
-  if [ -z "${QUORATE_STEP-}" ] && [ -n "${QUORATE_UNDO-}$restored" ]; then keep_images; fi
+  if [ -z "${QUORATE_STEP-}" ] && [ -n "${QUORATE_UNDO-}$restored" ]; then keep_images "$(print_present_images)"; fi
   try_compose config --services || { : >"$state/rejected" && fail_with_output; } || exit 1
   services=$output
   refuse_if_held

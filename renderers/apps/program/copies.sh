@@ -1,5 +1,5 @@
-# The copies that updates make. /var/lib/quorate-copies/NAME/ID/record has the lines of describe_data, and "step", "time", "managed", "manual" and
-# "failed-size". One empty file beside it is the state, which a rename changes, so that a full disk cannot prevent that:
+# The copies that updates make. /var/lib/quorate-copies/NAME/ID/record has the lines of describe_data, and "step", "time", "managed", "contents",
+# "manual" and "failed-size". One empty file beside it is the state, which a rename changes, so that a full disk cannot prevent that:
 #   is-copying    the copy is incomplete, and may be deleted
 #   is-saved      the copy is complete, and the new images may have run
 #   is-undoing    the step was rolled back, and the containers are being replaced
@@ -35,6 +35,16 @@ create_copy() {
   select_copy "$copy"
 }
 
+# $1 a line, which is added once.
+add_to_record() {
+  ! has_line "$1" "$record" || return 0
+  printf '%s\n%s\n' "$record" "$1" >"$copy_folder/record.new" && sync "$copy_folder/record.new" && mv "$copy_folder/record.new" "$copy_folder/record" || return 1
+  record=$record$NL$1
+}
+
+# $1 a folder. Prints the number of its files and their size.
+print_contents() { find "$R$1" ! -type d -printf '%s\n' 2>/dev/null | awk '{ bytes += $1 } END { printf "%d %.0f\n", NR, bytes }'; }
+
 # $1 … a command. Runs it for each piece of data, with `place`, `saved`, `failed` and the other fields of its line. Ends at the first failure.
 for_each_item() {
   number=0
@@ -57,8 +67,15 @@ print_store() { printf '%s\n' "$store"; }
 
 # The record goes last, so that a later call finishes an interrupted one.
 delete_copy() {
+  for_each_store refuse_if_mounted || exit 1
   [ "$phase" = copying ] || set_phase copying
   for_each_store delete_from_store && rm -rf "$copy_folder" && remove_if_unused "$R$default_store" || exit 1
+}
+
+# rm would also enter a bind mount of the same file system.
+refuse_if_mounted() {
+  mounted=$(print_mount_points | cut -f 3 | print_below "${1#"$R"}/$app/$copy" | head -n 1)
+  [ -z "$mounted" ] || fail "$copy stays until you unmount ${1#"$R"}/$app/$copy/$mounted"
 }
 
 delete_from_store() {
@@ -67,15 +84,13 @@ delete_from_store() {
 }
 
 # $1 a store.
-remove_if_unused() {
-  rmdir "$1/$app" 2>/dev/null || return 0
-  [ -n "$(find "$1" -mindepth 1 -maxdepth 1 ! -name .reserve)" ] || { rm -f "$1/.reserve" && rmdir "$1"; } 2>/dev/null || :
-}
+remove_if_unused() { rmdir "$1/$app" "$1" 2>/dev/null || :; }
 
-# $1 a store. If the new version fills the disk, this file makes room for the rollback. Some file systems cannot allocate space in advance.
+# $1 a store. If the new version fills the disk, this file makes room for the rollback. That includes the blocks that only root may use, because the old version
+# may run as another user. Some file systems cannot allocate space in advance. The host script deletes the file when it confirms the step.
 reserve_space() {
-  [ -z "$R" ] && [ ! -e "$1/.reserve" ] && [ ! -L "$1/.reserve" ] || return 0
-  reserve_kib=$(($(df -k --output=avail "$1" | tail -n 1) / 4))
-  fallocate -l "$((reserve_kib < 131072 ? reserve_kib : 131072))KiB" "$1/.reserve" 2>/dev/null || rm -f "$1/.reserve"
+  release_space "$1" && printf '%s\n' "$1/.reserve" >>"$generations/$QUORATE_STEP/reserves" || return 0
+  reserve_kib=$(stat -f -c '%f %a %S' "$1" | awk '{ wanted = 131072 + ($1 - $2) * $3 / 1024; most = $2 * $3 / 4096; printf "%.0f", wanted < most ? wanted : most }')
+  if [ -n "$R" ]; then : >"$1/.reserve"; else fallocate -l "${reserve_kib}KiB" "$1/.reserve" 2>/dev/null || release_space "$1"; fi
 }
 release_space() { rm -f "$1/.reserve"; }

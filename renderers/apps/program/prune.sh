@@ -24,7 +24,11 @@ prune_copies() {
   for each_copy in $(list_copies | sort -r); do
     select_copy "$each_copy"
     case $phase in saved | undone) ;; copying) seen=$seen${NL}copying ;; *) continue ;; esac
-    if has_line "$phase" "$seen" && has_expired "$(print_fields time "$record")"; then delete_copy; else seen=$seen$NL$phase; fi
+    if is_step_in armed || is_step_in reverting; then continue; fi
+    # A record without data does not take the place of a copy.
+    sort=$phase
+    [ "$phase" != saved ] || [ -z "$(print_fields data "$record")" ] || sort=data
+    if has_line "$sort" "$seen" && has_expired "$(print_fields time "$record")"; then (delete_copy); else seen=$seen$NL$phase$NL$sort; fi
   done
 }
 
@@ -59,40 +63,3 @@ prune_images() {
     fi
   done
 }
-
-# $1 name, $2 ID. Frees the space of a copy or of a failed attempt early.
-verb_delete() {
-  lock_app "$1"
-  select_kept_copy "$2"
-  delete_copy
-}
-
-# $1 ID. Lists the others if there is none with that ID.
-select_kept_copy() {
-  if has_line "$1" "$(list_copies)" && [ -n "$1" ]; then
-    select_copy "$1"
-    if is_step_in armed || is_step_in reverting; then fail "$1 stays as it is, because its update is not confirmed yet"; fi
-    case $phase in saved | undone) return 0 ;; esac
-  fi
-  fail "$app has no copy \"$1\"; \"quorate-app copies $app\" lists them"
-}
-
-# $1 name.
-verb_copies() {
-  select_app "$1"
-  for each_copy in $(list_copies); do
-    select_copy "$each_copy"
-    case $phase in
-    saved) describe_copy copy "$(print_fields image "$record" | cut -f 3)" copy ;;
-    undone) describe_copy 'failed attempt' "$(print_fields next "$record" | cut -f 2)" failed ;;
-    *) echo "$copy  unfinished ($phase)" ;;
-    esac
-  done
-}
-
-# $1 what it is, $2 its images, $3 its folder in each store.
-describe_copy() {
-  echo "$copy  $1 of $(printf '%s\n' "$2" | sort -u | paste -s -d ' ')"
-  for_each_store print_kept_folder "$3"
-}
-print_kept_folder() { [ ! -d "$2/$app/$copy/$1" ] || echo "  ${2#"$R"}/$app/$copy/$1"; }

@@ -32,11 +32,12 @@ restore_data() {
   for_each_store release_space
   stop_containers "$project" "$earlier"
   ! is_step_in reverting || [ "${QUORATE_UNDO-}" = complete ] || fail 'the containers are stopped, and the data returns once the old files are back'
+  for_each_item require_mounted_store
 
   if [ "$phase" = undoing ]; then
-    printf '%s\n' "$record" | grep "^image$TAB" | write_record images || exit 1
-    for_each_item note_lost_copy || exit 1
-    recreate_containers "$1"
+    images=$(printf '%s\n' "$record" | grep "^image$TAB")
+    printf '%s\n' "$images" | write_record images && for_each_item note_lost_copy && note_new_volumes || exit 1
+    replace_failed_containers "$1"
     # At boot, Docker starts no container that has never run. The others must not come back after a power cut.
     docker_root=$(run_docker info --format '{{.DockerRootDir}}') && sync -f "$docker_root" || exit 1
     set_phase clearing
@@ -50,67 +51,39 @@ restore_data() {
   for_each_store remove_emptied_copy
 }
 
-# $1 as for finish_rollback. Compose hands the anonymous volumes on to the new containers.
-recreate_containers() {
-  if [ -f "$definition" ]; then
-    if [ -n "$earlier" ] && [ "$earlier" != "$project" ]; then stop_project "$earlier"; fi
-    echo "project $project" | write_record project || exit 1
-    select_compose_files
-    keep_images
-    run_compose config --services
-    services=$output
-  elif [ "$1" = found ] && grep -qs '^running ' "$state/found"; then
-    project=$earlier
-    select_found_files
-  else
-    [ -z "$earlier" ] || stop_project "$earlier"
+require_mounted_store() {
+  top=${store%/"$store_name"}
+  case $top in "$default_store" | '') return 0 ;; esac
+  [ "$file_count" -eq 0 ] || [ -d "$R$store" ] || has_line "$top" "$(print_mount_points | cut -f 3)" || fail "$top is not mounted, and has the copy of $app"
+}
+
+# The copy of a mount point is inside it, where the new version may have changed it. If nothing is left of it, the data stays as it is.
+note_lost_copy() {
+  contents=$(print_fields "contents$TAB$number" "$record")
+  if [ -z "$contents" ]; then
+    [ "$file_count" -eq 0 ] || [ -e "$R$saved" ] || is_lab_file || add_to_record "unsaved${TAB}lost$TAB$selector"
     return
   fi
-  finish_recreations
-  for_each_container retire_unless_wanted
-  reattach_anonymous_volumes
-  # shellcheck disable=SC2086
-  create_service --force-recreate $services
-  list_containers "$project"
-  [ ! -f "$definition" ] || for_each_container print_loaded_line | write_record loaded || exit 1
-}
-
-# Compose hands on whatever the failed container has at a path. That is no volume if its image has moved the VOLUME, and another one if the step has named it.
-# A service with several containers is left to Compose, because they would share the volume.
-reattach_anonymous_volumes() {
-  single=$(print_fields anonymous "$record" | awk -F '\t' '{ count[$1, $2]++; lines[$1, $2] = $0 } END { for (key in count) if (count[key] == 1) print lines[key] }')
-  detached=$(printf '%s\n' "$single" | sort | while IFS=$TAB read -r service target volume container; do
-    if ! has_line "$service" "$services" || has_line "volume $volume" "$(print_mounts "$container" 2>/dev/null)"; then continue; fi
-    ! run_docker volume inspect "$volume" >/dev/null 2>&1 || printf '%s\t%s\t%s\n' "$service" "$target" "$volume"
-  done)
-  [ -n "$detached" ] || return 0
-  printf '%s\n' "$detached" | sed 's/["\]/\\&/g; s/\$/$$/g' | awk -F '\t' '
-    NR == 1 { print "services:" }
-    !seen[$1]++ { printf "  \"%s\":\n    volumes:\n", $1 }
-    { printf "      - { type: volume, source: \"%s\", target: \"%s\" }\n", $3, $2; volumes[$3] }
-    END { print "volumes:"; for (name in volumes) printf "  \"%s\": { external: true }\n", name }' | write_record volumes.yaml || exit 1
-  compose_files=$compose_files$NL$state/volumes.yaml
-}
-
-# Makes Compose use the images that the data belongs to. The files name others if somebody has pulled a tag or started another image by hand.
-keep_images() {
-  overrides=$(print_fields image "$(cat "$state/images" 2>/dev/null)" | while IFS=$TAB read -r service image reference; do
-    wanted_reference=$(print_values "service $service" "$definition")
-    [ -n "$wanted_reference" ] || continue
-    [ "$(print_image_id "$reference")" = "$image" ] || run_docker tag "$image" "$reference" >/dev/null 2>&1
-    [ "$wanted_reference" = "$reference" ] || printf '  "%s":\n    image: "%s"\n' "$service" "$reference"
-  done)
-  [ -n "$overrides" ] || return 0
-  printf 'services:\n%s\n' "$overrides" | write_record images.yaml || exit 1
-  compose_files=$compose_files$NL$state/images.yaml
-}
-
-# The copy of a mount point is inside it, where the new version may have deleted it. The data then stays as it is.
-note_lost_copy() {
-  if [ "$file_count" -eq 0 ] || [ -e "$R$saved" ] || has_line "spare$TAB$place" "$record" || is_lost; then return 0; fi
-  printf 'unsaved\tlost\t%s\n' "$selector" >>"$copy_folder/record" && sync "$copy_folder/record" && record=$(cat "$copy_folder/record")
+  case $(print_contents "$saved") in
+  "$contents") ;;
+  '0 0') add_to_record "unsaved${TAB}lost$TAB$selector" ;;
+  *) add_to_record "unsaved${TAB}damaged$TAB$selector" ;;
+  esac
 }
 is_lost() { has_line "unsaved${TAB}lost$TAB$selector" "$record"; }
+
+# A later attempt would inherit the anonymous volumes that the failed one has created.
+note_new_volumes() {
+  ! has_line manual "$record" || return 0
+  request="project $project" && host_containers=$(list_host_containers "$app") || return 1
+  for volume in $(print_anonymous_volumes | cut -f 4); do
+    case $record in *"$volume"*) continue ;; esac
+    place=$(run_docker volume inspect --format '{{.Mountpoint}}' "$volume") && place=$(print_real_path "${place#"$R"}") || return 1
+    store=$default_store
+    move_store_to_data
+    add_to_record "$(printf 'absent\tvolume:%s\t0\t0\t%s\t%s\t-' "$volume" "$place" "$store")" || return 1
+  done
+}
 
 move_aside() { is_lost || { find_live_place && transfer move_entries "$live" "$failed"; }; }
 move_back() { find_live_place && transfer move_entries "$saved" "$live"; }
@@ -128,44 +101,3 @@ find_live_place() {
 }
 
 remove_emptied_copy() { [ ! -d "$1/$app/$copy/copy" ] || find "$1/$app/$copy/copy" -xdev -depth -type d -empty -delete; }
-
-# $1 name, $2 ID. Puts a duplicate of a copy or of a failed attempt in place of the data, which becomes a failed attempt. The containers stay stopped.
-verb_restore() {
-  lock_app "$1"
-  [ -f "$definition" ] || fail "$1 is not deployed on this host"
-  finish_rollback
-  select_kept_copy "$2"
-  source_copy=$copy source_part=copy
-  [ "$phase" = saved ] || source_part=failed
-  images=$(print_copy_images) || exit 1
-  present=$(request=$(cat "$definition") && host_containers=$(list_host_containers "$app") && print_data_images "$app") || exit 1
-
-  create_copy "$(
-    printf '%s\n' manual "$images"
-    printf '%s\n' "$record" | grep -E "^(data|absent|spare|unsaved)$TAB"
-    print_fields image "$present" | cut -f 1,3 | sed "s/^/next$TAB/"
-    print_lab_paths | grep "^spare$TAB"
-  )"
-  if ! { for_each_item duplicate_item && for_each_store sync -f; }; then
-    delete_copy
-    fail "cannot duplicate $2, so nothing has changed"
-  fi
-  set_phase undoing
-  (restore_data '') || fail "the data has not returned yet; run \"quorate-app up $app\" to finish that"
-  measure_failed_attempts
-  echo "$app has the data of $2, and is stopped. The data that it had until now is kept as $copy."
-  echo "Deploy the commit that has $(print_fields image "$images" | cut -f 3 | sort -u | paste -s -d ' ')."
-}
-
-duplicate_item() { transfer copy_entries "$store/$app/$source_copy/$source_part/$item" "$saved"; }
-
-# Prints the "image" lines for the data of the selected copy or failed attempt. Fails if the host lacks one of them.
-print_copy_images() {
-  printf '%s\n' "$record" | awk -F '\t' -v "phase=$phase" '
-    $1 == "image" && !($2 in images) { images[$2] = $4 " " $3 }
-    $1 == "next" && phase == "undone" { images[$2] = $3 " " $3 }
-    END { for (service in images) print service, images[service] }' | while read -r service reference image; do
-    image=$(print_image_id "$image" || print_image_id "$reference") || fail "nothing has changed, because $reference is missing; run \"docker pull $reference\" first"
-    printf 'image\t%s\t%s\t%s\n' "$service" "$image" "$reference"
-  done
-}

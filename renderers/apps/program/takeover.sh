@@ -30,6 +30,7 @@ select_found_files() {
 
 restart_found_services() {
   select_found_files
+  keep_images "$(print_present_images)"
   kept=$(print_values container "$state/found")
   list_containers "$project"
   for_each_container retire_unless_wanted

@@ -5,7 +5,7 @@ transfer() {
   [ -e "$R$2" ] || [ -L "$R$2" ] || return 0
   require_plain_path "$R${2%/*}" && require_plain_path "$R${3%/*}" || return 1
   if ! is_folder "$R$2"; then
-    has_line "spare$TAB$place" "$record" || { mkdir -p "$R${3%/*}" && "$1" -T "$R$2" "$R$3"; }
+    is_lab_file || { mkdir -p "$R${3%/*}" && "$1" -T "$R$2" "$R$3"; }
     return
   fi
   # A database refuses to initialize a mount point that is not empty.
@@ -37,6 +37,9 @@ run_with_entries() {
 
 # $1 a folder. Prints those paths on standard input that are below it, relative to it.
 print_below() { folder=$1/ awk 'index($0, ENVIRON["folder"]) == 1 { print substr($0, length(ENVIRON["folder"]) + 1) }'; }
+
+# Whether `place` is a single file that the step and its rollback write.
+is_lab_file() { ! is_folder "$R$place" && has_line "spare$TAB$place" "$record"; }
 
 is_folder() { [ -d "$1" ] && [ ! -L "$1" ]; }
 

@@ -14,6 +14,7 @@ survey_update() {
 # The step and its rollback write the lab's files, and set the owner and mode of its folders.
 print_lab_paths() {
   for each in "$state/last" "$definition"; do
+    [ -f "$each" ] || continue
     lab_folder=$(print_real_path "$(print_values path "$each")")
     print_values file "$each" | while IFS= read -r file; do printf 'spare\t%s\n' "$lab_folder/$file"; done
   done | sort -u
@@ -37,16 +38,20 @@ save_data() {
   [ -n "$survey" ] || return 0
   create_copy "$survey${NL}step$TAB$QUORATE_STEP"
   printf '%s\n' "$app $copy" >>"$generations/$QUORATE_STEP/copies" && sync "$generations/$QUORATE_STEP/copies" "$generations/$QUORATE_STEP" || exit 1
-  stop_containers "$project" "$earlier"
+  [ -z "$(print_fields data "$record")" ] || stop_containers "$project" "$earlier"
   if ! output=$({ for_each_item save_item && for_each_store sync -f; } 2>&1); then
     delete_copy
     fail "cannot copy the data, which is unchanged: $(printf '%s\n' "$output" | head -n 1)"
   fi
-  for_each_store reserve_space
   set_phase saved
+  for_each_store reserve_space
 }
 
-save_item() { transfer copy_entries "$place" "$saved"; }
+# The containers can reach a copy that is inside the data, so a rollback compares it.
+save_item() {
+  transfer copy_entries "$place" "$saved" || return 1
+  case $store in "$place"/*) [ ! -d "$R$saved" ] || add_to_record "contents$TAB$number$TAB$(print_contents "$saved")" ;; esac
+}
 
 # $1 … projects. Compose knows the order from the containers' labels, but leaves out those of "docker compose run".
 stop_containers() {

@@ -4,7 +4,7 @@
 default_store=/var/lib/quorate-copies store_name=.quorate-copies
 max_unlisted_kib=10485760 max_reserve_kib=2097152
 
-# $1 the application's name, $2 the lines of data-request.ts. Prints the "image" lines, and if an image changes, also "update", the "next" lines, those of
+# $1 the application's name, $2 the lines of data-request.ts. Prints the "image" lines. If an image changes, or $3 is "always", it also prints "update", the "next" lines, those of
 # choose_data other than "chosen", and these:
 #   data SELECTOR KIB FILES PATH STORE CONTAINER    what is copied, and where to; "absent" instead of "data" if it does not exist yet
 #   anonymous SERVICE TARGET VOLUME CONTAINER       each anonymous volume, whether it is copied or not
@@ -17,7 +17,7 @@ describe_data() (
   images=$(print_data_images "$1")
   [ -z "$images" ] || printf '%s\n' "$images"
   changes=$(print_image_changes "$images")
-  [ -n "$changes" ] || exit 0
+  [ -n "$changes${3-}" ] || exit 0
 
   choice=$(choose_data) || exit 1
   choice=$(printf '%s\n' "$choice" | sort)
@@ -25,21 +25,21 @@ describe_data() (
   printf '%s\n' "$choice" | grep -v -e "^chosen$TAB" -e "^default$TAB"
   items=$(print_fields chosen "$choice" | while IFS=$TAB read -r selector place point container; do measure_item; done)
   [ -z "$items" ] || printf '%s\n' "$items"
-  print_fields "mount${TAB}volume" "$host_containers" | awk -F '\t' -v 'OFS=\t' 'length($1) == 64 && $1 !~ /[^0-9a-f]/ { print "anonymous", $2, $3, $1, $4 }'
+  print_anonymous_volumes
   print_holds
 )
 
 # $1 the first field, $2 lines. Prints their other fields.
 print_fields() { printf '%s\n' "$2" | sed -n "s/^$1$TAB//p"; }
 
+print_anonymous_volumes() {
+  print_fields "mount${TAB}volume" "$host_containers" | awk -F '\t' -v 'OFS=\t' 'length($1) == 64 && $1 !~ /[^0-9a-f]/ { print "anonymous", $2, $3, $1, $4 }'
+}
+
 measure_item() {
   store=$default_store
   [ "$point" = "$(print_fields default "$choice")" ] || store=${point%/}/$store_name
-  # A btrfs subvolume need not be a mount point.
-  folder=$(print_existing_folder "$R$place")
-  if [ "$(stat -c %d "$folder")" != "$(stat -c %d "$(print_existing_folder "$R$store")")" ]; then
-    store=$(stat -c %m "$folder") && store=${store#"$R"} && store=${store%/}/$store_name
-  fi
+  move_store_to_data
 
   if [ ! -e "$R$place" ]; then
     printf 'absent\t%s\t0\t0\t%s\t%s\t%s\n' "$selector" "$place" "$store" "$container"
@@ -47,6 +47,14 @@ measure_item() {
     printf 'data\t%s\t%s\t%s\t%s\t%s\n' "$selector" "$(print_size)" "$place" "$store" "$container"
   elif [ -f "$R$place" ]; then
     printf 'unsaved\toutside\t%s\n' "$selector"
+  fi
+}
+
+# Changes `store` if `place` is on another device. A Btrfs subvolume need not be a mount point.
+move_store_to_data() {
+  folder=$(print_existing_folder "$R$place")
+  if [ "$(stat -c %d "$folder")" != "$(stat -c %d "$(print_existing_folder "$R$store")")" ]; then
+    store=$(stat -c %m "$folder") && store=${store#"$R"} && store=${store%/}/$store_name
   fi
 }
 

@@ -35,7 +35,7 @@ list_host_containers() {
       isOurs = hasProject && index(ENVIRON["projects"], "\n" $6 "\n")
       isOwn = isOurs && $8 != "True" && (!isKept || index(ENVIRON["services"], "\n" service " "))
       isForeign = !isOurs && !isKept && (hasProject || $3 != "exited" && $3 != "created")
-      if (isOwn) print "container", service, $3, $4, $5
+      if (isOwn) print "container", service, isKept ? "created" : $3, $4, $5
     }
     $1 == "mount" && isOwn && $5 == "true" { print "mount", $2, $3, service, $4, name }
     $1 == "mount" && isForeign { print "foreign", $2, $3 }'

@@ -1,5 +1,8 @@
 # Decides which mounts are an application's data.
 
+# Devices, sockets and the host's own settings. application-data.ts reads this line for the review.
+system_paths='^/(etc|usr)?$|[.]sock(et)?$|^/(boot|dev|lib[a-z0-9]*|proc|run|s?bin|sys|tmp/[.]X11-unix|usr/(s?bin|lib[a-z0-9]*|share)|var/(run|lib/docker)|etc/(group|hostname|hosts|localtime|machine-id|os-release|passwd|resolv[.]conf|ssl/certs|timezone))(/|$)'
+
 # Needs `host_containers`. Prints these lines, where SELECTOR is in the form of `Application.save`:
 #   chosen SELECTOR PATH MOUNT_POINT CONTAINER    CONTAINER is "-" unless the volume is anonymous
 #   spare PATH                                    below chosen data, but not part of it
@@ -11,11 +14,15 @@ choose_data() {
   volumes=$(inspect_all volume "$volume_format" volume ls --quiet) && docker_root=$(run_docker info --format '{{.DockerRootDir}}') || return
   home=$(print_requested path)
   real_home=$(print_real_path "$home")
-  { print_mount_points && locate_mounts | resolve_links; } | home=$real_home saves=$(print_requested save) listed=$(print_requested saves) awk -F '\t' -v 'OFS=\t' "$choice_rules"
+  { print_mount_points && locate_mounts | resolve_links; } |
+    system_paths=$system_paths home=$real_home saves=$(print_requested save) listed=$(print_requested saves) awk -F '\t' -v 'OFS=\t' "$choice_rules"
 }
 
+# $1 a path, then a command that runs realpath, if any.
 print_real_path() {
-  real_path=$(realpath -m -- "$R$1")
+  real_path=$R$1
+  shift
+  real_path=$("$@" realpath -m -- "$real_path") || return
   [ -z "$R" ] || real_path=${real_path#"$(realpath -- "$R")"}
   printf '%s\n' "$real_path"
 }
@@ -46,7 +53,7 @@ locate_mounts() {
       $1 == "foreign" { if (place != "share") print "foreign", place; next }
       {
         isAnonymous = $2 == "volume" && length($3) == 64 && $3 !~ /[^0-9a-f]/
-        isOwn = $2 == "bind" || isAnonymous || owners[$3] == ENVIRON["project"] || owners[$3] == "" && isRequested("mounts volume\t" $3 "\t")
+        isOwn = $2 == "bind" || isAnonymous || owners[$3] == ENVIRON["project"] || isRequested("mounts volume\t" $3 "\t")
         if ($2 == "volume" && isRequested("\nexternal " $3 "\n")) print "unsaved", "external", selector
         else if (place == "share") print "unsaved", "share", selector
         else if (!isOwn) print "unsaved", owners[$3] == "" ? "external" : "shared", selector
@@ -54,10 +61,13 @@ locate_mounts() {
       }'
 }
 
-# Leaves other folders of the host alone, because one may be a share that hangs.
+# Another project may mount a link to our data, or a share that hangs.
 resolve_links() {
   while IFS=$TAB read -r role kind place rest; do
-    case $role:$kind:$place/ in unsaved:*) ;; own:volume:* | foreign:volume:* | *:"$home"/* | *:"$real_home"/*) place=$(print_real_path "$place") ;; esac
+    case $role:$kind:$place/ in
+    foreign:*) resolved=$(print_real_path "$place" timeout -s KILL 2) && place=$resolved ;;
+    own:volume:* | own:bind:"$home"/* | own:bind:"$real_home"/*) place=$(print_real_path "$place") ;;
+    esac
     printf '%s\t%s\t%s\t%s\n' "$role" "$kind" "$place" "$rest"
   done
 }
@@ -100,7 +110,7 @@ choice_rules='
     for (i = 1; i <= count; i++) {
       $0 = own[i]
       reason = $2 == "bind" && !isWithin($3, ENVIRON["home"]) ? "outside" : findObstacle($3)
-      if (reason == "outside" && $3 ~ /^\/($|(dev|etc|lib|proc|run|sys|usr|var\/run)(\/|$))/) continue
+      if (reason == "outside" && $3 ~ ENVIRON["system_paths"]) continue
       if (reason != "") { if (!leftPaths[$3]++) leave(reason, $4) }
       else if (!isListed($3, $4, "mount:" $5 ":" $6)) unlisted[$3] = $4
       else if (!($3 in chosen)) { chosen[$3] = $4; containers[$3] = $7 }

@@ -2,6 +2,7 @@
  * Predicts from the lab which data a host saves before an update. The host decides by the containers' actual mounts, in
  * ../applications/mounts.sh.
  */
+import mountsScript from '../applications/mounts.sh'
 import { unique } from '../collections.ts'
 import type { Application, ApplicationMount } from './application.ts'
 
@@ -83,16 +84,11 @@ export function isAtOrBelow(path: string | undefined, folder: string | undefined
   return path !== undefined && folder !== undefined && `${path}/`.startsWith(folder.replace(/\/?$/, '/'))
 }
 
-/** Devices, sockets and the host's own settings. */
-const systemPaths = [
-  /^\/(?:etc|usr)?$|\.sock(?:et)?$/,
-  /^\/(?:boot|dev|lib\w*|proc|run(?!\/media)|s?bin|sys|tmp\/\.X11-unix|usr\/(?:s?bin|lib\w*|share))(?:\/|$)/,
-  /^\/var\/(?:run|lib\/docker)(?:\/|$)/,
-  /^\/etc\/(?:group|hostname|hosts|localtime|machine-id|os-release|passwd|resolv\.conf|ssl\/certs|timezone)(?:\/|$)/,
-]
+/** The host uses the same pattern. */
+const systemPathPattern = new RegExp(/^system_paths='(.*)'$/m.exec(mountsScript.text)![1]!)
 
 export function isSystemPath(path: string): boolean {
-  return systemPaths.some((pattern) => pattern.test(path))
+  return systemPathPattern.test(path)
 }
 
 function findObstacle(mount: ApplicationMount, folder: string): DataStore['obstacle'] {

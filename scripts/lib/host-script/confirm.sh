@@ -39,6 +39,8 @@ verb_settle() {
 }
 
 finalize_generation() {
+  # An application's update holds space for its rollback.
+  [ ! -f "$G/reserves" ] || with_lines "$(cat "$G/reserves")" rm -f
   lock
   archive_adopted_files || refuse state 'cannot save the original files in /var/lib/quorate/adopted'
   record_file_origins || refuse state 'cannot record which files quorate created'

@@ -22,7 +22,8 @@ needs_retry() {
   if [ "$1" = systemctl ] && [ $# -eq 3 ]; then
     [ "$undo_phase" = stop_new_unit ] || journal_has "$act_name done" || ! unit_is active "$3"
   else
-    is_guest_reboot "$@" || [ "$1:${undo_exit-}" = quorate-app:75 ] || { plan_has essential && ! is_new_action; }
+    case $1:${undo_exit-} in quorate-app:75 | quorate-app:124 | quorate-app:137 | quorate-app:143) return 0 ;; esac
+    is_guest_reboot "$@" || { plan_has essential && ! is_new_action; }
   fi
 }
 

@@ -133,6 +133,7 @@ const unsavedReasons = new Map([
   ['outside', "outside the project's folder"],
   ['shared', 'also used by another project'],
   ['lost', 'the new version has deleted its copy'],
+  ['damaged', 'the new version has changed its copy, which was restored as it is'],
   ['unlisted', 'not listed under save'],
 ])
 
