@@ -84,11 +84,10 @@ export function isAtOrBelow(path: string | undefined, folder: string | undefined
   return path !== undefined && folder !== undefined && `${path}/`.startsWith(folder.replace(/\/?$/, '/'))
 }
 
-/** The host uses the same pattern. */
-const systemPathPattern = new RegExp(/^system_paths='(.*)'$/m.exec(mountsScript.text)![1]!)
-
+/** The host uses the same pattern. It is read on use, because the build loads this module without the script's `text`. */
 export function isSystemPath(path: string): boolean {
-  return systemPathPattern.test(path)
+  const pattern = /^system_paths='(.*)'$/m.exec(mountsScript.text)![1]!
+  return new RegExp(pattern).test(path)
 }
 
 function findObstacle(mount: ApplicationMount, folder: string): DataStore['obstacle'] {
