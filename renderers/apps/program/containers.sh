@@ -112,6 +112,7 @@ write_last_record() {
     printf 'time %s\npath %s\n%s\n%s\n' "$(date +%s)" "$path" "$seeded" "${1-}"
     grep -e '^file ' -e '^folder ' "$definition"
     for each in $excused; do echo "excused $each"; done
+    [ -z "$survey" ] || printf '%s\n' "$before" | while read_container; do [ "$status:$health" != running:unhealthy ] || echo "ran $service"; done
     printf '%s\n' "$before" | while read_container; do printf 'image %s %s\nstarted %s %s\n' "$service" "$image" "$id" "$started"; done
   } | write_record last || exit 1
 }

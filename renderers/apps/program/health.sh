@@ -98,10 +98,12 @@ is_between_crashes() {
 }
 
 print_step_problem() {
-  ! has_line "$service" "$excused" || return 0
+  ! is_excused || return 0
   if has_crashed; then
     find_problem || problem="has restarted $restarts times"
     echo "final $service $problem"
+  elif has_line "$service" "$excused" && [ "$status" = running ]; then
+    return 0
   elif find_problem; then
     case $status in running | restarting) echo "waiting $service $problem" ;; *) echo "final $service $problem" ;; esac
   elif is_soaking; then
@@ -110,7 +112,13 @@ print_step_problem() {
 }
 
 is_started_by_step() { ! has_line "$id $started" "$(print_values started "$state/last")"; }
-is_failing() { ! has_line "$service" "$excused" && [ "$status" != created ] && { find_problem || { is_started_by_step && [ "$restarts" -gt 0 ]; }; }; }
+# A container that only failed its health check must survive an update.
+is_excused() {
+  has_line "$service" "$excused" || return 1
+  ! has_line "$service" "$(print_values ran "$state/last")" || [ "$status:$restarts" = running:0 ]
+}
+
+is_failing() { ! is_excused && [ "$status" != created ] && { find_problem || { is_started_by_step && [ "$restarts" -gt 0 ]; }; }; }
 
 # Without a health check, only running counts. In a project with several containers, one may exit at first because another is not ready.
 has_crashed() {

@@ -163,4 +163,19 @@ test(
   }),
 )
 
+test(
+  'a container that only failed its health check may still fail it after an update, but must not crash',
+  withVersions(async (host) => {
+    for (const image of ['db:1', 'db:3']) setImageTraits(host.folder, image, 'unhealthy')
+    setImageTraits(host.folder, 'db:2', 'crashes')
+    await host.deploy(shop(1))
+    await host.arm(shop(2))
+    await host.activate()
+    assert.match((await host.run('quorate-app settled shop')).output, 'db keeps restarting')
+    await host.revert()
+    await host.deploy(shop(3))
+    assert.is(await host.sh('quorate-app settled shop'), '')
+  }),
+)
+
 test.run()
