@@ -39,8 +39,8 @@ export interface Checkout extends DeploymentRefs {
   hasChangedFile(path: string, since: string): Promise<boolean>
   /** The guests whose file has gained or lost the key "destroy" in any commit that `since` lacks. */
   listChangedDestroyKeys(since: string): Promise<readonly string[]>
-  /** The last commits that touch these files or folders of the lab, newest first, and without merges. */
-  listLastCommits(paths: readonly string[], count: number): Promise<readonly CommitWithParent[]>
+  /** The last commits that touch these files or folders of the lab, newest first. See `lastCommits`. */
+  listLastCommits(paths: readonly string[], count: number, range?: string): Promise<readonly CommitWithParent[]>
   isShallow(): Promise<boolean>
   /** The only question that needs the network. */
   askOrigin(branch: string): Promise<OriginAnswer>
@@ -77,9 +77,9 @@ export function createCheckout(
       return commits.length > 0
     },
     listChangedDestroyKeys: (since) => changedKeys.getOrInsertComputed(since, () => findChangedKeys(since)),
-    listLastCommits: (paths, count) =>
+    listLastCommits: (paths, count, range = commit) =>
       git.lastCommits(
-        commit,
+        range,
         paths.map((path) => posix.join(request.labPath, path)),
         count,
       ),

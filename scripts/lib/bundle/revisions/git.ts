@@ -79,8 +79,8 @@ export interface GitRepository {
    * folder.
    */
   commitsBetween(from: string, to: string, ...paths: readonly string[]): Promise<readonly CommitSummary[]>
-  /** Like `commitsBetween`, for the last `count` commits that are no merges. */
-  lastCommits(to: string, paths: readonly string[], count: number): Promise<readonly CommitWithParent[]>
+  /** Like `commitsBetween`, for the last `count` commits in a range. It follows only the first parent of a merge. */
+  lastCommits(range: string, paths: readonly string[], count: number): Promise<readonly CommitWithParent[]>
   /**
    * Lists the files below `path` in which a commit of `to` but not of `from` adds or removes a line that matches the
    * extended regular expression. Paths are relative to the folder.
@@ -118,6 +118,8 @@ export interface CommitSummary {
 export interface CommitWithParent extends CommitSummary {
   /** Null for the first commit, also of a shallow clone. */
   readonly parent: string | null
+  /** The second parent of a merge. */
+  readonly merged: string | null
 }
 
 /** Names are full, such as "refs/heads/main". */
@@ -236,12 +238,15 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
       const lines = await readRecords(git.raw('log', '-z', '--format=%H %s', `${from}..${to}`, '--', ...literal))
       return lines.map((line) => ({ commit: line.split(' ')[0]!, subject: line.slice(line.indexOf(' ') + 1) }))
     },
-    lastCommits: async (to, paths, count) => {
-      const options = ['-z', '--no-merges', '--topo-order', `--max-count=${count}`, '--format=%H %P %s']
-      const lines = await readRecords(git.raw('log', ...options, to, '--', ...paths.map((path) => `:(literal)${path}`)))
+    lastCommits: async (range, paths, count) => {
+      const options = ['-z', '--first-parent', `--max-count=${count}`, '--format=%H %P%n%s']
+      const lines = await readRecords(
+        git.raw('log', ...options, range, '--', ...paths.map((path) => `:(literal)${path}`)),
+      )
       return lines.map((line) => {
-        const [commit = '', parent = '', ...words] = line.split(' ')
-        return { commit, parent: parent || null, subject: words.join(' ') }
+        const [hashes = '', subject = ''] = line.split('\n')
+        const [commit = '', parent, merged] = hashes.split(' ')
+        return { commit, parent: parent || null, merged: merged ?? null, subject }
       })
     },
     filesWithChangedLine: (from, to, pattern, path) => {

@@ -33,18 +33,22 @@ export async function findCommitsToRevert(
   return chain.map(({ commit, subject }) => ({ commit, subject }))
 }
 
-/** Ends at the commit that has left the deployed version. */
+/**
+ * Ends at the commit that has left the deployed version. A merge stands for the commits that it has brought. Several
+ * branches may have started from the deployed version, so only the history of the merges tells where to stop.
+ */
 async function listChanges(
   checkout: Checkout,
   paths: readonly string[],
   application: HeldApplication,
   deployed: PartManifest | undefined,
+  range?: string,
 ): Promise<readonly PartChange[]> {
   const isDeployed = ({ hosts }: LabRendering) =>
     hasSameFiles(findBundlePart(getOwn(hosts, application.host), application.part), deployed)
 
   const changes: PartChange[] = []
-  for (const { parent, ...summary } of await checkout.listLastCommits(paths, maxCommits)) {
+  for (const { parent, merged, ...summary } of await checkout.listLastCommits(paths, maxCommits, range)) {
     // The oldest commit of a shallow clone seems to add every file.
     const before = parent === null ? null : await checkout.render(parent)
     const after = before && (await checkout.render(summary.commit))
@@ -52,10 +56,15 @@ async function listChanges(
 
     const [from, to] = [digestPart(before, application), digestPart(after, application)]
     if (from === to) continue
-    changes.push({ ...summary, from, to, isFromDeployed: isDeployed(before) })
-    if (isDeployed(before)) break
+    const brought =
+      merged === null ? [] : await listChanges(checkout, paths, application, deployed, `${parent}..${merged}`)
+    const own = brought.length > 0 ? brought : [{ ...summary, from, to, isFromDeployed: false }]
+    if (isDeployed(before)) return [...changes, ...own.with(-1, { ...own.at(-1)!, isFromDeployed: true })]
+    changes.push(...own)
   }
-  return changes
+  // After "git pull", the deployed version is only on the merged side.
+  const oldest = changes.findLastIndex(({ isFromDeployed }) => isFromDeployed)
+  return oldest === -1 ? changes : changes.slice(0, oldest + 1)
 }
 
 /** A commit and its revert cancel each other out. */
