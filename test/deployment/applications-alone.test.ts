@@ -57,6 +57,8 @@ test('a failed pull holds only its application, and every run pulls again', () =
     assert.equal([first.exit, first.failure?.code, describeLeftOut(first)], [4, 'image-pull-failed', ['a held']])
     assert.equal([listRunning(folder), countsAsDeployed(first)], [['a:1', 'b:2', 'c:2', 'd:2'], true])
 
+    await expectSuccess(bench.deploy(updated, { outerCommand: 'replace' }))
+
     setImageTraits(folder, 'lab/a:2')
     await expectSuccess(bench.deploy(updated))
     assert.equal([listRunning(folder), hasMark(folder)], [['a:2', 'b:2', 'c:2', 'd:2'], false])

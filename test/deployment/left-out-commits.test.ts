@@ -63,6 +63,15 @@ test('the commit counts as deployed, and every report names the commit that has 
     assert.equal([second.exit, listReverts(second), lab.deployed()], [4, [bad], next])
     assert.equal(listRunning(n2), ['mail:1', 'wiki:3'])
 
+    const partial = await deploy(lab, { without: ['n1'] })
+    assert.equal([partial.exit, listRunning(n2)], [4, ['mail:1', 'wiki:3']])
+    assert.match(partial.failure!.what, 'has failed on n1 before')
+
+    // Neither a restore nor the replacement of a node repeats the update, or stops at it.
+    const earlier = listDockerEvents(n1)
+    assert.is((await deploy(lab, { at: 'HEAD', outerCommand: 'restore' })).exit, 0)
+    assert.equal(listDockerEvents(n1), earlier)
+
     const result = { outcome: second, commit: next, exit: null }
     const summary = deploymentSummaryMarkdown(result, { run: null, repository: null, revert: null })
     assert.match(summary, `- Revert: \`${bad.slice(0, 7)}\``)
@@ -100,6 +109,29 @@ test('the commit counts as deployed, and every report names the commit that has 
     const last = await deploy(lab)
     assert.equal([last.exit, last.leftOut, lab.read('n1', 'var/lib/quorate/left-out')], [0, undefined, null])
     assert.equal([n1, n2].map(listDockerEvents), events)
+  }))
+
+test('two merged branches that have changed the same application are both named, and their reverts lead out', () =>
+  useAndClose(startGitLab(buildFiles('1', '1')), async (lab) => {
+    const { git } = lab.repository
+    const withFile = (wiki: string, text: string) => ({ ...buildFiles('1', wiki), 'apps/wiki/notes.txt': text })
+    const base = await lab.commit(withFile('1', 'old'))
+    assert.is((await deploy(lab)).exit, 0)
+    setImageTraits(lab.hosts.folder('n2'), 'lab/wiki:2', 'crashes')
+
+    const commits: string[] = []
+    for (const files of [withFile('2', 'old'), withFile('1', 'new')]) {
+      git('switch', '-q', '--detach', base)
+      commits.push(await lab.commit(files))
+      git('switch', '-q', '-')
+      git('merge', '-q', '--no-ff', '--no-edit', commits.at(-1)!)
+    }
+    const [bad = '', good = ''] = commits
+    assert.equal(listReverts(await deploy(lab)), [good, bad])
+    git('revert', '--no-edit', good)
+    assert.equal(listReverts(await deploy(lab)), [bad])
+    git('revert', '--no-edit', bad)
+    assert.is((await deploy(lab)).exit, 0)
   }))
 
 test.run()

@@ -57,7 +57,8 @@ export async function deployWithDeferredReturns(
   })
 
   if (!request.apply) return { ...first, unchecked: [...(first.unchecked ?? []), note] }
-  return first.exit === 0 || first.isOtherwiseDeployed === true ? joinOutcomes(first, await deploy(unreviewed)) : first
+  if (first.exit !== 0 && first.isOtherwiseDeployed !== true) return first
+  return joinOutcomes(first, await deploy({ ...unreviewed, retriesApplications: false }))
 }
 
 const storageCodes: readonly FailureCode[] = ['storage-unavailable', 'backup-not-found', 'backup-storage-unreadable']
@@ -136,6 +137,8 @@ function joinOutcomes(first: DeployOutcome, second: DeployOutcome): DeployOutcom
     operations: [rollout, ...earlier, ...(second.operations ?? [])],
     ...(Object.keys(destroyed).length > 0 && { destroyed }),
     ...(Object.keys(repairedUnits).length > 0 && { repairedUnits }),
+    leftOut: second.leftOut,
+    isOtherwiseDeployed: second.isOtherwiseDeployed,
     failure: second.failure && addState(second.failure),
     refusals: second.refusals?.map(addState),
     warnings: join(({ warnings }) => warnings),

@@ -42,8 +42,11 @@ export async function recordFailedSteps(run: DeploymentRun, outcome: DeployOutco
   return { ...outcome, failedFiles, failure: { ...failure, next: `${failure.next}; ${hint}` } }
 }
 
-function listAllChanges({ rollout }: RunProgress): readonly FileChange[] {
-  return (rollout?.waves.flat() ?? []).flatMap(({ writes }) => writes.flatMap(({ changes }) => changes))
+function listAllChanges(progress: RunProgress): readonly FileChange[] {
+  const changes = (progress.rollout?.waves.flat() ?? []).flatMap(({ writes }) =>
+    writes.flatMap((write) => write.changes),
+  )
+  return changes.filter((change) => !isPartHeld(progress, change))
 }
 
 /** An application that is left out has a record of its own, and holds no commit. */

@@ -11,6 +11,8 @@ export interface ApplicationMark {
   readonly what: string
   /** Set if its step has not started, so that every run tries again. */
   readonly isRetried?: true
+  /** Set if it has failed on this other host. The mark counts only in a run that lacks that host. */
+  readonly failedOn?: string
   /** The commits that have made the change, newest first. Absent if they are not known. */
   readonly revert?: readonly CommitSummary[]
 }

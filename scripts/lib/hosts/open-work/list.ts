@@ -233,7 +233,8 @@ function listFailedRun(facts: LabFacts): readonly OpenWork[] {
 }
 
 function listLeftOutApplications({ host, leftOutRecord }: HostFacts): readonly OpenWork[] {
-  return parseLeftOutRecord(leftOutRecord).map(({ name, what, isRetried, revert = [] }) => {
+  const marks = parseLeftOutRecord(leftOutRecord).filter(({ failedOn }) => failedOn === undefined)
+  return marks.map(({ name, what, isRetried, revert = [] }) => {
     const commits = revert.map(({ commit }) => commit.slice(0, 7)).join(', ') || 'that change'
     const state = isRetried === true ? 'is held' : 'has failed, and is left out'
     const text = `the change of ${name} on ${host} ${state} (${what}); correct or revert ${commits}`

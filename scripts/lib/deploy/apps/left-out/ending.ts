@@ -28,8 +28,8 @@ export async function addLeftOutApplications(
   progress.notices = { ...progress.notices, leftOut, ...(isOtherwiseDeployed && { isOtherwiseDeployed }) }
   if (ending !== null) return ending
 
-  // What is already known must not stop a restore, or the replacement of a node.
-  if (run.outerCommand !== undefined && held.every(({ reason }) => reason === 'failed-before')) {
+  // An application that the run has not touched must not stop a restore, or the replacement of a node.
+  if (run.outerCommand !== undefined && held.every(({ reason }) => reason !== 'failed')) {
     reportWarningsOnce(
       run,
       leftOut.map(({ what, next }) => `${what}; ${next}`),

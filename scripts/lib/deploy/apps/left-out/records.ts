@@ -31,10 +31,11 @@ export function digestPart({ hosts }: LabRendering, { host, part }: PartOnHost):
 /** The marks of the changes that the lab still asks for, and that the host still lacks. */
 export function listCurrentMarks({ target }: DeploymentRun, fact: HostFacts): readonly ApplicationMark[] {
   const { host, manifest, leftOutRecord } = fact
-  return parseLeftOutRecord(leftOutRecord).filter(({ name, digest }) => {
+  return parseLeftOutRecord(leftOutRecord).filter(({ name, digest, failedOn }) => {
     const part = applicationPartId(name)
     const [deployed, wanted] = [manifest ?? undefined, target.hosts[host]].map((bundle) => findBundlePart(bundle, part))
-    return digest === digestPart(target, { host, part }) && !hasSameFiles(deployed, wanted)
+    const isCanaryGone = failedOn !== undefined && findBundlePart(getOwn(target.hosts, failedOn), part) === undefined
+    return digest === digestPart(target, { host, part }) && !hasSameFiles(deployed, wanted) && !isCanaryGone
   })
 }
 
@@ -72,7 +73,7 @@ function listRecordedHosts(run: DeploymentRun): readonly HostFacts[] {
 
 /** A mark stays until its change is deployed or replaced, also if this run has not got as far as its step. */
 function listMarks(run: DeploymentRun, fact: HostFacts): readonly ApplicationMark[] {
-  const { heldApplications, commitsToRevert, rollout, stepResults } = run.progress
+  const { heldApplications, heldDependants, commitsToRevert, rollout, stepResults } = run.progress
   const steps = rollout?.waves.flat().filter(({ writes }) => writes[0]?.host === fact.host) ?? []
   const hasRun = ({ name }: ApplicationMark) =>
     steps.some(
@@ -91,6 +92,11 @@ function listMarks(run: DeploymentRun, fact: HostFacts): readonly ApplicationMar
     const mark = isKnown ? known : toMark(run, held)
     const revert = commitsToRevert.get(key) ?? []
     marks.set(held.name, { ...mark, ...(revert.length > 0 && { revert }) })
+  }
+  for (const { host, part, cause } of heldDependants.values()) {
+    const canary = heldApplications.get(cause)
+    if (host !== fact.host || canary?.part !== part || canary.reason === 'held' || marks.has(canary.name)) continue
+    marks.set(canary.name, { ...toMark(run, { ...canary, host }), failedOn: canary.host })
   }
   return [...marks.values()].toSorted((a, b) => compareStrings(a.name, b.name))
 }

@@ -7,7 +7,7 @@ import { formatHostPath } from '../../../hosts/host-path.ts'
 import { isSelectedByOnly } from '../../../hosts/host-selection.ts'
 import { findBundlePart } from '../../../hosts/state/bundle-lookup.ts'
 import { rebuildDeployedState } from '../../../hosts/state/deployed-rendering.ts'
-import type { HostFacts } from '../../../hosts/state/facts.ts'
+import type { HostFacts, LabFacts } from '../../../hosts/state/facts.ts'
 import { listPartLinks } from '../../../rollout/ordering/applications/links.ts'
 import { holdDependants, linkServiceParts, omitHeldParts } from './dependants.ts'
 import { listCurrentMarks } from './records.ts'
@@ -17,7 +17,7 @@ export function withholdApplications({ run, facts }: ResumeInput): ResumeInput {
   const { heldApplications, heldDependants } = progress
   heldDependants.clear()
   for (const [key, { reason }] of heldApplications) if (reason === 'failed-before') heldApplications.delete(key)
-  for (const fact of facts.values()) holdMarkedApplications(run, fact)
+  for (const fact of facts.values()) holdMarkedApplications(run, fact, facts)
   if (heldApplications.size === 0) return { run, facts }
 
   const revisions = { before: rebuildDeployedState(target.lab, facts.values()), after: target }
@@ -35,21 +35,23 @@ export function withholdApplications({ run, facts }: ResumeInput): ResumeInput {
   return { run: { ...run, override, target: omitHeldParts(progress, revisions) }, facts }
 }
 
-function holdMarkedApplications(run: DeploymentRun, fact: HostFacts): void {
+function holdMarkedApplications(run: DeploymentRun, fact: HostFacts, facts: LabFacts): void {
   const { host } = fact
   if (run.retriesApplications === true && isSelectedByOnly(run, host)) return
+  const retryNote = run.retriesApplications === true ? `; --at retries it only if --only includes ${host}` : ''
 
-  for (const { name, code, what, isRetried } of listCurrentMarks(run, fact)) {
+  for (const { name, code, what, isRetried, failedOn } of listCurrentMarks(run, fact)) {
+    if (failedOn !== undefined && facts.has(failedOn)) continue
     if (isRetried === true) {
       if (!run.apply && code === 'image-pull-failed') reportWarningsOnce(run, [`in an earlier run, ${what}`])
       continue
     }
     const failure = {
       code: 'application-left-out',
-      what: `the same change of ${name} has failed on ${host} before: ${what}`,
+      what: `the same change of ${name} has failed on ${failedOn ?? host} before: ${what}`,
       where: host,
       now: 'the step was not repeated',
-      next: `correct or revert the change of ${name}, then deploy again`,
+      next: `correct or revert the change of ${name}, then deploy again${retryNote}`,
     } as const
     const held = { host, part: applicationPartId(name), name, reason: 'failed-before', failure } as const
     run.progress.heldApplications.set(formatPartOnHost(held), held)
