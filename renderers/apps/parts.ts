@@ -64,7 +64,12 @@ function containerProbe({ application: { name }, healthyWithinSeconds }: AppSett
     finalExit: 3,
     withinSeconds: healthyWithinSeconds,
     inOwnStep: {
-      run: [applicationProgram, 'settled', name],
+      run: [
+        applicationProgram,
+        'settled',
+        name,
+        ...(healthyWithinSeconds < soakSeconds ? [String(healthyWithinSeconds)] : []),
+      ],
       withinSeconds: Math.max(healthyWithinSeconds, soakSeconds),
     },
     logs: [applicationProgram, 'logs', name],

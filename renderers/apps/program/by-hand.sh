@@ -18,7 +18,7 @@ verb_restore() {
     printf '%s\n' "$record" | grep -E "^(data|absent|anonymous|spare|unsaved)$TAB"
     printf '%s\n' "$present" | grep "^spare$TAB"
     print_fields image "$present" | cut -f 1,3 | sed "s/^/next$TAB/"
-    print_lab_paths | grep "^spare$TAB"
+    print_spared_files "$(print_values file "$definition")"
   )"
   if ! { for_each_item duplicate_item && for_each_store sync -f; }; then
     delete_copy
@@ -28,7 +28,7 @@ verb_restore() {
   (restore_data '') || fail "the data has not returned yet; run \"quorate-app up $app\" to finish that"
   echo "$app has the data of $2, and is stopped. The data that it had until now is kept as $copy."
   print_fields unsaved "$record" | cut -f 2- | sed 's/^[a-z]*:/This was not saved, and is unchanged: /'
-  echo "Deploy the commit that has $(print_fields image "$images" | cut -f 3 | sort -u | paste -s -d ' ')."
+  echo "To start it, run \"quorate deploy --apply --at COMMIT\" with the commit that has $(print_fields image "$images" | cut -f 3 | sort -u | paste -s -d ' ')."
   measure_failed_attempts
 }
 
@@ -67,6 +67,7 @@ verb_delete() {
   lock_app "$1"
   select_kept_copy "$2"
   delete_copy
+  echo "$2 is deleted."
 }
 
 # $1 ID. Lists the others if there is none with that ID.
@@ -82,11 +83,12 @@ select_kept_copy() {
 # $1 name.
 verb_copies() {
   select_app "$1"
+  [ -n "$(list_copies)" ] || echo "$1 has no copies on this host."
   for each_copy in $(list_copies); do
     select_copy "$each_copy"
     case $phase in
     saved) describe_copy copy "$(print_fields image "$record" | cut -f 3)" copy ;;
-    undone) describe_copy 'failed attempt' "$(print_fields next "$record" | cut -f 2)" failed ;;
+    undone) describe_copy "$(has_line manual "$record" && echo 'live data, replaced by a restore,' || echo 'failed attempt')" "$(print_fields next "$record" | cut -f 2)" failed ;;
     *) echo "$copy  unfinished ($phase)" ;;
     esac
   done

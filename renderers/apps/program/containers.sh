@@ -24,7 +24,7 @@ fail_with_output() { fail "Compose: $(printf '%s\n' "$output" | grep -vE '^ *(Co
 
 start_app() {
   select_compose_files
-  if [ -z "${QUORATE_STEP-}" ] && [ -n "${QUORATE_UNDO-}$restored" ]; then keep_images "$(print_present_images)"; fi
+  if [ -z "${QUORATE_STEP-}" ] && { [ -n "${QUORATE_UNDO-}$restored" ] || has_only_new_containers; }; then keep_images "$(print_present_images)"; fi
   try_compose config --services || { : >"$state/rejected" && fail_with_output; } || exit 1
   services=$output
   refuse_if_held
@@ -54,6 +54,12 @@ start_app() {
   for_each_container print_loaded_line | write_record loaded || exit 1
   rm -f "$state/rejected"
   write_last_record "$(for_each_container print_settings_line)"
+}
+
+# As after "restore", whose data is older than the files.
+has_only_new_containers() {
+  list_containers "$project"
+  [ "$(printf '%s\n' "$containers" | grep -v ' /stopped-' | cut -d ' ' -f 3 | sort -u)" = created ]
 }
 
 # Sets `containers`. Compose creates a container under a temporary name, removes the old one, and renames the new one. A power cut can come in between.

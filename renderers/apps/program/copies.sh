@@ -35,7 +35,7 @@ create_copy() {
   select_copy "$copy"
 }
 
-# $1 a line, which is added once.
+# $1 lines, which are added once.
 add_to_record() {
   ! has_line "$1" "$record" || return 0
   printf '%s\n%s\n' "$record" "$1" >"$copy_folder/record.new" && sync "$copy_folder/record.new" && mv "$copy_folder/record.new" "$copy_folder/record" || return 1

@@ -6,9 +6,10 @@ verb_health() {
   report_problems "$(print_missing_services)$NL$(for_each_wanted print_lasting_problem)" all
 }
 
-# $1 name. Whether the last "up" has ended well.
+# $1 name, $2 the seconds for a health check, if the caller waits longer than that for other containers. Whether the last "up" has ended well.
 verb_settled() {
   select_containers "$1"
+  health_seconds=${2:+$(($2 * ${timeout_factor:-1}))}
   report_problems "$(print_missing_services)$NL$(for_each_wanted print_step_problem)"
 }
 
@@ -104,11 +105,17 @@ print_step_problem() {
     echo "final $service $problem"
   elif has_line "$service" "$excused" && [ "$status" = running ]; then
     return 0
+  elif find_problem && is_health_overdue; then
+    echo "final $service $problem, after the $health_seconds s of healthyWithinSeconds"
   elif find_problem; then
     case $status in running | restarting) echo "waiting $service $problem" ;; *) echo "final $service $problem" ;; esac
   elif is_soaking; then
     echo "waiting $service has run for only $age of $soak s"
   fi
+}
+
+is_health_overdue() {
+  [ "$health" != none ] && [ -n "$health_seconds" ] && [ $(($(date +%s) - $(print_values time "$state/last"))) -gt "$health_seconds" ]
 }
 
 is_started_by_step() { ! has_line "$id $started" "$(print_values started "$state/last")"; }

@@ -33,6 +33,8 @@ restore_data() {
   stop_containers "$project" "$earlier"
   ! is_step_in reverting || [ "${QUORATE_UNDO-}" = complete ] || fail 'the containers are stopped, and the data returns once the old files are back'
   for_each_item require_mounted_store
+  # A later step that finishes the rollback has already written its files.
+  [ -z "${QUORATE_STEP-}" ] || add_to_record "$(print_step_files)" || exit 1
 
   if [ "$phase" = undoing ]; then
     images=$(printf '%s\n' "$record" | grep "^image$TAB")

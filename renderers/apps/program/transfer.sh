@@ -38,7 +38,7 @@ run_with_entries() {
 # $1 a folder. Prints those paths on standard input that are below it, relative to it.
 print_below() { folder=$1/ awk 'index($0, ENVIRON["folder"]) == 1 { print substr($0, length(ENVIRON["folder"]) + 1) }'; }
 
-# Whether `place` is a single file that the step and its rollback write.
+# Whether `place` is a single file that the record spares.
 is_lab_file() { ! is_folder "$R$place" && has_line "spare$TAB$place" "$record"; }
 
 is_folder() { [ -d "$1" ] && [ ! -L "$1" ]; }

@@ -11,13 +11,21 @@ survey_update() {
   [ -z "$survey" ] || survey=$survey$NL$(print_lab_paths)
 }
 
-# The step and its rollback write the lab's files, and set the owner and mode of its folders.
+# $1 lines with paths in the project's folder.
+print_spared_files() {
+  lab_folder=$(print_real_path "$path")
+  printf '%s\n' "$1" | while IFS= read -r file; do [ -z "$file" ] || printf 'spare\t%s\n' "$lab_folder/$file"; done
+}
+
+# The step and its rollback write these. The lab's other files are data, because the new version may rewrite them too.
+print_step_files() {
+  print_spared_files "$(awk -F '\t' '$1 == "file" && $3 != "keep" { print $4 }' "$generations/$QUORATE_STEP/plan" | print_below "$path")"
+}
+
+# The step and its rollback also set the owner and mode of the folders that it changes.
 print_lab_paths() {
-  for each in "$state/last" "$definition"; do
-    [ -f "$each" ] || continue
-    lab_folder=$(print_real_path "$(print_values path "$each")")
-    print_values file "$each" | while IFS= read -r file; do printf 'spare\t%s\n' "$lab_folder/$file"; done
-  done | sort -u
+  print_step_files
+  print_spared_files "$(print_values compose "$definition")"
   print_values folder "$definition" | grep -vxF -e "$(print_values folder "$state/last")" | while read -r folder _; do
     printf 'managed\t%s\n' "$(print_real_path "$folder")"
   done

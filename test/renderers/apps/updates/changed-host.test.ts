@@ -178,4 +178,26 @@ test(
   }),
 )
 
+test(
+  'a health check gets only its own time, even if the step waits longer',
+  withVersions(async (host) => {
+    setImageTraits(host.folder, 'db:1', 'starting')
+    await host.deploy(shop(1))
+    assert.is((await host.run('quorate-app settled shop 3600')).exit, 1)
+    setDaysAhead(host.folder, 1)
+    assert.is((await host.run('quorate-app settled shop 3600')).exit, 3)
+  }),
+)
+
+test(
+  '"up" after "restore" starts the images of that copy',
+  withVersions(async (host) => {
+    await host.deploy(shop(1))
+    await host.deploy(shop(2))
+    await host.sh(`quorate-app restore shop ${listCopyIds(host)[0]}; quorate-app up shop`)
+    assert.equal([readFormat(host), listStates(host)], ['1', ['db:1 running']])
+    assert.match(await host.sh('quorate-app copies shop'), 'live data, replaced by a restore, of db:2')
+  }),
+)
+
 test.run()

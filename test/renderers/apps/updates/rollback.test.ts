@@ -112,12 +112,17 @@ test('data that only the new version has is moved aside, so that the next attemp
     assert.equal(listKeptTexts(host, 'failed'), ['db:2 /index/a', 'db:2 /uploads/b'])
   }))
 
-test("the lab's files in a writable folder return with the step, and the rest with the data", () =>
+test("the lab's files in a writable folder return too, also if the new version has rewritten them", () =>
   withStepHost(async (host) => {
     const mounts = ['.:/app']
     const old = { 'conf/changed.ini': 'old\n', 'conf/same.ini': 'same\n', 'gone/removed.ini': 'removed\n' }
     const next = { 'conf/changed.ini': 'new\n', 'conf/same.ini': 'same\n', 'fresh/added.ini': 'added\n' }
-    overwritesFiles(host, 'db:2', ['/app/conf/own.db', '/app/fresh/own.db', '/app/top.db'], 'crashes')
+    overwritesFiles(
+      host,
+      'db:2',
+      ['/app/conf/own.db', '/app/conf/same.ini', '/app/fresh/own.db', '/app/top.db'],
+      'crashes',
+    )
     await host.deploy({ ...database('db:1', mounts), files: old })
     await host.sh('cd opt/shop; echo own >conf/own.db; echo top >top.db; echo left >gone/own.db')
     const listFiles = () => host.sh('cd opt/shop; grep -r "" . | sort')
@@ -128,10 +133,20 @@ test("the lab's files in a writable folder return with the step, and the rest wi
     assert.equal(listStates(host), ['db:1 running'])
     assert.equal(listKeptTexts(host, 'failed'), [
       'db:2 /app/conf/own.db',
+      'db:2 /app/conf/same.ini',
       'db:2 /app/fresh/own.db',
       'db:2 /app/top.db',
       'left',
     ])
+  }))
+
+test('a file of the lab that is mounted by itself returns, whether the step or the new version has changed it', () =>
+  withStepHost(async (host) => {
+    const mounts = ['./changed.ini:/changed.ini', './same.ini:/same.ini']
+    overwritesFiles(host, 'db:2', ['/same.ini'], 'crashes')
+    await host.deploy({ ...database('db:1', mounts), files: { 'changed.ini': 'old\n', 'same.ini': 'same\n' } })
+    await host.deployAndRevert({ ...database('db:2', mounts), files: { 'changed.ini': 'new\n', 'same.ini': 'same\n' } })
+    assert.is(await host.sh('cat opt/shop/changed.ini opt/shop/same.ini'), 'old\nsame')
   }))
 
 test('an initial file that the new version has rewritten returns as the old version had it', () =>
