@@ -131,6 +131,7 @@ test('two merged branches that have changed the same application are both named,
     git('revert', '--no-edit', good)
     assert.equal(listReverts(await deploy(lab)), [bad])
     git('revert', '--no-edit', bad)
+    assert.is((await deploy(lab, { apply: false })).effects, undefined)
     assert.is((await deploy(lab)).exit, 0)
   }))
 

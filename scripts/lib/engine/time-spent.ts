@@ -6,6 +6,7 @@ import type { DeployEvent, DeployEventListener } from '../hosts/event.ts'
 const activities = [
   'to inspect and plan',
   'to install packages',
+  'to pull images',
   'to create guests',
   'for other work on guests',
   'to upload and validate files',
@@ -41,7 +42,8 @@ export function trackDeploymentTimeByActivity(clock: Clock, report: DeployEventL
   const activityBefore = (event: DeployEvent): Activity => {
     if (failedSteps.size > 0) return 'to roll back'
     if (monitoredSteps.size > 0) return 'to monitor changes'
-    if (event.kind === 'installing') return 'to install packages'
+    if (event.kind === 'installing')
+      return /^pull(?:ing|ed) /.test(event.detail) ? 'to pull images' : 'to install packages'
     if (event.kind === 'guest') return event.isCreation === true ? 'to create guests' : 'for other work on guests'
     if (!isPlanned) return 'to inspect and plan'
     const isStaging = event.kind === 'phase' && ['staged', 'validated'].includes(event.phase)

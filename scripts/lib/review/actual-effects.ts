@@ -7,6 +7,8 @@ import { allOtherPortsLabel, isVpnClient, type AllowedTrafficDiff, type TrafficR
 import type { FileChange } from '../bundle/compare.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
+import { applicationPartId } from '../../../renderers/shared/model/application.ts'
+import { updateEffectKind } from '../../../renderers/shared/model/lab-effect.ts'
 import { isFirewallRuleset } from '../../../renderers/shared/model/own-files.ts'
 
 /** Keeps the traffic for which `changes` add or remove a rule. */
@@ -50,6 +52,12 @@ export function omitDestructions(effects: readonly LabEffect[], spared: readonly
   return effects.filter(
     ({ kind, severity, subject }) => !(kind === 'guest-destroyed' && severity === 'loss' && spared.includes(subject)),
   )
+}
+
+/** Nor can they tell that an update is left out, or that the one that a commit reverts has never reached its hosts. */
+export function omitSkippedUpdates(effects: readonly LabEffect[], { waves }: Rollout): readonly LabEffect[] {
+  const parts = new Set(waves.flat().map(({ part }) => part))
+  return effects.filter(({ kind, subject }) => kind !== updateEffectKind || parts.has(applicationPartId(subject)))
 }
 
 /**

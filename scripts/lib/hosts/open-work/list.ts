@@ -237,7 +237,7 @@ function listLeftOutApplications({ host, leftOutRecord }: HostFacts): readonly O
   return marks.map(({ name, what, isRetried, revert = [] }) => {
     const commits = revert.map(({ commit }) => commit.slice(0, 7)).join(', ') || 'that change'
     const state = isRetried === true ? 'is held' : 'has failed, and is left out'
-    const text = `the change of ${name} on ${host} ${state} (${what}); correct or revert ${commits}`
+    const text = `the change of ${name} on ${host} ${state} (${what}); ${isRetried === true ? 'remove that cause' : 'correct'} or revert ${commits} first`
     return createEntry('application', [host], text, deployCommand)
   })
 }

@@ -59,7 +59,7 @@ async function listChanges(
     const brought =
       merged === null ? [] : await listChanges(checkout, paths, application, deployed, `${parent}..${merged}`)
     const own = brought.length > 0 ? brought : [{ ...summary, from, to, isFromDeployed: false }]
-    if (isDeployed(before)) return [...changes, ...own.with(-1, { ...own.at(-1)!, isFromDeployed: true })]
+    if (isDeployed(before)) return [...changes, ...own.slice(0, -1), { ...own.at(-1)!, isFromDeployed: true }]
     changes.push(...own)
   }
   // After "git pull", the deployed version is only on the merged side.

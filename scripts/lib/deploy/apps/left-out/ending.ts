@@ -67,7 +67,8 @@ async function describeApplication(
 
   const hashes = revert.map(({ commit }) => commit.slice(0, 7)).join(' ')
   const advice = [failure.next]
-  if (revert.length > 0) advice.push(`"git revert ${hashes}" takes the change of ${name} back`)
+  if (revert.length > 0)
+    advice.push(`"git revert ${hashes}" takes the change of ${name} back, with whatever else was committed with it`)
   else if (await checkout?.isShallow())
     advice.push(`the commit that changed ${name} is not known, because ${unshallowAdvice}`)
   if (reason !== 'held') advice.push(adviseOnRetry(run, name))
