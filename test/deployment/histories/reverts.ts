@@ -40,6 +40,11 @@ export const revertExceptions: readonly RevertException[] = [
     applies: ({ code, next }) => code === 'cluster-config-unsafe' && next.includes('--accept-loss backups@'),
   },
   {
+    name: "An update has migrated an application's data.",
+    reason: 'Only a person may give up what was written since the update.',
+    applies: ({ what }) => /the containers of \S+ are healthy/.test(what),
+  },
+  {
     name: "An application's data has moved.",
     reason: 'The revert would start it without that data, or on an older copy.',
     applies: ({ code }) => code === 'data-left-behind',

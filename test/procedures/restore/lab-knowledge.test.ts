@@ -11,6 +11,7 @@ import { findBundleFile } from '../../../scripts/lib/hosts/state/bundle-lookup.t
 import { createNeededGuestLookup } from '../../../scripts/lib/rollout/steps/new-guests.ts'
 import { guestLabFiles, renderGuestLab } from '../../deployment/labs/guest-lab.ts'
 import { applyHolds } from '../../../scripts/lib/deploy/holds.ts'
+import { createApplicationProgress } from '../../../scripts/lib/engine/held-applications.ts'
 import { listVmidsWithHeldBackups } from '../../../scripts/lib/engine/held-parts.ts'
 import { labValuesToSources } from '../../settings/lab-files.ts'
 
@@ -119,7 +120,7 @@ test('a withheld guest is in no HA rule, and the job for all guests excludes it'
 test('a rebuild does not hold back a guest that another run has restored since its survey', async () => {
   const target = renderGuestLab({ ...guest('wiki', 110), ...proxmox() })
   const isHeld = async (node: string | null, state: string) => {
-    const run = { target, unrestoredVmids: [310], progress: {}, report() {} }
+    const run = { target, unrestoredVmids: [310], progress: createApplicationProgress(), report() {} }
     const recoveries = [{ vmid: 310, node, record: { state } }]
     await applyHolds(run as never, new Map([['pve1', { host: 'pve1', recoveries } as never]]))
     return listVmidsWithHeldBackups(run.progress).includes(310)
