@@ -1,5 +1,5 @@
 # The copies that updates make. /var/lib/quorate-copies/NAME/ID/record has the lines of describe_data, and "step", "time", "managed", "contents",
-# "manual" and "failed-size". One empty file beside it is the state, which a rename changes, so that a full disk cannot prevent that:
+# "manual", "failed-in" and "failed-size". One empty file beside it is the state, which a rename changes, so that a full disk cannot prevent that:
 #   is-copying    the copy is incomplete, and may be deleted
 #   is-saved      the copy is complete, and the new images may have run
 #   is-undoing    the step was rolled back, and the containers are being replaced

@@ -42,11 +42,11 @@ measure_failed_attempts() {
   for each_copy in $(list_copies); do
     select_copy "$each_copy"
     [ "$phase:$(print_fields failed-size "$record")" = undone: ] || continue
-    for_each_store print_failed_size | awk '{ kib += $1 } END { printf "failed-size\t%.0f\n", kib }' >>"$copy_folder/record"
+    for_each_store print_failed_size | awk '{ print; kib += $2 } END { printf "failed-size\t%.0f\n", kib }' >>"$copy_folder/record"
   done
   return 0
 }
-print_failed_size() { [ ! -d "$1/$app/$copy/failed" ] || du -skx "$1/$app/$copy/failed"; }
+print_failed_size() { [ ! -d "$1/$app/$copy/failed" ] || printf 'failed-in\t%s\t%s\n' "$(du -skx "$1/$app/$copy/failed" | cut -f 1)" "${1#"$R"}"; }
 
 prune_images() {
   [ -d "$pulled_images" ] || return 0

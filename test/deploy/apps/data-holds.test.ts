@@ -125,6 +125,10 @@ test('old copies are named, and deleting is advised only for as many as it takes
   assert.match(found.what, 'old copies take 2.0 GiB (shop 20270102-100000 1.0 GiB, wiki 20270103-100000 1.0 GiB)')
   assert.match(found.next, 'by at least 1.0 GiB (or run "quorate-app delete shop 20270102-100000" on docker')
   assert.not.match(hold(describe({ 'volume:shop_data': 4 * gib }, 3 * gib), { copies })!.next, 'delete')
+
+  // The failed version has written much more than there was before.
+  const grown = parseCopyRecords(record('shop 20270104-100000 undone', 8, `failed-in ${4 * gib} ${store}\n`))
+  assert.match(hold(describe({ 'volume:shop_data': 4 * gib }, 3 * gib), { copies: grown })!.next, 'delete shop')
 })
 
 test('an entry that matches nothing holds the update, unless the new files declare it', () => {

@@ -163,10 +163,10 @@ type OldCopy = Pick<CopyRecord, 'application' | 'id' | 'kib'>
 /** The oldest first, each with its share of the file system. What a manual restore has moved aside was live data. */
 function listOldCopies({ copies }: UpdateFacts, { store }: StoreSpace): readonly OldCopy[] {
   const finished = copies.filter(({ state, isManual }) => (state === 'saved' || state === 'failed') && !isManual)
-  return finished.flatMap(({ application, id, items, kib }) => {
+  return finished.flatMap(({ application, id, state, items, failedKib }) => {
     const here = items.filter((item) => item.store === store)
-    const share = here.length === items.length ? kib : Math.min(kib, sumKib(here))
-    return here.length === 0 || share === 0 ? [] : { application, id, kib: share }
+    const share = state === 'failed' ? (failedKib.get(store) ?? 0) : sumKib(here)
+    return share === 0 ? [] : { application, id, kib: share }
   })
 }
 

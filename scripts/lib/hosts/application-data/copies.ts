@@ -16,6 +16,8 @@ export interface CopyRecord extends DataDescription {
   readonly isManual: boolean
   /** What the copy, or else the failed attempt, takes on the disk. */
   readonly kib: number
+  /** What a failed attempt takes in each store. */
+  readonly failedKib: ReadonlyMap<string, number>
 }
 
 const states = new Map<string, CopyRecord['state']>([
@@ -47,7 +49,10 @@ export function parseCopyRecords(output: string): readonly CopyRecord[] {
     const state = states.get(marker) ?? 'unknown'
     const kib = state === 'failed' ? parseCount(find('failed-size')?.[1]) : sumKib(description.items)
     const generation = find('step')?.[1] ?? ''
-    return { ...description, application, id, state, generation, isManual: find('manual') !== undefined, kib }
+    const shares = rows.filter(([first]) => first === 'failed-in')
+    const failedKib = new Map(shares.map(([, size, store = '']) => [store, parseCount(size)]))
+    const isManual = find('manual') !== undefined
+    return { ...description, application, id, state, generation, isManual, kib, failedKib }
   })
   return records.toSorted((a, b) => compareStrings(a.id, b.id))
 }
