@@ -90,7 +90,9 @@ verb_lease() {
   else
     read_boot_id
     read_uptime
-    printf '%s\n' "$want_token $((up_seconds + want_seconds)) $boot_id $want_owner $want_run" >"$S/lease.tmp" && mv -fT "$S/lease.tmp" "$S/lease"
+    lease_line="$want_token $((up_seconds + want_seconds)) $boot_id $want_owner $want_run"
+    # A step may have filled the disk. A renewal in place needs no new block, so the run can still roll that step back and go on.
+    { printf '%s\n' "$lease_line" >"$S/lease.tmp" && mv -fT "$S/lease.tmp" "$S/lease"; } || { [ "$1" = renew ] && printf '%s\n' "$lease_line" 1<>"$S/lease"; }
   fi || refuse state 'cannot change the lease'
   unlock
   read_fence

@@ -1,6 +1,6 @@
 /** What the host script refuses before any verb runs: a stale fence, a bad call, a lock that is taken. */
 import { spawnSync, type SpawnSyncOptions } from 'node:child_process'
-import { existsSync, rmSync } from 'node:fs'
+import { existsSync, rmSync, symlinkSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
@@ -78,6 +78,18 @@ refuses('a lease that cannot be written is not granted', {
   given: [givenFolder(`${hostStateFolder}/lease.tmp`)],
   ...takeLease,
   says: 'state: cannot change the lease',
+})
+
+test('a lease is renewed although a step has filled the disk', async ({ host }) => {
+  const lease = (verb: string, seconds: string) =>
+    rawQuery(host.session, 'host', 'lease', [verb], [['lease', seconds, 'token', 'LQ==', 'LQ==']], 60_000)
+  const readExpiry = () => Number(host.read(`${hostStateFolder}/lease`)!.split(' ')[1])
+  await lease('take', '60')
+  const expiry = readExpiry()
+  symlinkSync('/dev/full', join(host.root, hostStateFolder, 'lease.tmp'))
+
+  assert.is((await lease('renew', '600')).refused, null)
+  assert.ok(readExpiry() >= expiry + 540)
 })
 
 refuses('no lease is granted while another process holds the state lock', {
