@@ -2,6 +2,7 @@
  * The administrator's workstation, with a lab repository and quorate's command line, which runs in the VM's network
  * namespace.
  */
+import type { ChildProcess } from 'node:child_process'
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { runProcess } from '../../scripts/lib/rehearsal/run-process.ts'
@@ -20,6 +21,7 @@ export class Workstation {
   readonly #repository: string
   readonly #network: Pick<Network, 'inside'>
   readonly #log: NodeJS.WritableStream
+  readonly #running = new Set<ChildProcess>()
 
   constructor(home: string, network: Pick<Network, 'inside'>, log: NodeJS.WritableStream = process.stdout) {
     this.#log = log
@@ -40,10 +42,17 @@ export class Workstation {
   async quorate(...args: readonly string[]): Promise<{ readonly exit: number | null; readonly output: string }> {
     const { exit, stdout, stderr } = await runProcess(
       this.#commandLine(this.#repository, [process.execPath, launcher, ...args]),
+      '',
+      { running: this.#running },
     )
     const output = `$ quorate ${args.join(' ')}\n${stdout}${stderr}exit ${exit}\n`
     this.#log.write(`\n${output}`)
     return { exit, output }
+  }
+
+  /** Ends the running calls of `quorate` without letting them clean up. */
+  killQuorate(): void {
+    for (const child of this.#running) child.kill('SIGKILL')
   }
 
   async setSecret(name: string, value: string): Promise<void> {

@@ -1,14 +1,16 @@
 /**
  * A test double of Docker Hub, with images that it builds from Debian's busybox. It knows tags, and ignores the names of
- * repositories. Run as a program, with the address to listen on and a Debian archive that has busybox-static.
+ * repositories. Run as a program, with the address to listen on and a Debian archive that has busybox-static. With a second
+ * archive, it also has the images of ledger-images.ts.
  */
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { gzipSync } from 'node:zlib'
+import { buildLedgerLayer, ledgerConfigs } from './ledger-images.ts'
 
-const [address = '', archive = ''] = process.argv.slice(2)
+const [address = '', archive = '', ledgerArchive] = process.argv.slice(2)
 
 /** Answers with its version, its password, the first version that used the volume, and its current settings. */
 const serve = (version: string) => [
@@ -29,7 +31,7 @@ const commands = {
 
 const extractBusybox = `folder=$(mktemp -d); dpkg-deb --extract "$1"/busybox-static_*.deb "$folder"
 tar -C "$folder/usr" -c bin/busybox; rm -r "$folder"`
-const layer = execFileSync('sh', ['-ec', extractBusybox, 'sh', archive], { maxBuffer: 2 ** 24 })
+const busyboxLayer = execFileSync('sh', ['-ec', extractBusybox, 'sh', archive], { maxBuffer: 2 ** 24 })
 
 const digestOf = (bytes: Buffer) => `sha256:${createHash('sha256').update(bytes).digest('hex')}`
 const objects = new Map([['', { mediaType: 'application/json', bytes: Buffer.from('{}') as Buffer }]])
@@ -41,13 +43,19 @@ function store(type: string, content: Buffer | object, ...tags: string[]) {
   return { mediaType, digest: digestOf(bytes), size: bytes.length }
 }
 
-const layers = [store('layer.v1.tar+gzip', gzipSync(layer))]
-const system = { os: 'linux', architecture: process.arch.replace('x64', 'amd64') }
-const rootfs = { type: 'layers', diff_ids: [digestOf(layer)] }
-for (const [tag, Cmd] of Object.entries(commands)) {
-  const config = store('config.v1+json', { ...system, rootfs, config: { Cmd, StopSignal: 'SIGKILL' } })
-  store('manifest.v1+json', { schemaVersion: 2, config, layers }, tag)
+function storeImages(layer: Buffer, configs: Record<string, object>): void {
+  const layers = [store('layer.v1.tar+gzip', gzipSync(layer, { level: 1 }))]
+  const system = { os: 'linux', architecture: process.arch.replace('x64', 'amd64') }
+  const rootfs = { type: 'layers', diff_ids: [digestOf(layer)] }
+  for (const [tag, settings] of Object.entries(configs)) {
+    const config = store('config.v1+json', { ...system, rootfs, config: settings })
+    store('manifest.v1+json', { schemaVersion: 2, config, layers }, tag)
+  }
 }
+
+const busyboxConfigs = Object.entries(commands).map(([tag, Cmd]) => [tag, { Cmd, StopSignal: 'SIGKILL' }] as const)
+storeImages(busyboxLayer, Object.fromEntries(busyboxConfigs))
+if (ledgerArchive !== undefined) storeImages(buildLedgerLayer(ledgerArchive), ledgerConfigs)
 
 const server = createServer(({ url = '' }, response) => {
   const path = url.replace(/\?.*/, '')

@@ -11,8 +11,8 @@ export const dockerPackages = ['busybox-static', 'ca-certificates', 'curl', 'doc
 export const ownNetwork: Pick<Network, 'inside'> = { inside: (argv) => ['setpriv', '--pdeathsig=KILL', ...argv] }
 
 /** Starts registry.ts on port 5000. `requests` gets the path of each manifest that a host asks for. */
-export async function startRegistry(network: Pick<Network, 'inside'>, address: string, archive: string) {
-  const script = nodeTypeScriptArgs(join(import.meta.dirname, 'registry.ts'), address, archive)
+export async function startRegistry(network: Pick<Network, 'inside'>, address: string, ...archives: string[]) {
+  const script = nodeTypeScriptArgs(join(import.meta.dirname, 'registry.ts'), address, ...archives)
   const [program, ...args] = network.inside([process.execPath, ...script])
   const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'inherit'] })
   await Promise.race([once(child.stdout, 'data'), once(child, 'close')])

@@ -1,5 +1,6 @@
 /** One Debian server, with an apt archive from which it can install Docker. */
 import { ensureRootfsImage, rehearsalImageAptPackages } from '../../../scripts/lib/rehearsal/machines/image.ts'
+import { ledgerPackages } from '../../applications/real/ledger-images.ts'
 import { dockerPackages } from '../../applications/real/start-registry.ts'
 import { ensureDebianArchive } from '../../tools/debian-archive.ts'
 import type { LabEdit } from '../edited-lab.ts'
@@ -14,13 +15,14 @@ const edits: readonly LabEdit[] = [
 ]
 
 /** Returns the last line of the program, which makes its own assertions. */
-export function runDockerTwinProgram(program: string): Promise<string> {
+export function runDockerTwinProgram(program: string, { hasLedger = false } = {}): Promise<string> {
   return runTwinProgram('test/rehearsal/machines/acme/lab', program, edits, [], async (_, cache) => {
     const packages = [...rehearsalImageAptPackages([]), 'busybox-static', 'crun', 'nftables']
     const offered = [...dockerPackages, 'at', 'htop']
     return {
       n1: { packages, folder: await ensureRootfsImage({ packages, debian: 13 }, cache) },
       archive: { packages: offered, folder: await ensureDebianArchive(offered) },
+      ...(hasLedger && { ledger: { packages: ledgerPackages, folder: await ensureDebianArchive(ledgerPackages) } }),
     }
   })
 }

@@ -10,11 +10,17 @@ import { Workstation } from '../../../vm/workstation.ts'
 import { configureDocker, registryAddress } from './docker-host.ts'
 import { openTestTwin, type TwinProgramInput } from './test-twin.ts'
 
-export async function runApplicationSteps(steps: Record<string, (lab: DockerLab) => Promise<void>>): Promise<void> {
-  const archive = (JSON.parse(process.argv[2] ?? '') as TwinProgramInput).images['archive']!.folder
+export async function runApplicationSteps(
+  steps: Record<string, (lab: DockerLab) => Promise<void>>,
+  mountDisks?: (root: string) => Promise<void>,
+): Promise<void> {
+  const { images } = JSON.parse(process.argv[2] ?? '') as TwinProgramInput
+  const archive = images['archive']!.folder
+  const ledgerArchives = images['ledger'] === undefined ? [] : [images['ledger'].folder]
   const { context, folder } = await openTestTwin()
   const { twin } = context
   const { root } = twin.machine('n1')
+  await mountDisks?.(root)
   await runProcessOrThrow(['mount', '--bind', '--read-only', archive, `${root}/mnt`])
   await runProcessOrThrow(['chroot', root, 'sh', '-ec', useOnlyArchiveScript('/mnt')])
   configureDocker(root)
@@ -41,7 +47,7 @@ export async function runApplicationSteps(steps: Record<string, (lab: DockerLab)
     await sh('systemctl is-system-running --wait || :')
   }
 
-  const { requests } = await startRegistry(ownNetwork, registryAddress, archive)
+  const { requests } = await startRegistry(ownNetwork, registryAddress, archive, ...ledgerArchives)
   const server = { address: '192.0.2.11', identity, network: ownNetwork, pulls: requests, sh, powerCycle }
   const lab = openDockerLab(server, workstation)
   await lab.deploy(0, '--adopt')
