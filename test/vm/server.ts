@@ -2,7 +2,7 @@
 import { readFile, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { runProcess } from '../../scripts/lib/rehearsal/run-process.ts'
-import { createDisk, type DiskContents } from './harness/disk.ts'
+import { createDisk, listRootFiles, type DiskContents } from './harness/disk.ts'
 import { execute } from './harness/execute.ts'
 import { lateMount } from './harness/late-mount.ts'
 import { nics, startMachine, type Hardware, type Machine } from './harness/machine.ts'
@@ -76,9 +76,14 @@ export class Server {
 
   /** Resolves when systemd has finished the boot, with or without failed units. */
   async boot(hardware: Pick<Hardware, 'nicSlot'> = {}): Promise<void> {
+    await this.powerOn(hardware)
+    await this.console('until systemctl is-system-running | grep -qxE "running|degraded"; do sleep 3; done', 600)
+  }
+
+  /** Resolves early in the boot, when the serial console answers. */
+  async powerOn(hardware: Pick<Hardware, 'nicSlot'> = {}): Promise<void> {
     const disks = { disk: this.#disk, spareDisks: this.#spareDisks }
     this.#machine = await startMachine({ ...hardware, ...disks, network: this.network, bootLog: this.bootLog })
-    await this.console('until systemctl is-system-running | grep -qxE "running|degraded"; do sleep 3; done', 600)
   }
 
   /** How often the kernel has started, reboots included. */
@@ -89,6 +94,11 @@ export class Server {
   async cutPower(): Promise<void> {
     await this.#machine?.cutPower()
     this.#machine = null
+  }
+
+  /** What the next boot will find in a folder of the root file system, and in its subfolders. The server must be off. */
+  listFilesOnDisk(folder: string): Promise<string[]> {
+    return listRootFiles(this.#disk, folder)
   }
 
   /** Writes everything to the disk, powers off, and keeps a copy of the disk. */

@@ -54,6 +54,7 @@ export async function createDisk(path: string, contents: DiskContents): Promise<
     await execute(['chroot', root, 'systemctl', 'enable', 'console-shell.service', ...units])
     await writePartitionTable(path, [partitions.root, partitions.data])
     await installGrub(path, join(root, 'boot/grub/i386-pc'))
+    await mkdir(join(root, dataMount.path), { recursive: true })
     await rename(join(root, dataMount.path), data)
     await mkdir(join(root, dataMount.path))
     await createFileSystem(path, 'root', root)
@@ -76,6 +77,15 @@ export async function createRootDisk(path: string, system: string, files: DiskCo
   } finally {
     await rm(root, { recursive: true, force: true })
   }
+}
+
+/** Lists paths relative to `folder`. It replays the journal on a copy, so that the disk stays as a power cut has left it. */
+export async function listRootFiles(path: string, folder: string): Promise<string[]> {
+  const script = `scratch=$(mktemp -d "$1.XXXXXX"); trap 'rm -r "$scratch"' EXIT; cd "$scratch"; mkdir files
+dd if="$1" of=root bs=1M skip=${partitions.root.start} count=${partitions.root.size} conv=sparse status=none
+e2fsck -y -E journal_only root >&2; debugfs -R "rdump $2 files" root >&2
+find files -mindepth 2 -type f | cut -d / -f 3-`
+  return (await execute(['sh', '-ec', script, 'sh', path, folder])).split('\n').filter((line) => line !== '')
 }
 
 async function writeFiles(root: string, files: DiskContents['files']): Promise<void> {
