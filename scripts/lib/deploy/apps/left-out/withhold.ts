@@ -37,8 +37,9 @@ export function withholdApplications({ run, facts }: ResumeInput): ResumeInput {
 
 function holdMarkedApplications(run: DeploymentRun, fact: HostFacts, facts: LabFacts): void {
   const { host } = fact
-  if (run.retriesApplications === true && isSelectedByOnly(run, host)) return
-  const retryNote = run.retriesApplications === true ? `; --at retries it only if --only includes ${host}` : ''
+  const isRetry = run.retriesApplications === true
+  if (isRetry && isSelectedByOnly(run, host)) return
+  const retryNote = isRetry ? `; --at retries it only if --only includes ${host}` : ''
 
   for (const { name, code, what, isRetried, failedOn } of listCurrentMarks(run, fact)) {
     if (failedOn !== undefined && facts.has(failedOn)) continue
