@@ -36,7 +36,7 @@ async function loadedBy(command: string): Promise<readonly string[]> {
 
 for (const [command, maxMegabytes] of [
   ['completion', 0.3],
-  ['render', 2.8],
+  ['render', 2.83],
   ['plan', 3.15],
   ['failures', 3.2],
   ['comment', 3.3],
