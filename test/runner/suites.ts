@@ -97,7 +97,7 @@ export const neverQuick: readonly string[] = [
 ]
 
 /** `npm test` runs the other files up to these durations, and those that have not been measured yet. */
-const quickLimit = { cpu: 2.2, wall: 20 }
+const quickLimit = { cpu: 2.0, wall: 20 }
 
 export const bootsMachines = (file: string) => file.startsWith('rehearsal/machines/')
 
