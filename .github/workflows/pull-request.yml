@@ -45,8 +45,11 @@ jobs:
           node_modules/.bin/quorate check --json >"$RUNNER_TEMP/review/problems.json" || [ "$?" = 1 ]
           node_modules/.bin/quorate check
 
+      # The files go into an archive, because an artifact leaves out hidden files, and cannot have a name such as "eth0:1".
       - name: Render every host
-        run: node_modules/.bin/quorate render --out "$RUNNER_TEMP/review/bundles"
+        run: |
+          node_modules/.bin/quorate render --out "$RUNNER_TEMP/bundles"
+          tar -czf "$RUNNER_TEMP/review/bundles.tar.gz" -C "$RUNNER_TEMP" bundles
 
       - name: Show what changes
         run: |

@@ -19,6 +19,10 @@ runs:
           [ "$IF_MISSING" != error ]
           exit
         fi
+        # The real action rejects the characters that some file systems cannot store.
+        if find "$SOURCE" -type f -printf '%P\n' | grep '[":<>|*?]'; then
+          echo 'The path for one of the files in artifact is not valid' && exit 1
+        fi
         [ "$OVERWRITE" != true ] || rm -rf "$TARGET"
         mkdir "$TARGET"
         [ ! -d "$SOURCE" ] || SOURCE+=/.
