@@ -13,6 +13,7 @@ import {
   type Group,
   type Flow,
 } from '../renderer.ts'
+import { isHostOrGroup } from '../shared/model/lab.ts'
 import type { CephSettings } from '../shared/model/ceph-settings.ts'
 import { isIpAddressOrCidr } from '../shared/network/subnet.ts'
 import { unique } from '../shared/collections.ts'
@@ -149,8 +150,7 @@ export type CephClientSource = { readonly from: readonly string[]; readonly netw
 export function resolveCephClient(lab: Lab, network: string, entry: string): readonly CephClientSource[] | null {
   if (Object.hasOwn(lab.networks, entry))
     return [{ from: allNetworkSources(lab, entry), network: entry === network ? network : null }]
-  const hosts = selectHosts(lab, [entry])
-  if (hosts.length > 0) return hosts.map((host) => hostSource(lab, network, host))
+  if (isHostOrGroup(lab, entry)) return selectHosts(lab, [entry]).map((host) => hostSource(lab, network, host))
   return isIpAddressOrCidr(entry) ? [{ from: [entry], network: null }] : null
 }
 

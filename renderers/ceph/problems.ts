@@ -11,7 +11,7 @@ import {
 } from '../renderer.ts'
 import type { CephSettings } from '../shared/model/ceph-settings.ts'
 import { formatDidYouMean } from '../shared/did-you-mean.ts'
-import { unknownHostErrors, unknownNetworkError, listHostAndTagNames } from '../shared/unknown-name.ts'
+import { requiredHostErrors, unknownNetworkError, listHostAndTagNames } from '../shared/unknown-name.ts'
 import { inflect, pluralize } from '../shared/words.ts'
 import { listPhysicalPorts } from '../shared/network/node-links.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
@@ -57,7 +57,7 @@ function checkNames(report: Reporter, lab: Lab, service: CephService): void {
   }
   for (const key of cephDaemonKeys) {
     const entries = service[key] ?? []
-    report.add(unknownHostErrors(lab, entries, report.at(key).location))
+    report.add(requiredHostErrors(lab, entries, report.at(key).location))
     for (const [index, entry] of entries.entries()) {
       const guest = selectHosts(lab, [entry]).find(({ kind }) => kind === 'guest')
       if (guest === undefined) continue

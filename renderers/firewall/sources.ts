@@ -8,6 +8,7 @@ import {
   type Host,
   type Lab,
 } from '../renderer.ts'
+import { isHostOrGroup } from '../shared/model/lab.ts'
 import { isIpAddressOrCidr } from '../shared/network/subnet.ts'
 
 /** The addresses of one source and the network that they arrive on. An unknown source resolves to null instead. */
@@ -16,8 +17,8 @@ export type FirewallFlowSource = Pick<Flow, 'from' | 'network'>
 export function resolveFlowSource(lab: Lab, entry: string): FirewallFlowSource | null {
   if (entry === anySourceLabel) return { from: null, network: null }
   if (Object.hasOwn(lab.networks, entry)) return { from: allNetworkSources(lab, entry), network: entry }
-  const hosts = selectHosts(lab, [entry])
-  if (hosts.length > 0) return { from: hostAddressesInAllNetworks(lab, hosts), network: null }
+  if (isHostOrGroup(lab, entry))
+    return { from: hostAddressesInAllNetworks(lab, selectHosts(lab, [entry])), network: null }
   return isIpAddressOrCidr(entry) ? { from: [entry], network: null } : null
 }
 

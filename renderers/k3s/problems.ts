@@ -10,7 +10,7 @@ import {
 } from '../renderer.ts'
 import { formatDidYouMean } from '../shared/did-you-mean.ts'
 import { isIpAddress, subnetsOverlap } from '../shared/network/subnet.ts'
-import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
+import { requiredHostErrors, unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
 import { firstIpInNetwork } from '../shared/network/attachments.ts'
 import { selectHostsInOrder, checkSeparateNodes } from '../shared/service-members.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
@@ -25,7 +25,7 @@ export function validateK3sService(lab: Lab): readonly Finding[] {
   const servers = selectHostsInOrder(lab, service.servers)
   const agents = selectServiceHosts(lab, service.agents ?? [])
   return collectFindings(serviceLabPath('k3s'), (report) => {
-    report.add(unknownHostErrors(lab, service.servers, report.at('servers').location))
+    report.add(requiredHostErrors(lab, service.servers, report.at('servers').location))
     report.add(unknownHostErrors(lab, service.agents ?? [], report.at('agents').location))
     checkAddresses(report, lab, service, [...servers, ...agents])
     checkPodNetwork(report.at('network'), lab, service, [...servers, ...agents])

@@ -14,9 +14,10 @@ export function findClosestName(
 
 /**
  * Returns a help text for an unknown name, with the closest matches or else the valid names. `kind` is the expected
- * kind of name, such as "network".
+ * kind of name, such as "network". The word itself has been refused, so it is never offered.
  */
-export function formatDidYouMean(word: string, candidates: readonly string[], kind: string): string {
+export function formatDidYouMean(word: string, names: readonly string[], kind: string): string {
+  const candidates = names.filter((name) => name !== word)
   const matches = closestMatches(word, candidates, defaultEditLimit(word))
   if (matches.length > 0 && matches.length <= 3)
     return `did you mean ${joinWithOr(matches.map((name) => `"${name}"`))}?`

@@ -1,6 +1,6 @@
 /** Creates errors for names in a service's file that do not exist in the lab. */
 import type { Finding } from '../renderer.ts'
-import { builtinHostGroups, unknownHostNames, type Lab, type LabPath } from './model/lab.ts'
+import { builtinHostGroups, selectHosts, unknownHostNames, type Lab, type LabPath } from './model/lab.ts'
 import { errorFinding, keyErrorFinding, collectFindings } from './model/findings.ts'
 import { formatDidYouMean } from './did-you-mean.ts'
 
@@ -15,7 +15,7 @@ export function unknownHostError(validNames: readonly string[], name: string, at
   return keyErrorFinding('unknown-host', at, `there is no host "${name}"`, help)
 }
 
-/** Returns an error for each entry in a list of hosts and groups that matches no host. */
+/** Returns an error for each entry in a list of hosts and groups that does not exist. */
 export function unknownHostErrors(lab: Lab, names: readonly string[], at: LabPath): readonly Finding[] {
   return collectFindings(at, (report) => {
     for (const name of unknownHostNames(lab, names)) {
@@ -23,6 +23,14 @@ export function unknownHostErrors(lab: Lab, names: readonly string[], at: LabPat
       report.at(names.indexOf(name)).error('unknown-host', `there is no host and no group "${name}"`, help)
     }
   })
+}
+
+/** Like `unknownHostErrors`, for a list that the rest of its service cannot do without. */
+export function requiredHostErrors(lab: Lab, names: readonly string[], at: LabPath): readonly Finding[] {
+  const unknown = unknownHostErrors(lab, names, at)
+  if (unknown.length > 0 || !names.includes('guests') || selectHosts(lab, names).length > 0) return unknown
+  const message = `"${at.path.at(-1)}" needs a host, but the lab has no guests`
+  return [errorFinding('unknown-host', at, message, `list another host, add a guest, or remove ${at.file}`)]
 }
 
 /** The names to suggest for an entry in a list of hosts and groups. A tag appears once for each of its hosts. */

@@ -17,7 +17,7 @@ import {
   type Flow,
   type RolloutTransition,
 } from '../renderer.ts'
-import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
+import { requiredHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
 import { firstIpInNetwork, nodeInterfaceName, listIpsInNetwork } from '../shared/network/attachments.ts'
 import { selectHostsInOrder, defineMember, definePool } from '../shared/service-members.ts'
 import { collectFindings } from '../shared/model/findings.ts'
@@ -70,7 +70,7 @@ function validateSlapdService(lab: Lab): readonly Finding[] {
     servers.length > 1 ? firstIpInNetwork(host, network) === null : host.addresses[network] === undefined,
   )
   return collectFindings(serviceLabPath('slapd', 'hosts'), (report) => {
-    report.add(unknownHostErrors(lab, hosts, report.location))
+    report.add(requiredHostErrors(lab, hosts, report.location))
     for (const host of missing) {
       const message = `${host.name} runs slapd for "${network}" but has no ${kind} in that network`
       const help = `give ${host.name} an ${kind} in "${network}", or choose another network`

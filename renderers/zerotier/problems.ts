@@ -13,7 +13,7 @@ import {
   type Lab,
 } from '../renderer.ts'
 import { isIpAddressOrCidr, subnetsOverlap } from '../shared/network/subnet.ts'
-import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
+import { requiredHostErrors, unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { checkTunDevice } from './installation.ts'
 import { checkZerotierRouter } from './router.ts'
@@ -25,7 +25,7 @@ export function validateZerotierService(lab: Lab): readonly Finding[] {
   if (service === null) return []
   const { hosts, subnets, users = {}, access = {} } = service
   return collectFindings(serviceLabPath('zerotier'), (report) => {
-    report.add(unknownHostErrors(lab, hosts, report.at('hosts').location))
+    report.add(requiredHostErrors(lab, hosts, report.at('hosts').location))
     for (const [index, subnet] of subnets.entries()) checkSubnet(report.at('subnets', index), lab, subnet)
     for (const host of selectServiceHosts(lab, hosts)) checkTunDevice(report, host)
     checkZerotierRouter(report.at('router'), lab, service)
@@ -97,6 +97,11 @@ function checkAccessTargets(report: Reporter, lab: Lab, name: string, rule: Zero
       .keyError('visited-without-address', message, help)
   }
   if (address === undefined || virtualIps(labNetwork, address).length > 0) return
-  const help = formatDidYouMean(address, ['router', ...Object.keys(labNetwork.virtual ?? {})], 'virtual IP')
+  const names = ['router', ...Object.keys(labNetwork.virtual ?? {})]
+  const help = formatDidYouMean(
+    address,
+    names.filter((each) => virtualIps(labNetwork, each).length > 0),
+    'virtual IP',
+  )
   report.at('address').error('unknown-virtual-address', `network "${network}" has no virtual IP "${address}"`, help)
 }

@@ -43,6 +43,11 @@ test('up to three equally close names are suggested, and otherwise all names are
   assert.is(formatDidYouMean('pve', ['pve4', 'pve3', 'pve2', 'pve1'], 'node'), 'choose one of pve1, pve2, pve3, pve4')
 })
 
+test('the refused name is never offered as its own correction', () => {
+  assert.is(formatDidYouMean('nas', ['nas', 'nas2'], 'host'), 'did you mean "nas2"?')
+  assert.is(formatDidYouMean('nas', ['nas', 'db', 'wiki'], 'host'), 'choose one of db, wiki')
+})
+
 test('without a close name, the help lists up to twelve valid names', () => {
   assert.is(formatDidYouMean('zzz', ['b', 'a'], 'network'), 'choose one of a, b')
   assert.is(formatDidYouMean('zzz', ['a', 'a'], 'network'), 'the only valid value is "a"')

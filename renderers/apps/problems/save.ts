@@ -46,7 +46,11 @@ function checkUnmatchedEntry(report: Reporter, app: AppDefinition, entry: string
     const services = application.services.map(({ name }) => name)
     if (services.includes(service)) return
     const volume = own.find((store) => toEntry(app, store) === service)
-    const help = volume === undefined ? formatDidYouMean(service, services, 'service') : suggest(volume)
+    if (volume !== undefined) {
+      const message = `${showValue(entry)} has a path, but a volume is saved by its name alone`
+      return report.error('app-save-unknown', message, suggest(volume))
+    }
+    const help = formatDidYouMean(service, services, 'service')
     return report.error('app-save-unknown', `${app.name} starts no service ${showValue(service)}`, help)
   }
 

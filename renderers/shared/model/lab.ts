@@ -335,9 +335,14 @@ export function listNodes(lab: Lab, network?: string): readonly Host[] {
   return network === undefined ? nodes : (nodesByNetwork.get(network) ?? [])
 }
 
-/** Returns the names in the list that match no host. */
+/** A built-in group exists even if it is empty, as "guests" is before the first guest and after the last. */
+export function isHostOrGroup(lab: Lab, name: string): boolean {
+  return indexHosts(lab).positionsBySelector.has(name)
+}
+
+/** Returns the names in the list that are neither a host nor a group. */
 export function unknownHostNames(lab: Lab, names: readonly string[]): readonly string[] {
-  return names.filter((name) => !indexHosts(lab).positionsBySelector.has(name))
+  return names.filter((name) => !isHostOrGroup(lab, name))
 }
 
 interface HostIndex {
@@ -356,7 +361,7 @@ function indexHosts({ hosts: byName }: Lab): HostIndex {
   const cached = hostIndexCache.get(byName)
   if (cached !== undefined) return cached
   const hosts = Object.values(byName)
-  const positionsBySelector = new Map<string, number[]>()
+  const positionsBySelector = new Map<string, number[]>(builtinHostGroups.map((group) => [group, []]))
   for (const [position, host] of hosts.entries())
     for (const selector of hostSelectors(host)) append(positionsBySelector, selector, position)
   const nodes = hosts.filter(({ kind }) => kind === 'node')

@@ -9,6 +9,7 @@ import {
   type Lab,
   type Host,
 } from '../../renderer.ts'
+import { isHostOrGroup } from '../../shared/model/lab.ts'
 import { formatDidYouMean } from '../../shared/did-you-mean.ts'
 import { hasUnknownAddress, nodeInterfaceName } from '../../shared/network/attachments.ts'
 import { isIpAddressOrCidr, isIpAddress, isPrivateAddress, subnetsOverlap } from '../../shared/network/subnet.ts'
@@ -196,6 +197,7 @@ function checkTarget(report: Reporter, lab: Lab, excluded: AddressSet, target: s
     return report.error('target-is-two', message, 'list the hosts individually, or use the subnet of the network')
   }
   if (!isNetwork && hosts.length === 0 && !isIpAddressOrCidr(target)) {
+    if (isHostOrGroup(lab, target)) return
     const help = formatDidYouMean(target, [...Object.keys(lab.networks), ...listHostAndGroupNames(lab)], 'target')
     return report.error('unknown-target', `"${target}" is not a host, group, network, address or subnet`, help)
   }

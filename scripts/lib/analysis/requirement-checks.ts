@@ -93,9 +93,8 @@ function checkQuorum(hosts: readonly string[], { lab, groups }: RequirementConte
   return unmet(`${formatNamesWithHasOrHave(without)} no vote in ${id}`, `add ${without.join(', ')} to ${id}`)
 }
 
-/** Built-in groups are valid even if empty, as in a lab without guests. */
 function checkHostsExist(lab: Lab, names: readonly string[]): RequirementVerdict | null {
-  const unknown = unknownHostNames(lab, names).find((name) => !builtinHostGroups.some((group) => group === name))
+  const [unknown] = unknownHostNames(lab, names)
   if (unknown === undefined) return null
   const help = formatDidYouMean(unknown, [...Object.keys(lab.hosts), ...builtinHostGroups], 'host')
   return unmet(`there is no host or group "${unknown}"`, help)
