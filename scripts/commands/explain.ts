@@ -1,9 +1,12 @@
 /** `quorate explain`: documents the lab's files, services and keys, using the same schema as the editor and `check`. */
 import { existsSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { relative, resolve, sep } from 'node:path'
+import type { Finding } from '../../renderers/renderer.ts'
+import { parseAndValidateLab } from '../lib/definition/definition.ts'
+import type { Problem } from '../lib/definition/problem.ts'
 import { buildSchemaDocs, searchKeys, type SchemaKeyDoc } from '../lib/definition/schema/key-docs.ts'
 import { assembleLabJsonSchema } from '../lib/definition/schema/schema.ts'
-import { usageError, failed, type ExitCode } from '../lib/failure.ts'
+import { failed, type ExitCode } from '../lib/failure.ts'
 import {
   formatSchemaKeyDocumentation,
   formatExplainCommandTopics,
@@ -20,7 +23,7 @@ import {
 import { guestDefaultsFile } from '../lib/definition/guest-defaults/defaults.ts'
 import { parseLabFiles } from '../lib/definition/parse-lab-files.ts'
 import { readLabSourceFiles } from '../lib/definition/read-sources.ts'
-import { printJson } from '../cli/print-result.ts'
+import { printJson, printWarning } from '../cli/print-result.ts'
 import { locateLab, type LabLocation } from '../cli/lab-folder.ts'
 
 export interface ExplainCommandOptions extends LabCommandOptions {
@@ -30,13 +33,16 @@ export interface ExplainCommandOptions extends LabCommandOptions {
 
 /**
  * Explains each argument, or lists all topics if there is none. The lab's folder need not exist, and only locates the
- * guests and custom services. Throws a FailureError (exit 2) if an argument matches nothing.
+ * guests and custom services. Throws a FailureError (exit 2) if an argument matches nothing, or only a guest
+ * whose file cannot be read.
  */
 export async function runExplainCommand(options: ExplainCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
   const { json, positionals } = options
   const location = await locateLab(options.lab)
   const topics = buildSchemaDocs(assembleLabJsonSchema(location.renderers))
   const results = positionals.map((word) => lookUp(word, topics, readGuest(location, word)))
+  for (const { error } of results)
+    if (error !== undefined) printWarning(terminal, `${describeError(error)}; run "quorate check" for details`)
   const explanations = positionals.length === 0 ? topics : results.flatMap(({ keys }) => keys)
   const guests = results.flatMap(({ guest }) => guest ?? [])
   if (json) printJson(terminal, { format: 1, explanations, ...(guests.length > 0 && { guests }) })
@@ -45,22 +51,33 @@ export async function runExplainCommand(options: ExplainCommandOptions, terminal
   return 0
 }
 
-/** "invalid" if its file or the defaults have an error. */
-function readGuest({ folder, renderers }: LabLocation, name: string): GuestExplanation | 'invalid' | undefined {
-  const guestPath = `guests/${name}.yaml`
-  if (!existsSync(resolve(folder, guestPath))) return undefined
-  const paths = [guestPath, guestDefaultsFile]
-  const sources = readLabSourceFiles(folder).filter(({ path }) => paths.includes(path))
-  const { byPath, findings } = parseLabFiles(sources, renderers)
-  const file = byPath.get(guestPath)
-  return findings.some(({ at }) => paths.includes(at.file)) ? 'invalid' : file && explainGuest(name, file)
+interface GuestFile {
+  /** Undefined if an error leaves its settings unknown. */
+  readonly guest: GuestExplanation | undefined
+  /** The first error in its file, or in its defaults. */
+  readonly error: Problem | undefined
 }
 
-interface KeyLookup {
+function readGuest({ folder, repoRoot, renderers }: LabLocation, name: string): GuestFile {
+  const guestPath = `guests/${name}.yaml`
+  if (!existsSync(resolve(folder, guestPath))) return { guest: undefined, error: undefined }
+  const sources = readLabSourceFiles(folder)
+  const { errors, locate } = parseAndValidateLab(sources, relative(repoRoot, folder).split(sep).join('/'), renderers)
+  const isOwn = ({ at }: Finding) => [guestPath, guestDefaultsFile].includes(at.file)
+  const { byPath, findings } = parseLabFiles(sources, renderers)
+  const file = findings.some(isOwn) ? undefined : byPath.get(guestPath)
+  const error = errors.find(isOwn)
+  return { guest: file && explainGuest(name, file), error: error && locate(error) }
+}
+
+function describeError({ file, line, message }: Problem): string {
+  return `${file}:${line} has an error: ${message}`
+}
+
+interface KeyLookup extends GuestFile {
   /** True if the argument is the path of a key, which is then the only entry in `keys`. */
   readonly isExact: boolean
   readonly keys: readonly SchemaKeyDoc[]
-  readonly guest: GuestExplanation | undefined
 }
 
 function formatLookup({ isExact, keys, guest }: KeyLookup, columns: number): string {
@@ -70,19 +87,19 @@ function formatLookup({ isExact, keys, guest }: KeyLookup, columns: number): str
   return parts.length > 0 ? parts.join('\n') : formatKeyMatches(keys, columns)
 }
 
-function lookUp(name: string, topics: readonly SchemaKeyDoc[], file: ReturnType<typeof readGuest>): KeyLookup {
-  const guest = file === 'invalid' ? undefined : file
+function lookUp(name: string, topics: readonly SchemaKeyDoc[], file: GuestFile): KeyLookup {
+  const { guest, error } = file
   const all = topics.flatMap(flattenKeys)
   const found = all.find(({ key }) => stripNamePlaceholders(key) === stripNamePlaceholders(name))
-  if (found !== undefined) return { isExact: true, keys: [found], guest }
+  if (found !== undefined) return { isExact: true, keys: [found], ...file }
+  if (guest === undefined && error !== undefined) {
+    const what = `the settings of ${name} cannot be shown, because ${describeError(error)}`
+    const next = 'run "quorate check", which says how to correct it'
+    throw failed('unknown-name', `guests/${name}.yaml`, { what, now: 'nothing was printed', next, exit: 2 })
+  }
   // An argument with a dot is a mistyped path, for which a spelling suggestion helps more than a search.
   const matches = name.includes('.') ? [] : searchKeys(name, all)
-  if (matches.length > 0 || guest !== undefined) return { isExact: false, keys: matches, guest }
-  if (file === 'invalid')
-    throw usageError('unknown-name', `guests/${name}.yaml`, {
-      what: `the settings of ${name} have errors`,
-      next: 'run "quorate check" to see them',
-    })
+  if (matches.length > 0 || guest !== undefined) return { isExact: false, keys: matches, ...file }
   const paths = all.map(({ key }) => stripNamePlaceholders(key))
   const suggestion = findClosestName(name, paths)
   const next =

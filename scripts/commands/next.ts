@@ -2,6 +2,9 @@
 import { relative, sep } from 'node:path'
 import { nextFreeIpPerSubnet, nextFreePort, nextFreeVrrpRouterId, nextFreeVmid } from '../lib/analysis/next-free.ts'
 import { parseAndValidateLab } from '../lib/definition/definition.ts'
+import { asMap } from '../../renderers/shared/collections.ts'
+import { formatTruncatedList, inflect } from '../../renderers/shared/words.ts'
+import { hasNoErrors, type DefinitionFile } from '../lib/definition/file-kind.ts'
 import type { LabDraft } from '../lib/definition/resolve/draft.ts'
 import { readLabSourceFiles } from '../lib/definition/read-sources.ts'
 import type { ExitCode } from '../lib/failure.ts'
@@ -22,17 +25,26 @@ export async function runNextCommand(
 ): Promise<ExitCode> {
   const { folder, repoRoot, renderers } = await locateLab(lab)
   const path = relative(repoRoot, folder).split(sep).join('/')
-  const { draft } = parseAndValidateLab(readLabSourceFiles(folder), path, renderers)
+  const { draft, definitionFiles: files } = parseAndValidateLab(readLabSourceFiles(folder), path, renderers)
   // The argument parser has already rejected any other value.
   const [what, scope] = positionals as [keyof typeof finders, string?]
-  const free = await finders[what]({ draft, folder, scope, terminal })
+  const free = await finders[what]({ draft, files, folder, scope, terminal })
+  warnAboutUnreadFiles(terminal, files)
   if (json) printJsonLine(terminal, { format: 1, what, of: scope ?? null, free })
   else terminal.out(`${free.join('\n')}\n`)
   return 0
 }
 
+function warnAboutUnreadFiles(terminal: TerminalOutput, files: readonly DefinitionFile[]): void {
+  const paths = files.flatMap((file) => (hasNoErrors(file) ? [] : file.path))
+  if (paths.length === 0) return
+  const errors = `${formatTruncatedList(paths, 3)} ${inflect(paths, 'has an error', 'have errors')}`
+  printWarning(terminal, `${errors}, so this value may be in use there; run "quorate check" for details`)
+}
+
 interface Search {
   readonly draft: LabDraft
+  readonly files: readonly DefinitionFile[]
   readonly folder: string
   readonly scope: string | undefined
   readonly terminal: TerminalOutput
@@ -49,9 +61,11 @@ const finders = {
       printWarning(terminal, `only addresses of earlier guests are left; check that none still runs with ${ip}`)
     return free
   },
-  async vmid({ draft, folder }: Search) {
+  async vmid({ draft, files, folder }: Search) {
     const earlier = await (await loadHistory()).listEarlierVmids(folder)
-    return [nextFreeVmid(draft, earlier)]
+    // The draft lacks the guests whose files have errors.
+    const written = files.map(({ value }) => Number(asMap(value)['vmid'])).filter(Number.isSafeInteger)
+    return [nextFreeVmid(draft, [...earlier, ...written])]
   },
   vrid: ({ draft }: Search) => [nextFreeVrrpRouterId(draft)],
   port: ({ draft, scope }: Search) => [nextFreePort(draft, scope)],

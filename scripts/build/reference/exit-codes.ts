@@ -53,7 +53,10 @@ export const exitCodesByCommand: Readonly<Record<string, ExitCodeMeanings>> = {
     1: 'There is drift or a fault, a guest is missing, an application is left out, or a host has missed a deployment. Errors in the lab also give 1, but no JSON document.',
     4: 'A rollback is stuck, or a host does not answer and the others have neither drift nor a fault.',
   },
-  explain: { 0: 'The description or the search results were printed.', 2: 'No file, service or key matches.' },
+  explain: {
+    0: 'The description or the search results were printed.',
+    2: "No file, service or key matches, or the guest's file cannot be read because of an error.",
+  },
   failures: { 0: 'The analysis was printed, even if it found single points of failure.' },
   import: {
     0: 'The lab was written, and its files match the hosts.',
