@@ -19,7 +19,7 @@ import { debianCodenames } from '../../lib/rehearsal/machines/image.ts'
 import { omitCeph, substituteGuestSources } from '../../lib/rehearsal/adapt-rendering.ts'
 import { provideGuestImages } from '../../lib/simulator/guest-prerequisites.ts'
 import { readFileLines, simStateFolder, writeFileLines } from '../../lib/simulator/host-folder.ts'
-import { startSimulatedLab, type SimulatedLab } from '../../lib/simulator/lab.ts'
+import { startSimulatedLab, type SimulatedLab, type SimulatedLabOptions } from '../../lib/simulator/lab.ts'
 import { createSimulatedDeployer } from '../../lib/simulator/deployer.ts'
 import { stripChecksDemoCannotSimulate } from './unsimulated-services.ts'
 
@@ -39,20 +39,20 @@ export interface DemoCluster {
 /**
  * Starts one simulated host in `folder` for each host of the rendering. With 'configured', they already have the rendered
  * files, as if configured by hand, and only the `uncreatedGuests` do not exist yet. With 'bare', they have only the
- * operating system.
+ * operating system, with the `installedNetworks`.
  */
 export async function startDemoCluster(
   rendering: LabRendering,
   renderers: readonly Renderer[],
   folder: string,
   hosts: 'configured' | 'bare',
-  uncreatedGuests: readonly string[] = [],
+  start: Pick<SimulatedLabOptions, 'installedNetworks' | 'uncreatedGuests'> = {},
 ): Promise<DemoCluster> {
   // Generate throwaway values, because a demo must not use real secrets.
   const secrets = await pregenerateFakeSecrets(rendering.secrets)
   // No test double has the checksum of a real release, so the hosts start with their programs.
-  const options = { rendering, folder, pace: demoClockSpeedFactor, manualInstalls: 'all' } as const
-  const lab = await startSimulatedLab(hosts === 'bare' ? options : { ...options, configured: secrets, uncreatedGuests })
+  const options = { rendering, folder, pace: demoClockSpeedFactor, manualInstalls: 'all', ...start } as const
+  const lab = await startSimulatedLab(hosts === 'bare' ? options : { ...options, configured: secrets })
   const { defaults } = createSimulatedDeployer(lab, rendering, 'demo')
   let runs = 0
   return {

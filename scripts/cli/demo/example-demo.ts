@@ -53,7 +53,9 @@ export async function runExampleDemo(context: DemoContext): Promise<DemoOutcomes
   await writeHostBundlesToFolder(after.rendering, join(context.folder, 'bundles'))
 
   const initial = addUncreatedGuests(before.rendering, after.rendering)
-  const cluster = await startDemoCluster(initial, renderers, join(context.folder, 'hosts'), 'configured', ['wiki'])
+  const cluster = await startDemoCluster(initial, renderers, join(context.folder, 'hosts'), 'configured', {
+    uncreatedGuests: ['wiki'],
+  })
   try {
     return await deployChanges({ ...context, renderers, cluster }, before.rendering, after.rendering)
   } finally {

@@ -1,9 +1,10 @@
 /** The simulated hosts of `demo --lab`, which run no command or script of the lab. */
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import type { Renderer } from '../../../renderers/renderer.ts'
+import type { Lab, Renderer } from '../../../renderers/renderer.ts'
 import type { LabRendering } from '../../lib/bundle/rendering.ts'
 import { provideExternalDockerObjects } from '../../lib/simulator/install-docker.ts'
+import { listInstalledNetworks } from '../../lib/simulator/installed-network.ts'
 import {
   disableLabScripts,
   omitLabCommands,
@@ -12,14 +13,18 @@ import {
 } from '../../lib/simulator/skip-lab-commands.ts'
 import { startDemoCluster, type DemoCluster } from './demo-cluster.ts'
 
-/** `services` are those whose commands the lab's author wrote. */
+/** `services` are those whose commands the lab's author wrote. `labs` say which interfaces the hosts have. */
 export async function startUserLabCluster(
   rendering: LabRendering,
   renderers: readonly Renderer[],
   folder: string,
   services: readonly string[],
+  labs: readonly Lab[] = [],
 ): Promise<DemoCluster> {
-  const cluster = await startDemoCluster(rendering, omitRendererCommands(renderers, services), folder, 'bare')
+  const installedNetworks = listInstalledNetworks(labs, rendering)
+  const cluster = await startDemoCluster(rendering, omitRendererCommands(renderers, services), folder, 'bare', {
+    installedNetworks,
+  })
   return {
     ...cluster,
     deploy(target, report) {

@@ -46,7 +46,7 @@ export async function runUserLabDemo(context: DemoContext, { folder, sides }: Us
   const hosts = { ...initial.hosts, ...after.hosts }
   const combined = { ...after, hosts, secrets: { ...initial.secrets, ...after.secrets } }
   const labServices = await listLabAuthoredServices(initial, after)
-  const cluster = await startUserLabCluster(combined, renderers, join(context.folder, 'hosts'), labServices)
+  const cluster = await startUserLabCluster(combined, renderers, join(context.folder, 'hosts'), labServices, labs)
   try {
     const count = Object.keys(initial.hosts).length
     printDemoHeading(context, 1, `The first deployment, to ${pluralize(count, 'freshly installed host')}`)
@@ -101,7 +101,9 @@ async function findValidEdit(
   before: LabRendering,
   edit: (text: string) => string,
 ): Promise<{ readonly lines: string; readonly host: string; readonly rendering: LabRendering } | null> {
-  const nodes = (await readdir(join(lab, 'nodes'))).toSorted().toReversed()
+  // Other nodes keep their NICs, whatever their files say.
+  const hasInterfaces = (file: string) => before.hosts[nameFromYamlPath(file)]?.services['interfaces'] !== undefined
+  const nodes = (await readdir(join(lab, 'nodes'))).filter(hasInterfaces).toSorted().toReversed()
   for (const file of ['networks.yaml', ...nodes.map((name) => `nodes/${name}`)]) {
     const original = await readFile(join(lab, file), 'utf8')
     const edited = edit(original)

@@ -16,6 +16,7 @@ import { quoratePackageRoot } from '../roots.ts'
 import { sumBy, filterValues } from '../../../renderers/shared/collections.ts'
 import { createSimulatedClock, type SimulatedClock } from './clock.ts'
 import { preconfigureSimulatedHost, installSimulatedDebian } from './install-debian.ts'
+import { provideInstalledNetwork, type InstalledNetwork } from './installed-network.ts'
 import { provideSimulatedDocker } from './install-docker.ts'
 import { createSimulatedCluster, loadOrCreateSshHostKey, installSimulatedProxmox } from './install-proxmox.ts'
 import { simStateFolder, readFileLines } from './host-folder.ts'
@@ -59,6 +60,8 @@ export interface SimulatedLabOptions {
    * `knownHosts`.
    */
   readonly extraEndpoints?: PerHost<readonly SimulatedSshEndpoint[]>
+  /** By default, a host has only its management address, on the first NIC, and no cable to another network. */
+  readonly installedNetworks?: PerHost<InstalledNetwork>
   /** How many times faster simulated time runs than real time. */
   readonly pace: number
 }
@@ -213,6 +216,7 @@ function installHosts(labFolder: string, options: SimulatedLabOptions, loginKey:
     const routed = (options.extraEndpoints?.[name] ?? []).map(({ address }) => address)
     const isNew = Object.hasOwn(guests, name) && isUncreated(name)
     installSimulatedDebian(folder, bundle, rendering, routed, listAbsentPrograms(options, { name, isNew }))
+    provideInstalledNetwork(folder, options.installedNetworks?.[name])
     provideSimulatedDocker(folder, bundle, hasPreparedDocker(options, isNew))
     if (isProxmoxNodeBundle(bundle)) {
       installSimulatedProxmox(folder, name, loginKey)
