@@ -29,7 +29,7 @@ const pci = (options: string) => `pci: [{ mapping: gpu, options: { ${options} } 
 
 for (const [type, create, more, expected] of [
   ['vm', 'options: { agent: "enabled=yes,type=isa", vga: "memory=32", hotplug: false, numa1: cpus=1 }', '', /^$/],
-  ['vm', 'options: { balloon: false, hugepages: 2, keyboard: no }', '', /^$/],
+  ['vm', 'options: { balloon: false, hugepages: 2, numa: true, keyboard: no }', '', /^$/],
   ['vm', 'options: { a-future-key: true }', '', /^warning option-unknown .*accept this warning if qm.conf.*$/],
   ['vm', 'diskOptions: { discard: true, ssd: on, mbps: 1.5 }', nic('model: e1000, rate: false'), /^$/],
   [

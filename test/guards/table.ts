@@ -698,6 +698,10 @@ const tested: GuardTable['tested'] = {
     ['createGuestDialer', 'if the guest is on another node'],
     ['forwardToAny', 'a VM is dialled at the address'],
   ],
+  'proxmox-api/guests/hotplug': [
+    ['refuseNewOptionConflicts', 'is never left unable to start'],
+    ['refuseGuestHardwareConflict: refuseNewOptionConflicts', 'is never left unable to start'],
+  ],
   'proxmox-api/guests/hardware-conflicts': [
     ['preflightChecks: «refuseGuestHardwareConflict(state)» → []', 'a deployment with a hardware conflict is refused before its first step'],
     ['refuseRejectedOptions', 'an option that Proxmox VE would reject stops the dry run'],

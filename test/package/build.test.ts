@@ -37,10 +37,10 @@ async function loadedBy(command: string): Promise<readonly string[]> {
 for (const [command, maxMegabytes] of [
   ['completion', 0.3],
   ['render', 2.83],
-  ['plan', 3.15],
+  ['plan', 3.17],
   ['failures', 3.2],
   ['comment', 3.3],
-  ['init', 3.23],
+  ['init', 3.25],
   ['status', 3.63],
   ['drift', 3.63],
   ['deploy', 4.97],

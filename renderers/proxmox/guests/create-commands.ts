@@ -11,7 +11,7 @@ import { resolveHaDefinition } from '../ha/ha-guests.ts'
 import { haFailoverPolicy } from '../ha/failover.ts'
 import { pveStorageType } from '../storage.ts'
 import type { GuestClonePlan } from '../../shared/model/guest-source-plan.ts'
-import type { GuestLine } from '../../shared/guests/kind.ts'
+import type { GuestLine, GuestLines } from '../../shared/guests/kind.ts'
 import { optionKind } from '../../shared/guests/options.ts'
 import { formatNewEfiDisk, featuresKind, startupKind } from '../../shared/guests/settings.ts'
 import { proxmoxService } from '../definition.ts'
@@ -166,11 +166,28 @@ function containerCommand(guest: NewGuest): readonly string[] {
   return ['pct', 'create', String(vmid), '{template}', ...toArguments(options)]
 }
 
+type VmSource = Extract<GuestSource, { kind: 'image' | 'iso' }>
+
 /** An imported disk has the size of the image, so a second command grows it. */
-function vmCommands(guest: NewGuest, source: Extract<GuestSource, { kind: 'image' | 'iso' }>): readonly string[][] {
+function vmCommands(guest: NewGuest, source: VmSource): readonly string[][] {
+  const { vmid, create } = guest.host.guest
+  const command = ['qm', 'create', String(vmid), ...toArguments(vmCreateOptions(guest, source))]
+  const resize = ['qm', 'disk', 'resize', String(vmid), bootDiskSlot(create), `${guest.spec.diskGiB}G`]
+  return source.kind === 'image' ? [command, resize] : [command]
+}
+
+/** What "qm create" gives a VM, with quorate's defaults. Null for a clone, and for a VM that quorate does not create. */
+export function listVmCreationOptions(lab: Lab, host: GuestWithCreateOptions): GuestLines | null {
+  const source = resolveGuestSource(lab, host)
+  if (source.kind !== 'image' && source.kind !== 'iso') return null
+  const guest = { host, spec: resolveGuestHardwareSpec(lab, host), isThin: false, vendorVolume: null }
+  return new Map(listSetProperties(vmCreateOptions(guest, source)))
+}
+
+function vmCreateOptions(guest: NewGuest, source: VmSource): PveProperties {
   const { kind, volume } = source
   const { host, spec } = guest
-  const { vmid, os, create } = host.guest
+  const { os, create } = host.guest
   const { storage, diskGiB } = spec
   const disk = bootDiskSlot(create)
   const isImage = kind === 'image'
@@ -178,7 +195,7 @@ function vmCommands(guest: NewGuest, source: Extract<GuestSource, { kind: 'image
   const [drive = 'scsi30'] = listCloudInitSlots(host).filter((slot) => isImage || slot !== cdrom)
   const hasDrive = getsCloudInitDrive(host, source) === true
   const discard = guest.isThin ? ',discard=on' : ''
-  const options: PveProperties = {
+  return {
     name: host.name,
     ostype: 'l26',
     cpu: 'x86-64-v2-AES',
@@ -196,8 +213,6 @@ function vmCommands(guest: NewGuest, source: Extract<GuestSource, { kind: 'image
     ...commonOptions(guest),
     ...hardwareCreateOptions(guest),
   }
-  const command = ['qm', 'create', String(vmid), ...toArguments(options)]
-  return isImage ? [command, ['qm', 'disk', 'resize', String(vmid), disk, `${diskGiB}G`]] : [command]
 }
 
 /** A clone keeps its template's value wherever the guest's file has none, such as for memory and cores. */

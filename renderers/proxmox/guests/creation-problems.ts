@@ -10,6 +10,8 @@ import { filterValues } from '../../shared/collections.ts'
 import { checkAmbiguousGateway } from './default-route.ts'
 import { checkDeviceClaims } from './passthrough.ts'
 import { checkGuestSource } from './source-problems.ts'
+import { checkGuestSystem } from './system-problems.ts'
+import { checkSettingConflicts } from './conflict-problems.ts'
 import { checkNicPorts, checkOwnGateway, checkMissingGateway } from './nics.ts'
 import { checkCreateOptions, checkSubOptions } from './option-problems.ts'
 import { listServiceOptionLines } from './guest-settings.ts'
@@ -38,6 +40,7 @@ function checkGuest(file: Reporter, host: GuestWithCreateOptions, lab: Lab): voi
   const report = file.at('create')
   checkKeysOfOtherType(report, host)
   checkGuestSource(report, host, lab)
+  checkGuestSystem(report, host, lab)
   checkDiskStorage(report, host, lab, create.storage)
   for (const [folder, { storage }] of Object.entries(create.mounts ?? {}))
     checkDiskStorage(report.at('mounts', folder), host, lab, storage)
@@ -59,6 +62,7 @@ function checkGuest(file: Reporter, host: GuestWithCreateOptions, lab: Lab): voi
   }
   checkFirmwareOfClone(report, create)
   checkCreateOptions(report.at('options'), host, lab)
+  checkSettingConflicts(file, host, lab)
 }
 
 /** This has four rules, because their names are released. */

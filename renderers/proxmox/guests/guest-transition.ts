@@ -106,10 +106,7 @@ export function observedChangeEffect(
   const readsAddresses = !isVm(current) || live.some(hasCloudInitDrive)
   const actual = parseConfig({ lines: live })
   // Without that drive, nothing is pending once a NIC is unplugged (qemu-server 9.2.6, write_vm_config).
-  const unplugsNics =
-    !readsAddresses &&
-    !isNicMovedToOtherBridge(old, next) &&
-    canHotplug({ type: 'vm', lines: actual, options: [] }, 'network')
+  const unplugsNics = !readsAddresses && !isNicMovedToOtherBridge(old, next) && canHotplug({ lines: actual }, 'network')
   const lines: string[] = []
   for (const [key, value] of actual) {
     const { kind } = parseGuestKey(key)

@@ -156,7 +156,9 @@ export function unescapePath(text: string): string {
   return text.replaceAll(/%(?:20|25|3A|7C)/g, decodeURIComponent)
 }
 
-export function canHotplug({ lines }: RunningGuest, hardware: 'disk' | 'network' | 'usb'): boolean {
+type HotplugHardware = 'cpu' | 'disk' | 'memory' | 'network' | 'usb'
+
+export function canHotplug({ lines }: Pick<RunningGuest, 'lines'>, hardware: HotplugHardware): boolean {
   const hotplug = lines.get('hotplug') ?? '1'
-  return hotplug === '1' || hotplug.includes(hardware)
+  return (hotplug === '1' ? 'disk,network,usb' : hotplug).includes(hardware)
 }

@@ -13,10 +13,11 @@ export const optionKind: GuestKeyKind = {
   lines: [],
   type: 'map',
   restart: {
-    when: (key, guest) =>
-      key === 'tablet'
-        ? !canHotplug(guest, 'usb')
-        : guest.options.includes(key) && findOption(guest.type, key)?.isLive !== true,
+    when(key, guest) {
+      if (key === 'tablet') return !canHotplug(guest, 'usb')
+      if (key === 'vcpus') return !canHotplug(guest, 'cpu')
+      return guest.options.includes(key) && findOption(guest.type, key)?.isLive !== true
+    },
     isLive: (old, next, key) => key === 'balloon' && (old === '0') === (next === '0'),
   },
   format: ({ options }) =>

@@ -8,14 +8,14 @@ import {
   trueIfSet,
 } from './config-reader.ts'
 import { omitDefaultIdRanges } from './id-map.ts'
-import { formatItem, type GuestKeyKind, type GuestLine, type GuestLines, type LabGuest } from './kind.ts'
+import { canHotplug, formatItem, type GuestKeyKind, type GuestLine, type GuestLines, type LabGuest } from './kind.ts'
 
 export const memoryKind: GuestKeyKind = {
   labKeys: ['memory'],
   proxmoxKeys: ['memory'],
   lines: ['memory'],
   type: 'size',
-  restart: { when: 'vm' },
+  restart: { when: (_name, guest) => guest.type === 'vm' && !canHotplug(guest, 'memory') },
   format: ({ memoryMiB }) => formatItem('memory', memoryMiB),
   read: (config) => ({
     memoryMiB: parseWholeNumber(parsePvePropertyString(config.take('memory') ?? '', 'current').get('current')),

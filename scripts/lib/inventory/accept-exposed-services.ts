@@ -1,5 +1,6 @@
-/** An import describes the hosts as they are, and does not know the firewalls that they already have. Pure. */
+/** An import describes the hosts as they are, so its lab accepts the errors that they have already. Pure. */
 import { labFile } from '../../../renderers/renderer.ts'
+import { conflictRule } from '../../../renderers/shared/guests/option-conflicts.ts'
 import { acceptsWarning, type WarningAcceptance } from '../definition/accepted-warnings.ts'
 import type { LabDefinition } from '../definition/definition.ts'
 import { exposedServiceRule } from '../definition/exposure/exposed-services.ts'
@@ -7,18 +8,22 @@ import type { LabSourceFile } from '../definition/read-sources.ts'
 import { parseYaml } from '../definition/yaml/parse-yaml.ts'
 import { patchYaml } from '../definition/yaml/patch-yaml.ts'
 
-const reason = 'Found by the import. Check that a firewall closes the port.'
+const reasonByRule: ReadonlyMap<string, string> = new Map([
+  [exposedServiceRule, 'Found by the import. Check that a firewall closes the port.'],
+  [conflictRule, 'Found by the import. Correct it before the guest starts again.'],
+])
 
-/** Accepts the exposed services in lab.yaml, so that the lab passes `check`. The import's report still warns of them. */
+/** Accepts these errors in lab.yaml, so that the lab passes `check`. The import's report still warns of them. */
 export function acceptExposedServices(
   sources: readonly LabSourceFile[],
   { warnings, acceptances }: LabDefinition,
 ): readonly LabSourceFile[] {
   const accepted: WarningAcceptance[] = [...acceptances]
   for (const warning of warnings) {
-    if (warning.rule !== exposedServiceRule || accepted.some((each) => acceptsWarning(each, warning))) continue
-    const service = warning.at.file.replaceAll(/^services\/|\.yaml$/g, '')
-    accepted.push({ rule: warning.rule, subject: [service, ...warning.at.path].join('.'), reason })
+    const reason = warning.needsAcceptance === true ? reasonByRule.get(warning.rule) : undefined
+    if (reason === undefined || accepted.some((each) => acceptsWarning(each, warning))) continue
+    const name = warning.at.file.replaceAll(/^(?:guests|services)\/|\.yaml$/g, '')
+    accepted.push({ rule: warning.rule, subject: [name, ...warning.at.path].join('.'), reason })
   }
   if (accepted.length === acceptances.length) return sources
 

@@ -41,13 +41,13 @@ const protection = { options: { protection: true } }
 
 test('a VM whose first start failed gets the corrected settings, and keeps its disks and its MAC address', () => {
   const disks = { scsi1: { disk: '2GiB' } }
-  const first = render({ shop: { memory: '64GiB', create: { disks, options: { hugepages: 1024 } } } })
+  const first = render({ shop: { memory: '64GiB', create: { disks, options: { hugepages: 1024, numa: true } } } })
   return withoutGuests(first, async (bench) => {
     await failToStart(bench, first, 'memory: 65536')
     const [volumes, nic] = [readVolumes(bench), /^net0: .*/m.exec(readConfig(bench, 'shop'))?.[0] ?? 'net0']
-    await expectSuccess(bench.deploy(render({ shop: { memory: '3GiB', create: { cpu: 'host', disk: '9GiB' } } })))
+    await expectSuccess(bench.deploy(render({ shop: { memory: '3000MiB', create: { cpu: 'host', disk: '9GiB' } } })))
     const config = readConfig(bench, 'shop')
-    for (const line of ['memory: 3072\n', 'cpu: host\n', 'size=9G\n', 'scsi1: ', nic]) assert.match(config, line)
+    for (const line of ['memory: 3000\n', 'cpu: host\n', 'size=9G\n', 'scsi1: ', nic]) assert.match(config, line)
     assert.not.match(config, /hugepages|PENDING/)
     assert.equal(readVolumes(bench), volumes)
   })

@@ -11,6 +11,7 @@ import { dnsmasqMistakes } from './dnsmasq.ts'
 import { etcdMistakes } from './etcd.ts'
 import { firewallMistakes } from './firewall.ts'
 import { groupsMistakes } from './groups.ts'
+import { guestConflictMistakes } from './guest-conflicts.ts'
 import { haproxyMistakes } from './haproxy.ts'
 import { interfacesMistakes } from './interfaces.ts'
 import { k3sMistakes } from './k3s.ts'
@@ -38,6 +39,7 @@ export const subjects = {
     k3s: k3sMistakes,
     power: powerMistakes,
   },
+  conflicts: { 'guest-conflicts': guestConflictMistakes },
   guests: { definition: definitionMistakes, groups: groupsMistakes, 'proxmox-guests': proxmoxGuestMistakes },
   hosts: {
     basics: basicsMistakes,

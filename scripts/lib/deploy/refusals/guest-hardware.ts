@@ -35,6 +35,7 @@ import type { PerHost, GuestCreationPlan } from '../../../../renderers/renderer.
 import { listUnappliedSettings } from '../../proxmox/guests/unapplied/list.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { findBalloonFault, findOptionFault } from '../../../../renderers/shared/guests/option-checks.ts'
+import { listOptionConflicts } from '../../../../renderers/shared/guests/option-conflicts.ts'
 import { findRenamedOrMovedGuests, type GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
 
 /**
@@ -114,6 +115,7 @@ export function refuseGuestHardwareConflict(
   for (const state of listGuestHardwareStates(facts, target, Object.values(before))) {
     const { name } = state
     refuseRejectedOptions(name, state, state.wanted, state.actual)
+    refuseNewOptionConflicts(state, target.guests?.[name])
     const isMoving = relocations.some(({ host, needsMove }) => host === name && needsMove)
     const keys = [...state.wanted.keys()].filter((key) => !isMoving || parseGuestKey(key).kind !== storageKind)
     const conflict = keys.map((key) => findConflict(key, state)).find((found) => found !== null)
@@ -243,4 +245,24 @@ export function refuseRejectedOptions(
   const fault = faults.find((each) => each !== null && each.kind !== 'unknown')
   if (fault == null) return
   throw refused('hardware-conflict', name, { what: `${name} cannot get an option: ${fault.message}`, next: fault.help })
+}
+
+/**
+ * Stops a run before it leaves a VM unable to start. Only here are the values known that the lab does not have. A conflict
+ * that the VM has already, or that is an error of `check` and has been accepted, stops nothing.
+ */
+function refuseNewOptionConflicts(
+  { name, tool, actual, wanted, isUnfinished }: GuestHardwareState,
+  { clone, existing }: Pick<GuestCreationPlan, 'clone' | 'existing'> = {},
+): void {
+  // A creation that continues also resets what has left the lab.
+  if (tool !== 'qm' || isUnfinished) return
+  const present = listOptionConflicts({ lines: actual, isComplete: true })
+  const inLab = existing === true ? [] : listOptionConflicts({ lines: wanted, isComplete: clone === undefined })
+  const known = [...present, ...inLab].flatMap(({ reason, isUncertain }) => (isUncertain === true ? [] : reason))
+  const conflicts = listOptionConflicts({ lines: new Map([...actual, ...wanted]), isComplete: true })
+  const conflict = conflicts.find(({ reason }) => !known.includes(reason))
+  if (conflict === undefined) return
+  const what = `${name} could not start with its new settings, because ${conflict.reason}`
+  throw refused('hardware-conflict', name, { what, next: conflict.help })
 }

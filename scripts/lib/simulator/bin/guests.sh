@@ -147,6 +147,7 @@ text=$(printf '%s' "$changes" | description=$description awk -v "runs=$runs" -v 
     if (key == stuck) return 0
     if (key ~ /^(cpulimit|cpuunits|migrate_.*|vmstatestorage|ci(type|upgrade|user)|onboot|startup|protection|tags|hostname|name|(net|unused)[0-9]+)$/) return 1
     if (is && key in own && key ~ /^(scsi|virtio|sata|ide)[0-9]+$/) return cold_options(own[key]) == cold_options(text)
+    if (program == "qm" && key ~ /^(memory|vcpus)$/) return "hotplug" in was && index(was["hotplug"], key == "memory" ? key : "cpu")
     if (key == "balloon") return (key in own && own[key] == "0") == (is && text == "0")
     return program == "pct" ? key ~ /^(cores|memory|swap)$/ || (key ~ /^(mp|dev)[0-9]+$/ && !(key in own)) : key ~ /^((usb|ipconfig|scsi|virtio)[0-9]+|shares|sshkeys|tablet)$/
   }
