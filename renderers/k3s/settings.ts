@@ -75,7 +75,7 @@ export function k3sSettingsByHost(lab: Lab): PerHost<K3sSettings> {
     ...(service.agentToken === true ? { agentToken: true } : {}),
     disable: disable.toSorted(),
   }
-  const common = omitUndefined({ network, release: service.release })
+  const common = omitUndefined({ network, release: readK3sRelease(service) })
   const byHost: Record<string, K3sSettings> = {}
   for (const host of withAddresses(selectServiceHosts(lab, service.agents ?? [])))
     byHost[host.name] = { ...host, role: 'agent', ...common, cluster }
@@ -119,4 +119,9 @@ function datastoreDependencies(lab: Lab, urls: readonly string[]): Pick<K3sClust
 /** Unset ranges get k3s's defaults (docs.k3s.io/cli/server). */
 export function k3sRanges(service: K3sService): Pick<K3sCluster, 'pods' | 'services'> {
   return { pods: service.pods ?? '10.42.0.0/16', services: service.services ?? '10.43.0.0/16' }
+}
+
+/** Has the checksums in lower case, as sha256sum prints them. */
+export function readK3sRelease({ release }: K3sService): K3sService['release'] {
+  return release && { ...release, sha256: release.sha256.map((sum) => sum.toLowerCase()) }
 }

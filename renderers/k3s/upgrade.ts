@@ -2,10 +2,11 @@
 import { serviceDefinition, type Lab, type PerHost, type UpgradableProgram } from '../renderer.ts'
 import install from './install.sh'
 import type { K3sService } from './schema.ts'
-import { k3sSettingsByHost } from './settings.ts'
+import { k3sSettingsByHost, readK3sRelease } from './settings.ts'
 
 export function k3sBinaryUpgradeSpec(lab: Lab): UpgradableProgram | null {
-  const release = serviceDefinition<K3sService>(lab, 'k3s')?.release
+  const service = serviceDefinition<K3sService>(lab, 'k3s')
+  const release = service === null ? undefined : readK3sRelease(service)
   if (release === undefined) return null
   const members = Object.values(k3sSettingsByHost(lab))
   const servers = members.filter(({ role }) => role === 'server').map(({ name }) => name)

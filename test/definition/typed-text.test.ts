@@ -87,7 +87,12 @@ function assertTypedOrReported({ file, path }: (typeof places)[number], text: st
   const value = valueAtPath(byPath.get(file)?.value, path)
   const isReported = [...findings, ...warnings].some(({ at }) => at.file === file && at.path.join() === path.join())
   const isSamePort = /^(?:tcp|udp|exclude)$/.test(String(path.at(-2))) && value === parse(text)
-  assert.ok(String(value) === text || isReported || isSamePort, `${file}: ${nest(path, text)} gives ${String(value)}`)
+  // cloud-config-values.test.ts has the rules of YAML 1.1.
+  const isReadAsYaml11 = path.includes('cloudInit') && value === parse(text, { version: '1.1' })
+  assert.ok(
+    String(value) === text || isReported || isSamePort || isReadAsYaml11,
+    `${file}: ${nest(path, text)} gives ${String(value)}`,
+  )
 }
 
 test('wherever a schema takes text or a number, every scalar is used as typed, or reported', async () => {
@@ -163,8 +168,7 @@ for (const [files, message] of [
   [vm('diskOptions: { serial: 98765432109876543210 }'), 'the host gets 98765432109876540000'],
   [vm('diskOptions: { serial: NO }'), '"serial" is written as NO, but the host gets 0'],
   [vm('options: { description: True }'), 'the host gets 1'],
-  [vm('cloudInit: { write_files: [{ path: /a, permissions: 0640 }] }'), 'the host gets 640'],
-  [vm('cloudInit: { runcmd: [[install, 3.10]] }'), '"runcmd" is written as 3.10'],
+  [vm('cloudInit: { chef: { omnibus_version: 3.10 } }'), '"omnibus_version" is written as 3.10'],
   [{ ...vm('cores: 2'), ...defaults('vm: { create: { diskOptions: { serial: 12E3 } } }') }, 'the host gets 12000'],
   [sysctl('kernel.domainname: 0042'), 'the host gets 42'],
 ] as const)

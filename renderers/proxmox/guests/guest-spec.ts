@@ -130,10 +130,17 @@ export function planVendorData(lab: Lab, { guest }: GuestWithCreateOptions): Gue
 }
 
 /** Null without `cloudInit`, or if its file is missing. A map is written as JSON, which is valid YAML. */
-export function formatVendorData({ files }: Lab, { cloudInit }: GuestCreateOptions): string | null {
+export function formatVendorData({ files }: Lab, create: GuestCreateOptions): string | null {
+  const { cloudInit } = create
   if (cloudInit === undefined) return null
   if (typeof cloudInit !== 'string') return `#cloud-config\n${JSON.stringify(cloudInit, null, 2)}\n`
+  if (findVendorDataFile(create) === null) return cloudInit
   return Object.hasOwn(files, cloudInit) ? (files[cloudInit] ?? null) : null
+}
+
+/** The path below lab/files/ that `cloudInit` names. Null if it holds the data itself. */
+export function findVendorDataFile({ cloudInit }: GuestCreateOptions): string | null {
+  return typeof cloudInit === 'string' && !cloudInit.includes('\n') ? cloudInit : null
 }
 
 /** Returns the first storage in the lab that accepts snippets on every node. */

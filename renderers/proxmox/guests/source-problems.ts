@@ -1,6 +1,7 @@
 /** Reports a guest's source and cloud-init data if they are missing, ambiguous or unusable. */
 import type { Lab, GuestCreateOptions } from '../../renderer.ts'
 import { formatDidYouMean } from '../../shared/did-you-mean.ts'
+import { findSyntaxProblem } from '../../shared/formats/file-syntax.ts'
 import { acceptsContent } from '../../shared/guests/storage-servers.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
 import { omitUndefined } from '../../shared/collections.ts'
@@ -9,6 +10,7 @@ import {
   resolveDownload,
   defaultFileStorage,
   findSnippetStorage,
+  findVendorDataFile,
   formatVendorData,
   type GuestWithCreateOptions,
 } from './guest-spec.ts'
@@ -122,18 +124,19 @@ const maxVendorDataLength = 2 ** 20
 function checkVendorData(report: Reporter, host: GuestWithCreateOptions, lab: Lab): void {
   const { cloudInit } = host.guest.create
   if (cloudInit === undefined) return
-  const origin = typeof cloudInit === 'string' ? `lab/files/${cloudInit}` : `the "cloudInit" of ${host.name}`
+  const path = findVendorDataFile(host.guest.create)
+  const origin = path === null ? `the "cloudInit" of ${host.name}` : `lab/files/${path}`
   const text = formatVendorData(lab, host.guest.create)
   if (text === null) {
     const files = Object.keys(lab.files)
-    const path = typeof cloudInit === 'string' ? cloudInit : ''
-    const help = files.length === 0 ? `create ${origin}` : formatDidYouMean(path, files, 'file')
+    const help = files.length === 0 ? `create ${origin}` : formatDidYouMean(path ?? '', files, 'file')
     return report.error('cloud-init-file-missing', `${origin} does not exist`, help)
   }
   if (!/^(?:#cloud-config|#!|## *template: *jinja)/.test(text)) {
     const message = `cloud-init would ignore ${origin}, because its first line does not say what it is`
-    report.error('cloud-init-without-header', message, 'start the file with the line  #cloud-config')
-  }
+    const help = `start the ${path === null ? 'text' : 'file'} with the line  #cloud-config`
+    report.error('cloud-init-without-header', message, help)
+  } else if (typeof cloudInit === 'string' && path === null) checkVendorText(report, origin, text)
   if (new TextEncoder().encode(text).length > maxVendorDataLength) {
     const message = `${origin} is larger than 1 MiB, which Proxmox VE does not accept`
     report.error('cloud-init-too-large', message, 'deploy large files with services/custom.yaml')
@@ -150,4 +153,18 @@ function checkVendorData(report: Reporter, host: GuestWithCreateOptions, lab: La
     const help = `add snippets to the "content" of "${defaultFileStorage}" in services/proxmox.yaml`
     report.error('storage-without-snippets', message, help)
   }
+}
+
+/** For text in the guest's file. A file in lab/files/ has its syntax checked there. */
+function checkVendorText(report: Reporter, origin: string, text: string): void {
+  if (/^#cloud-config[ \t]+\S/.test(text) || !text.trim().includes('\n')) {
+    const message = `cloud-init would ignore the first line of ${origin}, but it is the only one or has the data`
+    const help = 'write  cloudInit: |  which keeps the line breaks, and put the data on the lines below the header'
+    return report.error('cloud-init-syntax', message, help)
+  }
+
+  const problem = /^#cloud-config\s/.test(text) ? findSyntaxProblem('vendor.yaml', text) : null
+  if (problem === null) return
+  const line = text.slice(0, problem.at.start).split('\n').length
+  report.error('cloud-init-syntax', `line ${line} of ${origin} is not valid YAML: ${problem.message}`, problem.help)
 }

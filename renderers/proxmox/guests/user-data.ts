@@ -7,7 +7,7 @@ import { asMap } from '../../shared/collections.ts'
 import { formatFlag } from '../../shared/guests/properties.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
 import { decodePveText } from '../config-format.ts'
-import { formatVendorData, type GuestWithCreateOptions } from './guest-spec.ts'
+import { findVendorDataFile, formatVendorData, type GuestWithCreateOptions } from './guest-spec.ts'
 
 export function checkOverriddenKeys(report: Reporter, host: GuestWithCreateOptions, lab: Lab): void {
   const { create } = host.guest
@@ -15,14 +15,17 @@ export function checkOverriddenKeys(report: Reporter, host: GuestWithCreateOptio
   if (text === null || create.existing === true) return
 
   const entries = splitCloudConfig(text)
+  const file = findVendorDataFile(create)
   for (const { key, value, help } of listUserDataKeys(host)) {
     const path = key.split('.')
     const written = findValue(entries, path)
     if (written === undefined || (value !== null && written === listWords(value).join())) continue
 
-    const file = typeof create.cloudInit === 'string' ? ` in lab/files/${create.cloudInit}` : ''
-    const message = `"${key}"${file} has no effect on ${host.name}, because Proxmox VE's own user data sets it to ${value ?? "the keys for quorate's SSH access"}`
-    report.at(...(file === '' ? path : [])).keyWarning('cloud-init-key-overridden', message, help)
+    const place = file === null ? '' : ` in lab/files/${file}`
+    const message = `"${key}"${place} has no effect on ${host.name}, because Proxmox VE's own user data sets it to ${value ?? "the keys for quorate's SSH access"}`
+    report
+      .at(...(typeof create.cloudInit === 'string' ? [] : path))
+      .keyWarning('cloud-init-key-overridden', message, help)
   }
 }
 
@@ -126,7 +129,8 @@ export function findSshKeyRefusal(
   // A value from a VM's configuration is percent-encoded.
   const found = decodePveText(String(create.options?.[key])).match(/^(?:ssh|ecdsa|sk)-[ -~]+/gm) ?? ['PUBLIC KEY']
   const entry = `ssh_authorized_keys: ${JSON.stringify(found)}`
-  const file = typeof create.cloudInit === 'string' ? `lab/files/${create.cloudInit}` : 'create.cloudInit'
+  const path = findVendorDataFile(create)
+  const file = path === null ? 'create.cloudInit' : `lab/files/${path}`
   const edit =
     create.cloudInit === undefined ? `write  cloudInit: { ${entry} }  under "create"` : `add  ${entry}  to ${file}`
   return { reason, help: `remove it, and ${edit}, before the VM is created` }

@@ -30,7 +30,8 @@ export function formatOptionValue(key: string, value: GuestOptionValue): string 
   const text = String(typeof value === 'boolean' ? Number(value) : value).trim()
   if (key === 'nameserver' || key === 'searchdomain') return text.split(/[\s,;]+/).join(' ')
   const [option] = listOptionsNamed('guest', key)
-  if (option?.kind === 'boolean' && option.defaultKey === undefined) return formatFlag(text)
+  const isSwitch = option?.kind === 'features' || (option?.kind === 'boolean' && option.defaultKey === undefined)
+  if (isSwitch && /^[01]$/.test(formatFlag(text))) return formatFlag(text)
   const isNumber = option !== undefined && /^\d{1,15}(?:\.\d+)?$/.test(text) && isQuantity(option, text)
   return isNumber ? String(Number(text)) : text
 }

@@ -31,7 +31,7 @@ export interface GuestCreateOptions {
   readonly clone?: number
   /** Set if the guest was installed outside quorate and cannot be created. */
   readonly existing?: true
-  /** For a VM: cloud-init vendor data, or the path of a file in `Lab.files` that contains it. */
+  /** For a VM: cloud-init vendor data as a map or as lines of text, or the path of a file in `Lab.files` that contains it. */
   readonly cloudInit?: string | Readonly<Record<string, Json>>
   readonly cpu?: string
   readonly machine?: string

@@ -20,7 +20,6 @@ const guestOptionPath =
 /** Each pattern matches the start of "DEFINITION.PATH: TEXT". The first match decides. */
 const kinds: readonly (readonly [ScalarKind, RegExp])[] = [
   ['text', /^guest\.create\.options\.description: /],
-  ['quantity', /^guest\.create\.cloudInit\..+\.permissions: 0o/],
   // 3.0 is one version of SMB, whereas 3 also allows later ones.
   ['identifier', /^proxmox\.storage\..+\.options\.smbversion: /],
   // NUT compares these with the whole of what the device reports, in which IDs have four digits and buses three.
@@ -44,4 +43,40 @@ export function findScalarKind(def: string, path: readonly (string | number)[], 
   if (option !== undefined && isQuantity(option, text)) return 'quantity'
   const line = `${def}.${path.join('.')}: ${text}`
   return kinds.find(([, pattern]) => pattern.test(line))?.[0]
+}
+
+type SwitchSpelling = readonly [on: string | number, off: string | number]
+
+/** Each pattern matches "DEFINITION.PATH". */
+const switchSpellings: readonly (readonly [SwitchSpelling, RegExp])[] = [
+  // The kernel rejects a word, except in the parameters that hold text.
+  [[1, 0], /^sysctl\.values\.(?!.*(?:name|pattern|printk_devkmsg)$)/],
+  // With another word, tinc 1.0.36 ignores the line or does not start.
+  [
+    ['yes', 'no'],
+    /^tinc\..*\.options\.(?:Broadcast|DecrementTTL|DirectOnly|Hostnames|IffOneQueue|IndirectData|LocalDiscovery|PriorityInheritance|StrictSubnets|TunnelServer)$/,
+  ],
+  [['internal', 'off'], /^tinc\..*\.options\.Forwarding$/],
+]
+
+/** How the program spells on and off, if it accepts only one spelling. */
+export function findSwitchSpelling(def: string, path: readonly (string | number)[]): SwitchSpelling | undefined {
+  const place = `${def}.${path.join('.')}`
+  return switchSpellings.find(([, pattern]) => pattern.test(place))?.[0]
+}
+
+/** Each pattern matches "DEFINITION.PATH". The first match decides. */
+const listSeparators: readonly (readonly [string, RegExp])[] = [
+  [';', /^guest\..*[oO]ptions\.(?:mountoptions|trunks)$/],
+  [' ', /^guest\.create\.options\.(?:nameserver|searchdomain)$/],
+  [',', /^guest\.create\.options\.(?:affinity|agent|audio0|hotplug|rng0|smbios1|spice_enhancements|vga|watchdog)$/],
+  [',', /^proxmox\.storage\..+\.options\.(?:bwlimit|options)$/],
+  [',', /^sysctl\.values\..*\.ip_local_reserved_ports$/],
+  [' ', /^sysctl\.values\./],
+]
+
+/** What separates the entries of a text that the program reads as a list. Undefined for any other value. */
+export function findListSeparator(def: string, path: readonly (string | number)[]): string | undefined {
+  const place = `${def}.${path.join('.')}`
+  return listSeparators.find(([, pattern]) => pattern.test(place))?.[0]
 }

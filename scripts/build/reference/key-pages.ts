@@ -5,7 +5,7 @@ import { formatSchemaKeyDefaultOrRequired } from '../../lib/review/text/explanat
 import { escapeMarkdown } from './escape-markdown.ts'
 
 const intro =
-  'Each of these pages lists the keys of one file of a lab. `quorate explain haproxy` prints the same information in the terminal, and [your editor](../../start/first-lab.md#completion) shows it as you type.\n\nA single value stands for a list of one entry. Write several entries as `[images, rootdir]`, or each on a line that starts with a dash.\n\nQuote text that looks like a number, has a space before a `#`, or has a comma inside braces or brackets. In `cloudInit`, write `true` and `false`, because `yes` and `no` reach cloud-init as text.'
+  'Each of these pages lists the keys of one file of a lab. `quorate explain haproxy` prints the same information in the terminal, and [your editor](../../start/first-lab.md#completion) shows it as you type.\n\nA single value stands for a list of one entry. Write several entries as `[images, rootdir]`, or each on a line that starts with a dash.\n\nQuote text that looks like a number, has a space before a `#`, or has a comma inside braces or brackets. Write `true` and `false` for a switch. [`cloudInit`](../../guides/guest-recipes.md) has the rules of cloud-init, so `no` is false there too.'
 
 const legend =
   'NAME is a name that you choose. A required key must be set if its parent key is used, and all other keys are optional. The [index](README.md) lists the other files.'

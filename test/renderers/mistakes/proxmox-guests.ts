@@ -140,6 +140,7 @@ export const proxmoxGuestMistakes: readonly Mistake[] = [
     'hostname: www',
     'remove it',
   ),
+  ['error cloud-init-syntax', [...download, desk('cloudInit: "#cloud-config\\na: [b\\n"')], /line 2 .* not valid YAML/],
   ['error cloud-init-too-large', [...download, largeCloudInit], /1 MiB/],
   ['error cloud-init-without-header', [...download, 'files/vendor.yaml: "packages: []"'], /would ignore/],
   ['error conflicting-sources', [...download, desk('clone: 900')], /both "image" and "clone"/],

@@ -15,8 +15,9 @@ const forbiddenCharacters = /[\p{Cc}\p{Co}\p{Cs}\u2028\u2029]/u
  */
 export function checkControlCharacters(file: string, value: unknown, path: readonly string[] = []): readonly Finding[] {
   if (typeof value === 'string') {
-    // A guest's notes are percent-encoded, and its cloud-init data is written as JSON.
-    const isEncoded = file.startsWith('guest') && /(?:^|,)create,(?:options,description$|cloudInit,)/.test(path.join())
+    // A guest's notes are percent-encoded, and its cloud-init data is a file of its own.
+    const isEncoded =
+      file.startsWith('guest') && /(?:^|,)create,(?:options,description$|cloudInit(?:,|$))/.test(path.join())
     if (!forbiddenCharacters.test(isEncoded ? value.replaceAll(/[\t\n\r]/g, '') : value)) return []
     return [controlCharacterError({ file, path }, value, isEncoded)]
   }

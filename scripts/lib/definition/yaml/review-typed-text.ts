@@ -9,9 +9,10 @@ import {
   type SchemaForm,
 } from '../schema/schema-forms.ts'
 import { valueAtPath } from '../value-at-path.ts'
-import { findScalarKind } from '../../../../renderers/shared/model/scalar-kind.ts'
+import { findScalarKind, findSwitchSpelling } from '../../../../renderers/shared/model/scalar-kind.ts'
 import { showValue, sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import { findClosestName } from '../../../../renderers/shared/did-you-mean.ts'
+import { findBase60Value, findCloudConfigPath, readCloudConfigScalar } from './cloud-config-scalars.ts'
 import type { YamlPath } from './format-yaml.ts'
 import { switchWords, type TypedScalar, type KeyWithoutValue, type SplitEntry, type TypedText } from './typed-text.ts'
 
@@ -31,6 +32,11 @@ export interface TypingMistake {
   readonly explainsError?: true
 }
 
+/** The value that replaces the one that YAML 1.2 has read. */
+interface Replacement {
+  readonly use: TypedScalar['value']
+}
+
 /** By path. A mistake that shows at several paths is the same object at each. */
 type TypingMistakes = ReadonlyMap<string, TypingMistake>
 
@@ -42,7 +48,7 @@ export interface SchemaPlace {
   listForms(...steps: YamlPath): readonly SchemaForm[]
 }
 
-/** Modifies the file's value, which gets the typed text in place of each number that cannot work. Few labs need `getDefs`. */
+/** Modifies the file's value, in which each scalar becomes what its reader needs. Few labs need `getDefs`. */
 export function reviewTypedText(
   root: unknown,
   { scalars, splitEntries, keysWithoutValue }: TypedText,
@@ -56,10 +62,12 @@ export function reviewTypedText(
   const mistakes = new Map<string, TypingMistake>()
   const bySource = new Map<string, TypingMistake>()
   for (const scalar of scalars.filter(({ path }) => path.length > 0)) {
-    const verdict = reviewScalar(scalar, findPlace(scalar.path))
-    if (verdict === 'use-text')
-      Reflect.set(valueAtPath(root, scalar.path.slice(0, -1)) as object, scalar.path.at(-1)!, scalar.text)
-    else if (verdict !== null) {
+    const place = findPlace(scalar.path)
+    const verdict = translateForReader(scalar, place) ?? reviewScalar(scalar, place)
+    if (verdict === null) continue
+    if ('use' in verdict)
+      Reflect.set(valueAtPath(root, scalar.path.slice(0, -1)) as object, scalar.path.at(-1)!, verdict.use)
+    else {
       const source = `${scalar.offset} ${verdict.help}`
       if (!bySource.has(source)) bySource.set(source, verdict)
       mistakes.set(formatPath(scalar.path), bySource.get(source)!)
@@ -104,12 +112,39 @@ function formatPath(path: YamlPath): string {
   return JSON.stringify(path.map(String))
 }
 
+/** For a value whose program reads it differently from YAML 1.2. Returns null for any other. */
+function translateForReader(scalar: TypedScalar, place: SchemaPlace): TypingMistake | Replacement | null {
+  const { path, value, text, isUntyped } = scalar
+  const spelling = switchWords.test(text) ? findSwitchSpelling(place.def, place.path) : undefined
+  const word = spelling?.[isOn(text) ? 0 : 1]
+  if (word !== undefined) return String(word) === text.toLowerCase() ? null : { use: word }
+
+  const inner = findCloudConfigPath(place.def, place.path)
+  if (inner === null || !isUntyped || (typeof value === 'string' && value !== text)) return null
+  const number = findBase60Value(inner, text)
+  if (number !== null) {
+    const message = `cloud-init would read ${text} as the number ${number}, but the VM gets the text`
+    const help = `write  ${formatEntry(path, quoteText(text))}  to use it as typed, or  ${formatEntry(path, String(number))}  for the number`
+    return { rule: 'value-retyped', path, message, help }
+  }
+
+  // Both read 1.10 as 1.1, which is worth a warning.
+  const use = readCloudConfigScalar(inner, text)
+  return use === value && text.includes('.') ? null : { use }
+}
+
+function isOn(switchWord: string): boolean {
+  return switchWords.exec(switchWord)?.[1] !== undefined
+}
+
 /**
  * The typed text replaces only a value that cannot have worked. Any other value stays, because a host or a guest may
  * rely on it. Returns null if nothing is lost.
  */
-function reviewScalar(scalar: TypedScalar, place: SchemaPlace): TypingMistake | 'use-text' | null {
+function reviewScalar(scalar: TypedScalar, place: SchemaPlace): TypingMistake | Replacement | null {
   const { path, value, text } = scalar
+  const isSwitchWord = switchWords.test(text) && !isInteger(text)
+  if (String(value) === text && !isSwitchWord) return null
   const kind = findScalarKind(place.def, place.path, text)
   if (typeof value === 'string' && value !== text) {
     const message = `YAML reads ${showValue(text.slice(value.length).trim())} as a comment, so the value is only ${showValue(value)}`
@@ -117,11 +152,11 @@ function reviewScalar(scalar: TypedScalar, place: SchemaPlace): TypingMistake | 
     return place.listForms().some((form) => allowsText(form, text)) ? mistake : null
   }
   if (typeof value !== 'number') {
-    if (kind === 'identifier' && typeof value === 'boolean' && value) return 'use-text'
+    if (kind === 'identifier' && typeof value === 'boolean' && value) return { use: text }
     const isRetyped = kind === 'label' || (kind === 'text' && typeof value === 'boolean')
     // Quotes do not protect a label, because the options of disks and NICs take these words for switches.
     const alternative = kind === 'label' ? null : quoteText(text)
-    return isRetyped ? describeRetyping(scalar, Number(switchWords.exec(text)?.[1] !== undefined), alternative) : null
+    return isRetyped ? describeRetyping(scalar, Number(isOn(text)), alternative) : null
   }
   // A single value may stand for a list.
   const forms = [...place.listForms(), ...place.listForms(0)]
@@ -135,7 +170,7 @@ function reviewScalar(scalar: TypedScalar, place: SchemaPlace): TypingMistake | 
     return canBeText && !isExplained ? { rule: 'value-retyped', path, message, help, explainsError: true } : null
   }
   const isRounded = hasLostDigits(text, value) && (kind !== 'quantity' || isInteger(text))
-  if (canBeText && (kind === 'identifier' || (isRounded && kind !== 'label'))) return 'use-text'
+  if (canBeText && (kind === 'identifier' || (isRounded && kind !== 'label'))) return { use: text }
   const key = String(path.at(-1))
   if (kind === 'octal' || (!canBeText && /mode$/i.test(key) && /^0+[1-7][0-7]+$/.test(text)))
     return describeRetyping(scalar, value, String(Number.parseInt(text, 8)), 'if it is octal')

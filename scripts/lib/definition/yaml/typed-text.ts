@@ -13,6 +13,8 @@ export interface TypedScalar {
   readonly value: string | number | boolean
   /** Includes a comment that looks like the rest of the value. */
   readonly text: string
+  /** Has neither quotes nor a tag, and is not a block, so its type depends on who reads it. */
+  readonly isUntyped: boolean
   /** In the file. Aliases and merge keys repeat it. */
   readonly offset: number
 }
@@ -46,14 +48,14 @@ export interface SeparableText extends Pick<TypedScalar, 'path' | 'offset'> {
 
 /** Aliases and merge keys are expanded. */
 export interface TypedText {
-  /** The numbers and texts that print differently, and all words for on and off. */
+  /** The numbers and texts that print differently, all spellings of on and off, and all scalars in a `cloudInit`. */
   readonly scalars: TypedScalar[]
   readonly keysWithoutValue: KeyWithoutValue[]
   readonly splitEntries: SplitEntry[]
   readonly separableTexts: SeparableText[]
 }
 
-export const switchWords = /^(?:(on|yes|true)|off|no|false)$/i
+export const switchWords = /^(?:(on|yes|true|1)|off|no|false|0)$/i
 
 export function findTypedText(document: Document.Parsed, targets: AliasTargets, source: string): TypedText {
   const found: TypedText = { scalars: [], keysWithoutValue: [], splitEntries: [], separableTexts: [] }
@@ -62,11 +64,12 @@ export function findTypedText(document: Document.Parsed, targets: AliasTargets, 
     if (isMap(node)) return visitMap(node, path, new Set())
     if (isSeq(node)) return node.items.forEach((each, index) => visitNode(each, [...path, index]))
     const scalar = (node ?? {}) as Partial<Scalar<TypedScalar['value'] | null>>
-    const { value = null, source: typed = '', range, type } = scalar
+    const { value = null, source: typed = '', range, type, tag } = scalar
     const rest = type === 'PLAIN' && typeof value === 'string' ? findCutText(path, value, source.slice(range![1])) : ''
     const text = typed + rest
-    if (value !== null && (typeof value === 'number' ? String(value) !== text : rest !== '' || switchWords.test(text)))
-      found.scalars.push({ path, value, text, offset: range![0] })
+    const isRespelled = typeof value === 'number' ? String(value) !== text : rest !== ''
+    if (value !== null && (isRespelled || switchWords.test(text) || path.includes('cloudInit')))
+      found.scalars.push({ path, value, text, isUntyped: type === 'PLAIN' && tag === undefined, offset: range![0] })
     if (typeof value === 'string' && /[\s,;]/.test(value)) {
       const lines = listTypedLines(value, type, source.slice(range![0], range![1]))
       found.separableTexts.push({ path, value, lines, isPlain: type === 'PLAIN', offset: range![0] })
