@@ -45,7 +45,14 @@ function checkOption(report: Reporter, option: DeclaredOption): void {
   const valid = findStorageValueFault(type, name, formatStorageOption(type, name, value))
   if (valid !== null) {
     const message = `the storage "${id}" cannot use ${JSON.stringify(value)} as the value of "${name}"`
-    return report.error('option-value', message, `write ${valid}`)
+    const corrected = [String(value).toLowerCase(), ...(value === false ? ['off'] : [])].find(
+      (text) => findStorageValueFault(type, name, text) === null,
+    )
+    return report.error(
+      'option-value',
+      message,
+      corrected === undefined ? `write ${valid}` : `write  ${name}: ${corrected}`,
+    )
   }
   if (findStorageOption(type, name) !== undefined) return
 

@@ -85,9 +85,15 @@ test('a declared example comes first, then a value from the description, then on
 })
 
 test('values that do not fit are skipped, and there is no example if none fits', () => {
-  assert.is(findExampleValue({ type: 'integer', minimum: 100, maximum: 200 }, {}, [7, 300]), 100)
+  assert.is(findExampleValue({ type: 'integer', minimum: 100, maximum: 200 }, {}, [7, 300, 150]), 150)
   assert.equal(findExampleValue({ type: 'array', items: { pattern: '^x' } }, {}, [['a', 'xy']]), ['xy'])
   assert.is(findExampleValue({ type: 'string', pattern: '^x$' }, {}, ['a']), undefined)
+})
+
+test('nothing is made up for a switch, a number or a free text, where it could mislead', () => {
+  const schemas = [{ type: 'boolean' }, { type: 'integer', minimum: 1 }, { type: 'string', pattern: '^[\\w/]+$' }]
+  for (const schema of schemas) assert.is(findExampleValue(schema, {}), undefined)
+  assert.is(findExampleValue({ type: 'string', pattern: '^[\\w.]+:\\w+$' }, {}), 'root:root')
 })
 
 test('the values under a key are found at any depth', () => {

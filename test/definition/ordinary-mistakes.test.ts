@@ -81,7 +81,12 @@ const written: Readonly<Record<string, Mistake>> = {
   'a duplicate VMID': [wiki, '110', '101', /wiki.yaml:3:7 .*\n.*VMID 101 is already used by "dns1"/],
   'a duplicate key': [wiki, 'node: pve2', 'node: pve2\nnode: pve1', /wiki.yaml:5:1 .*\n.*"node" appears twice/],
   'a forgotten node': [wiki, 'node: pve2\n', '', /wiki.yaml:1:1 .*\n.*"node" is missing/],
-  'a number in quotes': [wiki, '110', '"110"', /wiki.yaml:3:7 .*\n.*"110" is not a whole number\n.*remove the quotes/],
+  'a number in quotes': [
+    wiki,
+    '110',
+    '"110"',
+    /wiki.yaml:3:7 .*\n.*"110" is not a whole number\n.*write {2}vmid: 110 {2}without quotes/,
+  ],
   'no space after a colon': [wiki, 'vmid: 110', 'vmid:110', /wiki.yaml:3:6 .*\n.*no space after "vmid:"/],
   'a tab': [wiki, '  services', '\tservices', /wiki.yaml:6:1 .*\n.*indented with a tab/],
   'a misspelt node': [wiki, 'pve2', 'pev2', /wiki.yaml:4:7 .*\n.*no node "pev2"\n.*did you mean "pve2"/],

@@ -7,8 +7,8 @@ import { renderLabValues } from '../settings/state.ts'
 import { buildSmallLab, listLabProblems } from '../renderers/small-lab.ts'
 
 for (const [patch, expected] of [
-  ['services/proxmox.yaml: { version: "8" }', /remove the quotes$/],
-  ['lab.yaml: { debian: "13" }', /remove the quotes/],
+  ['services/proxmox.yaml: { version: "8" }', /write {2}version: 8 {2}without quotes$/],
+  ['lab.yaml: { debian: "13" }', /write {2}debian: 13 {2}without quotes$/],
   ['lab.yaml: { name: "my\u200Blab" }', /invisible character \(U\+200B\)/],
   ['lab.yaml: { name: "my\u2013lab" }', /dash \(U\+2013\)/],
   ['lab.yaml: { platform: "proxmox\u00A0" }', /trailing space \(U\+00A0\)/],
@@ -16,7 +16,7 @@ for (const [patch, expected] of [
   ['lab.yaml: { name: “lab” }', /quote \(U\+201C\)/],
   ['lab.yaml: { upkeep: { window: "Saturday 01:00\u201304:00" } }', /is not valid here: /],
   ['services/proxmox.yaml: "```yaml\\nversion: 9\\n```\\n"', /Markdown code fence/],
-  ['guests/web.yaml: { tags: [24.04] }', /put it in quotes/],
+  ['guests/web.yaml: { tags: [24.04] }', /write {2}"24.04"$/],
   ['guests/web.yaml: { tags: ["a;b"] }', /because it contains ";"/],
   ['guests/web.yaml: { tags: [.hidden] }', /because it starts with "."/],
   ['guests/web.yaml: { addresses: { lan: null } }', /"web" has no address/],

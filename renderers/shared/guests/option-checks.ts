@@ -259,7 +259,12 @@ function findValueFault(option: KnownOption, text: string): OptionFault | null {
   if (kind === 'enum' && !values.includes(value)) {
     if (/^[01]$/.test(value))
       return { ...reject('type', joinWithOr(values)), message: `"${name}" cannot be switched on or off` }
-    const similar = findClosestName(value.toLowerCase(), values)
+    const lower = value.toLowerCase()
+    if (values.includes(lower)) {
+      const corrected = text.replace(value, lower)
+      return reject('type', ` ${name}: ${corrected.includes(',') ? `'${corrected}'` : corrected}`)
+    }
+    const similar = findClosestName(lower, values)
     const message = `quorate does not know ${value} as a value of "${name}", and passes it to Proxmox VE as it is`
     if (similar !== null) return { kind: 'unknown', message, help: `did you mean "${similar}"?` }
     return { kind: 'unknown', message, help: `write ${joinWithOr(values)}, unless your version has more` }

@@ -2,19 +2,19 @@
 import { isRecord } from '../../../../renderers/shared/collections.ts'
 import { resolveSchemaRef, type JsonSchemaNode, type SchemaDefinitions } from './schema-forms.ts'
 
-/** Tried in order if the schema offers no example that matches its pattern. */
+/** A pattern that takes one of these says nothing about what its value is. */
+const plainWords = ['web1', 'Example']
+
+/** Tried in order if the schema offers no example, and its pattern asks for a particular format. */
 const commonValues = [
-  'web1',
-  'Example',
-  '/srv/example',
   '192.0.2.10',
   '192.0.2.0/24',
+  'root:root',
   'mail.example.com:587',
   '15m',
   '2026-01-31',
   'nginx.service',
   'de',
-  'root:root',
   'bridge-vlan-aware yes',
   'Subnet = 10.0.20.0/24',
   'ou=people,dc=example,dc=org',
@@ -39,7 +39,7 @@ export function findExampleValue(
   const [form] = schema.anyOf ?? schema.oneOf ?? []
   if (form !== undefined && schema.type === undefined) return findExampleValue(form, defs, known)
   const [type] = [schema.type ?? 'string'].flat()
-  if (type === 'boolean') return true
+  if (type === 'boolean') return undefined
   if (type === 'object') return known.filter(isRecord).find((map) => hasOnlyKnownKeys(map, schema))
   if (type !== 'array') return findScalar(schema, type === 'string', known.flat())
   const item = findExampleValue(schema.items ?? {}, defs, known.flat())
@@ -61,9 +61,9 @@ function findScalar(schema: JsonSchemaNode, isText: boolean, known: readonly unk
   const { pattern = '', minimum = -Infinity, maximum = Infinity } = schema
   const mentioned = mentionedValues(schema.description ?? '')
   const matches = (value: unknown) => typeof value === 'string' && new RegExp(pattern, 'u').test(value)
-  if (isText) return [...mentioned, ...known, ...commonValues].find(matches)
+  if (isText) return [...mentioned, ...known, ...(plainWords.some(matches) ? [] : commonValues)].find(matches)
   const isInRange = (value: unknown) => typeof value === 'number' && value >= minimum && value <= maximum
-  return [...mentioned.map(Number), ...known, 1, minimum].find(isInRange)
+  return [...mentioned.map(Number), ...known].find(isInRange)
 }
 
 /** What follows "for example" or a colon in a description, unless it is an ordinary word. */

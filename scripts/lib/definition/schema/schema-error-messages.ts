@@ -9,11 +9,13 @@ import { findYamlTypoInLine } from '../../../../renderers/shared/yaml/yaml-error
 import { getOwn } from '../../../../renderers/shared/collections.ts'
 import { keyErrorFinding, errorFinding } from '../../../../renderers/shared/model/findings.ts'
 import { valueAtPath } from '../value-at-path.ts'
+import { correctKey, correctValue, readSwitch } from './correct-value.ts'
 import { findExampleValue, valuesUnderKey } from './example-value.ts'
 import { explainPatternMismatch, suggestSizeSpelling, findOddCharacter } from './explain-pattern-mismatch.ts'
 import { findExplainTopic } from './explain-topics.ts'
 import { allowsText, resolveSchemaRef, type JsonSchemaNode, type SchemaDefinitions } from './schema-forms.ts'
 import { formatUnknownKeyHelp, type ValueInFile } from './unknown-key-help.ts'
+import type { YamlPath } from '../yaml/format-yaml.ts'
 
 type ErrorText = Pick<Finding, 'rule' | 'message' | 'help'>
 
@@ -46,7 +48,7 @@ export function schemaErrorToFinding(
   const isEmptyService = root == null && file.startsWith('services/')
   const help = isEmptyService
     ? `fill in the file, or delete it if you do not need the service; ${explainHelp(def)}`
-    : text.help
+    : (suggestCorrection(context, error) ?? text.help)
   const { additionalProperty, i, j } = params as { additionalProperty?: string; i?: number; j?: number }
   const key = propertyName ?? additionalProperty
   const step = key ?? (i !== undefined && j !== undefined ? Math.max(i, j) : undefined)
@@ -62,6 +64,33 @@ interface ErrorContext extends ValueInFile {
   readonly where: string
   /** The key of the value or of its list. Undefined for a whole file, and if the value is itself a key. */
   readonly key: string | undefined
+}
+
+/** The line to write instead of a key or value whose meaning is plain. Null for any other error. */
+function suggestCorrection(context: ErrorContext, { keyword, propertyName }: ErrorObject): string | null {
+  if (!['type', 'enum', 'const', 'pattern'].includes(keyword)) return null
+  const { root, value, def, defs } = context
+  const path = withNumericIndexes(context.path, root)
+  if (propertyName !== undefined) {
+    const key = correctKey(propertyName, { defs, def, path })
+    return key === undefined || key === propertyName ? null : `did you mean "${sanitizeForDisplay(key)}"?`
+  }
+
+  const corrected = path.length === 0 ? undefined : correctValue(value, { defs, def, path })
+  if (corrected === undefined || corrected === value) return null
+  const last = path.at(-1)
+  const text = formatExample(corrected)
+  const line = typeof last === 'string' ? `${formatExample(last)}: ${text}` : text
+  if (line.length > maxCorrectionLength) return null
+  const isUnquoted = typeof corrected !== 'string' && text === value
+  return `write  ${sanitizeForDisplay(line)}${isUnquoted ? '  without quotes' : ''}`
+}
+
+const maxCorrectionLength = 300
+
+/** ajv has a list's index as text. */
+function withNumericIndexes(path: readonly string[], root: unknown): YamlPath {
+  return path.map((step, index) => (Array.isArray(valueAtPath(root, path.slice(0, index))) ? Number(step) : step))
 }
 
 const describersByKeyword: Readonly<Record<string, (found: ErrorContext) => ErrorText>> = {
@@ -142,7 +171,7 @@ function wrongType(context: ErrorContext): ErrorText {
   if (typo !== null) return { rule, message: typo.message, help: typo.help }
   let help = schemaHelp(context)
   if (lacksQuotes) help = `put it in quotes. ${help}`
-  else if (isNeedlesslyQuoted(value, types)) help = `remove the quotes. ${help}`
+  else if (Array.isArray(value) && value.length > 1 && !types.includes('object')) help = `write only one value. ${help}`
   const wanted = joinWithOr(types.map((type) => typeNames[type] ?? type))
   if (value == null) return { rule, message: `${where} is empty, but must be ${wanted}`, help }
   const message = `${typeof value === 'number' ? 'the number ' : ''}${showValue(value)} is not ${wanted}`
@@ -158,15 +187,6 @@ function suggestMap({ schema: { required = [], properties = {} }, value, key, de
   return isAccepted ? `write ${sanitizeForDisplay(formatExample({ [only]: value }))}` : null
 }
 
-/** Whether the string would have the expected type without its quotes. */
-function isNeedlesslyQuoted(value: unknown, types: readonly string[]): boolean {
-  if (typeof value !== 'string') return false
-  const isInteger = /^-?\d{1,15}$/.test(value)
-  if (types.includes('integer') && isInteger) return true
-  if (types.includes('number') && (isInteger || /^-?\d{1,15}\.\d+$/.test(value))) return true
-  return types.includes('boolean') && /^(?:true|false)$/.test(value)
-}
-
 const typeNames: Readonly<Record<string, string>> = {
   string: 'text',
   number: 'a number',
@@ -177,10 +197,13 @@ const typeNames: Readonly<Record<string, string>> = {
   null: 'nothing',
 }
 
-function notInEnum({ value, where }: ErrorContext, allowed: readonly string[]): ErrorText {
+function notInEnum({ value, where, schema }: ErrorContext, allowed: readonly string[]): ErrorText {
   const shown = showValue(value)
   if (typeof value === 'string' && allowed.includes(value))
     return { rule: 'not-allowed', message: `${shown} is text, because it is in quotes`, help: 'remove the quotes' }
+  // Such a key can only be set or left out, and its one value is the opposite of what was typed.
+  if (typeof schema.const === 'boolean' && readSwitch(value) === !schema.const)
+    return { rule: 'not-allowed', message: `${where} can only be ${schema.const}`, help: `remove ${where}` }
   const odd = findOddCharacter(value, (text) => allowed.includes(text))
   if (odd !== null)
     return { rule: 'not-allowed', message: `${shown} is not allowed here, because ${odd.cause}`, help: odd.help }
@@ -229,8 +252,12 @@ function schemaHelp({ schema, key, def, defs }: ErrorContext): string {
   if (schema.enum !== undefined) return `write ${joinWithOr(schema.enum.map(String))}`
   const description = (schema.description ?? schema.title ?? '').replace(/\.$/, '')
   const lead = description === '' ? '' : `${description}. `
+  if (schema.type === 'boolean') return `${lead}Write true or false`
   const example = findExampleValue(schema, defs, key === undefined ? [] : valuesUnderKey(defs[def]?.examples, key))
   const text = example === undefined ? '' : formatExample(example)
+  const { minimum, maximum } = schema
+  if (text === '' && minimum !== undefined && maximum !== undefined)
+    return `${lead}Write a number from ${minimum} to ${maximum}`
   if (text === '' || text.length > maxExampleLength)
     return `${lead}${key === undefined ? explainHelp(def) : `"quorate explain ${findExplainTopic(def)}" has the details`}`
   return description.split(/[.,;]?(?: |$)/).includes(text) ? description : `${lead}Example: ${text}`
@@ -240,9 +267,11 @@ function explainHelp(def: string): string {
   return `"quorate explain ${findExplainTopic(def)}" shows an example`
 }
 
+/** Quotes a text that has a comma, so that it also works between braces. */
 function formatExample(value: unknown): string {
   const flowCollectionPadding = !Array.isArray(value)
-  return stringify(value, { collectionStyle: 'flow', flowCollectionPadding, lineWidth: 0 }).trim()
+  const list = stringify([value], { collectionStyle: 'flow', flowCollectionPadding, lineWidth: 0 })
+  return list.trim().slice(1, -1).trim()
 }
 
 function describeContainer(path: readonly string[], root: unknown): string {

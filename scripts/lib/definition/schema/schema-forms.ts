@@ -38,6 +38,7 @@ export interface SchemaForm extends JsonSchemaNode {
   readonly patternProperties?: Readonly<Record<string, SchemaForm>>
   readonly propertyNames?: SchemaForm
   readonly minProperties?: number
+  readonly minLength?: number
   readonly maxLength?: number
 }
 
@@ -57,6 +58,15 @@ export function allowsText(form: SchemaForm, text: string): boolean {
   const { enum: choices, const: only = text, pattern = '', maxLength = Infinity } = form
   const isChoice = only === text && choices?.includes(text) !== false
   return allowsType(form, 'string') && isChoice && text.length <= maxLength && new RegExp(pattern, 'u').test(text)
+}
+
+export function allowsScalar(form: SchemaForm, value: string | number | boolean): boolean {
+  const { enum: choices, const: only = value, minimum = -Infinity, maximum = Infinity, minLength = 0 } = form
+  if (typeof value === 'string') return value.length >= minLength && allowsText(form, value)
+  if (only !== value || choices?.includes(value) === false) return false
+  if (typeof value === 'boolean') return allowsType(form, 'boolean')
+  const hasType = allowsType(form, 'number') || (Number.isInteger(value) && allowsType(form, 'integer'))
+  return hasType && value >= minimum && value <= maximum
 }
 
 function findChild(form: SchemaForm, step: string | number, defs: SchemaDefinitions): SchemaForm | boolean {
