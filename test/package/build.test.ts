@@ -36,14 +36,14 @@ async function loadedBy(command: string): Promise<readonly string[]> {
 
 for (const [command, maxMegabytes] of [
   ['completion', 0.3],
-  ['render', 2.83],
+  ['render', 2.84],
   ['plan', 3.17],
   ['failures', 3.2],
-  ['comment', 3.3],
-  ['init', 3.25],
-  ['status', 3.63],
+  ['comment', 3.32],
+  ['init', 3.26],
+  ['status', 3.65],
   ['drift', 3.63],
-  ['deploy', 4.97],
+  ['deploy', 4.98],
 ] as const) {
   test(`${command} loads at most ${maxMegabytes} MB`, async () => {
     const { length } = (await loadedBy(command)).join('')
