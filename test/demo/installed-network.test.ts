@@ -17,13 +17,13 @@ test.after(() => removeHostFolders(folder))
 
 test('virtual IPs deploy on a bridge, in a second network, and on the NIC of a guest', async () => {
   const routers = `
-    front: { network: lan, address: front, id: 7, priorities: { n1: 200, n2: 100 } },
+    front: { network: lan, address: front, id: 7, priorities: { n1: 200, n3: 100 } },
     store: { network: back, address: store, id: 8, priorities: { n1: 100, n2: 200 } },
     mail: { network: lan, address: mail, id: 9, interface: ens18, priorities: { mail: 100 } }`
   const files = buildSmallLab(
-    '{ nodes/n3.yaml: null, guests/web.yaml: null }',
-    // Only one node gets its interfaces from the lab.
-    patchService('interfaces', 'hosts: [n1]'),
+    'guests/web.yaml: null',
+    // n3 keeps the bridge that the installer created.
+    patchService('interfaces', 'hosts: [n1, n2]'),
     addGuest('mail', 1, 'n1'),
     ...addSecondNetwork([1, 2]),
     'networks.yaml: { lan: { virtual: { front: 10.9.0.8, mail: 10.9.0.9 } }, back: { virtual: { store: 10.9.5.8 } } }',
@@ -36,8 +36,8 @@ test('virtual IPs deploy on a bridge, in a second network, and on the NIC of a g
   assert.is(exit, 0, said)
   const { hosts } = JSON.parse(out).outcomes.first
   assert.equal(
-    ['mail', 'n1', 'n2'].map((host) => hosts[host].outcome),
-    ['applied', 'applied', 'applied'],
+    ['mail', 'n1', 'n2', 'n3'].map((host) => hosts[host].outcome),
+    ['applied', 'applied', 'applied', 'applied'],
   )
 })
 

@@ -2,6 +2,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
+import { listRenderedFileChanges } from '../../../scripts/lib/bundle/compare.ts'
+import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
 import { readHostFile, startTestBench } from '../../deployment/bench.ts'
 import { renderGuestLab } from '../../deployment/labs/guest-lab.ts'
 import { useAndClose } from '../../tools/closing.ts'
@@ -24,6 +26,27 @@ function render(memory: string, options: object, source: object = { image: 'loca
     'guests/wiki.yaml': JSON.stringify(guest),
   })
 }
+
+for (const [hotplug, memory, vcpus, reboots] of [
+  ['memory', '3GiB', 2, false],
+  ['memory', '2GiB', 3, true],
+  ['cpu', '2GiB', 3, false],
+  ['cpu', '3GiB', 2, true],
+  [true, '3GiB', 2, true],
+] as const)
+  test(`with hotplug ${hotplug}, the plan for ${memory} and ${vcpus} vcpus has ${reboots ? 'a' : 'no'} reboot`, () => {
+    const before = render('2GiB', { hotplug, numa: true, vcpus: 2 })
+    const after = render(memory, { hotplug, numa: true, vcpus })
+    const plan = planRollout(before, after, listRenderedFileChanges(before, after), renderers, {
+      last: [],
+      acceptOutage: [],
+    })
+    assert.ok(plan.kind !== 'refused')
+    assert.equal(
+      plan.rollout.waves.flat().map(({ restarts }) => restarts),
+      [reboots ? ['wiki'] : undefined],
+    )
+  })
 
 test('a VM reboots only for what it cannot hot-plug, and is never left unable to start', () => {
   const first = render('2GiB', { hotplug: 'memory,cpu', numa: true, vcpus: 2 })
