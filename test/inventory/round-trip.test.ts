@@ -28,7 +28,7 @@ const common = [
 const container = fc.tuple(
   ...common,
   line('unprivileged: 1'),
-  line('rootfs: local-lvm:vm-1-disk-0,size=2G', 'acl=1 mountoptions=noatime;nodev quota=1'),
+  line('rootfs: local-lvm:vm-1-disk-0,size=2G', 'acl=1 mountoptions=noatime;nodev quota=0'),
   line('mp0: bulk:vm-1-disk-1,mp=/srv/.data,size=3G', 'backup=1 replicate=0 ro=1'),
   maybe('mp1: /tank,mp=/media', 'idmap=u:33:1000:1 ro=1'),
   line('net0: name=lan,bridge=vmbr0,ip=dhcp,type=veth', 'firewall=1 ip6=auto mtu=1400 rate=1.5 trunks=10;20'),
