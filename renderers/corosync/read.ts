@@ -58,6 +58,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
   const pings = readKnetPingTimes(first)
   const remarks = confs.flatMap((conf) => listUnsupportedSettings(conf, pings))
   const links = readLinks(first, lab)
+  remarks.push(...listUnknownLinks(first, lab))
   const unknownNodes = first.nodes.filter((node) => findLabNode(node, lab) === null).map((node) => node.name)
   const reason = reasonNotImported(name, unknownNodes, links)
   if (reason !== null) {
@@ -87,12 +88,14 @@ function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
   return { service, remarks, disagreements }
 }
 
-/** Matches a corosync member to a node of the lab, first by address and then by lower-case name. */
+/** Matches a corosync member to a node of the lab, first by address and then by name in any case. */
 function findLabNode({ name, rings }: CorosyncConfNode, lab: Lab): string | null {
   const ips = rings.map(({ ip }) => ip)
   const nodes = listNodes(lab)
   const byAddress = nodes.find((node) => findAttachmentWithIp(node, ips) !== undefined)
-  return (byAddress ?? nodes.find((node) => node.name === name.split('.')[0]?.toLowerCase()))?.name ?? null
+  return (
+    (byAddress ?? nodes.find((node) => node.name.toLowerCase() === name.split('.')[0]?.toLowerCase()))?.name ?? null
+  )
 }
 
 /**
@@ -126,6 +129,18 @@ function readLinks(conf: ParsedCorosyncConf, lab: Lab): readonly Json[] {
     links.push(Object.keys(options).length === 0 ? network : { network, ...options })
   }
   return links
+}
+
+function listUnknownLinks({ at, nodes }: ParsedCorosyncConf, lab: Lab): readonly ImportRemark[] {
+  const rings = nodes.flatMap((node) => node.rings)
+  const isInLab = (ip: string) =>
+    Object.values(lab.hosts).some((host) => findAttachmentWithIp(host, [ip]) !== undefined)
+  return [...Map.groupBy(rings, ({ number }) => number)]
+    .filter(([, ofLink]) => !ofLink.some(({ ip }) => isInLab(ip)))
+    .map(([number]) => ({
+      at,
+      message: `link ${number} was not imported, because none of its addresses is in the lab`,
+    }))
 }
 
 /** corosync 3 ignores the "ringnumber" of corosync 2, so a section without "linknumber" applies to link 0. */

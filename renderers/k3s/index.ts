@@ -28,7 +28,7 @@ import { validateK3sService } from './problems.ts'
 import { k3sBinaryUpgradeSpec } from './upgrade.ts'
 import schema from './schema.json' with { type: 'json' }
 import { k3sSettingsByHost, k3sRanges, type K3sSettings } from './settings.ts'
-import { k3sRolloutStrategy } from './transition.ts'
+import { k3sRolloutStrategy, kubernetesNodeName } from './transition.ts'
 import type { K3sService } from './schema.ts'
 
 export const k3s: Renderer<K3sSettings> = {
@@ -125,7 +125,7 @@ function apiReadyProbe(name: string): Probe {
  * member of the embedded etcd until its Kubernetes node is deleted.
  */
 function serverListProbe(name: string, servers: readonly string[]): Probe {
-  const rows = servers.map((server) => String.raw`(?=[^]*^${server}\s+Ready[\s,])`)
+  const rows = servers.map((server) => String.raw`(?=[^]*^${kubernetesNodeName(server)}\s+Ready[\s,])`)
   return defineProbe({
     title: `${name} sees all servers ready, and none that is gone`,
     run: ['k3s', 'kubectl', 'get', 'nodes', '--no-headers'],

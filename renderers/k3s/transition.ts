@@ -40,6 +40,11 @@ function rollOut(before: PerHost<K3sSettings>, after: PerHost<K3sSettings>): Rol
   return { kind: 'rolling', caution }
 }
 
+/** Kubernetes allows no capitals, so k3s registers a host under its name in lower case. */
+export function kubernetesNodeName(host: string): string {
+  return host.toLowerCase()
+}
+
 /** Agents have no database and no access to the API, so they pass. */
 const oldNodeIsDeletedScript = [
   '[ -d "${QUORATE_ROOT-}/var/lib/rancher/k3s/server/db" ] || exit 0',
@@ -64,10 +69,10 @@ function rejoinFirstServer(
   return {
     kind: 'by-hand',
     why: `${first} was reinstalled, and can only rejoin the cluster after its old Kubernetes node is deleted`,
-    manual: `Make sure that k3s runs on the other servers, and run this on ${peer}: k3s kubectl delete node ${first}. Then run quorate deploy --apply again, and ${first} rejoins the cluster.`,
+    manual: `Make sure that k3s runs on the other servers, and run this on ${peer}: k3s kubectl delete node ${kubernetesNodeName(first)}. Then run quorate deploy --apply again, and ${first} rejoins the cluster.`,
     done: defineProbe({
       title: `the API works, and the old Kubernetes node ${first} is deleted`,
-      run: ['sh', '-c', oldNodeIsDeletedScript, 'sh', first],
+      run: ['sh', '-c', oldNodeIsDeletedScript, 'sh', kubernetesNodeName(first)],
     }),
     rest: 'goes-on',
   }
@@ -110,7 +115,7 @@ function refuseUnsafeMemberChange(previous: K3sCluster, next: K3sCluster): Rollo
   }
   if (joined.length > 0 && left.length > 0) {
     const why = `${joined.join(', ')} would join while the embedded etcd still counts ${left.join(', ')} among its members`
-    const manual = `In a separate commit, remove ${left.join(', ')}, run quorate deploy --apply, and run this on a server: k3s kubectl delete node ${left.join(' ')}. Then add the new server.`
+    const manual = `In a separate commit, remove ${left.join(', ')}, run quorate deploy --apply, and run this on a server: k3s kubectl delete node ${left.map(kubernetesNodeName).join(' ')}. Then add the new server.`
     return refuse(why, manual)
   }
   return refuseAddressChange(previous, next)
@@ -127,7 +132,7 @@ function refuseAddressChange(previous: K3sCluster, next: K3sCluster): RolloutTra
     return refuse(why, readdressInstructions(next))
   }
   const why = `the address of the server ${moved.name} changes, but etcd on the other servers would keep using the old one`
-  const manual = `Use separate commits: remove ${moved.name}, run quorate deploy --apply, and run this on a server: k3s kubectl delete node ${moved.name}. Then add it again at the end of "servers", with its new address.`
+  const manual = `Use separate commits: remove ${moved.name}, run quorate deploy --apply, and run this on a server: k3s kubectl delete node ${kubernetesNodeName(moved.name)}. Then add it again at the end of "servers", with its new address.`
   return refuse(why, manual)
 }
 

@@ -143,7 +143,7 @@ function fishQuote(text: string): string {
  * only valid host names, because bash expands completions and would run the command in a file name such as
  * "$(anything).yaml". "command" bypasses an alias of ls, which may add colours or columns.
  */
-const listHostsShellCommand = String.raw`command ls lab/nodes lab/guests 2>/dev/null | sed -n 's/^\([a-z0-9-]*\)\.yaml$/\1/p'`
+const listHostsShellCommand = String.raw`command ls lab/nodes lab/guests 2>/dev/null | sed -n 's/^\([A-Za-z0-9-]*\)\.yaml$/\1/p'`
 
 /**
  * The POSIX shell function that bash and zsh share. It prints the completions for the arguments typed so far, or nothing

@@ -19,7 +19,8 @@ test('a host with a private address is reached through the hosts with public add
 
 for (const words of [
   ['=10.0.0.1'],
-  ['PVE=10.0.0.1'],
+  ['pve_1=10.0.0.1'],
+  ['PVE=10.0.0.1', 'pve=10.0.0.2'],
   ['pve1=-oProxyCommand'],
   ['10.0.0.1'],
   ['a=10.0.0.1', 'a=10.0.0.2'],

@@ -42,7 +42,7 @@ for (const [command, maxMegabytes] of [
   ['comment', 3.32],
   ['init', 3.26],
   ['status', 3.65],
-  ['drift', 3.63],
+  ['drift', 3.64],
   ['deploy', 4.98],
 ] as const) {
   test(`${command} loads at most ${maxMegabytes} MB`, async () => {

@@ -96,7 +96,7 @@ const refused: readonly (readonly [Partial<InitCommandOptionValues>, RegExp])[] 
   [{ port: 'eno 1' }, /"eno 1" is not valid here.*--port/],
   [{ node: ['198.51.100.11/24'] }, /is not in the form.*--node.*NAME=ADDRESS\/PREFIX/],
   [{ node: ['pve1=198.51.100.11'] }, /no address with a prefix/],
-  [{ node: ['PVE1=198.51.100.11/24'] }, /"PVE1" is not a valid host name.*Lower-case/],
+  [{ node: ['pve_1=198.51.100.11/24'] }, /"pve_1" is not a valid host name.*Letters, digits/],
   [{ node: ['../../etc/passwd=198.51.100.11/24'] }, /is not a valid host name/],
   [{ node: ['localhost=198.51.100.11/24'] }, /"localhost" is reserved.*choose another name/],
   [{ node: [trio[0]!, trio[0]!] }, /two nodes .*"pve1"/],

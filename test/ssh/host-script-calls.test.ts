@@ -41,7 +41,7 @@ for (const value of ['', 'a\nb', 'a\u001fb', 'a\u0000b', '\u007f', 'a\tb', 'a\rb
   })
 }
 
-for (const word of ['', 'A', 'a b', '$(id)', '../x', 'a;b', "a'", 'ä']) {
+for (const word of ['', 'a*', 'a b', '$(id)', '../x', 'a;b', "a'", 'ä']) {
   test(`${JSON.stringify(word)} is refused as a verb or argument`, () => {
     assert.throws(() => formatHostScriptCall('revert', [word], []), /not a valid argument/)
     assert.throws(() => formatHostScriptCall(word, [], []), /not a valid argument/)

@@ -56,7 +56,8 @@ export function findStorageServers(lab: Lab): ReadonlyMap<string, string> {
     for (const [id, { nfs, cifs, pbs }] of listStorages(lab)) {
       const server = (nfs ?? cifs ?? pbs)?.server.toLowerCase()
       if (server === undefined) continue
-      const isServer = (host: Host) => [host.name, `${host.name}.${lab.domain}`, ...listHostIps(host)].includes(server)
+      const isServer = (host: Host) =>
+        [host.name, `${host.name}.${lab.domain}`, ...listHostIps(host)].some((name) => name.toLowerCase() === server)
       const found = Object.values(lab.hosts).find(isServer)
       if (found !== undefined) servers.set(id, found.name)
     }

@@ -44,8 +44,6 @@ export async function importLab(
 ): Promise<ImportedLab> {
   const imported = await importServers(request, answers, renderers)
   terminal.maskSecrets(imported.inventory.seenSecrets)
-  for (const { name, warnings } of imported.servers)
-    for (const warning of warnings) printWarning(terminal, `${name}: ${warning}`)
   for (const name of listPossibleGuests(imported))
     printWarning(terminal, `${name} is imported as a node, because Proxmox VE has no guest with that host name`)
 

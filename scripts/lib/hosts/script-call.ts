@@ -72,7 +72,7 @@ export function formatHostScriptCall(
   input: readonly TabSeparatedFields[],
 ): string {
   for (const word of [verb, ...args]) {
-    if (!/^[a-z0-9-]+$/.test(word)) throw new Error(`"${word}" is not a valid argument for the host script`)
+    if (!/^[A-Za-z0-9-]+$/.test(word)) throw new Error(`"${word}" is not a valid argument for the host script`)
   }
   const lines = input.map((fields) => fields.map(validateField).join('\t'))
   const call = [[verb, ...args].join(' '), ...lines, endMarker].join('\n')

@@ -14,7 +14,8 @@ export function parseImportHostArguments(args: readonly string[], user: string, 
     throw argumentError('--port must be a number from 1 to 65535')
   if (!/^[a-z_][a-z0-9._-]{0,31}$/.test(user)) throw argumentError('--user is not a valid user name')
   const hosts = args.map(parseHostArgument)
-  const duplicate = hosts.find(({ name }, index) => hosts.findIndex((other) => other.name === name) !== index)
+  const names = hosts.map(({ name }) => name.toLowerCase())
+  const duplicate = hosts.find(({ name }, index) => names.indexOf(name.toLowerCase()) !== index)
   if (duplicate !== undefined) throw argumentError(`"${duplicate.name}" is listed twice`)
   const jumps = hosts.filter(({ address }) => !needsJumpHost(address)).map(({ name }) => name)
   const toRoute = (address: string) => ({ addresses: [address], port, user, via: needsJumpHost(address) ? jumps : [] })
@@ -24,7 +25,7 @@ export function parseImportHostArguments(args: readonly string[], user: string, 
 function parseHostArgument(arg: string): { readonly name: string; readonly address: string } {
   const [, given, address = ''] = /^(?:([^=]*)=)?(.*)$/.exec(arg) ?? []
   const name = given ?? address.split('.')[0] ?? ''
-  const isName = /^(?!\d+$)[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(name)
+  const isName = /^(?!\d+$)[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/i.test(name)
   const isAddress =
     parseIpAddress(address)?.prefix === null || /^(?![\d.]*$)[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?$/.test(address)
   if (isName && isAddress) return { name, address }

@@ -15,6 +15,7 @@ import { findNetworkOfNic, type ImportedGuestNic } from './networks/import-netwo
 import { withAddresses } from './prune-lab.ts'
 import { listIps } from './networks/node-attachments.ts'
 import { mayOptionContainSecret } from './detect-secrets.ts'
+import type { ScannedHost } from './scan-hosts.ts'
 
 export type GuestFact = Extract<ImportFact, { kind: 'guest' }>
 
@@ -24,7 +25,7 @@ interface GuestImportOptions {
   /** Every guest and every address is either imported or reported here. */
   readonly remarks: ImportRemark[]
   /** All hosts that the import logged in to. */
-  readonly scanned?: readonly RunningHost[]
+  readonly scanned?: readonly ScannedHost[]
   /** Set if containers get `existing` too. */
   readonly areExisting: boolean
   readonly takenNames?: readonly string[]
@@ -38,19 +39,18 @@ const builtInGroups = ['all', 'guests', 'nodes']
 export function importGuests(facts: readonly GuestFact[], options: GuestImportOptions): readonly Host[] {
   const { remarks, takenNames = [], reservedTags = [] } = options
   const nodes = options.nodes.map(({ name }) => name)
-  const listNames = ({ name, vmid }: GuestFact) => [name, `${name}-${vmid}`, `guest-${vmid}`]
-  const reserved = new Set([...builtInGroups, ...nodes, ...reservedTags, ...facts.flatMap(listNames)])
-  const taken = new Set([...builtInGroups, ...nodes, ...takenNames])
+  const reserved = new Set([...builtInGroups, ...nodes, ...reservedTags, ...facts.flatMap(listGuestNames)])
+  const taken = new Set([...builtInGroups, 'localhost', ...nodes.map((node) => node.toLowerCase()), ...takenNames])
   const guests: Host[] = []
   for (const fact of facts.toSorted((a, b) => a.vmid - b.vmid)) {
-    const { at, type, vmid, node, isTemplate = false } = fact
+    const { at, vmid, node, isTemplate = false } = fact
     // The name is used as a file name.
-    const names = [...listNames(fact), `guest-${vmid}-${type}`].filter(isHostName)
+    const names = listGuestNames(fact).filter(isHostName)
     const name = names.find((each) => isTemplate || !taken.has(each))
     const skip = (why: string) =>
       remarks.push({ at, message: `the guest "${name ?? fact.name}" (${vmid}) was not imported, because ${why}` })
     if (isTemplate) skip('it is a template')
-    else if (!nodes.includes(node)) skip(`it is on "${node}", which is not among the imported hosts`)
+    else if (!nodes.includes(node)) skip(explainUnknownNode(node, options))
     else if (name === undefined) skip('its name is taken; rename it in Proxmox VE')
     else {
       taken.add(name)
@@ -60,8 +60,19 @@ export function importGuests(facts: readonly GuestFact[], options: GuestImportOp
   return guests
 }
 
+function explainUnknownNode(node: string, { scanned }: GuestImportOptions): string {
+  const given = scanned?.find(({ hostName }) => hostName === node)?.name
+  if (given === undefined) return `it is on "${node}", which is not among the imported hosts`
+  return `its node is called "${node}" in Proxmox VE, but "${given}" on the command line; import again with ${node}=ADDRESS`
+}
+
+/** The names that a guest can get in the lab, best first. */
+export function listGuestNames({ name, vmid, type }: GuestFact): readonly string[] {
+  return [name, `${name}-${vmid}`, `guest-${vmid}`, `guest-${vmid}-${type}`]
+}
+
 function isHostName(name: string): boolean {
-  return /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(name)
+  return /^(?!\d+$)[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(name)
 }
 
 function importGuest(fact: GuestFact, name: string, reserved: ReadonlySet<string>, options: GuestImportOptions): Host {

@@ -2,6 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { PerHost, Renderer } from '../../../renderers/renderer.ts'
+import { runsProxmox } from '../../../renderers/shared/model/lab.ts'
 import type { SshRoute } from '../bundle/rendering.ts'
 import type { SshHostConnector } from '../ssh/remote.ts'
 import {
@@ -21,15 +22,32 @@ export interface ImportedHosts {
 
 /** Changes nothing on the hosts, and writes nothing. Throws a FailureError for the first host that cannot be read. */
 export async function importHosts(
-  routes: PerHost<SshRoute>,
+  givenRoutes: PerHost<SshRoute>,
   connect: SshHostConnector,
   renderers: readonly Renderer[],
   target: ImportTarget,
 ): Promise<ImportedHosts> {
   const readers = await loadImportReaders(renderers)
-  const hosts = await scanHostsForImport(routes, connect, readers)
-  const ceph = await readCephForImport(hosts, routes, connect)
+  const scanned = await scanHostsForImport(givenRoutes, connect, readers)
+
+  const names = new Map(scanned.map((host) => [host.name, spellHostName(host)]))
+  const rename = (name: string) => names.get(name) ?? name
+  const hosts = scanned.map((host) => ({ ...host, name: rename(host.name) }))
+  const routes: Record<string, SshRoute> = {}
+  for (const [name, route] of Object.entries(givenRoutes))
+    routes[rename(name)] = { ...route, via: route.via.map(rename) }
+
+  // The connector knows the hosts by the names that were given.
+  const restore = (name: string) => names.keys().find((given) => rename(given) === name) ?? name
+  const reconnect: SshHostConnector = (name) => connect(restore(name), givenRoutes[restore(name)]!)
+  const ceph = await readCephForImport(hosts, routes, reconnect)
   return { hosts, inventory: buildLabFromScannedHosts(hosts, renderers, readers, routes, target, ceph) }
+}
+
+/** Proxmox VE tells "Tower" from "tower", so a node has the capitals of its host name. Other hosts have none. */
+function spellHostName({ name, platform, hostName }: ScannedHost): string {
+  const lowerCase = name.toLowerCase()
+  return runsProxmox({ kind: 'node', platform }) && hostName?.toLowerCase() === lowerCase ? hostName : lowerCase
 }
 
 export interface WrittenImport {

@@ -1,5 +1,5 @@
 /** The folder of an imported lab: its place, the settings that it takes over from `init`, and how it is written. */
-import { existsSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { join, relative, sep, basename, dirname } from 'node:path'
 import { chmod, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import type { PerHost } from '../../../renderers/renderer.ts'
@@ -35,7 +35,10 @@ export function resolveLabFolderPaths(labFolder: string, repoRoot: string): LabF
 
 /** Returns the lab.yaml in `folder`, if that lab has one of the hosts as a node. */
 export function readEarlierSettings(folder: string, routes: PerHost<SshRoute>): string | undefined {
-  if (!Object.keys(routes).some((name) => existsSync(join(folder, 'nodes', `${name}.yaml`)))) return undefined
+  const nodesFolder = join(folder, 'nodes')
+  // A node's file has the capitals of its host name, which the command line may lack.
+  const files = existsSync(nodesFolder) ? readdirSync(nodesFolder).map((file) => file.toLowerCase()) : []
+  if (!Object.keys(routes).some((name) => files.includes(`${name.toLowerCase()}.yaml`))) return undefined
   return readLabSourceFiles(folder).find(({ path }) => path === labFile)?.text
 }
 

@@ -18,10 +18,11 @@ import type { LanPredicate } from './networks/assign-network-names.ts'
 import { importGuests } from './import-guests.ts'
 import { importVirtualIps } from './networks/virtual-ips.ts'
 import { removeUnusedNetworks } from './prune-lab.ts'
+import type { ScannedHost } from './scan-hosts.ts'
 
 /** If hosts disagree, the lab takes the first host's value and `disagreements` lists all values. Pure. */
 export function mergeFactsIntoLab(
-  scanned: readonly RunningHost[],
+  scanned: readonly ScannedHost[],
   facts: readonly ImportFact[],
   routes: PerHost<SshRoute>,
   isLan: LanPredicate,
@@ -67,7 +68,7 @@ function assignNodeIds(
   const members = facts.filter((fact) => fact.kind === 'node')
   const membersByHost = Map.groupBy(members, ({ name, addresses = [] }) => {
     const shortName = name.split('.')[0]?.toLowerCase() ?? ''
-    return addresses.flatMap((ip) => owners.get(ip) ?? [])[0] ?? names.find((each) => each === shortName)
+    return addresses.flatMap((ip) => owners.get(ip) ?? [])[0] ?? names.find((each) => each.toLowerCase() === shortName)
   })
   for (const [name, [first]] of Map.groupBy(membersByHost.get(undefined) ?? [], (member) => member.name)) {
     const message = `the cluster node "${name}" was not imported, because it was not listed on the command line`

@@ -78,6 +78,8 @@ main() {
     case $name:$address in lo:127.* | lo:::1/*) continue ;; esac
     case $name in *[!A-Za-z0-9._-]*) ;; *) record address "$name" "${address:--}" ;; esac
   done
+  host_name=$(cat "$R/etc/hostname" 2>/dev/null) || [ -n "$R" ] || host_name=$(uname -n)
+  case ${host_name%%.*} in '' | *[!A-Za-z0-9-]*) ;; *) record hostname "${host_name%%.*}" ;; esac
   debian=
   [ ! -r "$R/etc/debian_version" ] || IFS= read -r debian <"$R/etc/debian_version"
   record debian "${debian:--}"

@@ -18,6 +18,8 @@ export interface ServiceImportReader {
 }
 
 export interface ScannedHost extends RunningHost {
+  /** The host's own name without a domain, which is also its name in Proxmox VE. Absent if unknown. */
+  readonly hostName?: string
   /** Files that exist but could not be read, with the reason. */
   readonly unreadableFiles: readonly { readonly path: string; readonly why: string }[]
 }
@@ -92,8 +94,10 @@ function parseRecords(name: string, records: readonly (readonly string[])[]): Sc
     else files[path] = { mode: mode.padStart(4, '0'), owner, text: bytes.toString() }
   }
   const distribution = recordsOfKind('distribution')[0]?.[1]
+  const hostName = recordsOfKind('hostname')[0]?.[1]
   return {
     name,
+    ...(hostName !== undefined && { hostName }),
     platform: recordsOfKind('proxmox').length > 0 ? 'proxmox' : 'debian',
     debian: /^[\w./-]+$/.exec(recordsOfKind('debian')[0]?.[1] ?? '')?.[0].replace(/^-$/, '') ?? '',
     ...(distribution !== undefined && { distribution }),

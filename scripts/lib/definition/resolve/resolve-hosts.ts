@@ -75,7 +75,7 @@ export function resolveHosts(
     const raw = salvageHost(file, resolved.length)
     const context: HostInProgress = { name, kind, defaults, networks: networks.networks, addresses: [], gateways: [] }
     const { host, findings: own } = resolveWithFindings(hostLabPath(context), (report) => {
-      checkHostName(report, name)
+      checkHostName(report, name, kind)
       checkNetworkNames(report, asMap(file.value)['addresses'], networks)
       return { host: raw && resolveHost(report, context, raw) }
     })
@@ -84,10 +84,17 @@ export function resolveHosts(
     else resolved.push({ host, addresses: context.addresses, gateways: context.gateways })
   }
   const sorted = resolved.toSorted((a, b) => compareStrings(a.host.name, b.host.name))
-  const nodes = new Set(sorted.filter(({ host }) => host.kind === 'node').map(({ host }) => host.name))
-  const hasNodeName = ({ host }: ResolvedHost) => host.kind === 'guest' && nodes.has(host.name)
+  // DNS and some file systems ignore case.
+  const nodes = new Map<string, Host>()
+  for (const { host } of sorted) if (host.kind === 'node') nodes.getOrInsert(host.name.toLowerCase(), host)
+  const findNamesake = (host: Host) => nodes.get(host.name.toLowerCase()) ?? host
+  const hasNodeName = ({ host }: ResolvedHost) => findNamesake(host) !== host
   for (const { host } of sorted.filter(hasNodeName)) {
-    const message = `a node and a guest are both named "${host.name}"`
+    const { name } = findNamesake(host)
+    const message =
+      name === host.name
+        ? `a node and a guest are both named "${name}"`
+        : `"${host.name}" differs from the node "${name}" only in case`
     const help = 'rename one of the files, because host names must be unique'
     findings.push(errorFinding('host-name', hostLabPath(host), message, help))
   }
@@ -118,14 +125,20 @@ function salvageHost(file: DefinitionFile, index: number): RawHostDefinition | n
   return node === undefined ? null : { type: 'lxc', vmid: -1 - index, ...raw, addresses, node }
 }
 
-/** Host names follow RFC 1123, as in Proxmox VE. The names of built-in groups and "localhost" are reserved. */
-function checkHostName(report: Reporter, name: string): void {
-  if ([...builtinHostGroups, 'localhost'].includes(name))
+/**
+ * Host names follow RFC 1123, as in Proxmox VE. The names of built-in groups and "localhost" are reserved. Only a node
+ * may have capitals, because its name must be exactly the one that Proxmox VE has for it.
+ */
+function checkHostName(report: Reporter, name: string, kind: Host['kind']): void {
+  const compared = kind === 'node' ? name.toLowerCase() : name
+  if ([...builtinHostGroups, 'localhost'].includes(compared))
     return report.error('host-name', `"${name}" is reserved and cannot be used as a host name`, 'rename the file')
-  if (/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(name) && !/^\d+$/.test(name)) return
+  const isWellFormed = /^(?!\d+$)[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/i.test(name)
+  if (isWellFormed && compared === name.toLowerCase()) return
   const legal = (name.toLowerCase().match(/[a-z0-9]+/g) ?? []).join('-')
   const example = /^\d*$/.test(legal) ? '' : `, for example ${legal}.yaml`
-  const help = `rename the file, using at most 63 lower-case letters, digits and hyphens (not only digits)${example}`
+  const letters = kind === 'node' ? 'letters' : 'lower-case letters'
+  const help = `rename the file, using at most 63 ${letters}, digits and hyphens (not only digits)${example}`
   report.error('host-name', `${showValue(name)} is not a valid host name`, help)
 }
 

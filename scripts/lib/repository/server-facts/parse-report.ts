@@ -54,7 +54,7 @@ export interface ServerProxmoxFacts {
 }
 
 /** What `init --import` needs besides the files that the import reads. */
-export interface ServerIdentity extends Pick<ServerFacts, 'name' | 'dnsServers' | 'usedVmids' | 'warnings'> {
+export interface ServerIdentity extends Pick<ServerFacts, 'name' | 'dnsServers' | 'usedVmids'> {
   /** The kernel's default gateways, which are in no file if they come from DHCP. */
   readonly gateways: readonly string[]
   /** By name, the addresses of the nodes in the server's Proxmox VE cluster, as far as it knows them. */
@@ -90,23 +90,22 @@ export function parseServerReport(output: string, login: SshEndpoint): ServerFac
 export function parseServerIdentity(output: string, login: SshEndpoint): ServerIdentity {
   const report = decodeReport(output, login)
   const hostName = parseHostName(report)
-  const name = hostName.toLowerCase()
+  const isProxmox = report.has('proxmox')
+  // Any other server may be a guest, whose name in a lab has no capitals.
+  const name = isProxmox ? hostName : hostName.toLowerCase()
   if (!isValidHostName(name)) {
     const what = `the host name ${quote(hostName)} of ${login.address} is not valid in a lab`
-    const next = 'give the server a host name that has only lower-case letters, digits and hyphens'
+    const next = 'give the server a host name that has only letters, digits and hyphens'
     throw serverError('node-identity-mismatch', login, what, next)
   }
-  const isProxmox = report.has('proxmox')
   const routes = ['routes4', 'routes6'].map((key) => preferredRoute(parseUntrustedJson(report.get(key))))
   const members = [...parsePmxcfsMembersFile(report.get('members')).addresses]
-  const renamed = `Its host name is ${hostName}, so quorate cannot manage its guests and storages until you rename it to ${name}.`
   return {
     name,
     gateways: routes.flatMap((route) => parseIpAddress(asJsonString(route?.['gateway']))?.ip ?? []),
     dnsServers: parseDnsServers(report),
     usedVmids: isProxmox ? parseServerProxmox(report, name, login).usedVmids : [],
     memberAddresses: new Map(members.filter(([, ip]) => parseIpAddress(ip)?.prefix === null)),
-    warnings: isProxmox && name !== hostName ? [renamed] : [],
   }
 }
 

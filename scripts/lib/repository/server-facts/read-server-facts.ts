@@ -53,7 +53,7 @@ async function readReports<Server extends Pick<VerifiedServer, 'name' | 'login'>
   const results: Server[] = []
   for (const server of servers) {
     const result = parse(server, await queryWithoutLab(() => readReport(server, connect)))
-    const index = results.findIndex(({ name }) => name === result.name)
+    const index = results.findIndex(({ name }) => name.toLowerCase() === result.name.toLowerCase())
     if (index >= 0) throw duplicateNameError(result.name, servers[index]!, server)
     results.push(result)
   }

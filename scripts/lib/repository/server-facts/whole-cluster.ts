@@ -44,7 +44,7 @@ function readClusterName(conf: ParsedCorosyncConf | undefined): string | undefin
 }
 
 function isSameNode(member: CorosyncConfNode, node: IdentifiedServer): boolean {
-  return member.name.split('.')[0]?.toLowerCase() === node.name
+  return member.name.split('.')[0]?.toLowerCase() === node.name.toLowerCase()
 }
 
 function requireDistinctVmids(nodes: readonly IdentifiedServer[]): void {
