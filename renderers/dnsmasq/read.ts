@@ -43,8 +43,8 @@ interface DnsmasqImport {
   readonly network: string
   /** Never empty. */
   readonly servers: readonly RunningServer[]
-  /** Whether a line is allowed in a lab. */
-  readonly isOption: (line: string) => boolean
+  /** Why a line is not allowed in a lab, or null. */
+  readonly findRejection: (line: string) => string | null
 }
 
 /** The settings that all servers share. */
@@ -90,9 +90,12 @@ function readService(
   }
   if (servers[0] === undefined) return { service: null }
   const network = findServedNetwork(servers[0], lab)
-  const isOption = (line: string) =>
-    !maySecret(line) && isLegal({ network, servers: { a: {} }, additions: false, options: [line] })
-  const context = { lab, network, servers, isOption }
+  const findRejection = (line: string) => {
+    if (maySecret(line)) return 'it may contain a secret'
+    const isAllowed = isLegal({ network, servers: { a: {} }, additions: false, options: [line] })
+    return isAllowed ? null : 'it is too long or has characters that the lab does not allow'
+  }
+  const context = { lab, network, servers, findRejection }
   return readHandWrittenConf(context) ?? readWithAdditions(context)
 }
 
@@ -119,7 +122,7 @@ function findServedNetwork({ labHost, options }: RunningServer, lab: Lab): strin
  * the servers disagree, if other files contain part of the configuration, or if quorate generated it.
  */
 function readHandWrittenConf(context: DnsmasqImport): ImportedService | null {
-  const { network, servers, isOption } = context
+  const { network, servers, findRejection } = context
   if (servers.some((server) => !server.options.every(isInMainFile))) return null
   const confs = servers.map((server) => parseServerConf(server.options))
   const variants = unique(confs.map((conf) => JSON.stringify([conf.upstream, conf.reservations, conf.options])))
@@ -127,7 +130,7 @@ function readHandWrittenConf(context: DnsmasqImport): ImportedService | null {
   if (leases.length > 1 || variants.length > 1) return null
   const first = confs[0]!
   const isUserOption = (line: string) =>
-    isOption(line) && line !== generatedLine && !isReservedDnsmasqOption(line, false)
+    findRejection(line) === null && line !== generatedLine && !isReservedDnsmasqOption(line, false)
   if (!first.options.every(isUserOption) || unique(first.options).length < first.options.length) return null
   const ranges = confs.map((conf) => conf.ranges)
   return { service: { network, additions: false, ...buildKeys(context, { ...first, lease: leases[0] }, ranges) } }
@@ -169,20 +172,25 @@ function parseServerConf(all: readonly DnsmasqOption[]): SharedConf & { readonly
 
 /** Imports what the lab can express next to quorate's generated options, and remarks on the rest. */
 function readWithAdditions(context: DnsmasqImport): ImportedService {
-  const { lab, network, servers, isOption } = context
+  const { lab, network, servers, findRejection } = context
   const disagreements: ImportConflict[] = []
   const upstream = readUpstream(servers, disagreements)
   const lease = readLeaseTime(servers, disagreements)
   const unknown = servers.map((server) => server.options.filter((each) => !isCoveredByLab(each, server.options, lab)))
   // Imports an extra option only if it appears in the main dnsmasq.conf of every server. Files in dnsmasq.d do not count.
   const [first = [], ...others] = unknown.map((ofServer) => ofServer.filter(isInMainFile).map(formatOption))
-  const shared = unique(first)
-    .filter((line) => others.every((lines) => lines.includes(line)))
-    .filter((line) => isOption(line) && !isReservedDnsmasqOption(line, true))
+  const findReason = (line: string) => {
+    if (isReservedDnsmasqOption(line, true)) return 'quorate writes this option itself, with another value'
+    const isShared = [first, ...others].every((lines) => lines.includes(line))
+    return findRejection(line) ?? (isShared ? null : 'not all servers have it, and the lab has one list for them')
+  }
+  const shared = unique(first).filter((line) => findReason(line) === null)
   const remarks: ImportRemark[] = []
   for (const option of unknown.flat()) {
-    const message = `quorate does not support the dnsmasq option "${option.key}", or not with this value`
-    if (!shared.includes(formatOption(option))) remarks.push({ at: option.at, message })
+    const line = formatOption(option)
+    if (shared.includes(line)) continue
+    const reason = isInMainFile(option) ? findReason(line) : `quorate manages only ${dnsmasqConfPath}`
+    remarks.push({ at: option.at, message: `the dnsmasq option "${option.key}" was not imported, because ${reason}` })
   }
   const options = servers.some(needsBindInterfaces) ? ['bind-interfaces', ...shared] : shared
   const ranges = servers.map((server) => dhcpRanges(server.options).map((range) => range.join('-')))

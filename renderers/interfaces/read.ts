@@ -20,7 +20,7 @@ import {
   type PerHost,
 } from '../renderer.ts'
 import { netmaskToPrefixLength } from '../shared/network/subnet.ts'
-import { unlessEmpty } from '../shared/collections.ts'
+import { mapValues, unlessEmpty } from '../shared/collections.ts'
 import { interfaces } from './index.ts'
 import type { InterfacesSettings } from './stanzas.ts'
 import { canBeVlanAware, vlanAwareLines, type ExtraIfupdownOptions } from './extra-options.ts'
@@ -106,7 +106,12 @@ function readService(
   for (const { name, files } of nodes) {
     const text = files[path]?.text ?? ''
     const settings = generated[name]
-    options[name] = settings && !mayContainSecret(text) ? extraLines(text, renderedText(name, settings)) : {}
+    const extra = settings ? extraLines(text, renderedText(name, settings)) : {}
+    options[name] = mapValues(extra, (lines) => lines.filter((line) => !mayContainSecret(line)))
+    for (const [link, lines] of Object.entries(extra)) {
+      const message = `an option of ${link} was not imported, because it may contain a secret`
+      if (lines.some(mayContainSecret)) remarks.push({ at: { host: name, path, line: 0 }, message })
+    }
   }
   const imported = { ...lab, services: { interfaces: { hosts: names, options } } }
   const isEligible = (bridge: string) => nodes.every(({ name }) => canBeVlanAware(imported, name, bridge))

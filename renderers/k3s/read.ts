@@ -1,6 +1,7 @@
 /** Reads a running k3s cluster into lab/services/k3s.yaml, if the lab can express everything in its config.yaml. */
 import {
   reconcileObservedValues,
+  type Finding,
   type ImportConflict,
   type Json,
   type Lab,
@@ -39,7 +40,13 @@ export const k3sImportReader: ImportReader = {
   service: readService,
 }
 
-function readService(hosts: readonly RunningHost[], lab: Lab, isLegal: (service: Json) => boolean): ImportedService {
+function readService(
+  hosts: readonly RunningHost[],
+  lab: Lab,
+  _isValid: unknown,
+  _mayContainSecret: unknown,
+  listSchemaErrors: (service: Json) => readonly Finding[],
+): ImportedService {
   const members: RunningMember[] = []
   const remarks: ImportRemark[] = []
   for (const host of hosts.filter(({ enabled }) => units.some((unit) => enabled.includes(unit)))) {
@@ -75,8 +82,10 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isLegal: (service:
     datastore: sharedFlag('datastore-endpoint')?.split(','),
     disable: sharedFlag('disable')?.split(','),
   })
-  if (!isLegal(service)) {
-    const message = 'k3s was not imported, because quorate does not support one of its values'
+  // Without one of its values, the lab would describe another cluster.
+  const [error] = listSchemaErrors(service)
+  if (error !== undefined) {
+    const message = `k3s was not imported, because the lab rejects its "${error.at.path[0] ?? 'network'}": ${error.message}`
     return { service: null, remarks: [{ at: first.at, message }] }
   }
   const secrets = readToken(first, k3sTokenSecretId, k3sTokenPath, 'token')
@@ -103,14 +112,15 @@ function unsupportedReason({ name, files }: RunningHost, flags: Flags): string |
     (file.startsWith('/etc/systemd/system/k3s') && /^K3S_|^ExecStart=(?:.*\\\n)*.*--/m.test(text))
   if (Object.entries(files).some(hasOptionsElsewhere))
     return 'it has options in its unit or in config.yaml.d; move them to config.yaml'
-  if ([...flags.keys()].some((flag) => !knownFlags.includes(flag)))
-    return 'it uses options that quorate does not support'
+  const unknown = [...flags.keys()].filter((flag) => !knownFlags.includes(flag))
+  if (unknown.length > 0) return `it uses options that quorate does not support (${unknown.join(', ')})`
   if (!['cluster-init', 'server', 'datastore-endpoint'].some((flag) => flags.has(flag)))
     return 'it stores its data in SQLite'
   // Only plain http:// datastore URLs without a user are imported, because other URLs contain passwords.
   if (flags.get('datastore-endpoint')?.some((url) => !/^http:\/\/[^@]*$/.test(url)) === true)
     return 'its datastore is not etcd over plain HTTP without credentials'
-  return (flags.get('node-name')?.[0] ?? name) === name ? null : 'its node name differs from the hostname'
+  const nodeName = flags.get('node-name')?.[0] ?? name
+  return nodeName.toLowerCase() === name.toLowerCase() ? null : 'its node name differs from the hostname'
 }
 
 /**

@@ -29,6 +29,8 @@ import { vrrpPasswordSecretId, keepalivedConfPath, waitScriptPath } from './sett
 
 type Instances = readonly ImportedVrrpInstance[]
 
+type SecretTest = (text: string) => boolean
+
 type LabValues = Readonly<Record<string, Json>>
 
 export const keepalivedImportReader: ImportReader = {
@@ -80,25 +82,26 @@ function sourceAddressWithPrefix({ statements }: ImportedVrrpInstance): readonly
 function readService(
   hosts: readonly RunningHost[],
   lab: Lab,
-  isValid: (service: Json) => boolean,
-  maySecret: (text: string) => boolean,
+  _isValid: unknown,
+  maySecret: SecretTest,
 ): ImportedService {
   const disagreements: ImportConflict[] = []
   const members = hosts.filter(({ name, files }) => lab.hosts[name] !== undefined && keepalivedConfPath in files)
-  const isHandWritten = members.length > 0 && members.every((host) => isImportableKeepalivedConf(host, maySecret))
-  const remarks = isHandWritten ? [] : hosts.flatMap(unsupportedStatementRemarks)
+  const isHandWritten = members.length > 0 && members.every(isImportableKeepalivedConf)
+  const remarks = hosts.flatMap((host) =>
+    isHandWritten ? secretRemarks(host, maySecret) : unsupportedStatementRemarks(host, members),
+  )
   const all = matchVrrpInstancesToRouters(hosts).filter(({ host }) => lab.hosts[host] !== undefined)
   const routers: Record<string, Json> = {}
   for (const name of unique(all.map(({ router }) => router)).toSorted()) {
     const instances = all.filter(({ router }) => router === name)
     const base = readRouter(name, instances, lab, disagreements)
-    const router = base && { ...base, ...(isHandWritten && customRouterSettings(name, instances)) }
-    const reason = router ? 'uses a value that quorate does not support' : "has no address in any of the lab's networks"
-    if (router !== null && isValid({ routers: { [name]: router } })) routers[name] = router
-    else for (const { at } of instances) remarks.push({ at, message: `"${name}" ${reason}` })
+    const message = `"${name}" has no address in any of the lab's networks`
+    if (base === null) remarks.push(...instances.map(({ at }) => ({ at, message })))
+    else routers[name] = { ...base, ...(isHandWritten && customRouterSettings(name, instances, maySecret)) }
   }
-  const service =
-    Object.keys(routers).length === 0 ? null : { ...(isHandWritten && customGlobalSettings(members)), routers }
+  const globals = isHandWritten && customGlobalSettings(members, maySecret)
+  const service = Object.keys(routers).length === 0 ? null : { ...globals, routers }
   return { service, secrets: all.flatMap(readPasswords), remarks, disagreements }
 }
 
@@ -179,14 +182,19 @@ const knownKeywords: Readonly<Record<string, readonly string[] | 'anything'>> = 
   ],
 }
 
-function unsupportedStatementRemarks(host: RunningHost): readonly ImportRemark[] {
+function unsupportedStatementRemarks(host: RunningHost, members: readonly RunningHost[]): readonly ImportRemark[] {
+  const unreadable = [host, ...members].find((each) => !hasKnownStructure(each))
+  const reason =
+    unreadable === undefined
+      ? 'the lab has no key for it, and copies options only from hand-written files'
+      : `the file on ${unreadable.name} has syntax that quorate cannot compare, such as a backslash, an include or a repeated key`
   const statements = parseKeepalivedConf(host)
   const first = findBracedConfigSections(statements, 'vrrp_instance')[0]?.line ?? Infinity
   return unknownStatements(statements, []).map(({ text, line }) => {
     const isLate = text.startsWith('vrrp_script ') && line > first
     const message = isLate
       ? `"${text}" is defined after a vrrp_instance, so keepalived (2.2.7) does not find it: move it above the first vrrp_instance`
-      : `quorate does not support the keepalived option "${text.split(' ')[0]}", or not in combination with the rest of this file`
+      : `the keepalived option "${text.split(' ')[0]}" was not imported, because ${reason}`
     return { at: { host: host.name, path: keepalivedConfPath, line }, message }
   })
 }
@@ -201,16 +209,22 @@ function unknownStatements(statements: KeepalivedBlock, keywords: readonly strin
   })
 }
 
-/**
- * Whether the file's lines can be copied into the lab. The file must be hand-written, have a known structure, and
- * contain no possible secrets other than router passwords.
- */
-function isImportableKeepalivedConf(host: RunningHost, maySecret: (text: string) => boolean): boolean {
+/** Whether the file's lines can be copied into the lab. The file must be hand-written, and have a known structure. */
+function isImportableKeepalivedConf(host: RunningHost): boolean {
+  return !isGeneratedByQuorate(host.name, parseKeepalivedConf(host)) && hasKnownStructure(host)
+}
+
+function hasKnownStructure(host: RunningHost): boolean {
+  return normalizeKeepalivedConf(host.files[keepalivedConfPath]?.text ?? '') !== null
+}
+
+function secretRemarks(host: RunningHost, maySecret: SecretTest): readonly ImportRemark[] {
   const statements = parseKeepalivedConf(host)
-  if (isGeneratedByQuorate(host.name, statements)) return false
-  if (normalizeKeepalivedConf(host.files[keepalivedConfPath]?.text ?? '') === null) return false
-  const instanceLines = statements.filter(isInstance).flatMap(({ body }) => customInstanceLines(body ?? []))
-  return ![...linesOutsideVrrpInstances(statements), ...instanceLines].some(maySecret)
+  const copied = statements.flatMap((each) => (isInstance(each) ? customStatements(each.body ?? []) : [each]))
+  const findSecrets = (block: KeepalivedBlock): KeepalivedBlock =>
+    block.flatMap((each) => (maySecret(each.text) ? [each] : findSecrets(each.body ?? [])))
+  const message = 'this line was not imported, because it may contain a secret'
+  return findSecrets(copied).map(({ line }) => ({ at: { host: host.name, path: keepalivedConfPath, line }, message }))
 }
 
 /** Recognizes the lines that quorate's template always writes. */
@@ -223,14 +237,16 @@ function isGeneratedByQuorate(host: string, statements: KeepalivedBlock): boolea
 }
 
 /** With "additions: false", the lab renders a file that is equivalent to the hand-written one. */
-function customGlobalSettings(hosts: readonly RunningHost[]): LabValues {
-  const options = customOptions(hosts.map((host) => [host.name, linesOutsideVrrpInstances(parseKeepalivedConf(host))]))
+function customGlobalSettings(hosts: readonly RunningHost[], maySecret: SecretTest): LabValues {
+  const listGlobals = (host: RunningHost) => parseKeepalivedConf(host).filter((statement) => !isInstance(statement))
+  const options = customOptions(hosts.map((host) => [host.name, flattenBlock(listGlobals(host), maySecret)]))
   return { additions: false, ...options }
 }
 
-function customRouterSettings(name: string, instances: Instances): LabValues {
+function customRouterSettings(name: string, instances: Instances, maySecret: SecretTest): LabValues {
   const instance = instances[0]?.instanceName ?? name
-  const options = customOptions(instances.map(({ host, statements }) => [host, customInstanceLines(statements)]))
+  const listLines = (statements: KeepalivedBlock) => flattenBlock(customStatements(statements), maySecret)
+  const options = customOptions(instances.map(({ host, statements }) => [host, listLines(statements)]))
   return { ...(instance !== name && { instance }), ...options }
 }
 
@@ -243,18 +259,17 @@ function isInstance({ text, body }: BracedConfigStatement): boolean {
   return body !== null && text.startsWith('vrrp_instance ')
 }
 
-function linesOutsideVrrpInstances(statements: KeepalivedBlock): readonly string[] {
-  return statements.filter((statement) => !isInstance(statement)).flatMap(flattenStatement)
-}
-
-/** Returns the lines of an instance that quorate does not generate from the lab. */
-function customInstanceLines(body: KeepalivedBlock): readonly string[] {
-  return body.filter(({ text }) => !generatedStatement.test(text)).flatMap(flattenStatement)
+/** Returns the statements of an instance that quorate does not generate from the lab. */
+function customStatements(body: KeepalivedBlock): KeepalivedBlock {
+  return body.filter(({ text }) => !generatedStatement.test(text))
 }
 
 const generatedStatement =
   /^(?:(?:interface|virtual_router_id|priority|advert_int|down_timer_adverts|nopreempt|authentication|virtual_ipaddress)(?: .*)?|version 2|state (?!MASTER$).*)$/
 
-function flattenStatement({ text, body }: BracedConfigStatement): readonly string[] {
-  return body === null ? [text] : [`${text} {`, ...body.flatMap(flattenStatement), '}']
+/** Leaves out each statement that may contain a secret. */
+function flattenBlock(block: KeepalivedBlock, maySecret: SecretTest): readonly string[] {
+  return block
+    .filter(({ text }) => !maySecret(text))
+    .flatMap(({ text, body }) => (body === null ? [text] : [`${text} {`, ...flattenBlock(body, maySecret), '}']))
 }

@@ -13,6 +13,7 @@ import {
   type Json,
   type ImportedSecret,
 } from '../renderer.ts'
+import { unique } from '../shared/collections.ts'
 
 /** Maps each lower-cased key to its values. */
 type Section = ReadonlyMap<string, readonly string[]>
@@ -74,13 +75,20 @@ const supportedKeys = new Set(
   'privatekey listenport address mtu publickey endpoint allowedips persistentkeepalive'.split(' '),
 )
 
+const otherKeys = 'dns fwmark postdown postup predown presharedkey preup saveconfig table'.split(' ')
+
 function skipReason(tunnel: Tunnel, tunnels: readonly Tunnel[]): string | null {
   const { name, isStarted, own, peers } = tunnel
   if (!isStarted) return 'neither wg-quick nor ifupdown brings it up'
   const others = tunnels.filter((other) => other !== tunnel && other.name === name)
   if (!/^[a-z][a-z0-9-]*$/.test(name)) return 'its name is not a valid network name'
-  if ([own, ...peers].some((section) => [...section.keys()].some((key) => !supportedKeys.has(key))))
-    return 'it uses settings that quorate does not support'
+  const keys = new Set([own, ...peers].flatMap((section) => [...section.keys()]))
+  // A wrapped line of a key may look like a setting, so only wg-quick's own names are shown.
+  const unsupported = [...keys.difference(supportedKeys)].map((key) =>
+    otherKeys.includes(key) ? key : 'an unknown one',
+  )
+  if (unsupported.length > 0)
+    return `it uses settings that quorate does not support (${unique(unsupported).join(', ')})`
   const hasSubnet = /\/(?!32$|128$)/.test(firstValue(own, 'address'))
   if (!own.has('privatekey') || !own.has('listenport') || !hasSubnet)
     return 'its configuration lacks a private key, a listen port or a subnet'

@@ -47,8 +47,8 @@ test('the anti-affinity rule lists only HA guests, and import reads it back but 
     requireValidLabState(editGuestGroupLab()).lab,
   )
   assert.equal(
-    entries.slice(1).map(({ addToService }) => addToService({ version: 9 })),
-    [{ version: 9, antiAffinity: { talos: ['cp1', 'cp2'] } }, null],
+    entries.slice(-2).map(({ addToService }) => addToService({ version: 9 })),
+    [{ version: 9, antiAffinity: { talos: ['cp1', 'cp2'] } }, 'the lab has no rules that keep guests together'],
   )
 })
 

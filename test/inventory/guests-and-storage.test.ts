@@ -40,7 +40,7 @@ test('every kind of storage is in the lab, and deploying it changes nothing', ()
     ['dir', 'zfspool', 'btrfs', 'lvm', 'nfs', 'cifs', 'existing', 'rbd', 'cephfs', 'existing', undefined],
   )
   assert.is(files.find(({ path }) => path === '/etc/pve/storage.cfg')?.same, 'bytes')
-  assert.is(said.at(-1), 'the storage "san" is left unmanaged; quorate does not support all of its settings')
+  assert.match(said.at(-1) ?? '', /^the storage "san" is left unmanaged, because .* type "iscsi", .*"content": "none"/)
 })
 
 test('duplicate guest names, a second NIC in one network and a template are reported', () => {

@@ -20,7 +20,7 @@ function withFiles(texts: Readonly<Record<string, string>>) {
     service: sources.find(({ path }) => path === 'services/proxmox.yaml')?.text ?? '',
     remarks: remarks
       .filter(({ at }) => !at.path.includes('/lxc/'))
-      .map(({ at, message }) => `${at.path}:${at.line} ${message.split(';')[0]}`),
+      .map(({ at, message }) => `${at.path}:${at.line} ${message}`),
     same: Object.fromEntries(shared.map(({ path, same }) => [path.replace('/etc/pve/', ''), same])),
   }
 }
@@ -76,7 +76,9 @@ pool:gone::999::
   assert.match(service, 'path: /vms/101')
   assert.match(service, 'gone: {}')
   assert.not.match(service, 'corp')
-  assert.equal(remarks, ['/etc/pve/user.cfg:4 the permission entry for "/" is left unmanaged'])
+  assert.equal(remarks, [
+    '/etc/pve/user.cfg:4 the permission entry for "/" is left unmanaged, because the realm of "bob@corp" is not in the lab',
+  ])
   assert.equal(same, { 'user.cfg': 'bytes' })
 })
 
@@ -142,8 +144,8 @@ test('HA resources are imported with their groups, and unsupported settings are 
   assert.match(service, 'only: true')
   assert.match(service, 'encrypted: false')
   assert.equal(remarks, [
-    '/etc/pve/datacenter.cfg:3 the datacenter option "bwlimit" is left unmanaged',
-    '/etc/pve/ha/resources.cfg:1 the HA configuration keeps these settings, which are not in the lab: state',
+    '/etc/pve/datacenter.cfg:3 the datacenter option "bwlimit" is left unmanaged, because the lab has a key only for a default limit in whole MiB/s',
+    '/etc/pve/ha/resources.cfg:1 the HA resource "101" keeps these settings, which are not in the lab: state',
   ])
   assert.equal(same, { 'datacenter.cfg': 'bytes', 'ha/groups.cfg': 'bytes', 'ha/resources.cfg': 'bytes' })
 })
@@ -162,10 +164,12 @@ test('differences between the storage.cfg files of unclustered nodes are reporte
   assert.match(sources.find(({ path }) => path === 'services/proxmox.yaml')?.text ?? '', 'content: [backup]')
 })
 
-test('an HA configuration with an unknown guest is left unmanaged', () => {
+test('an HA resource with an unknown guest is left unmanaged', () => {
   const { service, remarks } = withFiles({ 'ha/resources.cfg': 'vm: 999\n\tstate started\n' })
   assert.is(service, '')
-  assert.equal(remarks, ['/etc/pve/ha/resources.cfg:1 the HA configuration is left unmanaged'])
+  assert.equal(remarks, [
+    '/etc/pve/ha/resources.cfg:1 the HA resource "999" is left unmanaged, because its guest is not in the lab',
+  ])
 })
 
 test.run()

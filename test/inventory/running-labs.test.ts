@@ -193,6 +193,7 @@ const cases: readonly Case[] = [
   {
     title: 'a line that may contain a secret is not imported',
     files: { a1: { [interfaces]: nicConfig('10.4.0.11', '    wpa-psk hunter22hunter22\n') } },
+    remarks: [/^an option of eth0 .* may contain a secret; the file is left unmanaged$/],
     says: { 'services/interfaces.yaml': [/^(?![^]*hunter22)/], 'as-found/a1/etc/network/interfaces': [/^$/] },
   },
   {

@@ -1,9 +1,8 @@
 /** The unit in which the configuration of Proxmox VE is imported, and whether a deployment would change one. */
 import type { PveConfigSection } from '../config-format.ts'
 import type { ProxmoxService } from '../schema.ts'
-import type { Lab } from '../../renderer.ts'
-import { validateProxmoxService } from '../problems.ts'
-import { proxmoxSettingsByHost, type ProxmoxSettings } from '../settings.ts'
+import type { ProxmoxSettings } from '../settings.ts'
+import { pveUserRecords } from '../../shared/formats/pve-user-records.ts'
 import type { PveSection } from '../../shared/formats/parse-pve-sections.ts'
 import { filterValues } from '../../shared/collections.ts'
 
@@ -19,10 +18,14 @@ export interface ImportableEntry {
   readonly sections?: readonly PveConfigSection[]
   readonly option?: string
   readonly record?: string
+  /** The keys of the lab whose values, or single items, can be left out while the rest of the entry stays true. */
+  readonly optionalKeys?: readonly string[]
+  /** Why the reader itself has left out values. */
+  readonly omissions?: readonly string[]
   /** The fallback to import if the lab cannot reproduce this entry. */
   readonly fallback?: ImportableEntry
-  /** Returns the service definition with this entry added, or null if the lab cannot express the entry. */
-  readonly addToService: (service: ProxmoxService) => ProxmoxService | null
+  /** Returns the service definition with this entry added, or the reason why the lab cannot express the entry. */
+  readonly addToService: (service: ProxmoxService) => ProxmoxService | string
 }
 
 export interface PveConfigFile {
@@ -40,21 +43,20 @@ export function sectionEntry(
   return { path, line: section.line, description: `the ${noun} "${section.id}"`, sections: [section], addToService }
 }
 
-/** Undefined if the lab has errors with this definition. */
-export function renderCandidate(lab: Lab, proxmox: ProxmoxService): ProxmoxSettings | undefined {
-  const candidateLab: Lab = { ...lab, services: { proxmox } }
-  if (validateProxmoxService(candidateLab).some(({ severity }) => severity === 'error')) return undefined
-  return Object.values(proxmoxSettingsByHost(candidateLab))[0]
-}
-
-/** Whether the lab would render the entry as it was found. */
-export function reproducesEntry(rendered: ProxmoxSettings, entry: ImportableEntry): boolean {
+/** Says what a deployment would change about the entry. Null if the lab renders it as it was found. */
+export function findDeploymentChange(rendered: ProxmoxSettings, entry: ImportableEntry): string | null {
   const { sections = [], option, record } = entry
-  return (
-    sections.every((found) => findSections(rendered, found).some((each) => pveSectionHasAllProperties(found, each))) &&
+  for (const found of sections) {
+    const [written] = findSections(rendered, found)
+    if (written === undefined) return `the lab would not write it as "${found.type}"`
+    const keys = listPropertyKeys({ ...written, properties: listChangedProperties(found, written) })
+    if (keys.length > 0) return `a deployment would change these settings: ${keys.join(', ')}`
+  }
+
+  const isReproduced =
     (option === undefined || rendered.datacenter.some((line) => datacenterLineHasAllOptions(option, line))) &&
-    (record === undefined || rendered.users.map(normalizePveConfigLine).includes(normalizePveConfigLine(record)))
-  )
+    (record === undefined || rendered.users.some((line) => recordHasAllFields(record, line)))
+  return isReproduced ? null : 'a deployment would rewrite its line'
 }
 
 export function listUnmanagedProperties(rendered: ProxmoxSettings, { sections = [] }: ImportableEntry): string[] {
@@ -74,19 +76,22 @@ export function listPropertyKeys({ properties }: PveConfigSection): readonly str
   return properties.map((property) => property.split(' ')[0] ?? '')
 }
 
-/** Normalizes a "key: value" line or a colon-separated record, so that equivalent lines compare equal. */
-function normalizePveConfigLine(line: string): string {
-  return line.split(':').map(sortListValue).join(':').replace(/:+$/, '')
+/** Whether the user.cfg line `found` has all that `written` has. A deployment leaves other fields and members alone. */
+function recordHasAllFields(found: string, written: string): boolean {
+  const present = found.split(':')
+  const lists = pveUserRecords.kinds[present[0] ?? '']?.lists ?? []
+  return written.split(':').every((field, index) => {
+    const other = present[index] ?? ''
+    if (lists.includes(index)) return splitCommaList(field).every((item) => splitCommaList(other).includes(item))
+    return field === '' || sortListValue(field) === sortListValue(other)
+  })
 }
 
-/**
- * Whether `found` has every property of `written`. Additional properties are allowed, because a deployment leaves them
- * alone.
- */
-function pveSectionHasAllProperties(found: PveConfigSection, written: PveConfigSection): boolean {
+/** The properties of `written` that `found` lacks. A deployment leaves any additional ones alone. */
+function listChangedProperties(found: PveConfigSection, written: PveConfigSection): readonly string[] {
   const present = new Set(found.properties.map(normalizeProperty))
   const isUnsetFlag = (line: string) => line.endsWith(' 0') && !listPropertyKeys(found).includes(line.slice(0, -2))
-  return written.properties.every((line) => present.has(normalizeProperty(line)) || isUnsetFlag(line))
+  return written.properties.filter((line) => !present.has(normalizeProperty(line)) && !isUnsetFlag(line))
 }
 
 /** Whether the datacenter.cfg line `found` has every option of `written`. */

@@ -9,12 +9,14 @@ import { sectionEntry, omitEmptyTexts, type ImportableEntry, type PveConfigFile 
 /** Skips the built-in realms "pam" and "pve", which always exist. */
 export function importPveRealms({ path, text }: PveConfigFile): readonly ImportableEntry[] {
   const sections = parsePveSections(text).filter(({ type }) => !builtinRealms.includes(type))
-  return sections.map((section) =>
-    sectionEntry(path, 'realm', section, (service) => {
+  return sections.map((section) => {
+    const entry = sectionEntry(path, 'realm', section, (service) => {
       const realm = toRealmDefinition(section)
-      return realm && { ...service, realms: { ...service.realms, [section.id]: realm } }
-    }),
-  )
+      if (realm === null) return `the lab has no realms of the type "${section.type}"`
+      return { ...service, realms: { ...service.realms, [section.id]: realm } }
+    })
+    return { ...entry, optionalKeys: ['comment', 'filter', 'groupDn', 'groupsClaim', 'prompt'] }
+  })
 }
 
 /** Passwords are not imported, so the bind DN is omitted and stays unchanged on the nodes. */
@@ -67,10 +69,11 @@ export function importPveRealmSyncJobs({ path, text }: PveConfigFile): readonly 
   return jobs.map((job) => sectionEntry(path, 'sync job', job, (service) => addSyncJob(service, job)))
 }
 
-function addSyncJob(service: ProxmoxService, job: PveSection): ProxmoxService | null {
+function addSyncJob(service: ProxmoxService, job: PveSection): ProxmoxService | string {
   const name = job.value('realm')
   const realm = service.realms?.[name]
-  if (realm === undefined || realm.sync !== undefined) return null
+  if (realm === undefined) return `the realm "${name}" is not in the lab`
+  if (realm.sync !== undefined) return `the lab has only one job for the realm "${name}"`
   const vanished = job.value('remove-vanished')
   const options = omitEmptyTexts({
     schedule: job.value('schedule'),

@@ -1,7 +1,7 @@
 /** Imports the storages, and the backup jobs that write to them. */
 import type { Lab, ImportedService } from '../../renderer.ts'
 import { isIpAddress, findContainingSubnet } from '../../shared/network/subnet.ts'
-import { findGuestNameByVmid, listLabGuests, type PveStorageDefinition } from '../definition.ts'
+import { findGuestNameByVmid, listLabGuests, proxmoxNodeNames, type PveStorageDefinition } from '../definition.ts'
 import { parsePveSections, type PveSection } from '../../shared/formats/parse-pve-sections.ts'
 import { parsePvePropertyString } from '../../shared/formats/parse-property-string.ts'
 import { resumePruning } from '../../shared/formats/paused-pruning.ts'
@@ -32,21 +32,30 @@ export function importPveStorages({ path, text }: PveConfigFile, lab: Lab): read
     const { type, id, value, isSet } = section
     // The values are not validated here, because the import drops anything that the schema rejects.
     const content = splitCommaList(value('content')) as PveStorageDefinition['content']
-    const common = omitUndefined({ content, nodes: unlessEmpty(splitCommaList(value('nodes'))) })
-    const toEntry = (own: Partial<PveStorageDefinition> | null, more: Pick<PveStorageDefinition, 'options'> = {}) =>
-      sectionEntry(path, 'storage', section, (service) => {
-        return own && { ...service, storage: { ...service.storage, [id]: { ...own, ...common, ...more } } }
-      })
-    const fallback = { ...toEntry({ existing: type, ...(isSet('shared') && { shared: true }) }), sections: [] }
-    return { ...toEntry(toStorageDefinition(section, lab), readOptions(section)), fallback }
+    const nodes = splitCommaList(value('nodes'))
+    const toEntry = (storage: PveStorageDefinition | string) =>
+      sectionEntry(path, 'storage', section, (service) =>
+        typeof storage === 'string' ? storage : { ...service, storage: { ...service.storage, [id]: storage } },
+      )
+
+    const own = toStorageDefinition(section, lab)
+    const common = omitUndefined({ content, nodes: unlessEmpty(nodes) })
+    const defined = toEntry(typeof own === 'string' ? own : { ...own, ...common, ...readOptions(section) })
+
+    // An existing storage is never written, so it needs only the nodes and content types that the lab knows.
+    const labNodes = unlessEmpty(nodes.filter((node) => proxmoxNodeNames(lab).includes(node)))
+    const existing = { existing: type, ...(isSet('shared') && { shared: true }), ...common }
+    const listed = toEntry({ ...existing, ...(labNodes && { nodes: labNodes }) })
+    const fallback = { ...listed, sections: [], optionalKeys: ['content'] }
+    return { ...defined, optionalKeys: ['options', 'network'], fallback }
   })
 }
 
 /**
  * Passwords and keys are not imported. The user of a CIFS share or Ceph storage is therefore omitted, and a Proxmox
- * Backup Server cannot be defined.
+ * Backup Server cannot be defined. Returns the reason if there is no definition.
  */
-function toStorageDefinition(section: PveSection, lab: Lab): Partial<PveStorageDefinition> | null {
+function toStorageDefinition(section: PveSection, lab: Lab): Partial<PveStorageDefinition> | string {
   const { type, value, isSet } = section
   const server = value('server')
   const optional = (key: string, property = key) => omitEmptyTexts({ [key]: value(property) })
@@ -75,8 +84,10 @@ function toStorageDefinition(section: PveSection, lab: Lab): Partial<PveStorageD
     }
     case 'cephfs':
       return { cephfs: { ...optional('name', 'fs-name'), ...optional('subdir'), ...flag('fuse'), ...monitors } }
+    case 'pbs':
+      return 'its password is not imported'
     default:
-      return null
+      return `the lab cannot define storages of the type "${type}"`
   }
 }
 
@@ -117,9 +128,13 @@ const retentionKeys: ReadonlyMap<string, string> = new Map([
 
 /**
  * Imports the backup jobs that the lab can express. They keep their IDs, and the settings that the lab does not name.
- * `isValid` says whether the lab accepts the value of "backups".
+ * `findRejection` says why the lab rejects a value of "backups".
  */
-export function importBackupJobs(text: string, lab: Lab, isValid: (backups: Backups) => boolean): ImportedBackups {
+export function importBackupJobs(
+  text: string,
+  lab: Lab,
+  findRejection: (backups: Backups) => string | null,
+): ImportedBackups {
   let backups: Backups | undefined
   const guestBackups: Record<string, 'daily' | 'weekly' | false> = {}
   const remarks: { line: number; message: string }[] = []
@@ -128,7 +143,9 @@ export function importBackupJobs(text: string, lab: Lab, isValid: (backups: Back
     const remark = (what: string) => remarks.push({ line: found.line, message: `the backup job "${job.id}" ${what}` })
     const interval = job.value('schedule').startsWith('sun ') ? 'weekly' : 'daily'
     const guests = job.list('vmid').flatMap((vmid) => findGuestNameByVmid(lab, vmid) ?? [])
-    const own = readJob(job, lab)
+    const whole = readJob(job, lab)
+    const { keep: _, ...withoutRetention } = whole
+    const own: Backups = findRejection(whole) === null ? whole : withoutRetention
     const next: Backups = { ...own, jobs: { ...backups?.jobs, [interval]: job.id } }
     const isCompatible =
       backups === undefined ||
@@ -137,10 +154,11 @@ export function importBackupJobs(text: string, lab: Lab, isValid: (backups: Back
     const reason = [
       job.get('enabled') === '0' && 'it is disabled',
       (job.get('pool') ?? job.get('node')) !== undefined && 'it selects guests by pool or node',
-      (own.all === true ? interval === 'weekly' : guests.length === 0) && 'it names no guest of the lab',
+      own.all === true && interval === 'weekly' && 'only a daily job of the lab can back up all guests',
+      own.all !== true && guests.length === 0 && 'it names no guest of the lab',
+      findRejection(next) ?? false,
       (!isCompatible || guests.some((name) => Object.hasOwn(guestBackups, name))) &&
         'the lab has only one backup storage, time and retention, and one job for each guest',
-      !isValid(next) && 'the lab cannot express its schedule or storage',
     ].find((each) => each !== false)
     if (reason !== undefined) {
       remark(`is left unmanaged, because ${reason}`)

@@ -1,16 +1,22 @@
 /** Imports users, API tokens, groups, roles, pools and ACLs from user.cfg. Token values are never read. */
 import type { Lab } from '../../renderer.ts'
 import { findGuestNameByVmid, type PveAclEntry } from '../definition.ts'
-import { decodePveText, secondsToExpiry } from '../config-format.ts'
+import { decodePveText, encodePveText, secondsToExpiry } from '../config-format.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { splitUserCfgLine, isCumulativeUserRecord, combineUserRecords } from '../../shared/formats/pve-user-records.ts'
 import { pveRootUser, type PveTokenDefinition, type PveUserDefinition } from '../users/accounts.ts'
-import { omitUndefined, unlessEmpty, mapValues } from '../../shared/collections.ts'
+import { omitUndefined, unlessEmpty, mapValues, filterValues } from '../../shared/collections.ts'
 import { splitCommaList, omitEmptyTexts, type ImportableEntry, type PveConfigFile } from './importable-entry.ts'
 
 type Fields = readonly string[]
 
-type RecordEntry = Pick<ImportableEntry, 'description' | 'record' | 'addToService'>
+/** Encoded as in user.cfg, by their keys in the lab. */
+type Texts = Readonly<Record<string, string>>
+
+type RecordEntry = Pick<ImportableEntry, 'description' | 'record' | 'omissions' | 'addToService'>
+
+/** A deployment manages each text, member and grant of a record separately. A role's privileges are one value. */
+const optionalKeys = 'firstName lastName email comment members guests storage groups users tokens roles'.split(' ')
 
 /** Returns each record before those that refer to it. */
 export function importPveUserCfg({ path, text }: PveConfigFile, lab: Lab): readonly ImportableEntry[] {
@@ -23,14 +29,13 @@ export function importPveUserCfg({ path, text }: PveConfigFile, lab: Lab): reado
     // addresses are left out.
     const isLocal = /@(?:pve|pam)$/.test(id)
     if (id === pveRootUser || (!isLocal && !tokenOwners.has(id))) continue
-    // The last field belongs to the user's second factors. The lab can always leave the other texts unmanaged.
-    const minimal = { path, line, ...readUser(fields.slice(0, 4)) }
-    entries.push(isLocal ? { path, line, ...readUser(fields.slice(0, 8)), fallback: minimal } : minimal)
+    // The last field belongs to the user's second factors.
+    entries.push({ path, line, optionalKeys, ...readUser(fields.slice(0, isLocal ? 8 : 4)) })
   }
   const readers = { token: readToken, group: readGroup, role: readRole, pool: readPool, acl: readAcl }
   for (const [kind, read] of Object.entries(readers))
     for (const { line, fields } of byKind.get(kind) ?? [])
-      entries.push({ path, line, record: fields.join(':'), ...read(fields, lab) })
+      entries.push({ path, line, optionalKeys, record: fields.join(':'), ...read(fields, lab) })
   return entries
 }
 
@@ -51,13 +56,14 @@ function readRecords(text: string): readonly UserCfgRecord[] {
 /** Users and tokens are marked as existing, so that no deployment removes them. */
 function readUser(fields: Fields): RecordEntry {
   const [, id = '', enabled, expires = '', firstName = '', lastName = '', email = '', comment = ''] = fields
+  const texts = { firstName, lastName, email, comment }
   const user: PveUserDefinition = {
     existing: true,
     ...(enabled !== '1' && { enabled: false }),
     ...(Number(expires) !== 0 && { expires: secondsToExpiry(Number(expires)) }),
-    ...readTexts({ firstName, lastName, email, comment }),
+    ...readTexts(texts),
   }
-  return { ...namedEntry('user', id, user), record: omitDefaults(fields, '1', '0') }
+  return { ...namedEntry('user', id, user, texts), record: omitDefaults(fields, '1', '0') }
 }
 
 function readToken(fields: Fields): RecordEntry {
@@ -71,23 +77,23 @@ function readToken(fields: Fields): RecordEntry {
   }
   const addToService = (service: ProxmoxService) => {
     const user = service.users?.[userId] ?? (userId === pveRootUser ? {} : undefined)
-    if (user === undefined) return null
+    if (user === undefined) return `the user "${userId}" is not in the lab`
     return { ...service, users: { ...service.users, [userId]: { ...user, tokens: { ...user.tokens, [name]: token } } } }
   }
-  return { description: `the API token "${id}"`, record: omitDefaults(fields, '0', '1'), addToService }
+  const omissions = listTextOmissions({ comment })
+  return { description: `the API token "${id}"`, record: omitDefaults(fields, '0', '1'), omissions, addToService }
 }
 
 function readGroup([, name = '', members = '', comment = '']: Fields): RecordEntry {
   const group = { ...readTexts({ comment }), ...(members !== '' && { members: splitCommaList(members) }) }
-  return namedEntry('group', name, group)
+  return namedEntry('group', name, group, { comment })
 }
 
 function readRole([, name = '', privileges = '']: Fields): RecordEntry {
   return namedEntry('role', name, splitCommaList(privileges))
 }
 
-function readPool([kind, name = '', comment = '', vmids = '', ...rest]: Fields, lab: Lab): RecordEntry {
-  const [storage = ''] = rest
+function readPool([, name = '', comment = '', vmids = '', storage = '']: Fields, lab: Lab): RecordEntry {
   // A pool keeps the guests that the lab does not have.
   const known = splitCommaList(vmids).filter((id) => findGuestNameByVmid(lab, id) !== null)
   const pool = {
@@ -95,7 +101,7 @@ function readPool([kind, name = '', comment = '', vmids = '', ...rest]: Fields, 
     ...(known.length > 0 && { guests: known.map((id) => findGuestNameByVmid(lab, id)) }),
     ...(storage !== '' && { storage: splitCommaList(storage) }),
   }
-  return { ...namedEntry('pool', name, pool), record: [kind, name, comment, known.join(','), ...rest].join(':') }
+  return namedEntry('pool', name, pool, { comment })
 }
 
 function readAcl([, propagate, path = '', principals = '', roles = '']: Fields): RecordEntry {
@@ -112,10 +118,15 @@ function readAcl([, propagate, path = '', principals = '', roles = '']: Fields):
   return { description: `the permission entry for "${path}"`, addToService }
 }
 
-function namedEntry(kind: 'user' | 'group' | 'role' | 'pool', name: string, value: object): RecordEntry {
+function namedEntry(
+  kind: 'user' | 'group' | 'role' | 'pool',
+  name: string,
+  value: object,
+  texts: Texts = {},
+): RecordEntry {
   const key = `${kind}s` as const
   const addToService = (service: ProxmoxService) => ({ ...service, [key]: { ...service[key], [name]: value } })
-  return { description: `the ${kind} "${name}"`, addToService }
+  return { description: `the ${kind} "${name}"`, omissions: listTextOmissions(texts), addToService }
 }
 
 /** The line as the lab renders it. `defaults` are for the fields after the ID. */
@@ -123,6 +134,15 @@ function omitDefaults(fields: Fields, ...defaults: readonly string[]): string {
   return fields.map((field, index) => (field === defaults[index - 2] ? '' : field)).join(':')
 }
 
-function readTexts(texts: Readonly<Record<string, string>>): object {
-  return omitEmptyTexts(mapValues(texts, decodePveText))
+function readTexts(texts: Texts): object {
+  return omitEmptyTexts(mapValues(filterValues(texts, isCanonicalText), decodePveText))
+}
+
+function listTextOmissions(texts: Texts): readonly string[] {
+  const keys = Object.keys(filterValues(texts, (text) => !isCanonicalText(text)))
+  return keys.map((key) => `a deployment would encode its "${key}" differently`)
+}
+
+function isCanonicalText(field: string): boolean {
+  return encodePveText(decodePveText(field)) === field
 }

@@ -4,6 +4,7 @@
  */
 import type {
   ImportConflict,
+  Finding,
   Json,
   Lab,
   ImportReader,
@@ -15,19 +16,15 @@ import { findRealmMaintainingGroup } from '../users/realms.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { proxmoxService } from '../definition.ts'
 import type { HostFileLocation } from '../../shared/model/import-reader.ts'
+import { unique } from '../../shared/collections.ts'
 import { hasCreateOptions } from '../guests/guest-spec.ts'
 import { importGuestsFromPveConfigs } from './read-guests.ts'
 import { importPveHaConfig } from './read-ha.ts'
 import { importPveRealms, importPveRealmSyncJobs } from './read-realms.ts'
 import { importPveStorages, importBackupJobs } from './read-storage.ts'
 import { importPveUserCfg } from './read-users.ts'
-import {
-  renderCandidate,
-  reproducesEntry,
-  listUnmanagedProperties,
-  type ImportableEntry,
-  type PveConfigFile,
-} from './importable-entry.ts'
+import { addEntry, findRejection, renderService, type EntryContext } from './add-entry.ts'
+import { listUnmanagedProperties, type ImportableEntry, type PveConfigFile } from './importable-entry.ts'
 import { readRepository } from './read-repository.ts'
 import { importPveDatacenterOptions } from './read-datacenter.ts'
 
@@ -49,7 +46,13 @@ export const proxmoxImportReader: ImportReader = {
 /** Maps a major Debian version to the Proxmox VE version that is based on it. */
 const versions: Readonly<Record<string, ProxmoxService['version']>> = { 12: 8, 13: 9 }
 
-function readService(hosts: readonly RunningHost[], lab: Lab, isValid: (service: Json) => boolean): ImportedService {
+function readService(
+  hosts: readonly RunningHost[],
+  lab: Lab,
+  _isValid: unknown,
+  _mayContainSecret: unknown,
+  listSchemaErrors: (service: Json) => readonly Finding[],
+): ImportedService {
   const nodes = hosts.filter(({ name, platform }) => platform === 'proxmox' && lab.hosts[name]?.kind === 'node')
   const [node] = nodes
   const version = versions[node?.debian.split('.')[0] ?? ''] ?? proxmoxService(lab)?.version
@@ -57,27 +60,13 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isValid: (service:
   const remarks: ImportRemark[] = []
   const remark = ({ path, line }: Omit<HostFileLocation, 'host'>, message: string) =>
     remarks.push({ at: { host: node.name, path, line }, message })
-  const render = (service: ProxmoxService) => (isValid(service) ? renderCandidate(lab, service) : undefined)
+  const context: EntryContext = { lab, listSchemaErrors }
   const repository = readRepository(nodes, remarks)
-  let imported: ProxmoxService = { version, ...(repository !== null && { repository }) }
-  const add = (entry: ImportableEntry): boolean => {
-    const next = entry.addToService(imported)
-    const rendered = next && render(next)
-    if (!next || !rendered || !reproducesEntry(rendered, entry)) return false
-    imported = next
-    const left = listUnmanagedProperties(rendered, entry)
-    if (left.length > 0)
-      remark(entry, `${entry.description} keeps these settings, which are not in the lab: ${left.join(', ')}`)
-    return true
-  }
-  for (const entry of readEntries(node, lab)) {
-    if (isMaintainedByRealm(imported, entry) || add(entry)) continue
-    const isListed = entry.fallback !== undefined && add(entry.fallback)
-    const reason = isListed ? 'the lab lists it as "existing"' : 'quorate does not support all of its settings'
-    remark(entry, `${entry.description} is left unmanaged; ${reason}`)
-  }
+  const base: ProxmoxService = { version, ...(repository !== null && { repository }) }
+  let imported = importEntries(context, base, readEntries(node, lab), remark)
+
   const jobsFile = readConfigFile(node, 'jobs.cfg')
-  const jobs = importBackupJobs(jobsFile.text, lab, (backups) => render({ ...imported, backups }) !== undefined)
+  const jobs = importBackupJobs(jobsFile.text, lab, (backups) => findRejection(context, { ...imported, backups }))
   for (const { line, message } of jobs.remarks) remark({ path: jobsFile.path, line }, message)
   // Watching the backups would add a timer to the nodes, so that waits for the first change to them.
   if (jobs.backups !== undefined)
@@ -90,6 +79,43 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isValid: (service:
     ...(jobs.backups && { guestBackups: jobs.guestBackups }),
     disagreements: findConfigConflicts(node, nodes),
   }
+}
+
+function importEntries(
+  context: EntryContext,
+  base: ProxmoxService,
+  entries: readonly ImportableEntry[],
+  remark: (entry: ImportableEntry, message: string) => void,
+): ProxmoxService {
+  let service = base
+  const outcomes: { entry: ImportableEntry; notes: readonly string[]; isManaged: boolean }[] = []
+  for (const entry of entries) {
+    if (isMaintainedByRealm(service, entry)) continue
+    const added = addEntry(context, service, entry)
+    if (typeof added !== 'string') {
+      service = added.service
+      const notes = [...(entry.omissions ?? []), ...added.omissions].map(
+        (why) => `was imported in part, because ${why}`,
+      )
+      outcomes.push({ entry, notes, isManaged: true })
+      continue
+    }
+    const listed = entry.fallback === undefined ? added : addEntry(context, service, entry.fallback)
+    if (typeof listed !== 'string') service = listed.service
+    const state = typeof listed === 'string' ? 'left unmanaged' : 'left unmanaged and listed as "existing"'
+    const reasons = unique([added, ...(typeof listed === 'string' ? [listed] : [])])
+    outcomes.push({ entry, notes: [`is ${state}, because ${reasons.join(', and ')}`], isManaged: false })
+  }
+
+  // A later entry may manage a setting of an earlier one, as an HA group does for its resources.
+  const rendered = renderService(context.lab, service)
+  for (const { entry, notes, isManaged } of outcomes) {
+    for (const note of notes) remark(entry, `${entry.description} ${note}`)
+    const left = isManaged ? listUnmanagedProperties(rendered, entry) : []
+    if (left.length > 0)
+      remark(entry, `${entry.description} keeps these settings, which are not in the lab: ${left.join(', ')}`)
+  }
+  return service
 }
 
 /** Returns each entry before those that refer to it. */

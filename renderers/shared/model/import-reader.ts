@@ -1,5 +1,6 @@
 /** What an import reader gets and returns, and how it reports values that differ between hosts. */
 import type { GuestCreateOptions, Json, Lab } from './lab.ts'
+import type { Finding } from './findings.ts'
 import type { SubOptions } from './guest-create-options.ts'
 
 /**
@@ -22,12 +23,15 @@ export interface ImportReader {
    * `isValid`: whether the service's schema accepts a definition.
    * `mayContainSecret`: whether a text may contain a secret. Such a text must not be copied into the definition; only
    * the values of known keys may be taken from it.
+   * `listSchemaErrors`: why the schema rejects a definition. A reader need not ask, because the import itself removes
+   * and reports each value that the lab rejects.
    */
   service(
     hosts: readonly RunningHost[],
     lab: Lab,
     isValid: (service: Json) => boolean,
     mayContainSecret: (text: string) => boolean,
+    listSchemaErrors: (service: Json) => readonly Finding[],
   ): ImportedService
   /**
    * The `paths` whose format cannot contain a secret. They may be imported even if they are not world-readable on the

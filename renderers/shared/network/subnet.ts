@@ -123,25 +123,27 @@ export function networkAndBroadcastAddresses(subnet: string): readonly string[] 
 }
 
 /**
- * Returns why a host cannot have this address, or null if it can. A subnet's first address is the network address
- * (IPv4) or the subnet-router anycast address (IPv6, RFC 4291), and the last IPv4 address is the broadcast address.
- * Subnets of one or two addresses have neither (RFC 3021, RFC 6164).
+ * Returns why no host can have this address, or null if one can. The first address of an IPv4 subnet is its network
+ * address, and the last its broadcast address. Subnets of one or two addresses have neither (RFC 3021).
  */
 export function unassignableIpReason({ ip, prefix, family }: InterfaceAddress): string | null {
-  const subnet = subnetOfInterfaceAddress({ ip, prefix })
-  const networkAddressNote = `is the network address of ${subnet}`
   if (family === 6) {
     const address = toAddressObject(`${ip}/${prefix}`)
     if (address.isLoopback()) return 'is a loopback address'
     if (address.isMulticast()) return 'is a multicast address'
-    if (ip === '::') return 'is not a host address'
-    return prefix < 127 && subnet === `${ip}/${prefix}` ? networkAddressNote : null
+    return ip === '::' ? 'is not a host address' : null
   }
+  const subnet = subnetOfInterfaceAddress({ ip, prefix })
   const special = specialIpv4.find(([range]) => isIpInSubnet(ip, range))
   if (special !== undefined) return special[1]
   if (prefix >= 31) return null
-  if (subnet === `${ip}/${prefix}`) return networkAddressNote
+  if (subnet === `${ip}/${prefix}`) return `is the network address of ${subnet}`
   return ip === formatIpv4(parseIpv4Range(subnet)!.last) ? `is the broadcast address of ${subnet}` : null
+}
+
+/** Every router in an IPv6 subnet answers for its first address (RFC 4291), except in a /127 (RFC 6164). */
+export function isSubnetRouterAnycast({ ip, prefix, family }: InterfaceAddress): boolean {
+  return family === 6 && prefix < 127 && subnetOfInterfaceAddress({ ip, prefix }) === `${ip}/${prefix}`
 }
 
 const specialIpv4 = [

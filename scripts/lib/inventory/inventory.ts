@@ -1,9 +1,8 @@
 /** Builds a lab from the configuration of running hosts, and reports how closely its rendering matches them. Pure. */
 import type {
   ImportConflict,
-  Finding,
+  ImportFact,
   ImportedSecret,
-  Json,
   Lab,
   PerHost,
   ImportedService,
@@ -16,7 +15,6 @@ import { parseImportedFilePermissions } from '../bundle/as-found.ts'
 import { emptyLabDesiredState, renderLab } from '../bundle/render.ts'
 import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
 import { parseAndValidateLab, type LabDefinition } from '../definition/definition.ts'
-import { getSchemaValidator } from '../definition/schema/schema-validator.ts'
 import type { LabSourceFile } from '../definition/read-sources.ts'
 import type { CephReading } from '../proxmox/ceph/read-cluster.ts'
 import {
@@ -30,8 +28,9 @@ import { importCephService } from './import-ceph.ts'
 import { compareFiles, type ImportFileComparison } from './compare-files.ts'
 import { removeSettingsThatChangeGuests } from './reconcile-guests.ts'
 import { mergeFactsIntoLab } from './merge-host-facts.ts'
-import { matchesAnyGlob, type ServiceImportReader, type ScannedHost } from './scan-hosts.ts'
-import { mayContainSecret } from './detect-secrets.ts'
+import type { ServiceImportReader, ScannedHost } from './scan-hosts.ts'
+import { locateErrorSource } from './locate-error.ts'
+import { runServiceReader } from './run-reader.ts'
 import { serializeLab } from './serialize-lab.ts'
 import { keepEarlierSettings, type LabFolderPaths } from './lab-folder.ts'
 import type { GuestFact } from './import-guests.ts'
@@ -70,6 +69,7 @@ interface ImportContext {
   readonly renderers: readonly Renderer[]
   readonly readers: readonly ServiceImportReader[]
   readonly location: LabFolderPaths
+  readonly facts: readonly ImportFact[]
   readonly guests: readonly GuestFact[]
   /** Collects what was read, but is left out of the lab. */
   readonly remarks: ImportRemark[]
@@ -89,7 +89,7 @@ export function buildLabFromScannedHosts(
 ): LabImportResult {
   const facts = readers.flatMap(({ reader }) => reader.facts?.(hosts) ?? [])
   const guests = facts.filter((fact) => fact.kind === 'guest')
-  const context: ImportContext = { hosts, renderers, readers, location, guests, remarks: [] }
+  const context: ImportContext = { hosts, renderers, readers, location, facts, guests, remarks: [] }
   const merged = mergeFactsIntoLab(hosts, facts, routes, createLanPredicate(newLab))
   const base = newLab === undefined ? merged.lab : applyNewLabSettings(merged.lab, merged.lan, newLab)
   const { lab: complete, read } = importServices(context, base, ceph)
@@ -110,6 +110,10 @@ export function buildLabFromScannedHosts(
   const shared = new Set(Object.keys(texts).map((name) => name.slice(name.indexOf('/'))))
   const isFound = ({ host, path }: HostFileLocation | ImportFileComparison) =>
     Object.hasOwn(texts, `${host}${path}`) || (path.startsWith('/etc/pve/') && shared.has(path))
+  const describeFile = (at: HostFileLocation) => {
+    if (texts[`${at.host}${at.path}`] === '') return '; the file is left unmanaged'
+    return isFound(at) ? '; the file is kept as found' : ''
+  }
   const draft = loadDraft(context, { ...lab, asFound: texts })
   const permissions = parseImportedFilePermissions(texts)
   const plain = readers.flatMap(({ reader }) => reader.plain ?? [])
@@ -127,9 +131,7 @@ export function buildLabFromScannedHosts(
       return { ...file, notes, same: isKeptVerbatim ? 'found' : file.same }
     }),
     unmanagedFiles: draft.definition.lab === null ? [] : [...unmanaged, ...unimportable],
-    remarks: remarks.map((remark) =>
-      isFound(remark.at) ? { ...remark, message: `${remark.message}; the file is kept as found` } : remark,
-    ),
+    remarks: remarks.map(({ at, message }) => ({ at, message: `${message}${describeFile(at)}` })),
     disagreements: [
       ...[merged, ...read].flatMap(({ disagreements = [] }) => disagreements),
       ...secrets.flatMap((secret) => secretConflicts(secret, seenSecrets)),
@@ -142,10 +144,10 @@ export function buildLabFromScannedHosts(
 /** The readers that take the remaining files run last, once it is known which files the other services write. */
 function importServices(context: ImportContext, base: Lab, ceph: CephReading): { lab: Lab; read: ReadService[] } {
   const { hosts, readers, renderers } = context
-  const run = ({ serviceName: name, reader }: ServiceImportReader, visible: readonly RunningHost[], lab: Lab) => {
-    const isValid = (service: Json) => getSchemaValidator(renderers)(name, '', service).length === 0
-    return { ...reader.service(visible, lab, isValid, mayContainSecret), name }
-  }
+  const run = (reader: ServiceImportReader, visible: readonly RunningHost[], lab: Lab): ReadService => ({
+    ...runServiceReader(reader, visible, lab, renderers),
+    name: reader.serviceName,
+  })
   const first = readers.filter(({ reader }) => reader.takesRest !== true).map((each) => run(each, hosts, base))
   first.push({ ...importCephService(ceph, hosts, base), name: 'ceph' })
   const known = addServices(context, addGuestBackups(base, first), first)
@@ -188,30 +190,6 @@ function loadDraft({ renderers, location }: ImportContext, lab: Lab): LoadedDraf
   const { rendering, findings } = renderLab(parsed.lab, renderers, {})
   const definition = parsed.withFindings(findings)
   return { sources, definition, rendering: definition.lab === null ? emptyLabDesiredState(lab.name) : rendering }
-}
-
-/**
- * Searches the host files that a service was imported from. Returns the first line that contains a quoted word, an IP
- * address or the refused number from `message`, or else the first file.
- */
-function locateErrorSource(context: ImportContext, { message, at }: Finding, service?: string): HostFileLocation {
-  const { hosts, guests } = context
-  const guest = guests.find(({ name }) => at.file === `guests/${name}.yaml`)
-  if (service === undefined && guest !== undefined) return guest.at
-  const readers = context.readers.filter(({ serviceName }) => service === undefined || serviceName === service)
-  const patterns = readers.flatMap(({ reader }) => reader.paths)
-  const files = hosts.flatMap((host) =>
-    Object.entries(host.files)
-      .filter(([path]) => matchesAnyGlob(patterns, path))
-      .map(([path, { text }]) => ({ host: host.name, path, lines: text.split('\n') })),
-  )
-  const matches = [...message.matchAll(/"([^"\s]{2,})"|(\d+(?:\.\d+){3}|^\d{3,})/g)]
-  for (const word of matches.flatMap(([, quoted, ip]) => (quoted ?? ip ?? '').split('-')))
-    for (const { host, path, lines } of files) {
-      const line = word.length < 2 ? -1 : lines.findIndex((one) => !/^\s*#/.test(one) && one.includes(word))
-      if (line >= 0) return { host, path, line: line + 1 }
-    }
-  return { host: files[0]?.host ?? hosts[0]?.name ?? '', path: files[0]?.path ?? '/etc', line: 0 }
 }
 
 function reportGuestsWithoutAddress({ guests, remarks }: ImportContext, lab: Lab): void {

@@ -158,7 +158,7 @@ test('a job without a retention gets none back, and one that was set by hand dur
 })
 
 test('import reads a paused job with its own retention', () => {
-  const { backups, remarks } = importBackupJobs(pausePruning(running, 5), renderBackupLab({}).lab, () => true)
+  const { backups, remarks } = importBackupJobs(pausePruning(running, 5), renderBackupLab({}).lab, () => null)
   assert.equal([backups?.keep, remarks], [{ days: 2 }, []])
 })
 

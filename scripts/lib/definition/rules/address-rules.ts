@@ -12,6 +12,8 @@ import {
   isRoutedAttachment,
 } from '../../../../renderers/shared/network/node-links.ts'
 import {
+  isIpInSubnet,
+  isSubnetRouterAnycast,
   nextFreeIpInSubnet,
   subnetOfInterfaceAddress,
   unassignableIpReason,
@@ -49,10 +51,22 @@ function checkAddress(report: Reporter, draft: LabDraft, located: LocatedAddress
         : `omit the prefix length, or write ${ip}/${subnet.split('/')[1]}${orKeep}`
     return report.error('prefix-differs', message, help)
   }
-  const reason = unassignableIpReason(address)
+  const reason = unassignableIpReason(address) ?? anycastReason(draft, located)
   if (reason === null) return
   const help = network.subnets.length > 0 ? suggestFree() : "write the host's own address in this network"
   report.error('address-unusable', `${ip} ${reason} and cannot be assigned to a host`, help)
+}
+
+/**
+ * Providers give a rented server the first address of its own IPv6 prefix, which Linux accepts. That works unless
+ * another node, which may be a router, is in the subnet.
+ */
+function anycastReason({ lab, addresses }: LabDraft, { address, host }: LocatedAddress): string | null {
+  if (!isSubnetRouterAnycast(address)) return null
+  const subnet = subnetOfInterfaceAddress(address)
+  const isOtherNode = (other: LocatedAddress) => other.host !== host && lab.hosts[other.host]?.kind === 'node'
+  const isShared = addresses.some((other) => isOtherNode(other) && isIpInSubnet(other.address.ip, subnet))
+  return isShared ? `is the network address of ${subnet}` : null
 }
 
 /** Checks that no address is used twice among hosts, virtual routers and other virtual IPs. */

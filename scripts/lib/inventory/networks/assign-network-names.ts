@@ -90,11 +90,17 @@ function mergeGroups(groups: NodeAttachments[], isSelected: (each: NodeAttachmen
   return result
 }
 
-/** Addresses matter as well as hosts, because host-local bridges look the same on every host. */
+/**
+ * Addresses matter as well as hosts, because host-local bridges look the same on every host. An uplink needs only one
+ * address of its own, because several servers may have a provider's failover address.
+ */
 function areDisjoint(one: NodeAttachments, other: NodeAttachments): boolean {
   const hosts = new Set(one.map(({ host }) => host))
   const ips = new Set(one.flatMap(listIps))
-  return other.every((each) => !hosts.has(each.host) && listIps(each).every((ip) => !ips.has(ip)))
+  const isOwn = (ip: string) => !ips.has(ip)
+  const isDistinct = (each: NodeAttachment) =>
+    listIps(each).every(isOwn) || ((hasGateway(each) || wasReached(each)) && listIps(each).some(isOwn))
+  return other.every((each) => !hosts.has(each.host) && isDistinct(each))
 }
 
 /**

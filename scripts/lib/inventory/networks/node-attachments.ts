@@ -169,14 +169,22 @@ function dropUnusableAddresses(attachment: NodeAttachment, remarks: ImportRemark
   })
   const gateways: string[] = []
   for (const text of attachment.gateways) {
-    const hop = parseIpAddress(text)
-    const sameFamily = addresses.flatMap(parseCidrAddress).filter(({ family }) => family === hop?.family)
-    const isOnLink = sameFamily.some((own) => hasHostPrefix(own) || isIpInSubnet(text, subnetOfInterfaceAddress(own)))
-    if (hop !== null && sameFamily.every(({ ip }) => ip !== hop.ip) && (isOnLink || isIpInSubnet(hop.ip, 'fe80::/10')))
-      gateways.push(hop.ip)
-    else drop(`the gateway ${text}`, `is outside the subnets of ${attachment.port ?? attachment.interface}`)
+    const reason = unusableGatewayReason(text, addresses, attachment.port ?? attachment.interface)
+    if (reason === null) gateways.push(parseIpAddress(text)!.ip)
+    else drop(`the gateway ${text}`, reason)
   }
   return { ...attachment, addresses, gateways }
+}
+
+function unusableGatewayReason(text: string, addresses: readonly string[], link: string | null): string | null {
+  const hop = parseIpAddress(text)
+  if (hop === null) return 'is not a valid IP address'
+  const own = addresses.flatMap(parseCidrAddress).filter(({ family }) => family === hop.family)
+  if (own.length === 0) return `needs an IPv${hop.family} address on ${link}, and the lab has none there`
+  if (own.some(({ ip }) => ip === hop.ip)) return "is the host's own address"
+  const subnets = [...own.map(subnetOfInterfaceAddress), 'fe80::/10']
+  const isOnLink = own.some(hasHostPrefix) || subnets.some((subnet) => isIpInSubnet(hop.ip, subnet))
+  return isOnLink ? null : `is outside the subnets of ${link}`
 }
 
 /** Keeps only the first gateway of each address family. Any further one applies only to its own interface. */

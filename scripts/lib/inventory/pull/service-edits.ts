@@ -1,5 +1,5 @@
 /** Brings the changes in user.cfg and storage.cfg into services/proxmox.yaml. Pure. */
-import type { Lab, EntryOwnership, Host, Json } from '../../../../renderers/renderer.ts'
+import type { Lab, EntryOwnership, Host } from '../../../../renderers/renderer.ts'
 import { decodeDescription } from '../../../../renderers/shared/guests/options.ts'
 import { asMap, isRecord, unique, mapValues, unlessEmpty } from '../../../../renderers/shared/collections.ts'
 import { valueAtPath } from '../../definition/value-at-path.ts'
@@ -8,8 +8,8 @@ import type { SettingDifference } from '../../hosts/state/setting-drift.ts'
 import { formatFlag } from '../../../../renderers/shared/guests/properties.ts'
 import { pveUserRecords } from '../../../../renderers/shared/formats/pve-user-records.ts'
 import { findStorageOption, readStorageOption } from '../../../../renderers/shared/formats/storage-options.ts'
-import { getSchemaValidator } from '../../definition/schema/schema-validator.ts'
 import { mayContainSecret } from '../detect-secrets.ts'
+import { runServiceReader } from '../run-reader.ts'
 import {
   asList,
   setValue,
@@ -32,9 +32,8 @@ export function pullServiceFile(state: PullState, path: typeof userCfgPath | typ
   }
   const own: EntryOwnership = path === userCfgPath ? pveUserRecords : { by: 'sections' }
   const findEdit = path === userCfgPath ? findAccountEdit : findStorageEdit
-  const isValid = (service: Json) => getSchemaValidator(renderers)('proxmox', '', service).length === 0
   const hosts = mapValues(lab.hosts, omitSettings)
-  const { service } = reader.service(nodes, { ...lab, hosts }, isValid, mayContainSecret)
+  const { service } = runServiceReader({ serviceName: 'proxmox', reader }, nodes, { ...lab, hosts }, renderers)
   const versions = { deployed: cluster.deployed.get(path), working: indexWorkingFiles(state.tree).get(path), text }
   const stableVmids = cluster.guests.filter((each) => each.whyTemporary === null).map(({ fact }) => String(fact.vmid))
   const changes: PullChange[] = []
@@ -73,7 +72,7 @@ function findAccountEdit(lab: Lab, found: unknown, { entry, field, wanted, actua
   const value = valueAtPath(found, path)
   if (isRemoved) return { update: (file) => set(file, path, undefined) }
   const key = labKeysByField.get(field ?? '')
-  // An import leaves out all texts of an account if one is invalid, or if a realm may maintain them.
+  // An import leaves out a text that is invalid, and all texts of an account that a realm may maintain.
   if (key !== undefined && textKeys.includes(key) && (wanted !== undefined || !mayBelongToRealm(entry))) {
     const text = decodeDescription(actual ?? '') || undefined
     return { update: (file) => (valueAtPath(file, path) === undefined ? file : set(file, [...path, key], text)) }
