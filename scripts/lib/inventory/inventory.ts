@@ -23,7 +23,7 @@ import {
   keepRemainingFiles,
   type UnmanagedHostFile,
 } from './as-found-files.ts'
-import { acceptExposedServices } from './accept-exposed-services.ts'
+import { acceptFoundErrors } from './accept-found-errors.ts'
 import { importCephService } from './import-ceph.ts'
 import { compareFiles, type ImportFileComparison } from './compare-files.ts'
 import { removeSettingsThatChangeGuests } from './reconcile-guests.ts'
@@ -120,7 +120,7 @@ export function buildLabFromScannedHosts(
   // The lab represents the guests' configuration files by its guest files.
   const represented = new Set(guests.map(({ at }) => at.path))
   const unmanaged = hosts.flatMap((host) => listUnmanagedFiles(host, rendering, represented, plain))
-  const accepted = acceptExposedServices(draft.sources, draft.definition)
+  const accepted = acceptFoundErrors(draft.sources, draft.definition)
   return {
     ...draft,
     sources: acceptDocumentationValues(accepted, draft.definition, 'The imported hosts use this value.'),

@@ -14,7 +14,7 @@ const reasonByRule: ReadonlyMap<string, string> = new Map([
 ])
 
 /** Accepts these errors in lab.yaml, so that the lab passes `check`. The import's report still warns of them. */
-export function acceptExposedServices(
+export function acceptFoundErrors(
   sources: readonly LabSourceFile[],
   { warnings, acceptances }: LabDefinition,
 ): readonly LabSourceFile[] {
