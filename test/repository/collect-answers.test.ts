@@ -167,7 +167,7 @@ test('the wizard asks every question, and repeats it with the reason after an in
   const { answers, asked, left } = await fromPerson(lines)
   assert.equal(left, [])
   assert.is(asked.length, lines.length)
-  assert.match(asked[1] ?? '', /^ {2}"Mine" is not valid here.*\n {2}Lower-case letters.*\nname of the lab \[lab\]: $/)
+  assert.match(asked[1] ?? '', /^ {2}"Mine" is not valid here.*\n {2}write mine\nname of the lab \[lab\]: $/)
   assert.match(asked[2] ?? '', '[mine.internal]')
   assert.match(asked[6] ?? '', 'at least one node')
   assert.equal(answers, {

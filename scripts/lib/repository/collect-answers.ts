@@ -132,7 +132,9 @@ function requireValid(option: string, answers: InitAnswers, renderers: readonly 
   const problem = parseAndValidateLab(sources, 'lab', renderers).problems.find(({ severity }) => severity === 'error')
   if (problem === undefined) return answers
   // The usual help text for an invalid host name refers to the lab's files, which do not exist yet.
-  throw invalidAnswer(problem.message, option, problem.rule === 'host-name' ? 'choose another name' : problem.help)
+  // An answer is only the value of a corrected line.
+  const help = problem.rule === 'host-name' ? 'choose another name' : problem.help.replace(/^write {2}\w+: /, 'write ')
+  throw invalidAnswer(problem.message, option, help)
 }
 
 async function promptUntilValid(question: Question, before: InitAnswers, ask: PromptFunction): Promise<InitAnswers> {
