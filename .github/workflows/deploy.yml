@@ -197,9 +197,9 @@ jobs:
           [[ $ADOPT =~ ^([0-9a-f]{7,64})?$ ]] || refuse '"adopt" must be the hash of the commit whose refusal listed the files.'
           [[ $commit == "$ADOPT"* ]] ||
             refuse "\"adopt\" names $ADOPT, but this run would deploy ${commit:0:7}, which may overwrite other files. Run without \"adopt\" to list them."
-          [[ "$OVERRIDE " =~ ^([[:space:]]|[a-z][a-z0-9-]*:/[^[:space:]]+[[:space:]])+$ ]] ||
+          [[ "$OVERRIDE " =~ ^([[:space:]]|[A-Za-z0-9][A-Za-z0-9-]*:/[^[:space:]]+[[:space:]])+$ ]] ||
             refuse '"override" must list files as HOST:PATH, separated by spaces.'
-          [[ "${WITHOUT//,/ } " =~ ^([[:space:]]|[a-z][a-z0-9-]*[[:space:]])+$ ]] || refuse '"without" must list host names, separated by spaces.'
+          [[ "${WITHOUT//,/ } " =~ ^([[:space:]]|[A-Za-z0-9][A-Za-z0-9-]*[[:space:]])+$ ]] || refuse '"without" must list host names, separated by spaces.'
           echo "commit=$commit" >>"$GITHUB_OUTPUT"
 
       - uses: ./.github/actions/setup

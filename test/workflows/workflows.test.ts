@@ -586,6 +586,7 @@ test('the commit to deploy is resolved first, and an invalid input stops the job
       { AT: 'main' },
       { AT: commit.slice(0, 7), ADOPT: commit },
       { ADOPT: commit.slice(0, 7), OVERRIDE: 'n1:/etc/a  n-2:/etc/b@c.d', WITHOUT: 'n3, n4 n5' },
+      { OVERRIDE: 'Tower:/etc/a', WITHOUT: 'Tower 1st' },
     ]
     for (const inputs of right) assert.is(check(inputs).output, `commit=${commit}\n`)
     assert.is(check({ AT: 'feature', ADOPT: older }).output, `commit=${older}\n`)
