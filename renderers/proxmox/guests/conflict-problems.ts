@@ -64,11 +64,11 @@ function checkMachine(report: ConflictReporter, host: GuestWithCreateOptions, { 
     report(['create', 'machine'], 'aw-bits needs a vIOMMU', 'add viommu=virtio to "machine", or remove aw-bits')
 
   const display = readDisplay(lines) ?? (isComplete ? 'std' : 'none')
-  for (const [index, { address = '02.0', options = {}, primaryGpu, romBar, mdev }] of pci.entries()) {
+  for (const [index, { address = '00:02', options = {}, primaryGpu, romBar, mdev }] of pci.entries()) {
     if (!isPveTrue(String(options['legacy-igd']))) continue
     const refuse = (reason: string, help: string) =>
       report(['create', 'pci', index, 'options', 'legacy-igd'], `"legacy-igd" ${reason}`, help)
-    if (!address.endsWith('02.0'))
+    if (!/:02(?:\.0)?$/.test(address))
       refuse('works only for the device 00:02.0', 'write  address: 0000:00:02.0  or remove "legacy-igd"')
     if (isQ35) refuse('does not work with q35', 'write  machine: pc  under create, or remove "legacy-igd"')
     if (display !== 'none') refuse('must be the only display', 'write  vga: none  under create.options')

@@ -26,7 +26,7 @@ interface SystemClue {
   /** Completes a sentence that starts with the guest's name. */
   readonly text: string
   readonly os: GuestOs
-  /** False for a word in the middle of a name that the user may have chosen. */
+  /** False for a word in a name that the user may have chosen, of a file or of a server. Talos's files lack its name. */
   readonly isCertain: boolean
 }
 
@@ -71,7 +71,7 @@ function findSourceClue(host: GuestWithCreateOptions, lab: Lab): SystemClue | nu
     path: [source.kind],
     text,
     os: osByWord.get(word)!,
-    isCertain: word === inFile[0] || inServer.includes(word),
+    isCertain: word === inFile[0] || /(?:^|\.)talos\.dev$/.test(server),
   }
 }
 

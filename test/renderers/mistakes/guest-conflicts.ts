@@ -14,7 +14,7 @@ const vm = vmFrom('image: local:import/base.qcow2')
 const installer = [...vmFrom('iso: local:iso/setup.iso'), file('os: other')]
 const pluggable = [...vm, options('hotplug: memory, numa: true')]
 const numa = (keys: string) => [...vm, options(`numa: true, ${keys}`)]
-const igd = (keys = '', address = 'address: 00:02.0') =>
+const igd = (keys = '', address = "address: '00:02'") =>
   create(`pci: [{ ${address}, options: { legacy-igd: true }, ${keys} }]`)
 const headless = [...vm, options('vga: none')]
 const usb = (count: number) =>
@@ -59,7 +59,7 @@ export const guestConflictMistakes: readonly Mistake[] = [
   write(conflict, [...vm, options('amd-sev: std')], create, 'firmware: uefi', create('options: null')),
   write(conflict, [...vm, create("machine: 'pc,viommu=intel'")], create, "machine: 'q35,viommu=intel'"),
   write(conflict, [...headless, igd(), create('machine: q35')], create, 'machine: pc'),
-  write(conflict, [...headless, igd('', "address: '00:02'")], (line) => igd('', line), 'address: 0000:00:02.0'),
+  write(conflict, [...headless, igd('', "address: '00:03'")], (line) => igd('', line), 'address: 0000:00:02.0'),
   write(conflict, [...vm, create('cpu: kvm32, firmware: uefi')], create, 'cpu: x86-64-v2-AES'),
   [
     conflict,
@@ -110,6 +110,7 @@ export const guestConflictMistakes: readonly Mistake[] = [
   ),
   write('error os-mismatch', download('https://mirror.internal/debian/Fedora-Cloud-43.qcow2'), file, 'os: other'),
   write('error os-mismatch', download('https://factory.talos.dev/image/1/nocloud-amd64.raw.xz'), file, 'os: other'),
+  write('warning os-mismatch', download('https://truenas.lan/images/golden.qcow2'), file, 'os: other'),
   write('error os-mismatch', [...vmFrom('clone: 900'), options('ostype: win11')], file, 'os: other'),
   removeKey('error os-mismatch', [gateway, options('tty: 1')], options, 'ostype: unmanaged', 'remove "ostype"'),
   write(
