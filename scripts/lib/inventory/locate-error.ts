@@ -48,7 +48,7 @@ function listFactSources(facts: readonly ImportFact[], { at: { file, path } }: F
   let kinds: readonly ImportFact['kind'][] = ['link', 'carried']
   if (file === labFile) kinds = path[0] === 'domain' ? ['domain'] : ['lab']
   else if (!file.startsWith('nodes/'))
-    kinds = path[1] === 'router' || path[1] === 'virtual' ? ['moving'] : [...kinds, 'guest']
+    kinds = path[1] === 'router' || path[1] === 'virtual' ? ['moving'] : ['link', 'carried', 'guest']
   return kinds.flatMap((kind) => facts.filter((fact) => fact.kind === kind).map(({ at }) => at))
 }
 
