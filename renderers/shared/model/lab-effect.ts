@@ -39,6 +39,14 @@ export interface LabEffect {
 /** An application gets other images. */
 export const updateEffectKind = 'application-updated'
 
+/** Is followed by the failure code. */
+export const refusalKindPrefix = 'refused-'
+
+/** Whether the effect says that hosts at the old lab will refuse the deployment. It never fails a review. */
+export function isRefusalEffect({ kind }: Pick<LabEffect, 'kind'>): boolean {
+  return kind.startsWith(refusalKindPrefix)
+}
+
 const accessKinds = new Set([
   'access-granted',
   'access-kept',

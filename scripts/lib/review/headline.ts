@@ -9,6 +9,7 @@ import { limitList } from './lists.ts'
 import {
   findGuestPlacement,
   isAccessEffect,
+  isRefusalEffect,
   splitEffectCommand,
   updateEffectKind,
 } from '../../../renderers/shared/model/lab-effect.ts'
@@ -52,6 +53,8 @@ export function formatLabChangeHeadline(
   rollout: Rollout,
   edits: readonly LabEdit[] = [],
 ): string {
+  if (all.some(isRefusalEffect)) return describeRefusals(all.filter(isRefusalEffect))
+
   const steps = rollout.waves.flat()
   const effects = selectActualEffects(all, rollout).filter(({ secondary }) => secondary !== true || steps.length === 0)
   const groups = [...Map.groupBy(effects, ({ action }) => action).values()]
@@ -77,6 +80,12 @@ export function formatLabChangeHeadline(
   ]
   if (margins.some(({ margin }) => margin < 0)) return ['NOT safe (outage accepted).', ...sentences].join(' ')
   return [...sentences, ...(margins.some(({ kind }) => kind === 'quorum') ? ['Quorum is maintained.'] : [])].join(' ')
+}
+
+/** Names no other effect, because a refused deployment has none. */
+function describeRefusals(refusals: readonly LabEffect[]): string {
+  const groups = [...Map.groupBy(refusals, ({ action }) => action).values()].slice(0, maxEditSentences)
+  return ['The deployment will be refused.', ...groups.map((group) => describeGroup(group))].join(' ')
 }
 
 function describeEffects(group: readonly LabEffect[]): string {

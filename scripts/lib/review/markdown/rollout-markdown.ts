@@ -16,7 +16,13 @@ import {
   type RolloutTableRow,
 } from '../rollout-rows.ts'
 import { formatDurationLines } from '../text/duration-text.ts'
-import { formatRolloutNotes, formatManualTasks, formatRolloutLength, listCreatedGuests } from '../text/rollout-text.ts'
+import {
+  formatPredictedRefusal,
+  formatRolloutNotes,
+  formatManualTasks,
+  formatRolloutLength,
+  listCreatedGuests,
+} from '../text/rollout-text.ts'
 import { buildRolloutStepTable } from '../text/steps-text.ts'
 import { formatStepNumberRanges } from '../step-numbers.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
@@ -54,7 +60,9 @@ export function formatRolloutAsMarkdown(
     return [...manual, ...formatDurationLines(estimate).map((line) => line.replace(/^e/, 'E'))].join('\n\n')
   }
   const head = `#### Steps\n\n${rolloutStepSummaryMarkdown(rollout)}${manualList === '' ? '' : `\n${manualList}`}`
-  const notes = formatRolloutNotes({ ...rollout, byHand: [], makes: listCreatedGuests(rollout, plan.effects) })
+  const notes =
+    formatPredictedRefusal(plan.effects) ??
+    formatRolloutNotes({ ...rollout, byHand: [], makes: listCreatedGuests(rollout, plan.effects) })
   const reasons = truncatedBulletList(notes, maxNotesChars / 2, artifactHint)
   const below = `${reasons}\n\n${diagramSection(rollout, artifactHint)}`
   // Only the diffs count files. The steps would give another number, because they write a shared file only once.

@@ -1,5 +1,6 @@
 /** Formats a plan for a terminal: the steps and their safety notes, or the reasons for refusing it. */
 import type { LabEdit, LabEffect } from '../../../../renderers/renderer.ts'
+import { isRefusalEffect } from '../../../../renderers/shared/model/lab-effect.ts'
 import { findLeftoverCommand } from '../../analysis/leftover-effects.ts'
 import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import { estimateRunDuration } from '../../hosts/operations/durations.ts'
@@ -53,8 +54,11 @@ export function formatRolloutPlan(plan: RolloutPlan, options: RolloutTextOptions
 
 function formatSteps(plan: RolloutPlan & { kind: 'rollout' }, options: RolloutTextOptions, paint: Paint): string {
   const { rollout, estimate } = plan
-  const { lines, columns, verbose = false } = options
+  const { lines, columns, effects, verbose = false } = options
   const steps = rollout.waves.flat()
+  const refusal = formatPredictedRefusal(effects, paint)
+  if (steps.length === 0 && refusal !== null) return refusal
+
   const noted = omitNeedlessNotes(rollout, options)
   const others = `${formatNewGuests(noted, paint)}${formatManualTasks(noted, paint)}`
   const time = [...formatDurationLines(estimate), ''].join('\n')
@@ -64,8 +68,14 @@ function formatSteps(plan: RolloutPlan & { kind: 'rollout' }, options: RolloutTe
     verbose
       ? formatStepLayout(buildRolloutStepTable(rollout, lines), columns, paint)
       : formatFoldedSteps(rollout, lines, columns, paint),
-    formatRolloutNotes(noted, paint),
+    refusal ?? formatRolloutNotes(noted, paint),
   ].join('\n')
+}
+
+/** Takes the place of the notes, which would call the rollout safe. Null if no refusal is predicted. */
+export function formatPredictedRefusal(effects: readonly LabEffect[] = [], paint: Paint = noPaint): string | null {
+  if (!effects.some(isRefusalEffect)) return null
+  return `${paint('red', 'will be refused')}: hosts that are at the base get none of this until the reasons above are resolved.\n`
 }
 
 /** Files can change without a step. For example, the configuration of a new guest is created with the guest. */
@@ -192,7 +202,8 @@ function mergeInterruptions(effects: readonly LabEffect[]): readonly LabEffect[]
 }
 
 function effectStyle({ kind, severity }: LabEffect): TextStyle | null {
-  if (severity === 'loss' || /-(removed|leaves|revoked|closed|unmanaged)$/.test(kind)) return 'red'
+  if (severity === 'loss' || isRefusalEffect({ kind }) || /-(removed|leaves|revoked|closed|unmanaged)$/.test(kind))
+    return 'red'
   if (severity !== 'info') return 'yellow'
   return /-(created|restored|listed|joins|added|started|granted|opened)$/.test(kind) ? 'green' : null
 }
