@@ -1,8 +1,8 @@
 /** `quorate comment`: maintains the one review comment on a pull request, built from the output of other commands. */
 import { existsSync } from 'node:fs'
-import { isCodeOrBuildFilePath, isKnownHostsOrSopsConfig } from '../lib/bundle/revisions/code-changes.ts'
 import { failed, type FailureError, type ExitCode } from '../lib/failure.ts'
 import { hasStepsToRehearse } from '../lib/rehearsal/rehearsed-steps.ts'
+import { mergeCodePaths } from '../lib/review/github/changed-code.ts'
 import { reviewCommentBody } from '../lib/review/markdown/review-comment.ts'
 import {
   isSafeLinkUrl,
@@ -28,7 +28,6 @@ import { formatReviewVerdict } from '../lib/review/verdict.ts'
 import { setGitHubActionsStepOutputs } from '../lib/review/github/workflow-commands.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import { printJsonLine } from '../cli/print-result.ts'
-import { unique } from '../../renderers/shared/collections.ts'
 
 export interface CommentCommandOptions {
   /**
@@ -122,7 +121,7 @@ async function postComment(request: CommentRequest, review: Review, artifact: st
   const author = request.author ?? (await fetchGitHubTokenUsername(github))
   const { number, head } = pullRequest
   const changed = await listPullRequestChangedPaths(pullRequest, repository, github)
-  const code = mergeCodePaths(review.code, changed)
+  const code = await mergeCodePaths(review.code, changed, { head, repository, github })
   let body = ''
   const find = (bodies: readonly string[]) => findByMarker(bodies, review.lab)
   const write = (before: string | null) => (body = reviewCommentBody({ ...review, code, head, artifact }, before))
@@ -155,19 +154,6 @@ async function findPullRequest(request: CommentRequest, connection: Connection):
   if (event.triggeringRun !== null) return await findPullRequestForWorkflowRun(event.triggeringRun, repository, github)
   if (event.isMergeGroup) return null
   throw usageError('no pull request was specified')
-}
-
-/**
- * Adds GitHub's own list of changed files to the reported ones, because code in an untrusted pull request could have
- * hidden its own files from the review.
- */
-function mergeCodePaths(
-  reported: readonly string[],
-  { paths, isComplete }: Awaited<ReturnType<typeof listPullRequestChangedPaths>>,
-): readonly string[] {
-  const listed = paths.filter((path) => isCodeOrBuildFilePath(path) || isKnownHostsOrSopsConfig(path))
-  const codePaths = unique([...reported, ...listed]).toSorted()
-  return isComplete ? codePaths : ['anything beyond the 3000 files that GitHub lists', ...codePaths]
 }
 
 function describePostedComment({ action, url, author }: PostedGitHubComment, expected: string): string {

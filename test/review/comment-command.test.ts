@@ -1,4 +1,4 @@
-import { spawnSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -199,6 +199,29 @@ test("changed code is taken from GitHub's file list too, even if the review omit
   await writeReviewFiles(folder, 'errors')
   await runComment(context)
   assert.match(body, '`scripts/plan.ts`')
+})
+
+test("a template counts as code unless GitHub's own copies differ only in literal text", async (context) => {
+  const { github, folder } = context
+  await writeReviewFiles(folder, 'smaller-packets')
+  const change = (name: string, old: string | null, next: string | null, served = next) => {
+    const filename = `lab/files/all/etc/${name} #1.njk`
+    const sha = execFileSync('git', ['hash-object', '--stdin'], { input: next ?? '', encoding: 'utf8' }).trim()
+    github.files.push({ filename, sha, status: next === null ? 'removed' : 'modified' })
+    if (old !== null) github.contents.set(`:${filename}`, old)
+    if (served !== null) github.contents.set(`${sampleHeadCommit}:${filename}`, served)
+  }
+  change('text', 'a {{ host.name }}', 'ä {{ host.name }}')
+  change('added', null, 'KEY={{ secrets.key }}')
+  change('removed', 'KEY={{ secrets.key }}', null)
+  await runComment(context)
+  assert.not.match(github.comments[0]?.body ?? 'changes code', 'changes code')
+
+  change('code', 'a {{ host.name }}', 'a {{ lab.name }}')
+  change('link', null, '../target', 'the text of the target')
+  change('unreadable', null, 'text', null)
+  await runComment(context)
+  assert.equal(github.comments[0]?.body.match(/\w+(?= #1\.njk)/g), ['code', 'link', 'unreadable'])
 })
 
 test("if GitHub's file list is truncated, the comment warns that the remaining files may be code", async (context) => {

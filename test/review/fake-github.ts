@@ -15,7 +15,14 @@ export interface FakeGithub {
   readonly runs: StoredRun[]
   readonly afterMerge: AfterMergeState
   /** The files that pull request 5 changes. */
-  readonly files: { readonly filename: string; readonly previous_filename?: string }[]
+  readonly files: {
+    readonly filename: string
+    readonly previous_filename?: string
+    readonly status?: string
+    readonly sha?: string
+  }[]
+  /** The texts of files, by "COMMIT:PATH", or by ":PATH" on the default branch. */
+  readonly contents: Map<string, string>
   /** The requests received, in order, such as "GET /user". */
   readonly asked: string[]
   /** The status, JSON and headers to return for all further requests that match `fits`. */
@@ -70,6 +77,7 @@ export async function startFakeGithub(token: string): Promise<FakeGithub> {
     runs: [],
     afterMerge: { issues: [], comments: [], statuses: [], deployments: [], merged: [] },
     files: [],
+    contents: new Map(),
     asked: [],
     fault: null,
     outage: () => null,
@@ -120,6 +128,9 @@ export async function startFakeGithub(token: string): Promise<FakeGithub> {
       return state.login === null ? [403, { message: 'Resource not accessible by integration' }] : [200, { login }]
     if (requestLine === 'GET /repos/o/r/issues/5/comments') return paginate(state.comments.map(withHtmlUrl), url)
     if (/^GET \/repos\/o\/r\/pulls\/\d+\/files$/.test(requestLine)) return paginate(state.files, url)
+    const [, file = ''] = requestLine.split('GET /repos/o/r/contents/')
+    const text = state.contents.get(`${url.searchParams.get('ref') ?? ''}:${decodeURIComponent(file)}`)
+    if (text !== undefined) return [200, { type: 'file', encoding: 'base64', content: Buffer.from(text).toBase64() }]
     if (requestLine === 'GET /repos/o/r/pulls') return paginate(state.pulls.filter(matchesBranch(url)), url)
     if (requestLine === 'GET /repos/o/r/actions/runs') {
       const runs = state.runs.filter(({ head_sha }) => head_sha === url.searchParams.get('head_sha'))

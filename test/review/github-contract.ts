@@ -52,11 +52,11 @@ export function validateGithubRequest(
   }
 }
 
-/** Only a ref name may contain slashes. */
+/** Only a ref name or a file's path may contain slashes. */
 function matchesTemplate(template: string, path: string): boolean {
   const pattern = template
     .replaceAll(/[.]/g, '\\.')
-    .replaceAll('{ref}', '.+')
+    .replaceAll(/\{(?:ref|path)\}/g, '.+')
     .replaceAll(/\{[a-z_]+\}/g, '[^/]+')
   return new RegExp(`^${pattern}$`).test(path)
 }

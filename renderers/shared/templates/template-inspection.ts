@@ -127,6 +127,29 @@ function forbiddenNodeMessage(kind: string): string {
   return `"${kind}" cannot be used in a template; only {{ }}, if, for, set and a few filters are supported`
 }
 
+/**
+ * Serializes a syntax tree without its positions, its literal text and each plain `{{ secrets.NAME }}`. nunjucks compiles
+ * both of those to escaped strings, so they cannot run anything.
+ */
+export function serializeTemplateCode(root: TemplateAstNode): string {
+  return JSON.stringify(root, (_key, value: unknown) => {
+    if (value instanceof RegExp) return { pattern: String(value) }
+    if (Array.isArray(value)) return value.filter((child) => !printsOnlyText(child))
+    return isNode(value) ? { ...value, type: value.typename, lineno: undefined, colno: undefined } : value
+  })
+}
+
+function printsOnlyText(node: unknown): boolean {
+  if (!isNode(node) || node.typename !== 'Output') return false
+  return node.children!.every((child) => child.typename === 'TemplateData' || isSecretLookup(child))
+}
+
+function isSecretLookup({ typename, target, val: member }: TemplateAstNode): boolean {
+  if (typename !== 'LookupVal' || !isNode(target) || !isNode(member)) return false
+  const isName = member.typename === 'Literal' && typeof member['value'] === 'string'
+  return isName && target.typename === 'Symbol' && target['value'] === 'secrets'
+}
+
 function isNode(value: unknown): value is TemplateAstNode {
   return typeof value === 'object' && value !== null && typeof (value as TemplateAstNode).typename === 'string'
 }

@@ -22,7 +22,12 @@ import {
   guardTemplateFilterInput,
   formatAvailableKeys,
 } from './template-guard.ts'
-import { analyzeTemplateAst, type TemplateVariableUsage, type TemplateAstNode } from './template-inspection.ts'
+import {
+  analyzeTemplateAst,
+  serializeTemplateCode,
+  type TemplateVariableUsage,
+  type TemplateAstNode,
+} from './template-inspection.ts'
 
 export interface Template {
   /** The template's path, for error messages. */
@@ -200,6 +205,26 @@ function parse(file: Template): TemplateAstNode {
   } catch (error) {
     const { message, lineno } = error as Error & { lineno?: number }
     throw new TemplateError(file.name, lineno ?? null, message.replace(/\s+/g, ' ').trim())
+  }
+}
+
+/**
+ * Whether two texts differ only in literal text, comments and plain `{{ secrets.NAME }}`. False if either is not a valid
+ * template. Neither is compiled or run.
+ */
+export function hasSameTemplateCode(one: string, other: string): boolean {
+  const [code, otherCode] = [one, other].map(readTemplateCode)
+  return code !== null && code === otherCode
+}
+
+function readTemplateCode(text: string): string | null {
+  try {
+    const tree = parse({ name: '', text })
+    return analyzeTemplateAst(tree, allowedFilters).faults.length === 0 ? serializeTemplateCode(tree) : null
+  } catch (error) {
+    // A RangeError means that the nesting is too deep.
+    if (error instanceof TemplateError || error instanceof RangeError) return null
+    throw error
   }
 }
 

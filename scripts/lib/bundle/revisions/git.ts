@@ -72,6 +72,8 @@ export interface GitRepository {
   addedAndDeletedFiles(path: string): Promise<readonly string[]>
   /** The lines that any commit of the history has added below `path`, in one text. */
   addedLines(path: string): Promise<string>
+  /** The text of a file in a commit, or null if it has no such file. The path is relative to the repository root. */
+  readFile(commit: string, path: string): Promise<string | null>
   /** The last 100 committed texts of a file, newest first. The path is relative to the folder. */
   fileVersions(path: string): Promise<readonly string[]>
   /**
@@ -219,6 +221,11 @@ export async function openGitRepository(folder: string): Promise<GitRepository |
       async (commit, to) => (await isCachedAncestor(commit, to)) || (await isSquashed(git, commit, to)),
     ),
     isShallow: () => isShallow(git),
+    readFile: async (commit, path) => {
+      const entry = await git.raw('ls-tree', '--full-tree', commit, '--', path)
+      const blob = /^\d+ blob (\w+)/.exec(entry)?.[1]
+      return blob === undefined ? null : await git.raw('cat-file', 'blob', blob)
+    },
     fileVersions: async (path) => {
       const log = await git.raw('log', '--max-count=100', '--diff-filter=AM', '--format=%H', '--', path)
       const commits = log.match(/\w+/g) ?? []

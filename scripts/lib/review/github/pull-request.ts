@@ -175,18 +175,30 @@ export async function findMergedPullRequest(
 /** GitHub lists at most this many files of a pull request. */
 const maxListedFiles = 3000
 
-/**
- * Lists the paths that a pull request changes according to GitHub, including the old names of renamed files. `isComplete` is
- * false if the list may be truncated.
- */
+export interface ChangedPaths {
+  /** Includes the old names of renamed files. */
+  readonly paths: readonly string[]
+  /** By path, the ID of the new blob. A file that is removed has none. */
+  readonly blobs: ReadonlyMap<string, unknown>
+  /** False if the list may be truncated. */
+  readonly isComplete: boolean
+}
+
+/** Lists the paths that a pull request changes according to GitHub. */
 export async function listPullRequestChangedPaths(
   { number }: PullRequest,
   repository: string,
   github: GitHubClient,
-): Promise<{ readonly paths: readonly string[]; readonly isComplete: boolean }> {
+): Promise<ChangedPaths> {
   const files = await github.list(`/repos/${repository}/pulls/${number}/files?per_page=100`)
   const names = files.flatMap((file) => [getNested(file, 'filename'), getNested(file, 'previous_filename')])
-  return { paths: names.flatMap((name) => nonEmptyString(name) ?? []), isComplete: files.length < maxListedFiles }
+  const remaining = files.filter((file) => getNested(file, 'status') !== 'removed')
+  const blobs = new Map(remaining.map((file) => [String(getNested(file, 'filename')), getNested(file, 'sha')]))
+  return {
+    paths: names.flatMap((name) => nonEmptyString(name) ?? []),
+    blobs,
+    isComplete: files.length < maxListedFiles,
+  }
 }
 
 function nonEmptyString(value: unknown): string | null {
