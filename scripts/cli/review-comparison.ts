@@ -40,6 +40,8 @@ interface ReviewOptions {
   readonly base?: string | undefined
   /** Also prints in full the warnings that the base already had. */
   readonly verbose?: boolean
+  /** Compares an unchanged lab with itself, even if no deployment is recorded. */
+  readonly assumesDeployed?: boolean
 }
 
 interface ReviewContext {
@@ -99,7 +101,10 @@ async function compareWorkingTree(
   // An upgrade of quorate changes the hosts too.
   const context = { lab, git, base, deployed, paths: [labPath, ...codePathsAffectingRendering], report }
   const found = await findUndeployedBase(git, deployed, base, context.paths)
-  const { sides, ...choice } = await chooseComparison(context, found)
+  const isFirst = options.base === undefined && options.assumesDeployed !== true && (await hasNoEarlierState(context))
+  const { sides, ...choice }: Choice = isFirst
+    ? { sides: await compareLoadedLab(lab, null, report) }
+    : await chooseComparison(context, found)
   const hasChoice = Object.keys(choice).length > 0
   const undeployed = hasChoice
     ? { unfinished: null, included: [], reverted: [], missing: [], ...found, ...choice }
@@ -115,6 +120,11 @@ async function findDefaultBase(git: GitRepository, deployed: string | null, labP
   if (deployed === null || head === null || head === deployed || head !== mergeBase) return mergeBase
   const isUnchanged = (await git.changedPaths(head, [labPath])).length === 0
   return isUnchanged && (await git.isInHistory(deployed, head)) ? deployed : mergeBase
+}
+
+/** Whether no deployment is recorded, and there is no branch and no edit to compare either. */
+async function hasNoEarlierState({ git, base, deployed, paths }: ReviewContext): Promise<boolean> {
+  return deployed === null && (await git.head()) === base && (await git.changedPaths(base, paths)).length === 0
 }
 
 type Choice = Pick<UndeployedBase, 'comparedWith' | 'corrected' | 'otherRisks'> & Pick<Candidate, 'sides'>

@@ -65,7 +65,7 @@ export async function runRehearseCommand(options: RehearseCommandOptions, termin
   const obstacle = await checkRehearsalPrerequisites(isInstalled)
   if (obstacle !== null) throw rehearsalError('sandbox-unavailable', obstacle.what, obstacle.next, 4)
   const { sides, undeployed, note } = await whileWaiting('condition', 'the base revision to be rendered', () =>
-    compareLabForReview(options, terminal),
+    compareLabForReview({ ...options, assumesDeployed: true }, terminal),
   )
   const bundles = [sides.before, sides.after].flatMap(({ hosts }) => Object.values(hosts))
   refuseUnknownOutages(options.acceptOutage, listOutageNames(bundles), 'no rehearsal host was started')

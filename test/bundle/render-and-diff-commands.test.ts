@@ -131,7 +131,8 @@ test('a lab with an error is not rendered: the problems are printed and the exit
   assert.equal(terminal.outs, [])
 })
 
-test('diff reports that there are no changes, in every output format', async ({ lab }) => {
+test('diff reports that there are no changes, in every output format', async ({ lab, repository }) => {
+  repository.git('update-ref', 'refs/quorate/deployed', 'HEAD')
   assert.is(await runDiff(lab), 'no changes\n')
   assert.is(await runDiff(lab, { format: 'markdown' }), 'no changes\n')
   const document = JSON.parse(await runDiff(lab, { json: true })) as { changes: unknown }
@@ -161,7 +162,7 @@ test('diff and plan mention merged commits that are not deployed, unless --base 
     await runPlanCommand({ lab, format: 'text', json: false, ...(base === undefined ? {} : { base }) }, terminal)
     return terminal.notes.join('')
   }
-  assert.not.match(await notes(), 'deployed')
+  assert.not.match(await notes(), 'not deployed yet')
   repository.git('update-ref', 'refs/quorate/deployed', deployed)
   await change(lab, 'services/dnsmasq.yaml', 'lease: 24h', 'lease: 12h')
   const told = `1 commit in the base changes the lab but is not deployed yet; the hosts are at ${deployed.slice(0, 7)}`

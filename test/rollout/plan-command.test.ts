@@ -31,7 +31,22 @@ async function change(repository: TemporaryRepository, path: string, from: strin
   await repository.write({ [path]: text.replace(from, to) })
 }
 
+test('a lab without a recorded deployment is planned from an empty one, unless a base is named', async ({
+  repository,
+}) => {
+  const { exit, out, note } = await printed(repository)
+  assert.is(exit, 0)
+  assert.match(out, /^rollout /m)
+  assert.match(note, /an empty lab is used/)
+  assert.match((await printed(repository, { base: 'HEAD' })).out, 'nothing to roll out')
+
+  repository.git('checkout', '-q', '-b', 'readme')
+  await repository.commit({ 'README.md': 'A lab\n' })
+  assert.match((await printed(repository)).out, 'nothing to roll out')
+})
+
 test('an unchanged lab has nothing to roll out', async ({ repository }) => {
+  repository.git('update-ref', 'refs/quorate/deployed', 'HEAD')
   const { exit, out } = await printed(repository)
   assert.is(exit, 0)
   assert.is(out, 'nothing to roll out: no files change on any host\n')
