@@ -26,8 +26,12 @@ export function describeCertificateChanges(before: Lab, after: Lab): readonly La
     const detail = `After the last step, a certificate for ${names} is ordered from ${authority} on ${newHosts.join(', ')}.`
     effects.push(ordered(name, `${detail}${selfSignedNote}`))
   }
-  const keptNote = 'The hosts keep it in /var/lib/quorate/acme, and use it again if it returns to the lab.'
-  return [...effects, ...setDifference(old.keys(), next.keys()).map((name) => abandoned(name, keptNote))]
+  for (const name of setDifference(old.keys(), next.keys())) {
+    const isKept = old.get(name)!.hosts.some((host) => Object.hasOwn(after.hosts, host))
+    const keptNote = 'The hosts keep it in /var/lib/quorate/acme, and use it again if it returns to the lab.'
+    effects.push(abandoned(name, isKept ? keptNote : `The certificate ${name} leaves the lab together with its hosts.`))
+  }
+  return effects
 }
 
 function listOrders(lab: Lab): ReadonlyMap<string, CertificateOrder> {

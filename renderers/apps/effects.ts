@@ -1,6 +1,14 @@
 /** Says in a review what a change means for applications and their data. */
 import { isDeepStrictEqual } from 'node:util'
-import { defineEffect, isServiceHost, type Host, type Lab, type LabEdit, type LabEffect } from '../renderer.ts'
+import {
+  defineEffect,
+  isManagedHost,
+  isServiceHost,
+  type Host,
+  type Lab,
+  type LabEdit,
+  type LabEffect,
+} from '../renderer.ts'
 import { unique } from '../shared/collections.ts'
 import { isSystemPath } from '../shared/model/application-data.ts'
 import { isImageUpdate } from '../shared/model/application-updates.ts'
@@ -111,14 +119,17 @@ function formatHosts(hosts: readonly Host[]): string {
   return formatTruncatedList(names, 4)
 }
 
-/** Nothing is deployed to a host that leaves the lab, and its own effect says what happens to it. */
+/** Nothing is deployed to a host that leaves the lab or gets "os: other", and its own effect says what happens to it. */
 function listRemainingHosts(hosts: readonly Host[], after: Lab): readonly Host[] {
-  return hosts.filter((host) => includesHost(Object.values(after.hosts), host))
+  return hosts.filter((host) => includesHost(Object.values(after.hosts).filter(isManagedHost), host))
 }
 
 function describeRemoval({ name, path, hosts }: AppVersion, after: Lab): readonly LabEffect[] {
   const remaining = listRemainingHosts(hosts, after)
-  if (remaining.length === 0) return [removed(name, `${name} leaves the lab together with its hosts.`)]
+  if (remaining.length === 0) {
+    const hasHosts = hosts.some((host) => includesHost(Object.values(after.hosts), host))
+    return [removed(name, `${name} leaves the lab${hasHosts ? ', but is not stopped' : ' together with its hosts'}.`)]
+  }
 
   const data = `Its volumes and the data in ${path} stay, so a revert brings it back.`
   return [removed(name, `The containers of ${name} stop on ${formatHosts(remaining)}. ${data}`)]

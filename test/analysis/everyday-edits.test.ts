@@ -68,7 +68,7 @@ const edits: readonly (readonly [edit: LabValues, headline: string, before?: Lab
   [inProxmox({ storage: { fast: { zfspool: 'fast', content: ['rootdir'] } } }), '⚠️ Ignores a change to wiki. Adds the storage fast.'],
   [inProxmox({ groups: { ops: { members: ['anna@pve', 'ben@pve'] } } }), '✅ Grants access to 1 account.'],
   [inProxmox({ access: null }), '⚠️ Revokes access for 2 accounts.'],
-  [{ ...inProxmox({ version: 9 }), 'lab.yaml': { debian: 13 } }, '⚠️ Needs all nodes on Proxmox VE 9. Changes the Debian release of 5 hosts.', { ...inProxmox({ version: 8 }), 'lab.yaml': { debian: 12 } }],
+  [{ ...inProxmox({ version: 9 }), 'lab.yaml': { debian: 13 } }, '⚠️ Needs all nodes on Proxmox VE 9. Records the Debian release of 5 hosts.', { ...inProxmox({ version: 8 }), 'lab.yaml': { debian: 12 } }],
   [inProxmox({ repository: 'no-subscription' }), '✅ Switches updates to no-subscription.'],
   [{ 'nodes/pve4.yaml': pve4 }, '✅ Adds the node pve4. Starts replication of wiki. Quorum is maintained.'],
   [{ 'nodes/pve4.yaml': null }, '⚠️ Reduces replication of wiki. Removes the node pve4. Quorum is maintained.', { 'nodes/pve4.yaml': pve4 }],

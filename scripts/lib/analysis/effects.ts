@@ -17,13 +17,14 @@ import { getOwn, unique } from '../../../renderers/shared/collections.ts'
 import { listNextBootEffects } from '../rollout/next-boot-effects.ts'
 import { listUnusedUnitEffects } from '../rollout/unused-unit-effects.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
-import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
 import { typicalSeconds } from '../rollout/typical-times.ts'
 import { cachedServiceSettings, enabledRenderers } from '../definition/service-settings.ts'
 import { findStorageDependants } from '../bundle/guests/storage-dependants.ts'
 import { describeCloudInitKeys } from './cloud-init-key-effects.ts'
 import { describeFolders } from './folder-effects.ts'
 import { addHandoverEffects } from './handover-effects.ts'
+import { describeInterruptions } from './interruption-effects.ts'
+import { describeRecordedFacts } from './recorded-effects.ts'
 import { describePorts } from './port-effects.ts'
 import { describeLeftoverFiles } from './leftover-effects.ts'
 import { describeHidingMounts } from './mount-effects.ts'
@@ -40,7 +41,6 @@ import type { LabRendering } from '../bundle/rendering.ts'
 const nodeJoins = defineEffect('node-joins', 'info', 'Adds the node', 'node', false)
 const nodeLeaves = defineEffect('node-leaves', 'notice', 'Removes the node', 'node', false)
 const rebooted = defineEffect('guest-rebooted', 'outage', 'Reboots', 'guest')
-const interrupted = defineEffect('service-interrupted', 'info', 'Interrupts', 'service')
 const reencrypted = defineEffect('secrets-reencrypted', 'info', 'Re-encrypts', 'file')
 const backupKeyReplaced = defineEffect('backup-key-replaced', 'loss', 'Replaces the backup key of', 'storage')
 const labRenamed = defineEffect('lab-renamed', 'notice', 'Renames the', 'lab')
@@ -77,7 +77,7 @@ export function listLabChangeEffects(inputs: EffectInputs): readonly LabEffect[]
     ...describeReplacedBackupKeys(steps),
     ...describeReboots(steps),
     ...listNextBootEffects(rollout),
-    ...describeInterruptions(steps),
+    ...describeInterruptions(steps, abbreviate),
     ...describeLeftoverFiles(steps, abbreviate),
     ...listUnusedUnitEffects(rollout, abbreviate),
     ...(isReencrypted === true ? [reencrypted('the secrets', detail)] : []),
@@ -104,6 +104,7 @@ function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): 
     ...setDifference(oldNodes, nodes).map((node) => nodeLeaves(node, describeDeparture(before, node))),
     ...renderers.flatMap((renderer) => renderer.effects?.(before, after) ?? []),
     ...describeGuestSystemChanges(before, after, renderers),
+    ...describeRecordedFacts(before, after),
     ...describeLeftServices(before, after, renderers),
     ...describeHidingMounts(before, after, renderers),
     ...describePorts(before, after, renderers, abbreviate),
@@ -159,25 +160,6 @@ function describeReplacedBackupKeys(steps: readonly Step[]): readonly LabEffect[
 function describeReboots(steps: readonly Step[]): readonly LabEffect[] {
   const guests = unique(steps.flatMap(({ restarts = [] }) => restarts))
   return guests.map((name) => rebooted(name, `${name} reboots to apply its new settings.`, typicalSeconds.rebootGuest))
-}
-
-/** One effect per service, with its longest interruption. Services on a rebooting guest are covered by the reboot. */
-function describeInterruptions(steps: readonly Step[]): readonly LabEffect[] {
-  const members: { service: string; host: string; maxSeconds: number }[] = []
-  for (const { interrupts, maxSeconds, restarts = [], dependants = [] } of steps) {
-    for (const id of interrupts) {
-      const host = extractHostFromMemberId(id)
-      if (host === '' || id.includes(':') || id.startsWith('guest.')) continue
-      if (restarts.includes(host) || dependants.includes(host)) continue
-      if (maxSeconds > 0) members.push({ service: id.slice(0, -host.length - 1), host, maxSeconds })
-    }
-  }
-  return [...Map.groupBy(members, ({ service }) => service)].map(([service, entries]) => {
-    const seconds = entries.reduce((longest, { maxSeconds }) => Math.max(longest, maxSeconds), 1)
-    const hosts = unique(entries.map(({ host }) => host))
-    const where = `${hosts.length > 1 ? 'each of ' : ''}${abbreviate(hosts)}`
-    return interrupted(service, `${service} is interrupted for up to ${seconds} s on ${where}.`, seconds)
-  })
 }
 
 function abbreviate(names: readonly string[]): string {

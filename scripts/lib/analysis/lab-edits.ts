@@ -26,7 +26,7 @@ export function listLabEdits(inputs: LabEditInputs): readonly LabEdit[] {
   const services = describeServices(inputs).filter(
     ({ action, part = '' }) => action !== 'Removes' || !continued.has(part),
   )
-  const edits = [...describeNetworks(before, after), ...describeHosts(inputs), ...services]
+  const edits = [...describeNetworks(inputs), ...describeHosts(inputs), ...services]
   for (const [subject, key] of Object.entries({ 'SSH settings': 'management', domain: 'domain' } as const)) {
     if (Object.keys(before.hosts).length > 0 && !isDeepStrictEqual(before[key], after[key]))
       edits.push({ action: 'Changes the', subject, noun: 'setting' })
@@ -50,32 +50,41 @@ const networkLabels = {
   router: 'router',
 }
 
-function describeNetworks(before: Lab, after: Lab): readonly LabEdit[] {
+function describeNetworks({ before, after, rollout }: LabEditInputs): readonly LabEdit[] {
+  const change = rollout.waves.length === 0 ? 'Records' : 'Changes'
   return compareEntries(before.networks, after.networks).flatMap(({ name, old, next }) => {
     const edit = (verb: string) => [{ action: `${verb} the network`, subject: name, noun: 'network' }]
     if (old === undefined || next === undefined) return edit(old === undefined ? 'Adds' : 'Removes')
     const keys = listChangedKeys(old, next)
     const label = findLabel(keys, networkLabels)
-    return keys.length === 0 ? [] : edit(label === undefined ? 'Changes' : `Changes the ${label} of`)
+    return keys.length === 0 ? [] : edit(label === undefined ? change : `${change} the ${label} of`)
   })
 }
 
-const hostLabels = { addresses: 'network', tags: 'tags', debian: 'Debian release' }
+const hostLabels = { addresses: 'network', tags: 'tags' }
+const keysWithEffects = new Set(['timeoutFactor', 'debian'])
+/** These describe a host to quorate. What a step applies of a guest has an effect of its own. */
+const descriptiveKeys = new Set(['title', 'memoryMiB', 'reachedAt', 'guest'])
 
 /** Hosts that are added or removed have effects of their own. */
-function describeHosts({ before, after, effects }: LabEditInputs): readonly LabEdit[] {
+function describeHosts({ before, after, rollout, effects }: LabEditInputs): readonly LabEdit[] {
   const described = new Set(
     effects.filter(({ kind, noun }) => noun === 'guest' && kind !== 'guest-rebooted').map(({ subject }) => subject),
   )
+  const listSubjects = (kind: string) => effects.filter((each) => each.kind === kind).map(({ subject }) => subject)
+  const [unapplied, recorded] = [listSubjects('network-recorded'), listSubjects('settings-recorded')]
+  const parts = new Set(rollout.waves.flat().map(({ part }) => part))
   // A host's addresses include the prefix and the gateway of their network.
   const networks = new Set(compareEntries(before.networks, after.networks).map(({ name }) => name))
   return compareEntries(before.hosts, after.hosts).flatMap(({ name, old, next }) => {
     if (old === undefined || next === undefined) return []
     const isReaddressed = compareEntries(old.addresses, next.addresses).some((each) => !networks.has(each.name))
-    const keys = listChangedKeys(old, next).filter(
-      (key) => key !== 'timeoutFactor' && (key !== 'addresses' || isReaddressed),
+    const keys = listChangedKeys(old, next).filter((key) =>
+      key === 'addresses' ? isReaddressed && !unapplied.includes(name) : !keysWithEffects.has(key),
     )
     if (keys.length === 0 || described.has(name)) return []
+    if (keys.every((key) => descriptiveKeys.has(key)) && !parts.has(`proxmox.guest.${name}`))
+      return recorded.length > 0 ? [] : [{ action: 'Records new settings for', subject: name, noun: 'host' }]
     return [{ action: `Changes the ${findLabel(keys, hostLabels) ?? 'settings'} of`, subject: name, noun: 'host' }]
   })
 }

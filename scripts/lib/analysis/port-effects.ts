@@ -9,7 +9,13 @@ import {
   listOpeningsOfNewHosts,
   type Opening,
 } from './outside-access.ts'
-import { allOtherPortsLabel, diffAllowedTraffic, isVpnClient, type TrafficRule } from './reachability.ts'
+import {
+  allOtherPortsLabel,
+  diffAllowedTraffic,
+  endsManagement,
+  isVpnClient,
+  type TrafficRule,
+} from './reachability.ts'
 
 const portOpened = defineEffect('port-opened', 'info', 'Opens', 'port')
 const portExposed = defineEffect('port-opened', 'notice', 'Opens', 'port')
@@ -53,7 +59,8 @@ export function describePorts(
 
   const describe = ({ from, to, at }: TrafficRule, isOpened: boolean) => {
     const sources = from.filter(isInBothLabs)
-    const targets = to.filter(isInBothLabs)
+    // A guest that quorate no longer manages keeps its rules and its services.
+    const targets = to.filter((name) => isInBothLabs(name) && !endsManagement(before, after, name))
     return at.flatMap((port) => {
       const hosts = port.includes(' via ') ? to : targets
       if (sources.length === 0 || hosts.length === 0) return []

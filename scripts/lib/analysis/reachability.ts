@@ -1,5 +1,12 @@
 /** Works out which sources can reach which hosts and ports, and what a change opens and closes. */
-import { anySourceLabel, type Flow, type Lab, type Renderer, type Traffic } from '../../../renderers/renderer.ts'
+import {
+  anySourceLabel,
+  isManagedHost,
+  type Flow,
+  type Lab,
+  type Renderer,
+  type Traffic,
+} from '../../../renderers/renderer.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 
 /** Every source in `from` can reach every host in `to` on every port in `at`. */
@@ -24,7 +31,9 @@ export function diffAllowedTraffic(before: Lab, after: Lab, renderers: readonly 
   const filtered = labs.map((lab) => new Set(packetFilters(lab, renderers).flatMap(({ hosts }) => hosts)))
   // Ignore hosts that are added or removed, because such a guest is no more exposed than the rest of its network. Also
   // ignore the rules of a newly added packet filter, because all traffic was allowed before the filter existed.
-  const commonHosts = Object.keys(before.hosts).filter((host) => Object.hasOwn(after.hosts, host))
+  const commonHosts = Object.keys(before.hosts).filter(
+    (host) => Object.hasOwn(after.hosts, host) && !endsManagement(before, after, host),
+  )
   const alwaysFiltered = commonHosts.filter((host) => filtered.every((hosts) => hosts.has(host)))
   const [previous, current] = labs.map((lab, side) => {
     const flows = packetFilters(lab, renderers).flatMap((filter) => filter.flows)
@@ -129,4 +138,9 @@ function mergeOnField(rules: readonly TrafficRule[], field: keyof TrafficRule): 
 function exposureRank({ from }: TrafficRule): number {
   if (from.includes(anySourceLabel)) return 2
   return from.some((source) => /[.: ]/.test(source)) ? 1 : 0
+}
+
+/** Whether the guest gets "os: other", so that it keeps the files and services that it has. */
+export function endsManagement(before: Lab, after: Lab, host: string): boolean {
+  return isManagedHost(before.hosts[host]) && !isManagedHost(after.hosts[host])
 }
