@@ -179,6 +179,14 @@ test("an entry in the user's own words needs no lines, unless it is for another 
   for (const where of ['directory: /', 'directory: /lab/apps']) assert.ok(await needsLines(where), where)
 })
 
+test('an edited file that still names the applications gets advice once there are none', async ({ repository }) => {
+  const entry = '  - { package-ecosystem: docker-compose, directories: [/lab/apps/**/*] }\n'
+  await repository.write({ [dependabotPath]: `# Ours.\n${npm}${entry}` })
+  assert.match(await upgrade(repository), 'remove /lab/apps/**/* from the entry for docker-compose')
+  await repository.write({ [dependabotPath]: `# Ours.\n${npm}` })
+  assert.match(await upgrade(repository), isUpToDate)
+})
+
 test('an edited file that updates the generated workflows gets advice that ends', async ({ repository }) => {
   await repository.write({ [dependabotPath]: `# Ours.\n${npm}${allActions}` })
   assert.match(await upgrade(repository), 'remove the entry for github-actions')

@@ -91,7 +91,7 @@ function listEarlierTexts(): readonly string[] {
   return [heading + format(npmEntry), format(npmEntry), format({ ...npmEntry, ignore: undefined })]
 }
 
-/** The lines that an edited file needs for its images, unless it covers one of the `composeFolders` already. */
+/** The lines that an edited file needs for its images, unless it covers one of the `composeFolders` already. Without any, it needs no entry. */
 export function suggestComposeEntry(
   text: string,
   appFolder: string,
@@ -99,6 +99,10 @@ export function suggestComposeEntry(
 ): Omit<SuggestedEdit, 'file'> | null {
   const patterns = listEntries(text, 'docker-compose').flatMap(listDirectories).map(normalizeDirectory)
   const isCovered = (folder: string) => patterns.some((pattern) => matchesGlob(`/${folder}`, pattern))
+  if (composeFolders.length === 0 && patterns.includes(`/${appFolder}${anySubfolder}`))
+    return {
+      what: `remove /${appFolder}${anySubfolder} from the entry for docker-compose, or that entry if it has no other folder`,
+    }
   if (composeFolders.length === 0 || composeFolders.some(isCovered)) return null
 
   const indent = /^( *)- /m.exec(text.slice(text.search(/^updates:/m)))?.[1] ?? '  '
