@@ -59,8 +59,8 @@ for (const [create, keys, reboots, ending] of [
   [iso, {}, false, 'own addresses, and is not rebooted.'],
   [iso, { memory: '3GiB' }, true, 'it sets its own addresses.'],
   [{ existing: true }, {}, true, 'own addresses, and the deployment skips the reboot.'],
-  [{ iso: 'local:iso/nocloud-amd64.iso' }, {}, true, '(ip 192.0.2.151/24).'],
-  [image, {}, true, '(ip 192.0.2.151/24).'],
+  [{ iso: 'local:iso/nocloud-amd64.iso' }, {}, true, 'address 192.0.2.151/24 instead of 192.0.2.150/24 in lan.'],
+  [image, {}, true, 'address 192.0.2.151/24 instead of 192.0.2.150/24 in lan.'],
 ] as const)
   test(`a new address for a VM with ${JSON.stringify({ ...create, ...keys })}: ${ending}`, () => {
     const { text, isRebooted } = plan(vm(create, { lan }), vm(create, { lan: '192.0.2.151' }, keys))
@@ -161,8 +161,12 @@ const pairArbitraries = [
 ]
 
 /** Any of these texts mentions the line. An option that goes with its hardware is mentioned by that hardware's name. */
-function listMentions({ key, kind, name, owner, next }: ChangedLine): readonly string[] {
+function listMentions({ key, kind, name, owner, old, next }: ChangedLine): readonly string[] {
   if (owner !== undefined) return [next === undefined ? owner.name || 'root disk' : `${name}=${next}`]
+  if (key.startsWith('card/') && old !== undefined && next !== undefined) {
+    const edited = next.split(',').filter((option) => !old.split(',').includes(option))
+    return edited.length === 0 ? ['loses the'] : edited.map((option) => option.replace(/.*=/, ''))
+  }
   if (key.startsWith('card/') && next !== undefined) return [`(${next.replaceAll(/[,=]/g, ' ')})`]
   if (kind.holdsData === true) return [name || describeGuestKeyWithoutArticle(key), 'tpmstate0']
   const words: Keys = { cores: 'core', features: 'feature', startup: 'order: ', onboot: 'boot', tags: 'the tag' }

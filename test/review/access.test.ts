@@ -154,7 +154,7 @@ test('a forward is named by its outer port, and a peer by its name alone', () =>
 
   const laptop = { publicKey: generateDeviceKeys().publicKey, reach: ['nodes'] }
   const peer = review({ 'services/wireguard.yaml': { peers: { laptop } } })
-  assert.match(peer, /Opens tcp 1–65535 on pve1, pve2, pve3 for (?:pve\d, )*peer laptop(?:, pve\d)*\./)
+  assert.match(peer, /Opens tcp 1–65535, udp 1–65535 on pve1, pve2, pve3 for (?:pve\d, )*peer laptop(?:, pve\d)*\./)
   assert.match(peer, /^###.* Opens udp 51800\. /m)
 })
 
@@ -192,12 +192,12 @@ test('the comment and the plan name every account, however many there are', () =
 })
 
 test('a change that no comment can hold says so', () => {
-  const access = Array.from({ length: 1200 }, (_, index) => ({
+  const access = Array.from({ length: 1600 }, (_, index) => ({
     path: `/vms/${200 + index}`,
     users: [`user${index}@pve`],
     roles: ['PVEVMUser'],
   }))
-  assert.match(review({ [proxmox]: { access } }), 'More access changes than a comment can hold')
+  assert.match(review({ [proxmox]: { access } }), 'More changes than a comment can hold')
 })
 
 test.run()

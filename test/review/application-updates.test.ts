@@ -18,7 +18,7 @@ function review(from: Apps, to: Apps) {
   assertContract('rollout', buildPlanJsonOutput(result, before.hosts, after, effects))
   const comment = reviewCommentBody(reviewEdit(old!, next!), null)
   const plan = formatRolloutPlan(result, { columns: 400, from: null, to: null, lines: () => null, effects, edits })
-  const top = comment.slice(comment.indexOf('### ') + 4, comment.indexOf('#### Steps'))
+  const top = comment.slice(comment.indexOf('### ') + 4, comment.search(/^(?:\*\*|<details>)/m))
   const lines = top
     .replace(/ &nbsp;.*/, '')
     .replaceAll('`', '')
@@ -41,6 +41,7 @@ test('an update is two lines, in the comment and in the plan', () => {
   assert.equal(lines, ['✅ Updates photos: postgres 17.6 → 17.7.', `- ${saved}`])
   assert.equal(plan.split('\n\n')[0], `Updates photos: postgres 17.6 → 17.7.\n  - ${saved}`)
   assert.not.match(comment, 'cannot undo')
+  assert.match(comment.split('<details>')[0]!, /^-.*postgres:17\.6.*\n\+.*postgres:17\.7/m, 'its diff follows')
 })
 
 test('the table of steps says that running containers are interrupted', () => {

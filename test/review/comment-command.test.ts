@@ -118,7 +118,7 @@ test('the verdict says if a push changes nothing further on the hosts', async (c
   await writeReviewFiles(context.folder, 'smaller-packets')
   await runComment(context)
   await runComment(context, { event: pullRequestEvent(second) })
-  assert.match(context.github.comments[0]?.body ?? '', /^### .*unchanged since `9e8d7c6`/m)
+  assert.match(context.github.comments[0]?.body ?? '', /^### .*\n.*unchanged since `9e8d7c6`/m)
 })
 
 test('comments by other authors, of other labs or without a leading marker are not touched', async (context) => {

@@ -218,7 +218,7 @@ test('risky changes are listed before harmless ones', async () => {
   const body = reviewCommentBody(await sampleReviews['smaller-packets']!(), null)
   const changes = body.slice(body.indexOf('<summary>3 files'))
   const warned = changes.split('\n').filter((line) => line.startsWith('**`'))
-  const order = warned.map((line) => (line.includes('⚠️') ? 'risky' : 'quiet'))
+  const order = warned.map((line) => (line.includes('drops from') ? 'risky' : 'quiet'))
   assert.ok(order.includes('risky'))
   assert.equal(order, order.toSorted().toReversed())
 })
@@ -235,7 +235,9 @@ test("a change that differs between hosts only in a hash is shown once, and quor
     { ...blankReview, changes: { base: null, changes: [], diffs, sinceDeployed: null } },
     null,
   )
-  assert.equal(body.match(/.*\/etc\/rules`/g), ['**`a`** · **`b`** &nbsp; `/etc/rules`'])
+  assert.equal(body.slice(body.indexOf('<details>')).match(/.*\/etc\/rules`/g), [
+    '**`a`** · **`b`** &nbsp; `/etc/rules`',
+  ])
   assert.match(body, /^(?![^]*import json)[^]*health\.py/)
 })
 
@@ -252,7 +254,7 @@ test('if a later push changes nothing on the hosts, the verdict says since which
   const second = '7'.repeat(40)
   const third = '8'.repeat(40)
   const again = reviewCommentBody({ ...first, head: second }, body)
-  const same = /^### .*unchanged since `9e8d7c6`/m
+  const same = /^### .*\n.*unchanged since `9e8d7c6`/m
   assert.not.match(body, same)
   assert.match(again, same)
   assertComment('pushed-again', again)

@@ -95,13 +95,14 @@ test('the same change of many guests is one row, one diff and one sentence of ea
   )
   assert.is(plan.match(/will reboot|cannot undo/g)?.length, 2, plan)
   assert.match(plan, 'the larger disk of guests 201–210.')
-  assert.match(comment, /^- \*\*1–10\*\* 10 guests on pve1, pve2.* · `qm reboot VMID`$/m)
+  assert.match(comment.split('<details>')[0]!, /^.*settings of 10 guests.* → `qm reboot VMID`$/m)
   assert.is(comment.match(/^\| \d/gm)?.length, 1, comment)
   assert.match(
     diff,
     /^pve1 pve2 {2}\/etc\/pve\/nodes\/NODE\/qemu-server\/VMID\.conf .* settings of 10 guests: app101, .*app110\n/,
   )
-  for (const text of [diff, comment]) assert.is(text.match(/\+memory: 2048/g)?.length, 1, text)
+  for (const text of [diff, comment.slice(comment.indexOf('<details>'))])
+    assert.is(text.match(/\+memory: 2048/g)?.length, 1, text)
 })
 
 test('a guest with another change keeps its own row and diff', () => {
@@ -136,11 +137,11 @@ test('ports open and close only on hosts that have the firewall', () => {
   for (const review of [reviewEdit(unfiltered, monitored), reviewEdit(monitored, unfiltered)]) {
     assert.match(JSON.stringify(review.changes?.reach), 'tcp 9100')
     const { plan, comment } = print(review)
-    assert.not.match(plan + comment, /Firewall changes|(?:opens|closes) .*tcp/i)
+    assert.not.match(plan + comment, /(?:opens|closes) .*tcp/i)
   }
 
   const { plan, comment } = print(reviewEdit(everydayLab, applyMergePatch(everydayLab, prometheus)))
-  assert.equal(comment.match(/^- opens .*/gm), ['- opens wiki → pve1, pve2, pve3 tcp 9100'])
+  assert.equal(comment.match(/^- .*opens .*/gim), ['- ⚠️ Opens tcp 9100 on pve1, pve2, pve3 for wiki.'])
   assert.equal(plan.match(/Opens tcp \d+ on .*/g), ['Opens tcp 9100 on pve1, pve2, pve3 for wiki.'])
 })
 

@@ -35,7 +35,7 @@ test.before.each(async (context) => {
 })
 test.after.each(async ({ repository }) => await repository.remove())
 
-/** Reviews these files as a pull request against HEAD, and asserts that the output "verdict" equals the headline. */
+/** Reviews these files as a pull request against HEAD, and returns the output "verdict", which the comment starts with. */
 async function review({ repository }: Context, files: Readonly<Record<string, string>>, variables = {}) {
   await repository.write(files)
   const outputs = join(repository.folder, '.git/outputs')
@@ -51,8 +51,11 @@ async function review({ repository }: Context, files: Readonly<Record<string, st
     if (previous === undefined) delete process.env['GITHUB_OUTPUT']
     else process.env['GITHUB_OUTPUT'] = previous
   }
-  const headline = /^### (.*) &nbsp;/m.exec(printed.out)?.[1]
-  assert.is(/^verdict<<.*\n(.*)/m.exec(await readFile(outputs, 'utf8'))?.[1], headline)
+  const headline = /^verdict<<.*\n(.*)/m.exec(await readFile(outputs, 'utf8'))?.[1] ?? ''
+  const [, heading = '', remarks = ''] = /^### (.*) &nbsp;.*\n(.*)/m.exec(printed.out) ?? []
+  // Missing secrets have a line of their own, so the heading only counts them.
+  const sentences = headline.split(/(?<=\.) /).filter((sentence) => !sentence.includes('the secret'))
+  for (const sentence of sentences) assert.match(`${heading} ${remarks}`, sentence)
   return { headline, body: printed.out }
 }
 
@@ -98,7 +101,7 @@ test('a base that has the deployed files counts as deployed, whatever its commit
 
 test('an undeployed upgrade of quorate counts, although the lab is unchanged', async (context) => {
   await context.repository.commit({ 'package-lock.json': '{}\n' })
-  assert.match((await review(context, readme)).headline ?? '', /^⚠️ .* Also deploys 1 earlier commit\.$/)
+  assert.match((await review(context, readme)).headline, /^⚠️ .* Also deploys 1 earlier commit\.$/)
 })
 
 test('a deployed branch that was never merged is reported', async (context) => {
@@ -115,10 +118,7 @@ test('a deployed branch that was never merged is reported', async (context) => {
 test('without a recorded deployment, there is a warning only if the repository deploys', async (context) => {
   context.repository.git('update-ref', '-d', 'refs/quorate/deployed')
   assert.is((await review(context, readme)).headline, unchanged)
-  assert.match(
-    (await review(context, readme, { QUORATE_DEPLOY: 'true' })).headline ?? '',
-    /^⚠️ .* May deploy the whole lab/,
-  )
+  assert.match((await review(context, readme, { QUORATE_DEPLOY: 'true' })).headline, /^⚠️ .* May deploy the whole lab/)
 })
 
 test('a secret without a value is named, also if an earlier commit needs it', async (context) => {
@@ -132,7 +132,7 @@ test('a secret without a value is named, also if an earlier commit needs it', as
     headline,
     '⚠️ Configures motd on 1 host. Cannot be deployed, because the secret custom.key.token is not set.',
   )
-  assert.match(body, /#### Missing secrets\n\n- `custom\.key\.token`\n\n.*secrets set NAME/)
+  assert.match(body, /1 secret is not set[^]*Missing secrets:\*\* `custom\.key\.token`.*secrets set NAME/)
 })
 
 test('a rehearsal that is pending or turned off is only mentioned, and a failed job is a warning', async ({

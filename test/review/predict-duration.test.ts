@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Json } from '../../renderers/renderer.ts'
 import { reviewCommentBody } from '../../scripts/lib/review/markdown/review-comment.ts'
-import { formatRolloutAsMarkdown } from '../../scripts/lib/review/markdown/rollout-markdown.ts'
+import { planNotesSection, rolloutFold } from '../../scripts/lib/review/markdown/rollout-markdown.ts'
 import { addPredictedDuration } from '../../scripts/lib/review/predict-duration.ts'
 import { buildPlanJsonOutput } from '../../scripts/lib/review/rollout-document.ts'
 import { formatDurationEstimate } from '../../scripts/lib/review/text/duration-text.ts'
@@ -87,20 +87,14 @@ test('a plan without steps still says how long its operations take', () => {
   const { plan, text } = predict(buildVms(['pve1'], () => ({ os: 'other' })))
   const withoutSteps = { ...plan, rollout: { ...plan.rollout, waves: [] } }
   assert.match(formatRolloutPlan(withoutSteps, textOptions), `estimated time: ${text}\n`)
-  assert.is(
-    formatRolloutAsMarkdown(withoutSteps, () => null, 10_000, ''),
-    `Estimated time: ${text}`,
-  )
+  assert.is(planNotesSection(withoutSteps, 10_000, ''), `Estimated time: ${text}`)
 })
 
 test('documents of older and newer versions are accepted, and hostile names in an estimate are not printed', () => {
   const { result, before, after } = predict({ [docker]: { memory: '8GiB' } })
   const older = buildPlanJsonOutput(result, before.hosts, after)
   assert.is(findJsonOutputSchemaViolation('rollout', older), null)
-  assert.match(
-    formatRolloutAsMarkdown(result, () => null, 10_000, ''),
-    /, about \d+ s<\/summary>/,
-  )
+  assert.match(rolloutFold(result, () => null, 10_000, '')?.title ?? '', /, about \d+ s$/)
   const newer = { seconds: 5, plus: [{ kind: 'constructor', subject: 'x' }] }
   assert.is(findJsonOutputSchemaViolation('rollout', { ...older, estimate: newer }), null)
   assert.is(formatDurationEstimate(newer as unknown as DurationEstimate), 'about 5 s, plus other work')

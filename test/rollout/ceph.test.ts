@@ -7,7 +7,7 @@ import { analyzeFailureScenarios } from '../../scripts/lib/analysis/analyze-fail
 import { listRenderedGroups } from '../../scripts/lib/bundle/list-groups.ts'
 import { describeUnacceptedGroupOutages } from '../../scripts/lib/procedures/upkeep/health-gates.ts'
 import { formatExternalGroupCounts } from '../../scripts/lib/review/rollout-rows.ts'
-import { formatRolloutAsMarkdown } from '../../scripts/lib/review/markdown/rollout-markdown.ts'
+import { listStepItems } from '../../scripts/lib/review/markdown/steps-markdown.ts'
 import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
 import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import { createHostDowntimeModel } from '../../scripts/lib/rollout/safety/host-downtime.ts'
@@ -51,7 +51,7 @@ test('a network change shows the monitors beside corosync, in a table, a list an
   const result = plan(lab, jumbo(lab))
   const texts = [
     ...[80, 400].map((columns) => formatRolloutPlan(result, { columns, from: null, to: null, lines: () => null })),
-    formatRolloutAsMarkdown(result, () => null, 20_000, '').split('<details>')[0]!,
+    JSON.stringify(result.kind === 'rollout' && listStepItems(result.rollout).filter(({ rank }) => rank === 'votes')),
   ]
   for (const text of texts) {
     assert.match(text, 'ceph monitors 3 → 2 of 3')

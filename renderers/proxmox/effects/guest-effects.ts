@@ -17,7 +17,7 @@ import type { VmOrContainerHost } from '../definition.ts'
 import { addedRemovedOrReaddressedNics } from '../../shared/guests/changes.ts'
 import { formatNicId, macKind, nicKind } from '../../shared/guests/nics.ts'
 import { observedChangeEffect } from '../guests/guest-transition.ts'
-import { inflect } from '../../shared/words.ts'
+import { inflect, joinWithAnd } from '../../shared/words.ts'
 import type { GuestNic } from '../../shared/guests/kind.ts'
 import { compareGuests, type GuestBeforeAndAfter, type GuestChange } from './guest-pairs.ts'
 import { ignored, listIgnoredEdits } from './ignored-edits.ts'
@@ -197,21 +197,40 @@ function describeNicChanges(change: GuestChange): readonly LabEffect[] {
       .filter((nic) => changed.some((line) => line.name === formatNicId(nic) && line[side] === undefined))
       .map((nic) => `${nic.network} on ${formatNicId(nic)}`)
   const coming = listMissing(nics, 'old')
-  const going = listMissing(buildGuestNics(old.lab, old.host), 'next')
-  const networks = nics
-    .filter((nic) => changed.some((line) => line.name === formatNicId(nic)))
+  const oldNics = buildGuestNics(old.lab, old.host)
+  const going = listMissing(oldNics, 'next')
+  const findOld = (nic: GuestNic) =>
+    oldNics.find((each) => formatNicId(each) === formatNicId(nic) && each.network === nic.network)
+  const changedNics = nics.filter((nic) => changed.some((line) => line.name === formatNicId(nic)))
+  const networks = changedNics
+    .filter((nic) => findOld(nic) === undefined)
     .map(({ network, at }) => `${network} (${at.join(' ').replaceAll('=', ' ')})`)
     .join(', ')
   const which = inflect(going, 'that NIC', 'those NICs')
   const fate = coming.length === 0 ? `loses ${which}` : `reuses ${which} for ${coming.join(', ')}`
   const sentences = [
-    changed.some((line) => line.next !== undefined) && `${name} is connected to ${networks}.`,
+    networks !== '' && `${name} is connected to ${networks}.`,
+    ...changedNics.map((nic) => describeNicEdit(name, findOld(nic), nic)),
     going.length > 0 && `${name} is disconnected from ${going.join(', ')}, and ${fate}.`,
     coming.length > going.length && 'A new NIC gets the lowest free number, and the other NICs keep theirs.',
     ...macs.map((line) => `${name} gets the MAC address ${line.next} on ${line.name}.`),
     describeUnreadAddresses(change),
   ]
   return [readdressed(name, sentences.filter(Boolean).join(' '))]
+}
+
+const nicOptionLabels = { ip: 'address', gw: 'gateway', ip6: 'IPv6 address', gw6: 'IPv6 gateway', mtu: 'MTU' }
+
+/** Names only the options that differ. Empty for a new NIC. */
+function describeNicEdit(name: string, old: GuestNic | undefined, next: GuestNic): string {
+  if (old === undefined) return ''
+  const edits = Object.entries(nicOptionLabels).flatMap(([key, label]) => {
+    const [from, to] = [old, next].map(({ at }) => at.find((option) => option.startsWith(`${key}=`))?.split('=')[1])
+    if (from === to) return []
+    if (to === undefined) return `loses the ${label} ${from}`
+    return `gets the ${label} ${to}${from === undefined ? '' : ` instead of ${from}`}`
+  })
+  return `${name} ${edits.length === 0 ? 'gets other settings for its NIC' : joinWithAnd(edits)} in ${next.network}.`
 }
 
 /** The step says that a guest reboots. This asks what the step would do to the VM without a cloud-init drive. */

@@ -5,9 +5,9 @@ import { wrapLine } from '../../lib/wrap-lines.ts'
 /** A folded section that contains no other. */
 const innermostSection = /<details><summary>(.*?)<\/summary>(?:(?!<details>)[^])*?<\/details>/
 
-/** Leaves out the footer, which refers to a workflow's artifact. Ends with a newline. */
+/** Ends with a newline. */
 export function formatCommentForTerminal(markdown: string, paint: Paint, columns: number): string {
-  let text = markdown.replaceAll(/^<!--.*-->$/gm, '').replace(/(?<=<\/details>)\n\n[^<\n]*\n$/, '')
+  let text = markdown.replaceAll(/^<!--.*-->$/gm, '').replaceAll(/^```\w*$/gm, '')
   while (innermostSection.test(text)) text = text.replace(innermostSection, '▸ $1')
 
   const lines = text.split(/\n|<br>/).filter((line) => line !== '')
@@ -20,7 +20,8 @@ function formatLine(line: string, paint: Paint): string {
   const heading = /^#+ (.*?)(?: &nbsp; .*)?$/.exec(line)?.[1]
   if (heading !== undefined) return paint('bold', heading)
   return line
-    .replace(/^- /, '• ')
+    .replace(/^- (?! )/, '• ')
+    .replaceAll(' &nbsp;', '')
     .replaceAll(/\*\*(.+?)\*\*/g, (_, words: string) => paint('bold', words))
     .replaceAll(/`(.+?)`/g, (_, code: string) => paint('cyan', code))
 }

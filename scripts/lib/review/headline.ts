@@ -5,15 +5,9 @@ import type { LabEdit, LabEffect } from '../../../renderers/renderer.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
-import { limitList } from './lists.ts'
-import {
-  findGuestPlacement,
-  isAccessEffect,
-  isRefusalEffect,
-  splitEffectCommand,
-  updateEffectKind,
-} from '../../../renderers/shared/model/lab-effect.ts'
-import { selectActualEffects } from './actual-effects.ts'
+import { isRefusalEffect, updateEffectKind } from '../../../renderers/shared/model/lab-effect.ts'
+import { isCreation, selectActualEffects } from './actual-effects.ts'
+import { joinSentences, maxHeadlineChars, type VerdictSentence } from './fit-headline.ts'
 
 const maxSentences = 4
 const maxEditSentences = 3
@@ -44,15 +38,24 @@ export function hasManualTask({ byHand = [] }: Rollout): boolean {
   return byHand.some(({ automatic }) => automatic !== true)
 }
 
-/**
- * Risks come first, then what the user changed, then the interruptions and ports that follow from it. `effects` must be
- * sorted worst first.
- */
+/** All sentences in one text. */
 export function formatLabChangeHeadline(
-  all: readonly LabEffect[],
+  effects: readonly LabEffect[],
   rollout: Rollout,
   edits: readonly LabEdit[] = [],
 ): string {
+  return joinSentences(listChangeSentences(effects, rollout, edits))
+}
+
+/**
+ * Risks come first, then what the user changed, then the interruptions and ports that follow from it. `all` must be
+ * sorted worst first.
+ */
+export function listChangeSentences(
+  all: readonly LabEffect[],
+  rollout: Rollout,
+  edits: readonly LabEdit[] = [],
+): readonly VerdictSentence[] {
   if (all.some(isRefusalEffect)) return describeRefusals(all.filter(isRefusalEffect))
 
   const steps = rollout.waves.flat()
@@ -68,68 +71,87 @@ export function formatLabChangeHeadline(
   const updates = effects.filter(isUpdate)
   const isSpelledOut = ([effect, other]: readonly LabEffect[]) =>
     updates.length === 1 && effect === updates[0] && other === undefined && isSafeUpdate(effect!.detail)
-  const sentences = [
-    ...setups.map(({ service }) => `Reconfigures ${isSafeText(service) ? service : 'a service'} first.`),
-    ...shown
-      .filter((group) => !isConsequence(group))
-      .map((group) => (isSpelledOut(group) ? group[0]!.detail : describeEffects(group))),
+  const describe = (group: readonly LabEffect[]): VerdictSentence => {
+    const sentence = describeEffects(group)
+    return isSpelledOut(group) ? { ...sentence, text: group[0]!.detail, short: sentence.text } : sentence
+  }
+  const [first, ...others] = [
+    ...shown.filter((group) => !isConsequence(group)).map(describe),
     ...describeEdits(edits, steps),
     ...(isUnnamed && (steps.length > 0 || setups.length === 0) ? [describeSteps(steps)] : []),
     ...shown.filter(isConsequence).map(describeEffects),
-    ...(more === 0 ? [] : [`Has ${pluralize(more, 'more effect')}.`]),
   ]
-  if (margins.some(({ margin }) => margin < 0)) return ['NOT safe (outage accepted).', ...sentences].join(' ')
-  return [...sentences, ...(margins.some(({ kind }) => kind === 'quorum') ? ['Quorum is maintained.'] : [])].join(' ')
+
+  const sentences: VerdictSentence[] = []
+  const isSafe = margins.every(({ margin }) => margin >= 0)
+  if (!isSafe) sentences.push({ text: 'NOT safe (outage accepted).', role: 'alarm' })
+  for (const { service } of setups)
+    sentences.push({ text: `Reconfigures ${isSafeText(service) ? service : 'a service'} first.`, role: 'change' })
+  if (first !== undefined) sentences.push({ ...first, role: 'main' }, ...others)
+  if (more > 0) sentences.push({ text: `Has ${pluralize(more, 'more effect')}.`, role: 'detail', isRepeated: true })
+  if (isSafe && margins.some(({ kind }) => kind === 'quorum'))
+    sentences.push({ text: 'Quorum is maintained.', role: 'detail', isRepeated: true })
+  return sentences
 }
 
 /** Names no other effect, because a refused deployment has none. */
-function describeRefusals(refusals: readonly LabEffect[]): string {
+function describeRefusals(refusals: readonly LabEffect[]): readonly VerdictSentence[] {
   const groups = [...Map.groupBy(refusals, ({ action }) => action).values()].slice(0, maxEditSentences)
-  return ['The deployment will be refused.', ...groups.map((group) => describeGroup(group))].join(' ')
+  const reasons = groups.map((group) => ({ ...describeGroup(group), role: 'risk' as const, isRepeated: true }))
+  return [{ text: 'The deployment will be refused.', role: 'alarm' }, ...reasons]
 }
 
-function describeEffects(group: readonly LabEffect[]): string {
+function describeEffects(group: readonly LabEffect[]): VerdictSentence {
+  const first = group[0] as LabEffect
   const seconds = group.reduce((longest, effect) => Math.max(longest, effect.seconds ?? 0), 0)
   const each = listSubjects(group).length > 1 ? ' each' : ''
-  const time =
-    group[0]?.severity === 'outage' ? ` (about ${Math.ceil(seconds / 60)} min${each})` : ` (up to ${seconds} s)`
-  return describeGroup(group, seconds > 0 ? time : '')
+  const time = first.severity === 'outage' ? ` (about ${Math.ceil(seconds / 60)} min${each})` : ` (up to ${seconds} s)`
+  return { ...describeGroup(group, seconds > 0 ? time : ''), role: findRole(first), isRepeated: true }
+}
+
+function findRole(effect: LabEffect): VerdictSentence['role'] {
+  if (effect.severity === 'notice') return 'remark'
+  if (effect.severity !== 'info') return 'risk'
+  return isCreation(effect) || isUpdate(effect) || effect.kind === 'node-joins' ? 'change' : 'detail'
 }
 
 /** One sentence for effects that are not part of the plan. It names only the first kind. */
 export function describeFirstEffects(effects: readonly LabEdit[]): string {
-  return describeGroup(effects.filter(({ action }) => action === effects[0]?.action))
+  return describeGroup(effects.filter(({ action }) => action === effects[0]?.action)).text
 }
 
-function describeEdits(edits: readonly LabEdit[], steps: readonly Step[]): readonly string[] {
+function describeEdits(edits: readonly LabEdit[], steps: readonly Step[]): readonly VerdictSentence[] {
   const groups = [...Map.groupBy(edits, ({ action, noun }) => `${action} ${noun}`).values()]
   const more = groups.slice(maxEditSentences).flat().length
-  const describe = (group: readonly LabEdit[]) => {
+  const sentences = groups.slice(0, maxEditSentences).map((group): VerdictSentence => {
     const names = new Set(group.map(({ part, subject }) => part ?? subject))
     const own =
       group[0]?.noun === 'service' ? steps.filter(({ service, part }) => names.has(service) || names.has(part)) : []
     const hosts = new Set(own.flatMap(({ writes }) => writes.map(({ host }) => host))).size
     const where = ` ${group[0]?.action === 'Removes' ? 'from' : 'on'} ${pluralize(hosts, 'host')}`
-    return describeGroup(group, hosts === 0 ? '' : where)
-  }
-  return limitList(groups.map(describe), maxEditSentences, () => `Makes ${pluralize(more, 'more change')}.`)
+    return { ...describeGroup(group, hosts === 0 ? '' : where), role: 'change' }
+  })
+  return more === 0 ? sentences : [...sentences, { text: `Makes ${pluralize(more, 'more change')}.`, role: 'detail' }]
 }
 
 /** For a change that the lab's files do not explain, such as an upgrade of quorate. */
-function describeSteps(steps: readonly Step[]): string {
+function describeSteps(steps: readonly Step[]): VerdictSentence {
   const edits = steps.map((step) => ({ action: 'Configures', subject: step.service, noun: 'service' }))
-  return describeEdits(edits, steps)[0] ?? noChangeHeadline
+  return describeEdits(edits, steps)[0] ?? { text: noChangeHeadline, role: 'main' }
 }
 
-function describeGroup(group: readonly LabEdit[], suffix = ''): string {
+function describeGroup(group: readonly LabEdit[], suffix = ''): Pick<VerdictSentence, 'text' | 'short'> {
   const { action, noun } = group[0] as LabEdit
-  if (!isSafeText(action) || !isSafeText(noun)) return `Has ${pluralize(group.length, 'other effect')}.`
+  if (!isSafeText(action) || !isSafeText(noun)) return { text: `Has ${pluralize(group.length, 'other effect')}.` }
   const subjects = listSubjects(group)
-  const isNamed = subjects.length <= maxNames && subjects.every(isSafeText)
   // "Adds the node pve4", but "Adds 5 nodes".
-  const verb =
-    isNamed && subjects.length === 1 ? action : action.replace(` the ${noun}`, isNamed ? ` the ${noun}s` : '')
-  return `${verb} ${isNamed ? subjects.join(', ') : pluralize(subjects.length, noun)}${suffix}.`
+  const counted = `${action.replace(` the ${noun}`, '')} ${pluralize(subjects.length, noun)}`
+  if (subjects.length > maxNames || !subjects.every(isSafeText))
+    return { text: `${counted}${suffix}.`, short: `${counted}.` }
+
+  const named = `${subjects.length === 1 ? action : action.replace(` the ${noun}`, ` the ${noun}s`)} ${subjects.join(', ')}`
+  const canBeCounted = subjects.length > 1 || named.length >= maxHeadlineChars
+  return { text: `${named}${suffix}.`, short: `${canBeCounted && counted.length < named.length ? counted : named}.` }
 }
 
 function listSubjects(group: readonly LabEdit[]): readonly string[] {
@@ -145,38 +167,4 @@ export function describeLabChangeEffect({ detail, undoable, severity }: LabEffec
 export function omitHeadline(effect: LabEffect, headline: string): LabEffect {
   const { note, ...rest } = effect
   return note !== undefined && headline.includes(effect.detail) ? { ...rest, severity: 'info', detail: note } : effect
-}
-
-const maxSubjects = 12
-
-/** Puts effects that differ only in their subject on one line. */
-export function mergeSimilarEffects(effects: readonly LabEffect[]): readonly LabEffect[] {
-  return [...Map.groupBy(effects, describeShape).values()].flatMap(([first, ...rest]) => {
-    if (first === undefined || rest.length === 0) return first ?? []
-    const limit = isAccessEffect(first) ? rest.length : maxSubjects
-    const others = rest.slice(0, limit).map((effect) => {
-      const placement = findGuestPlacement(effect)
-      return placement === undefined ? effect.subject : `${effect.subject} (${placement})`
-    })
-    const more = rest.length > limit ? ` and ${rest.length - limit} more` : ''
-    return { ...first, detail: `${first.detail} The same applies to ${others.join(', ')}${more}.` }
-  })
-}
-
-/** A bot may group this many in one pull request. */
-const maxUpdates = 40
-
-/** Keeps all effects on access, the updates, and the first `limit` of the others. */
-export function limitEffects(effects: readonly LabEffect[], limit: number): readonly LabEffect[] {
-  const others = effects.filter((effect) => !isAccessEffect(effect) && !isUpdate(effect))
-  const omitted = new Set([...others.slice(limit), ...effects.filter(isUpdate).slice(maxUpdates)])
-  return effects.filter((effect) => !omitted.has(effect))
-}
-
-/** An effect that loses data or ends in a command keeps its own line. */
-function describeShape(effect: LabEffect): string {
-  const { kind, severity, undoable, subject, detail } = effect
-  const parts = ` ${detail.replace(findGuestPlacement(effect) ?? '', '')}`.split(` ${subject} `)
-  const isMergeable = severity !== 'loss' && parts.length === 2 && splitEffectCommand(detail).command === null
-  return JSON.stringify([kind, severity, undoable, isMergeable ? parts : [subject, detail, null]])
 }

@@ -1,17 +1,21 @@
 /** Shortens, counts and aligns the lists that people read. */
 
-/** Keeps `max` items, and adds one that says how many more there are. */
+/** Keeps `max` items, and adds one that says how many more there are, unless those are shorter than that note. */
 export function limitList(
   items: readonly string[],
   max: number,
   note = (more: number) => `and ${more} more`,
 ): string[] {
-  return items.length > max ? [...items.slice(0, max), note(items.length - max)] : [...items]
+  const rest = items.slice(max)
+  const text = note(rest.length)
+  return rest.join(', ').length > text.length ? [...items.slice(0, max), text] : [...items]
 }
 
-/** For example "a, b and 3 more". */
+/** For example "a, b and 3 more", if that is shorter than all names. */
 export function abbreviateNames(names: readonly string[], max = 12): string {
-  return `${names.slice(0, max).join(', ')}${names.length > max ? ` and ${names.length - max} more` : ''}`
+  const all = names.join(', ')
+  const abbreviated = `${names.slice(0, max).join(', ')} and ${names.length - max} more`
+  return abbreviated.length < all.length ? abbreviated : all
 }
 
 /** For example "3 applied, 1 unchanged", in the order of `labels`. */

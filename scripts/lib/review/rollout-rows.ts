@@ -245,6 +245,11 @@ export function quorumsLosingVotes({ groups }: Step): readonly GroupFailureMargi
   return groups.filter(({ kind, before, during }) => kind === 'quorum' && during < before)
 }
 
+/** Whether one more failure during the step would cost a quorum, or a group such as Ceph's that quorate only plans for. */
+export function hasNoVoteToSpare({ kind, external, before, during, margin }: GroupFailureMargin): boolean {
+  return (kind === 'quorum' || external !== undefined) && during < before && margin <= 0
+}
+
 export type GroupCount = Pick<GroupFailureMargin, 'before' | 'during' | 'needs' | 'external'>
 
 /** For example "ceph monitors 3 → 2 of 3, needs 2". Omits other groups, and those that lose no member. */

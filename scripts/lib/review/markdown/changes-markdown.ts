@@ -2,7 +2,12 @@
  * Formats changes for a pull request or job summary. File contents cannot escape their code block, mention a user or
  * become HTML.
  */
-import { isRemovedFileLeftOnHost, isSecretChangeDiffNote, type FileDiff } from '../../bundle/diff.ts'
+import {
+  isRemovedFileLeftOnHost,
+  isSecretChangeDiffNote,
+  isSharedFileDiffNote,
+  type FileDiff,
+} from '../../bundle/diff.ts'
 import {
   summarizeFileChangeCounts,
   summarizeFileDiff,
@@ -13,6 +18,7 @@ import {
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 import type { FileChangeRisk } from '../risk.ts'
 import { sumBy, unique } from '../../../../renderers/shared/collections.ts'
+import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { limitList } from '../lists.ts'
 import {
@@ -25,13 +31,8 @@ import {
   collapsedSection,
   escapeAndTruncate,
 } from './markdown.ts'
-import {
-  joinWithinLimit,
-  countWithinLimit,
-  maxTruncationNoteChars,
-  truncationNote,
-  truncatedLines,
-} from './size-limits.ts'
+import { joinWithinLimit, countWithinLimit, maxTruncationNoteChars, truncationNote, joinInline } from './size-limits.ts'
+import type { SummaryItem } from './summary-markdown.ts'
 import { displayGuestDiffs, type DisplayedDiff } from '../guest-diffs.ts'
 
 /** Longer diffs are collapsed. */
@@ -59,7 +60,12 @@ function hostsMarkdown(hosts: readonly string[]): string {
 function diffHeaderMarkdown(diff: FileDiff, suffixes = { hosts: '', part: '' }): string {
   const hosts = `${hostsMarkdown(diff.hosts)}${suffixes.hosts}`
   const head = `${hosts} &nbsp; ${codeSpan(diff.path)} ${summarizeFileDiff(diff)} (${codeSpan(diff.part)})${suffixes.part}`
-  return [head, ...diff.notes.map((note) => `⚠️ ${trustedMarkdown(note, 400)}`)].join('\n\n')
+  return [head, ...diff.notes.map(formatNote)].join('\n\n')
+}
+
+/** That a file is shared says nothing about the change. */
+function formatNote(note: string): string {
+  return `${isSharedFileDiffNote(note) ? '' : '⚠️ '}${trustedMarkdown(note, 400)}`
 }
 
 /** Returns the diff in a code block, or the reason why it cannot be shown. Empty if the content is unchanged. */
@@ -79,6 +85,32 @@ const maxGuestNames = 12
 const maxNotes = 8
 
 type RiskLookup = (diff: DisplayedDiff) => FileChangeRisk
+
+const maxShortDiff = { files: 3, lines: 10, chars: 5000 }
+
+/** Shows only the changed lines of `diffs`. Empty unless all of them together are short enough to be open. */
+export function shortDiffSection(diffs: readonly FileDiff[], lookUpRisk: RiskLookup): string {
+  // The effects say what becomes of a guest that leaves the lab.
+  const files = displayGuestDiffs(diffs, maxGuestNames).filter(
+    ({ kind, path }) => kind !== 'removed' || !isGuestConfigPath(path),
+  )
+  if (files.length > maxShortDiff.files || files.some(({ hunks }) => hunks === null)) return ''
+  if (sumBy(files, (diff) => listChangedLines(diff).length) > maxShortDiff.lines) return ''
+
+  const blocks = files.map((diff) => {
+    // The list above has the secrets and the risks.
+    const notes = diff.notes.filter((note) => !isSecretChangeDiffNote(note) && !isSharedFileDiffNote(note))
+    const header = diffHeader({ ...diff, notes }, { ...lookUpRisk(diff), reasons: [] })
+    const lines = listChangedLines(diff).map((line) => escapeAndTruncate(line, maxLineChars))
+    return lines.length === 0 ? header : `${header}\n${markdownCodeBlock('diff', lines)}`
+  })
+  const text = joinBlocks(blocks)
+  return text.length > maxShortDiff.chars ? '' : text
+}
+
+function listChangedLines({ kind, hunks }: FileDiff): readonly string[] {
+  return kind === 'removed' ? [] : (hunks ?? '').split('\n').filter((line) => /^[-+\\]/.test(line))
+}
 
 /**
  * Shows new and changed files, riskiest first, in at most `maxChars` characters. A file whose diff does not fit is
@@ -122,7 +154,7 @@ function omittedFilesNote(diffs: readonly FileDiff[], artifactHint: string): str
 
 function diffHeader(diff: DisplayedDiff, risk: FileChangeRisk): string {
   const reasons = risk.reasons.map((reason) => trustedMarkdown(reason, 160))
-  const warning = reasons.length === 0 ? '' : ` ⚠️ ${limitList(reasons, 4).join(', ')}`
+  const risks = reasons.length === 0 ? '' : ` · ${limitList(reasons, 4).join(', ')}`
   const notes = diff.notes.map((note) => escapeAndTruncate(note, maxLineChars))
   const shown = {
     ...diff,
@@ -131,7 +163,7 @@ function diffHeader(diff: DisplayedDiff, risk: FileChangeRisk): string {
     part: escapeAndTruncate(diff.part, diff.originals === undefined ? 80 : maxLineChars),
     notes: limitList(notes, maxNotes, (more) => `${more} more notes`),
   }
-  return diffHeaderMarkdown(shown, { hosts: moreHosts(diff.hosts), part: `${formatUnitActions(risk)}${warning}` })
+  return diffHeaderMarkdown(shown, { hosts: moreHosts(diff.hosts), part: `${formatUnitActions(risk)}${risks}` })
 }
 
 function formatUnitActions({ unitActions }: FileChangeRisk): string {
@@ -171,27 +203,29 @@ export function removedFilesSection(
   return joinBlocks([list('Files removed', removed, maxChars - leftList.length - 2, describeRemoved), leftList])
 }
 
-/** Lists the names of changed secrets, in at most `maxChars` characters. Empty if there are none. */
-export function changedSecretsSection(diffs: readonly FileDiff[], maxChars: number, artifactHint: string): string {
+/** Names the changed secrets. Those with the same hosts share an item. */
+export function listChangedSecretItems(diffs: readonly FileDiff[], artifactHint: string): readonly SummaryItem[] {
   const changes = diffs.flatMap(({ notes, hosts }) =>
     notes.filter(isSecretChangeDiffNote).map((note) => ({ note, hosts })),
   )
-  const lines = [...Map.groupBy(changes, ({ note }) => note)].map(([note, same]) => {
-    const hosts = unique(same.flatMap((change) => change.hosts))
-    return `- ${trustedMarkdown(note, maxLineChars)}, on ${formatHosts(hosts)}`
+  const secrets = [...Map.groupBy(changes, ({ note }) => note)].map(([note, same]) => ({
+    text: trustedMarkdown(note, maxLineChars),
+    hosts: formatHosts(unique(same.flatMap((change) => change.hosts))),
+  }))
+  return [...Map.groupBy(secrets, ({ hosts }) => hosts)].map(([hosts, same]) => {
+    const texts = same.map(({ text }) => text)
+    return { rank: 'access', text: `On ${hosts}: ${joinInline(texts, '; ', 'secret', artifactHint)}` }
   })
-  const head = '#### Secrets\n\n'
-  return lines.length === 0 ? '' : `${head}${truncatedLines(lines, maxChars - head.length, 'secret', artifactHint)}`
 }
 
-/** Lists the secrets that have no value, in at most `maxChars` characters. Empty if there are none. */
-export function unsetSecretsSection(ids: readonly string[], maxChars: number, artifactHint: string): string {
-  if (ids.length === 0) return ''
+/** One item for the secrets that have no value, or none. */
+export function listUnsetSecretItems(ids: readonly string[], artifactHint: string): readonly SummaryItem[] {
+  if (ids.length === 0) return []
+  const names = ids.map((id) => truncatedSpan(id, maxLineChars))
   const help =
-    '\n\nA deployment is refused until each has a value. Run `npx --no-install quorate secrets set NAME`, and commit `secrets.yaml` to this branch. `secrets check` says which can be generated instead.'
-  const lines = ids.map((id) => `- ${truncatedSpan(id, maxLineChars)}`)
-  const head = '#### Missing secrets\n\n'
-  return `${head}${truncatedLines(lines, maxChars - help.length - head.length, 'secret', artifactHint)}${help}`
+    'A deployment is refused until each has a value. Run `npx --no-install quorate secrets set NAME`, and commit `secrets.yaml` to this branch. `secrets check` says which can be generated instead.'
+  const text = `⚠️ **Missing secrets:** ${joinInline(names, ', ', 'secret', artifactHint)}. ${help}`
+  return [{ rank: 'notice', text }]
 }
 
 function formatHosts(hosts: readonly string[]): string {

@@ -1,41 +1,67 @@
-/** Lists the effects of a change at the top of the pull request comment. */
+/** Describes the effects of a change, and the traffic that it opens or closes, for the list at the top of the comment. */
 import type { LabEffect } from '../../../../renderers/renderer.ts'
-import { isAccessEffect, splitEffectCommand } from '../../../../renderers/shared/model/lab-effect.ts'
-import { selectActualEffects } from '../actual-effects.ts'
-import { describeLabChangeEffect, isUpdate, limitEffects, mergeSimilarEffects, omitHeadline } from '../headline.ts'
+import { isAccessEffect, isRefusalEffect, splitEffectCommand } from '../../../../renderers/shared/model/lab-effect.ts'
+import type { TrafficRule } from '../../analysis/reachability.ts'
+import { selectActualEffects, selectFilteredTraffic } from '../actual-effects.ts'
+import { isEssentialEffect, mergeSimilarEffects } from '../effect-lines.ts'
+import { describeLabChangeEffect, isUpdate, omitHeadline } from '../headline.ts'
 import type { ReviewData } from '../review-data.ts'
-import { formatReviewVerdict } from '../verdict.ts'
+import { formatAllowedTraffic } from '../text/reachability-text.ts'
 import { truncatedSpan, trustedMarkdown } from './markdown.ts'
-import { countWithinLimit, truncationNote } from './size-limits.ts'
+import { joinInline } from './size-limits.ts'
+import type { SummaryItem } from './summary-markdown.ts'
 
-/** Always visible, so there are few enough for a phone. Effects on access do not count. */
-const maxEffects = 8
-/** What a comment can hold besides its heading and the list of files. */
-const maxChars = 45_000
+const maxRoutineChars = 1000
+/** Only so that the line fits into a comment. */
+const maxEssentialChars = 20_000
 
-export function effectsSection(review: ReviewData, artifactHint: string): string {
+export function listEffectItems(review: ReviewData, headline: string, artifactHint: string): readonly SummaryItem[] {
   const { plan, changes } = review
   const all = plan?.kind === 'rollout' ? selectActualEffects(plan.effects ?? [], plan.rollout) : []
-  // Ports have their own section.
-  const effects = mergeSimilarEffects(
-    all.filter((effect) => changes?.reach === undefined || !effect.kind.startsWith('port-') || isAccessEffect(effect)),
+  // The firewall's lines have the other ports.
+  const effects = all.filter(
+    (effect) => changes?.reach === undefined || !effect.kind.startsWith('port-') || isAccessEffect(effect),
   )
+  const items = mergeSimilarEffects(effects).map((effect) => ({
+    rank: rankEffect(effect),
+    text: formatEffect(omitHeadline(effect, headline)),
+  }))
+  return [...items, ...listFirewallItems(review, effects, artifactHint)]
+}
 
-  const verdict = formatReviewVerdict(review)
-  const wanted = limitEffects(effects, maxEffects).map((effect) => formatEffect(omitHeadline(effect, verdict)))
-  const lines = wanted.slice(0, countWithinLimit(wanted, maxChars, 1))
-  const more = effects.length - lines.length
-  if (lines.length < wanted.length)
-    lines.push('- ⚠️ **More access changes than a comment can hold.** Split this change.')
-  if (more > 0) lines.push(`- ${truncationNote(more, 'effect', artifactHint)}`)
-  return lines.join('\n')
+function rankEffect(effect: LabEffect): SummaryItem['rank'] {
+  if (isRefusalEffect(effect)) return 'refusal'
+  if (effect.severity !== 'info') return effect.severity
+  if (isUpdate(effect)) return 'update'
+  if (isAccessEffect(effect)) return 'access'
+  return isEssentialEffect(effect) ? 'interruption' : 'routine'
 }
 
 function formatEffect(effect: LabEffect): string {
-  const maxLineChars = isUpdate(effect) ? 1000 : 450
+  const maxChars = isEssentialEffect(effect) ? maxEssentialChars : maxRoutineChars
   const { text, command } = splitEffectCommand(describeLabChangeEffect(effect))
-  const sentences = trustedMarkdown(text, isAccessEffect(effect) ? maxChars : maxLineChars)
-  const note = effect.note === undefined ? '' : `<br>${trustedMarkdown(effect.note, maxLineChars)}`
-  const line = `- ${effect.severity === 'info' ? '' : '⚠️ '}${sentences}${note}`
-  return command === null ? line : `${line} ${truncatedSpan(command, 200)}`
+  const note = effect.note === undefined ? '' : `<br>${trustedMarkdown(effect.note, maxChars)}`
+  const line = `${effect.severity === 'info' ? '' : '⚠️ '}${trustedMarkdown(text, maxChars)}${note}`
+  return command === null ? line : `${line} ${truncatedSpan(command, maxRoutineChars)}`
+}
+
+/** One line for what opens and one for what closes, without the rules that `effects` spell out. */
+function listFirewallItems(
+  { changes }: ReviewData,
+  effects: readonly LabEffect[],
+  artifactHint: string,
+): readonly SummaryItem[] {
+  if (changes?.reach === undefined) return []
+  const { opens, closes } = selectFilteredTraffic(changes.reach, changes.changes)
+  const details = new Set(effects.map(({ detail }) => detail))
+  const isDescribed = ({ from, to, at }: TrafficRule) =>
+    at.every((port) => details.has(`Opens ${port} on ${to.join(', ')} for ${from.join(', ')}.`))
+
+  const describe = (verb: string, rules: readonly TrafficRule[]): readonly SummaryItem[] => {
+    const texts = rules.map((rule) => trustedMarkdown(formatAllowedTraffic(rule), maxRoutineChars))
+    const list = joinInline(texts, ' · ', 'rule', artifactHint)
+    return rules.length === 0 ? [] : [{ rank: 'access', text: `The firewall ${verb} ${list}` }]
+  }
+  const undescribed = opens.filter((rule) => !isDescribed(rule))
+  return [...describe('opens', undescribed), ...describe('closes', closes)]
 }

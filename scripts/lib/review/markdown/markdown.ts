@@ -68,11 +68,13 @@ export function markdownTable(head: readonly string[], rows: readonly (readonly 
 
 /**
  * Keeps at most `maxChars` characters without splitting a surrogate pair, and appends the number of omitted characters.
+ * The text stays whole if that would not make it shorter.
  */
 export function truncateWithCount(text: string, maxChars: number): string {
   if (text.length <= maxChars) return text
   const start = text.slice(0, maxChars).replace(/[\uD800-\uDBFF]$/, '')
-  return `${start}… and ${formatThousands(text.length - start.length)} more characters`
+  const shortened = `${start}… and ${formatThousands(text.length - start.length)} more characters`
+  return shortened.length < text.length ? shortened : text
 }
 
 /** For example "1,980". */

@@ -8,9 +8,8 @@ import { parseReviewedChangesMarker, buildMarker, formatReviewedChangesMarker } 
 import { createLineCountLookup } from '../rollout-rows.ts'
 import { summarizeFileChangeCounts, isQuorateOwnFile, mergeDiffsIgnoringHashes } from '../changes-summary.ts'
 import { createFileDiffRiskLookup } from '../risk.ts'
-import { formatNetworkReachabilityDiff } from '../text/reachability-text.ts'
 import { formatUndeployedBase, shortHash } from '../text/deployed-commit-text.ts'
-import { formatReviewVerdict } from '../verdict.ts'
+import { splitReviewVerdict, type SplitVerdict } from '../verdict.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 import { splitProblemsByAge, getUndeployedBase, type ReviewData } from '../review-data.ts'
 import { unique, sumBy } from '../../../../renderers/shared/collections.ts'
@@ -18,11 +17,13 @@ import { isKnownHostsOrSopsConfig } from '../../bundle/revisions/code-changes.ts
 import type { Problem } from '../../definition/problem.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 import { formatMandatoryRequirementsMet } from '../text/requirements-text.ts'
+import { formatRehearsalVerdict } from '../text/rehearsal-text.ts'
 import {
   changedFilesSection,
   removedFilesSection,
-  changedSecretsSection,
-  unsetSecretsSection,
+  shortDiffSection,
+  listChangedSecretItems,
+  listUnsetSecretItems,
 } from './changes-markdown.ts'
 import {
   joinWithinLimit,
@@ -32,23 +33,28 @@ import {
   truncationNote,
   truncatedLines,
 } from './size-limits.ts'
-import type { TopologyDiff } from './topology-diff.ts'
 import { labMermaidDiagram } from './mermaid.ts'
 import { truncatedSpan, trustedMarkdown, collapsedSection, joinBlocks, withHeading } from './markdown.ts'
 import { rehearsalReportMarkdownBlocks } from './rehearsal-markdown.ts'
-import { formatRolloutAsMarkdown } from './rollout-markdown.ts'
-import { effectsSection } from './effects-markdown.ts'
-import { selectFilteredTraffic } from '../actual-effects.ts'
+import { isSmallRollout, planNotesSection, rolloutFold } from './rollout-markdown.ts'
+import { listEffectItems } from './effects-markdown.ts'
+import { listStepItems } from './steps-markdown.ts'
+import { buildSummary, type SummaryItem } from './summary-markdown.ts'
+import { countVisibleLines, joinFolds, type Fold } from './folds.ts'
+import { isCreation } from '../actual-effects.ts'
+import { isUpdate } from '../headline.ts'
 import { markDestroyedGuests } from '../guest-diffs.ts'
 
 /** GitHub's limit is 65,536 characters. This leaves a margin. */
 export const maxGitHubCommentChars = 60_000
 
+/** Counts the titles of the folded sections too. Only risks, problems and a short diff make a comment longer. */
+const maxVisibleLines = 11
+
 /** The size limit of each section. The changes section shrinks further if the other sections leave too little room. */
 const maxSectionChars = {
   code: 2000,
   requirements: 1500,
-  reach: 3000,
   problems: 6500,
   rollout: 12_000,
   changes: 20_000,
@@ -56,10 +62,11 @@ const maxSectionChars = {
   rehearsal: 7500,
   undeployed: 3000,
   removed: 4000,
-  secrets: 3000,
-  unsetSecrets: 1500,
+  effects: 6000,
 }
 
+/** Enough for the titles of the folded sections, each with a link to the artifact. */
+const minFoldChars = 5000
 const minChangesChars = 2000
 
 const maxPathChars = 200
@@ -71,48 +78,83 @@ export function reviewCommentBody(review: ReviewData, before: string | null): st
   const { changes, plan } = review
   const artifactHint = formatArtifactHint(review.artifact)
   const diffs = markDestroyedGuests(changes?.diffs ?? [], listDestroyedGuests(review))
-  const lookUpRisk = createFileDiffRiskLookup(plan)
-  const lineCounts = createLineCountLookup(diffs)
-  const steps = plan === null ? '' : formatRolloutAsMarkdown(plan, lineCounts, maxSectionChars.rollout, artifactHint)
-  const sections = [
-    unsetSecretsSection(changes?.unsetSecrets ?? [], maxSectionChars.unsetSecrets, artifactHint),
-    problemsSection(review, artifactHint),
-    reachabilitySection(review, artifactHint),
-    requirementsSection(review, artifactHint),
-    undeployedSection(review, artifactHint),
-    changedSecretsSection(diffs, maxSectionChars.secrets, artifactHint),
-    steps,
-    rehearsalSection(review),
-    failedRehearsalJobNote(review),
-    labDiagramSection(changes?.marks, artifactHint),
+  const verdict = splitReviewVerdict(review)
+  const top = [formatHead(review, verdict, before), codeChangeWarning(review, artifactHint)]
+  const items = [
+    ...listEffectItems(review, verdict.headline, artifactHint),
+    ...(plan?.kind === 'rollout' ? listStepItems(plan.rollout) : []),
+    ...listChangedSecretItems(diffs, artifactHint),
+    ...listUnsetSecretItems(changes?.unsetSecrets ?? [], artifactHint),
   ]
+  const sections = [
+    problemsSection(review, artifactHint),
+    unmetRequirementsSection(review, artifactHint),
+    undeployedSection(review, artifactHint),
+    plan === null ? '' : planNotesSection(plan, maxSectionChars.rollout, artifactHint),
+    failedRehearsalJobNote(review),
+    rehearsalSection(review),
+    diffs.length === 0 ? footer(review, artifactHint) : '',
+  ]
+  const folds = [
+    rolloutFold(plan, createLineCountLookup(diffs), maxSectionChars.rollout, artifactHint),
+    filesFold(review, diffs, artifactHint),
+    checksFold(review, artifactHint),
+  ].filter((fold) => fold !== null)
+
+  const spareLines = maxVisibleLines - countVisibleLines(joinBlocks([...top, ...sections])) - folds.length
+  // The headers of an open diff name the actions of the steps.
+  const besideDiff = items.filter(({ rank }) => rank !== 'step')
+  const diff = openDiffSection(review, diffs, besideDiff, spareLines)
+  const maxLines = spareLines - countVisibleLines(diff)
+  const maxChars = maxGitHubCommentChars - countChars([...top, diff, ...sections]) - minFoldChars
+  const { shown, folded } = buildSummary(diff === '' ? items : besideDiff, { maxLines, maxChars }, artifactHint)
+
+  const visible = joinBlocks([...top, shown.join('\n'), diff, ...sections])
+  const allFolds = folded.length === 0 ? folds : [effectsFold(folded, artifactHint), ...folds]
+  const foldChars = maxGitHubCommentChars - countChars([visible]) - 1
+  return `${joinBlocks([visible, joinFolds(allFolds, foldChars, artifactHint)])}\n`
+}
+
+function countChars(blocks: readonly string[]): number {
+  return sumBy(blocks, (text) => text.length + 2)
+}
+
+/** The list already says what a new guest or an update is, so their diff is open only if the comment stays short. */
+function openDiffSection(
+  { plan }: ReviewData,
+  diffs: readonly FileDiff[],
+  items: readonly SummaryItem[],
+  spareLines: number,
+): string {
+  const ofLab = mergeDiffsIgnoringHashes(diffs).filter((diff) => !isQuorateOwnFile(diff))
+  const section = shortDiffSection(ofLab, createFileDiffRiskLookup(plan))
+  const { effects = [], edits = [] } = plan?.kind === 'rollout' ? plan : {}
+  const isDescribed = edits.length === 0 && effects.some((effect) => isCreation(effect) || isUpdate(effect))
+  return isDescribed && items.length + countVisibleLines(section) > spareLines ? '' : section
+}
+
+function effectsFold(lines: readonly string[], artifactHint: string): Fold {
+  const content = truncatedLines(lines, maxSectionChars.effects, 'effect', artifactHint)
+  return { title: pluralize(lines.length, 'more effect'), format: () => content }
+}
+
+function filesFold(review: ReviewData, diffs: readonly FileDiff[], artifactHint: string): Fold | null {
+  if (diffs.length === 0) return null
+  const lookUpRisk = createFileDiffRiskLookup(review.plan)
   const merged = mergeDiffsIgnoringHashes(diffs)
   const shown = merged.filter((diff) => !isQuorateOwnFile(diff))
   const below = [
     removedFilesSection(shown, lookUpRisk, maxSectionChars.removed, artifactHint),
     quorateFilesSection(merged.filter(isQuorateOwnFile), artifactHint),
+    labDiagramSection(review),
+    footer(review, artifactHint),
   ]
-  const top = [
-    formatHead(review, before),
-    codeChangeWarning(review, artifactHint),
-    effectsSection(review, artifactHint),
-  ]
-  // Only a very long list of changes to access leaves too little room for the sections.
-  const room = maxGitHubCommentChars - countChars([...top, ...below]) - minChangesChars
-  const present = sections.filter((section) => section !== '')
-  const above = [
-    ...top,
-    joinWithinLimit(present, room, (from) => truncationNote(present.length - from, 'section', artifactHint)),
-  ]
-  const used = countChars([...above, ...below])
-  const maxChangesChars = Math.min(maxSectionChars.changes, maxGitHubCommentChars - used - maxTruncationNoteChars)
-  const files = joinBlocks([changedFilesSection(shown, lookUpRisk, maxChangesChars, artifactHint), ...below])
-  const filesSection = collapsedSection(summarizeFileChangeCounts(diffs), files)
-  return `${joinBlocks([...above, filesSection, footer(review, artifactHint)])}\n`
-}
-
-function countChars(blocks: readonly string[]): number {
-  return sumBy(blocks, (text) => text.length + 2)
+  const format = (maxChars: number) => {
+    const room = Math.max(minChangesChars, maxChars - countChars(below) - maxTruncationNoteChars)
+    const changed = changedFilesSection(shown, lookUpRisk, Math.min(maxSectionChars.changes, room), artifactHint)
+    return joinBlocks([changed, ...below])
+  }
+  return { title: summarizeFileChangeCounts(diffs), format }
 }
 
 function listDestroyedGuests({ plan }: ReviewData): readonly string[] {
@@ -127,19 +169,20 @@ function formatArtifactHint(url: string | null, name = 'review'): string {
 }
 
 /** The hidden markers, the verdict and the commits. */
-function formatHead(review: ReviewData, before: string | null): string {
+function formatHead(review: ReviewData, { headline, remarks }: SplitVerdict, before: string | null): string {
   const { lab, changes, head } = review
   const state = hashHostChanges(review)
   const previous = before === null ? null : parseReviewedChangesMarker(before)
   const since = previous !== null && previous.state === state ? previous.since : head
   const markers = [buildMarker(lab, before)]
   if (state !== null && since !== null) markers.push(formatReviewedChangesMarker({ state, since }))
-  const title = [`### ${formatReviewVerdict(review)}`]
+  const title = [`### ${headline}`]
   const commits = [changes?.base ?? null, head].filter((commit) => commit !== null)
   if (commits.length > 0) title.push(truncatedSpan(commits.map(shortHash).join(' → '), 40))
+  const below = [...remarks]
   if (since !== null && head !== null && since !== head)
-    title.push(`unchanged since ${truncatedSpan(shortHash(since), 40)}: later pushes make no difference to the hosts`)
-  return [...markers, title.join(' &nbsp; ')].join('\n')
+    below.push(`For the hosts, this is unchanged since ${truncatedSpan(shortHash(since), 40)}.`)
+  return [...markers, title.join(' &nbsp; '), ...(below.length === 0 ? [] : [below.join(' ')])].join('\n')
 }
 
 /** Hashes what the hosts would receive, independently of the commit. */
@@ -179,17 +222,25 @@ function warningBlock(warning: string, paths: readonly string[], maxChars: numbe
   return `> ⚠️ ${warning}\n> ${names.join(' · ')}${more}`
 }
 
-/** Older warnings are folded. Each problem also appears as an annotation on its line. */
+/** Each problem also appears as an annotation on its line. */
 function problemsSection({ problems, changes }: ReviewData, artifactHint: string): string {
-  const { introduced, older } = splitProblemsByAge(problems ?? [], changes?.baseWarnings)
-  const list = (shown: readonly Problem[], limit: number) =>
-    truncatedLines(shown.map(formatProblem), limit, 'problem', artifactHint)
-  const folded = collapsedSection(pluralize(older.length, 'older warning'), list(older, maxSectionChars.problems / 2))
-  if (introduced.length === 0) return folded
-  const head = '#### Problems\n\n'
-  const tail = folded === '' ? '' : `\n\n${folded}`
+  const { introduced } = splitProblemsByAge(problems ?? [], changes?.baseWarnings)
   const errorsFirst = introduced.toSorted((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'))
-  return `${head}${list(errorsFirst, maxSectionChars.problems - head.length - tail.length)}${tail}`
+  const list = truncatedLines(errorsFirst.map(formatProblem), maxSectionChars.problems, 'problem', artifactHint)
+  return withHeading('#### Problems', list)
+}
+
+/** What the change leaves as it was: the warnings that the lab already had, and the requirements that it meets. */
+function checksFold({ problems, changes, requirements }: ReviewData, artifactHint: string): Fold | null {
+  const { older } = splitProblemsByAge(problems ?? [], changes?.baseWarnings)
+  const met = (requirements ?? []).filter(({ priority, kept }) => priority === 'must' && kept)
+  const titles = [
+    ...(older.length === 0 ? [] : [pluralize(older.length, 'older warning')]),
+    ...(met.length === 0 ? [] : [`Requirements: ${formatMandatoryRequirementsMet(requirements ?? [])}`]),
+  ]
+  const lines = [...older.map(formatProblem), ...met.map(({ text }) => `- ✅ ${truncatedSpan(text, 200)}`)]
+  const content = truncatedLines(lines, maxSectionChars.problems / 2, 'line', artifactHint)
+  return titles.length === 0 ? null : { title: titles.join(' · '), format: () => content }
 }
 
 function formatProblem({ severity, rule, file, line: number, message, help }: Problem): string {
@@ -200,22 +251,14 @@ function formatProblem({ severity, rule, file, line: number, message, help }: Pr
   return `- ${icon} ${where} ${format(message, 400)} (${truncatedSpan(rule, 80)})<br>help: ${format(help, maxHelpChars)}`
 }
 
-function reachabilitySection({ changes }: ReviewData, artifactHint: string): string {
-  const text =
-    changes?.reach === undefined
-      ? ''
-      : formatNetworkReachabilityDiff(selectFilteredTraffic(changes.reach, changes.changes))
-  return withHeading('#### Firewall changes', truncatedBulletList(text, maxSectionChars.reach - 30, artifactHint))
-}
-
-/** Shows how many "must" requirements hold, and lists the unmet ones. The reasons appear under the problems. */
-function requirementsSection(review: ReviewData, artifactHint: string): string {
+/** The reasons appear under the problems. */
+function unmetRequirementsSection(review: ReviewData, artifactHint: string): string {
   const reports = review.requirements ?? []
-  if (reports.length === 0) return ''
   const labels = { must: '❌ must', should: '⚠️ should', wont: "⚠️ won't" }
   const blocks = [`**Requirements** ${formatMandatoryRequirementsMet(reports)}`]
   for (const { priority, kept, text } of reports)
     if (!kept && priority !== 'could') blocks.push(`${labels[priority]}: ${truncatedSpan(text, 200)}`)
+  if (blocks.length === 1) return ''
   const describeOmitted = (from: number) => truncationNote(blocks.length - from, 'requirement', artifactHint)
   return joinWithinLimit(blocks, maxSectionChars.requirements, describeOmitted, ' · ')
 }
@@ -229,7 +272,7 @@ function undeployedSection({ changes }: ReviewData, artifactHint: string): strin
     : `#### ${title}\n\n${truncatedCodeBlock(text, maxSectionChars.undeployed - 50, artifactHint)}`
 }
 
-/** Violations are always visible, and the measurements are collapsed. */
+/** Violations are always visible, and the measurements are collapsed. A rehearsal that passed takes one line. */
 function rehearsalSection({ rehearsal, rehearsalJob, artifact }: ReviewData): string {
   if (rehearsal === null) return ''
   const maxChars = maxSectionChars.rehearsal
@@ -239,7 +282,12 @@ function rehearsalSection({ rehearsal, rehearsalJob, artifact }: ReviewData): st
   const violations = truncatedBulletList(rehearsal.violations.map(escapeInvisibleChars).join('\n'), maxChars / 3, where)
   const above = joinBlocks(['#### Rehearsal', verdict, violations])
   const figures = joinWithinLimit(blocks, maxChars - above.length - 100, () => `… and more measurements ${where}`)
-  return joinBlocks([above, collapsedSection('Measurements', figures)])
+  if (!rehearsal.well || violations !== '') return joinBlocks([above, collapsedSection('Measurements', figures)])
+
+  // A title is HTML, in which code spans do not protect a text.
+  const sentence = formatRehearsalVerdict(rehearsal)
+  const title = trustedMarkdown(sentence, 800) === sentence ? sentence : 'the rehearsal passed'
+  return collapsedSection(`✅ ${title}`, joinBlocks([above, figures]))
 }
 
 function failedRehearsalJobNote({ rehearsal, rehearsalJob, plan, artifact }: ReviewData): string {
@@ -249,15 +297,14 @@ function failedRehearsalJobNote({ rehearsal, rehearsalJob, plan, artifact }: Rev
   return `⚠️ The rehearsal's job failed, was cancelled or ran out of time. See ${log}, and run the job again.`
 }
 
-/** Empty if no host or network changes. */
-function labDiagramSection(marks: TopologyDiff | undefined, artifactHint: string): string {
-  if (marks === undefined || [...marks.hosts, ...marks.networks].every(({ mark }) => mark === null)) return ''
+/** Empty if the rollout is small, if no host or network changes, or if too many do. */
+function labDiagramSection({ changes, plan }: ReviewData): string {
+  const marks = changes?.marks
+  if (marks === undefined || (plan?.kind === 'rollout' && isSmallRollout(plan.rollout))) return ''
+  if ([...marks.hosts, ...marks.networks].every(({ mark }) => mark === null)) return ''
   const text = labMermaidDiagram(marks)
-  const inside =
-    text === null || text.length > maxSectionChars.lab - 200
-      ? `Too many changes for a diagram. They are listed ${artifactHint}.`
-      : `\`\`\`mermaid\n${text}\`\`\``
-  return collapsedSection('Diagram of the changes', inside)
+  if (text === null || text.length > maxSectionChars.lab) return ''
+  return collapsedSection('Diagram of the changes', `\`\`\`mermaid\n${text}\`\`\``)
 }
 
 /** Lists only the file names. */

@@ -1,20 +1,8 @@
-/**
- * Formats a rollout for a pull request: a short list of steps, then a collapsed section with the table, the reasons for
- * the order, and a diagram.
- */
-import type { RolloutPlan, Rollout, Step } from '../../rollout/rollout.ts'
+/** Formats a plan for a pull request: its refusal or manual steps, and the folded table of its steps. */
+import type { RolloutPlan, Rollout } from '../../rollout/rollout.ts'
 import { hasManualTask } from '../headline.ts'
 import { formatRolloutRefusals } from '../text/safety-text.ts'
-import {
-  nonBreakingSpace,
-  formatHostList,
-  buildRolloutTableRows,
-  isClusterQuorum,
-  quorumsLosingVotes,
-  formatExternalGroupCounts,
-  type LineCountLookup,
-  type RolloutTableRow,
-} from '../rollout-rows.ts'
+import { nonBreakingSpace, buildRolloutTableRows, type LineCountLookup } from '../rollout-rows.ts'
 import { formatDurationLines } from '../text/duration-text.ts'
 import {
   formatPredictedRefusal,
@@ -24,12 +12,10 @@ import {
   listCreatedGuests,
 } from '../text/rollout-text.ts'
 import { buildRolloutStepTable } from '../text/steps-text.ts'
-import { formatStepNumberRanges } from '../step-numbers.ts'
-import { unique } from '../../../../renderers/shared/collections.ts'
 import { joinWithinLimit, truncatedBulletList, maxTruncationNoteChars, truncationNote } from './size-limits.ts'
-import { trustedMarkdown, truncatedSpan, markdownTable, collapsedSection } from './markdown.ts'
+import { trustedMarkdown, truncatedSpan, markdownTable, collapsedSection, joinBlocks, withHeading } from './markdown.ts'
 import { rolloutMermaidDiagram } from './mermaid.ts'
-import { foldGuestRows } from '../guest-rows.ts'
+import type { Fold } from './folds.ts'
 
 /** A larger diagram is unreadable. GitHub's own limit is 50,000 characters. */
 const maxDiagramChars = 4000
@@ -42,34 +28,41 @@ const maxCellLines = 6
 const codeColumns = [2, 3]
 
 /**
- * Returns at most `maxChars` characters, or an empty string if there is nothing to roll out. `maxChars` must be 10,000
- * or more. `artifactHint` is Markdown that says where the full plan is.
+ * What a plan says besides its steps: why it is refused, or what has to be done manually. `artifactHint` is Markdown
+ * that says where the full plan is.
  */
-export function formatRolloutAsMarkdown(
-  plan: RolloutPlan,
+export function planNotesSection(plan: RolloutPlan, maxChars: number, artifactHint: string): string {
+  if (plan.kind === 'refused')
+    return `#### No safe rollout\n\n${truncatedBulletList(formatRolloutRefusals(plan.refusals), maxChars - 50, artifactHint)}`
+
+  const { rollout, estimate, effects } = plan
+  const tasks = truncatedBulletList(formatManualTasks(rollout), maxNotesChars, artifactHint)
+  // With steps, the title of their table has the time.
+  const hasOwnTime = rollout.waves.length === 0 && formatPredictedRefusal(effects) === null
+  const time = hasOwnTime ? formatDurationLines(estimate).map((line) => line.replace(/^e/, 'E')) : []
+  return joinBlocks([withHeading(`#### ${hasManualTask(rollout) ? 'Manual steps' : 'Other steps'}`, tasks), ...time])
+}
+
+/** The table of steps, the reasons for their order, and a diagram. Null if there are no steps. */
+export function rolloutFold(
+  plan: RolloutPlan | null,
   lines: LineCountLookup,
   maxChars: number,
   artifactHint: string,
-): string {
-  if (plan.kind === 'refused')
-    return `#### No safe rollout\n\n${truncatedBulletList(formatRolloutRefusals(plan.refusals), maxChars - 50, artifactHint)}`
+): Fold | null {
+  if (plan?.kind !== 'rollout' || plan.rollout.waves.length === 0) return null
   const { rollout, estimate } = plan
-  const manualList = truncatedBulletList(formatManualTasks(rollout), maxNotesChars, artifactHint)
-  if (rollout.waves.length === 0) {
-    const manual = manualList === '' ? [] : [`#### ${hasManualTask(rollout) ? 'Manual steps' : 'Steps'}`, manualList]
-    return [...manual, ...formatDurationLines(estimate).map((line) => line.replace(/^e/, 'E'))].join('\n\n')
-  }
-  const head = `#### Steps\n\n${rolloutStepSummaryMarkdown(rollout)}${manualList === '' ? '' : `\n${manualList}`}`
   const notes =
     formatPredictedRefusal(plan.effects) ??
     formatRolloutNotes({ ...rollout, byHand: [], makes: listCreatedGuests(rollout, plan.effects) })
-  const reasons = truncatedBulletList(notes, maxNotesChars / 2, artifactHint)
-  const below = `${reasons}\n\n${diagramSection(rollout, artifactHint)}`
+  const below = joinBlocks([truncatedBulletList(notes, maxNotesChars, artifactHint), diagramSection(rollout)])
   // Only the diffs count files. The steps would give another number, because they write a shared file only once.
   const title = `Rollout ${rollout.digest.replaceAll(/[^0-9a-f]/g, '').slice(0, 8)}: ${formatRolloutLength(rollout, estimate)}`
-  const maxTableChars = Math.max(3000, maxChars - head.length - below.length - title.length - 200)
-  const steps = stepTable(rollout, lines, maxTableChars, artifactHint)
-  return `${head}\n\n${collapsedSection(title, `${steps}\n\n${below}`)}`
+  const format = (spareChars: number) => {
+    const maxTableChars = Math.max(3000, Math.min(maxChars, spareChars) - below.length)
+    return joinBlocks([stepTable(rollout, lines, maxTableChars, artifactHint), below])
+  }
+  return { title, format }
 }
 
 function stepTable(rollout: Rollout, lines: LineCountLookup, maxChars: number, artifactHint: string): string {
@@ -104,47 +97,16 @@ function formatCell(texts: readonly string[], column: number): string {
   return [...shown, ...more].join('<br>')
 }
 
-function diagramSection(rollout: Rollout, artifactHint: string): string {
-  const text = rolloutMermaidDiagram(rollout)
-  const inside =
-    text.length > maxDiagramChars
-      ? `Too many steps for a diagram. They are listed ${artifactHint}.`
-      : ['```mermaid', `${text}\`\`\``].join('\n')
-  return collapsedSection('As a diagram', inside)
+/** A diagram of so few rows would only repeat the table. */
+const maxRowsWithoutDiagram = 6
+
+export function isSmallRollout(rollout: Rollout): boolean {
+  return buildRolloutTableRows(rollout, () => null).length <= maxRowsWithoutDiagram
 }
 
-/** The list of steps is always visible, and has to fit on a phone. */
-const maxSteps = 6
-
-/** Steps that do the same thing on their hosts share one line. Those that leave a cluster no vote to spare always have one. */
-function rolloutStepSummaryMarkdown(rollout: Rollout): string {
-  const rows = foldGuestRows(buildRolloutTableRows(rollout, () => null))
-  const groups = [...Map.groupBy(rows, ({ part, actions }) => JSON.stringify([part, actions])).values()]
-  const listSteps = (group: readonly RolloutTableRow[]) => group.flatMap(({ steps }) => steps)
-  const hasNoSpareVote = (step: Step) =>
-    quorumsLosingVotes(step).some((each) => isClusterQuorum(each) && each.margin <= 0)
-  const shown = groups.filter((group, index) => index < maxSteps || listSteps(group).some(hasNoSpareVote))
-  const more = groups.filter((group) => !shown.includes(group)).flatMap(listSteps).length
-  return [...shown.map(describeSteps), ...(more === 0 ? [] : [`- … and ${more} more`])].join('\n')
-}
-
-function describeSteps(rows: readonly RolloutTableRow[]): string {
-  const { part, actions } = rows[0] as RolloutTableRow
-  const steps = rows.flatMap((row) => row.steps)
-  const hosts = unique(rows.flatMap((row) => row.hosts))
-  const unfolded = rows.flatMap((row) => row.folded ?? [row])
-  const targets = rows.some(({ folded }) => folded !== undefined) ? unfolded.length : hosts.length
-  const isRolling = targets > 1 && new Set(unfolded.map(({ wave }) => wave)).size === targets
-  const lost = steps.flatMap(quorumsLosingVotes).find(({ external }) => external === undefined)
-  const externalCounts = new Set(steps.flatMap(({ groups }) => formatExternalGroupCounts(groups)))
-  const texts = [
-    trustedMarkdown(`${part} on ${formatHostList(hosts)}${isRolling ? ', one at a time' : ''}`, 120),
-    ...actions.slice(0, 2).map((act) => truncatedSpan(act, 80)),
-    ...(lost === undefined
-      ? []
-      : [trustedMarkdown(`${lost.group} ${lost.before} → ${lost.during} votes, needs ${lost.needs}`, 80)]),
-    ...[...externalCounts].slice(0, 4).map((text) => trustedMarkdown(text, 60)),
-  ]
-  const numbers = formatStepNumberRanges(steps.map(({ id }) => id))
-  return `- **${numbers.length > 20 ? `${steps.length} steps` : numbers}** ${texts.join(' · ')}`
+/** Empty if the rollout is too small or too large for a diagram. */
+function diagramSection(rollout: Rollout): string {
+  const text = isSmallRollout(rollout) ? null : rolloutMermaidDiagram(rollout)
+  if (text === null || text.length > maxDiagramChars) return ''
+  return collapsedSection('As a diagram', ['```mermaid', `${text}\`\`\``].join('\n'))
 }

@@ -56,6 +56,14 @@ export function truncatedLines(lines: readonly string[], maxChars: number, noun:
   return joinWithinLimit(lines, maxChars, (from) => truncationNote(lines.length - from, noun, artifactHint), '\n')
 }
 
+const maxInlineChars = 3000
+
+/** Joins texts that are already Markdown into one line. `noun` names what one text describes. */
+export function joinInline(texts: readonly string[], separator: string, noun: string, artifactHint: string): string {
+  const describeOmitted = (from: number) => truncationNote(texts.length - from, noun, artifactHint)
+  return joinWithinLimit(texts, maxInlineChars, describeOmitted, separator).replace('\n\n', ' ')
+}
+
 /**
  * Formats untrusted sentences, one per line, as a list of at most `maxChars` characters. Indented lines become nested
  * items. A code block is not used, because it does not wrap and would hide the ends of long sentences.

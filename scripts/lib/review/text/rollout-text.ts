@@ -7,13 +7,8 @@ import { estimateRunDuration } from '../../hosts/operations/durations.ts'
 import { sumBy } from '../../../../renderers/shared/collections.ts'
 import type { GuestToCreate, RolloutPlan, Rollout } from '../../rollout/rollout.ts'
 import { formatHostList, type LineCountLookup } from '../rollout-rows.ts'
-import {
-  describeLabChangeEffect,
-  formatLabChangeHeadline,
-  limitEffects,
-  mergeSimilarEffects,
-  omitHeadline,
-} from '../headline.ts'
+import { describeLabChangeEffect, formatLabChangeHeadline, omitHeadline } from '../headline.ts'
+import { limitEffects, mergeSimilarEffects } from '../effect-lines.ts'
 import { wrapLines } from '../../wrap-lines.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 import type { DurationEstimate } from '../../rollout/typical-times.ts'
@@ -168,7 +163,7 @@ const maxEffectLines = 20
 function formatChangeEffects(rollout: Rollout, options: RolloutTextOptions, paint: Paint): string {
   const { effects: all = [], edits, columns } = options
   if (all.length === 0) return ''
-  const effects = mergeSimilarEffects(mergeInterruptions(selectActualEffects(all, rollout)))
+  const effects = mergeSimilarEffects(selectActualEffects(all, rollout))
   const summary = formatLabChangeHeadline(all, rollout, edits)
   const headline = wrapLines(paint('bold', summary), columns)
   const lines = limitEffects(effects, maxEffectLines).map((effect) =>
@@ -186,19 +181,6 @@ function formatEffect(effect: LabEffect, columns: number, paint: Paint): string 
   const prose = wrapLines(`  ${paint(effectStyle(effect), sanitizeForDisplay(text))}`, columns)
   if (effect.note !== undefined) return `${prose}\n${wrapLines(`    ${sanitizeForDisplay(effect.note)}`, columns)}`
   return command === null ? prose : `${prose}\n      ${sanitizeForDisplay(command)}`
-}
-
-/** Services that are interrupted equally long share a line. The steps below name their hosts. */
-function mergeInterruptions(effects: readonly LabEffect[]): readonly LabEffect[] {
-  const groups = Map.groupBy(effects, (effect) =>
-    effect.kind === 'service-interrupted' ? String(effect.seconds) : JSON.stringify(effect),
-  )
-  return [...groups.values()].map((group) => {
-    const first = group[0] as LabEffect
-    if (group.length === 1 || first.kind !== 'service-interrupted') return first
-    const services = group.map(({ subject }) => subject).join(', ')
-    return { ...first, detail: `Interrupted for up to ${first.seconds} s per host: ${services}.` }
-  })
 }
 
 function effectStyle({ kind, severity }: LabEffect): TextStyle | null {
