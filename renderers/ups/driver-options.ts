@@ -1,7 +1,5 @@
-/** Writes `options` as NUT's drivers read them, and reports the values that they would misread. */
-import { serviceLabPath, type Finding } from '../renderer.ts'
+/** Writes `options` as NUT's drivers read them. */
 import { sortedEntries } from '../shared/collections.ts'
-import { collectFindings } from '../shared/model/findings.ts'
 import type { UpsService } from './schema.ts'
 
 type DriverOptions = NonNullable<UpsService['options']>
@@ -21,26 +19,21 @@ const flags = `allow_duplicates allow_killpower allow_shutdown battery_voltage_r
 /** Sorted by name. A flag has the value null, and is left out if it is off. */
 export function listDriverOptions(options: DriverOptions): readonly { name: string; value: string | null }[] {
   return sortedEntries(options)
+    .map(([name, value]) => [name, spellValue(name, value)] as const)
     .filter(([name, value]) => value !== false && !isFlagOff(name.toLowerCase(), String(value)))
     .map(([name, value]) => ({ name, value: value === true ? null : String(value) }))
+}
+
+function spellValue(name: string, value: DriverOptions[string]): DriverOptions[string] {
+  // It looks like a flag, but needs a value.
+  if (/^synchronous$/i.test(name) && typeof value === 'boolean') return value ? 'yes' : 'no'
+
+  // NUT compares an ID with four hexadecimal digits, so another spelling matches no device.
+  const digits = /^(?:vendor|product)id$/i.test(name) ? /^(?:0x)?([\da-f]{1,4})$/i.exec(String(value))?.[1] : undefined
+  return digits?.padStart(4, '0') ?? value
 }
 
 /** belkinunv's "wait" also takes a battery level. */
 function isFlagOff(name: string, value: string): boolean {
   return flags.includes(name) && (/^(?:off|no|false)$/i.test(value) || (value === '0' && name !== 'wait'))
-}
-
-export function findMisreadDriverOptions(options: DriverOptions): readonly Finding[] {
-  return collectFindings(serviceLabPath('ups', 'options'), (report) => {
-    for (const [name, value] of Object.entries(options)) {
-      const warn = (message: string, correction: string) =>
-        report.at(name).warning('option-value', message, `write  ${name}: ${correction}`)
-      if (name === 'synchronous' && typeof value === 'boolean')
-        warn(`"${name}" is not a flag, so ups.conf gets no value for it`, value ? 'yes' : 'no')
-      const [text = '', digits = ''] = /^(?:0x)?([\da-f]{1,4})$/i.exec(String(value)) ?? []
-      const id = digits.padStart(4, '0')
-      if (/^(?:vendor|product)id$/i.test(name) && text !== '' && text !== id)
-        warn(`${text} matches no device, because NUT compares it with four hexadecimal digits`, `'${id}'`)
-    }
-  })
 }

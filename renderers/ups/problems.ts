@@ -27,7 +27,6 @@ import {
   shutdownAfterSeconds,
   minDefaultSeconds,
 } from './settings.ts'
-import { findMisreadDriverOptions } from './driver-options.ts'
 import type { UpsService } from './schema.ts'
 
 export function validateUpsService(lab: Lab): readonly Finding[] {
@@ -121,7 +120,6 @@ function checkOptions(report: Reporter, { options = {} }: UpsService): void {
       report.at(name).keyError('ups-option-is-secret', `"${name}" would put a password into git`, help)
     }
   }
-  report.add(findMisreadDriverOptions(options))
 }
 
 interface CorosyncVotes {

@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { findMisreadDriverOptions, listDriverOptions } from '../../../renderers/ups/driver-options.ts'
+import { listDriverOptions } from '../../../renderers/ups/driver-options.ts'
 
 test('a flag that is off is left out, because NUT turns it on whatever its value', () => {
   for (const name of ['ignorelb', 'nolock', 'pollonly', 'NoVendor', 'CS'])
@@ -18,15 +18,16 @@ test('a flag that is on stays, and so does an option that takes "no" or 0 as its
   ])
 })
 
-test('a USB ID that cannot match, and a switch in place of a value, are reported', () => {
-  const listHelp = (options: Parameters<typeof findMisreadDriverOptions>[0]) =>
-    findMisreadDriverOptions(options).map(({ help }) => help)
-  assert.equal(listHelp({ vendorid: '0x051d', productid: 2, synchronous: false }), [
-    "write  vendorid: '051d'",
-    "write  productid: '0002'",
-    'write  synchronous: no',
+test('a USB ID gets four digits, and a switch in place of a value becomes yes or no', () => {
+  const listValues = (options: Parameters<typeof listDriverOptions>[0]) =>
+    listDriverOptions(options).map(({ value }) => value)
+  assert.equal(listValues({ productid: 2, synchronous: false, vendorid: '0x051d' }), ['0002', 'no', '051d'])
+  assert.equal(listValues({ offdelay: 90, productid: '000[23]', synchronous: true, vendorid: '051D' }), [
+    '90',
+    '000[23]',
+    'yes',
+    '051D',
   ])
-  assert.equal(listHelp({ vendorid: '051D', productid: '000[23]', synchronous: 'no', offdelay: 90 }), [])
 })
 
 test.run()
