@@ -83,7 +83,13 @@ function checkLetsEncryptNames(report: Reporter, name: string, names: readonly s
   for (const [index, dnsName] of names.entries()) {
     if (!privateSuffixPattern.test(dnsName)) continue
     const message = `Let's Encrypt will refuse ${dnsName}, because it is not in the public DNS`
-    report.at(index).warning('name-not-public', message, 'use a domain that you own, or set "directory:"')
+    report
+      .at(index)
+      [isUsed ? 'acceptableError' : 'warning'](
+        'name-not-public',
+        message,
+        'use a domain that you own, or set "directory:"',
+      )
   }
   // Let's Encrypt refuses the whole order (Boulder, ra.go wildcardOverlap). Other authorities may accept it.
   for (const [index, dnsName] of names.entries()) {
@@ -168,7 +174,7 @@ function checkProvider(report: Reporter, lab: Lab, name: string, provider: DnsPr
   const api = cloudflare?.api
   if (api !== undefined && !/^https:|^http:\/\/(?:127(?:\.\d+){3}|\[::1\])(?:[:/]|$)/.test(api)) {
     const message = `the API token would be sent to ${api} unencrypted`
-    report.at('cloudflare', 'api').warning('dns-api-unencrypted', message, 'use https://, or remove api')
+    report.at('cloudflare', 'api').acceptableError('dns-api-unencrypted', message, 'use https://, or remove api')
   }
   if (script !== undefined) checkScript(report.at('script', 'file'), lab, script.file)
 }

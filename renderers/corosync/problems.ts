@@ -205,6 +205,6 @@ function checkPingTimes(report: Reporter, service: CorosyncService, nodeCount: n
     item.error('pings-too-rare', message, help)
   } else if (timeout >= token && service.links.length > 1) {
     const message = `failover to the next link would be too late, because corosync detects a broken link after ${timeout} ms but drops a node after ${token} ms`
-    item.warning('ping-timeout-too-long', message, 'remove pingTimeout; the default is half the token timeout')
+    item.acceptableError('ping-timeout-too-long', message, 'remove pingTimeout; the default is half the token timeout')
   }
 }

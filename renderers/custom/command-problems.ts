@@ -46,7 +46,7 @@ function checkRemovedFiles(report: Reporter, files: readonly ItemFile[], command
   const help = isCompose
     ? `name the project instead, which by default is the folder: write  run: ${down}`
     : 'list the commands of that script here instead'
-  report.warning('command-needs-removed-file', `${path} is already gone when "onRemove" runs`, help)
+  report.acceptableError('command-needs-removed-file', `${path} is already gone when "onRemove" runs`, help)
 }
 
 /** run-parts silently skips a file in these folders unless it is executable. */
@@ -67,6 +67,8 @@ function checkScriptModes(
 
     const key = `mode: '${secrets.length === 0 ? '0755' : '0700'}'`
     const help = `write  ${typeof entry === 'string' || isFromFolder ? `{ path: ${path}, ${key} }` : key}`
-    report.at('files', index).warning('script-not-executable', `${path} cannot run, because it is not executable`, help)
+    report
+      .at('files', index)
+      .acceptableError('script-not-executable', `${path} cannot run, because it is not executable`, help)
   }
 }

@@ -136,9 +136,9 @@ const loadActions: readonly (readonly [RegExp, HostAction])[] = [
 /** Warns about a file that controls access, but that no step loads and therefore no step tests. */
 export function checkFileLoaded(report: Reporter, name: string, path: string, acts: readonly HostAction[]): void {
   if (isIgnoredBySudo(path))
-    return report.warning('file-not-read', `sudo ignores ${path}`, 'use a file name without a dot')
+    return report.acceptableError('file-not-read', `sudo ignores ${path}`, 'use a file name without a dot')
   if (/^\/etc\/ssh\/sshd_config\.d\/[^/]+(?<!\.conf)$/.test(path))
-    return report.warning('file-not-read', `sshd ignores ${path}`, 'use a file name that ends in ".conf"')
+    return report.acceptableError('file-not-read', `sshd ignores ${path}`, 'use a file name that ends in ".conf"')
   const [, action] = loadActions.find(([pattern]) => pattern.test(path)) ?? []
   if (action === undefined || !isFileLeftUnloaded(path, acts)) return
   // systemd refuses to reload an inactive unit, and Debian installs these units disabled.

@@ -167,16 +167,21 @@ function reportMissingSource(report: Reporter, lab: Lab, host: Host, path: strin
 function checkMergeConflict(report: Reporter, source: string, text: string): void {
   if (!/^<{7} [^]*^>{7} /m.test(text)) return
   const help = 'keep one side, and remove the three marker lines'
-  report.warning('merge-conflict', `lab/files/${source} contains an unresolved merge conflict`, help)
+  report.acceptableError('merge-conflict', `lab/files/${source} contains an unresolved merge conflict`, help)
 }
 
 /** The bytes are deployed as they are, because a lab may rely on them. */
 function checkLineEndings(report: Reporter, source: string, text: string): void {
   if (!text.includes('\r\n')) return
 
-  const result = text.startsWith('#!') ? 'so the script cannot start' : 'which many programs on Linux misread'
-  const help = String.raw`convert it: perl -pi -e 's/\r$//' 'lab/files/${source.replaceAll("'", String.raw`'\''`)}'`
-  report.warning('windows-line-endings', `lab/files/${source} has Windows line endings (CRLF), ${result}`, help)
+  const isScript = /^#![^\n]*\r\n/.test(text)
+  const result = isScript ? 'so the script cannot start' : 'which many programs on Linux misread'
+  const help = String.raw`convert it with  perl -pi -e 's/\r$//' 'lab/files/${source.replaceAll("'", String.raw`'\''`)}'`
+  report[isScript ? 'acceptableError' : 'warning'](
+    'windows-line-endings',
+    `lab/files/${source} has Windows line endings (CRLF), ${result}`,
+    help,
+  )
 }
 
 /** Other programs have templates too, so this looks only for quorate's own variables. */
@@ -185,7 +190,7 @@ function checkTemplateExtension(report: Reporter, source: string, text: string):
   if (variable === undefined || source.endsWith('.njk')) return
 
   const message = `lab/files/${source} uses ${variable}, but is not a template, so it is deployed with the braces`
-  report.warning('template-without-extension', message, `rename it to lab/files/${source}.njk`)
+  report.acceptableError('template-without-extension', message, `rename it to lab/files/${source}.njk`)
 }
 
 /** Maps a path to the first Debian release that ignores it, and to the file that replaces it. */
@@ -277,7 +282,7 @@ export function findUnknownInterruptions(lab: Lab, groups: readonly Group[]): re
         if (known.includes(entry)) continue
         const message = `the hosts of "${name}" have no service, group or network "${entry}", so this entry protects nothing`
         const help = formatDidYouMean(entry, known, 'service, group or network')
-        report.at(name, 'interrupts', index).warning('unknown-interruption', message, help)
+        report.at(name, 'interrupts', index).acceptableError('unknown-interruption', message, help)
       }
     }
   })

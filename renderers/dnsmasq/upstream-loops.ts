@@ -7,12 +7,13 @@ import type { DnsmasqService } from './schema.ts'
 import { dnsmasqConfPath } from './settings.ts'
 
 const rule = 'upstream-is-self'
+const serverOption = /^\s*server\s*=\s*([^/\s]+)/
 
 export function checkUpstreamLoops(report: Reporter, lab: Lab, service: DnsmasqService): void {
   for (const [index, entry] of (service.upstream ?? []).entries())
     checkListedServer(report.at('upstream', index), lab, service, entry)
   for (const [index, line] of (service.options ?? []).entries()) {
-    const entry = /^\s*server\s*=\s*([^/\s]+)/.exec(line)?.[1]
+    const entry = serverOption.exec(line)?.[1]
     if (entry !== undefined) checkListedServer(report.at('options', index), lab, service, entry)
   }
 
@@ -21,13 +22,24 @@ export function checkUpstreamLoops(report: Reporter, lab: Lab, service: DnsmasqS
 
 /** All servers have the same list, so one of them cannot answer for the others. */
 function checkListedServer(report: Reporter, lab: Lab, service: DnsmasqService, entry: string): void {
-  const ip = entry.replace(/#53$/, '')
-  const isOwnLoopback = ['127.0.0.1', '::1'].includes(ip) && listensOnLoopback(service)
-  const [server] = isOwnLoopback ? Object.keys(service.servers) : listServersAtAddress(lab, service, ip)
+  const server = findServerAt(lab, service, entry)
   if (server === undefined) return
 
   const message = `${entry} is dnsmasq itself on ${server}, so it cannot be an upstream server`
-  report.warning(rule, message, "use your router's or a public DNS server instead")
+  // dnsmasq skips this server, so names still resolve if there is another.
+  const hasOther = listUpstreamEntries(service).some((other) => findServerAt(lab, service, other) === undefined)
+  const severity = hasOther || hasUpstreamInOwnFile(lab) ? 'warning' : 'acceptableError'
+  report[severity](rule, message, "use your router's or a public DNS server instead")
+}
+
+function listUpstreamEntries({ upstream = [], options = [] }: DnsmasqService): readonly string[] {
+  return [...upstream, ...options.flatMap((line) => serverOption.exec(line)?.[1] ?? [])]
+}
+
+function findServerAt(lab: Lab, service: DnsmasqService, entry: string): string | undefined {
+  const ip = entry.replace(/#53$/, '')
+  const isOwnLoopback = ['127.0.0.1', '::1'].includes(ip) && listensOnLoopback(service)
+  return (isOwnLoopback ? Object.keys(service.servers) : listServersAtAddress(lab, service, ip))[0]
 }
 
 /** Otherwise another resolver, such as Unbound, may have that address. */

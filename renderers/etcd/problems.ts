@@ -1,5 +1,4 @@
 import {
-  warningFinding,
   hostLabPath,
   selectServiceHosts,
   serviceDefinition,
@@ -11,7 +10,7 @@ import {
 import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
 import { firstIpInNetwork } from '../shared/network/attachments.ts'
 import { describePortConflict } from '../shared/network/ports.ts'
-import { collectFindings, type Reporter } from '../shared/model/findings.ts'
+import { acceptableErrorFinding, collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { commonAddressFamily, checkSeparateNodes } from '../shared/service-members.ts'
 import { etcdTimers, etcdPorts } from './settings.ts'
 import type { EtcdService } from './schema.ts'
@@ -77,5 +76,5 @@ export function findEtcdPortConflicts(lab: Lab): readonly Finding[] {
   const hosts = selectServiceHosts(lab, service.hosts).map(({ name }) => name)
   const message = describePortConflict(lab, { service: 'etcd', hosts, protocol: 'tcp', port: etcdPorts.client })
   const help = 'run the two services on different hosts'
-  return message === null ? [] : [warningFinding('port-in-use', serviceLabPath('etcd', 'hosts'), message, help)]
+  return message === null ? [] : [acceptableErrorFinding('port-in-use', serviceLabPath('etcd', 'hosts'), message, help)]
 }

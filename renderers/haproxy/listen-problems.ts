@@ -45,7 +45,8 @@ export function findHaproxyPortConflicts(lab: Lab): readonly Finding[] {
       const { network, address = 'own', port } = listen
       const usesOwnAddress = (other: string | null) => address === 'own' && other === network
       const message = describePortConflict(lab, { service: 'haproxy', hosts, protocol: 'tcp', port, usesOwnAddress })
-      if (message !== null) atPort.warning('port-in-use', message, 'use another port, or run HAProxy on other hosts')
+      if (message !== null)
+        atPort.acceptableError('port-in-use', message, 'use another port, or run HAProxy on other hosts')
     }
   })
 }

@@ -114,7 +114,7 @@ function checkMtus(report: Reporter, interfaces: UsedInterfaces): void {
     const message = `${user} has the MTU ${mtu}, but ${parent} on ${node.name} has only ${available}`
     const help = `write "mtu ${mtu}" in the options of ${[parent, ...ports].join(' and ')}, or lower the MTU of ${user}`
     if (mtu > available)
-      report.at(Object.hasOwn(options, parent) ? parent : user).warning('mtu-too-large', message, help)
+      report.at(Object.hasOwn(options, parent) ? parent : user).acceptableError('mtu-too-large', message, help)
   }
 }
 
@@ -143,15 +143,24 @@ function findUnusedOptions(lab: Lab, { options = {} }: InterfacesService, hosts:
 }
 
 function reportIgnoredOptions(report: Reporter, lab: Lab, name: string): void {
-  const warn = (rule: string, reason: string, help: string) =>
-    report.keyWarning(rule, `these options are ignored, because ${reason}`, help)
+  const describe = (reason: string) => `these options are ignored, because ${reason}`
   const nodes = listNodes(lab).map((node) => node.name)
   if (nodes.includes(name))
-    return warn('no-effect', `"hosts" does not include ${name}`, `add ${name} to "hosts", or remove its options`)
+    return report.keyWarning(
+      'no-effect',
+      describe(`"hosts" does not include ${name}`),
+      `add ${name} to "hosts", or remove its options`,
+    )
   const members = selectServiceHosts(lab, [name]).filter(({ kind }) => kind === 'node')
   const help = `move them under the name of each node: ${members.map((node) => node.name).join(', ')}`
-  if (members.length > 0) warn('unknown-host', `"${name}" is a group and not a node`, help)
-  else warn('unknown-host', `there is no node "${name}"`, formatDidYouMean(name, nodes, 'node'))
+  if (members.length > 0)
+    report.acceptableKeyError('unknown-host', describe(`"${name}" is a group and not a node`), help)
+  else
+    report.acceptableKeyError(
+      'unknown-host',
+      describe(`there is no node "${name}"`),
+      formatDidYouMean(name, nodes, 'node'),
+    )
 }
 
 function checkBridgeNames(report: Reporter, { node, created }: NodeInterfaces, names: readonly string[]): void {

@@ -1,7 +1,7 @@
 /** Finds interfaces that something uses but nothing creates, and ports that are used twice. */
-import { warningFinding, hostLabPath, type Finding } from '../renderer.ts'
+import { hostLabPath, type Finding } from '../renderer.ts'
 import { unique } from '../shared/collections.ts'
-import type { Reporter } from '../shared/model/findings.ts'
+import { acceptableErrorFinding, type Reporter } from '../shared/model/findings.ts'
 import { ifupdownBondOptionLines } from './stanzas.ts'
 import {
   formatOptionsHelp,
@@ -114,7 +114,7 @@ function checkSharedPorts(report: Reporter, interfaces: NodeInterfaces): void {
       const other = others.find((each) => each !== name && listPorts(interfaces, each).includes(port))
       if (other === undefined) continue
       const message = `${port} is a port of both ${other} and ${name} on ${node.name}, so one of them loses it`
-      report.at(name).warning('port-taken', message, `give ${name} or ${other} another NIC`)
+      report.at(name).acceptableError('port-taken', message, `give ${name} or ${other} another NIC`)
     }
   }
 }
@@ -129,7 +129,7 @@ function checkAddressesOnPorts(report: Reporter, interfaces: UsedInterfaces): vo
     const { bridge, vlan } = lab.networks[network] ?? {}
     const message = `${port} is a port of ${owner}, so ${node.name} loses its address in "${network}"`
     const help = `write  port: ${bridge === owner && vlan !== undefined ? `${owner}.${vlan}` : owner}  or give ${owner} another NIC`
-    report.at(network, 'port').warning('port-taken', message, help)
+    report.at(network, 'port').acceptableError('port-taken', message, help)
   }
 }
 
@@ -141,6 +141,6 @@ export function findBondsNamedAsBridges({ lab, node }: UsedInterfaces): readonly
     const message = `"bond" turns ${bridge} on ${node.name} into a bond instead of a bridge, so guests cannot connect to it`
     const lines = ifupdownBondOptionLines(bond).join(', ')
     const help = `remove "bond:", and write  options: { ${node.name}: { bond0: [${lines}], ${bridge}: [bridge-ports bond0, bridge-stp off, bridge-fd 0, ${vlanAwareLines.join(', ')}] } }  in services/interfaces.yaml`
-    return [warningFinding('port-taken', hostLabPath(node, 'addresses', network, 'bond'), message, help)]
+    return [acceptableErrorFinding('port-taken', hostLabPath(node, 'addresses', network, 'bond'), message, help)]
   })
 }

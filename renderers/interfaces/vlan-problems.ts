@@ -70,11 +70,11 @@ function checkVlanDevices(report: Reporter, interfaces: UsedInterfaces, { bridge
     const isInUse = isAware || ports.includes(name) || readOption(interfaces, name, 'address') !== null
     if (device.parent === bridge && !isAware) {
       const message = `${bridge} is not VLAN-aware on ${node.name}, so ${name} stops working when ${host} starts`
-      report.about(at).warning('vlan-port', message, makeAware)
+      report.about(at).acceptableError('vlan-port', message, makeAware)
     } else if (uplinks.includes(device.parent) && !reused.includes(name) && isInUse) {
       const message = `${name} on ${node.name} takes VLAN ${vlan} away from ${bridge}, where ${host} needs it`
       const help = `use ${bridge}.${vlan} instead of ${name}${isAware ? '' : `, and ${makeAware}`}`
-      report.about(at).warning('vlan-port', message, help)
+      report.about(at).acceptableError('vlan-port', message, help)
     }
   }
 }

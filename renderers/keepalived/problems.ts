@@ -77,7 +77,7 @@ function checkMemberAddresses(report: Reporter, router: VrrpRouter, host: Host, 
   }
 }
 
-function checkPriorities(report: Reporter, { priorities, interval = 1 }: VrrpRouter): void {
+function checkPriorities(report: Reporter, { priorities }: VrrpRouter): void {
   for (const [member, priority] of Object.entries(priorities)) {
     const first = Object.keys(priorities).find((host) => priorities[host] === priority)
     if (first === member) continue
@@ -85,14 +85,6 @@ function checkPriorities(report: Reporter, { priorities, interval = 1 }: VrrpRou
     const message = `${member} and ${first} both have priority ${priority}, so the one with the higher IP address is preferred`
     report.at('priorities', member).warning('priority-taken', message, 'give each host a different priority')
   }
-  const backup = Object.values(priorities).toSorted((a, b) => b - a)[1]
-  if (backup === undefined) return
-  const skew = ((256 - backup) / 256) * interval
-  if (skew <= 0.3) return
-  const message = `the first standby host has priority ${backup}, which delays failover by ${skew.toFixed(2)} s`
-  const example = interval > 2 ? '254, 253, 252' : '250, 230, 210'
-  const help = `use high priorities that are close together, such as ${example}, or a shorter interval`
-  report.at('priorities').warning('slow-takeover', message, help)
 }
 
 function checkPassword(report: Reporter, { password, interval = 1 }: VrrpRouter): void {

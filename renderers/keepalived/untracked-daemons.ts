@@ -42,7 +42,7 @@ function checkRouter(report: Reporter, lab: Lab, router: VrrpRouter): void {
   // With a tracked unit of its own, the router may serve a proxy that the lab does not describe.
   for (const daemon of used.filter(({ unit, bindsOwnAddress }) => bindsOwnAddress && (router.unit ?? unit) === unit)) {
     const message = `the lab uses ${daemon.unit} at ${ips}, but it listens only on its hosts' own addresses`
-    report.keyWarning('virtual-address-unserved', message, adviseOwnAddresses(daemon))
+    report.acceptableKeyError('virtual-address-unserved', message, adviseOwnAddresses(daemon))
   }
 
   const untracked = listUntrackedDaemons(lab, router, used)

@@ -4,6 +4,7 @@ import {
   listMessageTargets,
   listAlertTargets,
   detectChatWebhook,
+  hasCertainSecretInUrl,
   hasSecretInUrl,
   hasLoginInUrl,
   type AlertTarget,
@@ -13,6 +14,7 @@ import {
 } from '../shared/health/alert-targets.ts'
 import type { AcmeCertificate } from '../shared/certificates.ts'
 import { collectFindings, keyWarningFinding, type Reporter } from '../shared/model/findings.ts'
+import { isPublicAddress } from '../shared/network/subnet.ts'
 import type { NotifyService } from './schema.ts'
 
 export function validateNotifyTargets(lab: Lab): readonly Finding[] {
@@ -66,9 +68,17 @@ function checkUrl(report: Reporter, name: string, { url, secrets }: HttpTarget, 
       chat === null
         ? `remove "url", ${useSecret}`
         : `write  ${name}: { ${chat}: {} }  and store the URL as the secret notify.${name}.url; for another kind of server, replace "url" with  secretUrl: true`
-    report.keyWarning('secret-in-url', message, help)
+    report[hasCertainSecretInUrl(url) ? 'acceptableKeyError' : 'keyWarning']('secret-in-url', message, help)
   } else if (url.startsWith('http:') && secrets.includes('token')) {
-    report.at('token').warning('notify-plain-token', 'with http://, the token is sent unencrypted', 'use https://')
+    const { hostname } = new URL(url)
+    const isPublic = hostname === 'ntfy.sh' || isPublicAddress(hostname.replaceAll(/[[\]]/g, ''))
+    report
+      .at('token')
+      [isPublic ? 'acceptableError' : 'warning'](
+        'notify-plain-token',
+        'with http://, the token is sent unencrypted',
+        'use https://',
+      )
   }
 }
 

@@ -12,7 +12,12 @@ import {
 } from '../renderer.ts'
 import { isIpAddress } from '../shared/network/subnet.ts'
 import { unknownHostErrors, unknownNetworkError } from '../shared/unknown-name.ts'
-import { listMessageTargets, hasSecretInUrl, hasLoginInUrl } from '../shared/health/alert-targets.ts'
+import {
+  listMessageTargets,
+  hasCertainSecretInUrl,
+  hasSecretInUrl,
+  hasLoginInUrl,
+} from '../shared/health/alert-targets.ts'
 import { firstIpInNetwork } from '../shared/network/attachments.ts'
 import { collectFindings, type Reporter } from '../shared/model/findings.ts'
 import { setDifference } from '../shared/model/lab-effect.ts'
@@ -192,10 +197,10 @@ function checkQuorumSource(report: Reporter, lab: Lab, { quorum = [] }: Promethe
   if (!hosts.some(({ kind }) => kind === 'node')) return
   if (listNodes(lab).length === 1 && serviceDefinition(lab, 'corosync') === null) {
     const message = 'the lab has one node and no corosync, so its quorum would always be reported as lost'
-    report.warning('alert-without-source', message, 'remove "quorum"')
+    report.acceptableError('alert-without-source', message, 'remove "quorum"')
   } else if (guest !== undefined) {
     const message = `the guest ${guest.name} is not in the nodes' cluster, so it would always be reported as missing`
-    report.warning('alert-without-source', message, 'list only nodes under "quorum"')
+    report.acceptableError('alert-without-source', message, 'list only nodes under "quorum"')
   }
 }
 
@@ -224,7 +229,7 @@ function checkWebhookUrl(report: Reporter, url: string): void {
     const message = 'the URL seems to contain a secret, which anyone who can read the lab would see'
     const help =
       'remove "alertmanager", and add the target to "notify" in lab.yaml, as discord, slack or a webhook with secretUrl'
-    report.keyWarning('secret-in-url', message, help)
+    report[hasCertainSecretInUrl(url) ? 'acceptableKeyError' : 'keyWarning']('secret-in-url', message, help)
   }
 }
 

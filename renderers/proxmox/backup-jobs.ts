@@ -20,7 +20,7 @@ import {
   type BackupInterval,
 } from '../shared/model/backups.ts'
 import { formatDidYouMean } from '../shared/did-you-mean.ts'
-import type { Reporter } from '../shared/model/findings.ts'
+import { acceptableErrorFinding, type Reporter } from '../shared/model/findings.ts'
 import { filterValues } from '../shared/collections.ts'
 import type { ProxmoxService } from './schema.ts'
 import { createPveSection, listSetProperties, type PveConfigSection, type PveProperties } from './config-format.ts'
@@ -139,7 +139,7 @@ function checkStorageNodes(report: Reporter, lab: Lab, id: string, nodes: readon
   const missing = setDifference(needed, nodes).toSorted().join(', ')
   if (missing === '') return
   const message = `backups of guests on ${missing} would fail, because the storage "${id}" is not available there`
-  report.warning('backup-storage-not-on-node', message, `add ${missing} to "nodes"`)
+  report.acceptableError('backup-storage-not-on-node', message, `add ${missing} to "nodes"`)
 }
 
 /** Reports the guests whose backups go to a storage that cannot be read without them. */
@@ -165,7 +165,7 @@ export function checkSelfBackups(report: Reporter, lab: Lab): void {
         ]
       : [hostLabPath(host, 'backup'), `write  backup: false  in guests/${name}.yaml`]
     const help = `${step}; back ${name} up to another storage with a job of your own`
-    report.add([{ ...warningFinding('backup-into-itself', at, message, help), subject: name }])
+    report.add([{ ...acceptableErrorFinding('backup-into-itself', at, message, help), subject: name }])
   }
 }
 

@@ -23,16 +23,22 @@ export function checkProbePatterns(
 export function checkCommandSyntax(report: Reporter, command: Command, templateHelp: string): void {
   const variable = /\{\{\s*(?:host|lab|secrets)\.[^}]*\}\}/.exec(command.join(' '))?.[0]
   if (variable !== undefined)
-    return report.warning('command-not-template', `${variable} is not replaced in a command`, templateHelp)
+    return report.acceptableError('command-not-template', `${variable} is not replaced in a command`, templateHelp)
 
   const mistake = findJoinedArguments(command) ?? findSplitScript(command) ?? findShellSyntax(command)
-  if (mistake !== null)
-    report.warning('command-without-shell', mistake.message, `write  run: ${formatCommandAsYaml(mistake.meant)}`)
+  if (mistake === null) return
+  report[mistake.isCertain ? 'acceptableError' : 'warning'](
+    'command-without-shell',
+    mistake.message,
+    `write  run: ${formatCommandAsYaml(mistake.meant)}`,
+  )
 }
 
 interface SyntaxMistake {
   readonly message: string
   readonly meant: Command
+  /** False if a program may want the command as it is. */
+  readonly isCertain: boolean
 }
 
 /** Their first argument is an option, a subcommand or another program, and so has no spaces. */
@@ -51,6 +57,8 @@ function findJoinedArguments(command: Command): SyntaxMistake | null {
   return {
     message: `"${command[index]}" is taken as ${role}, because a command is a list and runs without a shell`,
     meant: splitPlainCommand(line) ?? ['sh', '-c', line],
+    // The name of a folder may have a space.
+    isCertain: index === 0 && !/^\/\S*(?: \w[^\s/]*)+\/\S+$/.test(program),
   }
 }
 
@@ -75,6 +83,8 @@ function findSplitScript([shell = '', option = '', script = '', ...rest]: Comman
   return {
     message: `${shell} runs only "${script}", and ignores the arguments after it`,
     meant: [shell, option, whole],
+    // One argument may be meant as the script's name.
+    isCertain: rest.length > 1,
   }
 }
 
@@ -98,6 +108,8 @@ function findShellSyntax(command: Command): SyntaxMistake | null {
   return {
     message: `"${word}" needs a shell, but the command runs without one`,
     meant: [program === 'source' ? 'bash' : 'sh', '-c', command.map(toShellWord).join(' ')],
+    // A single character may be a separator, and the program may expand a variable.
+    isCertain: word === program || command.some((each) => needsShell(each) && /^(?:&&|\|\||\d?>)/.test(each)),
   }
 }
 

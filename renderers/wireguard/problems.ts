@@ -147,11 +147,10 @@ function findNameClash(lab: Lab, { name: network, detours, keys }: NamedVpn, oth
     return errorFinding('name-of-a-detour', other.at, message, help)
   }
   const reserved = `${subject} has a name that is reserved for the rerouting interfaces of "${network}"`
-  if (other.isTunnel) {
+  // An imported tunnel runs from its original files, which delete no interface.
+  if (other.isTunnel && keys !== 'secrets') {
     const message = `${reserved}, and hosts deployed by an older version of quorate delete it whenever ${main} is reloaded`
-    // For an imported tunnel ("keys: secrets"), the clash is only a warning. Such a tunnel runs from its original
-    // files, which delete no interface.
-    return (keys === 'secrets' ? warningFinding : errorFinding)('name-of-a-detour', other.at, message, help)
+    return errorFinding('name-of-a-detour', other.at, message, help)
   }
   if (!detours || suffix.startsWith('0') || Number(suffix) > maxDetourNodeId) return null
   return warningFinding('name-of-a-detour', other.at, `${reserved}, so babeld also runs on it`, help)

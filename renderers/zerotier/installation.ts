@@ -67,5 +67,5 @@ export function checkTunDevice(report: Reporter, host: Host): void {
   const message = `ZeroTier on ${host.name} cannot open ${tunDevice} with mode ${mode}, because it does not run as root`
   report
     .about(hostLabPath(host, 'create', 'devices', tunDevice))
-    .keyWarning('zerotier-tun-mode', message, `write  ${tunDevice}: { mode: "0666" }`)
+    .acceptableKeyError('zerotier-tun-mode', message, `write  ${tunDevice}: { mode: "0666" }`)
 }

@@ -109,11 +109,7 @@ test('an as-found file gets its mode and owner from access.txt, and may have CRL
   const [own] = rendering.hosts['a']?.parts[0]?.files ?? []
   assert.equal([own?.mode, own?.owner, findings], ['0640', 'root:toy', ['as-found services/toy.yaml']])
   const wrong = rendered({ 'a/etc/toy': 'mine\n', 'access.txt': '0640 a/etc/toy\n0644 root:root a/etc/other\n' })
-  assert.equal(wrong.findings, [
-    'as-found-access as-found/access.txt',
-    'as-found-access as-found/access.txt',
-    'as-found services/toy.yaml',
-  ])
+  assert.equal(wrong.findings, ['as-found-access as-found/access.txt', 'as-found services/toy.yaml'])
 })
 
 test('access.txt also sets the mode and owner of a rendered file', () => {

@@ -110,7 +110,7 @@ test('a finding from a later stage gets a line and a column too', async () => {
 })
 
 test('findings from a later stage are sorted in with the others, and an error makes the lab null', async () => {
-  const definition = parseAndValidateLab(brokenLabSources('unexpected-file'), 'lab', renderers)
+  const definition = parseAndValidateLab(brokenLabSources('tag-case-differs'), 'lab', renderers)
   const at = { file: 'lab.yaml', path: ['name'] }
   const files = definition.withFindings([errorFinding('x', at, 'm', 'h')]).problems.map(({ file }) => file)
   assert.equal(files, files.toSorted())

@@ -24,7 +24,7 @@ const defaults = 'lxc: { create: { cores: 1 } }'
 test('a value that cannot have a comma is reported with the part that the host gets', () => {
   assert.is(
     check('create: { bindMounts: { /films/: { source: /pool/Drama, Comedy } } }', defaults),
-    'warning: YAML ends the value of "source" at the comma, so it is "/pool/Drama" instead of "/pool/Drama, Comedy" | write a value without a comma, or  source: /pool/Drama  to keep what the host gets',
+    'error: YAML ends the value of "source" at the comma, so it is "/pool/Drama" instead of "/pool/Drama, Comedy" | write a value without a comma, or  source: /pool/Drama  to keep what the host gets. If this is intended, add  { rule: key-without-value, subject: wiki, reason: WHY }  to the list "acceptWarnings" in lab.yaml',
   )
   assert.match(check('create: { bindMounts: { /a: { source: /b, readonly } } }', defaults), 'did you mean "readOnly"')
 })

@@ -47,21 +47,21 @@ for (const [type, create, more, expected] of [
   ['vm', 'diskOptions: { cache: false }', '', /^error option-value .*write none, writethrough/],
   ['vm', pci('device-id: 0412'), '', /^error option-value .*write {2}device-id: 0x0412$/],
   ['vm', 'diskOptions: { wwn: 0x1234 }', '', /^error option-value .*16 hexadecimal/],
-  ['lxc', 'options: { tty: 7 }', '', /^warning option-rejected .*from 0 to 6$/],
+  ['lxc', 'options: { tty: 7 }', '', /^error option-rejected .*from 0 to 6\. If this is intended/],
   ['vm', 'diskOptions: { cache: writebak }', '', /^warning option-unknown .*did you mean "writeback"/],
   ['vm', 'options: { vga: "type=future" }', '', /^warning option-unknown .*unless your version has more/],
   ['vm', 'options: { baloon: 0 }', '', /^warning option-unknown .*did you mean "balloon"/],
-  ['vm', 'options: { balloon: true }', 'memory: 4GiB', /^warning value-retyped .*true, but .* 1 MiB.*balloon: 4096/],
-  ['vm', '', nic('queues: yes'), /^warning value-retyped .*written as yes, but the host gets 1;/],
+  ['vm', 'options: { balloon: true }', 'memory: 4GiB', /^error value-retyped .*true, but .* 1 MiB.*balloon: 4096/],
+  ['vm', '', nic('queues: yes'), /^error value-retyped .*written as yes, but the host gets 1;/],
   [
     'vm',
     'options: { balloon: 2049 }',
     '',
-    /^warning option-rejected .*2048 MiB of wiki, so a deployment stops before it changes/,
+    /^error option-rejected .*2048 MiB of wiki, so a deployment stops before it changes/,
   ],
   ['vm', 'options: { balloon: 2048 }', '', /^$/],
   ['vm', 'clone: 900, options: { balloon: 4096 }', '', /^$/],
-  ['vm', 'clone: 900, options: { balloon: 4096 }', 'memory: 1GiB', /^warning option-rejected .*memory: 4096MiB/],
+  ['vm', 'clone: 900, options: { balloon: 4096 }', 'memory: 1GiB', /^error option-rejected .*memory: 4096MiB/],
 ] as const)
   test(`${type} with ${create} ${more}`, () => assert.match(check(type, create, more), expected))
 

@@ -6,7 +6,7 @@ import { parse } from 'yaml'
 import { renderers } from '../../renderers/index.ts'
 import type { Renderer } from '../../renderers/renderer.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { parseAndValidateLab, type ValidationOptions } from '../../scripts/lib/definition/definition.ts'
 import { parseLabFiles } from '../../scripts/lib/definition/parse-lab-files.ts'
 import {
   resolveExplainCommandTopic,
@@ -126,9 +126,9 @@ test("a custom service's version or mode is reported even if its schema takes on
   )
 })
 
-function check(files: Files) {
+function check(files: Files, options?: ValidationOptions) {
   const sources = [...labValuesToSources(buildSmallLab()), ...labValuesToSources(files)]
-  const { lab, problems } = parseAndValidateLab(sources, '', renderers)
+  const { lab, problems } = parseAndValidateLab(sources, '', renderers, options)
   return {
     lab,
     problems: problems.filter(({ rule, severity }) => severity === 'error' || /retyped|without-value/.test(rule)),
@@ -172,9 +172,11 @@ for (const [files, message] of [
   [{ ...vm('cores: 2'), ...defaults('vm: { create: { diskOptions: { serial: 12E3 } } }') }, 'the host gets 12000'],
   [sysctl('kernel.domainname: 0042'), 'the host gets 42'],
 ] as const)
-  test(`a value that may be in use stays, with the warning: ${message}`, () => {
-    const { problems, render } = check(files)
+  test(`a value that may be in use stays, with the error: ${message}`, () => {
+    const { problems } = check(files)
+    const { render } = check(files, { isLenient: true })
     assert.equal(problems.length, 1)
+    assert.is(problems[0]!.severity, 'error')
     assert.match(problems[0]!.message, message)
     const { file, help, excerpt, column, length } = problems[0]!
     const typed = excerpt.slice(column - 1, column - 1 + length)
@@ -248,7 +250,7 @@ for (const [type, keys, mistake, correction] of [
   ['vm', 'create: { clone: 900, diskOptions: { MISTAKE } }', 'discard', 'discard: true'],
   ['vm', 'create: { clone: 900, cloudInit: { MISTAKE } }', 'package_update:true', 'package_update: true'],
 ] as const)
-  test(`"${mistake}" gets a warning with its correction, in a guest's file and in the defaults`, () => {
+  test(`"${mistake}" is reported with its correction, in a guest's file and in the defaults`, () => {
     for (const build of [
       (text: string) => ({ ...guest(type, text), ...defaults() }),
       (text: string) => ({ ...guest(type, 'create: {}'), ...defaults(`${type}: { ${text} }`) }),
@@ -256,7 +258,7 @@ for (const [type, keys, mistake, correction] of [
       const { problems } = check(build(keys.replace('MISTAKE', mistake)))
       assert.equal(
         problems.map(({ severity, help }) => [severity, help.split('  ')[1]]),
-        [['warning', correction]],
+        [[mistake.endsWith(': ') ? 'warning' : 'error', correction]],
       )
       assert.equal(check(build(keys.replace('MISTAKE', correction))).problems, [])
     }
@@ -277,8 +279,8 @@ test('a value that commas split is one problem, with a line that works', () => {
     guest('lxc', `addresses: { lan: { address: 10.9.0.30, options: { ${entry} } } }\ncreate: {}`)
   for (const more of [{}, defaults()])
     assert.equal(
-      check({ ...nic('trunks: 5,7-9, 30'), ...more }).problems.map(({ help }) => help),
-      ['write  trunks: 5;7-9;30'],
+      check({ ...nic('trunks: 5,7-9, 30'), ...more }).problems.map(({ help }) => help.split('  ').slice(0, 2)),
+      [['write', 'trunks: 5;7-9;30']],
     )
   assert.match(check(nic('trunks: 5;7-9;30')).render(), '5;7-9;30')
 })

@@ -163,7 +163,7 @@ const tunnelSteps = impliedSteps(
 firstDay('three nodes on a LAN become a cluster with a container, and a tunnel for the runner', () =>
   typeFirstDay('Three nodes', firstDaySteps('Three nodes', tunnelSteps), (read) => {
     const profile = readFileSync('../runner-vpn/pve1.conf', 'utf8')
-    assert.match(profile, 'Endpoint = home.my-lab.test:51801')
+    assert.match(profile, 'Endpoint = home.my-lab.alt:51801')
     assert.match(profile, '192.168.1.11/32, 192.168.1.12/31')
     assert.match(read('pve3', container), lanNic)
     assert.match(read('pve3', 'etc/pve/corosync.conf'), threeNodes)

@@ -9,7 +9,7 @@ test('a manually configured lab is imported, and files that would render differe
   const inventory = importFromFiles(handConfiguredFiles())
   const sources = inventory.sources.map(({ path, text }) => `== ${path}\n${text}`).join('')
   assertGolden('inventory/hand-made.txt', checkedInventoryText(inventory) + sources)
-  assert.equal([...new Set(inventory.definition.problems.map(({ rule }) => rule))], ['as-found', 'slow-takeover'])
+  assert.equal([...new Set(inventory.definition.problems.map(({ rule }) => rule))], ['as-found'])
 })
 
 test.run()

@@ -46,6 +46,7 @@ create:
   bindMounts: { /media: { source: /srv/media-library, options: { idmap: 'u:33:3000:1' } } }
   devices: { /dev/net/tun: {} }
 ${notes}`
+const settings = lanLab(1)['lab.yaml']!.replace('network: lan', 'network: lan, user: deploy')
 const nas = `type: vm
 vmid: 120
 node: pve1
@@ -106,7 +107,7 @@ test('a mount unit with an escaped name is deployed, and a broken version of it 
   }
   writeLab(user.lab, {
     ...files,
-    'lab.yaml': files['lab.yaml']!.replace('network: lan', 'network: lan, user: deploy'),
+    'lab.yaml': settings,
     'services/proxmox.yaml': 'version: 9\nstorage: { bulk: { zfspool: rpool/bulk, content: [rootdir] } }\n',
     'services/custom.yaml': JSON.stringify({ media: service }),
     'guest-defaults.yaml': defaults,
@@ -171,10 +172,12 @@ test("a node's disk is passed to a VM only after it is unmounted, and a clone ke
 })
 
 test('the dry run stops a value that is out of range, and a rollback restores the notes', async () => {
-  user.commit({ 'guests/nas.yaml': `${nas}    shares: 50001\n` })
+  const accepted = `${settings}acceptWarnings: [{ rule: option-rejected, subject: nas, reason: A test }]\n`
+  user.commit({ 'lab.yaml': accepted, 'guests/nas.yaml': `${nas}    shares: 50001\n` })
   assert.match((await user.quorate('deploy', 4)).output, 'Proxmox VE rejects 50001')
   // Only Proxmox VE knows that this key does not exist.
   user.commit({
+    'lab.yaml': settings,
     'guests/media.yaml': media.replace('--force', 'changed'),
     'guests/nas.yaml': `${nas.replace('--force', 'changed')}    bogus: 1\n`,
   })

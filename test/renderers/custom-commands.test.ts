@@ -5,8 +5,11 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
+import { renderers } from '../../renderers/index.ts'
+import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
 import { recipeFiles } from '../applications/real/recipe.ts'
 import { mergeSystemdUnitActions } from '../../scripts/lib/rollout/steps/merge-steps.ts'
+import { labValuesToSources } from '../settings/lab-files.ts'
 import { requireValidLabState } from '../settings/state.ts'
 import { createTempFolder } from '../tools/folders.ts'
 import { checkLab } from './mistakes/check-lab.ts'
@@ -22,9 +25,10 @@ const source = (path: string, text = 'a\n') => `files/all${path}: ${JSON.stringi
 const check = (keys: string, ...more: string[]) => requireValidLabState(buildSmallLab(...item(keys, ...more)))
 
 function readAdvice(keys: string, ...more: string[]): string {
-  const { warnings } = check(keys, ...more)
-  assert.is(warnings.length, 1, warnings.join('\n'))
-  return warnings[0]!.replace(/.*write {2}/, '')
+  const sources = labValuesToSources(buildSmallLab(...item(keys, ...more)))
+  const advice = parseAndValidateLab(sources, 'lab', renderers, { isLenient: true }).problems.map(({ help }) => help)
+  assert.is(advice.length, 1, advice.join('\n'))
+  return advice[0]!.replace(/.*write {2}/, '')
 }
 
 function renderCleanly(keys: string, ...more: string[]) {
@@ -106,14 +110,15 @@ test('the help for removing a Compose project gives the command that has run wit
 test('a script from Windows keeps its bytes, and runs after the offered conversion', async () => {
   for (const text of ['#!/bin/sh\r\necho a\r\n', '#!/bin/sh\r\necho a\n']) {
     const patches = ['files: [/job]', source('/job', text)] as const
-    assert.ok(Object.values(check(...patches).rendering.contents).some(([first]) => first === text))
+    const accepted = 'lab.yaml: { acceptWarnings: [{ rule: windows-line-endings, subject: custom, reason: A test }] }'
+    assert.ok(Object.values(check(...patches, accepted).rendering.contents).some(([first]) => first === text))
     const [problem] = await checkLab(item(...patches))
     assert.match(problem?.message ?? '', 'so the script cannot start')
 
     const path = join(folder, 'lab/files/all/job')
     mkdirSync(join(path, '..'), { recursive: true })
     writeFileSync(path, text, { mode: 0o755 })
-    execute(['sh', '-c', problem!.help.replace('convert it: ', '')])
+    execute(['sh', '-c', problem!.help.split('  ')[1]!])
     assert.equal([readFileSync(path, 'utf8'), execute([path])], ['#!/bin/sh\necho a\n', 'a'])
   }
 })

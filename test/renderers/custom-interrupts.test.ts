@@ -1,4 +1,4 @@
-/** `check` warns about entries under `interrupts` that name nothing. */
+/** `check` reports entries under `interrupts` that name nothing. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
@@ -19,21 +19,21 @@ const item = (name: string, hosts: string, keys: string) => [
 const corosync = patchService('corosync', 'cluster: small, links: [lan]')
 const group = patchService('groups', 'site: { guests: [web], minimum: 1, probe: { port: 80 } }')
 
-/** Also asserts that the lab can still be deployed. */
+/** Reads the lab as an earlier commit, and asserts that it still renders. */
 async function listWarnings(...patches: readonly string[]): Promise<readonly string[]> {
   return await withTempFolder(async (folder) => {
     for (const [path, value] of Object.entries(buildSmallLab(corosync, group, ...patches))) {
       mkdirSync(dirname(join(folder, 'lab', path)), { recursive: true })
       writeFileSync(join(folder, 'lab', path), typeof value === 'string' ? value : JSON.stringify(value))
     }
-    const { definition, rendering } = await renderLabFolder(join(folder, 'lab'), folder, renderers)
+    const { definition, rendering } = await renderLabFolder(join(folder, 'lab'), folder, renderers, { isLenient: true })
     assert.ok(rendering, JSON.stringify(definition.problems))
     const found = definition.problems.filter(({ rule }) => rule === 'unknown-interruption')
     return found.map(({ severity, message, help }) => `${severity}: ${message}; ${help}`)
   })
 }
 
-test('an unknown name gets a warning that lists the valid ones', async () => {
+test('an unknown name is reported with the valid ones', async () => {
   const warnings = await listWarnings(...item('mine', 'nodes', 'interrupts: [nonsense]'))
   assert.is(warnings.length, 1)
   assert.match(warnings[0]!, /^warning: .*"nonsense".*; choose one of .*corosync, .*net:lan/)
@@ -44,7 +44,7 @@ test('a misspelled group gets a suggestion', async () => {
   assert.match(warning, 'did you mean "groups.site"?')
 })
 
-test("a group without a member on the item's hosts gets a warning", async () => {
+test("a group without a member on the item's hosts is reported", async () => {
   assert.is((await listWarnings(...item('mine', 'nodes', 'interrupts: [groups.site]'))).length, 1)
 })
 

@@ -2,7 +2,7 @@
 import { parse } from 'yaml'
 import { renderers } from '../../renderers/index.ts'
 import type { Json } from '../../renderers/renderer.ts'
-import { parseAndValidateLab } from '../../scripts/lib/definition/definition.ts'
+import { parseAndValidateLab, type ValidationOptions } from '../../scripts/lib/definition/definition.ts'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
 import { applyMergePatch, labValuesToSources, type LabValues } from '../settings/lab-files.ts'
 
@@ -19,6 +19,6 @@ export function buildSmallLab(...patches: readonly string[]): LabValues {
   return [base, ...patches].reduce<LabValues>((lab, patch) => applyMergePatch(lab, parse(patch) as Json), {})
 }
 
-export function listLabProblems(lab: LabValues): readonly Problem[] {
-  return parseAndValidateLab(labValuesToSources(lab), 'lab', renderers).problems
+export function listLabProblems(lab: LabValues, options?: ValidationOptions): readonly Problem[] {
+  return parseAndValidateLab(labValuesToSources(lab), 'lab', renderers, options).problems
 }

@@ -86,6 +86,9 @@ keepalived.routers.NAME.address:
 
 prometheus.exporters: { changed: { services/prometheus.yaml: { quorum: [n1] } } }
 
+proxmox.users.NAME.tokens.NAME.privilegeSeparation:
+  changed: { lab.yaml: { acceptWarnings: [{ rule: token-permission-ignored, subject: proxmox, reason: A test }] } }
+
 proxmox.storage: { changed: &share { services/proxmox.yaml: { storage: { shared: { nfs: { server: 10.0.0.6 } } } } } }
 proxmox.storage.NAME.nfs: { changed: *share }
 proxmox.storage.NAME.nfs.network: { changed: *share }

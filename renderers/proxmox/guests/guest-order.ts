@@ -3,7 +3,6 @@ import {
   errorFinding,
   hostLabPath,
   serviceDefinition,
-  warningFinding,
   runsProxmox,
   type Finding,
   type Host,
@@ -17,7 +16,7 @@ import { findBackupSchedule, isBackedUpByDefault } from '../../shared/model/back
 import type { OrderedGuest } from '../../shared/model/ordered-guest.ts'
 import { maxBackupAgeHours } from '../health-and-rescue.ts'
 import { findStorageDefinition, listLabGuests, proxmoxService } from '../definition.ts'
-import type { Reporter } from '../../shared/model/findings.ts'
+import { acceptableErrorFinding, type Reporter } from '../../shared/model/findings.ts'
 import { listGuestsWithCreateOptions } from './guest-spec.ts'
 
 export interface GuestDependencies {
@@ -70,7 +69,7 @@ export function findGuestDependencies(lab: Lab): GuestDependencies {
       const message = `${host.name} uses the storage "${storage}", which ${server} serves, so these guests wait for each other: ${cycle}`
       const alternative = server === host.name ? '' : ', or check "after" of these guests'
       const help = `use a storage that ${server} does not serve${alternative}`
-      findings.push(warningFinding('storage-cycle', hostLabPath(host, 'create'), message, help))
+      findings.push(acceptableErrorFinding('storage-cycle', hostLabPath(host, 'create'), message, help))
     }
   return { needs, servers, storageServersByGuest, findings }
 }

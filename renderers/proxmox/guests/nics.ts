@@ -158,7 +158,7 @@ export function checkOwnGateway(report: Reporter, host: VmOrContainerHost, lab: 
     const own = listOwnIps(lab, host, network).find((ip) => at.includes(`gw=${ip}`) || at.includes(`gw6=${ip}`))
     if (own === undefined || host.addresses[network]!.gateways.includes(own)) continue
     const message = `${host.name} inherits its own address ${own} as its gateway, so it cannot reach the internet`
-    report.at(network).warning('guest-without-gateway', message, suggestGateway(lab, host, network, [own]))
+    report.at(network).acceptableError('guest-without-gateway', message, suggestGateway(lab, host, network, [own]))
   }
 }
 

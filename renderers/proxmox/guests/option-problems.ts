@@ -20,7 +20,7 @@ import {
   formatSubOptionKey,
   formatSubOptionValue,
 } from '../../shared/guests/sub-options.ts'
-import type { Reporter } from '../../shared/model/findings.ts'
+import { acceptableErrorFinding, type Reporter } from '../../shared/model/findings.ts'
 import { findReplicatedGuests } from '../ha/ha-guests.ts'
 import { unlessEmpty } from '../../shared/collections.ts'
 import { resolveGuestHardwareSpec, toLabGuest, type GuestWithCreateOptions } from './guest-spec.ts'
@@ -76,8 +76,10 @@ function findTypeProblems(lab: Lab, host: GuestWithCreateOptions, option: Declar
   const { kind, message, help } = fault
   const unset = kind === 'misplaced' ? { canBeUnset: true as const } : {}
   if (kind === 'unknown') return [warningFinding('option-unknown', at, message, help)]
-  if (kind === 'range' || (create.existing === true && parseGuestKey(key).owner === undefined))
-    return [{ ...warningFinding('option-rejected', at, message, help), ...unset }]
+  if (kind === 'range' || (create.existing === true && parseGuestKey(key).owner === undefined)) {
+    const createFinding = create.existing === true ? warningFinding : acceptableErrorFinding
+    return [{ ...createFinding('option-rejected', at, message, help), ...unset }]
+  }
   if (kind === 'type') return [errorFinding('option-value', at, message, help)]
   return [{ ...keyErrorFinding('option-refused', at, message, help), ...unset }]
 }
@@ -112,7 +114,7 @@ function findRetypedSwitch(lab: Lab, host: GuestWithCreateOptions, option: Decla
       : ` balloon: ${memory}  to let the VM keep its memory`
   const message = `"${name}" is written as ${typed}, but the host gets ${value}${key === 'balloon' ? ', which is a minimum memory of 1 MiB' : ''}`
   const help = `write ${meant}, or  ${name}: ${value}  to keep what the host gets`
-  return [warningFinding('value-retyped', at, message, help)]
+  return [acceptableErrorFinding('value-retyped', at, message, help)]
 }
 
 interface DeclaredSubOption extends DeclaredOption {

@@ -15,7 +15,7 @@ import type { GuestNodePath } from '../../shared/model/optional-hooks.ts'
 import { unique } from '../../shared/collections.ts'
 import { haFailoverPolicy, listPossibleNodes } from '../ha/failover.ts'
 import { joinWithOr } from '../../shared/words.ts'
-import type { Reporter } from '../../shared/model/findings.ts'
+import { acceptableErrorFinding, type Reporter } from '../../shared/model/findings.ts'
 import { proxmoxService } from '../definition.ts'
 import { listGuestsWithCreateOptions, type GuestWithCreateOptions } from './guest-spec.ts'
 import { buildCreatedGuestConfig } from './guest-settings.ts'
@@ -108,7 +108,7 @@ function findConflict(claim: Claim, other: Claim, isLater: boolean): readonly Fi
   if (!isLater) return []
   if (resource === 'disk' && isSameHome) {
     const message = `this overlaps ${other.id} of ${other.guest.name}, and two writers would corrupt the disk`
-    return [warningFinding('device-shared', at, message, removeOne)]
+    return [acceptableErrorFinding('device-shared', at, message, removeOne)]
   }
   if (guest === other.guest)
     return [errorFinding('device-listed-twice', at, 'this device is already listed', removeOne)]

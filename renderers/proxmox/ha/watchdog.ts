@@ -3,7 +3,7 @@ import { serviceDefinition, warningFinding, type Lab, type PartRisk } from '../.
 import { listPhysicalPorts } from '../../shared/network/node-links.ts'
 import { proxmoxNodes } from '../definition.ts'
 import { defineProbe } from '../../shared/model/defaults.ts'
-import type { Reporter } from '../../shared/model/findings.ts'
+import { acceptableErrorFinding, type Reporter } from '../../shared/model/findings.ts'
 import { listCorosyncNetworks } from '../../shared/network/corosync-links.ts'
 
 /**
@@ -19,8 +19,10 @@ export function checkWatchdog(report: Reporter, lab: Lab, rule: string): void {
   const help = isTwoNode
     ? 'replace "twoNode" with a quorum device ("device") in services/corosync.yaml'
     : 'give corosync two independent links: set up a network on another NIC, for example with services/interfaces.yaml, and then add it to "links" in services/corosync.yaml. If there is none, accept this warning under "acceptWarnings" in lab.yaml'
-  const warning = warningFinding(isTwoNode ? 'ha-with-two-node' : rule, report.location, message, help)
-  report.add([{ ...warning, subject: 'corosync' }])
+  const finding = isTwoNode
+    ? acceptableErrorFinding('ha-with-two-node', report.location, message, help)
+    : warningFinding(rule, report.location, message, help)
+  report.add([{ ...finding, subject: 'corosync' }])
 }
 
 function hasIndependentLinks(lab: Lab): boolean {

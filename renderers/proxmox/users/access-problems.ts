@@ -104,7 +104,7 @@ function checkTokenGrants(report: Reporter, service: ProxmoxService, tokens: rea
         item.warning('unknown-token', `the lab has no token "${id}"`, help)
       } else if (token.privilegeSeparation === false) {
         const message = `${id} has no privilege separation, so it has the permissions of ${user} and ignores its own`
-        item.warning('token-permission-ignored', message, `grant the roles to ${user} instead`)
+        item.acceptableError('token-permission-ignored', message, `grant the roles to ${user} instead`)
       } else if (user !== pveRootUser && token.existing !== true && !coversPath(effective, user, entry.path)) {
         const message = `a token has only permissions that its user has too, and the lab gives ${user} none on ${entry.path}`
         item.warning('token-exceeds-user', message, `add  users: [${user}]  to this entry`)

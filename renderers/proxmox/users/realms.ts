@@ -4,6 +4,7 @@ import type { PveRealmDefinition } from '../definition.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { selectServiceHosts, serviceDefinition, setDifference, type Lab } from '../../renderer.ts'
 import type { Reporter } from '../../shared/model/findings.ts'
+import { isPublicAddress } from '../../shared/network/subnet.ts'
 import { listIpsInNetwork } from '../../shared/network/attachments.ts'
 
 export function renderRealmSection(lab: Lab, name: string, realm: PveRealmDefinition): PveConfigSection {
@@ -107,13 +108,19 @@ export function findRealmMaintainingGroup({ realms = {} }: ProxmoxService, group
 export const builtinRealms = ['pve', 'pam']
 
 export function checkRealmLogins(report: Reporter, { realms = {} }: ProxmoxService): void {
-  for (const [name, { mode, bindDn }] of Object.entries(realms)) {
+  for (const [name, { mode, bindDn, servers = [] }] of Object.entries(realms)) {
     if (builtinRealms.includes(name)) {
       const message = `the realm "${name}" is built into Proxmox VE and cannot be redefined, because root@pam must always be able to log in`
       report.at(name).keyError('own-realm', message, 'choose another name')
     } else if (mode === 'ldap' && bindDn !== undefined) {
       const message = `the passwords of ${bindDn} and of all users who log in through "${name}" are sent unencrypted`
-      report.at(name, 'mode').warning('password-in-clear', message, 'use ldaps, or ldap+starttls')
+      report
+        .at(name, 'mode')
+        [servers.some(isPublicAddress) ? 'acceptableError' : 'warning'](
+          'password-in-clear',
+          message,
+          'use ldaps, or ldap+starttls',
+        )
     }
   }
   const [first, ...others] = Object.keys(realms).filter((name) => realms[name]?.default === true)
@@ -194,6 +201,6 @@ export function checkOwnLdapServers(report: Reporter, { realms = {} }: ProxmoxSe
     if (server === undefined || (mode === 'ldaps' && port === 636)) continue
     const key = mode === 'ldaps' ? 'port' : 'mode'
     const message = `logins to "${name}" would fail, because slapd on ${server} accepts only LDAPS on port 636`
-    report.at(name, key).warning('realm-needs-ldaps', message, 'remove "mode" and "port"')
+    report.at(name, key).acceptableError('realm-needs-ldaps', message, 'remove "mode" and "port"')
   }
 }

@@ -147,6 +147,11 @@ export function hasLoginInUrl(url: string): boolean {
   return /^https?:\/\/[^/?#]*@/.test(url)
 }
 
+/** Whether the URL is a chat's webhook, or has a parameter that is named as a credential. "key" may also be a name. */
+export function hasCertainSecretInUrl(url: string): boolean {
+  return detectChatWebhook(url) !== null || /[?&](?:\w+[_-])?(?:token|api[_-]?key|secret|password)=[^&]/i.test(url)
+}
+
 /** Whether the path or query has a credential parameter, a UUID or a long random word. */
 export function hasSecretInUrl(url: string): boolean {
   const path = url.replace(/^https?:\/\/[^/?]*/, '')

@@ -42,6 +42,7 @@ export interface Reporter {
   keyWarning(rule: string, message: string, help: string): void
   /** See `acceptableErrorFinding`. */
   acceptableError(rule: string, message: string, help: string): void
+  acceptableKeyError(rule: string, message: string, help: string): void
   add(findings: readonly Finding[]): void
 }
 
@@ -58,6 +59,8 @@ export function collectFindings(root: LabPath, check: (report: Reporter) => void
     warning: (rule, message, help) => findings.push(warningFinding(rule, location, message, help)),
     keyWarning: (rule, message, help) => findings.push(keyWarningFinding(rule, location, message, help)),
     acceptableError: (rule, message, help) => findings.push(acceptableErrorFinding(rule, location, message, help)),
+    acceptableKeyError: (rule, message, help) =>
+      findings.push({ ...acceptableErrorFinding(rule, location, message, help), onKey: true }),
     add: (more) => more.forEach((finding) => findings.push(finding)),
   })
   check(about(root))
@@ -74,7 +77,7 @@ export function keyErrorFinding(rule: string, at: LabPath, message: string, help
   return { ...errorFinding(rule, at, message, help), onKey: true }
 }
 
-/** Creates a warning that points at a YAML value. Warnings block nothing. */
+/** Creates a warning that points at a YAML value. It blocks nothing, so it is for advice, and for what may be wrong. */
 export function warningFinding(rule: string, at: LabPath, message: string, help: string): Finding {
   return { ...errorFinding(rule, at, message, help), severity: 'warning' }
 }
@@ -84,8 +87,8 @@ export function keyWarningFinding(rule: string, at: LabPath, message: string, he
 }
 
 /**
- * Creates an error that `acceptWarnings` can lift, because a user may have a reason for it. The lab must still render,
- * because earlier commits are read without these errors.
+ * Creates an error that `acceptWarnings` can lift, for a result that is certainly wrong, loses data or leaks. The lab
+ * must still render, because a user may have a reason for it, and earlier commits are read without these errors.
  */
 export function acceptableErrorFinding(rule: string, at: LabPath, message: string, help: string): Finding {
   return { ...warningFinding(rule, at, message, help), needsAcceptance: true }

@@ -89,6 +89,11 @@ export function isPrivateAddress(ip: string): boolean {
   return findContainingSubnet(ip, privateSubnets) !== null
 }
 
+/** False for a name, which may resolve to any address. */
+export function isPublicAddress(host: string): boolean {
+  return isIpAddress(host) && findContainingSubnet(host, [...privateSubnets, '127.0.0.0/8', '::1/128']) === null
+}
+
 /** "10.0.0.1/24" → "10.0.0.0/24". */
 export function subnetOfInterfaceAddress({ ip, prefix }: Pick<InterfaceAddress, 'ip' | 'prefix'>): string {
   const range = parseIpv4Range(`${ip}/${prefix}`)

@@ -117,7 +117,7 @@ export function findVpnPortConflicts(
     for (const [name, { port }] of Object.entries(networks)) {
       const claim = { service, hosts: listNodes(lab, name).map((node) => node.name), port }
       const [message] = protocols.flatMap((protocol) => describePortConflict(lab, { ...claim, protocol }) ?? [])
-      if (message !== undefined) report.at(name, 'port').warning('port-in-use', message, 'use another port')
+      if (message !== undefined) report.at(name, 'port').acceptableError('port-in-use', message, 'use another port')
     }
   })
 }

@@ -53,7 +53,7 @@ export function createAsFoundOverlay({ asFound }: Lab): AsFoundOverlay {
         const names = new Set(written.map(({ name }) => name))
         const unmanaged = listFiles(rendered).filter(({ name }) => !names.has(name))
         checkFiles(report, asFound, written, unmanaged)
-        checkPermissions(report, asFound, names)
+        checkPermissions(report, asFound)
       }),
   }
 }
@@ -227,12 +227,9 @@ export function parseImportedFilePermissions(asFound: AsFoundFiles): ReadonlyMap
   })
 }
 
-/** `written` has the host and path of every deployed file. */
-function checkPermissions(report: Reporter, asFound: AsFoundFiles, written: ReadonlySet<string>): void {
+function checkPermissions(report: Reporter, asFound: AsFoundFiles): void {
   const help = 'write MODE OWNER HOST/PATH, for example: 0644 root:root pve1/etc/dnsmasq.conf; or remove the line'
   for (const { text, name } of parseLines(asFound)) {
     if (name === '') report.error('as-found-access', `"${text}" is not in the form MODE OWNER HOST/PATH`, help)
-    else if (!Object.hasOwn(asFound, name) && !written.has(name))
-      report.warning('as-found-access', `no service writes "${name}"`, 'remove the line')
   }
 }

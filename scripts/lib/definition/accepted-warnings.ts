@@ -26,7 +26,7 @@ export function acceptsLastSshKey({ rule, subject }: WarningAcceptance): boolean
   return rule === lastSshKeyAcceptance.rule && subject === lastSshKeyAcceptance.subject
 }
 
-function toFileSubject(file: string): string {
+export function toFileSubject(file: string): string {
   return file.replace(/^(?:(?:guests|nodes|services)\/)?([^/]+)\.yaml$/, '$1')
 }
 
@@ -74,9 +74,18 @@ export function formatAcceptance(warning: Finding): string {
 export function enforceAcceptance(finding: Finding, acceptances: readonly WarningAcceptance[]): Finding {
   if (finding.needsAcceptance !== true || acceptances.some((each) => acceptsWarning(each, finding))) return finding
   const entry = formatAcceptanceEntry({ rule: finding.rule, subject: suggestSubject(finding) })
-  const help = `${finding.help}. If this is intended, add  ${entry}  to the list "acceptWarnings" in lab.yaml`
+  const help = `${finding.help}${chooseTransition(finding.help)} this is intended, add  ${entry}  to the list "acceptWarnings" in lab.yaml`
   return { ...finding, severity: 'error', help }
 }
+
+/** Two spaces begin and end what the user should copy, and a full stop must not become part of that. */
+function chooseTransition(help: string): string {
+  if (help.split('  ').length % 2 === 0) return '  or, if'
+  return help.endsWith('?') ? ' If' : '. If'
+}
+
+/** These rules have lost a warning that a lab may have accepted. Its entry must not cause another. */
+const retiredWarnings = new Set(['as-found-access', 'name-of-a-detour', 'option-value', 'slow-takeover'])
 
 /** `warnings` must be all that `check` finds, including the accepted ones. */
 export function findUnusedAcceptances(
@@ -86,7 +95,7 @@ export function findUnusedAcceptances(
   return collectFindings({ file: labFile, path: ['acceptWarnings'] }, (report) => {
     for (const [index, acceptance] of acceptances.entries()) {
       const { rule, subject } = acceptance
-      if (acceptsLastSshKey(acceptance) || isFaultRule(rule)) continue
+      if (acceptsLastSshKey(acceptance) || isFaultRule(rule) || retiredWarnings.has(rule)) continue
       // Only --daemons runs the checkers.
       if (rule.startsWith('checker-') || warnings.some((each) => acceptsWarning(acceptance, each))) continue
       const open = warnings.filter((each) => !acceptances.some((other) => acceptsWarning(other, each)))

@@ -3,7 +3,7 @@
  */
 import { labFile, networksFile } from '../../../renderers/shared/model/lab.ts'
 import { warningFinding, type Finding, type Renderer } from '../../../renderers/renderer.ts'
-import { errorFinding } from '../../../renderers/shared/model/findings.ts'
+import { acceptableErrorFinding, errorFinding } from '../../../renderers/shared/model/findings.ts'
 import { findClosestName } from '../../../renderers/shared/did-you-mean.ts'
 import { classifyLabFile, type DefinitionFile } from './file-kind.ts'
 import { findRepeatedPaths } from './resolve/resolve-creation.ts'
@@ -103,7 +103,7 @@ function parseFile(source: LabSourceFile, renderers: readonly Renderer[], defaul
   if (kind.kind === 'text' || kind.kind === 'application')
     return { path, file: { ...plain, span: createTextLocator(text) }, findings: [] }
   if (kind.kind === 'unexpected')
-    return { path, file: plain, findings: [unexpectedFileWarning(path, kind.suggestedPath)] }
+    return { path, file: plain, findings: [unexpectedFileFinding(path, kind.suggestedPath)] }
 
   const yaml = parseYaml(text)
   const faultSpans = new Map(yaml.problems.map((problem) => [toError(problem), problem.at]))
@@ -185,7 +185,7 @@ function findInvalidKeys(findings: readonly Finding[]): ReadonlySet<string> | nu
   return findings.some(affectsWholeFile) ? null : new Set(keys.map((key) => String(key ?? '')))
 }
 
-function unexpectedFileWarning(path: string, suggestion: string | null): Finding {
+function unexpectedFileFinding(path: string, suggestion: string | null): Finding {
   let message = `quorate ignores ${path}`
   let help =
     'move it out of the lab, which may contain only lab.yaml, networks.yaml, guest-defaults.yaml, requirements.yaml, secrets.yaml, known_hosts, nodes/, guests/, services/, apps/, files/ and as-found/'
@@ -195,7 +195,14 @@ function unexpectedFileWarning(path: string, suggestion: string | null): Finding
   } else if (suggestion !== null) help = `did you mean ${suggestion}?`
   else if (/^[^/]+\.yaml$/.test(path))
     help = 'put nodes in nodes/, guests in guests/ and services in services/; move everything else out of the lab'
-  return warningFinding('unexpected-file', { file: path, path: [] }, message, help)
+  // Another ending, such as .off, may be meant to disable the file.
+  const isMisnamed = /\.ya?ml$/i.test(path) && suggestion === path.replace(/\w+$/, 'yaml')
+  return (isMisnamed ? acceptableErrorFinding : warningFinding)(
+    'unexpected-file',
+    { file: path, path: [] },
+    message,
+    help,
+  )
 }
 
 function missingFileErrors(sources: readonly LabSourceFile[]): readonly Finding[] {

@@ -1,7 +1,8 @@
 /** An import describes the hosts as they are, so its lab accepts the errors that they have already. Pure. */
 import { labFile } from '../../../renderers/renderer.ts'
 import { conflictRule } from '../../../renderers/shared/guests/option-conflicts.ts'
-import { acceptsWarning, type WarningAcceptance } from '../definition/accepted-warnings.ts'
+import { plaintextSecretRule } from '../../../renderers/shared/plaintext-secrets/report-secret.ts'
+import { acceptsWarning, toFileSubject, type WarningAcceptance } from '../definition/accepted-warnings.ts'
 import type { LabDefinition } from '../definition/definition.ts'
 import { exposedServiceRule } from '../definition/exposure/exposed-services.ts'
 import type { LabSourceFile } from '../definition/read-sources.ts'
@@ -20,10 +21,12 @@ export function acceptFoundErrors(
 ): readonly LabSourceFile[] {
   const accepted: WarningAcceptance[] = [...acceptances]
   for (const warning of warnings) {
-    const reason = warning.needsAcceptance === true ? reasonByRule.get(warning.rule) : undefined
-    if (reason === undefined || accepted.some((each) => acceptsWarning(each, warning))) continue
-    const name = warning.at.file.replaceAll(/^(?:guests|services)\/|\.yaml$/g, '')
-    accepted.push({ rule: warning.rule, subject: [name, ...warning.at.path].join('.'), reason })
+    const { rule, at, needsAcceptance } = warning
+    // A secret must not reach git.
+    if (needsAcceptance !== true || rule === plaintextSecretRule || rule === 'secret-in-url') continue
+    if (accepted.some((each) => acceptsWarning(each, warning))) continue
+    const reason = reasonByRule.get(rule) ?? 'Found by the import. Remove this entry to see how to correct it.'
+    accepted.push({ rule, subject: [toFileSubject(at.file), ...at.path].join('.'), reason })
   }
   if (accepted.length === acceptances.length) return sources
 

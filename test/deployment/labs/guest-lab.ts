@@ -34,7 +34,11 @@ export const hardwareConfigPaths = {
 } as const
 
 /** A container and a VM whose hardware a test chooses. */
-export function renderHardwareLab({ wiki = {}, shop = {}, spicePorts }: HardwareLab): LabRendering {
+/** `more` overrides further files. */
+export function renderHardwareLab(
+  { wiki = {}, shop = {}, spicePorts }: HardwareLab,
+  more: Readonly<Record<string, string>> = {},
+): LabRendering {
   const guest = (type: string, vmid: number, create: object) =>
     JSON.stringify({ type, vmid, node: 'pve1', addresses: { public: `192.0.2.${vmid}` }, create })
   const guests = spicePorts === undefined ? {} : { guests: { shop: { display: 'spice', usb: spicePorts } } }
@@ -42,6 +46,7 @@ export function renderHardwareLab({ wiki = {}, shop = {}, spicePorts }: Hardware
     'guests/wiki.yaml': guest('lxc', 110, wiki),
     'guests/shop.yaml': guest('vm', 111, { image: 'local:import/debian-13-genericcloud-amd64.qcow2', ...shop }),
     'services/proxmox.yaml': JSON.stringify({ version: 9, ...guests }),
+    ...more,
   })
 }
 

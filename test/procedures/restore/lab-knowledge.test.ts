@@ -62,11 +62,11 @@ test('guests are ordered with the router first, and each after its storage serve
   assert.equal(createNeededGuestLookup(guests)([{ host: 'app', changes: [], acts: [] }]), ['nas', 'db', 'app'])
 })
 
-test('a cycle of "after" is an error, and a cycle through a storage is a warning', () => {
+test('a cycle of "after" is an error, and so is a cycle through a storage', () => {
   const nas = guest('nas', 50, { after: ['wiki'] })
   assert.equal(listProblems(nas), [])
   assert.equal(listProblems({ ...nas, ...guest('wiki', 110, { after: ['nas'] }) }), ['error dependency-cycle'])
-  assert.equal(listProblems({ ...nas, ...guest('wiki', 110, onShare) }), ['warning storage-cycle'])
+  assert.equal(listProblems({ ...nas, ...guest('wiki', 110, onShare) }), ['error storage-cycle'])
 })
 
 test('the review names a changed pool, and the bandwidth limit of a new backup', () => {
@@ -105,7 +105,10 @@ test('a withheld guest is in no HA rule, and the job for all guests excludes it'
   const lab = renderGuestLab({
     ...guest('wiki', 110, survives),
     ...guest('nas', 50, survives),
-    ...proxmox({ backups: { storage: 'share', all: true } }),
+    ...proxmox(
+      { backups: { storage: 'safe', all: true } },
+      { safe: { dir: '/mnt/safe', shared: true, content: ['backup'] } },
+    ),
     'services/corosync.yaml': 'cluster: guests\nlinks: [public]\n',
   })
   const bundle = withholdGuests(lab, [310]).hosts['pve1']!

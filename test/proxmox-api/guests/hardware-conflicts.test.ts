@@ -7,7 +7,12 @@ import { refuseGuestHardwareConflict } from '../../../scripts/lib/deploy/refusal
 import type { HostFacts } from '../../../scripts/lib/hosts/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { startTestBench } from '../../deployment/bench.ts'
-import { hardwareConfigPaths, renderHardwareLab, type HardwareLab } from '../../deployment/labs/guest-lab.ts'
+import {
+  guestLabYaml,
+  hardwareConfigPaths,
+  renderHardwareLab,
+  type HardwareLab,
+} from '../../deployment/labs/guest-lab.ts'
 
 const configs = {
   [hardwareConfigPaths.wiki]: 'mp0: disks:vm-110-disk-1,mp=/srv,size=1G\nrootfs: disks:vm-110-disk-0,size=8G\n',
@@ -71,9 +76,13 @@ test('an option that Proxmox VE would reject stops the dry run, for an existing 
   })
   try {
     for (const lab of [{ shop: { options: { shares: 50_001 } } }, { wiki: { options: { tty: 7 } } }]) {
-      const { exit, failure } = await bench.deploy(renderHardwareLab(lab), { apply: false })
+      const name = Object.keys(lab).join()
+      const accepted = {
+        'lab.yaml': `${guestLabYaml}acceptWarnings: [{ rule: option-rejected, subject: ${name}, reason: A test }]\n`,
+      }
+      const { exit, failure } = await bench.deploy(renderHardwareLab(lab, accepted), { apply: false })
       assert.is(exit, 4)
-      assert.match(failure?.what ?? '', `${Object.keys(lab).join()} cannot get an option`)
+      assert.match(failure?.what ?? '', `${name} cannot get an option`)
     }
   } finally {
     await bench.close()

@@ -10,7 +10,7 @@ const missing = [...pebblePrograms, 'named', 'nsupdate'].filter((program) => fin
 if (missing.length > 0) twinTest.skip(`${title} (${missing.join(', ')} not installed)`, () => {})
 else {
   twinTest(title, async () => {
-    assert.is(await runTwinProgram(acmeTwinLab, 'acme.ts', [], [...withCertificate, withWildcard]), 'passed')
+    assert.is(await runTwinProgram(acmeTwinLab, 'acme.ts', [], [...withCertificate, ...withWildcard]), 'passed')
     assert.equal(rehearsalLeftovers(), [])
   })
 }

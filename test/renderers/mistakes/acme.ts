@@ -72,9 +72,9 @@ export const acmeMistakes: readonly Mistake[] = [
     'remove the certificate',
     acme('certificates: { old: null }'),
   ],
-  ['warning dns-api-unencrypted', [certified, zone('cloudflare: { api: http://api.example.com }')], /unencrypted/],
+  ['acceptable dns-api-unencrypted', [certified, zone('cloudflare: { api: http://api.example.com }')], /unencrypted/],
   [
-    'warning dns-api-unencrypted',
+    'acceptable dns-api-unencrypted',
     [...https, acme("dns: { cf: { cloudflare: { api: 'http://dns.example.org' } } }")],
     'remove api',
     acme('dns: { cf: { cloudflare: { api: null } } }'),
@@ -100,12 +100,12 @@ export const acmeMistakes: readonly Mistake[] = [
     names("'*.example.org', example.org, b.a.example.org"),
   ],
   [
-    'warning name-not-public',
+    'acceptable name-not-public',
     [certified, acme('certificates: { wiki: { names: [wiki.lan] } }, directory: null')],
     /will refuse wiki.lan/,
   ],
   [
-    'warning name-not-public',
+    'acceptable name-not-public',
     [...https, certificate('site', 'names: [a.lan]')],
     '"directory:"',
     https,

@@ -234,7 +234,7 @@ export const appsMistakes: readonly Mistake[] = [
     [...shop, entry('probe: [{ title: a, run: [id], stdout: ( }]')],
     /not a valid regular expression/,
   ],
-  ['warning command-without-shell', [...shop, entry('probe: [{ title: a, run: [id -u] }]')], 'run: [id, -u]'],
+  ['acceptable command-without-shell', [...shop, entry('probe: [{ title: a, run: [id -u] }]')], 'run: [id, -u]'],
 
   ['error app-project-taken', [...two, compose('name: wiki')], 'project: shop', entry('project: shop')],
   [

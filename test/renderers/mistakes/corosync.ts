@@ -86,9 +86,9 @@ export const corosyncMistakes: readonly Mistake[] = [
     corosync('links: [{ network: lan }]'),
   ],
   ['advice one-link', [example], /depend on the VPN "cluster"/],
-  ['warning ping-timeout-too-long', [pair, corosync('pingTimeout: 9000')], /after 9000 ms/],
+  ['acceptable ping-timeout-too-long', [pair, corosync('pingTimeout: 9000')], /after 9000 ms/],
   [
-    'warning ping-timeout-too-long',
+    'acceptable ping-timeout-too-long',
     [cluster, ...addSecondNetwork(), corosync('links: [lan, back], pingTimeout: 9000')],
     'remove pingTimeout',
     corosync('pingTimeout: null'),

@@ -15,23 +15,28 @@ const actions = (list: string) => [short(`packages: [htop], onChange: [${list}]`
 
 export const customMistakes: readonly Mistake[] = [
   ['error item-empty', [short('')], 'packages: [htop]', short('packages: [htop]'), customFile('/etc/motd')],
-  ['warning command-without-shell', actions('{ run: id -u }'), 'run: [id, -u]', actions('{ run: [id, -u] }')],
-  ['warning command-not-template', actions("{ run: [id, '{{ host.name }}'] }"), /is not replaced/],
+  ['acceptable command-without-shell', actions('{ run: id -u }'), 'run: [id, -u]', actions('{ run: [id, -u] }')],
+  [
+    'acceptable command-not-template',
+    actions("{ run: [id, '{{ host.name }}'] }"),
+    /is not replaced/,
+    actions('{ run: [id, root] }'),
+  ],
   ['warning command-repeated', actions('{ run: id }, { run: id }'), /only once/],
   [
-    'warning command-needs-removed-file',
+    'acceptable command-needs-removed-file',
     customFile('/opt/stop', 'onRemove: [{ run: [sh, /opt/stop] }]'),
     /already gone/,
     short('onRemove: [{ run: id }]'),
   ],
   [
-    'warning script-not-executable',
+    'acceptable script-not-executable',
     customFile('/etc/cron.daily/job'),
     "{ path: /etc/cron.daily/job, mode: '0755' }",
     short("files: [{ path: /etc/cron.daily/job, mode: '0755' }]"),
   ],
   [
-    'warning template-without-extension',
+    'acceptable template-without-extension',
     [...customFile('/etc/motd'), String.raw`files/nodes/etc/motd: "{{ host.name }}\n"`],
     'rename it to lab/files/nodes/etc/motd.njk',
     ['files/nodes/etc/motd: null', String.raw`files/nodes/etc/motd.njk: "{{ host.name }}\n"`],
@@ -56,13 +61,13 @@ export const customMistakes: readonly Mistake[] = [
   ],
   ['warning file-not-read', [everyday, ...customFile('/etc/sysctl.conf')], /Debian 13/],
   [
-    'warning file-not-read',
+    'acceptable file-not-read',
     customFile('/etc/sudoers.d/my.rules'),
     'without a dot',
     [removeFile('/etc/sudoers.d/my.rules'), ...customFile('/etc/sudoers.d/rules')],
   ],
   [
-    'warning file-not-read',
+    'acceptable file-not-read',
     customFile('/etc/ssh/sshd_config.d/mine'),
     '".conf"',
     [removeFile('/etc/ssh/sshd_config.d/mine'), ...customFile('/etc/ssh/sshd_config.d/mine.conf')],
@@ -92,8 +97,8 @@ export const customMistakes: readonly Mistake[] = [
     ],
     /"tcp dport 22 drop" .* blocks port 22.* pve1/,
   ],
-  ['warning merge-conflict', [everyday, ...customFile('/etc/motd'), conflictedMotd], /merge conflict/],
-  ['warning merge-conflict', [...customFile('/etc/motd'), conflictedMotd], 'keep one side', customFile('/etc/motd')],
+  ['acceptable merge-conflict', [everyday, ...customFile('/etc/motd'), conflictedMotd], /merge conflict/],
+  ['acceptable merge-conflict', [...customFile('/etc/motd'), conflictedMotd], 'keep one side', customFile('/etc/motd')],
   ['error no-key', [example, forwarding('files: [/root/.ssh/authorized_keys]')], /no public key, .* pve1 as root/],
   ['error path-in-pmxcfs', [example, forwarding('files: [/etc/pve/storage.cfg]')], /cluster file system/],
   [
@@ -154,8 +159,9 @@ export const customMistakes: readonly Mistake[] = [
   ],
   ['error unknown-host', [example, forwarding('hosts: [node]')], /no host and no group "node"/],
   [
-    'warning unknown-interruption',
-    [everyday, ...customFile('/etc/motd', 'interrupts: [nonsense]')],
+    'acceptable unknown-interruption',
+    customFile('/etc/motd', 'interrupts: [net:lam]'),
     /protects nothing/,
+    short('interrupts: [net:lan]'),
   ],
 ]

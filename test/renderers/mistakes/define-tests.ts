@@ -2,7 +2,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { collectFaultToleranceAdvice } from '../../../scripts/lib/analysis/evaluate-requirements.ts'
+import { unusedAcceptanceRule } from '../../../scripts/lib/definition/accepted-warnings.ts'
+import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
 import type { Problem } from '../../../scripts/lib/definition/problem.ts'
+import { labValuesToSources } from '../../settings/lab-files.ts'
 import { requireValidLabState } from '../../settings/state.ts'
 import { checkLab } from './check-lab.ts'
 import { listMistakes, type subjects } from './index.ts'
@@ -14,8 +17,9 @@ type Report = Pick<Problem, 'rule' | 'file' | 'message' | 'help'> & { readonly s
 /** Defines a test for each row of the subject's tables. */
 export function defineMistakeTests(subject: keyof typeof subjects): void {
   for (const { name, row } of listMistakes(subject)) {
-    const [problem, mistake, text, ...fixes] = row
-    test(`${name}: ${problem} is reported with ${text}`, async () => {
+    const [kind, mistake, text, ...fixes] = row
+    const problem = kind.replace(/^acceptable /, 'error ')
+    test(`${name}: ${kind} is reported with ${text}`, async () => {
       const found = problem.startsWith('advice ') ? listAdvice(mistake) : await checkLab(mistake)
       const printed = found.map((each) => `${label(each)}: ${each.message}\n  help: ${each.help}`).join('\n')
       const match = found.find((each) => label(each) === problem && hasText(each, text))
@@ -28,8 +32,25 @@ export function defineMistakeTests(subject: keyof typeof subjects): void {
       if (fixes.length > 0) assert.equal(withoutWatchdog(found).map(label), [problem], printed)
       for (const fix of fixes.map((each) => [each].flat()))
         assert.equal(withoutWatchdog(await checkLab([...mistake, ...fix])), [], fix.join('\n'))
+
+      if (kind.startsWith('acceptable ')) await assertAcceptable(mistake, match, found)
     })
   }
+}
+
+/** With the entries that the help lines show, the lab passes. Without them, it can still be read as an earlier commit. */
+async function assertAcceptable(mistake: Edits, { rule }: Report, found: readonly Report[]): Promise<void> {
+  const ofRule = found.filter((each) => each.rule === rule)
+  const entries = ofRule.map(({ help }) => /add {2}(\{ rule: .*, reason: WHY \}) {2}to the list/.exec(help)?.[1])
+  assert.not.ok(entries.includes(undefined), `${rule} cannot be accepted`)
+
+  const { acceptWarnings: earlier = [] } = applyEdits(mistake)['lab.yaml'] as { acceptWarnings?: readonly object[] }
+  const list = [...earlier.map((each) => JSON.stringify(each)), ...new Set(entries)].join(', ')
+  const remaining = await checkLab([...mistake, `lab.yaml: { acceptWarnings: [${list}] }`])
+  const isBlocking = (each: Report) => each.severity === 'error' || [rule, unusedAcceptanceRule].includes(each.rule)
+  assert.equal(remaining.filter(isBlocking), [])
+
+  assert.ok(parseAndValidateLab(labValuesToSources(applyEdits(mistake)), 'lab', renderers, { isLenient: true }).lab)
 }
 
 function label({ severity, rule }: Report): string {

@@ -69,7 +69,7 @@ export const definitionMistakes: readonly Mistake[] = [
     onVpn('line: null'),
   ],
   [
-    'warning loopback-interface',
+    'acceptable loopback-interface',
     [iot(''), iotPort('lo')],
     '10.9.30.1/32',
     patchNode(1, 'addresses: { iot: { address: 10.9.30.1/32 } }'),

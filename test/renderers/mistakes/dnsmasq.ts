@@ -85,5 +85,5 @@ export const dnsmasqMistakes: readonly Mistake[] = [
     'set "upstream"',
     dnsmasq('upstream: [203.0.113.53]'),
   ],
-  ['warning upstream-is-self', [dnsWith('10.9.0.1')], 'DNS server', dnsWith('10.9.0.9'), dnsWith('10.9.0.1#5335')],
+  ['acceptable upstream-is-self', [dnsWith('10.9.0.1')], 'DNS server', dnsWith('10.9.0.9'), dnsWith('10.9.0.1#5335')],
 ]

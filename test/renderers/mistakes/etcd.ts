@@ -29,7 +29,7 @@ export const etcdMistakes: readonly Mistake[] = [
     /node s1 fails, two members are lost: k1 and s1/,
   ],
   [
-    'warning port-in-use',
+    'acceptable port-in-use',
     [k3sWithAgent, etcd('cluster: small, network: lan, hosts: [n1], clients: anybody')],
     'different hosts',
     etcd('hosts: [n2]'),

@@ -80,13 +80,13 @@ export const haproxyMistakes: readonly Mistake[] = [
     /pveproxy .* port 8006 .*edge2/,
   ],
   [
-    'warning port-in-use',
+    'acceptable port-in-use',
     [...proxy, k3sWithAgent, listen('port: 6443')],
     'other hosts',
     listen('port: 8443'),
     haproxy('hosts: [n2]'),
   ],
-  ['warning port-in-use', [...proxy, dnsWith('10.9.0.9'), listen('port: 53')], 'another port', listen('port: 54')],
+  ['acceptable port-in-use', [...proxy, dnsWith('10.9.0.9'), listen('port: 53')], 'another port', listen('port: 54')],
   [
     'error port-taken',
     [front, moved('listen: [{ network: apps, address: router, port: 143 }]')],

@@ -4,6 +4,7 @@ import { acmeMistakes } from './acme.ts'
 import { appsMistakes } from './apps.ts'
 import { basicsMistakes } from './basics.ts'
 import { cephMistakes } from './ceph.ts'
+import { certaintyMistakes } from './certainty.ts'
 import { corosyncMistakes } from './corosync.ts'
 import { customMistakes } from './custom.ts'
 import { definitionMistakes } from './definition.ts'
@@ -32,6 +33,7 @@ import { zerotierMistakes } from './zerotier.ts'
 /** The tables by subject. Each subject has a test file of its own, which keeps every file quick. */
 export const subjects = {
   apps: { apps: appsMistakes },
+  certainty: { certainty: certaintyMistakes },
   cluster: {
     ceph: cephMistakes,
     corosync: corosyncMistakes,

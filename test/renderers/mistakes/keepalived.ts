@@ -8,6 +8,8 @@ const exampleRouter = (keys: string) => keepalived(`routers: { services: { ${key
 const mailRouter = (keys: string) => keepalived(`routers: { mail: { ${keys} } }`)
 const lan = (keys: string) => `networks.yaml: { lan: { ${keys} } }`
 const router = (keys: string) => keepalived(`routers: { main: { ${keys} } }`)
+const realmAt = (servers: string) =>
+  patchService('proxmox', `realms: { staff: { servers: [${servers}], baseDn: dc=small, userAttribute: uid } }`)
 const vrrp = [lan('router: 10.9.0.200'), router('network: lan, id: 1, priorities: { n1: 250, n2: 230 }')]
 
 export const keepalivedMistakes: readonly Mistake[] = [
@@ -66,21 +68,6 @@ export const keepalivedMistakes: readonly Mistake[] = [
   ],
   ['warning router-unheld', [lan('router: 10.9.0.200')], 'remove "router:"', lan('router: null'), vrrp],
   ['error router-without-address', [example, node('pve2', 'addresses: { services: null }')], /no IPv4 address/],
-  ['warning slow-takeover', [example, exampleRouter('priorities: { pve1: 100, pve2: 75, pve3: null }')], /by 0\.71 s/],
-  [
-    'warning slow-takeover',
-    [...vrrp, router('priorities: { n1: 100, n2: 50 }')],
-    '250, 230',
-    vrrp,
-    router('interval: 0.3'),
-  ],
-  [
-    'warning slow-takeover',
-    [...vrrp, router('interval: 3')],
-    '254, 253',
-    router('priorities: { n1: 254, n2: 253 }'),
-    router('interval: 1'),
-  ],
   [
     'error two-routers',
     [example, keepalived('routers: { z: { network: services, id: 11, priorities: { pve1: 1 } } }')],
@@ -99,13 +86,19 @@ export const keepalivedMistakes: readonly Mistake[] = [
   ['error unknown-network', [example, exampleRouter('network: servces')], /no network "servces"/],
   ['error unknown-virtual-address', [front, mailRouter('address: mial')], /no virtual IP "mial"/],
   [
-    'warning virtual-address-unserved',
+    'acceptable virtual-address-unserved',
     [
       ...vrrp,
       patchService('etcd', 'cluster: small, network: lan, hosts: [nodes], clients: anybody'),
       patchService('k3s', "network: lan, servers: [web], datastore: ['http://10.9.0.200:2379']"),
     ],
     /uses etcd\.service at 10\.9\.0\.200/,
+  ],
+  [
+    'acceptable virtual-address-unserved',
+    [...vrrp, patchService('slapd', 'hosts: [n1, n2], network: lan, base: dc=small'), realmAt('10.9.0.200')],
+    '[10.9.0.1, 10.9.0.2]',
+    realmAt('10.9.0.1, 10.9.0.2'),
   ],
   [
     'warning virtual-address-untracked',

@@ -8,10 +8,11 @@ export type Edits = readonly (string | LabValues)[]
 
 /**
  * A pattern must match the message of the problem, and a string must be part of its help. A mistake that has fixes must
- * be the lab's only problem, and each fix must end it.
+ * be the lab's only problem, and each fix must end it. So must the entry of `acceptWarnings` in the help of an
+ * acceptable error.
  */
 export type Mistake = readonly [
-  problem: `${'error' | 'warning' | 'advice'} ${string}`,
+  problem: `${'error' | 'acceptable' | 'warning' | 'advice'} ${string}`,
   mistake: Edits,
   text: RegExp | string,
   ...fixes: (string | readonly string[])[],

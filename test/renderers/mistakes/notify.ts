@@ -46,7 +46,7 @@ export const notifyMistakes: readonly Mistake[] = [
     target('webhook: { url: null, secretUrl: true }'),
   ],
   [
-    'warning secret-in-url',
+    'acceptable secret-in-url',
     [webhook(`url: '${slackUrl}'`)],
     'slack: {}',
     target('webhook: null, slack: {}'),

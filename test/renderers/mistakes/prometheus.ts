@@ -36,13 +36,13 @@ export const prometheusMistakes: readonly Mistake[] = [
     prometheus('exporters: [nodes, web]'),
   ],
   [
-    'warning alert-without-source',
+    'acceptable alert-without-source',
     [...monitoring, prometheus('exporters: [all], quorum: [all]')],
     'only nodes',
     prometheus('quorum: [nodes]'),
   ],
   [
-    'warning alert-without-source',
+    'acceptable alert-without-source',
     [...monitoring, 'nodes/n2.yaml: null', 'nodes/n3.yaml: null', prometheus('quorum: [nodes]')],
     'remove "quorum"',
     prometheus('quorum: null'),
@@ -101,7 +101,7 @@ export const prometheusMistakes: readonly Mistake[] = [
     /contains a username or password/,
   ],
   [
-    'warning secret-in-url',
+    'acceptable secret-in-url',
     [...monitoring, receiver(slackUrl)],
     'remove "alertmanager"',
     [prometheus('alertmanager: null'), target('slack: {}')],

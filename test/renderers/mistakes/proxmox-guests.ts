@@ -101,7 +101,7 @@ export const proxmoxGuestMistakes: readonly Mistake[] = [
     /too short/,
   ],
   [
-    'warning backup-storage-not-on-node',
+    'acceptable backup-storage-not-on-node',
     [
       proxmox(
         'storage: { nas: { nfs: { server: 10.9.0.9, export: /b }, content: [backup], nodes: [n2] } }, backups: { storage: nas, all: true }',
@@ -224,7 +224,7 @@ export const proxmoxGuestMistakes: readonly Mistake[] = [
   ],
   ['warning ha-arms-watchdog', [office], /^HA enables the watchdog, which resets a node with all its guests/],
   [
-    'warning ha-with-two-node',
+    'acceptable ha-with-two-node',
     [...twoNodes, corosync('twoNode: true'), ha],
     'with a quorum device',
     [corosync('twoNode: null'), device()],
@@ -307,9 +307,9 @@ export const proxmoxGuestMistakes: readonly Mistake[] = [
     'iothread: true',
     'remove it',
   ),
-  ['warning option-rejected', [options('tty: 7')], 'from 0 to 6', options('tty: 6')],
+  ['acceptable option-rejected', [options('tty: 7')], 'from 0 to 6', options('tty: 6')],
   ['warning option-unknown', [options('cmod3: tty')], 'did you mean "cmode"?', options('cmod3: null, cmode: tty')],
-  ['warning value-retyped', [options('cpulimit: true')], 'cpulimit: 1', options('cpulimit: 1')],
+  ['acceptable value-retyped', [options('cpulimit: true')], 'cpulimit: 1', options('cpulimit: 1')],
   ...['file: a', 'media: cdrom', 'format: raw', 'shared: true', 'type: a'].map((setting) =>
     removeKey('error option-refused', vm, diskOptions, setting, 'remove it'),
   ),
@@ -337,9 +337,10 @@ export const proxmoxGuestMistakes: readonly Mistake[] = [
   ['error source-for-vms-only', [office, files('iso: local:iso/a.iso')], /"iso" applies only to VMs/],
   removeKey('error source-for-vms-only', [], create, 'iso: local:iso/a.iso', 'remove it'),
   [
-    'warning storage-cycle',
-    [office, files('storage: own'), storages('own: { nfs: { server: files1, export: /srv }, content: [rootdir] }')],
-    /which files1 serves/,
+    'acceptable storage-cycle',
+    [create('storage: own'), storages('own: { nfs: { server: 10.9.0.20, export: /srv }, content: [rootdir] }')],
+    /which web serves/,
+    [storage('zfspool: tank, content: [rootdir]'), create('storage: data')],
   ],
   [
     'warning start-order',
@@ -356,19 +357,19 @@ export const proxmoxGuestMistakes: readonly Mistake[] = [
     files('existing: true, order: 1, startDelay: 20'),
   ],
   [
-    'warning backup-into-itself',
+    'acceptable backup-into-itself',
     [...backupsOnShare, proxmox('backups: { all: true, exclude: [900] }')],
     'write  exclude: [900, files1]  under "backups"',
     proxmox('backups: { exclude: [900, files1] }'),
   ],
   [
-    'warning backup-into-itself',
+    'acceptable backup-into-itself',
     [...backupsOnShare, guest('files1', 'backup: weekly'), guest('desk1', 'backup: daily')],
     /^files1 is backed up to "own", which files1 itself serves/,
     guest('files1', 'backup: false'),
   ],
   [
-    'warning backup-into-itself',
+    'acceptable backup-into-itself',
     [...backupsOnShare, guest('files1', 'backup: weekly')],
     'write  backup: false  in guests/files1.yaml',
   ],

@@ -156,7 +156,7 @@ export const proxmoxMistakes: readonly Mistake[] = [
   ['warning proxmox-versions-mixed', [placed, debian(12), 'nodes/n1.yaml: { debian: 13 }'], 'debian: 13', debian(13)],
   ['error realm-incomplete', [office, realms('other: { servers: [x] }')], /has no "baseDn"/],
   [
-    'warning realm-needs-ldaps',
+    'acceptable realm-needs-ldaps',
     [
       slapd('hosts: [web], network: lan, base: dc=small'),
       realms('staff: { servers: [10.9.0.20], baseDn: dc=small, userAttribute: uid, mode: ldap+starttls }'),
@@ -222,7 +222,7 @@ export const proxmoxMistakes: readonly Mistake[] = [
     /("again" and "local"|"local" and "again") both use \/var\/lib\/vz/,
   ],
   [
-    'warning storage-twice',
+    'acceptable storage-twice',
     [storages('aa: { zfspool: data, content: [images], nodes: [n2] }, bb: { zfspool: data, content: [images] }')],
     'keep only one',
     storages('aa: null'),
@@ -236,9 +236,10 @@ export const proxmoxMistakes: readonly Mistake[] = [
     /gives a@pve none on \/vms/,
   ],
   [
-    'warning token-permission-ignored',
-    [office, tokenGrant('tokens: { ci: { privilegeSeparation: false } }')],
+    'acceptable token-permission-ignored',
+    [tokenGrant('tokens: { ci: { privilegeSeparation: false } }')],
     /ignores its own/,
+    access('/vms', 'users: [a@pve], roles: [PVEAuditor]'),
   ],
   [
     'error token-secret-shared',

@@ -54,9 +54,9 @@ export const tincMistakes: readonly Mistake[] = [
     'remove "lan" here',
     tinc('networks: { lan: null }'),
   ],
-  ['warning port-in-use', [...proxy, ...addVpn('tinc'), vpnPort('tinc', 80)], 'another port', listen('port: 81')],
+  ['acceptable port-in-use', [...proxy, ...addVpn('tinc'), vpnPort('tinc', 80)], 'another port', listen('port: 81')],
   ...['tinc', 'wireguard'].map((name): Mistake => [
-    'warning port-in-use',
+    'acceptable port-in-use',
     [cluster, ...addVpn(name), vpnPort(name, 5405)],
     'another port',
     vpnPort(name, 7000),

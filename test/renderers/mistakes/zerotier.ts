@@ -60,7 +60,7 @@ export const zerotierMistakes: readonly Mistake[] = [
     zerotier('hosts: [n1, n2, n3]'),
   ],
   [
-    'warning zerotier-tun-mode',
+    'acceptable zerotier-tun-mode',
     [gateways, zerotier('hosts: [web]'), tunDevice('/dev/net/tun: {}')],
     '/dev/net/tun: { mode: "0666" }',
     tunDevice('/dev/net/tun: { mode: "0666" }'),

@@ -1,12 +1,19 @@
 /** Each warning about alerts appears, and ends when its help is followed. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
 import type { Json } from '../../../renderers/renderer.ts'
-import { requireValidLabState } from '../../settings/state.ts'
+import { parseAndValidateLab } from '../../../scripts/lib/definition/definition.ts'
+import { labValuesToSources } from '../../settings/lab-files.ts'
 import { buildAlertLab, withCeph, withPrometheus, withTargets } from './lab.ts'
 
-const warnings = (...patches: readonly Json[]): readonly string[] =>
-  requireValidLabState(buildAlertLab(...patches)).warnings
+const warnings = (...patches: readonly Json[]): readonly string[] => {
+  const { lab, problems } = parseAndValidateLab(labValuesToSources(buildAlertLab(...patches)), 'lab', renderers, {
+    isLenient: true,
+  })
+  assert.ok(lab, JSON.stringify(problems))
+  return problems.map(({ message, help }) => `${message}: ${help}`)
+}
 const hook = (url: string): Json => withTargets({ hook: { webhook: { url } } })
 const outside = withTargets({ chat: { slack: {} } })
 const heartbeat = withTargets({ alive: { heartbeat: {} } })

@@ -54,8 +54,8 @@ const cases: readonly (readonly [expected: RegExp, ...Parameters<typeof check>])
   [/^warning .*after a failover to .*only: true/, stick, stick, 'pve2', ha()],
   [none, stick, stick, 'pve2', ha(apart)],
   [/^error two has this disk too.*\nerror one has this disk too/, disk('A'), `${disk('A')}, boot: false`],
-  [/^warning this overlaps \S+ata-A of one.*$/, disk('A'), disk('A-part2')],
-  [/^warning this overlaps \S+ata-A-part1 of one.*$/, disk('A-part1', 'A'), card],
+  [/^error this overlaps \S+ata-A of one.*$/, disk('A'), disk('A-part2')],
+  [/^error this overlaps \S+ata-A-part1 of one.*$/, disk('A-part1', 'A'), card],
   [none, disk('A-part1'), disk('A-part2', 'A1')],
   [/^(?:error a device needs exactly one name.*\n?){2}$/, pci('pcie: false'), pci('pcie: false')],
 ]

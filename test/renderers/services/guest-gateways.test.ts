@@ -19,11 +19,12 @@ const listGateways = (...patches: readonly string[]) =>
     .join(' ')
     .match(/gw=[\d.]+/g) ?? []
 const listHelp = (...patches: readonly string[]) =>
-  listLabProblems(buildSmallLab(created, ...patches)).map(({ help }) => help)
+  listLabProblems(buildSmallLab(created, ...patches), { isLenient: true }).map(({ help }) => help)
 
 test('a router that inherits its own address keeps it, and the help asks for its upstream router', () => {
   const router = [lanGateway('10.9.0.20'), ...wan('gateway: 192.0.2.1')]
-  assert.equal(listGateways(...router), ['gw=10.9.0.20'])
+  const accepted = 'lab.yaml: { acceptWarnings: [{ rule: guest-without-gateway, subject: web, reason: A test }] }'
+  assert.equal(listGateways(...router, accepted), ['gw=10.9.0.20'])
   assert.match(listHelp(...router).join(), /^web is the router of "lan", so give its NIC in "wan" the upstream router/)
   const corrected = [...router, patchWebGuest('addresses: { wan: { address: 192.0.2.2, gateway: 192.0.2.1 } }')]
   assert.equal([listGateways(...corrected), listHelp(...corrected)], [['gw=192.0.2.1'], []])

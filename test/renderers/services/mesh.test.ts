@@ -66,7 +66,7 @@ test('routed addresses are accepted on any interface, and so is their routing pr
 })
 
 test("another prefix on lo gets the advice to use /32, and a /32 on only one node's NIC is an error", () => {
-  assert.match(warnings(createLab('lo', '')), 'write 10.15.0.1/32')
+  assert.match(JSON.stringify(checkLabValues(createLab('lo', ''))), 'write 10.15.0.1/32')
   assert.match(JSON.stringify(checkLabValues(createLab('lo', '/25'))), 'write 10.15.0.1/32')
   assert.is(
     checkLabValues(createLab('en5', '', { 'nodes/n1.yaml': { addresses: { mesh: { address: '10.15.0.1/32' } } } }))

@@ -26,7 +26,7 @@ const nameserver = (name: string, ips: string): string =>
 
 /** Returns the text that each help line offers for pasting. */
 function listSuggestions(rule: string, patches: readonly string[]): readonly string[] {
-  const problems = listLabProblems(buildSmallLab(...base, ...patches))
+  const problems = listLabProblems(buildSmallLab(...base, ...patches), { isLenient: true })
   assert.equal(
     problems.filter(({ severity }) => severity === 'error'),
     [],

@@ -95,7 +95,7 @@ test('an interface name reserved for detours is an error only if the lab could n
   }
   const [error, warning] = [['error name-of-a-detour'], ['warning name-of-a-detour']]
   assert.equal(severities('fast-2', 'wireguard', {}), error)
-  assert.equal(severities('fast-2', 'wireguard', { keys: 'secrets' }), warning)
+  assert.equal(severities('fast-2', 'wireguard', { keys: 'secrets' }), [])
   assert.equal(severities('fast-2', 'tinc', { detours: true }), error)
   assert.equal(severities('fast-9', 'tinc', { detours: true }), warning)
   assert.equal(severities('fast-2', 'tinc', {}), [])

@@ -72,7 +72,7 @@ export function checkLoopbackNotUsedAsNic(report: Reporter, { lab }: LabDraft): 
       const routed = withSubnet.map(({ ip, family }) => `${ip}/${family === 4 ? 32 : 128}`).join(' and ')
       const message = `with a whole subnet on "lo", ${node.name} cannot reach other hosts in "${network}"`
       const help = `for a routed mesh without a bridge, write ${routed}; otherwise use a NIC that "ip link" lists, for example eno1`
-      report.about(hostLabPath(node, 'addresses', network, 'port')).warning('loopback-interface', message, help)
+      report.about(hostLabPath(node, 'addresses', network, 'port')).acceptableError('loopback-interface', message, help)
     }
   }
 }
@@ -91,7 +91,9 @@ export function checkVlanMtuFitsParentPort(report: Reporter, { lab }: LabDraft):
   }
   for (const [network, parent] of tooSmallParents) {
     const message = `"${network}" is a VLAN on the port of "${parent}", whose MTU is only ${mtuOf(parent)}`
-    report.about(networkLabPath(network, 'mtu')).warning('mtu-too-large', message, `write  mtu: ${mtuOf(parent)}`)
+    report
+      .about(networkLabPath(network, 'mtu'))
+      .acceptableError('mtu-too-large', message, `write  mtu: ${mtuOf(parent)}`)
   }
 }
 

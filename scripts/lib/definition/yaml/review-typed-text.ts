@@ -1,6 +1,6 @@
 /** Makes sure that each key and each scalar of a lab's file is used as typed, or reported. */
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { warningFinding } from '../../../../renderers/shared/model/findings.ts'
+import { acceptableErrorFinding, warningFinding } from '../../../../renderers/shared/model/findings.ts'
 import {
   listSchemaForms,
   allowsText,
@@ -30,6 +30,8 @@ export interface TypingMistake {
   readonly help: string
   /** Whether it says more than the schema's error at the same path, if there is one. */
   readonly explainsError?: true
+  /** Whether the host certainly gets something else than the author meant. */
+  readonly isCertain?: boolean
 }
 
 /** The value that replaces the one that YAML 1.2 has read. */
@@ -84,7 +86,7 @@ export function reviewTypedText(
   return mistakes
 }
 
-/** A mistake that the schema has rejected stays that error. The others are warnings, because such labs deploy. */
+/** A mistake that the schema has rejected stays that error. A lab can accept the others, because it still deploys. */
 export function reportTypingMistakes(
   file: string,
   mistakes: TypingMistakes,
@@ -100,8 +102,8 @@ export function reportTypingMistakes(
     if (mistake?.explainsError !== true) return [error]
     return isFirst ? [{ ...error, message: mistake.message, help: mistake.help }] : []
   })
-  const warnings = [...unreported].map(({ rule, path, message, help }) => ({
-    ...warningFinding(rule, { file, path }, message, help),
+  const warnings = [...unreported].map(({ rule, path, message, help, isCertain }) => ({
+    ...(isCertain === true ? acceptableErrorFinding : warningFinding)(rule, { file, path }, message, help),
     onKey: rule === 'key-without-value',
   }))
   return { findings, warnings }
@@ -156,7 +158,7 @@ function reviewScalar(scalar: TypedScalar, place: SchemaPlace): TypingMistake | 
     const isRetyped = kind === 'label' || (kind === 'text' && typeof value === 'boolean')
     // Quotes do not protect a label, because the options of disks and NICs take these words for switches.
     const alternative = kind === 'label' ? null : quoteText(text)
-    return isRetyped ? describeRetyping(scalar, Number(isOn(text)), alternative) : null
+    return isRetyped ? { ...describeRetyping(scalar, Number(isOn(text)), alternative), isCertain: true } : null
   }
   // A single value may stand for a list.
   const forms = [...place.listForms(), ...place.listForms(0)]
@@ -173,11 +175,13 @@ function reviewScalar(scalar: TypedScalar, place: SchemaPlace): TypingMistake | 
   if (canBeText && (kind === 'identifier' || (isRounded && kind !== 'label'))) return { use: text }
   const key = String(path.at(-1))
   if (kind === 'octal' || (!canBeText && /mode$/i.test(key) && /^0+[1-7][0-7]+$/.test(text)))
-    return describeRetyping(scalar, value, String(Number.parseInt(text, 8)), 'if it is octal')
+    return { ...describeRetyping(scalar, value, String(Number.parseInt(text, 8)), 'if it is octal'), isCertain: true }
   const isTextual = kind !== 'quantity' && forms.some((form) => allowsType(form, 'string'))
   const isOtherVersion = /version$/i.test(key) && /\.\d*[1-9]0+$/.test(text)
   if (!isTextual && !isOtherVersion && !(isRounded && isInteger(text))) return null
-  return describeRetyping(scalar, value, canBeText ? quoteText(text) : null)
+  // Elsewhere, 05 and 2.50 may mean the same as 5 and 2.5.
+  const isCertain = kind === 'label' || kind === 'text' || isOtherVersion || isRounded
+  return { ...describeRetyping(scalar, value, canBeText ? quoteText(text) : null), isCertain }
 }
 
 function describeRetyping(
@@ -229,7 +233,14 @@ function reviewSplitEntry(entry: SplitEntry, map: SchemaPlace): TypingMistake | 
     kept !== null && value === null
       ? `write a value without a comma, or  ${formatEntry([key], kept)}  to keep what the host gets`
       : `write  ${formatEntry([key], value ?? text)}`
-  return { rule: 'key-without-value', path: [...path, bareKeys[0]!], message, help, explainsError: true }
+  return {
+    rule: 'key-without-value',
+    path: [...path, bareKeys[0]!],
+    message,
+    help,
+    explainsError: true,
+    isCertain: true,
+  }
 }
 
 /** Null if the schema accepts no other spelling than the typed one. */
@@ -267,7 +278,7 @@ function reviewKeyWithoutValue(
     // "{ ssd }" looks like a flag that is on.
     const message = `${key} has no value, so ${removesDefault ? 'it removes the default' : 'the host gets null'}`
     const help = `give it a value, or write  ${formatEntry(path, 'null')}  to keep what the host gets`
-    return spelling === 'bare' ? { rule, path, message, help } : null
+    return spelling === 'bare' ? { rule, path, message, help, isCertain: removesDefault } : null
   }
   if (hasDefault === null) return null
   if (forms.length === 0) {
@@ -281,13 +292,20 @@ function reviewKeyWithoutValue(
       path: path.slice(0, depth + 1),
       message: `the unknown key ${showValue(path[depth])} is ignored`,
       help,
+      isCertain: true,
     }
   }
   if (spelling === 'null') return null
   // Any option may be true, but only a bare one was meant as a flag.
   const [example] = forms.slice(0, spelling === 'bare' ? undefined : 1).flatMap((form) => findExample(form) ?? [])
   const help = `${example === undefined ? 'give it a value' : `write  ${formatEntry(path, example)}  to use it`}, or remove it`
-  return { rule, path, message: `${key} is ignored, because it is empty and removes no default`, help }
+  return {
+    rule,
+    path,
+    message: `${key} is ignored, because it is empty and removes no default`,
+    help,
+    isCertain: spelling === 'bare',
+  }
 }
 
 function listKeys(forms: readonly SchemaForm[]): readonly string[] {

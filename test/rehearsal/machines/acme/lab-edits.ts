@@ -39,12 +39,19 @@ export function trustAuthority(directoryRoot: string): readonly LabEdit[] {
 }
 
 /** Follows `withCertificate`. */
-export const withWildcard: LabEdit = [
-  'services/acme.yaml',
-  '  wiki: { names: [wiki.example.com] }',
-  `  wiki: { names: ['*.example.com', example.com], dns: main }
+export const withWildcard: readonly LabEdit[] = [
+  [
+    'services/acme.yaml',
+    '  wiki: { names: [wiki.example.com] }',
+    `  wiki: { names: ['*.example.com', example.com], dns: main }
 dns:
   main: { cloudflare: { api: 'http://${authorityAddress}:8054/client/v4' }, nameServers: [${authorityAddress}] }`,
+  ],
+  [
+    'lab.yaml',
+    'platform:',
+    'acceptWarnings: [{ rule: dns-api-unencrypted, subject: acme, reason: A test. }]\nplatform:',
+  ],
 ]
 
 /** Follows `withCertificate`. Makes both TLS listeners use another certificate. */

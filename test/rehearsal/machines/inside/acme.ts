@@ -146,7 +146,7 @@ pebble = await startPebble({
   dnsServer,
 })
 operator.setSecret('text', 'acme.dns.main', cloudflareToken)
-await deploySuccessfully([...withCertificate, ...trustAuthority(pebble.directoryRoot), withWildcard])
+await deploySuccessfully([...withCertificate, ...trustAuthority(pebble.directoryRoot), ...withWildcard])
 await waitUntil(() => verifyEveryHost('anything.example.com'))
 assert.equal(pebble.counts(), { orders: 3, certificates: 3 })
 assert.is(zone.readTxt('_acme-challenge.example.com'), '')

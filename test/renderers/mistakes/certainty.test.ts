@@ -1,0 +1,6 @@
+import { test } from 'uvu'
+import { defineMistakeTests } from './define-tests.ts'
+
+defineMistakeTests('certainty')
+
+test.run()
