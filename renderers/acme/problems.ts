@@ -83,13 +83,8 @@ function checkLetsEncryptNames(report: Reporter, name: string, names: readonly s
   for (const [index, dnsName] of names.entries()) {
     if (!privateSuffixPattern.test(dnsName)) continue
     const message = `Let's Encrypt will refuse ${dnsName}, because it is not in the public DNS`
-    report
-      .at(index)
-      [isUsed ? 'acceptableError' : 'warning'](
-        'name-not-public',
-        message,
-        'use a domain that you own, or set "directory:"',
-      )
+    const severity = isUsed ? 'acceptableError' : 'warning'
+    report.at(index)[severity]('name-not-public', message, 'use a domain that you own, or set "directory:"')
   }
   // Let's Encrypt refuses the whole order (Boulder, ra.go wildcardOverlap). Other authorities may accept it.
   for (const [index, dnsName] of names.entries()) {

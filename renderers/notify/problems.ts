@@ -72,13 +72,8 @@ function checkUrl(report: Reporter, name: string, { url, secrets }: HttpTarget, 
   } else if (url.startsWith('http:') && secrets.includes('token')) {
     const { hostname } = new URL(url)
     const isPublic = hostname === 'ntfy.sh' || isPublicAddress(hostname.replaceAll(/[[\]]/g, ''))
-    report
-      .at('token')
-      [isPublic ? 'acceptableError' : 'warning'](
-        'notify-plain-token',
-        'with http://, the token is sent unencrypted',
-        'use https://',
-      )
+    const severity = isPublic ? 'acceptableError' : 'warning'
+    report.at('token')[severity]('notify-plain-token', 'with http://, the token is sent unencrypted', 'use https://')
   }
 }
 

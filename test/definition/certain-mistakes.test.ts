@@ -28,8 +28,11 @@ test('a commit with a certain mistake is not deployed, but its fix is reviewed, 
     const lab = join(repository.folder, 'lab')
     await repository.commit(withBanner('Welcome to {{ lab.name }}\n'))
     for (const options of [{}, { at: 'HEAD' }]) {
-      const refusal = await loadRevisionToDeploy({ lab, apply: true, ...options }, silent).catch(String)
-      assert.match(String(refusal), 'the lab has 1 error')
+      const refusal = await loadRevisionToDeploy({ lab, apply: true, ...options }, silent).then(
+        () => 'deployed',
+        String,
+      )
+      assert.match(refusal, 'the lab has 1 error')
     }
 
     await repository.commit(withBanner('Welcome\n'))

@@ -55,7 +55,8 @@ test('a unit that is tracked already, or not at all, changes in the order of the
 
 test('a k3s agent waits for the virtual IP through which it joins', () => {
   const k3s = patchService('k3s', 'network: lan, servers: [a, b, n3], agents: [c], agentToken: false, api: www')
-  const proxied = [...proxy, haproxy('hosts: [a, b]'), listen('address: www, port: 6443')]
+  const accepted = 'lab.yaml: { acceptWarnings: [{ rule: port-in-use, subject: haproxy, reason: A test }] }'
+  const proxied = [...proxy, haproxy('hosts: [a, b]'), listen('address: www, port: 6443'), accepted]
   for (const more of [[router(), ...proxied], [router('unit: k3s.service')]])
     assertOrder(render(), render(k3s, ...more), 'keepalived', 'k3s.agent')
 })

@@ -114,13 +114,8 @@ export function checkRealmLogins(report: Reporter, { realms = {} }: ProxmoxServi
       report.at(name).keyError('own-realm', message, 'choose another name')
     } else if (mode === 'ldap' && bindDn !== undefined) {
       const message = `the passwords of ${bindDn} and of all users who log in through "${name}" are sent unencrypted`
-      report
-        .at(name, 'mode')
-        [servers.some(isPublicAddress) ? 'acceptableError' : 'warning'](
-          'password-in-clear',
-          message,
-          'use ldaps, or ldap+starttls',
-        )
+      const severity = servers.some(isPublicAddress) ? 'acceptableError' : 'warning'
+      report.at(name, 'mode')[severity]('password-in-clear', message, 'use ldaps, or ldap+starttls')
     }
   }
   const [first, ...others] = Object.keys(realms).filter((name) => realms[name]?.default === true)
