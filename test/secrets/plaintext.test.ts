@@ -94,7 +94,7 @@ async function storeSecret(help: string, value: string): Promise<void> {
 
 inLab('no output shows an accepted secret when it is added, changed or removed', async ({ repository }) => {
   const commands = `onChange: [{ run: [app, --password, ${word}] }], onRemove: [{ run: [mysql, -p${word}] }],
-    probe: [{ title: up, run: ['curl -u me:${word} localhost'] }]`
+    probe: [{ title: up, run: [curl, '-u me:${word} localhost'] }]`
   const compose = (value: string) =>
     `image: app\nenvironment:\n  - DB_PASSWORD=${value}\n  - PASS=${word}\n  - OTHER=${value}\n`
   const files = { 'lab/files/n1/opt/compose.yaml': compose(first), 'lab/files/n1/opt/key': key }
