@@ -34,6 +34,7 @@ function read(textOf: (host: string) => string, unit = '') {
     lab,
     () => true,
     () => false,
+    () => [],
   )
 }
 
@@ -70,6 +71,7 @@ test('agents that have the server token are imported with that choice, so that t
     lab,
     () => true,
     () => false,
+    () => [],
   )
   assert.equal(service, { network: 'services', servers: ['kube1'], agents: ['kube2'], agentToken: false })
 })
