@@ -12,7 +12,7 @@ async function succeed(...args: readonly string[]): Promise<string> {
   return out
 }
 
-/** Adds the guest to a new lab in `folder`, and returns the comment's Markdown up to its first section. */
+/** Adds the guest to a new lab in `folder`, and returns the comment's Markdown. */
 export async function reviewReadmeExample(folder: string): Promise<string> {
   const [, guest, path] = /^```yaml\n(# (lab\/guests\/\S+)\n[^`]*)/m.exec(readPage('README.md')) ?? []
   if (guest === undefined || path === undefined) throw new Error('README.md has no YAML block with a guest')
@@ -25,8 +25,7 @@ export async function reviewReadmeExample(folder: string): Promise<string> {
   const here = process.cwd()
   process.chdir(repository)
   try {
-    const comment = await succeed('comment', '--dry-run', '--base', 'HEAD')
-    return comment.split(/^#### /m)[0] ?? ''
+    return await succeed('comment', '--dry-run', '--base', 'HEAD')
   } finally {
     process.chdir(here)
   }

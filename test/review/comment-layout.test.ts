@@ -39,7 +39,7 @@ function assertShort(review: ReviewData): string {
   const { lines, titles, visible, headline } = splitComment(review)
   assert.ok(lines.length <= 12, visible)
   assert.ok(lines.filter((line) => !line.startsWith('<!--')).length + titles.length <= 12, visible)
-  assert.ok(headline.length <= 75, headline)
+  assert.ok(headline.length <= 68, headline)
   return visible
 }
 
@@ -75,7 +75,10 @@ test('so it has in the example lab, with its missing secrets, a rehearsal and a 
   const guest =
     'type: lxc\nvmid: 140\nnode: pve3\naddresses: { services: 10.0.1.70 }\ncreate: {}\nsurvives: { node: 15m }\n'
   const review = await reviewExample({ 'lab/guests/git.yaml': guest })
-  assert.match(assertShort(review), /Missing secrets[^]*firewall opens .*→ git tcp 9100[^]*git is created as[^]*HA restarts git/)
+  assert.match(
+    assertShort(review),
+    /Missing secrets[^]*firewall opens .*tcp 9100 on git for monitor1, monitor2[^]*git is created as[^]*HA restarts git/,
+  )
 
   const crowded = { ...review, rehearsal: passedRehearsal, problems: [sampleProblem({ severity: 'warning' })] }
   assert.match(assertShort(crowded), 'git is created as')
@@ -217,7 +220,7 @@ test('the headline is one line, and what the list does not say follows below it'
     'services/sysctl.yaml': { values: { nodes: { 'vm.swappiness': 5 } } },
   })
   const { headline, lines } = splitComment({ ...review, rehearsalJob: { state: 'pending', url: null } })
-  assert.ok(headline.length <= 75, headline)
+  assert.ok(headline.length <= 68, headline)
   assert.match(headline, /^⚠️ Reboots docker/)
   assert.is(lines[3], 'Configures sysctl on 3 hosts. Rehearsal pending.')
 })

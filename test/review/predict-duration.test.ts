@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Json } from '../../renderers/renderer.ts'
 import { reviewCommentBody } from '../../scripts/lib/review/markdown/review-comment.ts'
-import { planNotesSection, rolloutFold } from '../../scripts/lib/review/markdown/rollout-markdown.ts'
+import { listDurationItems, rolloutFold } from '../../scripts/lib/review/markdown/rollout-markdown.ts'
 import { addPredictedDuration } from '../../scripts/lib/review/predict-duration.ts'
 import { buildPlanJsonOutput } from '../../scripts/lib/review/rollout-document.ts'
 import { formatDurationEstimate } from '../../scripts/lib/review/text/duration-text.ts'
@@ -87,7 +87,7 @@ test('a plan without steps still says how long its operations take', () => {
   const { plan, text } = predict(buildVms(['pve1'], () => ({ os: 'other' })))
   const withoutSteps = { ...plan, rollout: { ...plan.rollout, waves: [] } }
   assert.match(formatRolloutPlan(withoutSteps, textOptions), `estimated time: ${text}\n`)
-  assert.is(planNotesSection(withoutSteps, 10_000, ''), `Estimated time: ${text}`)
+  assert.is(listDurationItems(withoutSteps)[0]?.text, `Estimated time: ${text}`)
 })
 
 test('documents of older and newer versions are accepted, and hostile names in an estimate are not printed', () => {

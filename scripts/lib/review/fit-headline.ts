@@ -14,7 +14,7 @@ export interface VerdictSentence {
 }
 
 /** What a heading on GitHub holds besides its emoji and the two commits. */
-export const maxHeadlineChars = 72
+export const maxHeadlineChars = 65
 
 export function joinSentences(sentences: readonly VerdictSentence[]): string {
   return sentences.map(({ text }) => text).join(' ')

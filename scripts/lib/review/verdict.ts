@@ -104,20 +104,20 @@ function describeUnsetSecrets(secrets: readonly string[]): readonly VerdictSente
   return [{ text: `Cannot be deployed, because ${what} ${notSet}`, short, role: 'remark', isRepeated: true }]
 }
 
-/** Each has a section of its own in the comment. */
 function listRemarks(review: Review, rollout: Rollout): readonly VerdictSentence[] {
   const { problems, changes, code, rehearsal, rehearsalJob } = review
   const warnings = splitProblemsByAge(problems ?? [], changes?.baseWarnings).introduced.filter(
     ({ rule }) => rule !== 'secret-unset' || changes?.unsetSecrets === undefined,
   )
-  const texts = [
-    rehearsalJob?.state === 'failed' && rehearsal?.well !== false && 'The rehearsal did not finish.',
-    warnings.length > 0 && `Has ${pluralize(warnings.length, 'warning')}.`,
-    !code.every(isKnownHostsOrSopsConfig) && 'Also changes code.',
-    code.some(isKnownHostsOrSopsConfig) && 'Also changes trusted keys.',
-    hasManualTask(rollout) && 'Needs a manual step.',
+  const remarks: readonly (VerdictSentence | false)[] = [
+    rehearsalJob?.state === 'failed' &&
+      rehearsal?.well !== false && { text: 'The rehearsal did not finish.', role: 'remark' },
+    warnings.length > 0 && { text: `Has ${pluralize(warnings.length, 'warning')}.`, role: 'remark', isRepeated: true },
+    !code.every(isKnownHostsOrSopsConfig) && { text: 'Also changes code.', role: 'risk' },
+    code.some(isKnownHostsOrSopsConfig) && { text: 'Also changes trusted keys.', role: 'risk' },
+    hasManualTask(rollout) && { text: 'Needs a manual step.', role: 'remark', isRepeated: true },
   ]
-  return texts.flatMap((text) => (text === false ? [] : { text, role: 'remark', isRepeated: true }))
+  return remarks.filter((remark) => remark !== false)
 }
 
 /** The states of a rehearsal that are only mentioned, and do not change the emoji. */

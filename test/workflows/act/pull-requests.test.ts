@@ -71,7 +71,8 @@ test('a variable turns the rehearsal off, and a secret that was never set costs 
   assert.equal((await lab.check(pull, 'rehearsal')).jobs, {})
   const headline = await reviewHeadline(lab)
   assert.not.match(headline, '✅')
-  assert.match(headline, 'the secret custom.login.password is not set')
+  assert.match(headline, '1 secret is not set')
+  assert.match(readReview(lab, pull).body, 'Missing secrets:** `custom.login.password`')
 })
 
 test('once the secret is set, it reaches the hosts and nothing else', async ({ lab }) => {

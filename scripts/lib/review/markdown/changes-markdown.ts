@@ -223,7 +223,7 @@ export function listUnsetSecretItems(ids: readonly string[], artifactHint: strin
   if (ids.length === 0) return []
   const names = ids.map((id) => truncatedSpan(id, maxLineChars))
   const help =
-    'A deployment is refused until each has a value. Run `npx --no-install quorate secrets set NAME`, and commit `secrets.yaml` to this branch. `secrets check` says which can be generated instead.'
+    'Nothing is deployed until you run `npx --no-install quorate secrets set NAME` and commit `secrets.yaml`. `secrets check` says which can be generated.'
   const text = `⚠️ **Missing secrets:** ${joinInline(names, ', ', 'secret', artifactHint)}. ${help}`
   return [{ rank: 'notice', text }]
 }

@@ -6,7 +6,6 @@ import { selectActualEffects, selectFilteredTraffic } from '../actual-effects.ts
 import { isEssentialEffect, mergeSimilarEffects } from '../effect-lines.ts'
 import { describeLabChangeEffect, isUpdate, omitHeadline } from '../headline.ts'
 import type { ReviewData } from '../review-data.ts'
-import { formatAllowedTraffic } from '../text/reachability-text.ts'
 import { truncatedSpan, trustedMarkdown } from './markdown.ts'
 import { joinInline } from './size-limits.ts'
 import type { SummaryItem } from './summary-markdown.ts'
@@ -54,14 +53,22 @@ function listFirewallItems(
   if (changes?.reach === undefined) return []
   const { opens, closes } = selectFilteredTraffic(changes.reach, changes.changes)
   const details = new Set(effects.map(({ detail }) => detail))
-  const isDescribed = ({ from, to, at }: TrafficRule) =>
-    at.every((port) => details.has(`Opens ${port} on ${to.join(', ')} for ${from.join(', ')}.`))
+  const undescribed = opens
+    .map((rule) => ({
+      ...rule,
+      at: rule.at.filter((port) => !details.has(`Opens ${formatRule({ ...rule, at: [port] })}.`)),
+    }))
+    .filter(({ at }) => at.length > 0)
 
   const describe = (verb: string, rules: readonly TrafficRule[]): readonly SummaryItem[] => {
-    const texts = rules.map((rule) => trustedMarkdown(formatAllowedTraffic(rule), maxRoutineChars))
-    const list = joinInline(texts, ' · ', 'rule', artifactHint)
-    return rules.length === 0 ? [] : [{ rank: 'access', text: `The firewall ${verb} ${list}` }]
+    const texts = rules.map((rule) => trustedMarkdown(formatRule(rule), maxRoutineChars))
+    const list = joinInline(texts, '; ', 'rule', artifactHint)
+    return rules.length === 0 ? [] : [{ rank: 'access', text: `The firewall ${verb} ${list}.` }]
   }
-  const undescribed = opens.filter((rule) => !isDescribed(rule))
   return [...describe('opens', undescribed), ...describe('closes', closes)]
+}
+
+/** In the words of the effects: "tcp 53, udp 53 on dns1 for 10.0.1.0/24". */
+function formatRule({ from, to, at }: TrafficRule): string {
+  return `${at.join(', ')} on ${to.join(', ')} for ${from.join(', ')}`
 }

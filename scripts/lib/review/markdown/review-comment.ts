@@ -36,7 +36,7 @@ import {
 import { labMermaidDiagram } from './mermaid.ts'
 import { truncatedSpan, trustedMarkdown, collapsedSection, joinBlocks, withHeading } from './markdown.ts'
 import { rehearsalReportMarkdownBlocks } from './rehearsal-markdown.ts'
-import { isSmallRollout, planNotesSection, rolloutFold } from './rollout-markdown.ts'
+import { isSmallRollout, listDurationItems, planNotesSection, rolloutFold } from './rollout-markdown.ts'
 import { listEffectItems } from './effects-markdown.ts'
 import { listStepItems } from './steps-markdown.ts'
 import { buildSummary, type SummaryItem } from './summary-markdown.ts'
@@ -83,6 +83,7 @@ export function reviewCommentBody(review: ReviewData, before: string | null): st
   const items = [
     ...listEffectItems(review, verdict.headline, artifactHint),
     ...(plan?.kind === 'rollout' ? listStepItems(plan.rollout) : []),
+    ...listDurationItems(plan),
     ...listChangedSecretItems(diffs, artifactHint),
     ...listUnsetSecretItems(changes?.unsetSecrets ?? [], artifactHint),
   ]
@@ -109,7 +110,7 @@ export function reviewCommentBody(review: ReviewData, before: string | null): st
   const maxChars = maxGitHubCommentChars - countChars([...top, diff, ...sections]) - minFoldChars
   const { shown, folded } = buildSummary(diff === '' ? items : besideDiff, { maxLines, maxChars }, artifactHint)
 
-  const visible = joinBlocks([...top, shown.join('\n'), diff, ...sections])
+  const visible = joinBlocks([[joinBlocks(top), ...shown].join('\n'), diff, ...sections])
   const allFolds = folded.length === 0 ? folds : [effectsFold(folded, artifactHint), ...folds]
   const foldChars = maxGitHubCommentChars - countChars([visible]) - 1
   return `${joinBlocks([visible, joinFolds(allFolds, foldChars, artifactHint)])}\n`

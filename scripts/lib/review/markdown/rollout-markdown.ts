@@ -1,4 +1,5 @@
 /** Formats a plan for a pull request: its refusal or manual steps, and the folded table of its steps. */
+import { isRefusalEffect } from '../../../../renderers/shared/model/lab-effect.ts'
 import type { RolloutPlan, Rollout } from '../../rollout/rollout.ts'
 import { hasManualTask } from '../headline.ts'
 import { formatRolloutRefusals } from '../text/safety-text.ts'
@@ -15,6 +16,7 @@ import { buildRolloutStepTable } from '../text/steps-text.ts'
 import { joinWithinLimit, truncatedBulletList, maxTruncationNoteChars, truncationNote } from './size-limits.ts'
 import { trustedMarkdown, truncatedSpan, markdownTable, collapsedSection, joinBlocks, withHeading } from './markdown.ts'
 import { rolloutMermaidDiagram } from './mermaid.ts'
+import type { SummaryItem } from './summary-markdown.ts'
 import type { Fold } from './folds.ts'
 
 /** A larger diagram is unreadable. GitHub's own limit is 50,000 characters. */
@@ -35,12 +37,14 @@ export function planNotesSection(plan: RolloutPlan, maxChars: number, artifactHi
   if (plan.kind === 'refused')
     return `#### No safe rollout\n\n${truncatedBulletList(formatRolloutRefusals(plan.refusals), maxChars - 50, artifactHint)}`
 
-  const { rollout, estimate, effects } = plan
-  const tasks = truncatedBulletList(formatManualTasks(rollout), maxNotesChars, artifactHint)
-  // With steps, the title of their table has the time.
-  const hasOwnTime = rollout.waves.length === 0 && formatPredictedRefusal(effects) === null
-  const time = hasOwnTime ? formatDurationLines(estimate).map((line) => line.replace(/^e/, 'E')) : []
-  return joinBlocks([withHeading(`#### ${hasManualTask(rollout) ? 'Manual steps' : 'Other steps'}`, tasks), ...time])
+  const tasks = truncatedBulletList(formatManualTasks(plan.rollout), maxNotesChars, artifactHint)
+  return withHeading(`#### ${hasManualTask(plan.rollout) ? 'Manual steps' : 'Other steps'}`, tasks)
+}
+
+/** The time of a plan that has only operations. With steps, the title of their table has it. */
+export function listDurationItems(plan: RolloutPlan | null): readonly SummaryItem[] {
+  if (plan?.kind !== 'rollout' || plan.rollout.waves.length > 0 || plan.effects?.some(isRefusalEffect)) return []
+  return formatDurationLines(plan.estimate).map((line) => ({ rank: 'routine', text: line.replace(/^e/, 'E') }))
 }
 
 /** The table of steps, the reasons for their order, and a diagram. Null if there are no steps. */

@@ -49,8 +49,9 @@ export function buildSummary(
 
   const spare = limits.maxLines - essential.flat().length
   const room = spare < -routineItemsInLongList ? routineItemsInLongList : Math.max(1, spare)
-  // The folded rest takes a line too.
-  const count = routine.length <= room ? routine.length : Math.max(1, room - 1)
+  // The folded rest takes a line too, so it never holds a single item.
+  const first = Math.max(1, room - 1)
+  const count = routine.length <= first + 1 ? routine.length : first
   const optional = [...routine.slice(0, count), ...(routine.length + steps.length <= room ? steps : [])]
 
   const wanted = [...essential, optional]

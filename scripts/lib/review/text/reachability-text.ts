@@ -14,7 +14,7 @@ export function formatNetworkReachabilityDiff({ opens, closes }: AllowedTrafficD
 }
 
 /** For example "10.0.1.0/24 → dns1 tcp 53, udp 53". */
-export function formatAllowedTraffic({ from, to, at }: TrafficRule): string {
+function formatAllowedTraffic({ from, to, at }: TrafficRule): string {
   return `${listOrCount(from, 'sources')} → ${listOrCount(to, 'hosts')} ${listOrCount(at, 'ports')}`
 }
 

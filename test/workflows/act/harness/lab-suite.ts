@@ -64,10 +64,10 @@ export function readOnlyIssue(lab: GithubLab): string {
   return issue.body
 }
 
-/** Returns the only comment of a pull request that is not merged yet, and its headline. */
+/** Returns the only comment of a pull request that is not merged yet, and its heading with the remarks below it. */
 export function readReview(lab: GithubLab, pull: PullRequest): { readonly body: string; readonly headline: string } {
   const [body, ...others] = lab.listComments(pull)
   assert.ok(body, 'the pull request has a comment')
   assert.equal(others, [])
-  return { body, headline: /^### (.*)$/m.exec(body)?.[1] ?? '' }
+  return { body, headline: /^### (.*(?:\n\w.*)?)/m.exec(body)?.[1]?.replace('\n', ' ') ?? '' }
 }
