@@ -678,7 +678,7 @@ const tested: GuardTable['tested'] = {
   ],
   'proxmox-api/guests/guest-networks': [
     ['preflightChecks: «refuseMissingGuestBridges» → () => {}', 'a missing bridge is reported'],
-    ['refuseMissingGuestBridges: removing the address', "removing a bridge that the node's guests are connected to is refused"],
+    ['refuseMissingGuestBridges: removedBridgeError', "removing a bridge that the node's guests are connected to is refused"],
     ['refuseMissingGuestBridges: has no bridge', 'a missing bridge is reported'],
   ],
   'proxmox-api/guests/guest-options': [
@@ -706,7 +706,7 @@ const tested: GuardTable['tested'] = {
     ['preflightChecks: «refuseGuestHardwareConflict(state)» → []', 'a deployment with a hardware conflict is refused before its first step'],
     ['refuseRejectedOptions', 'an option that Proxmox VE would reject stops the dry run'],
     ['refuseGuestHardwareConflict: refuseRejectedOptions', 'an option that Proxmox VE would reject stops the dry run'],
-    ['refuseGuestHardwareConflict: refused(', 'a slot or mount point that holds'],
+    ['refuseGuestHardwareConflict: hardwareConflictError', 'a slot or mount point that holds'],
   ],
   'proxmox-api/guests/migrate-guest': [
     ['migrateGuest', 'if an HA migration fails'],

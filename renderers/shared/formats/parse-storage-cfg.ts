@@ -63,3 +63,15 @@ export function describeBackupPlace(storage: StorageProperties): string {
 export function isSamePlaceOnAnyServer(one: string, other: string): boolean {
   return one.replace(/ on .*/, '') === other.replace(/ on .*/, '')
 }
+
+/** A portal may have a port. */
+export function findServerAddress(storage: PveSection | undefined): string {
+  const address = storage?.get('server') ?? storage?.get('portal') ?? ''
+  return address.toLowerCase().replace(/^(?:\[(.*)\]|([^:]*))(?::\d+)?$/, '$1$2')
+}
+
+/** A server may be named by its address, its host name, or a full name that starts with it. */
+export function isServerAmong(names: readonly string[], server: string): boolean {
+  const label = /^[\d.]+$/.test(server) ? server : server.split('.')[0]
+  return names.some((name) => name === server || name === label)
+}

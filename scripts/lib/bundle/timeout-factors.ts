@@ -1,6 +1,9 @@
 /** The lab's `timeoutFactor`, by which time limits are multiplied. It is in no bundle, so changing it changes no host. */
 import type { Lab, PerHost } from '../../../renderers/renderer.ts'
 
+/** The limit for a job whose duration depends on the amount of data, such as a backup or an update. */
+export const longJobHours = 12
+
 export interface TimeoutFactors {
   /** Also applies to hosts outside the lab, such as a quorum device or a node that is leaving. */
   readonly lab: number

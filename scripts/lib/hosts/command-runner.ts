@@ -2,14 +2,14 @@
 import { failed, FailureError, type Failure } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 import type { Clock } from '../clock.ts'
-import { timeoutFactor, type TimeoutFactors } from '../bundle/timeout-factors.ts'
+import { longJobHours, timeoutFactor, type TimeoutFactors } from '../bundle/timeout-factors.ts'
 import { truncateOutput } from './truncate-output.ts'
 import type { TabSeparatedFields } from './script-call.ts'
 import { describeTimeout, type CommandResult } from './probe-failure.ts'
 import { HostRefusedCallError } from './call-errors.ts'
 import type { Session } from './session.ts'
 import { describeCommand, queryHostTask, runReadOnlyHostCommand, startHostTask } from './client/commands.ts'
-import { longJobHours, waitForHostJob, type HostJobContext } from './wait-for-job.ts'
+import { waitForHostJob, type HostJobContext } from './wait-for-job.ts'
 
 /** Both methods throw a FailureError if the host does not report the command's result. */
 export interface HostCommandRunner {

@@ -7,6 +7,9 @@ import { HostRefusedCallError, MalformedHostReplyError } from './call-errors.ts'
 import { doublingPauses, pollUntil } from './poll-until.ts'
 import type { Session } from './session.ts'
 
+/** A job may restart the VPN through which its host is reached. */
+const maxUnreachableMs = 300_000
+
 export interface HostJobContext {
   readonly session: Session
   readonly clock: Clock
@@ -29,11 +32,6 @@ export interface AwaitedHostJob<Status> {
   /** For the failure if the host stops responding. The code defaults to that of the last error. */
   readonly ifUnreachable: Pick<Failure, 'now' | 'next'> & Partial<Pick<Failure, 'code'>>
 }
-
-/** The limit for a job whose duration depends on the amount of data, such as a backup or an update. */
-export const longJobHours = 12
-/** A job may restart the VPN through which its host is reached. */
-const maxUnreachableMs = 300_000
 
 /**
  * Returns the job's status once it has ended, failed or vanished, or its running status at the limit. Never stops the

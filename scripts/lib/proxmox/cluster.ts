@@ -5,9 +5,10 @@ import { readPmxcfsFiles } from '../hosts/read-pmxcfs.ts'
 import type { HostCommands } from '../hosts/hosts.ts'
 import { waitUntilClear } from '../hosts/wait-until-clear.ts'
 import { kindOf, type LocatedGuest } from './guest-kinds.ts'
-import { isPaused, type GuestPower } from './guest-power.ts'
+import { type GuestPower } from './guest-power.ts'
 import { findClusterGuest, listClusterGuests, type GuestSummary } from './guests.ts'
 import { doesHaKeepStopped, formatHaResourceId } from './ha-states.ts'
+import { isPaused } from './run-state.ts'
 
 /** An operating system ignores the power button while it wakes up. */
 const wakeUpMs = 5000

@@ -20,8 +20,6 @@ export interface GuestPower {
   readonly runState?: string
 }
 
-/** Proxmox VE refuses to shut down or reboot such a VM (vm_is_paused), but migrates it. */
-const pausedStates = ['paused', 'suspended', 'prelaunch']
 /** pct and qm need a second of processor time to start. */
 export const maxConcurrentPowerQueries = 4
 
@@ -33,15 +31,6 @@ export function parseGuestPower(status: string): GuestPower {
 
 export function isStopped({ isRunning, hasUnknownStatus }: GuestPower): boolean {
   return !isRunning && hasUnknownStatus !== true
-}
-
-export function isPaused({ runState = '' }: GuestPower): boolean {
-  return pausedStates.includes(runState)
-}
-
-/** Whether QEMU has halted the VM for another reason, such as an I/O error. It can neither shut down nor migrate. */
-export function isStuck(power: GuestPower): boolean {
-  return power.runState !== undefined && !isPaused(power)
 }
 
 export function adviseOnHaltedVm({ node, vmid }: Pick<LocatedGuest, 'node' | 'vmid'>): string {

@@ -1,5 +1,6 @@
 /** Queries how much bandwidth a migration, backup or restore may use. */
 import { queryPveObject, type PveQueryRunner } from './pvesh.ts'
+import { defaultTransferLimit, parseDefaultLimit } from './transfer-limit.ts'
 
 /**
  * Returns the --bwlimit option that keeps a migration, backup or restore from saturating the link that corosync uses.
@@ -11,13 +12,7 @@ export async function queryPveBwlimitArgs(commands: PveQueryRunner, node: string
 
 /** The same limit, in KiB/s. */
 export async function queryTransferLimit(commands: PveQueryRunner, node: string): Promise<number> {
-  return parseDefaultLimit(await queryBandwidthLimits(commands, node)) ?? 10_240
-}
-
-/** `limits` is the datacenter's "bwlimit". Returns KiB/s. */
-export function parseDefaultLimit(limits: string): number | undefined {
-  const limit = /default\W+([1-9]\d*)/.exec(limits)?.[1]
-  return limit === undefined ? undefined : Number(limit)
+  return parseDefaultLimit(await queryBandwidthLimits(commands, node)) ?? defaultTransferLimit
 }
 
 /** HA's migrations obey only the datacenter's limit. */

@@ -10,8 +10,7 @@ import {
   type ParsedGuestConfig,
 } from '../../../renderers/shared/formats/parse-guest-config.ts'
 import { parsePvePropertyString } from '../../../renderers/shared/formats/parse-property-string.ts'
-import type { PveSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
-import { parsePveStorageCfg } from '../../../renderers/shared/formats/parse-storage-cfg.ts'
+import { findServerAddress, parsePveStorageCfg } from '../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { parseGuestConfigPath } from '../../../renderers/shared/guests/config-path.ts'
 import { isProxmoxKeyOfKind, parseGuestLines } from '../../../renderers/shared/guests/keys.ts'
 import type { GuestLines } from '../../../renderers/shared/guests/kind.ts'
@@ -244,18 +243,6 @@ function listLiveGuests(lab: LabRendering, clusters: ClusterStorageUses[], chang
 function findBaseStorage(storages: StorageConfig, id: string): string {
   const { type, get } = storages.get(id) ?? {}
   return (type === 'dir' ? findMountedStorage(storages, get?.('path') ?? '') : get?.('base')?.split(':')[0]) ?? id
-}
-
-/** A portal may have a port. */
-export function findServerAddress(storage: PveSection | undefined): string {
-  const address = storage?.get('server') ?? storage?.get('portal') ?? ''
-  return address.toLowerCase().replace(/^(?:\[(.*)\]|([^:]*))(?::\d+)?$/, '$1$2')
-}
-
-/** A server may be named by its address, its host name, or a full name that starts with it. */
-export function isServerAmong(names: readonly string[], server: string): boolean {
-  const label = /^[\d.]+$/.test(server) ? server : server.split('.')[0]
-  return names.some((name) => name === server || name === label)
 }
 
 /** Keeps the order, except that a storage server moves ahead of the guests on its storage. */

@@ -3,7 +3,8 @@ import type { Application } from '../../../../renderers/shared/model/application
 import { applicationRuntimePartId, parseApplicationPartId } from '../../../../renderers/shared/model/application.ts'
 import { listApplications } from '../../bundle/item-projects.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
-import type { Step } from '../../rollout/rollout.ts'
+import type { HostWrite, Rollout, Step } from '../../rollout/rollout.ts'
+import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
 
 export interface ApplicationChanges {
   readonly deployed: readonly Application[]
@@ -24,14 +25,26 @@ export interface ApplicationHost extends ApplicationChanges {
 }
 
 export function describeApplicationHost({ rollout, facts, target }: RolloutState, host: string): ApplicationHost {
+  return compareApplications(
+    rollout,
+    host,
+    listApplications(facts.get(host)?.manifest),
+    listApplications(target.hosts[host]),
+  )
+}
+
+export function compareApplications(
+  rollout: Rollout,
+  host: string,
+  deployed: readonly Application[],
+  wanted: readonly Application[],
+): ApplicationHost {
   const isOwn = (step: Step) => writesTo(step, host) && parseApplicationPartId(step.part) !== null
   const isShared = (step: Step) => writesTo(step, host) && step.part === applicationRuntimePartId
   const steps = rollout.waves.flat().filter((step) => isOwn(step) || isShared(step))
   const first = rollout.waves.findIndex((wave) => wave.some(isOwn))
 
   const hasStep = ({ name }: Application) => steps.some(({ part }) => parseApplicationPartId(part) === name)
-  const deployed = listApplications(facts.get(host)?.manifest)
-  const wanted = listApplications(target.hosts[host])
   return {
     host,
     deployed,
@@ -41,6 +54,11 @@ export function describeApplicationHost({ rollout, facts, target }: RolloutState
     steps,
     earlier: rollout.waves.slice(0, Math.max(0, first)).flat(),
   }
+}
+
+export function listEarlierItemWrites({ host, earlier }: ApplicationHost): readonly HostWrite[] {
+  const writes = earlier.flatMap((step) => (isCustomPart(step.part) ? step.writes : []))
+  return writes.filter((write) => write.host === host)
 }
 
 export function writesTo({ writes }: Step, host: string): boolean {

@@ -1,7 +1,9 @@
 /** Finds what would keep an application from starting: a missing network or volume, or another container. Pure. */
 import type { Application, PublishedPort } from '../../../../renderers/shared/model/application.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
-import { isResolved, type ApplicationChanges } from './changes.ts'
+import type { FailureCode } from '../../failure-codes.ts'
+import { refused, type FailureError } from '../../failure.ts'
+import { isResolved, listEarlierItemWrites, type ApplicationChanges, type ApplicationHost } from './changes.ts'
 import { isWithin } from './left-data.ts'
 import type { Predecessor } from './predecessors.ts'
 import type { Container, DockerObjects } from './survey.ts'
@@ -37,13 +39,32 @@ export function findMissingObjects(host: string, changes: ApplicationChanges, ob
   return [...missing, ...findVanishingNetworks(host, changes, objects)]
 }
 
-function listVolumes({ services }: Application, kind: 'volume' | 'external'): readonly string[] {
+/** An item of the lab may create a network or volume first. */
+export function omitCreatedByItems(apps: ApplicationHost, missing: readonly MissingObject[]): readonly MissingObject[] {
+  const words = JSON.stringify(listEarlierItemWrites(apps).map(({ acts }) => acts)).split(/[^\w.-]+/)
+  return missing.filter(({ name }) => !(words.includes('create') && words.includes(name)))
+}
+
+export function applicationError(
+  code: FailureCode,
+  host: string,
+  problems: readonly ApplicationProblem[],
+): FailureError {
+  const join = (key: keyof ApplicationProblem) => unique(problems.map((problem) => problem[key])).join('; ')
+  return refused(code, host, { what: join('what'), next: `${join('next')}; then deploy again` })
+}
+
+export function listVolumes({ services }: Application, kind: 'volume' | 'external'): readonly string[] {
   const mounts = services.flatMap((service) => service.mounts)
   return unique(mounts.filter((mount) => mount.kind === kind).map(({ source }) => source))
 }
 
 /** Docker keeps a network while it is in use, but nothing would create it again. */
-function findVanishingNetworks(host: string, changes: ApplicationChanges, objects: DockerObjects): MissingObject[] {
+export function findVanishingNetworks(
+  host: string,
+  changes: ApplicationChanges,
+  objects: Pick<DockerObjects, 'networks'>,
+): MissingObject[] {
   const { deployed, wanted } = changes
   const defined = new Set(wanted.flatMap(({ networks }) => networks))
   return deployed.flatMap((owner) =>
@@ -63,7 +84,7 @@ function findVanishingNetworks(host: string, changes: ApplicationChanges, object
 export function findUnchangeableObjects(
   host: string,
   changes: ApplicationChanges,
-  objects: DockerObjects,
+  objects: Pick<DockerObjects, 'networks'> & { readonly volumes: readonly { readonly name: string }[] },
 ): readonly ApplicationProblem[] {
   const listOwn = (app: Application) => ({ network: app.networks, volume: listVolumes(app, 'volume') })
   const existing = { network: [...objects.networks.keys()], volume: objects.volumes.map(({ name }) => name) }

@@ -1,12 +1,9 @@
 /** Refuses a change of applications that would fail, or would leave data behind. Changes nothing. */
-import { unique } from '../../../../renderers/shared/collections.ts'
-import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { refused } from '../../failure.ts'
 import type { Checks } from '../../hosts/operations/checks.ts'
-import type { HostWrite } from '../../rollout/rollout.ts'
-import type { ApplicationHost } from './changes.ts'
 import {
+  applicationError,
+  omitCreatedByItems,
   findContainerConflicts,
   findMissingObjects,
   findSharedData,
@@ -15,6 +12,7 @@ import {
 } from './conflicts.ts'
 import { listPredecessors, refuseLeavingData, warnAboutTakeoverWithoutFiles } from './data-refusal.ts'
 import type { Container, SurveyedHost } from './survey.ts'
+import { listEarlierItemWrites } from './changes.ts'
 
 export async function refuseApplicationChanges(surveyed: SurveyedHost, checks: Checks): Promise<void> {
   for (const app of surveyed.apps.changed) {
@@ -31,10 +29,7 @@ function refuseUnchangeableObjects({ apps, objects }: SurveyedHost): void {
 }
 
 function refuseMissingObjects({ apps, objects }: SurveyedHost): void {
-  // An item of the lab may create it first.
-  const words = JSON.stringify(listEarlierItemWrites(apps).map(({ acts }) => acts)).split(/[^\w.-]+/)
-  const isCreated = (name: string) => words.includes('create') && words.includes(name)
-  const missing = findMissingObjects(apps.host, apps, objects).filter(({ name }) => !isCreated(name))
+  const missing = omitCreatedByItems(apps, findMissingObjects(apps.host, apps, objects))
   refuseProblems('application-dependency-missing', apps.host, missing)
 }
 
@@ -56,13 +51,6 @@ function refuseContainerConflicts(surveyed: SurveyedHost): void {
   refuseProblems('application-conflict', apps.host, [...shared, ...conflicts])
 }
 
-function listEarlierItemWrites({ host, earlier }: ApplicationHost): readonly HostWrite[] {
-  const writes = earlier.flatMap((step) => (isCustomPart(step.part) ? step.writes : []))
-  return writes.filter((write) => write.host === host)
-}
-
 function refuseProblems(code: FailureCode, host: string, problems: readonly ApplicationProblem[]): void {
-  if (problems.length === 0) return
-  const join = (key: keyof ApplicationProblem) => unique(problems.map((problem) => problem[key])).join('; ')
-  throw refused(code, host, { what: join('what'), next: `${join('next')}; then deploy again` })
+  if (problems.length > 0) throw applicationError(code, host, problems)
 }

@@ -5,9 +5,9 @@ import { inspectFilesOnHost } from '../../hosts/state/inspect.ts'
 import { findDependentSnapshots } from '../../proxmox/guests/backup/dependent-snapshots.ts'
 import { describeOmission, listContainerVolumes, type BackupGap } from '../../proxmox/guests/backup/omitted-files.ts'
 import { scanVolume } from '../../proxmox/guests/backup/scan-volume.ts'
-import { listDisks } from '../../proxmox/restore-command.ts'
 import type { StorageConfig } from '../../proxmox/storages.ts'
 import { listOwnVolumes, type DoomedGuest } from './doomed-guest.ts'
+import { includeOrDelete, listConfiguredGaps, sumDiskSizes } from './obstacle-rules.ts'
 
 export interface BackupContents {
   readonly gaps: readonly BackupGap[]
@@ -16,8 +16,6 @@ export interface BackupContents {
 }
 
 type Run = Pick<DeploymentRun, 'session'> & HostCommands
-
-const includeOrDelete = 'include that in the backups or delete it'
 
 /** `sections` is storage.cfg. Throws a FailureError if the node cannot tell. */
 export async function surveyBackupContents(
@@ -33,26 +31,6 @@ export async function surveyBackupContents(
 
   const files = await surveyContainerFiles(run, guest, isOnServer)
   return { ...files, gaps: [...gaps, ...(await findExcludedPaths(run, guest)), ...files.gaps] }
-}
-
-/** A volume may be excluded from backups, unused, or only part of a pending change. */
-function listConfiguredGaps(guest: DoomedGuest): readonly BackupGap[] {
-  const { current, snapshots, values } = guest.config
-  const included = listDisks(current).filter(({ isInBackup }) => isInBackup)
-  const volumes = listOwnVolumes(guest).filter(({ source }) => !included.some((disk) => disk.source === source))
-
-  const missing = [
-    ...volumes.map(({ key, source }) => `${key} (${source})`),
-    ...[...snapshots.keys()].map((snapshot) => `the snapshot "${snapshot}"`),
-    ...(values.has('vmstate') ? ['the memory of the hibernated VM'] : []),
-  ]
-  return missing.map((what) => ({ what, next: includeOrDelete }))
-}
-
-/** QEMU counts the blocks that were never written, too (block/block-copy.c). */
-function sumDiskSizes({ config }: DoomedGuest): number {
-  const included = listDisks(config.current).filter(({ isInBackup }) => isInBackup)
-  return included.reduce((sum, { sizeBytes }) => sum + (sizeBytes || 0), 0)
 }
 
 async function findExcludedPaths({ session }: Run, { node }: DoomedGuest): Promise<readonly BackupGap[]> {

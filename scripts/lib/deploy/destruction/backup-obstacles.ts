@@ -1,15 +1,10 @@
 /** Finds the reasons why a guest's final backup would fail, or would lack data. */
-import { unique } from '../../../../renderers/shared/collections.ts'
 import { isSharedStorageSection } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
-import { formatTruncatedList, pluralize } from '../../../../renderers/shared/words.ts'
+import { pluralize } from '../../../../renderers/shared/words.ts'
 import { timeoutFactor } from '../../bundle/timeout-factors.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import { asFailure } from '../../failure.ts'
-import { formatGibibytes } from '../../format-bytes.ts'
-import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
-import { longJobHours } from '../../hosts/wait-for-job.ts'
-import type { BackupGap } from '../../proxmox/guests/backup/omitted-files.ts'
-import { parseDefaultLimit, queryTransferLimit } from '../../proxmox/limits.ts'
+import { queryTransferLimit } from '../../proxmox/limits.ts'
 import { findStorageProblem } from '../../proxmox/storage-problem.ts'
 import {
   isStorageOnRootFileSystem,
@@ -22,6 +17,7 @@ import { surveyBackupContents } from './backup-gaps.ts'
 import type { DoomedGuest, Obstacle } from './doomed-guest.ts'
 import { isBackupServer } from './final-backup.ts'
 import { findVmStartObstacles } from './vm-start-obstacles.ts'
+import { describeGaps, findLabTransferLimit, findLackOfTime, formatWaiver } from './obstacle-rules.ts'
 
 /** `storages` are those that the guest's node has by the time of the backup, and `sections` is storage.cfg. */
 export async function findBackupObstacles(
@@ -47,23 +43,9 @@ export async function findBackupObstacles(
   return [
     ...obstacles,
     ...(unusable.length > 0 ? [] : await findProtectionLimit(run, guest, storage, sections)),
-    ...(await findLackOfTime(run, guest, contents.bytes, isOnServer)),
+    ...(await queryLackOfTime(run, guest, contents.bytes, isOnServer)),
     ...(guest.tool === 'qm' ? await findVmStartObstacles(run.commands, guest) : []),
   ]
-}
-
-function formatWaiver({ name }: DoomedGuest): string {
-  return `write  finalBackup: false  to destroy ${name} without any backup`
-}
-
-function describeGaps(guest: DoomedGuest, gaps: readonly BackupGap[]): readonly Obstacle[] {
-  if (gaps.length === 0) return []
-  const missing = formatTruncatedList(
-    gaps.map(({ what }) => what),
-    6,
-  )
-  const remedies = unique(gaps.map(({ next }) => next)).join('; ')
-  return [{ what: `its final backup would lack ${missing}`, next: `${remedies}, or ${formatWaiver(guest)}` }]
 }
 
 async function findUnusableStorage(
@@ -101,8 +83,7 @@ async function findProtectionLimit(
   return [{ what, next }]
 }
 
-/** Every attempt makes a new backup, so one that outlasts the run would never be of use. */
-async function findLackOfTime(
+async function queryLackOfTime(
   run: DeploymentRun,
   { node, tool }: DoomedGuest,
   bytes: number,
@@ -111,22 +92,13 @@ async function findLackOfTime(
   const { commands, clock, target, stopAt = Infinity } = run
   if (bytes === 0) return []
 
-  // The steps come first, and may change the limit.
-  const planned = findBundleFile(target.hosts[node], '/etc/pve/datacenter.cfg')?.entries?.['bwlimit'] ?? ''
-  const kibPerSecond = parseDefaultLimit(planned) ?? (await queryTransferLimit(commands, node))
-  // A backup on a server is read back by another command. vzdump does not limit the upload of a container to it.
-  const transfers = isOnServer && tool === 'qm' ? 2 : 1
-  const transferMinutes = Math.floor(bytes / 1024 / kibPerSecond / 60)
-  const taskMinutes = longJobHours * 60 * timeoutFactor(commands, node)
-  const runMinutes = Math.max(0, Math.ceil((stopAt - clock.now()) / 60_000))
-  if (transferMinutes <= taskMinutes && transfers * transferMinutes <= runMinutes) return []
-
-  const isTaskLimit = transferMinutes > taskMinutes
-  const neededMinutes = isTaskLimit ? transferMinutes : transfers * transferMinutes
-  const subject = isOnServer && !isTaskLimit ? 'making its final backup and reading it back' : 'its final backup'
-  const duration = `${neededMinutes} minutes for ${formatGibibytes(bytes)} at ${formatGibibytes(kibPerSecond * 1024)}/s`
-  const limit = isTaskLimit ? `a command may take ${taskMinutes}` : `the run's time limit leaves ${runMinutes}`
-  const raise = 'raise "bandwidth" under "datacenter" in services/proxmox.yaml'
-  const next = isTaskLimit ? raise : `${raise}, or deploy from a workstation, without --time-limit`
-  return [{ what: `${subject} would need ${duration}, but ${limit}`, next }]
+  return findLackOfTime({
+    tool,
+    bytes,
+    isOnServer,
+    // The steps come first, and may change the limit.
+    kibPerSecond: findLabTransferLimit(target, node) ?? (await queryTransferLimit(commands, node)),
+    timeoutFactor: timeoutFactor(commands, node),
+    runMinutes: Math.max(0, Math.ceil((stopAt - clock.now()) / 60_000)),
+  })
 }

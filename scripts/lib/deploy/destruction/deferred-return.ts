@@ -15,10 +15,10 @@ import { FailureError, nothingChangedMessage, type Failure } from '../../failure
 import type { FailureCode } from '../../failure-codes.ts'
 import { operationId } from '../../hosts/operations/operation.ts'
 import { listGuestHardwareStates } from '../../proxmox/guests/hardware-state.ts'
-import { listNicAddresses, listNicBridges } from '../../proxmox/guests/needs/addresses.ts'
 import { findPathProblems } from '../../proxmox/guests/passthrough/missing-paths.ts'
 import { isStorageSecret } from '../refusals/config-changes.ts'
 import { listPlannedChanges } from '../step-writes.ts'
+import { listNicBridges, listNicAddresses } from '../../proxmox/guests/needs/nic-addresses.ts'
 
 /** Ends a run while it is planned. */
 export class DeferredReturnError extends Error {

@@ -15,9 +15,10 @@ import { listOpenWork } from '../../hosts/open-work/list.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import type { GuestDestruction, GuestState } from '../../hosts/state/guest-state.ts'
 import { formatGuestLabel, isNamedAs } from '../../proxmox/guest-kinds.ts'
-import { findAnsweringAddresses, listNicBridges } from '../../proxmox/guests/needs/addresses.ts'
+import { findAnsweringAddresses } from '../../proxmox/guests/needs/addresses.ts'
 import type { RestoreContext } from '../restore/request.ts'
 import { planGuestRestore } from '../restore/restore-guests.ts'
+import { listNicBridges } from '../../proxmox/guests/needs/nic-addresses.ts'
 
 const pingSeconds = 1
 

@@ -1,18 +1,17 @@
 /** Finds the guests and other machines that already have an address which the run gives to a guest. */
-import { formatGuestKey } from '../../../../renderers/shared/guests/keys.ts'
-import { nicKind } from '../../../../renderers/shared/guests/nics.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { formatGuestLabel, kindOf } from '../../proxmox/guest-kinds.ts'
 import { isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
-import {
-  findAnsweringAddresses,
-  listNicAddresses,
-  type AnsweringAddress,
-  type NicAddress,
-} from '../../proxmox/guests/needs/addresses.ts'
+import { findAnsweringAddresses, type AnsweringAddress } from '../../proxmox/guests/needs/addresses.ts'
 import type { GuestNeeds } from '../../proxmox/guests/needs/list-needs.ts'
 import type { GuestView } from '../../proxmox/storage-users.ts'
 import type { NeedFinding, NeedsSurvey } from './survey.ts'
+import {
+  adviseOnSuccessor,
+  givesUpAddress,
+  type NicAddress,
+  listNicAddresses,
+} from '../../proxmox/guests/needs/nic-addresses.ts'
 
 interface AddressClaim extends NicAddress {
   readonly guest: GuestNeeds
@@ -30,17 +29,7 @@ export async function findUsedAddresses(survey: NeedsSurvey): Promise<readonly N
 
 /** Whether the same run takes the address away from a guest of the lab. */
 function isGivenUp({ state, changing }: NeedsSurvey, { ip }: AddressClaim): boolean {
-  return changing.some(({ name, tool, actual, deployed, wanted }) => {
-    const plan = state.target.guests?.[name]
-    // A guest that leaves the lab keeps running as it is, and a VM keeps its address until it restarts.
-    if (plan === undefined || (tool === 'qm' && plan.keepsRunning === true)) return false
-
-    const held = listNicAddresses(actual).find((each) => each.ip === ip)
-    if (held === undefined || listNicAddresses(wanted).some((each) => each.ip === ip)) return false
-
-    // A NIC that was added by hand stays.
-    return [deployed, wanted].some((lines) => lines.has(formatGuestKey(nicKind, held.nic)))
-  })
+  return changing.some((guest) => givesUpAddress(guest, state.target.guests?.[guest.name], ip))
 }
 
 async function checkClaimsOnNode(survey: NeedsSurvey, node: string, claims: readonly AddressClaim[]) {
@@ -80,11 +69,13 @@ async function describeOwner(survey: NeedsSurvey, claim: AddressClaim, owner: Gu
 
   const name = owner.view.get(kindOf(owner).nameKey)
   const label = `${formatGuestLabel(owner)}${name === undefined ? '' : ` (${name})`}`
+  const [doomed] = Object.entries(state.target.guestsToDestroy ?? {}).find(([, { vmid }]) => vmid === owner.vmid) ?? []
+  const readdress = `write another address in guests/${guest.name}.yaml, or change that of ${label}`
   return {
     guest: guest.name,
     verdict: isCertain ? 'address-in-use' : 'warning',
     what: `${guest.name} would get ${ip} on ${bridge}, but ${isOff ? 'the stopped ' : ''}${label} on ${owner.node} has that address`,
-    next: `write another address in guests/${guest.name}.yaml, or change that of ${label}`,
+    next: doomed === undefined ? readdress : adviseOnSuccessor(guest.name, doomed),
   }
 }
 

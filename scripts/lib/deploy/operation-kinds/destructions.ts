@@ -24,7 +24,7 @@ import { typicalTime } from '../../rollout/typical-times.ts'
 import { classifyGuestToDestroy, type GuestToDestroy } from '../destruction/classify.ts'
 import { destroyGuest, type EarlierDestruction } from '../destruction/destroy-guest.ts'
 import { listOwnVolumes } from '../destruction/doomed-guest.ts'
-import { cannotDestroyError, refuseUndestroyable } from '../destruction/obstacles.ts'
+import { refuseUndestroyable } from '../destruction/obstacles.ts'
 import { assertPoolsWillSpare, listFormerPools } from '../destruction/former-groups.ts'
 import { findReasonToWait } from '../destruction/postponement.ts'
 import { DeferredReturnError, mayStepsResolve, needsStepsToStart } from '../destruction/deferred-return.ts'
@@ -34,6 +34,7 @@ import { createRunOutlook } from '../guest-needs/run-outlook.ts'
 import { defineBookkeeping, defineOperation } from './define.ts'
 import { listServicePartRisks } from '../../bundle/risks.ts'
 import { readPruningOfGuest } from '../refusals/returning-backups.ts'
+import { cannotDestroyError } from '../destruction/obstacle-rules.ts'
 
 const bootSeconds = 300
 

@@ -3,7 +3,7 @@ import { refused } from '../../failure.ts'
 import { replaceJobsFile, writeFormerJobs } from '../../hosts/client/proxmox-config.ts'
 import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import { listPruningJobs, type PruningJob } from '../../proxmox/cluster/config/backup-loss.ts'
-import { adviseOnPveConfigProblems, readPveConfigFiles } from '../../proxmox/cluster/config/config-files.ts'
+import { readPveConfigFiles } from '../../proxmox/cluster/config/config-files.ts'
 import {
   formatFormerJobs,
   findLossesToPruning,
@@ -18,6 +18,7 @@ import { reportWarningsOnce } from '../../engine/run.ts'
 import { describePausedPruning } from '../../proxmox/cluster/config/backup-coverage.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import { defineBookkeeping } from './define.ts'
+import { adviseOnPveConfigProblems } from '../../proxmox/cluster/config/config-advice.ts'
 
 export const pruning: OperationKind = {
   plan: (input) =>

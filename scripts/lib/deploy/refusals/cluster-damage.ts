@@ -2,7 +2,6 @@
 import { failed } from '../../failure.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import {
-  adviseOnPveConfigProblems,
   pveConfigFileNames,
   type PveConfigChange,
   type PveConfigProblem,
@@ -10,7 +9,6 @@ import {
 import {
   checkNewCephStorages,
   checkStoragePoolsExist,
-  findStorageLosses,
   listGuestVolumes,
 } from '../../proxmox/cluster/config/storage-changes.ts'
 import { findPveConfigConflicts, checkWithPveParsers } from '../../proxmox/cluster/config/conflicts.ts'
@@ -25,6 +23,8 @@ import { findDeployedPveConfigConflicts, planPveConfigChanges, type PlannedConfi
 import { checkBackupKeys } from './backup-keys.ts'
 import { findDefaultSelfBackups } from './self-backups.ts'
 import { checkBackups, isLossAccepted, warnAboutUnmountedFolders } from './backups.ts'
+import { findStorageLosses } from '../../proxmox/cluster/config/storage-losses.ts'
+import { adviseOnPveConfigProblems } from '../../proxmox/cluster/config/config-advice.ts'
 
 interface ConfigCheckResult {
   readonly objections: readonly PveConfigProblem[]

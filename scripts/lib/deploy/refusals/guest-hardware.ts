@@ -4,25 +4,10 @@ import { refused } from '../../failure.ts'
 import { findDiskProblems } from '../../proxmox/guests/disk-problems.ts'
 import { listGuestHardwareStates, type GuestHardwareState } from '../../proxmox/guests/hardware-state.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
-import { adviseOnMovingDisk, suspendProtection } from '../../../../renderers/shared/formats/guest-commands.ts'
-import { bindMountKind, nodeDiskKind, usbKind } from '../../../../renderers/shared/guests/devices.ts'
-import {
-  bootDiskSlot,
-  diskKind,
-  firstDiskKind,
-  formatDiskKey,
-  storageKind,
-  tpmKind,
-  tpmSlot,
-} from '../../../../renderers/shared/guests/disks.ts'
-import {
-  describeGuestKeyWithoutArticle,
-  driveKinds,
-  isProxmoxKeyOfKind,
-  parseGuestKey,
-} from '../../../../renderers/shared/guests/keys.ts'
+import { nodeDiskKind } from '../../../../renderers/shared/guests/devices.ts'
+import { bootDiskSlot, firstDiskKind } from '../../../../renderers/shared/guests/disks.ts'
+import { describeGuestKeyWithoutArticle, parseGuestKey } from '../../../../renderers/shared/guests/keys.ts'
 import type { GuestLines } from '../../../../renderers/shared/guests/kind.ts'
-import { unpinnedMachineKey } from '../../../../renderers/shared/guests/settings.ts'
 import { formatSubOptionKey } from '../../../../renderers/shared/guests/sub-options.ts'
 import { findOtherOwner } from '../../../../renderers/shared/formats/parse-guest-config.ts'
 import { isConfigOfGuest, withWildcardNode } from '../../../../renderers/shared/guests/config-path.ts'
@@ -37,6 +22,12 @@ import type { HostConfigBundle } from '../../bundle/rendering.ts'
 import { findBalloonFault, findOptionFault } from '../../../../renderers/shared/guests/option-checks.ts'
 import { listOptionConflicts } from '../../../../renderers/shared/guests/option-conflicts.ts'
 import { findRenamedOrMovedGuests, type GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
+import {
+  changesReplication,
+  findHardwareConflict,
+  hardwareConflictError,
+  storageMismatchError,
+} from '../../proxmox/guests/hardware-conflicts.ts'
 
 /**
  * Keeps a run from giving a guest an empty disk in place of its data, and from changing the wrong volume. A problem of a
@@ -81,25 +72,17 @@ export function warnAboutUnappliedSettings(run: DeploymentRun, { facts, target }
 export function refuseGuestStorageMismatch({ before, target, facts }: RolloutState): void {
   for (const [host, { node, vmid, storage }] of Object.entries(target.guests ?? {})) {
     const [old, next] = [before, target.hosts].map((bundles) => findDefinition(bundles, node, vmid))
-    if (old?.entries?.['copies'] === undefined || old.entries['copies'] === next?.entries?.['copies']) continue
+    if (old?.entries === undefined || !changesReplication(old.entries['copies'], next?.entries?.['copies'])) continue
     const keys = Object.keys(old.entries).map(parseGuestKey)
     const slot = keys.find(({ kind }) => kind === firstDiskKind)?.name || bootDiskSlot({})
     const actual = new RegExp(`^(?:rootfs|${slot}): ([^:\n]+):`, 'm').exec(facts.get(node)?.texts[old.path] ?? '')?.[1]
     if (actual === undefined || actual === storage) continue
-    throw refused('storage-mismatch', host, {
-      what: `the replication of ${host} would be changed for the storage ${storage}, but its disk is on ${actual}`,
-      next: `write  storage: ${actual}  under "create" in guests/${host}.yaml`,
-    })
+    throw storageMismatchError(host, storage, actual)
   }
 }
 
 function findDefinition(bundles: PerHost<HostConfigBundle>, node: string, vmid: number) {
   return bundles[node]?.parts.find(({ files }) => isConfigOfGuest(files[0]?.path ?? '', vmid))?.files[0]
-}
-
-interface HardwareConflict {
-  readonly what: string
-  readonly next: string
 }
 
 /**
@@ -117,15 +100,14 @@ export function refuseGuestHardwareConflict(
     refuseRejectedOptions(name, state, state.wanted, state.actual)
     refuseNewOptionConflicts(state, target.guests?.[name])
     const isMoving = relocations.some(({ host, needsMove }) => host === name && needsMove)
-    const keys = [...state.wanted.keys()].filter((key) => !isMoving || parseGuestKey(key).kind !== storageKind)
-    const conflict = keys.map((key) => findConflict(key, state)).find((found) => found !== null)
+    const conflict = findHardwareConflict(state, isMoving)
     warnings.push(...describeLargerDisks(state), ...findIgnoredIoThreads(state))
     if (state.namedIn !== undefined) warnings.push(...findDisksThatPreventFailover(state))
     if (conflict === undefined) continue
     // Such a disk has a refusal of its own, or is attached again before the run is planned once more.
     if (findDiskProblems([state]).some(({ isBlocking, repair }) => isBlocking === true || repair !== undefined))
       continue
-    throw refused('hardware-conflict', name, { what: `${name} ${conflict.what}`, next: conflict.next })
+    throw hardwareConflictError(name, conflict)
   }
   return warnings
 }
@@ -156,75 +138,6 @@ function findIgnoredIoThreads({ name: host, actual, wanted }: GuestHardwareState
   })
   if (!hasThread || wanted.has('scsihw') || actual.get('scsihw') === 'virtio-scsi-single') return []
   return [`the SCSI controller of ${host} ignores "iothread"; write  scsihw: virtio-scsi-single  under create.options`]
-}
-
-function findConflict(key: string, state: GuestHardwareState): HardwareConflict | null {
-  const { vmid, actual, wanted } = state
-  if (actual.get(key) === wanted.get(key)) return null
-  const { kind, name, owner } = parseGuestKey(key)
-  if (kind === diskKind || kind === tpmKind) return findSlotConflict(name || tpmSlot, state)
-  const isForeign = !actual.has(key) || (kind === nodeDiskKind && !state.deployed.has(key))
-  if (driveKinds.includes(kind) && actual.has(name) && isForeign)
-    return { what: `already has ${actual.get(name)} in ${name}`, next: 'use a free slot' }
-  const isFirstDiskOfVm =
-    kind === firstDiskKind
-      ? name !== '' || actual.has(unpinnedMachineKey)
-      : owner?.kind === diskKind && !wanted.has(owner.key)
-  const slot = (owner?.name ?? name) || bootDiskSlot({})
-  if (isFirstDiskOfVm && !actual.has(kind === firstDiskKind && name !== '' ? key : slot))
-    return { what: `has no disk ${slot}`, next: 'set "bootDisk" to the slot of its first disk' }
-  if (kind === storageKind && actual.has(key)) return describeOtherStorage(key, name, state)
-  if (kind === bindMountKind && !actual.has(key)) return findMountConflict(name, state)
-  const device = isProxmoxKeyOfKind(usbKind, key) ? actual.get(key) : undefined
-  if (device === undefined || /^(?:host=)?spice\b/i.test(device)) return null
-  const free = Array.from({ length: 14 }, (_, index) => `usb${index}`).find((to) => !actual.has(to) && !wanted.has(to))
-  return {
-    what: `has the USB device ${device} in ${key}, which a SPICE port would replace`,
-    next: `move the device: qm set ${vmid} --delete ${key} && qm set ${vmid} --${free ?? 'usbN'} ${device}`,
-  }
-}
-
-/** A disk that the lab did not list before is only adopted at its current size, because growing it cannot be undone. */
-function findSlotConflict(slot: string, state: GuestHardwareState): HardwareConflict | null {
-  const { actual, deployed, wanted, isComingBack } = state
-  const key = formatDiskKey(slot)
-  const [size, wantedSize] = [actual, wanted].map((lines) => lines.get(key)?.split(',')[0])
-  if (size === undefined || size === wantedSize) return null
-  const what = `already has ${actual.get(slot)} in ${slot}`
-  if (slot === tpmSlot) return { what, next: 'remove "tpm", because quorate does not replace a TPM' }
-  if (size === 'other') return { what, next: 'use a free slot under "disks"' }
-  if (deployed.has(key) || isComingBack === true) return null
-  return { what, next: `use a free slot under "disks", or write  disk: ${size}iB  to manage that disk` }
-}
-
-function describeOtherStorage(key: string, place: string, state: GuestHardwareState): HardwareConflict {
-  const storage = state.actual.get(key)
-  const slot = findSlot(place, state.actual) ?? place
-  return {
-    what: `has its disk ${place.startsWith('/') ? 'at ' : ''}${place} on ${storage}, and quorate does not move disks`,
-    next: `write  storage: ${storage}  for that disk, or ${adviseOnMovingDisk(state, slot, state.wanted.get(key) ?? '')}`,
-  }
-}
-
-function findSlot(place: string, actual: GuestLines): string | undefined {
-  return listAttachedDisks(actual).find((disk) => disk.place === place)?.slot
-}
-
-function findMountConflict(folder: string, { vmid, actual, wanted }: GuestHardwareState): HardwareConflict | null {
-  const slot = findSlot(folder, actual)
-  if (slot === undefined) return null
-  // Protection stays off, because it would also keep the deployment from adding the bind mount.
-  const protection = { before: actual.get('protection') === '1', after: false }
-  const detach = suspendProtection({ tool: 'pct', vmid }, `pct set ${vmid} --delete ${slot}`, protection)
-  const followUps = [
-    `if the container is running, then run: pct reboot ${vmid}`,
-    wanted.get('protection') === '1' && 'write  protection: false  under create.options',
-    protection.before && 'turn protection on again after the deployment',
-  ].filter((step) => step !== false)
-  return {
-    what: `has a disk at ${folder}, which the bind mount would hide`,
-    next: `use another mount point, or detach the disk, which keeps its data but ends its backups: ${detach}; ${followUps.join('; ')}`,
-  }
 }
 
 /**

@@ -10,6 +10,7 @@ import { isSelectedByOnly } from '../../hosts/host-selection.ts'
 import type { HostComparison } from '../compare-with-hosts.ts'
 import { isFirstDeployment } from '../commit-records.ts'
 import { listPlannedChanges, plannedFileText } from '../step-writes.ts'
+import { findNodeAddressChange, nodeAddressError, resolveName } from './node-rules.ts'
 
 const orRenameServer =
   "or, if the server has no guests, write the lab's name for it in /etc/hostname and /etc/hosts and reboot it"
@@ -87,28 +88,13 @@ export async function refuseNodeAddressChange(run: DeploymentRun, state: Rollout
     const pve = facts.get(host)?.pve
     if (pve?.nodes.includes(host) !== true || run.acceptOutage.includes(`address@${host}`)) return []
     if (isFirst && pve.confHashAfterJoin !== null) return []
-    const bundle = target.hosts[host]
-    const fileText = (path: string) => plannedFileText(target, host, path) ?? ''
-    const wanted = resolveName(fileText('/etc/hosts'), host)
     const address = parsePmxcfsMembersFile(await readPmxcfsMembersFile(run.session, host)).addresses.get(host)
-    if (address === undefined || wanted === undefined || wanted === address) return []
-    const keepsOldAddress =
-      bundle?.way.addresses.includes(address) === true || fileText('/etc/network/interfaces').includes(` ${address}/`)
-    if (!keepsOldAddress) return []
+    const change = findNodeAddressChange(target, host, address)
+    if (change === null) return []
     // An earlier run has changed the address, and pve-cluster has not been restarted since.
     const { texts } = await inspectFilesOnHost(host, run.session, [], ['/etc/hosts'])
-    if (resolveName(texts['/etc/hosts'] ?? '', host) === wanted) return []
-    return [{ host, what: `/etc/hosts would resolve ${host} to ${wanted}, but the cluster knows it as ${address}` }]
+    return resolveName(texts['/etc/hosts'] ?? '', host) === change.wanted ? [] : [change]
   })
   const moved = found.flat()
-  if (moved.length === 0) return
-  throw refused('node-identity-mismatch', moved.map(({ host }) => host).join(', '), {
-    what: `${moved.map(({ what }) => what).join('; ')}; the other nodes would not use the new address until after a reboot`,
-    next: `in services/hosts.yaml, specify the network of the current addresses, or add --accept-outage ${moved.map(({ host }) => `address@${host}`).join(' ')} and then run "systemctl restart pve-cluster" on each node`,
-  })
-}
-
-function resolveName(hostsFile: string, name: string): string | undefined {
-  const lines = hostsFile.split('\n').map((line) => line.split(/\s+/))
-  return lines.find(([first = '#', ...names]) => !first.startsWith('#') && names.includes(name))?.[0]
+  if (moved.length > 0) throw nodeAddressError(moved)
 }

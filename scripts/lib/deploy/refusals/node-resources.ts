@@ -1,5 +1,5 @@
 /** Checks that the nodes have the bridges, folders and devices that their guests need. */
-import { isBridgeAdded, isBridgeDefined, isBridgeGenerated } from '../../bundle/guests/guest-bridges.ts'
+import { isBridgeAdded } from '../../bundle/guests/guest-bridges.ts'
 import type { GuestNodePath } from '../../../../renderers/shared/model/optional-hooks.ts'
 import { providesFolder } from '../../bundle/folders.ts'
 import { refused, type ExitCode } from '../../failure.ts'
@@ -22,6 +22,7 @@ import {
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { describeNodeBridges } from '../guest-needs/missing-bridges.ts'
 import { changesGuestConfig, listPlannedChanges } from '../step-writes.ts'
+import { findRemovedBridge, removedBridgeError } from './node-rules.ts'
 
 type Run = DeploymentRun
 type GuestStep = Pick<Step, 'writes' | 'restarts'>
@@ -33,14 +34,8 @@ type GuestStep = Pick<Step, 'writes' | 'restarts'>
 export async function refuseMissingGuestBridges({ session, commands }: Run, state: RolloutState): Promise<void> {
   const { before, target, facts, rollout } = state
   const bridges = (target.guestBridges ?? []).filter(({ node }) => facts.has(node))
-  const removed = bridges.find((bridge) => isBridgeGenerated(before, bridge) && !isBridgeDefined(target.hosts, bridge))
-  if (removed !== undefined) {
-    const { node, network, name, guest } = removed
-    throw refused('bridge-missing', node, {
-      what: `removing the address of ${node} in "${network}" would remove the bridge ${name}, and disconnect ${guest}`,
-      next: `keep the address in nodes/${node}.yaml, or remove "${network}" from the guests of ${node} in this commit and add it again in the next`,
-    })
-  }
+  const removed = findRemovedBridge(before, target.hosts, bridges)
+  if (removed !== undefined) throw removedBridgeError(removed)
   if (rollout.waves.length === 0) return
   const required = bridges.filter(
     (bridge) => bridge.isCreatedOnDemand === undefined && !isBridgeAdded(before, target.hosts, bridge),

@@ -1,8 +1,11 @@
 /** Keeps the default from backing a guest up to an "existing" storage that it serves, which only the nodes know. Pure. */
-import { parsePveStorageCfg } from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
+import {
+  isServerAmong,
+  findServerAddress,
+  parsePveStorageCfg,
+} from '../../../../renderers/shared/formats/parse-storage-cfg.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { PveConfigProblem } from '../../proxmox/cluster/config/config-files.ts'
-import { findServerAddress, isServerAmong } from '../../proxmox/storage-users.ts'
 
 /** `storageCfg` is the text that the nodes have after the run. */
 export function findDefaultSelfBackups(

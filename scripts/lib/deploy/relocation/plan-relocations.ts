@@ -1,5 +1,5 @@
 /** Decides which guests are migrated or renamed, and whether that is safe. */
-import { findRestartBlocker, findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
+import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
 import { refused } from '../../failure.ts'
 import { findGuestRenameRefusals } from '../../rollout/relocation-refusals.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
@@ -30,6 +30,7 @@ import {
   type Relocation,
 } from './migrate-and-rename.ts'
 import { planTargetStorages } from './target-storages.ts'
+import { blockedMigrationError, describeAmbiguousStorages, isRestartHeld } from './migration-rules.ts'
 
 /**
  * Changes nothing. Refuses (exit 4) each migration or rename that is not safe. `rollout` may remove obstacles, such as
@@ -131,7 +132,7 @@ function applyRestartPolicy(
       next: `fix the error that "qm status ${guest.vmid}" reports on ${node}, and deploy again`,
     })
   const restarts = live.isRunning && (guest.tool === 'pct' ? edit.needsMove : takesNewName)
-  const isHeld = restarts && (guest.keepsRunning === true || findRestartBlocker(run.target, host) !== undefined)
+  const isHeld = restarts && isRestartHeld(run.target, host)
   if (!restarts || (run.postponeRestarts !== true && !isHeld)) return { ...edit, live, restarts }
   const migration = formatMigrateCommand({ type: 'lxc', vmid: guest.vmid, isRunning: true }, guest.node, storages?.map)
   const command = guest.tool === 'pct' ? migration.join(' ') : `qm reboot ${guest.vmid}`
@@ -165,9 +166,7 @@ export async function refuseObstacles(
   const found = await queryMigrationObstacles(run, relocation, earlier, all)
   const obstacles = found.filter(({ kind }) => !ignoredKinds.includes(kind))
   if (obstacles.length === 0) return found
-  const { host, guest } = relocation
-  const what = `${host} cannot migrate to ${guest.node}: ${obstacles.map((each) => each.what).join('; ')}`
-  throw refused('guest-migration-blocked', host, { what, next: adviseNextStep(relocation, obstacles) })
+  throw blockedMigrationError(relocation, obstacles)
 }
 
 /** `earlier` are the relocations planned so far. Guests that migrate to the same node also need memory there. `all` includes the later ones. */
@@ -190,29 +189,5 @@ export async function queryMigrationObstacles(
   if (!isLabCluster && !members.includes(guest.node))
     return [{ kind: 'cluster', what: `${node} and ${guest.node} are not in the same cluster` }]
 
-  const ambiguous = (storages?.ambiguous ?? []).map((id): MigrationObstacle => {
-    return { kind: 'target-storage', what: `a migration copies the disks on ${id} to only one storage` }
-  })
-  return [...ambiguous, ...(await check.findObstacles(live, guest.node))]
-}
-
-/** The obstacles that are removed on the nodes, or go away by themselves. */
-const outsideTheLab: readonly MigrationObstacleKind[] = ['status', 'lock', 'snapshot', 'space', 'replication']
-
-function adviseNextStep({ host, guest, node }: Relocation, obstacles: readonly MigrationObstacle[]): string {
-  const restore = `restore  node: ${node}  in guests/${host}.yaml`
-  if (obstacles.some(({ kind }) => kind === 'cluster'))
-    return `${restore}, or back the guest up, restore it on ${guest.node} and remove it from ${node}`
-
-  const steps = obstacles.flatMap(({ fix }) => fix ?? [])
-  const others = obstacles.filter(({ fix }) => fix === undefined)
-  if (others.length === 0) steps.push('then deploy again')
-  else if (others.some(({ kind }) => kind === 'target-storage'))
-    steps.push(
-      `${restore}, and its storage; or move its disks by hand to a storage that both nodes have, and deploy again`,
-    )
-  else if (others.every(({ kind }) => outsideTheLab.includes(kind)))
-    steps.push(`fix the problem in Proxmox VE and deploy again, or ${restore}`)
-  else steps.push(`${restore}, fix the problem in a separate deployment, then migrate the guest`)
-  return steps.join('; ')
+  return [...describeAmbiguousStorages(storages?.ambiguous ?? []), ...(await check.findObstacles(live, guest.node))]
 }

@@ -1,8 +1,8 @@
 /** Decides to which storages a migration copies a guest's disks, and keeps its cloud-init drive out of the way. */
 import { listConfiguredVolumes, parseGuestConfig } from '../../../../renderers/shared/formats/parse-guest-config.ts'
-import { bootDiskSlot, formatStorageKey, hasCloudInitDrive } from '../../../../renderers/shared/guests/disks.ts'
+import { bootDiskSlot, hasCloudInitDrive } from '../../../../renderers/shared/guests/disks.ts'
 import { canCopyVolumeOffline } from '../../../../renderers/shared/guests/storage-transfer.ts'
-import { listAttachedDisks, listLabDiskKeys } from '../../bundle/guests/guest-disks.ts'
+import { listAttachedDisks } from '../../bundle/guests/guest-disks.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import { readPmxcfsFiles } from '../../hosts/read-pmxcfs.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
@@ -14,6 +14,7 @@ import { listGuestHardwareStates } from '../../proxmox/guests/hardware-state.ts'
 import type { StorageMap } from '../../proxmox/guests/mobility/migration-obstacles.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
+import { listDiskRoutes, mapStorages } from './migration-rules.ts'
 
 export interface TargetStorages {
   readonly map: StorageMap
@@ -23,10 +24,7 @@ export interface TargetStorages {
   readonly cloudInitSlot?: string
 }
 
-/**
- * Undefined if every disk stays on its storage. A disk with its own `storage` goes there. Any other disk of the lab goes
- * to the guest's `storage` only if the new node lacks its present one, because it may have been moved there by hand.
- */
+/** Undefined if every disk stays on its storage. */
 export async function planTargetStorages(
   { commands, target }: DeploymentRun,
   facts: LabFacts,
@@ -35,22 +33,14 @@ export async function planTargetStorages(
   const state = listGuestHardwareStates(facts, target).find(({ vmid }) => vmid === guest.vmid)
   if (state === undefined) return undefined
 
-  const places = ['rootfs', bootDiskSlot({}), ...listLabDiskKeys(state.wanted, guest.tool).keys()]
-  const disks = listAttachedDisks(state.actual).flatMap(({ place, storage: from = '' }) => {
-    const own = state.wanted.get(formatStorageKey(place))
-    return places.includes(place) ? [{ from, to: own ?? guest.storage ?? from, hasOwn: own !== undefined }] : []
-  })
+  const disks = listDiskRoutes(state, guest.storage)
   if (disks.every(({ from, to }) => from === to)) return undefined
 
   const onTarget = await listNodeStorages(commands, guest.node)
-  const moving = disks.filter(
-    ({ from, to, hasOwn }) => from !== to && (hasOwn || onTarget.every(({ id }) => id !== from)),
-  )
-  if (moving.length === 0) return undefined
+  const { map, ambiguous } = mapStorages(disks, (storage) => onTarget.some(({ id }) => id === storage))
+  if (map.size === 0) return undefined
 
   const onSource = await listNodeStorages(commands, node)
-  const map = new Map(moving.map(({ from, to }) => [from, to]))
-  const ambiguous = [...map].filter(([id, chosen]) => disks.some(({ from, to }) => from === id && to !== chosen))
 
   const settings = [...state.actual].map(([key, value]) => ({ key, value, line: '' }))
   const drive = listConfiguredVolumes(settings).find(({ source }) => hasCloudInitDrive(source))
@@ -62,7 +52,7 @@ export async function planTargetStorages(
     map.has(drive.storage ?? '') &&
     (toType === undefined || !canCopyVolumeOffline(fromType, toType, drive.source))
 
-  return { map, ambiguous: ambiguous.map(([id]) => id), ...(isInTheWay && { cloudInitSlot: drive.key }) }
+  return { map, ambiguous, ...(isInTheWay && { cloudInitSlot: drive.key }) }
 }
 
 /** Ejecting deletes the drive's volume, and works while the VM runs (qemu-server 9.2.6, vmconfig_update_disk). */

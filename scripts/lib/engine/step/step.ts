@@ -8,7 +8,6 @@ import type { FailureCode } from '../../failure-codes.ts'
 import { omitUnitChecks } from '../../hosts/groups/host-health.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { verifyConfigThroughPveApi } from '../../proxmox/cluster/config/api-read-back.ts'
-import { adviseOnPveConfigProblems } from '../../proxmox/cluster/config/config-files.ts'
 import { findLossesToPruning } from '../../proxmox/cluster/config/prune-check.ts'
 import { HostRefusedCallError } from '../../hosts/call-errors.ts'
 import { activateGeneration, armRollbackTimer, type GuestChangeAwaitingRestart } from '../../hosts/client/generation.ts'
@@ -36,6 +35,7 @@ import { abortBeforeActivation, prepareStep, type PreparedStep } from './prepare
 import { describeFailedPeerLogins, type PeerLogin } from './access/peer-logins.ts'
 import { describeGroupUnhealthyAgain, waitUntilGroupsStayHealthy } from './soak.ts'
 import { describeUnreachableSshEndpoints, type RequiredSshEndpoints } from './access/deployer-logins.ts'
+import { adviseOnPveConfigProblems } from '../../proxmox/cluster/config/config-advice.ts'
 
 /**
  * Applies a step completely or leaves no trace of it. Host failures never throw. An internal error is rethrown only

@@ -10,8 +10,8 @@ import { unique } from '../../../../renderers/shared/collections.ts'
 import { failed } from '../../failure.ts'
 import type { DeployEventListener } from '../event.ts'
 import { HostRefusedCallError } from '../call-errors.ts'
-import { longJobHours, waitForHostJob, type HostJobContext } from '../wait-for-job.ts'
-import { timeoutFactor } from '../../bundle/timeout-factors.ts'
+import { waitForHostJob, type HostJobContext } from '../wait-for-job.ts'
+import { longJobHours, timeoutFactor } from '../../bundle/timeout-factors.ts'
 import {
   adviseOnUnconfiguredPackages,
   listUnconfiguredPackages,

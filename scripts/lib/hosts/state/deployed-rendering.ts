@@ -1,6 +1,6 @@
 /** Rebuilds the deployed state from the hosts' manifests. */
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
-import { refused } from '../../failure.ts'
+import { refused, type FailureError } from '../../failure.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { HostFacts } from './facts.ts'
@@ -18,8 +18,11 @@ export function rebuildDeployedState(lab: string, facts: Iterable<HostFacts>): L
 function refuseOtherLabName(lab: string, manifests: ReadonlyMap<string, HostConfigBundle>): void {
   const [old, ...others] = unique([...manifests.values()].map((manifest) => manifest.lab))
   if (old === undefined || old === lab || others.length > 0) return
-  const hosts = [...manifests.keys()]
-  throw refused('foreign-lab', 'lab.yaml: name', {
+  throw otherLabError([...manifests.keys()], old, lab)
+}
+
+export function otherLabError(hosts: readonly string[], old: string, lab: string): FailureError {
+  return refused('foreign-lab', 'lab.yaml: name', {
     what: `${hosts.join(', ')} ${inflect(hosts, 'belongs', 'belong')} to the lab "${old}", but this lab is called "${lab}"`,
     next: `if "${old}" is the old name of this lab, run quorate release ${hosts.join(' ')} --apply, then quorate deploy --apply, which adopts the hosts as they are; otherwise, correct the hosts' addresses`,
   })

@@ -4,7 +4,7 @@ import { Cluster } from '../../proxmox/cluster.ts'
 import type { CephReading } from '../../proxmox/ceph/read-cluster.ts'
 import type { Checks } from '../../hosts/operations/checks.ts'
 import type { Dependant } from '../../proxmox/guests/dependants.ts'
-import { isPaused, isStopped } from '../../proxmox/guest-power.ts'
+import { isStopped } from '../../proxmox/guest-power.ts'
 import { listClusterGuests } from '../../proxmox/guests.ts'
 import type { MaintenanceRecord } from '../../hosts/open-work/records.ts'
 import { listRunningCephDaemons, readCephFromMember, waitUntilCephCanSpareNode } from '../upkeep/ceph-waits.ts'
@@ -42,6 +42,7 @@ import {
 import { emptyGuestPlacement, placeGuests, type GuestPlacement } from './place-guests.ts'
 import { refuseDisarmedHa, refuseOwnInterruption, refuseCephOutage } from './refusals.ts'
 import { listRouterUnits, handOverRouter } from './routers.ts'
+import { isPaused } from '../../proxmox/run-state.ts'
 
 const defaultHoldHours = 24
 

@@ -4,7 +4,7 @@ import { addDurations, transferTime, typicalTime } from '../../rollout/typical-t
 import { estimateMigration } from '../../hosts/operations/durations.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { hasHaMigrationLimit } from '../../proxmox/limits.ts'
-import { isStopped, isStuck, adviseOnHaltedVm } from '../../proxmox/guest-power.ts'
+import { isStopped, adviseOnHaltedVm } from '../../proxmox/guest-power.ts'
 import { listClusterGuests, listGuestsOnNode, type GuestSummary } from '../../proxmox/guests.ts'
 import {
   describeHaError,
@@ -37,6 +37,7 @@ import {
 import { findMigrationTarget, findUnmovableHaGuests } from './migration-targets.ts'
 import type { DrainedGuests } from './update-progress-record.ts'
 import type { DowntimeRequest } from './request.ts'
+import { isStuck } from '../../proxmox/run-state.ts'
 
 /**
  * Waits until no guest on the node is being backed up or migrated, and returns the running guests. Without `goesDown`,

@@ -3,7 +3,7 @@ import type { Operation } from '../../hosts/operations/operation.ts'
 import { createOperationRunner } from '../../hosts/operations/runner.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
 import { kindOf } from '../../proxmox/guest-kinds.ts'
-import { isStuck, isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
+import { isStopped, queryGuestPower } from '../../proxmox/guest-power.ts'
 import { doesHaLetRun } from '../../proxmox/ha-states.ts'
 import { listClusterGuests, listGuestsOnNode, queryNewestGuestTask, type GuestSummary } from '../../proxmox/guests.ts'
 import { ifOnlyTooSlow } from '../../ssh/too-slow.ts'
@@ -12,6 +12,7 @@ import { truncateOutput } from '../../hosts/truncate-output.ts'
 import { adviseToRunAgain, upkeepError, waitOrAbort } from './health-gates.ts'
 import type { DowntimeRequest } from './request.ts'
 import type { DrainedGuests } from './update-progress-record.ts'
+import { isStuck } from '../../proxmox/run-state.ts'
 
 export type GuestList = readonly GuestSummary[]
 export type GuestOperation = Omit<Operation<DowntimeRequest>, 'hosts' | 'queue'>

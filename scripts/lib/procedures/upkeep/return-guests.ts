@@ -3,7 +3,7 @@ import { listStorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { addDurations, typicalTime, variableTime } from '../../rollout/typical-times.ts'
 import { estimateMigration } from '../../hosts/operations/durations.ts'
 import { Cluster } from '../../proxmox/cluster.ts'
-import { isStopped, isStuck, refreshGuestPower } from '../../proxmox/guest-power.ts'
+import { isStopped, refreshGuestPower } from '../../proxmox/guest-power.ts'
 import { findClusterGuest, findCurrentGuest, listClusterGuests, type GuestSummary } from '../../proxmox/guests.ts'
 import { describeHaError, doesHaKeepStopped, formatHaResourceId, parseHaResourceVmid } from '../../proxmox/ha-states.ts'
 import { listReplicationJobs } from '../../proxmox/jobs.ts'
@@ -26,6 +26,7 @@ import { waitOrAbort } from './health-gates.ts'
 import { canReturnToNode } from './migration-targets.ts'
 import { isAvailableNode, listAvailableNodes, type DowntimeRequest } from './request.ts'
 import type { DrainedGuests } from './update-progress-record.ts'
+import { isStuck } from '../../proxmox/run-state.ts'
 
 export async function returnGuestsToNode(
   request: DowntimeRequest,

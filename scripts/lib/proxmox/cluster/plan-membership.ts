@@ -7,7 +7,7 @@ import { disarmAnyHaVersionAdvice } from '../disarm-advice.ts'
 import type { ProxmoxClusterMember, ProxmoxCluster, Renderer } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { refused, type FailureError } from '../../failure.ts'
-import type { PveNodeClusterFacts, LabFacts } from '../../hosts/state/facts.ts'
+import type { HostFacts, PveNodeClusterFacts, LabFacts } from '../../hosts/state/facts.ts'
 import { inflect } from '../../../../renderers/shared/words.ts'
 import { sumBy, filterValues, mapValues } from '../../../../renderers/shared/collections.ts'
 import type { JoinSettings } from './join-settings.ts'
@@ -35,6 +35,9 @@ interface NodeState extends PveNodeClusterFacts {
   readonly member: ProxmoxClusterMember
 }
 
+/** A review derives these from the lab. */
+export type MembershipFacts = ReadonlyMap<string, Pick<HostFacts, 'pve' | 'ha'>>
+
 type Nodes = readonly NodeState[]
 type JoinOrder = Pick<ClusterMembershipPlan, 'founder' | 'peer' | 'existingMembers' | 'joiningNodes'>
 
@@ -46,7 +49,7 @@ export function planClusterMembership(
   before: LabRendering,
   target: LabRendering,
   renderers: readonly Renderer[],
-  facts: LabFacts,
+  facts: MembershipFacts,
 ): ClusterMembershipPlan | null {
   for (const renderer of renderers) {
     const cluster = renderedCluster(target, renderer)
@@ -82,7 +85,7 @@ function listDroppedNodes(old: ProxmoxCluster | null, next: ProxmoxCluster | nul
 function findLeavingNodes(
   dropped: readonly string[],
   states: Nodes,
-  facts: LabFacts,
+  facts: MembershipFacts,
   target: LabRendering,
 ): readonly string[] {
   const removed = dropped.filter((host) => states.some((node) => node.cluster !== null && node.nodes.includes(host)))
@@ -109,7 +112,12 @@ function findLeavingNodes(
   return removed
 }
 
-function planJoinOrder(cluster: ProxmoxCluster, states: Nodes, facts: LabFacts, target: LabRendering): JoinOrder {
+function planJoinOrder(
+  cluster: ProxmoxCluster,
+  states: Nodes,
+  facts: MembershipFacts,
+  target: LabRendering,
+): JoinOrder {
   const inside = states.filter((node) => node.cluster !== null)
   refuseUninspectedNodes(cluster, states, inside)
   refuseUnreadyNodes(states, inside)
@@ -165,7 +173,7 @@ function refuseUnreadyNodes(nodeStates: Nodes, existingMembers: Nodes): void {
 }
 
 /** While the second node joins, the first node has only one of two votes, so an active HA could fence it. */
-function refuseFencingRisk({ member, nodes }: NodeState, existingMembers: Nodes, facts: LabFacts): void {
+function refuseFencingRisk({ member, nodes }: NodeState, existingMembers: Nodes, facts: MembershipFacts): void {
   const ha = facts.get(member.host)?.ha
   if (existingMembers.length > 0 && nodes.length > 1) return
   if (ha === undefined || ha === 'none' || ha === 'idle' || ha === 'disarmed') return

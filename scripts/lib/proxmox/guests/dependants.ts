@@ -5,7 +5,7 @@
 import { findStorageDependants, listStorageUsers, type StorageUsers } from '../../bundle/guests/storage-dependants.ts'
 import { failed, reasonOf } from '../../failure.ts'
 import { truncateOutput } from '../../hosts/truncate-output.ts'
-import { isStopped, isStuck, queryGuestPower, type GuestPower } from '../guest-power.ts'
+import { isStopped, queryGuestPower, type GuestPower } from '../guest-power.ts'
 import { findClusterGuest, listClusterGuests, queryNewestGuestTask, type GuestSummary } from '../guests.ts'
 import { describeHaError, doesHaKeepStopped, doesHaLetRun } from '../ha-states.ts'
 import { listNodeStorages } from '../storages.ts'
@@ -15,6 +15,7 @@ import type { HostCommands } from '../../hosts/hosts.ts'
 import { runOrFail, queryOrFail, type HostCommandRunner } from '../../hosts/command-runner.ts'
 import { malformedReplyError } from '../../hosts/call-errors.ts'
 import type { PveQueryRunner } from '../pvesh.ts'
+import { isStuck } from '../run-state.ts'
 
 /** Plain data, which can be stored as JSON. */
 export interface Dependant {

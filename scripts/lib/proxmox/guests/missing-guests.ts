@@ -21,6 +21,13 @@ import { formatGuestLabel } from '../guest-kinds.ts'
 import { listDeployedGuests } from '../../hosts/state/guest-edits.ts'
 import { indexGuestIdentities, isRecordedGuest, type ReplacedGuest } from './identity.ts'
 import { refuseTakeovers } from './takeover.ts'
+import {
+  findManualPackages,
+  identityChangedError,
+  isSameIdentity,
+  manualPackagesError,
+  type IdentityChange,
+} from './creation-rules.ts'
 
 /** A guest that the lab can create, with what the cluster reports about it. */
 interface DeclaredGuest {
@@ -72,7 +79,7 @@ export function addUncreatedGuests(survey: LabInspection, input: ExistenceInput)
   const states = indexGuestStates(survey.facts)
   const identities = findPreviousIdentities(survey.facts, input)
   const changed = all.filter((each) => hasChangedIdentity(each, identities[each.host], states, survey.facts, input))
-  if (changed.length > 0) throw identityChangedError(changed, identities)
+  if (changed.length > 0) throw identityChangedError(changed.map((each) => describeIdentityChange(each, identities)))
   const deployedVmids = new Set(listDeployedVmids(declared, input))
   const lost = declared.filter((each) => isLost(each, input, deployedVmids))
   const uncreatable = lost.filter(({ guest }) => guest.existing === true)
@@ -155,7 +162,7 @@ function hasChangedIdentity(
 ): boolean {
   const { host, guest, fact, state } = declared
   if (state !== undefined && isRecordedGuest(state) && fact?.tool !== guest.tool) return true
-  if (previous === undefined || (previous.vmid === guest.vmid && previous.tool === guest.tool)) return false
+  if (previous === undefined || isSameIdentity(previous, guest)) return false
 
   const old = states.get(previous.vmid)
   if (old !== undefined && (isDestroyed(old) || (old.kind === 'destroying' && old.node === null))) return false
@@ -171,16 +178,11 @@ function wasCreated(state: GuestState): boolean {
   return isRecordedGuest(state) || isMissing(state) || isGoneAfterRollback
 }
 
-function identityChangedError(changed: readonly DeclaredGuest[], identities: PerHost<VmidAndType>): FailureError {
-  const messages = changed.map(({ host, guest, fact }) => {
-    const previous = identities[host] ?? { vmid: guest.vmid, tool: fact?.tool ?? guest.tool }
-    return `${host} is ${formatGuestLabel(previous)} and cannot be changed to ${formatGuestLabel(guest)}`
-  })
-  const names = changed.map(({ host }) => host).join(', ')
-  return refused('guest-conflict', names, {
-    what: messages.join('; '),
-    next: `restore the previous VMID and type; to start again with the new ones, first deploy  destroy: ${changed[0]?.host}  in that file; or use a different name to create a new guest alongside the old one`,
-  })
+function describeIdentityChange(
+  { host, guest, fact }: DeclaredGuest,
+  identities: PerHost<VmidAndType>,
+): IdentityChange {
+  return { host, previous: identities[host] ?? { vmid: guest.vmid, tool: fact?.tool ?? guest.tool }, next: guest }
 }
 
 /**
@@ -267,21 +269,9 @@ function halfCreatedError(halfCreated: readonly DeclaredGuest[]): FailureError {
   })
 }
 
-/**
- * Refuses new guests that need packages unless quorate may install them. The user cannot install packages before the
- * guest exists, so the run would fail halfway.
- */
-function refuseManualPackages(uncreated: readonly DeclaredGuest[], { hosts, packages }: LabRendering): void {
-  if (packages === 'install') return
-  const needingPackages = uncreated.flatMap(({ host }) => {
-    const names = hosts[host]?.parts.flatMap(({ needs }) => Object.keys(needs.packages)) ?? []
-    return names.length === 0 ? [] : [{ host, names: unique(names).toSorted() }]
-  })
-  if (needingPackages.length === 0) return
-  throw refused('prerequisite-missing', needingPackages.map(({ host }) => host).join(', '), {
-    what: needingPackages.map(({ host, names }) => `${host} would be created and needs ${names.join(', ')}`).join('; '),
-    next: 'write  packages: install  in lab.yaml and deploy again',
-  })
+function refuseManualPackages(uncreated: readonly DeclaredGuest[], target: LabRendering): void {
+  const needing = uncreated.flatMap(({ host }) => findManualPackages(target, host) ?? [])
+  if (needing.length > 0) throw manualPackagesError(needing)
 }
 
 /** Returns the facts to assume for a guest that does not exist yet. */

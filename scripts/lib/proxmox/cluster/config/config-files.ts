@@ -1,7 +1,6 @@
 /** Reads the cluster-wide configuration files of Proxmox VE. */
 import type { Session } from '../../../hosts/session.ts'
 import { inspectFilesOnHost } from '../../../hosts/state/inspect.ts'
-import { unique } from '../../../../../renderers/shared/collections.ts'
 import { splitUserCfgLine } from '../../../../../renderers/shared/formats/pve-user-records.ts'
 
 export const pveConfigFileNames = [
@@ -40,13 +39,6 @@ export interface PveConfigProblem {
 export interface PveConfigCheckResult {
   readonly objections: readonly PveConfigProblem[]
   readonly warnings: readonly string[]
-}
-
-/** Returns the next step for a failure that has these problems. */
-export function adviseOnPveConfigProblems(problems: readonly PveConfigProblem[]): string {
-  const ids = unique(problems.map(({ accept }) => accept))
-  const overrideHint = ids.includes(undefined) ? '' : `. To deploy anyway, add --accept-loss ${ids.join(' ')}`
-  return `${unique(problems.map(({ fix }) => fix)).join('; ')}; then deploy again${overrideHint}`
 }
 
 export function pveConfigFileNameFromPath(path: string): PveConfigFileName | undefined {

@@ -1,5 +1,5 @@
-/** Checks a change to storage.cfg: no guest or backup job may lose its storage, and a new storage's pool must exist. */
-import { parsePveSectionsById, type PveSection } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
+/** Asks the nodes about a change to storage.cfg: which volumes the guests use, and whether a new storage's pool exists. */
+import { type PveSection } from '../../../../../renderers/shared/formats/parse-pve-sections.ts'
 import {
   parsePveStorageCfg,
   isStorageOnNode,
@@ -8,29 +8,17 @@ import {
 import type { Session } from '../../../hosts/session.ts'
 import { readGuestStorageUses } from '../../storage-users.ts'
 import { createQueryRunner } from '../../../hosts/command-runner.ts'
-import { unique } from '../../../../../renderers/shared/collections.ts'
 import { runBatchedCommands } from '../../../hosts/probe.ts'
 import { mapConcurrently } from '../../../map-concurrently.ts'
 import { describeCephFailure, runCephOnAnyHost } from '../../ceph/read-cluster.ts'
 import { runReadOnlyHostCommand } from '../../../hosts/client/commands.ts'
 import { kindOf } from '../../guest-kinds.ts'
-import { formatTruncatedList } from '../../../../../renderers/shared/words.ts'
 import type { PveConfigChange, PveConfigProblem, PveConfigCheckResult } from './config-files.ts'
+import type { GuestVolume } from './storage-losses.ts'
 
 type Storage = PveSection
 
 type Nodes = readonly [string, ...string[]]
-
-/** A volume or a folder that a guest's configuration, or one of its snapshots, refers to. */
-export interface GuestVolume {
-  readonly node: string
-  readonly vmid: number
-  readonly storage: string
-  /** The volume ID, for example "tank:vm-200-disk-0", or the path. */
-  readonly source: string
-  /** The content type that the guest needs. Null for an ISO image and a path. */
-  readonly content: 'images' | 'rootdir' | null
-}
 
 /** Lists the volumes of all guests in the node's cluster, including guests outside the lab. */
 export async function listGuestVolumes(session: Session, node: string): Promise<readonly GuestVolume[]> {
@@ -41,47 +29,6 @@ export async function listGuestVolumes(session: Session, node: string): Promise<
       return { node: home, vmid, storage, source, content }
     }),
   )
-}
-
-export function findStorageLosses(
-  change: PveConfigChange,
-  volumes: readonly GuestVolume[],
-): readonly PveConfigProblem[] {
-  const after = parsePveStorageCfg(change.after['storage.cfg'])
-  const jobs = [...parsePveSectionsById(change.after['jobs.cfg']).values()]
-  const problems: PveConfigProblem[] = []
-  for (const [id, old] of parsePveStorageCfg(change.before['storage.cfg'])) {
-    const storage = after.get(id)
-    const losses: { why: string; user: string }[] = []
-    for (const volume of volumes.filter((each) => each.storage === id)) {
-      const why = storage === undefined ? 'be removed' : cutOffReason(old, storage, volume)
-      if (why !== null) losses.push({ why, user: `guest ${volume.vmid} on ${volume.node} (${volume.source})` })
-    }
-    if (storage === undefined || losesContent(old, storage, 'backup')) {
-      const why = storage === undefined ? 'be removed' : 'no longer allow backups'
-      for (const job of jobs) if (job.get('storage') === id) losses.push({ why, user: `the backup job ${job.id}` })
-    }
-    if (losses[0] === undefined) continue
-    const users = formatTruncatedList(unique(losses.map(({ user }) => user)), 10)
-    const what = `the storage "${id}" would ${losses[0].why}, but it is used by ${users}`
-    const fix = `leave "${id}" unchanged in services/proxmox.yaml, or first move everything that uses it to another storage`
-    problems.push({ what, fix, accept: `storage@${id}` })
-  }
-  return problems
-}
-
-function cutOffReason(old: Storage, storage: Storage, { node, content, source }: GuestVolume): string | null {
-  const location = storageDataLocationKey(storage)
-  if (location !== storageDataLocationKey(old)) return `point to ${location}`
-  if (isStorageOnNode(old, node) && !isStorageOnNode(storage, node)) return `no longer be available on ${node}`
-  // The two settings keep the snapshots of a qcow2 disk in different places, so the API does not allow this either.
-  const chain = 'snapshot-as-volume-chain'
-  if (source.endsWith('.qcow2') && old.isSet(chain) !== storage.isSet(chain)) return `change "${chain}"`
-  return content !== null && losesContent(old, storage, content) ? `lose the content type "${content}"` : null
-}
-
-function losesContent(old: Storage, storage: Storage, content: string): boolean {
-  return old.list('content').includes(content) && !storage.list('content').includes(content)
 }
 
 /**

@@ -14,7 +14,6 @@ import {
 import { hasCloudInitDrive } from '../../../../../renderers/shared/guests/disks.ts'
 import { isProxmoxNicKey } from '../../../../../renderers/shared/guests/nics.ts'
 import { kindOf } from '../../guest-kinds.ts'
-import { isStuck } from '../../guest-power.ts'
 import type { GuestSummary } from '../../guests.ts'
 import { unique, sumBy } from '../../../../../renderers/shared/collections.ts'
 import type { ReplicationStatus } from '../../jobs.ts'
@@ -25,6 +24,7 @@ import {
 import type { PveNodeStorage } from '../../storages.ts'
 import { listHaRulesOfGuest } from './ha-rules.ts'
 import { canCopyVolumeOffline } from '../../../../../renderers/shared/guests/storage-transfer.ts'
+import { isStuck } from '../../run-state.ts'
 
 export type MigrationObstacleKind =
   | 'cluster'
@@ -55,10 +55,12 @@ export interface MigrationObstacle {
 /** By storage, the storage on the target that gets its volumes. Those of any other storage stay on it. */
 export type StorageMap = ReadonlyMap<string, string>
 
-/** What the source and target nodes report right before the migration. */
+/** What the source and target nodes report right before the migration. A review derives it from the lab. */
 export interface MigrationFacts {
   readonly guest: GuestSummary
   readonly config: ParsedGuestConfig
+  /** For a review, whose `config` lacks the devices. */
+  readonly ties?: readonly ConfiguredNodeTie[]
   /** The contents of files in /etc/pve, by relative path. */
   readonly files: ReadonlyMap<string, string>
   /** The replication jobs of the source node. */
@@ -122,7 +124,7 @@ function checkPlacement(add: AddObstacle, facts: Facts): void {
   const isActive = (id: string) => target.storages.some((storage) => storage.id === id && storage.isActive)
   const listKeys = (ties: readonly ConfiguredNodeTie[]) => unique(ties.map(({ key }) => key)).join(', ')
   const obstacles = findGuestPlacementObstacles({
-    ties: listConfiguredNodeTies(config.current),
+    ties: facts.ties ?? listConfiguredNodeTies(config.current),
     isRunning: guest.isRunning,
     storages: new Map(storages.map((id) => [id, isActive(id)])),
     networks: new Map(listConfiguredBridges(config).map((name) => [name, target.bridges.includes(name)])),

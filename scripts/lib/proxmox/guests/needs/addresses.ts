@@ -1,45 +1,6 @@
-/** Reads the addresses of guests, and finds the machines that already answer at them. */
-import { unique } from '../../../../../renderers/shared/collections.ts'
-import { parsePvePropertyString } from '../../../../../renderers/shared/formats/parse-property-string.ts'
-import { formatGuestKey, parseGuestKey } from '../../../../../renderers/shared/guests/keys.ts'
-import type { GuestLines } from '../../../../../renderers/shared/guests/kind.ts'
-import { nicAliasKind, nicKind } from '../../../../../renderers/shared/guests/nics.ts'
-import { formatSubOptionKey } from '../../../../../renderers/shared/guests/sub-options.ts'
-import { parseCidrAddress } from '../../../../../renderers/shared/network/subnet.ts'
+/** Finds the machines that already answer at an address. */
 import { queryOrFail } from '../../../hosts/command-runner.ts'
 import type { PveQueryRunner } from '../../pvesh.ts'
-
-export interface NicAddress {
-  /** BRIDGE or BRIDGE/TAG. */
-  readonly nic: string
-  readonly bridge: string
-  /** In canonical form, without the prefix length. */
-  readonly ip: string
-}
-
-/** The static addresses in a guest's view or in its lines from the lab, except on NICs that are disconnected. */
-export function listNicAddresses(lines: GuestLines): readonly NicAddress[] {
-  const addresses: NicAddress[] = []
-  for (const { key, nic, bridge } of listNics(lines)) {
-    if (lines.get(formatSubOptionKey(key, 'link_down')) === '1') continue
-
-    const properties = parsePvePropertyString(lines.get(key) ?? '')
-    for (const family of ['ip', 'ip6'])
-      for (const { ip } of parseCidrAddress(properties.get(family) ?? '')) addresses.push({ nic, bridge, ip })
-  }
-  return addresses
-}
-
-export function listNicBridges(lines: GuestLines): readonly string[] {
-  return unique(listNics(lines).map(({ bridge }) => bridge))
-}
-
-function listNics(lines: GuestLines) {
-  return [...lines.keys()]
-    .map(parseGuestKey)
-    .filter(({ kind, name }) => kind === nicKind && !lines.has(formatGuestKey(nicAliasKind, name)))
-    .map(({ key, name }) => ({ key, nic: name, bridge: name.split('/')[0] ?? '' }))
-}
 
 export interface AnsweringAddress {
   readonly ip: string

@@ -12,7 +12,7 @@ import { kindOf } from '../../guest-kinds.ts'
 import type { StorageDemand } from '../../storage-problem.ts'
 import type { GuestHardwareState } from '../hardware-state.ts'
 import { locateDisk } from '../locate-disk.ts'
-import { listNicAddresses, listNicBridges, type NicAddress } from './addresses.ts'
+import { type NicAddress, listNicBridges, listNicAddresses } from './nic-addresses.ts'
 
 export interface GuestNeeds extends Pick<GuestCreationPlan, 'node' | 'vmid' | 'tool'> {
   readonly name: string

@@ -1,0 +1,101 @@
+/** Names the settings that still have the address of a guest with "destroy". Pure. */
+import { defineEffect, type Lab, type LabEffect } from '../../../renderers/renderer.ts'
+import { isRecord, unique } from '../../../renderers/shared/collections.ts'
+import { listHostIps } from '../../../renderers/shared/guests/storage-servers.ts'
+import { appsFolder, asFoundFolder, hostDefinitionFile, labFile, networksFile } from '../../../renderers/shared/model/lab.ts'
+import { parseIpAddress } from '../../../renderers/shared/network/subnet.ts'
+
+const stillUsed = defineEffect('address-still-used', 'notice', 'Still uses the address of', 'guest')
+
+/** A text of the lab. `place` is the path to a value, or the number of a line. */
+interface Setting {
+  readonly file: string
+  readonly place: string
+  readonly text: string
+}
+
+/** Covers the guests that the change destroys, and the files that it gives the address of a guest destroyed earlier. */
+export function describeOrphanedAddresses(before: Lab, after: Lab): readonly LabEffect[] {
+  const doomed = Object.values(after.guestsToDestroy ?? {})
+  if (doomed.length === 0) return []
+
+  const taken = new Set(listOwnedAddresses(after))
+  const [oldSettings, settings] = [indexByAddress(before), indexByAddress(after)]
+  return doomed.flatMap(({ host }) => {
+    const { name, guest } = host
+    // The file may have lost an address, or its network, as it got the key.
+    const old = before.hosts[name]?.guest?.vmid === guest.vmid ? before.hosts[name] : undefined
+    const orphaned = unique([host, old ?? host].flatMap(listHostIps)).filter((ip) => !taken.has(ip))
+
+    return orphaned.flatMap((ip) => {
+      const known = new Set(old === undefined ? oldSettings.get(ip)?.map(({ file }) => file) : [])
+      const users = settings.get(ip)?.filter(({ file }) => !known.has(file)) ?? []
+      if (users.length === 0) return []
+      return stillUsed(name, `No host has ${ip} once ${name} is destroyed, but it is still in ${formatPlaces(users)}.`)
+    })
+  })
+}
+
+function listOwnedAddresses({ hosts, networks }: Lab): readonly string[] {
+  const virtual = Object.values(networks).flatMap(({ router, virtual: named = {} }) => [router, ...Object.values(named)])
+  return [...Object.values(hosts).flatMap(listHostIps), ...virtual.flat()]
+}
+
+function indexByAddress(lab: Lab): ReadonlyMap<string, readonly Setting[]> {
+  const index = new Map<string, Setting[]>()
+  for (const setting of listSettings(lab))
+    for (const ip of findAddresses(setting.text)) index.getOrInsert(ip, []).push(setting)
+  return index
+}
+
+function* listSettings(lab: Lab): Iterable<Setting> {
+  for (const [service, value] of Object.entries(lab.services))
+    yield* service === 'notify' ? listValues(labFile, value, service) : listValues(`services/${service}.yaml`, value)
+  for (const { name, gateway } of Object.values(lab.networks)) yield* listValues(networksFile, { gateway }, name)
+
+  for (const host of Object.values(lab.hosts)) {
+    const file = hostDefinitionFile(host)
+    yield* listValues(file, { reachedAt: host.reachedAt, create: host.guest?.create })
+    for (const { network, gateways } of Object.values(host.addresses))
+      yield* listValues(file, gateways, `addresses.${network}.gateway`)
+  }
+
+  const folders = { 'files/': lab.files, [appsFolder]: lab.appFiles, [asFoundFolder]: lab.asFound }
+  for (const [folder, files = {}] of Object.entries(folders))
+    for (const [path, content] of Object.entries(files))
+      if (typeof content === 'string') yield* listLines(`${folder}${path}`, content)
+}
+
+/** A key may be an address too. The items of a list are named only if they are maps. */
+function* listValues(file: string, value: unknown, place = ''): Iterable<Setting> {
+  if (typeof value === 'string') yield { file, place, text: value }
+  else if (Array.isArray(value))
+    for (const [index, item] of value.entries()) yield* listValues(file, item, isRecord(item) ? `${place}[${index}]` : place)
+  else if (isRecord(value))
+    for (const [key, item] of Object.entries(value)) {
+      const inner = place === '' ? key : `${place}.${key}`
+      yield { file, place: inner, text: key }
+      yield* listValues(file, item, inner)
+    }
+}
+
+function* listLines(file: string, content: string): Iterable<Setting> {
+  for (const [index, text] of content.split('\n').entries())
+    if (!text.trimStart().startsWith('#')) yield { file, place: `line ${index + 1}`, text }
+}
+
+/** Whole addresses only, also with a port, in a URL or at the end of a sentence. */
+const ipv4Pattern = /(?<!\d\.?)\d{1,3}(?:\.\d{1,3}){3}(?!\.?\d)/g
+/** A name and a colon may come first, as in Docker's "db:2001:db8::1". */
+const ipv6Pattern = /(?<![\w:])(?:[\w-]{1,63}:)?((?:[\da-f]{0,4}:){2,7}[\da-f]{0,4})(?![\w:])/gi
+
+/** In canonical form. */
+function findAddresses(text: string): readonly string[] {
+  const ipv6 = [...text.matchAll(ipv6Pattern)].flatMap(([whole, rest = '']) => (parseIpAddress(whole) ?? parseIpAddress(rest))?.ip ?? [])
+  return [...(text.match(ipv4Pattern) ?? []), ...ipv6]
+}
+
+function formatPlaces(settings: readonly Setting[]): string {
+  const byFile = [...Map.groupBy(settings, ({ file }) => file)]
+  return byFile.map(([file, own]) => `${file} (${unique(own.map(({ place }) => place)).join(', ')})`).join(', ')
+}
