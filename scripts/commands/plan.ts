@@ -1,5 +1,5 @@
 /** `quorate plan`: shows the rollout from a base revision to the working tree. */
-import { planWithEffects } from '../lib/analysis/plan-with-effects.ts'
+import { planForReview } from '../lib/review/refusals/predict.ts'
 import { describeRenamedHosts } from '../lib/analysis/lab-edits.ts'
 import { describeCurrentRevision } from '../lib/bundle/revisions/git.ts'
 import { buildFileDiffs, createChangedLineCounter } from '../lib/bundle/diff.ts'
@@ -26,8 +26,8 @@ export interface PlanCommandOptions extends LabCommandOptions {
 }
 
 /**
- * Prints the rollout, or why it is refused. Returns 0 if it is safe and 4 if it is refused. Throws a FailureError if
- * the lab cannot be rendered.
+ * Prints the rollout, or why it is refused. Returns 4 if no order of steps is safe, and otherwise 0, also if it predicts
+ * that the hosts will refuse. Throws a FailureError if the lab cannot be rendered.
  */
 export async function runPlanCommand(options: PlanCommandOptions, output: TerminalOutput): Promise<ExitCode> {
   const columns = readableColumns(output.columns)
@@ -38,7 +38,7 @@ export async function runPlanCommand(options: PlanCommandOptions, output: Termin
   const [oldLab, newLab] = labs
   if (oldLab !== undefined && newLab !== undefined) terminal.note(describeRenamedHosts(oldLab, newLab))
   if (note !== '') terminal.note(note)
-  const { result: planned, effects: found, edits } = planWithEffects(sides)
+  const { result: planned, effects: found, edits } = planForReview(sides)
   const abandoned = found.some(isCreation) ? await findAbandonedGuests(options.lab) : new Map<number, string>()
   const effects = qualifyReusedVmids(found, after, abandoned)
   const result = addPredictedDuration(planned, sides)

@@ -1,6 +1,6 @@
 /** A small Proxmox VE cluster with two guests, and functions that plan and review an edit to a lab. */
 import { renderers } from '../../renderers/index.ts'
-import { planWithEffects } from '../../scripts/lib/analysis/plan-with-effects.ts'
+import { planForReview } from '../../scripts/lib/review/refusals/predict.ts'
 import { diffAllowedTraffic } from '../../scripts/lib/analysis/reachability.ts'
 import { listRenderedFileChanges } from '../../scripts/lib/bundle/compare.ts'
 import { buildFileDiffs } from '../../scripts/lib/bundle/diff.ts'
@@ -65,7 +65,7 @@ export function planEdit(from: LabValues, to: LabValues) {
     renderers,
     isReencrypted: false,
   }
-  return { ...sides, ...planWithEffects(sides) }
+  return { ...sides, ...planForReview(sides) }
 }
 
 export function reviewEdit(from: LabValues, to: LabValues): ReviewData {

@@ -3,7 +3,7 @@ import { defineEffect, type Lab, type LabEffect } from '../../renderer.ts'
 import { getOwn } from '../../shared/collections.ts'
 import { bootDiskSlot } from '../../shared/guests/disks.ts'
 import type { GuestToDestroy } from '../../shared/model/lab.ts'
-import { listLabGuests, proxmoxService, type VmOrContainerHost } from '../definition.ts'
+import { proxmoxService, type VmOrContainerHost } from '../definition.ts'
 import { hasCreateOptions, resolveGuestHardwareSpec } from '../guests/guest-spec.ts'
 import type { GuestBeforeAndAfter } from './guest-pairs.ts'
 
@@ -36,13 +36,6 @@ function findGuestToDestroy(lab: Lab, { name, guest }: VmOrContainerHost): Guest
 
 function describeDestruction(before: Lab, after: Lab, { host, finalBackup }: GuestToDestroy): LabEffect {
   const { name, guest } = host
-  const owner = listLabGuests(before).find((each) => each.guest.vmid === guest.vmid && each.name !== name)?.name
-  if (owner !== undefined)
-    return notDestroyed(
-      name,
-      `VMID ${guest.vmid} belongs to ${owner}, so the deployment is refused. To destroy that guest, write  destroy: ${owner}  in guests/${owner}.yaml.`,
-    )
-
   const old = getOwn(before.hosts, name)
   const isInLab = old?.guest?.vmid === guest.vmid
   if (old?.guest != null && !isInLab)

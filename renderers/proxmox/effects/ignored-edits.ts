@@ -2,15 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, type GuestCreateOptions } from '../../renderer.ts'
 import { adviseOnMovingDisk, suspendProtection } from '../../shared/formats/guest-commands.ts'
-import {
-  bootDiskSlot,
-  diskKind,
-  firstDiskKind,
-  mountKind,
-  storageKind,
-  tpmKind,
-  tpmSlot,
-} from '../../shared/guests/disks.ts'
+import { bootDiskSlot, diskKind, firstDiskKind, mountKind, tpmKind, tpmSlot } from '../../shared/guests/disks.ts'
 import { describeGuestKeyWithoutArticle, formatGuestKey, parseGuestKey } from '../../shared/guests/keys.ts'
 import type { GuestKeyKind } from '../../shared/guests/kind.ts'
 import { macKind, nicKind } from '../../shared/guests/nics.ts'
@@ -42,14 +34,13 @@ function allowDespiteProtection(change: GuestChange, command: string): string {
   return suspendProtection(locateGuest(change), command, { before, after })
 }
 
-/** A disk that names no storage is on the storage that the first disk had. */
+/** Another storage for any other disk is not ignored, but refused. */
 function listStorageEdits(change: GuestChange): Sentences {
-  const { name, old, next, lines } = change
+  const { name, old, next } = change
   const { type, create, lossMinutes } = next.host.guest
   const from = resolveGuestStorage(old.lab, old.host)
   const to = resolveGuestStorage(next.lab, next.host)
   const isNamed = old.host.guest.create.storage !== create.storage
-  const oldDisks = { ...old.host.guest.create.disks, ...old.host.guest.create.mounts }
   const move = (slot: string, target: string) => adviseOnMovingDisk(locateGuest(change), slot, target)
   const sentences: string[] = []
   const stays = `The disk of ${name} stays on ${from}`
@@ -58,13 +49,6 @@ function listStorageEdits(change: GuestChange): Sentences {
     sentences.push(`${stays}, unless you ${move(type === 'vm' ? bootDiskSlot(create) : 'rootfs', to)}`)
   else if (isLeft && lossMinutes !== undefined)
     sentences.push(`${stays}, which is no longer the default. Add "storage: ${from}" under "create".`)
-  // A migration copies the other disks.
-  if (old.host.guest.node !== next.host.guest.node) return sentences
-  for (const { kind, name: place, old: source = from, next: target = source } of lines) {
-    if (kind !== storageKind || !Object.hasOwn(oldDisks, place) || target === source) continue
-    const advice = move(type === 'vm' ? place : 'mpN', target)
-    sentences.push(`The disk ${place} of ${name} is not moved. Before the deployment, ${advice}`)
-  }
   return sentences
 }
 

@@ -2,7 +2,13 @@
 import { defineEffect, type Lab, type LabEffect } from '../../../renderers/renderer.ts'
 import { isRecord, unique } from '../../../renderers/shared/collections.ts'
 import { listHostIps } from '../../../renderers/shared/guests/storage-servers.ts'
-import { appsFolder, asFoundFolder, hostDefinitionFile, labFile, networksFile } from '../../../renderers/shared/model/lab.ts'
+import {
+  appsFolder,
+  asFoundFolder,
+  hostDefinitionFile,
+  labFile,
+  networksFile,
+} from '../../../renderers/shared/model/lab.ts'
 import { parseIpAddress } from '../../../renderers/shared/network/subnet.ts'
 
 const stillUsed = defineEffect('address-still-used', 'notice', 'Still uses the address of', 'guest')
@@ -37,7 +43,10 @@ export function describeOrphanedAddresses(before: Lab, after: Lab): readonly Lab
 }
 
 function listOwnedAddresses({ hosts, networks }: Lab): readonly string[] {
-  const virtual = Object.values(networks).flatMap(({ router, virtual: named = {} }) => [router, ...Object.values(named)])
+  const virtual = Object.values(networks).flatMap(({ router, virtual: named = {} }) => [
+    router,
+    ...Object.values(named),
+  ])
   return [...Object.values(hosts).flatMap(listHostIps), ...virtual.flat()]
 }
 
@@ -70,7 +79,8 @@ function* listSettings(lab: Lab): Iterable<Setting> {
 function* listValues(file: string, value: unknown, place = ''): Iterable<Setting> {
   if (typeof value === 'string') yield { file, place, text: value }
   else if (Array.isArray(value))
-    for (const [index, item] of value.entries()) yield* listValues(file, item, isRecord(item) ? `${place}[${index}]` : place)
+    for (const [index, item] of value.entries())
+      yield* listValues(file, item, isRecord(item) ? `${place}[${index}]` : place)
   else if (isRecord(value))
     for (const [key, item] of Object.entries(value)) {
       const inner = place === '' ? key : `${place}.${key}`
@@ -91,7 +101,9 @@ const ipv6Pattern = /(?<![\w:])(?:[\w-]{1,63}:)?((?:[\da-f]{0,4}:){2,7}[\da-f]{0
 
 /** In canonical form. */
 function findAddresses(text: string): readonly string[] {
-  const ipv6 = [...text.matchAll(ipv6Pattern)].flatMap(([whole, rest = '']) => (parseIpAddress(whole) ?? parseIpAddress(rest))?.ip ?? [])
+  const ipv6 = [...text.matchAll(ipv6Pattern)].flatMap(
+    ([whole, rest = '']) => (parseIpAddress(whole) ?? parseIpAddress(rest))?.ip ?? [],
+  )
   return [...(text.match(ipv4Pattern) ?? []), ...ipv6]
 }
 

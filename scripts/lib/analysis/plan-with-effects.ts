@@ -15,12 +15,14 @@ import { omitRemovedGuests } from '../bundle/guests/removed-guests.ts'
 
 const recorded = defineEffect('settings-recorded', 'info', 'Records new settings for', 'host')
 
-/** Plans a change and lists its effects, without contacting any host. A refused plan has no effects. Pure. */
-export function planWithEffects(sides: Omit<BaseRevisionComparison, 'base'>): {
+export interface PlanWithEffects {
   readonly result: PlannerResult
   readonly effects: readonly LabEffect[]
   readonly edits?: readonly LabEdit[]
-} {
+}
+
+/** Plans a change and lists its effects, without contacting any host. A refused plan has no effects. Pure. */
+export function planWithEffects(sides: Omit<BaseRevisionComparison, 'base'>): PlanWithEffects {
   const { before, after, changes, renderers, baseLab, isReencrypted } = sides
   const refusals = findGuestRenameRefusals(sides.renames, before.hosts, renderers)
   if (refusals.length > 0) return { result: { kind: 'refused', refusals }, effects: [] }

@@ -31,7 +31,9 @@ function predictOnHost(apps: ApplicationHost): readonly Prediction[] {
     volumes: deployed.flatMap((app) => listVolumes(app, 'volume').map((name) => ({ name }))),
   }
   const predict = (code: FailureCode, subject: string, problems: readonly ApplicationProblem[]): Prediction[] =>
-    problems.length === 0 ? [] : [{ error: applicationError(code, host, problems), verb: 'change', subject, noun: 'application' }]
+    problems.length === 0
+      ? []
+      : [{ error: applicationError(code, host, problems), verb: 'change', subject, noun: 'application' }]
 
   return [
     ...deployed.flatMap((app) => {
@@ -39,7 +41,11 @@ function predictOnHost(apps: ApplicationHost): readonly Prediction[] {
       return predict('application-dependency-missing', app.name, omitCreatedByItems(apps, vanishing))
     }),
     ...changed.flatMap((app) =>
-      predict('application-setting-fixed', app.name, findUnchangeableObjects(host, { ...apps, changed: [app] }, objects)),
+      predict(
+        'application-setting-fixed',
+        app.name,
+        findUnchangeableObjects(host, { ...apps, changed: [app] }, objects),
+      ),
     ),
   ]
 }

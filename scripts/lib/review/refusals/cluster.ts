@@ -21,7 +21,13 @@ import type { PlannedChange, Prediction } from './prediction.ts'
 
 export function predictClusterRefusals(change: PlannedChange): readonly Prediction[] {
   if (Object.keys(change.before.hosts).length === 0) return []
-  const predictors = [predictOtherName, predictMembership, predictRemovedBridge, predictNodeAddresses, predictStorageLosses]
+  const predictors = [
+    predictOtherName,
+    predictMembership,
+    predictRemovedBridge,
+    predictNodeAddresses,
+    predictStorageLosses,
+  ]
   return predictors.flatMap((predict) => predict(change) ?? [])
 }
 
@@ -56,12 +62,16 @@ function predictMembership(change: PlannedChange): readonly Prediction[] {
     if (!members.includes(nodes.split(', ')[0] ?? ''))
       return [{ ...about, verb: 'add the node', unless: 'the nodes are in one cluster already', isUncertain: true }]
 
-    const remark = 'To let quorate move or destroy the guests, deploy that first, and remove the node in a later commit.'
+    const remark =
+      'To let quorate move or destroy the guests, deploy that first, and remove the node in a later commit.'
     return [{ ...about, verb: 'remove the node', unless: 'its guests have left', replaces: ['node-leaves'], remark }]
   }
 }
 
-function assumeMembershipFacts({ before, after, deployed }: PlannedChange, members: readonly string[]): MembershipFacts {
+function assumeMembershipFacts(
+  { before, after, deployed }: PlannedChange,
+  members: readonly string[],
+): MembershipFacts {
   const nodes = Object.values({ ...before.hosts, ...after.hosts }).filter(({ kind }) => kind === 'node')
   const byNode = Object.groupBy(deployed.hosts, ({ guest }) => guest.node)
   const counts = mapValues(byNode, (guests) => guests?.length ?? 0)
@@ -102,13 +112,19 @@ function predictStorageLosses(change: PlannedChange): readonly Prediction[] {
 
   const listFiles = (lab: LabRendering) => {
     const node = Object.hasOwn(lab.hosts, write.host) ? write.host : (listMembers(change, lab)[0] ?? '')
-    return { 'storage.cfg': readClusterFile(lab, node, 'storage.cfg'), 'jobs.cfg': readClusterFile(lab, node, 'jobs.cfg') }
+    return {
+      'storage.cfg': readClusterFile(lab, node, 'storage.cfg'),
+      'jobs.cfg': readClusterFile(lab, node, 'jobs.cfg'),
+    }
   }
   const losses = findStorageLosses({ before: listFiles(before), after: listFiles(after) }, listGuestVolumes(change))
 
   return losses.map((loss) => {
     const subject = loss.accept?.replace('storage@', '') ?? ''
-    const error = refused('cluster-config-unsafe', write.host, { what: loss.what, next: adviseOnPveConfigProblems([loss]) })
+    const error = refused('cluster-config-unsafe', write.host, {
+      what: loss.what,
+      next: adviseOnPveConfigProblems([loss]),
+    })
     const unless = 'you have moved the disks by hand'
     return { error, verb: 'change the storage', subject, noun: 'storage', unless, replaces: ['storage-removed'] }
   })

@@ -9,7 +9,11 @@ import { formatFlag } from '../../../../renderers/shared/guests/properties.ts'
 import { resolveGuestStorage } from '../../../../renderers/shared/guests/storage-servers.ts'
 import { normalizeGuestConfig } from '../../../../renderers/shared/guests/view.ts'
 import { defaultDiskGiB, type VmDisk } from '../../../../renderers/shared/model/guest-create-options.ts'
-import { findStorageDefinition, listLabGuests, type VmOrContainerHost } from '../../../../renderers/proxmox/definition.ts'
+import {
+  findStorageDefinition,
+  listLabGuests,
+  type VmOrContainerHost,
+} from '../../../../renderers/proxmox/definition.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { BaseRevisionComparison } from '../../bundle/revisions/compare-with-base.ts'
 import { plannedFileText } from '../../deploy/step-writes.ts'
@@ -46,7 +50,9 @@ export function hideAssumedNames(text: string): string {
 }
 
 /** Reads a guest only when asked, because a lab may have thousands. */
-export function indexDeployedGuests(sides: Pick<BaseRevisionComparison, 'before' | 'after' | 'baseLab'>): DeployedGuests {
+export function indexDeployedGuests(
+  sides: Pick<BaseRevisionComparison, 'before' | 'after' | 'baseLab'>,
+): DeployedGuests {
   const { before, after, baseLab } = sides
   const hosts = baseLab === null ? [] : listLabGuests(baseLab)
   const byVmid = new Map(hosts.map((host) => [host.guest.vmid, host]))
@@ -102,9 +108,13 @@ function listDrives(lab: Lab, { guest: { type, vmid, create } }: VmOrContainerHo
   return [
     first.join(','),
     ...Object.entries(disks).map(([slot, each]) => disk(slot, each)),
-    ...Object.entries(mounts).map(([folder, each], index) => `${disk(`mp${firstAssumedMount + index}`, each)},mp=${folder}`),
+    ...Object.entries(mounts).map(
+      ([folder, each], index) => `${disk(`mp${firstAssumedMount + index}`, each)},mp=${folder}`,
+    ),
     ...(create.tpm === true ? [`${volume(tpmSlot)},version=v2.0`] : []),
-    ...Object.entries(cdroms).map(([slot, iso]) => `${slot}: ${isDescribed(iso.split(':')) ? iso : 'none'},media=cdrom`),
+    ...Object.entries(cdroms).map(
+      ([slot, iso]) => `${slot}: ${isDescribed(iso.split(':')) ? iso : 'none'},media=cdrom`,
+    ),
     ...Object.entries(nodeDisks).map(([slot, { device }]) => `${slot}: ${device}`),
   ]
 }

@@ -29,7 +29,12 @@ export function predictDestructionRefusals(change: PlannedChange): readonly Pred
   })
 }
 
-function predictRefusal(change: PlannedChange, name: string, plan: GuestDestructionPlan, old: DeployedGuest): Prediction | null {
+function predictRefusal(
+  change: PlannedChange,
+  name: string,
+  plan: GuestDestructionPlan,
+  old: DeployedGuest,
+): Prediction | null {
   const { before, after } = change
   const { node } = old.host.guest
   const predict = (error: FailureError, remark?: string): Prediction => {

@@ -69,8 +69,16 @@ function predictHardwareRefusals({ name, plan, old }: ChangingGuest, isMoving: b
   const { storage, deployed, wanted, host } = old
   const about = { subject: name, noun: 'guest', unless: `you have changed its disks by hand` }
   const predictions: Prediction[] = []
-  if (storage !== undefined && storage !== plan.storage && changesReplication(deployed.get('copies'), wanted.get('copies')))
-    predictions.push({ ...about, error: storageMismatchError(name, plan.storage, storage), verb: 'change the replication of' })
+  if (
+    storage !== undefined &&
+    storage !== plan.storage &&
+    changesReplication(deployed.get('copies'), wanted.get('copies'))
+  )
+    predictions.push({
+      ...about,
+      error: storageMismatchError(name, plan.storage, storage),
+      verb: 'change the replication of',
+    })
 
   // Of a guest that quorate has not created, the old lab may have had the wrong slots.
   const { existing, clone, diskGiB } = host.guest.create ?? {}
@@ -105,7 +113,9 @@ function predictUsedAddresses(
     const isDoomed = after.guestsToDestroy?.[owner]?.vmid === vmid
     const error = refused('address-in-use', name, {
       what: `${name} would get ${ip} on ${bridge}, but ${owner} still has that address`,
-      next: isDoomed ? adviseOnSuccessor(name, owner) : `write another address in guests/${name}.yaml, or ${free} in an earlier deployment`,
+      next: isDoomed
+        ? adviseOnSuccessor(name, owner)
+        : `write another address in guests/${name}.yaml, or ${free} in an earlier deployment`,
     })
     const verb = old === undefined ? 'create' : 'change the address of'
     const isUncertain = holder.host.guest.create?.boot === false
