@@ -33,6 +33,7 @@ export type MigrationObstacleKind =
   | 'device'
   | 'storage'
   | 'target-storage'
+  | 'ha-storage'
   | 'space'
   | 'snapshot'
   | 'bridge'
@@ -183,9 +184,9 @@ function mapStorage({ storageMap }: Facts, storage: string | undefined): string 
 function checkTargetStorages(add: AddObstacle, facts: Facts): void {
   const { guest, config, jobs, storageMap = new Map<string, string>(), sourceStorages = [], target } = facts
   if (storageMap.size === 0) return
-  if (guest.ha !== '') add('target-storage', 'HA cannot change the storage of a guest')
+  if (guest.ha !== '') add('ha-storage', 'HA cannot change the storage of a guest')
   if (jobs.some(({ vmid }) => vmid === guest.vmid))
-    add('target-storage', 'a replicated guest cannot change its storage')
+    add('ha-storage', 'a replicated guest cannot change its storage')
 
   const local = listLocalVolumes(facts, config.current)
   for (const [from, to] of storageMap) {
