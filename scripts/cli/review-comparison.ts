@@ -24,6 +24,7 @@ import { unique } from '../../renderers/shared/collections.ts'
 import { pluralize } from '../../renderers/shared/words.ts'
 import { formatLabProblems } from '../lib/definition/problem.ts'
 import { splitProblemsByAge } from '../lib/review/review-data.ts'
+import { planForReview } from '../lib/review/refusals/predict.ts'
 
 export interface ReviewComparison {
   /** `sides.base` is the commit that was chosen. */
@@ -57,6 +58,8 @@ interface ReviewContext {
 interface Candidate {
   readonly sides: BaseRevisionComparison
   readonly risks: ChangeRisks
+  /** Set if its plan fails the review. A predicted refusal does not. */
+  readonly isRejected: boolean
 }
 
 /** More undeployed commits than this, without a failed deployment, mean that the ref is not kept up to date. */
@@ -190,6 +193,7 @@ async function compareWithLastValid(context: ReviewContext): Promise<BaseRevisio
  * `deploy` plans again from what they really have.
  */
 async function prefersDeployed(context: ReviewContext, fromBase: Candidate, fromDeployed: Candidate): Promise<boolean> {
+  if (fromDeployed.isRejected && !fromBase.isRejected) return false
   if (fromDeployed.risks.refusals.length > 0 && fromBase.risks.refusals.length === 0) return false
   return findOtherRisks(fromBase.risks, fromDeployed.risks) !== null || (await editsUndeployedFiles(context))
 }
@@ -218,5 +222,6 @@ async function tryCompare(lab: WorkingTreeLab, commit: string): Promise<Candidat
 }
 
 function toCandidate(sides: BaseRevisionComparison): Candidate {
-  return { sides, risks: listChangeRisks(sides) }
+  const plan = planForReview(sides)
+  return { sides, risks: listChangeRisks(plan), isRejected: plan.result.kind === 'refused' }
 }

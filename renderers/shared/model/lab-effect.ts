@@ -47,6 +47,11 @@ export function isRefusalEffect({ kind }: Pick<LabEffect, 'kind'>): boolean {
   return kind.startsWith(refusalKindPrefix)
 }
 
+/** The detail of such an effect is "The deployment will be refused: REASON. Fix: ADVICE." This returns all after the colon. */
+export function findRefusalReason({ detail }: LabEffect): string {
+  return detail.slice(detail.indexOf(': ') + 2)
+}
+
 const accessKinds = new Set([
   'access-granted',
   'access-kept',

@@ -25,6 +25,7 @@ import { describeFolders } from './folder-effects.ts'
 import { addHandoverEffects } from './handover-effects.ts'
 import { describeInterruptions } from './interruption-effects.ts'
 import { describeRecordedFacts } from './recorded-effects.ts'
+import { describeOrphanedAddresses } from './orphaned-addresses.ts'
 import { describePorts } from './port-effects.ts'
 import { describeLeftoverFiles } from './leftover-effects.ts'
 import { describeHidingMounts } from './mount-effects.ts'
@@ -43,7 +44,6 @@ const nodeLeaves = defineEffect('node-leaves', 'notice', 'Removes the node', 'no
 const rebooted = defineEffect('guest-rebooted', 'outage', 'Reboots', 'guest')
 const reencrypted = defineEffect('secrets-reencrypted', 'info', 'Re-encrypts', 'file')
 const backupKeyReplaced = defineEffect('backup-key-replaced', 'loss', 'Replaces the backup key of', 'storage')
-const labRenamed = defineEffect('lab-renamed', 'notice', 'Renames the', 'lab')
 const policyChanged = defineEffect('policy-changed', 'info', 'Changes the', 'setting')
 
 export interface EffectInputs {
@@ -97,15 +97,14 @@ function describeLabsAsRendered(before: Lab, { after, backedUp, renderers }: Eff
 
 function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): readonly LabEffect[] {
   const [oldNodes = [], nodes = []] = [before, after].map((lab) => listNodes(lab).map(({ name }) => name))
-  const release = `The hosts still belong to the lab ${before.name}. Before you deploy, run: quorate release HOSTS --apply`
   return [
-    ...(before.name === after.name ? [] : [labRenamed('lab', release)]),
     ...setDifference(nodes, oldNodes).map((node) => nodeJoins(node, `${node} joins the lab.`)),
     ...setDifference(oldNodes, nodes).map((node) => nodeLeaves(node, describeDeparture(before, node))),
     ...renderers.flatMap((renderer) => renderer.effects?.(before, after) ?? []),
     ...describeGuestSystemChanges(before, after, renderers),
     ...describeRecordedFacts(before, after),
     ...describeLeftServices(before, after, renderers),
+    ...describeOrphanedAddresses(before, after),
     ...describeHidingMounts(before, after, renderers),
     ...describePorts(before, after, renderers, abbreviate),
     ...(oldNodes.length === 0 ? [] : describePolicies(before, after, renderers)),

@@ -12,6 +12,7 @@ import { listLabChangeEffects } from './effects.ts'
 import { listLabEdits } from './lab-edits.ts'
 import { listBackedUpVmids } from '../bundle/guests/backed-up-vmids.ts'
 import { omitRemovedGuests } from '../bundle/guests/removed-guests.ts'
+import { findRefusalReason, isRefusalEffect } from '../../../renderers/shared/model/lab-effect.ts'
 
 const recorded = defineEffect('settings-recorded', 'info', 'Records new settings for', 'host')
 
@@ -62,12 +63,13 @@ function describeRecords({ before, after }: Pick<BaseRevisionComparison, 'before
 
 export type ChangeRisks = Omit<RisksFromOtherCommit, 'commit'>
 
-export function listChangeRisks(sides: BaseRevisionComparison): ChangeRisks {
-  const { result, effects } = planWithEffects(sides)
+export function listChangeRisks({ result, effects }: PlanWithEffects): ChangeRisks {
+  const predicted = effects.filter(isRefusalEffect)
+  const reasons = result.kind === 'refused' ? result.refusals.map(({ why }) => why) : predicted.map(findRefusalReason)
   return {
-    refusals: result.kind === 'refused' ? unique(result.refusals.map(({ why }) => why)) : [],
+    refusals: unique(reasons),
     effects: effects
-      .filter(({ severity }) => severity !== 'info')
+      .filter((effect) => effect.severity !== 'info' && !predicted.includes(effect))
       .map(({ severity, action, subject, noun, detail }) => ({ severity, action, subject, noun, detail })),
   }
 }

@@ -9,7 +9,7 @@ import { labValuesToSources, type LabValues } from '../../settings/lab-files.ts'
 import { sampleCases } from '../../tools/cases.ts'
 import { useAndClose } from '../../tools/closing.ts'
 import { planEdit } from '../everyday-lab.ts'
-import { listLabs, scenarios } from './scenarios.ts'
+import { listLabs, mail, scenarios } from './scenarios.ts'
 
 /** Also removes the files that only `others` have. */
 function listFiles(lab: LabValues, ...others: readonly LabValues[]): Record<string, string | null> {
@@ -18,24 +18,27 @@ function listFiles(lab: LabValues, ...others: readonly LabValues[]): Record<stri
 }
 
 async function assertDeployed(bench: RecoveryBench, flags: Partial<DeployCommandOptions> = {}): Promise<void> {
-  const { exit, printed, refusals, failure } = await bench.deploy(flags)
-  assert.is(exit, 0, JSON.stringify(refusals ?? failure) + printed.slice(-600))
+  const { exit, refusals, failure } = await bench.deploy(flags)
+  assert.is(exit, 0, JSON.stringify(refusals ?? failure))
 }
 
 for (const scenario of sampleCases(scenarios, 3))
   test(`refused, with a way out: ${scenario.name}`, () => {
     const { first, refused, steps } = listLabs(scenario)
-    return useAndClose(startBenchForLab(listFiles(first, guestLabFiles)), async (bench) => {
+    // A container is simulated only if the bench's first lab has it.
+    const withHosts = [first, ...steps].find((lab) => mail in lab) ?? first
+    return useAndClose(startBenchForLab(listFiles(withHosts, guestLabFiles)), async (bench) => {
       const commit = (lab: LabValues) => bench.commit(listFiles(lab, first, refused, ...steps))
+      if (withHosts !== first) await commit(first)
       const hasHa = /survives|"ha"/.test(JSON.stringify(first))
       await assertDeployed(bench, { adopt: true, acceptOutage: hasHa ? ['watchdog'] : [] })
 
       await commit(refused)
       const predicted = planEdit(first, refused).effects.filter(isRefusalEffect)
-      const { exit, failure, refusals, printed } = await bench.deploy()
+      const { exit, failure, refusals } = await bench.deploy()
       const codes = (refusals ?? [failure]).map((each) => `refused-${each?.code}`)
       const expected = predicted.map(({ kind }) => kind)
-      assert.equal([exit, codes.toSorted()], [4, expected.toSorted()], JSON.stringify(refusals ?? failure) + printed)
+      assert.equal([exit, codes.toSorted()], [4, expected.toSorted()], JSON.stringify(refusals ?? failure))
 
       if (scenario.byHand !== undefined)
         await assertDeployed(bench, await scenario.byHand(bench, predicted[0]?.detail ?? ''))

@@ -50,7 +50,7 @@ export const baseLab: LabValues = {
 }
 
 export const container = (create: Json = {}, keys: Json = {}): Json =>
-  applyMergePatch<Json>({ type: 'lxc', vmid: 141, node: 'pve1', os: 'other', addresses: { lan: '192.0.2.41' }, create: { storage: 'both', template: 'local:vztmpl/own.tar.zst' } }, { create, ...(keys as object) })
+  applyMergePatch<Json>({ type: 'lxc', vmid: 141, node: 'pve1', addresses: { lan: '192.0.2.41' }, create: { storage: 'both' } }, { create, ...(keys as object) })
 
 export const vm = (create: Json = {}, keys: Json = {}): Json =>
   applyMergePatch<Json>({ type: 'vm', vmid: 152, node: 'pve1', os: 'other', addresses: { lan: '192.0.2.52' }, create: { storage: 'both', image: 'local:import/a.qcow2' } }, { create, ...(keys as object) })
@@ -112,7 +112,7 @@ const destructions: readonly Scenario[] = [
   },
 ]
 
-const successor = { 'guests/post.yaml': container({}, { vmid: 142 }) }
+const successor = { 'guests/post.yaml': vm({}, { addresses: { lan: '192.0.2.41' } }) }
 
 const guests: readonly Scenario[] = [
   {
@@ -135,12 +135,12 @@ const guests: readonly Scenario[] = [
   },
   {
     name: 'a guest gets another VMID',
-    deployed: { [mail]: container() },
-    change: { [mail]: { vmid: 143 } },
+    deployed: { [crm]: vm() },
+    change: { [crm]: { vmid: 153 } },
     code: 'guest-conflict',
-    says: /mail is container 141 and cannot be changed to container 143.*first deploy {2}destroy: mail/,
-    promise: /(?:is|will be) created|no longer managed/,
-    wayOut: [destroyMail, { [mail]: { destroy: null, vmid: 143 } }],
+    says: /crm is VM 152 and cannot be changed to VM 153.*first deploy {2}destroy: crm/,
+    promise: /(?:is|will be) created|no longer backed up/,
+    wayOut: [destroyCrm, { [crm]: { destroy: null, vmid: 153 } }],
   },
   {
     name: 'a VM gets the VMID of a container',
@@ -154,11 +154,11 @@ const guests: readonly Scenario[] = [
   {
     name: 'a new guest needs packages that quorate may not install',
     deployed: {},
-    change: { [mail]: container({ template: null }, { os: null }), 'services/firewall.yaml': { hosts: ['mail'] } },
+    change: { [mail]: container(), 'services/firewall.yaml': { hosts: ['mail'] } },
     code: 'prerequisite-missing',
     says: /mail would be created and needs nftables\. Fix: write {2}packages: install/,
     promise: /(?:is|will be) created/,
-    wayOut: [{ [mail]: container({ template: null }, { os: null }), 'services/firewall.yaml': { hosts: ['mail'] }, 'lab.yaml': { packages: 'install' } }],
+    wayOut: [{ [mail]: container(), 'services/firewall.yaml': { hosts: ['mail'] }, 'lab.yaml': { packages: 'install' } }],
   },
   {
     name: 'a disk gets another storage',
@@ -288,6 +288,7 @@ const cluster: readonly Scenario[] = [
     deployed: {
       'networks.yaml': { phones: vlan },
       'nodes/pve1.yaml': { addresses: { phones: '10.9.0.2' } },
+      'nodes/pve3.yaml': node(3),
       'services/interfaces.yaml': { hosts: ['nodes'] },
       [mail]: container({}, { addresses: { phones: '10.9.0.5' } }),
     },

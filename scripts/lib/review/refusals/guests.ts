@@ -35,11 +35,11 @@ export function predictGuestRefusals(change: PlannedChange): readonly Prediction
   const created = new Set(effects.filter(({ kind }) => kind === 'guest-created').map(({ subject }) => subject))
   const owners = new Map(deployed.hosts.flatMap((host) => listHostIps(host).map((ip) => [ip, host.guest.vmid])))
 
-  return Object.entries(after.guests ?? {}).flatMap(([name, plan]) => {
+  return Object.entries(after.guests ?? {}).flatMap(([name, plan]): Prediction | readonly Prediction[] => {
     const previous = before.guests?.[name] ?? byVmid.get(plan.vmid)
     if (previous !== undefined && !isSameIdentity(previous, plan)) {
       const error = identityChangedError([{ host: name, previous, next: plan }])
-      return { error, verb: 'change the VMID or type of', subject: name, noun: 'guest' }
+      return { error, verb: 'change the VMID or type of', subject: name, noun: 'guest', replaces: 'all' }
     }
     if (!changed.has(plan.vmid)) return []
 

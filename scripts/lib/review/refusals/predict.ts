@@ -46,5 +46,5 @@ export function planForReview(sides: Omit<BaseRevisionComparison, 'base'>): Plan
 
 function prevents({ subject, noun, replaces = [] }: Prediction, effect: LabEffect): boolean {
   if (effect.subject !== subject || effect.noun !== noun || isAccessEffect(effect)) return false
-  return effect.severity === 'info' || replaces.includes(effect.kind)
+  return effect.severity === 'info' || replaces === 'all' || replaces.includes(effect.kind)
 }

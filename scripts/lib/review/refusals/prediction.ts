@@ -22,7 +22,7 @@ export interface Prediction extends Pick<LabEffect, 'subject' | 'noun'> {
   /** Set if the lab gives no reason to think that `unless` is false. */
   readonly isUncertain?: boolean
   /** The kinds of the subject's effects that promise the refused action. Its effects of severity "info" always do. */
-  readonly replaces?: readonly string[]
+  readonly replaces?: readonly string[] | 'all'
   /** A further sentence. */
   readonly remark?: string | undefined
 }
