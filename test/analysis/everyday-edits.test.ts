@@ -36,7 +36,7 @@ const edits: readonly (readonly [edit: LabValues, headline: string, before?: Lab
   [{ 'guests/db.yaml': db }, '✅ Adds db.'],
   [{ 'guests/db.yaml': { ...db, create: {} } }, '✅ Creates db. Starts backups of db.'],
   [{ [docker]: null }, '⚠️ Stops backups of docker. Stops managing docker.'],
-  [{ [docker]: { vmid: 119, backup: false } }, '⚠️ Cannot change the VMID or type of docker.', { [docker]: { backup: false } }],
+  [{ [docker]: { vmid: 119, backup: false } }, '⚠️ The deployment will be refused. Cannot change the VMID or type of docker.', { [docker]: { backup: false } }],
   [{ [docker]: { memory: '8GiB' } }, '⚠️ Reboots docker (about 1 min). Resizes docker.'],
   [{ [docker]: { create: { cores: 4 } } }, '⚠️ Reboots docker (about 1 min). Resizes docker.'],
   [{ [docker]: { memory: '8GiB' }, [wiki]: { create: { features: ['keyctl'] } } }, '⚠️ Reboots docker, wiki (about 1 min each). Resizes docker. Changes the hardware of wiki.'],

@@ -44,7 +44,7 @@ test('the review says neither that the configuration of a destroyed guest stays,
 test('a file that is renamed as it gets the key destroys nothing', () => {
   const renamed = { ...deleted, 'guests/old.yaml': applyMergePatch(everydayLab, { [wiki]: { destroy: 'old' } })[wiki]! }
   const details = planEdit(everydayLab, renamed).effects.map(({ detail }) => detail)
-  assert.match(details.join(), 'VMID 110 belongs to wiki, so the deployment is refused')
+  assert.match(details.join(), /will be refused: .*VMID 110 belongs to "wiki".*destroy: wiki/)
 })
 
 test('a new VMID beside the key destroys nothing', () => {

@@ -2,7 +2,6 @@
 import { formatGuestPlacement } from '../../shared/model/lab-effect.ts'
 import { isDeepStrictEqual } from 'node:util'
 import { defineEffect, serviceDefinition, type Lab, type LabEffect } from '../../renderer.ts'
-import { listGuestNodeTies } from '../../shared/guests/node-ties.ts'
 import {
   describeGuestSource,
   resolveGuestSource,
@@ -22,18 +21,16 @@ import type { GuestNic } from '../../shared/guests/kind.ts'
 import { compareGuests, type GuestBeforeAndAfter, type GuestChange } from './guest-pairs.ts'
 import { ignored, listIgnoredEdits } from './ignored-edits.ts'
 import { describeRisks, describeSettingChanges, describeSizeChanges, listNewHardware } from './setting-effects.ts'
-import { describeStorageMove, type StorageMove } from './storage-move.ts'
+import { describeStorageMove } from './storage-move.ts'
 import { describeReturn } from './destruction-effects.ts'
 
 const created = defineEffect('guest-created', 'info', 'Creates', 'guest', false)
-const recreationBlocked = defineEffect('guest-created', 'notice', 'Cannot change the VMID or type of', 'guest', false)
 const listed = defineEffect('guest-listed', 'info', 'Adds', 'guest')
 const unmanaged = defineEffect('guest-unmanaged', 'notice', 'Stops managing', 'guest')
 const moved = defineEffect('guest-moved', 'info', 'Moves', 'guest', false)
 const movedOffline = defineEffect('guest-moved', 'outage', 'Moves and restarts', 'guest', false)
 const mayMove = defineEffect('guest-moved', 'notice', 'May move', 'guest', false)
 const mayMoveOffline = defineEffect('guest-moved', 'outage', 'May move and restart', 'guest', false)
-const moveBlocked = defineEffect('guest-moved', 'notice', 'Cannot move', 'guest')
 const renamed = defineEffect('guest-renamed', 'info', 'Renames', 'guest', false)
 const reused = defineEffect('guest-renamed', 'notice', 'Reuses the VMID of', 'guest', false)
 const rebooted = defineEffect('guest-rebooted', 'outage', 'Reboots', 'guest')
@@ -43,10 +40,8 @@ const restartSeconds = 60
 export function describeGuestChangeImpact(before: Lab, after: Lab, pair: GuestBeforeAndAfter): readonly LabEffect[] {
   const { name, old, next } = pair
   const isCreatedInBoth = [before, after].every(({ hosts }) => hosts[name]?.guest?.create !== undefined)
-  if ((old === undefined || next === undefined) && isCreatedInBoth) {
-    const detail = `The deployment is refused if ${name} exists with its old VMID and type. To replace it, first deploy  destroy: ${name}  with its old VMID and type, and then write the new ones in place of "destroy".`
-    return next === undefined ? [] : [recreationBlocked(name, detail)]
-  }
+  // A new VMID or type is refused.
+  if ((old === undefined || next === undefined) && isCreatedInBoth) return []
   if (next === undefined)
     return [unmanaged(name, `${name} is no longer managed. It keeps running, with its disks and files.`)]
   const returns = old === undefined ? describeReturn(before, next) : null
@@ -132,19 +127,12 @@ function describeMove(
   lab: Lab,
   old: GuestWithCreateOptions,
   next: GuestWithCreateOptions,
-  storages: StorageMove | null,
+  storages: string | null,
 ): readonly LabEffect[] {
   const { name, guest } = next
   if (old.guest.node === guest.node) return []
   const route = `from ${old.guest.node} to ${guest.node} before the first step`
-  const [tie] = listGuestNodeTies(old)
-  if (tie !== undefined) {
-    const remedy = tie.isMapped ? 'Shut it down first.' : 'Remove that in an earlier commit.'
-    return [moveBlocked(name, `${name} cannot migrate to ${guest.node} while it uses ${tie.what}. ${remedy}`)]
-  }
-  if (storages?.isBlocked === true) return [moveBlocked(name, storages.detail)]
-
-  const disks = storages === null ? '' : ` ${storages.detail}`
+  const disks = storages === null ? '' : ` ${storages}`
   const condition = old.guest.create.cpu === 'host' ? ' With "cpu: host", that needs equal processors.' : ''
   if (guest.type === 'lxc' && guest.create.restart === false)
     return [

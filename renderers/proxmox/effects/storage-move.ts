@@ -2,7 +2,7 @@
 import { canCopyVolumeOffline } from '../../shared/guests/storage-transfer.ts'
 import { findStorageDefinition } from '../definition.ts'
 import { resolveGuestStorage } from '../../shared/guests/storage-servers.ts'
-import { isSharedStorage, pveStorageType } from '../storage.ts'
+import { pveStorageType } from '../storage.ts'
 import type { GuestChange } from './guest-pairs.ts'
 
 interface StoragePair {
@@ -10,17 +10,10 @@ interface StoragePair {
   readonly to: string
 }
 
-export interface StorageMove {
-  /** Sentences about the disks. */
-  readonly detail: string
-  /** Set if the deployment is refused. */
-  readonly isBlocked: boolean
-}
-
-/** Null if the guest stays on its node, or all its disks stay on their storages. */
-export function describeStorageMove(change: GuestChange): StorageMove | null {
-  const { name, old, next } = change
-  const { node, type } = next.host.guest
+/** Null if the guest stays on its node, or all its disks stay on their storages. The review omits this if the move is refused. */
+export function describeStorageMove(change: GuestChange): string | null {
+  const { old, next } = change
+  const { node } = next.host.guest
   if (old.host.guest.node === node) return null
 
   const first = findFirstDiskMove(change)
@@ -28,7 +21,6 @@ export function describeStorageMove(change: GuestChange): StorageMove | null {
   if (pairs.length === 0) return null
 
   const findOld = (id: string) => findStorageDefinition(old.lab, id)
-  const isShared = ({ from }: StoragePair) => findOld(from) !== undefined && isSharedStorage(findOld(from)!)
   const needsQemu = ({ from, to }: StoragePair) => {
     const [source, target] = [findOld(from), findStorageDefinition(next.lab, to)]
     return (
@@ -38,24 +30,13 @@ export function describeStorageMove(change: GuestChange): StorageMove | null {
     )
   }
 
-  const live = pairs.find(needsQemu)
-  const byHand = 'First move its disks by hand to a storage that both nodes have.'
-  const block = (reason: string, advice = byHand) => ({
-    detail: `${name} cannot migrate to ${node}, because ${reason}. ${advice}`,
-    isBlocked: true,
-  })
-  if (pairs.some(isShared)) return block('a migration does not copy the disks on a shared storage')
-  if (old.host.guest.lossMinutes !== undefined) return block('HA cannot change its storage', 'Remove "survives" first.')
-  if (live !== undefined && (type === 'lxc' || old.host.guest.create.tpm !== undefined))
-    return block(`Proxmox VE cannot copy its ${type === 'lxc' ? 'disks' : 'TPM state'} from ${live.from} to ${live.to}`)
-
   const sentences = pairs.map(({ from, to }) =>
     from === first?.from && findOld(from) === undefined
       ? `If ${node} lacks ${from}, its disks there are copied to ${to}. Otherwise they stay on ${from}.`
       : `Its disks on ${from} are copied to ${to}.`,
   )
-  if (live !== undefined) sentences.push('That needs the VM to be running.')
-  return { detail: [...new Set(sentences)].join(' '), isBlocked: false }
+  if (pairs.some(needsQemu) && next.host.guest.type === 'vm') sentences.push('That needs the VM to be running.')
+  return [...new Set(sentences)].join(' ')
 }
 
 /** The hosts do not record the storage of the first disk, so that disk moves only if the new node lacks its storage. */

@@ -39,6 +39,9 @@ export interface LabEffect {
 /** An application gets other images. */
 export const updateEffectKind = 'application-updated'
 
+/** A refusal that only the hosts can confirm. */
+export const possibleRefusalKind = 'refusal-possible'
+
 /** Is followed by the failure code. */
 export const refusalKindPrefix = 'refused-'
 

@@ -78,7 +78,10 @@ test('the plan says where the disks go, and does not promise a move that is refu
     /^Moves: .* on thin are copied to tank\. That needs the VM to be running\.$/,
   )
   assert.match(describe('lxc', 'thin', 'files'), /^Moves and restarts: .* on thin are copied to files\.$/)
-  assert.match(describe('lxc', 'thin', 'tank'), /^Cannot move: .* from thin to tank\. First move its disks by hand/)
+  assert.match(
+    describe('lxc', 'thin', 'tank'),
+    /^Cannot move: .* from thin \(lvmthin\) to tank .* move its disks by hand/,
+  )
   assert.match(describe('lxc', 'local-lvm', 'files'), /If pve2 lacks local-lvm.* stay on local-lvm\.$/)
 })
 

@@ -120,7 +120,7 @@ test('the plan lists the hardware of a new guest', () => {
 
 test('the plan says that a guest with a bind mount or a device cannot be moved', () => {
   const { effects } = planEdit(base, applyMergePatch(base, { 'guests/films.yaml': { node: 'n2' } }))
-  assert.match(JSON.stringify(effects), 'films cannot migrate to n2 while it uses the device /dev/dri')
+  assert.match(JSON.stringify(effects), /films cannot migrate to n2: it uses .* of n1 \(the device \/dev\/dri/)
 })
 
 test("a rehearsal on the real Proxmox VE omits bind mounts and devices, which its nodes don't have", () => {

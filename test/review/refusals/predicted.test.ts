@@ -21,6 +21,8 @@ function predict(deployed: Json, change: Json): readonly string[] {
   return listPredictions(first, applyMergePatch(first, change))
 }
 
+const toWords = (text: string) => text.replaceAll(/&\w+;|\W/g, '')
+
 for (const scenario of scenarios)
   test(`predicted: ${scenario.name}`, () => {
     const { first, refused, steps } = listLabs(scenario)
@@ -37,7 +39,7 @@ for (const scenario of scenarios)
     const plan = formatRolloutPlan(review.plan, { columns: 2000, from: null, to: null, lines: () => null, effects })
     assert.match(plan, /\nwill be refused: .*\n$/)
     for (const text of [plan, reviewCommentBody(review).replaceAll('\\', '')]) {
-      assert.match(text, refusal!.detail.split(' ').slice(-2).join(' ').replace(/\W+$/, '').split(/\W/).at(-1)!)
+      assert.ok(toWords(text).includes(toWords(refusal!.detail)), text)
       assert.not.match(text, /✅|\bsafe: |assumed|unknown\.storage|\bmp9\d\d/)
       if (scenario.promise !== undefined) assert.not.match(text, scenario.promise, text)
     }
@@ -49,13 +51,25 @@ test('nothing is predicted for a change that is only similar to a refused one', 
   const excluded = { [crm]: vm({ disks: { scsi1: { disk: '900GiB', backup: false } } }) }
   const accepted: readonly (readonly [deployed: Json, change: Json])[] = [
     [excluded, { [crm]: { destroy: 'crm', finalBackup: false } }],
-    [{ [crm]: vm({ disks: { scsi1: { disk: '2GiB' } } }) }, { [crm]: { destroy: 'crm', create: { disks: { scsi1: { backup: false } } } } }],
+    [
+      { [crm]: vm({ disks: { scsi1: { disk: '2GiB' } } }) },
+      { [crm]: { destroy: 'crm', create: { disks: { scsi1: { backup: false } } } } },
+    ],
     [{ [crm]: vm({ nodeDisks: { scsi1: { device: '/dev/disk/by-id/ata-A' } } }) }, { [crm]: { destroy: 'crm' } }],
     [{ [mail]: container({ bindMounts: { '/data': { source: '/srv' } } }) }, { [mail]: { destroy: 'mail' } }],
-    [{ [mail]: container(), [crm]: vm() }, { [mail]: { addresses: { lan: '192.0.2.52' } }, [crm]: { addresses: { lan: '192.0.2.41' } } }],
+    [
+      { [mail]: container(), [crm]: vm() },
+      { [mail]: { addresses: { lan: '192.0.2.52' } }, [crm]: { addresses: { lan: '192.0.2.41' } } },
+    ],
     [{ [mail]: container() }, { [mail]: null, 'guests/post.yaml': container() }],
-    [{ [mail]: container({ storage: 'left', mounts: { '/a': { disk: '1GiB' } } }) }, { [mail]: { node: 'pve2', create: { storage: 'right' } } }],
-    [{ [mail]: container({ restart: false, bindMounts: { '/data': { source: '/srv' } } }) }, { [mail]: { node: 'pve2' } }],
+    [
+      { [mail]: container({ storage: 'left', mounts: { '/a': { disk: '1GiB' } } }) },
+      { [mail]: { node: 'pve2', create: { storage: 'right' } } },
+    ],
+    [
+      { [mail]: container({ restart: false, bindMounts: { '/data': { source: '/srv' } } }) },
+      { [mail]: { node: 'pve2' } },
+    ],
     [{ [mail]: container(), [proxmox]: { ha: { resources: { mail: {} } } } }, { [mail]: { node: 'pve2' } }],
     [{ [mail]: container() }, { [proxmox]: { storage: { left: null } } }],
   ]
@@ -73,12 +87,41 @@ test('a refusal that depends on the hosts is only called possible', () => {
   const standalone = { 'services/corosync.yaml': null, [mail]: container(), [crm]: vm({}, { node: 'pve2' }) }
   const possible: readonly (readonly [deployed: Json, change: Json])[] = [
     [{ [crm]: vm({ disk: '900GiB' }) }, { [crm]: { destroy: 'crm' } }],
-    [{ [mail]: container({ boot: false }) }, { [mail]: { destroy: 'mail' }, [crm]: vm({}, { addresses: { lan: '192.0.2.41' } }) }],
+    [
+      { [mail]: container({ boot: false }) },
+      { [mail]: { destroy: 'mail' }, [crm]: vm({}, { addresses: { lan: '192.0.2.41' } }) },
+    ],
     [{ [crm]: vm({ existing: true, image: null }) }, { [crm]: { create: { bootDisk: 'sata0', disk: '8GiB' } } }],
+    [
+      { [crm]: vm({ disks: { scsi3: { disk: '3GiB' } } }) },
+      { [crm]: { create: { disks: { scsi3: { storage: 'left' } } } } },
+    ],
     [standalone, { 'services/corosync.yaml': baseLab['services/corosync.yaml']! }],
   ]
   for (const [deployed, change] of possible)
     assert.equal(predict(deployed, change), ['refusal-possible'], JSON.stringify(change))
+})
+
+test('a plan whose refusal depends on the hosts says so last', () => {
+  const first = applyMergePatch(baseLab, { [crm]: vm({ disk: '900GiB' }) })
+  const { result, effects } = planEdit(first, applyMergePatch(first, { [crm]: { destroy: 'crm' } }))
+  const text = formatRolloutPlan(result, { columns: 2000, from: null, to: null, lines: () => null, effects })
+  assert.match(text, /^Destroys crm\. May be unable to destroy crm\.[^]*\nmay be refused: .*\n$/)
+})
+
+test('a guest that votes in a cluster cannot be destroyed', () => {
+  const first = applyMergePatch(baseLab, {
+    [mail]: container(),
+    'services/etcd.yaml': { cluster: 'store', network: 'lan', members: ['pve1', 'pve2', 'mail'] },
+  })
+  const next = applyMergePatch(first, {
+    [mail]: { destroy: 'mail' },
+    'services/etcd.yaml': { members: ['pve1', 'pve2'] },
+  })
+  assert.match(
+    planEdit(first, next).effects.find(isRefusalEffect)?.detail ?? '',
+    /it votes in etcd.*earlier deployment/,
+  )
 })
 
 test.run()

@@ -27,7 +27,10 @@ export interface Scenario {
 
 export const [mail, crm, proxmox] = ['guests/mail.yaml', 'guests/crm.yaml', 'services/proxmox.yaml']
 
-const node = (id: number) => ({ id, addresses: { lan: { port: 'eno1', address: `192.0.2.1${id}`, gateway: '192.0.2.1' } } })
+const node = (id: number) => ({
+  id,
+  addresses: { lan: { port: 'eno1', address: `192.0.2.1${id}`, gateway: '192.0.2.1' } },
+})
 const content = ['images', 'rootdir']
 
 export const baseLab: LabValues = {
@@ -50,10 +53,23 @@ export const baseLab: LabValues = {
 }
 
 export const container = (create: Json = {}, keys: Json = {}): Json =>
-  applyMergePatch<Json>({ type: 'lxc', vmid: 141, node: 'pve1', addresses: { lan: '192.0.2.41' }, create: { storage: 'both' } }, { create, ...(keys as object) })
+  applyMergePatch<Json>(
+    { type: 'lxc', vmid: 141, node: 'pve1', addresses: { lan: '192.0.2.41' }, create: { storage: 'both' } },
+    { create, ...(keys as object) },
+  )
 
 export const vm = (create: Json = {}, keys: Json = {}): Json =>
-  applyMergePatch<Json>({ type: 'vm', vmid: 152, node: 'pve1', os: 'other', addresses: { lan: '192.0.2.52' }, create: { storage: 'both', image: 'local:import/a.qcow2' } }, { create, ...(keys as object) })
+  applyMergePatch<Json>(
+    {
+      type: 'vm',
+      vmid: 152,
+      node: 'pve1',
+      os: 'other',
+      addresses: { lan: '192.0.2.52' },
+      create: { storage: 'both', image: 'local:import/a.qcow2' },
+    },
+    { create, ...(keys as object) },
+  )
 
 const destroyMail = { [mail]: { destroy: 'mail' } }
 const destroyCrm = { [crm]: { destroy: 'crm' } }
@@ -84,12 +100,18 @@ const destructions: readonly Scenario[] = [
     deployed: { [mail]: container({ options: { protection: true } }) },
     change: { [mail]: { destroy: 'mail', finalBackup: false } },
     says: /it is protected.*first deploy it with {2}options: \{ protection: false \}.*its data is lost once/,
-    wayOut: [{ [mail]: { create: { options: { protection: false } } } }, { [mail]: { destroy: 'mail', finalBackup: false } }],
+    wayOut: [
+      { [mail]: { create: { options: { protection: false } } } },
+      { [mail]: { destroy: 'mail', finalBackup: false } },
+    ],
   },
   {
     ...destruction,
     name: 'a guest is destroyed together with the storage that it serves',
-    deployed: { [mail]: container(), [proxmox]: { storage: { isos: { nfs: { server: '192.0.2.41', export: '/iso' }, content: ['iso'] } } } },
+    deployed: {
+      [mail]: container(),
+      [proxmox]: { storage: { isos: { nfs: { server: '192.0.2.41', export: '/iso' }, content: ['iso'] } } },
+    },
     change: { ...destroyMail, [proxmox]: { storage: { isos: null } } },
     says: /it serves the storage "isos"\. Fix: remove the storage "isos" in an earlier deployment/,
     wayOut: [{ [proxmox]: { storage: { isos: null } } }, destroyMail],
@@ -158,15 +180,9 @@ const guests: readonly Scenario[] = [
     code: 'prerequisite-missing',
     says: /mail would be created and needs nftables\. Fix: write {2}packages: install/,
     promise: /(?:is|will be) created/,
-    wayOut: [{ [mail]: container(), 'services/firewall.yaml': { hosts: ['mail'] }, 'lab.yaml': { packages: 'install' } }],
-  },
-  {
-    name: 'a disk gets another storage',
-    deployed: { [crm]: vm({ disks: { scsi3: { disk: '3GiB' } } }) },
-    change: { [crm]: { create: { disks: { scsi3: { storage: 'left' } } } } },
-    code: 'hardware-conflict',
-    says: /crm has its disk scsi3 on both, and quorate does not move disks\. Fix: write {2}storage: both/,
-    wayOut: [{ [crm]: { create: { disks: { scsi3: { storage: 'both' } } } } }],
+    wayOut: [
+      { [mail]: container(), 'services/firewall.yaml': { hosts: ['mail'] }, 'lab.yaml': { packages: 'install' } },
+    ],
   },
   {
     name: 'a bind mount takes the place of a disk',
@@ -194,18 +210,28 @@ const guests: readonly Scenario[] = [
   },
   {
     name: 'a new default storage would end the replication of a guest',
-    deployed: { [mail]: container({ storage: null }, { survives: { node: '15m' } }), [proxmox]: { storage: { both: null, left: null, right: null, tank: { zfspool: 'tank', content } } } },
+    deployed: {
+      [mail]: container({ storage: null }, { survives: { node: '15m' } }),
+      [proxmox]: { storage: { both: null, left: null, right: null, tank: { zfspool: 'tank', content } } },
+    },
     change: { [proxmox]: { storage: { big: { dir: '/mnt/big', shared: true, content } } } },
     code: 'storage-mismatch',
     says: /but its disk is on tank\. Fix: write {2}storage: tank/,
-    wayOut: [{ [proxmox]: { storage: { big: { dir: '/mnt/big', shared: true, content } } }, [mail]: { create: { storage: 'tank' } } }],
+    wayOut: [
+      {
+        [proxmox]: { storage: { big: { dir: '/mnt/big', shared: true, content } } },
+        [mail]: { create: { storage: 'tank' } },
+      },
+    ],
   },
 ]
 
 const toRight = { node: 'pve2', create: { storage: 'right' } }
 const move = { code: 'guest-migration-blocked', promise: /are copied|migrates from|is live-migrated/ } as const
 const underHa = { ha: { resources: { mail: {} } } }
-const preferring = (pve1: number, pve2: number) => ({ ha: { placement: { home: { guests: ['mail'], nodes: { pve1, pve2 } } } } })
+const preferring = (pve1: number, pve2: number) => ({
+  ha: { placement: { home: { guests: ['mail'], nodes: { pve1, pve2 } } } },
+})
 
 const moves: readonly Scenario[] = [
   {
@@ -243,7 +269,10 @@ const moves: readonly Scenario[] = [
   {
     ...move,
     name: 'a container moves from a folder to ZFS',
-    deployed: { [mail]: container({ storage: 'left' }), [proxmox]: { storage: { tank: { zfspool: 'tank', content, nodes: ['pve2'] } } } },
+    deployed: {
+      [mail]: container({ storage: 'left' }),
+      [proxmox]: { storage: { tank: { zfspool: 'tank', content, nodes: ['pve2'] } } },
+    },
     change: { [mail]: { node: 'pve2', create: { storage: 'tank' } } },
     says: /cannot copy its rootfs from left \(dir\) to tank \(zfspool\)\. Fix: restore {2}node: pve1/,
     wayOut: [{}],
@@ -328,7 +357,12 @@ const cluster: readonly Scenario[] = [
   },
 ]
 
-const compose = (more: object): string => JSON.stringify({ services: { web: { image: 'web:1.0', restart: 'always', volumes: ['files:/srv'] } }, volumes: { files: {} }, ...more })
+const compose = (more: object): string =>
+  JSON.stringify({
+    services: { web: { image: 'web:1.0', restart: 'always', volumes: ['files:/srv'] } },
+    volumes: { files: {} },
+    ...more,
+  })
 const [notes, stats] = ['apps/notes/compose.yaml', 'apps/stats/compose.yaml']
 const withApps = (...names: readonly string[]) => ({
   'lab.yaml': { packages: 'install' },
@@ -348,7 +382,11 @@ const applications: readonly Scenario[] = [
   },
   {
     name: 'an application is removed whose network another one uses',
-    deployed: { ...withApps('notes', 'stats'), [notes]: onNetwork({ name: 'front' }), [stats]: onNetwork({ name: 'front', external: true }) },
+    deployed: {
+      ...withApps('notes', 'stats'),
+      [notes]: onNetwork({ name: 'front' }),
+      [stats]: onNetwork({ name: 'front', external: true }),
+    },
     change: { 'services/apps.yaml': { notes: null }, [notes]: null },
     code: 'application-dependency-missing',
     says: /notes would no longer define the network front.*define it in stats/,

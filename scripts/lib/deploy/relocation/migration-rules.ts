@@ -72,7 +72,9 @@ function adviseNextStep({ host, guest, node }: Move, obstacles: readonly Migrati
       `${restore}, and its storage; or move its disks by hand to a storage that both nodes have, and deploy again`,
     )
   else if (others.some(({ kind }) => kind === 'ha-storage'))
-    steps.push(`${restore}, and its storage; take it out of HA and replication in a separate deployment, then migrate it`)
+    steps.push(
+      `${restore}, and its storage; take it out of HA and replication in a separate deployment, then migrate it`,
+    )
   else if (others.every(({ kind }) => outsideTheLab.includes(kind)))
     steps.push(`fix the problem in Proxmox VE and deploy again, or ${restore}`)
   else steps.push(`${restore}, fix the problem in a separate deployment, then migrate the guest`)

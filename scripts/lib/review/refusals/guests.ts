@@ -67,7 +67,7 @@ function predictHardwareRefusals({ name, plan, old }: ChangingGuest, isMoving: b
   if (old === undefined) return []
 
   const { storage, deployed, wanted, host } = old
-  const about = { subject: name, noun: 'guest', unless: `you have changed its disks by hand` }
+  const about = { subject: name, noun: 'guest', unless: 'that was already done in Proxmox VE' }
   const predictions: Prediction[] = []
   if (
     storage !== undefined &&
@@ -80,15 +80,19 @@ function predictHardwareRefusals({ name, plan, old }: ChangingGuest, isMoving: b
       verb: 'change the replication of',
     })
 
-  // Of a guest that quorate has not created, the old lab may have had the wrong slots.
-  const { existing, clone, diskGiB } = host.guest.create ?? {}
-  const isUncertain = host.guest.type === 'vm' && diskGiB === undefined && (existing === true || clone !== undefined)
   const conflict = findHardwareConflict(old, isMoving)
   if (conflict === undefined) return predictions
 
-  const unless = isUncertain ? 'its disks differ from its old file' : about.unless
+  // "quorate pull" writes the new storage of a disk that was moved in the web interface.
+  const isOnlyStorage = findHardwareConflict(old, true) === undefined
+  // Of a VM that quorate has not created, the old lab may have had the wrong slots.
+  const { existing, clone, diskGiB } = host.guest.create ?? {}
+  const hasUnknownSlots =
+    host.guest.type === 'vm' && diskGiB === undefined && (existing === true || clone !== undefined)
+
   const error = hardwareConflictError(name, conflict)
-  return [...predictions, { ...about, error, verb: 'change the disks of', unless, isUncertain }]
+  const isUncertain = isOnlyStorage || hasUnknownSlots
+  return [...predictions, { ...about, error, verb: 'change the disks of', isUncertain }]
 }
 
 /** `owners` has the VMID for each address of the old lab's guests. */

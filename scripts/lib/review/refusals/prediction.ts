@@ -1,6 +1,6 @@
 /** A refusal that the review expects, and its wording as an effect. Pure. */
 import type { LabEffect } from '../../../../renderers/renderer.ts'
-import { refusalKindPrefix } from '../../../../renderers/shared/model/lab-effect.ts'
+import { possibleRefusalKind, refusalKindPrefix } from '../../../../renderers/shared/model/lab-effect.ts'
 import type { BaseRevisionComparison } from '../../bundle/revisions/compare-with-base.ts'
 import type { FailureError } from '../../failure.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
@@ -36,7 +36,7 @@ export function describePrediction(prediction: Prediction): LabEffect {
   const advice = next.replace('; then deploy again', '').replace(' and deploy again', '').replaceAll('run: ', 'run ')
   const sentences = [`${verdict}: ${what}.`, `Fix: ${advice}.`, ...(remark === undefined ? [] : [remark])]
   return {
-    kind: isUncertain ? 'refusal-possible' : `${refusalKindPrefix}${code}`,
+    kind: isUncertain ? possibleRefusalKind : `${refusalKindPrefix}${code}`,
     severity: 'notice',
     undoable: true,
     action: `${isUncertain ? 'May be unable to' : 'Cannot'} ${verb}`,

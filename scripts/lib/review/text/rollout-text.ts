@@ -1,6 +1,6 @@
 /** Formats a plan for a terminal: the steps and their safety notes, or the reasons for refusing it. */
 import type { LabEdit, LabEffect } from '../../../../renderers/renderer.ts'
-import { isRefusalEffect } from '../../../../renderers/shared/model/lab-effect.ts'
+import { possibleRefusalKind, isRefusalEffect } from '../../../../renderers/shared/model/lab-effect.ts'
 import { findLeftoverCommand } from '../../analysis/leftover-effects.ts'
 import { sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import { estimateRunDuration } from '../../hosts/operations/durations.ts'
@@ -44,7 +44,7 @@ export function formatRolloutPlan(plan: RolloutPlan, options: RolloutTextOptions
   const paint = createTerminalColorizer(options.colour ?? false)
   const { columns } = options
   if (plan.kind === 'refused') return wrapLines(formatRolloutRefusals(plan.refusals, paint), columns)
-  return `${formatChangeEffects(plan.rollout, options, paint)}${wrapLines(formatSteps(plan, options, paint), columns)}`
+  return `${formatChangeEffects(plan.rollout, options, paint)}${wrapLines(`${formatSteps(plan, options, paint)}${formatPossibleRefusal(options, paint)}`, columns)}`
 }
 
 function formatSteps(plan: RolloutPlan & { kind: 'rollout' }, options: RolloutTextOptions, paint: Paint): string {
@@ -65,6 +65,11 @@ function formatSteps(plan: RolloutPlan & { kind: 'rollout' }, options: RolloutTe
       : formatFoldedSteps(rollout, lines, columns, paint),
     refusal ?? formatRolloutNotes(noted, paint),
   ].join('\n')
+}
+
+function formatPossibleRefusal({ effects = [] }: RolloutTextOptions, paint: Paint): string {
+  if (effects.some(isRefusalEffect) || !effects.some(({ kind }) => kind === possibleRefusalKind)) return ''
+  return `${paint('yellow', 'may be refused')}: the dry run, "quorate deploy", asks the hosts.\n`
 }
 
 /** Takes the place of the notes, which would call the rollout safe. Null if no refusal is predicted. */

@@ -185,8 +185,7 @@ function checkTargetStorages(add: AddObstacle, facts: Facts): void {
   const { guest, config, jobs, storageMap = new Map<string, string>(), sourceStorages = [], target } = facts
   if (storageMap.size === 0) return
   if (guest.ha !== '') add('ha-storage', 'HA cannot change the storage of a guest')
-  if (jobs.some(({ vmid }) => vmid === guest.vmid))
-    add('ha-storage', 'a replicated guest cannot change its storage')
+  if (jobs.some(({ vmid }) => vmid === guest.vmid)) add('ha-storage', 'a replicated guest cannot change its storage')
 
   const local = listLocalVolumes(facts, config.current)
   for (const [from, to] of storageMap) {
