@@ -1,6 +1,6 @@
 /** Queries how much bandwidth a migration, backup or restore may use. */
 import { queryPveObject, type PveQueryRunner } from './pvesh.ts'
-import { defaultTransferLimit, parseDefaultLimit } from './transfer-limit.ts'
+import { limitsHaMigrations, defaultTransferLimit, parseDefaultLimit } from './transfer-limit.ts'
 
 /**
  * Returns the --bwlimit option that keeps a migration, backup or restore from saturating the link that corosync uses.
@@ -15,9 +15,8 @@ export async function queryTransferLimit(commands: PveQueryRunner, node: string)
   return parseDefaultLimit(await queryBandwidthLimits(commands, node)) ?? defaultTransferLimit
 }
 
-/** HA's migrations obey only the datacenter's limit. */
 export async function hasHaMigrationLimit(commands: PveQueryRunner, node: string): Promise<boolean> {
-  return /default|migration/.test(await queryBandwidthLimits(commands, node))
+  return limitsHaMigrations(await queryBandwidthLimits(commands, node))
 }
 
 async function queryBandwidthLimits(commands: PveQueryRunner, node: string): Promise<string> {

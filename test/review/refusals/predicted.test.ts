@@ -70,7 +70,7 @@ test('nothing is predicted for a change that is only similar to a refused one', 
       { [mail]: container({ restart: false, bindMounts: { '/data': { source: '/srv' } } }) },
       { [mail]: { node: 'pve2' } },
     ],
-    [{ [mail]: container(), [proxmox]: { ha: { resources: { mail: {} } } } }, { [mail]: { node: 'pve2' } }],
+    [{ [mail]: container(), [proxmox]: { datacenter: { bandwidth: 9 }, ha: { resources: { mail: {} } } } }, { [mail]: { node: 'pve2' } }],
     [{ [mail]: container() }, { [proxmox]: { storage: { left: null } } }],
   ]
   for (const [deployed, change] of accepted) assert.equal(predict(deployed, change), [], JSON.stringify(change))
@@ -96,6 +96,7 @@ test('a refusal that depends on the hosts is only called possible', () => {
       { [crm]: vm({ disks: { scsi3: { disk: '3GiB' } } }) },
       { [crm]: { create: { disks: { scsi3: { storage: 'left' } } } } },
     ],
+    [{ [mail]: container(), [proxmox]: { ha: { resources: { mail: {} } } } }, { [mail]: { node: 'pve2' } }],
     [standalone, { 'services/corosync.yaml': baseLab['services/corosync.yaml']! }],
   ]
   for (const [deployed, change] of possible)
@@ -112,11 +113,11 @@ test('a plan whose refusal depends on the hosts says so last', () => {
 test('a guest that votes in a cluster cannot be destroyed', () => {
   const first = applyMergePatch(baseLab, {
     [mail]: container(),
-    'services/etcd.yaml': { cluster: 'store', network: 'lan', members: ['pve1', 'pve2', 'mail'] },
+    'services/etcd.yaml': { cluster: 'store', network: 'lan', hosts: ['pve1', 'pve2', 'mail'] },
   })
   const next = applyMergePatch(first, {
     [mail]: { destroy: 'mail' },
-    'services/etcd.yaml': { members: ['pve1', 'pve2'] },
+    'services/etcd.yaml': { hosts: ['pve1', 'pve2'] },
   })
   assert.match(
     planEdit(first, next).effects.find(isRefusalEffect)?.detail ?? '',

@@ -134,12 +134,12 @@ const destructions: readonly Scenario[] = [
   },
 ]
 
-const successor = { 'guests/post.yaml': vm({}, { addresses: { lan: '192.0.2.41' } }) }
+const successor = { 'guests/post.yaml': vm({}, { vmid: 154, addresses: { lan: '192.0.2.41' } }) }
 
 const guests: readonly Scenario[] = [
   {
     name: 'a new guest gets the address of one that the same commit destroys',
-    deployed: { [mail]: container() },
+    deployed: { [mail]: container(), [crm]: vm() },
     change: { ...destroyMail, ...successor },
     code: 'address-in-use',
     says: /unless mail is stopped: post would get 192\.0\.2\.41 .*deploy the destruction of mail first/,
@@ -166,7 +166,7 @@ const guests: readonly Scenario[] = [
   },
   {
     name: 'a VM gets the VMID of a container',
-    deployed: { [mail]: container() },
+    deployed: { [mail]: container(), 'guests/desk.yaml': vm({}, { vmid: 155, addresses: { lan: '192.0.2.55' } }) },
     change: { [mail]: null, [crm]: vm({}, { vmid: 141 }) },
     code: 'guest-conflict',
     says: /container 141 and cannot be changed to VM 141/,
@@ -187,10 +187,10 @@ const guests: readonly Scenario[] = [
   {
     name: 'a bind mount takes the place of a disk',
     deployed: { [mail]: container({ mounts: { '/data': { disk: '2GiB' } } }) },
-    change: { [mail]: { create: { mounts: null, bindMounts: { '/data': { source: '/etc/pve' } } } } },
+    change: { [mail]: { create: { mounts: null, bindMounts: { '/data': { source: '/etc' } } } } },
     code: 'hardware-conflict',
     says: /has a disk at \/data, which the bind mount would hide\. Fix: use another mount point.*--delete mpN/,
-    wayOut: [{ [mail]: { create: { bindMounts: { '/more': { source: '/etc/pve' } } } } }],
+    wayOut: [{ [mail]: { create: { bindMounts: { '/more': { source: '/etc' } } } } }],
   },
   {
     name: 'a CD drive takes the slot of a disk',
@@ -228,7 +228,7 @@ const guests: readonly Scenario[] = [
 
 const toRight = { node: 'pve2', create: { storage: 'right' } }
 const move = { code: 'guest-migration-blocked', promise: /are copied|migrates from|is live-migrated/ } as const
-const underHa = { ha: { resources: { mail: {} } } }
+const underHa = { datacenter: { bandwidth: 50 }, ha: { resources: { mail: {} } } }
 const preferring = (pve1: number, pve2: number) => ({
   ha: { placement: { home: { guests: ['mail'], nodes: { pve1, pve2 } } } },
 })
@@ -253,7 +253,7 @@ const moves: readonly Scenario[] = [
   {
     ...move,
     name: 'a container moves in the commit that removes its bind mount',
-    deployed: { [mail]: container({ bindMounts: { '/data': { source: '/etc/pve' } } }) },
+    deployed: { [mail]: container({ bindMounts: { '/data': { source: '/etc' } } }) },
     change: { [mail]: { node: 'pve2', create: { bindMounts: null } } },
     says: /it uses devices or directories of pve1.*in a separate deployment/,
     wayOut: [{ [mail]: { create: { bindMounts: null } } }, { [mail]: { node: 'pve2' } }],

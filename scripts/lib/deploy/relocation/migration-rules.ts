@@ -75,6 +75,8 @@ function adviseNextStep({ host, guest, node }: Move, obstacles: readonly Migrati
     steps.push(
       `${restore}, and its storage; take it out of HA and replication in a separate deployment, then migrate it`,
     )
+  else if (others.every(({ kind }) => kind === 'bandwidth'))
+    steps.push(`set "bandwidth" under "datacenter" in services/proxmox.yaml, or ${restore}`)
   else if (others.every(({ kind }) => outsideTheLab.includes(kind)))
     steps.push(`fix the problem in Proxmox VE and deploy again, or ${restore}`)
   else steps.push(`${restore}, fix the problem in a separate deployment, then migrate the guest`)

@@ -170,7 +170,9 @@ function hasChangedIdentity(
     return facts.get(host)?.manifest != null
 
   // If an earlier run ended before it created the guest, the lab may still change the VMID and the type.
-  return input.without.length > 0 || facts.has(host) || (old !== undefined && wasCreated(old))
+  // A refused commit may have given it the VMID of a guest of the other type.
+  const isOwn = old !== undefined && (old.report?.tool ?? previous.tool) === previous.tool
+  return input.without.length > 0 || facts.has(host) || (isOwn && wasCreated(old))
 }
 
 function wasCreated(state: GuestState): boolean {

@@ -19,6 +19,8 @@ import { findMigrationObstacles, type MigrationFacts } from '../../proxmox/guest
 import type { PveNodeStorage } from '../../proxmox/storages.ts'
 import { readClusterFile, unknownStorage, type DeployedGuest } from './deployed-guests.ts'
 import type { PlannedChange, Prediction } from './prediction.ts'
+import { limitsHaMigrations } from '../../proxmox/transfer-limit.ts'
+import { findBundleFile } from '../../hosts/state/bundle-lookup.ts'
 
 interface Move {
   readonly host: string
@@ -59,7 +61,7 @@ function predictRefusal(change: PlannedChange, move: Move, earlier: readonly Mov
     ...findMigrationObstacles({ ...facts, guest: { ...facts.guest, isRunning } }),
   ]
   const obstacles = findObstacles(true)
-  if (obstacles.length === 0) return null
+  if (obstacles.length === 0) return predictLackOfLimit(change, move, facts)
 
   const canMoveOffline = findObstacles(false).length === 0
   return {
@@ -70,6 +72,16 @@ function predictRefusal(change: PlannedChange, move: Move, earlier: readonly Mov
     unless: canMoveOffline ? `${host} is shut down` : `${host} is on ${guest.node} already`,
     replaces: ['guest-moved'],
   }
+}
+
+/** The migration waits for the steps if they set a limit. */
+function predictLackOfLimit({ before, after }: PlannedChange, move: Move, facts: MigrationFacts): Prediction | null {
+  const limits = [before, after].map((lab) => findBundleFile(lab.hosts[move.node], '/etc/pve/datacenter.cfg')?.entries?.['bwlimit'])
+  if (facts.guest.ha === '' || limitsHaMigrations(limits.join())) return null
+
+  const error = blockedMigrationError(move, findMigrationObstacles({ ...facts, lacksBandwidthLimit: true }))
+  const unless = 'the datacenter has a bandwidth limit of its own'
+  return { error, verb: 'move', subject: move.host, noun: 'guest', unless, isUncertain: true }
 }
 
 /** Takes the best case for all that only the nodes know. */
