@@ -70,7 +70,10 @@ test('nothing is predicted for a change that is only similar to a refused one', 
       { [mail]: container({ restart: false, bindMounts: { '/data': { source: '/srv' } } }) },
       { [mail]: { node: 'pve2' } },
     ],
-    [{ [mail]: container(), [proxmox]: { datacenter: { bandwidth: 9 }, ha: { resources: { mail: {} } } } }, { [mail]: { node: 'pve2' } }],
+    [
+      { [mail]: container(), [proxmox]: { datacenter: { bandwidth: 9 }, ha: { resources: { mail: {} } } } },
+      { [mail]: { node: 'pve2' } },
+    ],
     [{ [mail]: container() }, { [proxmox]: { storage: { left: null } } }],
   ]
   for (const [deployed, change] of accepted) assert.equal(predict(deployed, change), [], JSON.stringify(change))

@@ -76,7 +76,9 @@ function predictRefusal(change: PlannedChange, move: Move, earlier: readonly Mov
 
 /** The migration waits for the steps if they set a limit. */
 function predictLackOfLimit({ before, after }: PlannedChange, move: Move, facts: MigrationFacts): Prediction | null {
-  const limits = [before, after].map((lab) => findBundleFile(lab.hosts[move.node], '/etc/pve/datacenter.cfg')?.entries?.['bwlimit'])
+  const limits = [before, after].map(
+    (lab) => findBundleFile(lab.hosts[move.node], '/etc/pve/datacenter.cfg')?.entries?.['bwlimit'],
+  )
   if (facts.guest.ha === '' || limitsHaMigrations(limits.join())) return null
 
   const error = blockedMigrationError(move, findMigrationObstacles({ ...facts, lacksBandwidthLimit: true }))
