@@ -104,7 +104,7 @@ function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): 
     ...describeGuestSystemChanges(before, after, renderers),
     ...describeRecordedFacts(before, after),
     ...describeLeftServices(before, after, renderers),
-    ...describeOrphanedAddresses(before, after),
+    ...describeOrphanedAddresses(before, after, renderers),
     ...describeHidingMounts(before, after, renderers),
     ...describePorts(before, after, renderers, abbreviate),
     ...(oldNodes.length === 0 ? [] : describePolicies(before, after, renderers)),

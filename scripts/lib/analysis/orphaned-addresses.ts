@@ -1,5 +1,5 @@
 /** Names the settings that still have the address of a guest with "destroy". Pure. */
-import { defineEffect, type Lab, type LabEffect } from '../../../renderers/renderer.ts'
+import { defineEffect, type Lab, type LabEffect, type Renderer } from '../../../renderers/renderer.ts'
 import { isRecord, unique } from '../../../renderers/shared/collections.ts'
 import { listHostIps } from '../../../renderers/shared/guests/storage-servers.ts'
 import {
@@ -21,12 +21,16 @@ interface Setting {
 }
 
 /** Covers the guests that the change destroys, and the files that it gives the address of a guest destroyed earlier. */
-export function describeOrphanedAddresses(before: Lab, after: Lab): readonly LabEffect[] {
+export function describeOrphanedAddresses(
+  before: Lab,
+  after: Lab,
+  renderers: readonly Renderer[],
+): readonly LabEffect[] {
   const doomed = Object.values(after.guestsToDestroy ?? {})
   if (doomed.length === 0) return []
 
   const taken = new Set(listOwnedAddresses(after))
-  const [oldSettings, settings] = [indexByAddress(before), indexByAddress(after)]
+  const [oldSettings, settings] = [indexByAddress(before, renderers), indexByAddress(after, renderers)]
   return doomed.flatMap(({ host }) => {
     const { name, guest } = host
     // The file may have lost an address, or its network, as it got the key.
@@ -50,16 +54,17 @@ function listOwnedAddresses({ hosts, networks }: Lab): readonly string[] {
   return [...Object.values(hosts).flatMap(listHostIps), ...virtual.flat()]
 }
 
-function indexByAddress(lab: Lab): ReadonlyMap<string, readonly Setting[]> {
+function indexByAddress(lab: Lab, renderers: readonly Renderer[]): ReadonlyMap<string, readonly Setting[]> {
   const index = new Map<string, Setting[]>()
-  for (const setting of listSettings(lab))
+  for (const setting of listSettings(lab, renderers))
     for (const ip of findAddresses(setting.text)) index.getOrInsert(ip, []).push(setting)
   return index
 }
 
-function* listSettings(lab: Lab): Iterable<Setting> {
-  for (const [service, value] of Object.entries(lab.services))
-    yield* service === 'notify' ? listValues(labFile, value, service) : listValues(`services/${service}.yaml`, value)
+function* listSettings(lab: Lab, renderers: readonly Renderer[]): Iterable<Setting> {
+  for (const { service, isDefinedInLabFile } of renderers)
+    if (isDefinedInLabFile === true) yield* listValues(labFile, lab.services[service], service)
+    else yield* listValues(`services/${service}.yaml`, lab.services[service])
   for (const { name, gateway } of Object.values(lab.networks)) yield* listValues(networksFile, { gateway }, name)
 
   for (const host of Object.values(lab.hosts)) {

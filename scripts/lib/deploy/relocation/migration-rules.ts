@@ -6,10 +6,19 @@ import type { LabRendering } from '../../bundle/rendering.ts'
 import { refused, type FailureError } from '../../failure.ts'
 import type { GuestRenameOrMove } from '../../hosts/state/guest-edits.ts'
 import type { GuestHardware } from '../../proxmox/guests/hardware-conflicts.ts'
-import type { MigrationObstacle, MigrationObstacleKind } from '../../proxmox/guests/mobility/migration-obstacles.ts'
-import type { TargetStorages } from './target-storages.ts'
+import type {
+  MigrationObstacle,
+  MigrationObstacleKind,
+  StorageMap,
+} from '../../proxmox/guests/mobility/migration-obstacles.ts'
 
 type Move = Pick<GuestRenameOrMove, 'host' | 'guest' | 'node'>
+
+export interface StorageMapping {
+  readonly map: StorageMap
+  /** The storages whose disks should end up on several storages. A migration can map each to only one. */
+  readonly ambiguous: readonly string[]
+}
 
 interface DiskRoute {
   readonly from: string
@@ -36,7 +45,7 @@ export function listDiskRoutes({ tool, actual, wanted }: GuestHardware, storage:
  * A disk with its own `storage` goes there. Any other disk goes to the guest's `storage` only if the new node lacks its
  * present one, because it may have been moved there by hand.
  */
-export function mapStorages(disks: readonly DiskRoute[], isOnTarget: (storage: string) => boolean): TargetStorages {
+export function mapStorages(disks: readonly DiskRoute[], isOnTarget: (storage: string) => boolean): StorageMapping {
   const moving = disks.filter(({ from, to, hasOwn }) => from !== to && (hasOwn || !isOnTarget(from)))
   const map = new Map(moving.map(({ from, to }) => [from, to]))
   const ambiguous = [...map].filter(([id, chosen]) => disks.some(({ from, to }) => from === id && to !== chosen))

@@ -11,15 +11,11 @@ import { Cluster } from '../../proxmox/cluster.ts'
 import { pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
 import { findClusterGuest } from '../../proxmox/guests.ts'
 import { listGuestHardwareStates } from '../../proxmox/guests/hardware-state.ts'
-import type { StorageMap } from '../../proxmox/guests/mobility/migration-obstacles.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
 import { listNodeStorages } from '../../proxmox/storages.ts'
-import { listDiskRoutes, mapStorages } from './migration-rules.ts'
+import { type StorageMapping, listDiskRoutes, mapStorages } from './migration-rules.ts'
 
-export interface TargetStorages {
-  readonly map: StorageMap
-  /** The storages whose disks should end up on several storages. A migration can map each to only one. */
-  readonly ambiguous: readonly string[]
+export interface TargetStorages extends StorageMapping {
   /** The slot of a cloud-init drive that Proxmox VE cannot copy. It holds no data, so it is created again instead. */
   readonly cloudInitSlot?: string
 }
