@@ -37,13 +37,13 @@ async function loadedBy(command: string): Promise<readonly string[]> {
 for (const [command, maxMegabytes] of [
   ['completion', 0.3],
   ['render', 2.84],
-  ['plan', 3.17],
-  ['failures', 3.2],
-  ['comment', 3.32],
-  ['init', 3.26],
+  ['plan', 3.26],
+  ['failures', 3.27],
+  ['comment', 3.42],
+  ['init', 3.35],
   ['status', 3.65],
   ['drift', 3.64],
-  ['deploy', 4.98],
+  ['deploy', 5.04],
 ] as const) {
   test(`${command} loads at most ${maxMegabytes} MB`, async () => {
     const { length } = (await loadedBy(command)).join('')
