@@ -88,7 +88,10 @@ test('a mount is to be moved only if its storage differs from the one that it wa
     create: { storage, mounts: { '/srv': { disk: '1GiB', ...(own && { storage: own }) } } },
   })
   assert.not.match(plan(container('slow'), container('fast', 'slow')).text, '/srv')
-  assert.match(plan(container('slow'), container('fast', 'fast')).text, 'The disk /srv of gate is not moved')
+  assert.match(
+    plan(container('slow'), container('fast', 'fast')).text,
+    'gate has its disk at /srv on slow, and quorate does not move disks',
+  )
 })
 
 const one = fc.constantFrom

@@ -27,7 +27,13 @@ const compose = `services:\n  web:\n    image: web:1.0\n    restart: always\n   
 
 const users: readonly (readonly [patch: Json, place: string])[] = [
   [{ 'services/resolver.yaml': { hosts: ['crm'], servers: ['192.0.2.1', ip] } }, 'services/resolver.yaml (servers)'],
-  [{ 'networks.yaml': { lan: { gateway: ip } }, [mail]: { addresses: { lan: { address: [ip, ip6], gateway: '192.0.2.1' } } } }, 'networks.yaml (lan.gateway)'],
+  [
+    {
+      'networks.yaml': { lan: { gateway: ip } },
+      [mail]: { addresses: { lan: { address: [ip, ip6], gateway: '192.0.2.1' } } },
+    },
+    'networks.yaml (lan.gateway)',
+  ],
   [
     { [crm]: { addresses: { lan: { address: '192.0.2.52', gateway: ip } } } },
     'guests/crm.yaml (addresses.lan.gateway)',

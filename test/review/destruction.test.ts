@@ -36,7 +36,7 @@ test('the review says neither that the configuration of a destroyed guest stays,
   const before = applyMergePatch(everydayLab, { 'services/hosts.yaml': { network: 'lan', hosts: ['guests'] } })
   const review = (keys: Json) => reviewCommentBody(reviewEdit(before, applyMergePatch(before, { [wiki]: keys })))
 
-  assert.match(review(null), 'Leaves services running on')
+  assert.match(review(null), /⚠️ wiki keeps its files for .*keep running/)
   assert.match(review({ destroy: 'wiki' }), 'guest 110 leaves the lab')
   assert.not.match(review({ destroy: 'wiki' }), /services running|keep running|stays/)
 })

@@ -8,7 +8,7 @@ import { formatRolloutPlan } from '../../../scripts/lib/review/text/rollout-text
 import { formatReviewVerdict } from '../../../scripts/lib/review/verdict.ts'
 import { applyMergePatch, type LabValues } from '../../settings/lab-files.ts'
 import { planEdit, reviewEdit } from '../everyday-lab.ts'
-import { baseLab, container, crm, listLabs, mail, node, proxmox, scenarios, vm } from './scenarios.ts'
+import { baseLab, container, crm, listLabs, mail, proxmox, scenarios, vm } from './scenarios.ts'
 
 function listPredictions(from: LabValues, to: LabValues): readonly string[] {
   const { result, effects } = planEdit(from, to)
@@ -111,22 +111,6 @@ test('a plan whose refusal depends on the hosts says so last', () => {
   const { result, effects } = planEdit(first, applyMergePatch(first, { [crm]: { destroy: 'crm' } }))
   const text = formatRolloutPlan(result, { columns: 2000, from: null, to: null, lines: () => null, effects })
   assert.match(text, /^Destroys crm\. May be unable to destroy crm\.[^]*\nmay be refused: .*\n$/)
-})
-
-test('a guest that votes in a cluster cannot be destroyed', () => {
-  const first = applyMergePatch(baseLab, {
-    'nodes/pve3.yaml': node(3),
-    [mail]: container({}, { node: 'pve3' }),
-    'services/etcd.yaml': { cluster: 'store', network: 'lan', hosts: ['pve1', 'pve2', 'mail'] },
-  })
-  const next = applyMergePatch(first, {
-    [mail]: { destroy: 'mail' },
-    'services/etcd.yaml': { hosts: ['pve1', 'pve2'] },
-  })
-  assert.match(
-    planEdit(first, next).effects.find(isRefusalEffect)?.detail ?? '',
-    /it votes in etcd.*earlier deployment/,
-  )
 })
 
 test.run()

@@ -27,7 +27,7 @@ export interface Scenario {
 
 export const [mail, crm, proxmox] = ['guests/mail.yaml', 'guests/crm.yaml', 'services/proxmox.yaml']
 
-export const node = (id: number) => ({
+const node = (id: number) => ({
   id,
   addresses: { lan: { port: 'eno1', address: `192.0.2.1${id}`, gateway: '192.0.2.1' } },
 })
@@ -351,7 +351,9 @@ const cluster: readonly Scenario[] = [
     says: /run quorate release pve1 pve2 --apply/,
     wayOut: [],
     async byHand(bench, advice) {
-      await bench.run(runReleaseCommand, { positionals: /quorate release (.*?) --apply/.exec(advice)?.[1]?.split(' ') ?? [] })
+      await bench.run(runReleaseCommand, {
+        positionals: /quorate release (.*?) --apply/.exec(advice)?.[1]?.split(' ') ?? [],
+      })
       return {}
     },
   },
