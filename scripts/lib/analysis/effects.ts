@@ -162,7 +162,9 @@ function describeReboots(steps: readonly Step[]): readonly LabEffect[] {
 }
 
 function abbreviate(names: readonly string[]): string {
-  return names.length > 4 ? `${names.slice(0, 3).join(', ')} and ${names.length - 3} more` : names.join(', ')
+  const all = names.join(', ')
+  const abbreviated = `${names.slice(0, 3).join(', ')} and ${names.length - 3} more`
+  return names.length > 4 && abbreviated.length < all.length ? abbreviated : all
 }
 
 const loginEnded = defineEffect('guest-login-ended', 'notice', 'Stops logging in to', 'guest')
