@@ -15,6 +15,7 @@ import { getOwn } from '../../shared/collections.ts'
 import { listExcludedLabData } from '../../shared/guests/backup-contents.ts'
 import { joinWithAnd } from '../../shared/words.ts'
 import type { GuestBeforeAndAfter } from './guest-pairs.ts'
+import { mountChangeDelay } from './setting-effects.ts'
 
 const backupsMoved = defineEffect('backups-moved', 'info', 'Sends backups to', 'storage')
 const placeChanged = defineEffect('backups-moved', 'info', 'Changes the location of', 'storage')
@@ -25,6 +26,7 @@ const keyAdded = defineEffect('backup-key-added', 'notice', 'Installs a backup k
 const keyDropped = defineEffect('backup-key-dropped', 'unprotected', 'Stops managing the backup key of', 'storage')
 
 const backupStarted = defineEffect('backup-started', 'info', 'Starts backups of', 'guest')
+const backupHeld = defineEffect('backup-held', 'notice', 'May not back up', 'guest')
 const backupStopped = defineEffect('backup-stopped', 'unprotected', 'Stops backups of', 'guest')
 const backupReduced = defineEffect('backup-reduced', 'unprotected', 'Reduces backups of', 'guest')
 const dataExcluded = defineEffect('data-not-backed-up', 'info', 'Adds data without backups to', 'guest')
@@ -112,7 +114,7 @@ function describeRetention(
     if (old.all === true) return current === 0 ? [] : [`${unit} all → ${current}`]
     return current < previous ? [`${unit} ${previous} → ${current}`] : []
   })
-  const detail = `Older backups on ${id} will be deleted at the next backup run (${shortened.join(', ')}).`
+  const detail = `Older backups on ${id} will be deleted at the next backup run (${shortened.join(', ')}). If there are any, the deployment stops without --accept-loss.`
   return shortened.length === 0 ? [] : [retentionShortened(id, detail)]
 }
 
@@ -177,11 +179,21 @@ function describeBackup(before: Protection, after: Protection, { name, old, next
   const current = next && findBackupInterval(after.lab, next)
   if (next === undefined || current === undefined)
     return previous ? [backupStopped(name, `${name} is no longer backed up. Its existing backups are kept.`)] : []
+  if (old === undefined && returnsEmpty(before.lab, next)) {
+    const condition = `only if no earlier backup of VMID ${next.guest.vmid} is on that storage, because the job would prune it`
+    return [backupHeld(name, `${name} is backed up to ${after.backups?.storage} ${condition}.`)]
+  }
   const effect = previous === 'daily' ? backupReduced : backupStarted
   const speed = previous === undefined ? describeSpeed(after, next.guest.type) : ''
   const effects =
     previous === current ? [] : [effect(name, `${name} is backed up ${current}${speed}.${describeGaps(next)}`)]
   return [...effects, ...describeNewGaps(name, old, next, previous === current)]
+}
+
+function returnsEmpty({ guestsToDestroy = {} }: Lab, { name, guest }: VmOrContainerHost): boolean {
+  const entry = getOwn(guestsToDestroy, name)
+  const isCreated = guest.create !== undefined && guest.create.existing !== true
+  return isCreated && entry?.host.guest.vmid === guest.vmid && !entry.finalBackup
 }
 
 /** Follows every sentence that calls a guest backed up. */
@@ -206,7 +218,8 @@ function describeNewGaps(
     if (earlier.includes(label) || getOwn(disks ?? {}, place) !== undefined) continue
 
     const wasBackedUp = getOwn(mounts ?? {}, place) !== undefined || nodeDisks?.[place]?.backup === true
-    if (wasBackedUp) effects.push(backupReduced(name, `${place} in ${name} is no longer backed up.`))
+    const delay = next.guest.type === 'lxc' ? ` ${mountChangeDelay}` : ''
+    if (wasBackedUp) effects.push(backupReduced(name, `${place} in ${name} is no longer backed up.${delay}`))
     else if (isScheduleUnchanged)
       effects.push({ ...dataExcluded(name, `No backup of ${name} has ${label}.`), secondary: true })
   }

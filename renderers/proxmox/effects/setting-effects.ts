@@ -210,14 +210,18 @@ function listAddedDisks(lines: Lines): readonly string[] {
   return [...listGrownDisks(lines, diskKind, 'in'), ...selectSet(lines, tpmKind).map(() => 'a TPM')]
 }
 
+/** Proxmox VE leaves every change to a mount point of a running container pending. */
+export const mountChangeDelay = 'A running container applies that at its next start.'
+
 /** protection-effects.ts names the mount points that leave the backups of a guest with a backup job. */
 function describeBackupFlags({ name, next: { lab, host }, lines }: GuestChange): readonly LabEffect[] {
   return selectSet(lines, diskKind, mountKind).flatMap(({ kind, name: place, old, next }) => {
     const isIncluded = (line: string) => (kind === mountKind ? line.endsWith('backup=1') : !line.endsWith('backup=0'))
     if (old === undefined || isIncluded(old) === isIncluded(next)) return []
-    if (isIncluded(next)) return reconfigured(name, `Backups of ${name} include ${place}.`)
+    const delay = kind === mountKind ? ` ${mountChangeDelay}` : ''
+    if (isIncluded(next)) return reconfigured(name, `Backups of ${name} include ${place}.${delay}`)
     const isNamed = kind === mountKind && findBackupInterval(lab, host) !== undefined
-    return isNamed ? [] : excluded(name, `Backups of ${name} no longer include ${place}.`)
+    return isNamed ? [] : excluded(name, `Backups of ${name} no longer include ${place}.${delay}`)
   })
 }
 

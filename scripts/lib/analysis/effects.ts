@@ -190,7 +190,8 @@ function describeLeftServices(before: Lab, after: Lab, renderers: readonly Rende
   return Object.values(before.hosts).flatMap((host) => {
     const { name, kind } = host
     if (kind !== 'guest' || !isManagedHost(host) || Object.hasOwn(after.hosts, name)) return []
-    if (getOwn(after.guestsToDestroy ?? {}, name)?.host.guest.vmid === host.guest?.vmid) return []
+    const isRenamed = Object.values(after.hosts).some(({ guest }) => guest?.vmid === host.guest?.vmid)
+    if (isRenamed || getOwn(after.guestsToDestroy ?? {}, name)?.host.guest.vmid === host.guest?.vmid) return []
 
     const services = listServices(before, name, renderers).join(', ')
     const detail = `${name} keeps its files for ${services}, and those services keep running until you stop them or the guest.`

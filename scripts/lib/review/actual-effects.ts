@@ -95,8 +95,12 @@ export function isCreation({ kind, severity }: LabEffect): boolean {
 function narrowPortEffect(effect: LabEffect, firewalls: ReadonlySet<string>): readonly LabEffect[] {
   const [, start, names, more = '', sources = ''] =
     /^(\w+ [^,]{1,40} on )([\w., -]{1,400}?)( and \d+ more)? for (.*)\.$/.exec(effect.detail) ?? []
-  if (names === undefined || isFilteredOnTheWay(effect.subject) || sources.split(', ').some(isVpnClient))
-    return [effect]
+  if (names === undefined || isFilteredOnTheWay(effect.subject)) return [effect]
+
+  // Without a firewall, the nodes that pass on a client's traffic could always reach the port themselves.
+  const clients = sources.split(', ').filter(isVpnClient)
+  if (clients.length > 0)
+    return [firewalls.size > 0 ? effect : { ...effect, detail: `${start}${names}${more} for ${clients.join(', ')}.` }]
 
   const hosts = names.split(', ').filter((host) => firewalls.has(host))
   // The hosts that are only counted may have a firewall.
