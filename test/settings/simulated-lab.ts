@@ -183,7 +183,10 @@ interface Network {
 }
 
 /** Adds the packages, folders and units that the host needs in the other labs, but none of their files. */
-function withExtraRequirements(bundle: HostConfigBundle, others: readonly LabRendering['hosts'][]): HostConfigBundle {
+export function withExtraRequirements(
+  bundle: HostConfigBundle,
+  others: readonly LabRendering['hosts'][],
+): HostConfigBundle {
   const more = others.flatMap(({ [bundle.host]: other }) => other?.parts ?? []).map(requirementsOnly)
   return { ...bundle, parts: [...bundle.parts, ...more] }
 }
