@@ -22,7 +22,7 @@ async function assertDeployed(bench: RecoveryBench, flags: Partial<DeployCommand
   assert.is(exit, 0, JSON.stringify(refusals ?? failure))
 }
 
-for (const scenario of sampleCases(scenarios, 5))
+for (const scenario of sampleCases(scenarios, 15))
   test(`refused, with a way out: ${scenario.name}`, () => {
     const { first, refused, steps } = listLabs(scenario)
     // A container is simulated only if the bench's first lab has it.
