@@ -236,6 +236,15 @@ test('similar routine effects share a line that names their differences, and ris
   assert.equal(merge('outage'), ['a gets 512 MiB of memory. The same applies to b.', 'c gets 2048 MiB of memory.'])
 })
 
+test('merged moves say whether a node is the source or the destination', () => {
+  const effect = defineEffect('guest-moved', 'info', 'Moves', 'guest')
+  const moves = { a: 'n1 to n2', b: 'n3 to n2', c: 'n1 to n3' }
+  const [merged] = mergeSimilarEffects(
+    Object.entries(moves).map(([name, way]) => effect(name, `${name} moves from ${way}.`)),
+  )
+  assert.is(merged?.detail, 'a moves from n1 to n2. The same applies to b (from n3), c (to n3).')
+})
+
 test('no text or list is shortened to something longer', () => {
   for (let length = 0; length < 60; length += 1) {
     const names = Array.from({ length }, () => 'db')

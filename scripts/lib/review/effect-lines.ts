@@ -95,9 +95,11 @@ const unitPattern = /^(?:[KMGT]i?B|s|min)\b/
 function nameWithDifference(effect: LabEffect, first: LabEffect): string {
   const [words, firstWords] = [splitIntoWords(effect), splitIntoWords(first)]
   const isDifferent = (word: string, index: number) => word !== firstWords[index]
-  const start = words.findIndex(isDifferent)
-  if (start === -1) return effect.subject
+  const firstDifferent = words.findIndex(isDifferent)
+  if (firstDifferent === -1) return effect.subject
 
+  // A node's name alone would not say whether it is the source or the destination.
+  const start = /^(?:from|to)$/.test(words[firstDifferent - 1] ?? '') ? firstDifferent - 1 : firstDifferent
   const last = words.findLastIndex(isDifferent)
   const end = unitPattern.test(words[last + 1] ?? '') ? last + 2 : last + 1
   const difference = words

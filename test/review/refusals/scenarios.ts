@@ -82,7 +82,7 @@ const destructions: readonly Scenario[] = [
     deployed: { [crm]: vm({ disks: { virtio2: { disk: '3GiB', backup: false } } }) },
     // The file of a guest with "destroy" is not applied.
     change: { [crm]: { destroy: 'crm', create: { disks: { virtio2: { backup: true } } } } },
-    says: /would lack virtio2 \(a disk on both\)\. Fix: .*first deploy {2}backup: true {2}without "destroy"/,
+    says: /would lack virtio2 \(a disk on both\)\. Fix: .*first deploy {2}backup: true {2}without "destroy".*crm is destroyed with all its disks/,
     wayOut: [{ [crm]: { create: { disks: { virtio2: { backup: true } } } } }, destroyCrm],
   },
   {

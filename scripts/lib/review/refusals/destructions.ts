@@ -58,8 +58,11 @@ function predictRefusal(
     ...(limit === undefined ? [] : slowness),
   ]
   if (obstacles.length > 0) {
-    const loss = `It has "finalBackup: false", so its data is lost once it can be destroyed.`
-    return predict(cannotDestroyError(name, obstacles), hasBackup ? undefined : loss)
+    // The same commit destroys it if the obstacle is removed by hand.
+    const loss = hasBackup
+      ? `Once that is resolved, ${name} is destroyed with all its disks, after a final backup.`
+      : `It has "finalBackup: false", so its data is lost once it can be destroyed.`
+    return predict(cannotDestroyError(name, obstacles), loss)
   }
 
   if (slowness.length === 0) return null

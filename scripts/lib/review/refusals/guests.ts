@@ -39,7 +39,8 @@ export function predictGuestRefusals(change: PlannedChange): readonly Prediction
     const previous = before.guests?.[name] ?? byVmid.get(plan.vmid)
     if (previous !== undefined && !isSameIdentity(previous, plan)) {
       const error = identityChangedError([{ host: name, previous, next: plan }])
-      return { error, verb: 'change the VMID or type of', subject: name, noun: 'guest', replaces: 'all' }
+      const unless = `${name} has not been deployed with its old VMID and type`
+      return { error, verb: 'change the VMID or type of', subject: name, noun: 'guest', replaces: 'all', unless }
     }
     if (!changed.has(plan.vmid)) return []
 
@@ -104,8 +105,9 @@ function predictUsedAddresses(
   return listNicAddresses(deployed.listWantedLines(plan.vmid)).flatMap(({ ip, nic, bridge }) => {
     const vmid = owners.get(ip)
     const holder = vmid === undefined || vmid === plan.vmid ? undefined : deployed.find(vmid)
-    const staying = Object.values(after.guests ?? {}).find((each) => holder !== undefined && each.vmid === vmid)
-    if (holder === undefined || givesUpAddress(holder, staying, ip)) return []
+    if (holder === undefined) return []
+    const staying = Object.values(after.guests ?? {}).find((each) => each.vmid === vmid)
+    if (givesUpAddress(holder, staying, ip)) return []
 
     // Only the address of a new guest is pinged, and so found in a guest that sets it by itself.
     const isConfigured = listNicAddresses(holder.actual).some((each) => each.ip === ip && each.nic === nic)

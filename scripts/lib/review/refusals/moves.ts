@@ -96,9 +96,8 @@ function collectFacts(
   const files = new Map(clusterFiles.map((name) => [name, readClusterFile(change.before, node, name)]))
   const isUnderHa = parsePveSections(files.get('ha/resources.cfg') ?? '').some(({ id }) => id === String(vmid))
 
-  const placement = change.deployed.hosts.map(({ guest }) => {
-    return earlier.find((each) => each.guest.vmid === guest.vmid)?.guest ?? guest
-  })
+  const moved = new Map(earlier.map(({ guest }) => [guest.vmid, guest]))
+  const placement = change.deployed.hosts.map(({ guest }) => moved.get(guest.vmid) ?? guest)
   const haRules = parseAntiAffinityRules(files.get('ha/rules.cfg') ?? '')
 
   const used = listConfiguredVolumes(old.config.current).flatMap(({ storage }) => storage ?? [])
