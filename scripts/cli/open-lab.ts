@@ -25,7 +25,9 @@ export async function openLab(
   terminal: TerminalOutput,
   { connect, clock }: HostTransport,
 ) {
-  const loaded = await loadLab(options.lab, withoutWarnings(terminal))
+  // A mistake that the lab could accept must not get in the way of an emergency.
+  const isLenient = /^(?:maintenance|shutdown|startup)/.test(command ?? '')
+  const loaded = await loadLab(options.lab, withoutWarnings(terminal), { isLenient })
   const { folder, lab, sources, rendering: target, renderers } = loaded
   const holder = createLockHolderIdentity()
   const shared = { ...holder, clock, report: createProgressPrinter(terminal), target, command }

@@ -30,7 +30,7 @@ export async function queryLabStatus(
   transport = sshTransport,
   isPatient = false,
 ): Promise<QueriedLabStatus> {
-  const { folder, renderers, rendering } = await loadLab(options.lab, withoutWarnings(terminal))
+  const { folder, renderers, rendering } = await loadLab(options.lab, withoutWarnings(terminal), { isLenient: true })
   const history = await openGitHistory(folder, renderers, terminal)
   refuseUnknownHostNames(rendering, options.host, '--host')
   const connect = await createLabConnector(rendering, options, transport)

@@ -101,6 +101,15 @@ async function startUp(lab: GitLab, options: object = {}) {
 
 const listRequests = (lab: GitLab) => nodes.map((node) => lab.read(node, 'power-requests')?.trim() ?? '')
 
+test('a mistake that the lab could accept stops neither status nor a shutdown', () =>
+  withLab(async (lab) => {
+    const conflict = '<<<<<<< HEAD\nhello\n=======\nhi\n>>>>>>> other\n'
+    await lab.commit({ ...withPower(), 'files/nodes/etc/motd.d/banner': conflict })
+    assert.match(await shutDown(lab, { apply: false }), 'n1: The button')
+    const options = { ...plainDeployOptions, lab: lab.lab, host: [] }
+    assert.is(await runStatusCommand(options, recordingTerminal().terminal, lab.reach), 0)
+  }))
+
 test('the shutdown dry run shows the order and how to power on, and a refused shutdown sends no request', () =>
   withLab(async (lab) => {
     report(lab, 'n1', { guests: [guest(100, 'nas', 0)] })
