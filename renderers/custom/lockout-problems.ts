@@ -137,8 +137,11 @@ const loadActions: readonly (readonly [RegExp, HostAction])[] = [
 export function checkFileLoaded(report: Reporter, name: string, path: string, acts: readonly HostAction[]): void {
   if (isIgnoredBySudo(path))
     return report.acceptableError('file-not-read', `sudo ignores ${path}`, 'use a file name without a dot')
-  if (/^\/etc\/ssh\/sshd_config\.d\/[^/]+(?<!\.conf)$/.test(path))
-    return report.acceptableError('file-not-read', `sshd ignores ${path}`, 'use a file name that ends in ".conf"')
+  if (/^\/etc\/ssh\/sshd_config\.d\/[^/]+(?<!\.conf)$/.test(path)) {
+    // A setting may name a banner or a key in that folder.
+    const severity = /banner[^/]*$|\.(?:pub|pem)$/.test(path) ? 'warning' : 'acceptableError'
+    return report[severity]('file-not-read', `sshd ignores ${path}`, 'use a file name that ends in ".conf"')
+  }
   const [, action] = loadActions.find(([pattern]) => pattern.test(path)) ?? []
   if (action === undefined || !isFileLeftUnloaded(path, acts)) return
   // systemd refuses to reload an inactive unit, and Debian installs these units disabled.

@@ -72,6 +72,7 @@ export const customMistakes: readonly Mistake[] = [
     '".conf"',
     [removeFile('/etc/ssh/sshd_config.d/mine'), ...customFile('/etc/ssh/sshd_config.d/mine.conf')],
   ],
+  ['warning file-not-read', customFile('/etc/ssh/sshd_config.d/banner.txt'), /sshd ignores/],
   [
     'warning file-not-read',
     customFile('/etc/sysctl.conf'),

@@ -51,6 +51,16 @@ test('an MTU under the options counts for the VLANs on that bridge', () => {
   assert.equal([listRules(9000), listRules(4000)], [[], ['mtu-too-large']])
 })
 
+test('a VLAN with a larger MTU than its port only warns if that MTU is not known', () => {
+  const jumbo = [
+    'networks.yaml: { san: { carrier: physical, mtu: 9000, subnets: [10.9.9.0/24] } }',
+    'nodes/n1.yaml: { addresses: { san: { address: 10.9.9.1, port: eno1.9 } } }',
+  ]
+  const findSeverity = (...more: readonly string[]) =>
+    listLabProblems(buildSmallLab(...jumbo, ...more)).find(({ rule }) => rule === 'mtu-too-large')?.severity
+  assert.equal([findSeverity(), findSeverity('networks.yaml: { lan: { mtu: 1500 } }')], ['warning', 'error'])
+})
+
 test('usual stanzas under the options get no warning', () => {
   for (const stanzas of [
     'bond1: [bond-slaves eno2 eno3], vmbr1: [bridge-ports bond1.40], vmbr2: [bridge-ports bond1.50]',

@@ -91,9 +91,10 @@ export function checkVlanMtuFitsParentPort(report: Reporter, { lab }: LabDraft):
   }
   for (const [network, parent] of tooSmallParents) {
     const message = `"${network}" is a VLAN on the port of "${parent}", whose MTU is only ${mtuOf(parent)}`
-    report
-      .about(networkLabPath(network, 'mtu'))
-      .acceptableError('mtu-too-large', message, `write  mtu: ${mtuOf(parent)}`)
+    // Interfaces that are configured by hand may have any MTU.
+    const isKnown = lab.networks[parent]?.mtu != null || Object.hasOwn(lab.services, 'interfaces')
+    const item = report.about(networkLabPath(network, 'mtu'))
+    item[isKnown ? 'acceptableError' : 'warning']('mtu-too-large', message, `write  mtu: ${mtuOf(parent)}`)
   }
 }
 
