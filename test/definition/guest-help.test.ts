@@ -30,8 +30,8 @@ test('a value that cannot have a comma is reported with the part that the host g
 })
 
 for (const [text, help] of [
-  ['create: { bindMounts: { /data: /pool/data } }', 'write { source: /pool/data }'],
-  ['create: { mounts: { /data: 20GiB } }', 'write { disk: 20GiB }'],
+  ['create: { bindMounts: { /data: /pool/data } }', 'write  /data: { source: /pool/data }'],
+  ['create: { mounts: { /data: 20GiB } }', 'write  /data: { disk: 20GiB }'],
   ['tags: [web, 20.10]', "write  '20.10'"],
   ['tags: 20.10', "write  tags: '20.10'"],
   ['create: { clone: 900, options: { balloon: 1.5G } }', 'write  balloon: 1536  as a whole number of MiB'],

@@ -140,6 +140,61 @@ for (const [build, typed, meant] of [
     assert.equal(check(build(meant)).errors, [])
   })
 
+const guestKey = (entry: string) => ({
+  'services/proxmox.yaml': '{ version: 9, storage: { tank: { zfspool: tank, content: [rootdir] } } }',
+  'guests/web.yaml': `{ type: lxc, vmid: 100, node: n1, addresses: { lan: 10.9.0.20 }, ${entry} }`,
+})
+const survives = (entry: string) => guestKey(`create: { storage: tank }, survives: { ${entry} }`)
+const address = (entry: string) => ({
+  'guests/web.yaml': `{ type: lxc, vmid: 100, node: n1, os: other, addresses: { ${entry} } }`,
+})
+const addressKey = (entry: string) => address(`lan: { ${entry} }`)
+
+for (const [build, typed, meant] of [
+  [vm, 'usb: ["10c4:ea60"]', "usb: [{ id: '10c4:ea60' }]"],
+  [vm, 'usb: 10C4:EA60', "usb: [{ id: '10c4:ea60' }]"],
+  [vm, 'usb: [1-2.3, { mapping: ups }]', 'usb: [{ port: 1-2.3 }, { mapping: ups }]'],
+  [vm, 'pci: [0000:01:00.0]', "pci: [{ address: '0000:01:00.0' }]"],
+  [lxc, 'features: nesting=0', 'features: []'],
+  [lxc, 'features: [nesting=1, keyctl=0, fuse]', 'features: [nesting, fuse]'],
+  [lxc, 'features: { nesting: true, keyctl: no }', 'features: [nesting]'],
+  [lxc, 'onboot: no', 'boot: false'],
+  [lxc, 'ostemplate: local:vztmpl/own.tar.zst', 'template: local:vztmpl/own.tar.zst'],
+  [vm, 'bios: ovmf', 'firmware: uefi'],
+  [vm, 'smp: 2', 'cores: 2'],
+  [guestKey, 'create: ', 'create: {}'],
+  [survives, 'node: 15', 'node: 15m'],
+  [(entry: string) => guestKey(`create: { storage: tank }, ${entry}`), 'survives: ', 'survives: { node: 15m }'],
+  [address, 'lan: DHCP', 'lan: dhcp'],
+  [address, 'lan: [dhcp]', 'lan: dhcp'],
+  [addressKey, 'address: DHCP', 'dhcp: true'],
+] as const)
+  test(`the help for ${typed} prints ${meant}, which passes`, () => {
+    const { errors } = check(build(typed))
+    assert.equal(
+      errors.map(({ help }) => help.split('  ')[1]),
+      [meant],
+    )
+    assert.not.match(errors[0]!.message, /no space|contains/)
+    assert.equal(check(build(meant)).errors, [])
+  })
+
+test('a node keeps its address beside "dhcp"', () => {
+  const node = (entry: string) => ({ 'nodes/n1.yaml': `{ id: 1, addresses: { lan: { port: eno1, ${entry} } } }` })
+  assert.match(
+    check(node('address: DHCP')).errors[0]?.help ?? '',
+    /^write the address .* add {2}dhcp: true {2}beside it$/,
+  )
+  assert.equal(check(node('address: 10.9.0.1, dhcp: true')).errors, [])
+})
+
+test('a space is missing only behind a key of the map', () => {
+  assert.is(check(vm('usb: [id:10c4:ea60]')).errors[0]?.help, 'add a space after the colon')
+  assert.equal(check(vm('usb: [id: 10c4:ea60]')).errors, [])
+  for (const entry of ['usb: [10c4:ea6]', 'usb: [zigbee]'])
+    assert.match(check(vm(entry)).errors[0]?.help ?? '', /^A device, by ID, port or mapping/)
+})
+
 test('a key in another spelling gets the spelling that works', () => {
   const [, key] = /^did you mean "(.*)"\?$/.exec(check(nfsOption('createBasePath: false')).errors[0]?.help ?? '') ?? []
   assert.match(check(nfsOption(`${key}: false`)).rendering ?? '', 'create-base-path 0')

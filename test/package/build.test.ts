@@ -36,13 +36,13 @@ async function loadedBy(command: string): Promise<readonly string[]> {
 
 for (const [command, maxMegabytes] of [
   ['completion', 0.3],
-  ['render', 2.84],
-  ['plan', 3.26],
-  ['failures', 3.27],
+  ['render', 2.86],
+  ['plan', 3.28],
+  ['failures', 3.29],
   ['comment', 3.42],
   ['init', 3.35],
-  ['status', 3.65],
-  ['drift', 3.64],
+  ['status', 3.67],
+  ['drift', 3.66],
   ['deploy', 5.04],
 ] as const) {
   test(`${command} loads at most ${maxMegabytes} MB`, async () => {

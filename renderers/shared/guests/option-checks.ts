@@ -124,8 +124,19 @@ export function findRenamedKeyHelp(key: string, value: string): string | null {
     return `write  features: [${features}]  under create instead, or add ${key} to the list that is there`
   }
 
+  const line = translateSetting(key, value)
+  if (line !== null) return `write  ${line}  under create instead`
+
   const labKey = findKeyForValue(key, value) ?? labKeys.get(key.replace(/\d+$/, '#')) ?? labKeysByParameter.get(key)
   return labKey === undefined || labKey === key || labKey === `create.${key}` ? null : `use ${labKey}`
+}
+
+/** The line under `create` that means the same. Null if the value has no plain translation. */
+function translateSetting(key: string, value: string): string | null {
+  if (key === 'onboot' && /^[01]$/.test(formatFlag(value))) return `boot: ${formatFlag(value) === '1'}`
+  if (key === 'bios' && /^(?:ovmf|seabios)$/.test(value)) return `firmware: ${value === 'ovmf' ? 'uefi' : 'bios'}`
+  if (key === 'smp' && /^[1-9]\d*$/.test(value)) return `cores: ${value}`
+  return key === 'ostemplate' && /^[\w-]+:vztmpl\/[\w.-]+$/.test(value) ? `template: ${value}` : null
 }
 
 function findKeyForValue(key: string, value: string): string | null {

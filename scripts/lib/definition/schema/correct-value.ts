@@ -32,6 +32,65 @@ export function correctKey(key: string, map: ValuePlace): string | undefined {
   return spellings.find((spelling) => listForms(map, spelling).length > 0)
 }
 
+/**
+ * For text in place of a map. Finds the one key that the map requires, or else the only key that takes the text, if
+ * that key has a format of its own.
+ */
+export function wrapInMap(
+  value: unknown,
+  place: ValuePlace,
+): { readonly key: string; readonly text: string } | undefined {
+  const forms = listForms(place)
+  if (typeof value !== 'string' || forms.some((form) => allowsType(form, 'string'))) return undefined
+  const [map, ...otherMaps] = forms.filter((form) => allowsType(form, 'object'))
+  const { properties = {}, required = [] } = map ?? {}
+  if (otherMaps.length > 0 || required.length > 1) return undefined
+
+  const accepts = (key: string, text: string) => listForms(place, key).some((form) => allowsScalar(form, text))
+  const text = /^[\da-f]+(?::[\da-f.]+)+$/i.test(value) ? value.toLowerCase() : value
+  const [key, ...otherKeys] = (required.length > 0 ? required : Object.keys(properties)).filter((each) =>
+    accepts(each, text),
+  )
+  if (key === undefined || otherKeys.length > 0) return undefined
+  return required.length > 0 || !accepts(key, 'word') ? { key, text } : undefined
+}
+
+/** For flags with values, such as "nesting=0" or a map, in place of a list of those that are on. */
+export function listEnabledFlags(value: unknown, place: ValuePlace): readonly string[] | undefined {
+  const accepts = (text: string) => listForms(place, 0).some((form) => allowsScalar(form, text))
+  const items = isRecord(value) ? Object.entries(value).map((entry) => entry.join('=')) : value
+  if (!Array.isArray(items) || accepts('word=1')) return undefined
+  const entries = items.flatMap((item) => String(item).split(/, */))
+  if (!isRecord(value) && entries.every(accepts)) return undefined
+
+  const enabled: string[] = []
+  for (const entry of entries) {
+    const [, name = '', word] = /^(\w+)=(\w+)$/.exec(entry) ?? []
+    const isOn = accepts(name) && accepts(`${name}=1`) ? readSwitch(word) : undefined
+    if (isOn === undefined && !accepts(entry)) return undefined
+    if (isOn !== false) enabled.push(isOn === true ? name : entry)
+  }
+  return entries.length > 0 ? unique(enabled) : undefined
+}
+
+/** For a number that lacks a unit of time. Returns the durations that the schema accepts, from the shortest. */
+export function listDurations(value: unknown, place: ValuePlace): readonly Duration[] {
+  const accepts = (text: string) => listForms(place).some((form) => allowsScalar(form, text))
+  if (!isScalar(value) || !/^[1-9]\d*$/.test(String(value)) || accepts(String(value)) || accepts(`${value}x`)) return []
+  // A large number may be milliseconds.
+  if (Number(value) >= 1000) return []
+
+  const durations = timeUnits.map(({ symbol, name }) => ({ symbol, name, text: `${value}${symbol}` }))
+  return durations.filter(({ text }) => accepts(text)).toReversed()
+}
+
+interface Duration {
+  readonly text: string
+  /** Of the unit. */
+  readonly symbol: string
+  readonly name: string
+}
+
 /** Undefined if the value is not a word or digit for on or off. */
 export function readSwitch(value: unknown): boolean | undefined {
   const text = isScalar(value) ? String(value) : ''

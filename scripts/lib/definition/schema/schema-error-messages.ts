@@ -1,19 +1,19 @@
 /** Turns ajv errors into readable findings. */
 import type { ErrorObject } from 'ajv/dist/2020.js'
-import { stringify } from 'yaml'
 import { showValue, sanitizeForDisplay } from '../../../../renderers/shared/display-value.ts'
 import { joinWithOr, pluralize } from '../../../../renderers/shared/words.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { findClosestName } from '../../../../renderers/shared/did-you-mean.ts'
-import { findYamlTypoInLine } from '../../../../renderers/shared/yaml/yaml-errors.ts'
+import { findYamlTypoInLine, type YamlProblem } from '../../../../renderers/shared/yaml/yaml-errors.ts'
 import { getOwn } from '../../../../renderers/shared/collections.ts'
 import { keyErrorFinding, errorFinding } from '../../../../renderers/shared/model/findings.ts'
 import { valueAtPath } from '../value-at-path.ts'
-import { correctKey, correctValue, readSwitch } from './correct-value.ts'
+import { correctKey, readSwitch } from './correct-value.ts'
+import { formatExample, suggestCorrectedLine } from './correction-help.ts'
 import { findExampleValue, valuesUnderKey } from './example-value.ts'
 import { explainPatternMismatch, suggestSizeSpelling, findOddCharacter } from './explain-pattern-mismatch.ts'
 import { findExplainTopic } from './explain-topics.ts'
-import { allowsText, resolveSchemaRef, type JsonSchemaNode, type SchemaDefinitions } from './schema-forms.ts'
+import { listSchemaForms, resolveSchemaRef, type JsonSchemaNode, type SchemaDefinitions } from './schema-forms.ts'
 import { formatUnknownKeyHelp, type ValueInFile } from './unknown-key-help.ts'
 import type { YamlPath } from '../yaml/format-yaml.ts'
 
@@ -69,24 +69,22 @@ interface ErrorContext extends ValueInFile {
 /** The line to write instead of a key or value whose meaning is plain. Null for any other error. */
 function suggestCorrection(context: ErrorContext, { keyword, propertyName }: ErrorObject): string | null {
   if (!['type', 'enum', 'const', 'pattern'].includes(keyword)) return null
-  const { root, value, def, defs } = context
+  const { root, def, defs } = context
   const path = withNumericIndexes(context.path, root)
   if (propertyName !== undefined) {
     const key = correctKey(propertyName, { defs, def, path })
     return key === undefined || key === propertyName ? null : `did you mean "${sanitizeForDisplay(key)}"?`
   }
-
-  const corrected = path.length === 0 ? undefined : correctValue(value, { defs, def, path })
-  if (corrected === undefined || corrected === value) return null
-  const last = path.at(-1)
-  const text = formatExample(corrected)
-  const line = typeof last === 'string' ? `${formatExample(last)}: ${text}` : text
-  if (line.length > maxCorrectionLength) return null
-  const isUnquoted = typeof corrected !== 'string' && text === value
-  return `write  ${sanitizeForDisplay(line)}${isUnquoted ? '  without quotes' : ''}`
+  return findKeyTypo(context) === null ? suggestCorrectedLine(root, { defs, def, path }) : null
 }
 
-const maxCorrectionLength = 300
+/** For text in place of a map, if the text starts with a key of that map. Other texts have colons too. */
+function findKeyTypo({ root, path, value, params, def, defs }: ErrorContext): YamlProblem | null {
+  if (typeof value !== 'string' || ![params['type']].flat().includes('object')) return null
+  const [key = ''] = /[\w.-]+/.exec(value) ?? []
+  const isKey = listSchemaForms(defs, def, [...withNumericIndexes(path, root), key]).length > 0
+  return isKey ? findYamlTypoInLine(value, 0) : null
+}
 
 /** ajv has a list's index as text. */
 function withNumericIndexes(path: readonly string[], root: unknown): YamlPath {
@@ -140,6 +138,8 @@ function unknownKey(context: ErrorContext): ErrorText {
 
 function patternMismatch(context: ErrorContext): ErrorText {
   const message = `${showValue(context.value)} is not valid here`
+  // The word is the mistake, and not one of its letters.
+  if (/^dhcp$/i.test(String(context.value))) return { rule: 'malformed', message, help: schemaHelp(context) }
   const pattern = String(context.params['pattern'])
   const odd = findOddCharacter(context.value, (text) => new RegExp(pattern, 'u').test(text))
   const cause = odd?.cause ?? explainPatternMismatch(String(context.value), pattern)
@@ -167,7 +167,7 @@ function wrongType(context: ErrorContext): ErrorText {
   // Quoting would not help if the value lacks a unit: "30" is as wrong as 30.
   if (lacksQuotes && !new RegExp(schema.pattern ?? '', 'u').test(String(value)))
     return { rule, message: `${showValue(value)} is not valid here`, help: helpForPattern(context) }
-  const typo = typeof value === 'string' && types.includes('object') ? findYamlTypoInLine(value, 0) : null
+  const typo = findKeyTypo(context)
   if (typo !== null) return { rule, message: typo.message, help: typo.help }
   let help = schemaHelp(context)
   if (lacksQuotes) help = `put it in quotes. ${help}`
@@ -175,16 +175,7 @@ function wrongType(context: ErrorContext): ErrorText {
   const wanted = joinWithOr(types.map((type) => typeNames[type] ?? type))
   if (value == null) return { rule, message: `${where} is empty, but must be ${wanted}`, help }
   const message = `${typeof value === 'number' ? 'the number ' : ''}${showValue(value)} is not ${wanted}`
-  return { rule, message, help: suggestMap(context) ?? help }
-}
-
-/** For text in place of a map that needs only one key, if that key takes the text. */
-function suggestMap({ schema: { required = [], properties = {} }, value, key, defs }: ErrorContext): string | null {
-  const [only, ...others] = required
-  if (only === undefined || others.length > 0 || key === undefined || typeof value !== 'string') return null
-  const property = resolveSchemaRef(properties[only] ?? {}, defs)
-  const isAccepted = property.type === 'string' && allowsText(property, value) && value.length <= maxExampleLength
-  return isAccepted ? `write ${sanitizeForDisplay(formatExample({ [only]: value }))}` : null
+  return { rule, message, help }
 }
 
 const typeNames: Readonly<Record<string, string>> = {
@@ -265,13 +256,6 @@ function schemaHelp({ schema, key, def, defs }: ErrorContext): string {
 
 function explainHelp(def: string): string {
   return `"quorate explain ${findExplainTopic(def)}" shows an example`
-}
-
-/** Quotes a text that has a comma, so that it also works between braces. */
-function formatExample(value: unknown): string {
-  const flowCollectionPadding = !Array.isArray(value)
-  const list = stringify([value], { collectionStyle: 'flow', flowCollectionPadding, lineWidth: 0 })
-  return list.trim().slice(1, -1).trim()
 }
 
 function describeContainer(path: readonly string[], root: unknown): string {
